@@ -50,8 +50,8 @@ void EventPlane::leave(Lock& lock) {
   for (const auto id : machine_.take_ended()) {
     if (auto at = runners_.extract(id)) hooks_.part_with(std::move(at.mapped()));
   }
-  auto over = machine_.has_over() ? machine_.take_over(hooks_.mono())
-                                  : std::vector<OpenRequests::Over>();
+  auto over =
+      machine_.has_over() ? machine_.take_over(hooks_.mono()) : std::vector<OpenRequests::Over>();
   tell_changes();
   const auto runnable = machine_.take_runnable();
   const bool wake = must_wake();
@@ -131,24 +131,6 @@ Result<std::uint32_t> EventPlane::deliver(Lock& lock, const wire::Event& event,
   return dropped;
 }
 
-Result<Published> EventPlane::try_publish(std::string_view topic, BytesView params,
-                                          BytesView payload, const EventOptions& options) {
-  const auto [extras, copy] = prepare(topic, payload, options);
-  wire::Event event{0, {}, topic, 0, params, payload, 0, extras};
-  Lock lock(mutex_);
-  const auto found = offer(event, Millis{0}, options.retain ? &copy : nullptr);
-  if (!found) return fail(found.error());
-  const auto& offered = **found;
-  auto result = machine_.published(event, offered);
-  if (!offered.local && offered.without_room.empty()) {
-    leave_sent(lock);
-    return result;
-  }
-  result.dropped = machine_.place(event, offered, copy, Millis{0}, hooks_.mono())->dropped;
-  leave(lock);
-  return result;
-}
-
 void EventPlane::publish_async(std::string_view topic, BytesView params, BytesView payload,
                                Millis patience, Done done, const EventOptions& options) {
   const auto [extras, copy] = prepare(topic, payload, options);
@@ -204,8 +186,8 @@ Result<void> EventPlane::wait_listener(std::string_view topic, Millis timeout) {
   const auto deadline = deadline_after(mono_now(), timeout);
   Lock lock(mutex_);
   ++waiting_;
-  const bool heard = wait_until(room_, lock, deadline,
-                                [&] { return closed_ || machine_.match_count(topic) > 0; });
+  const bool heard =
+      wait_until(room_, lock, deadline, [&] { return closed_ || machine_.match_count(topic) > 0; });
   --waiting_;
   if (closed_) return closed();
   if (heard) return {};

@@ -110,7 +110,9 @@ class EventPlane final : public EventPort {
   Result<Published> publish(std::string_view topic, BytesView params, BytesView payload,
                             Millis timeout, const EventOptions& options = {});
   Result<Published> try_publish(std::string_view topic, BytesView params, BytesView payload,
-                                const EventOptions& options = {});
+                                const EventOptions& options = {}) {
+    return publish(topic, params, payload, Millis{0}, options);
+  }
   // An event that waits for its answers: the first, or all. `done` gets them, or the error, once, on
   // any thread and perhaps at once. Returns the request's number.
   std::uint64_t request(std::string_view topic, BytesView params, BytesView payload, Millis timeout,
