@@ -132,7 +132,7 @@ class EventIntake final {
 
   // Registrations whose queue was empty and is not: somebody must take() from it.
   std::vector<RegistrationId> take_runnable() { return std::exchange(runnable_, {}); }
-  const std::vector<RegistrationId>& runnable() const { return runnable_; }
+  bool has_runnable() const { return !runnable_.empty(); }
   // Until it gives nothing: then the registration may become runnable again.
   std::optional<EventBatch> take(RegistrationId id);
   // Whether that is a request whose answer would come too late, to judge by the last one.

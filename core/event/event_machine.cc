@@ -20,6 +20,11 @@ constexpr Millis kLocalRetry{10};  // while a queue that holds back may stop mov
 constexpr std::uint64_t kSystemSeq = 1ULL << 63;
 constexpr std::size_t kSystemWaiting = 1024;  // of them, for a queue that holds back
 
+template <typename T>
+void append(std::vector<T>& to, std::vector<T> more) {
+  for (auto& one : more) to.push_back(std::move(one));
+}
+
 }  // namespace
 
 EventMachine::EventMachine(const Self& self, EventIntake::Watch watch)
@@ -39,6 +44,11 @@ void EventMachine::restart(Incarnation life) {
   sender_.restart(life);
   intake_.restart(life);
   advert_due_ = true;
+}
+
+void EventMachine::close(const Error& why) {
+  closed_ = why;
+  requests_.end_all(why);
 }
 
 // --- Events of this node
@@ -121,16 +131,16 @@ void EventMachine::cancel(EventParcel& parcel, MonoTime now) {
   drop_local(parcel);
 }
 
-std::vector<EventMachine::Waiting> EventMachine::take_waited(MonoTime now, bool all) {
-  std::vector<Waiting> over;
+void EventMachine::end_waits(MonoTime now) {
   std::erase_if(waiting_, [&](Waiting& one) {
-    if (one.parcel->waiting > 0 && now < one.deadline && !all) return false;
+    if (one.parcel->waiting > 0 && now < one.deadline && !closed_) return false;
     if (one.parcel->waiting > 0) cancel(*one.parcel, now);
-    one.published.dropped = one.parcel->dropped;
-    over.push_back(std::move(one));
+    one.published->dropped = one.parcel->dropped;
+    if (closed_) one.published = fail(*closed_);
+    output_.publishes.push_back(std::move(one));
+    collected_ = true;
     return true;
   });
-  return over;
 }
 
 void EventMachine::publish_system(std::string_view topic, BytesView params, const Now& now) {
@@ -165,14 +175,6 @@ Result<void> EventMachine::ask(std::uint64_t number, wire::Event event, const Co
   requests_.open(number, std::move(request));
   resume_due_ = true;  // so that whoever waits for next_timer() learns of the deadline
   return {};
-}
-
-std::vector<OpenRequests::Over> EventMachine::take_over(MonoTime now) {
-  auto over = requests_.take_over();
-  for (const auto& request : over) {
-    if (request.parcel && request.parcel->waiting > 0) cancel(*request.parcel, now);
-  }
-  return over;
 }
 
 Result<const EventMachine::Offered*> EventMachine::answer(Asked& asked, bool failed,
@@ -259,7 +261,7 @@ void EventMachine::remove(RegistrationId id) {
   resume_due_ |= intake_.holds_back() || !local_.empty();
 }
 
-std::optional<EventBatch> EventMachine::run(RegistrationId id, MonoTime now) {
+std::optional<EventBatch> EventMachine::next_batch(RegistrationId id, MonoTime now) {
   for (;;) {
     auto batch = intake_.take(id);
     if (!batch || !intake_.is_late(id, *batch, now)) return batch;
@@ -322,10 +324,22 @@ void EventMachine::receive(const NodeId& from, Incarnation life, BytesView messa
 // --- What follows
 
 void EventMachine::settle(MonoTime now) {
-  for (const auto& change : intake_.take_changes()) apply(change);
-  const auto over = intake_.take_over();
-  ended_.insert(ended_.end(), over.begin(), over.end());
+  if (intake_.has_spent()) {
+    for (const auto& change : intake_.take_changes()) apply(change);
+    append(output_.ended, intake_.take_over());
+  }
   if (intake_.has_requests()) see_to_requests(now);
+}
+
+EventMachine::Output EventMachine::take_output(MonoTime now) {
+  settle(now);
+  output_.requests = requests_.take_over();
+  for (const auto& request : output_.requests) {
+    if (request.parcel && request.parcel->waiting > 0) cancel(*request.parcel, now);
+  }
+  output_.runnable = intake_.take_runnable();
+  collected_ = false;
+  return std::exchange(output_, {});
 }
 
 // Who loses events for want of room, as the events of `$sys.slow`.
@@ -339,23 +353,22 @@ void EventMachine::tell_slow(const Now& now) {
   }
 }
 
-EventMachine::Mail EventMachine::collect(const Now& now) {
+void EventMachine::collect(const Now& now) {
   if (std::exchange(resume_due_, false)) {
     intake_.resume(now.mono);
     resume_local(now.mono);
   }
   tell_slow(now);
-  if (unsettled()) settle(now.mono);
-  Mail mail;
+  settle(now.mono);
   if (std::exchange(advert_due_, false)) {
-    wire::Writer out(mail.advert.emplace());
+    wire::Writer out(output_.advert.emplace());
     encode(out, intake_.advert());
   }
-  mail.control = sender_.take_control();
-  const auto states = intake_.take_control(now.mono);
-  mail.control.insert(mail.control.end(), states.begin(), states.end());
-  mail.sent = sender_.take_over();
-  return mail;
+  append(output_.control, sender_.take_control());
+  append(output_.control, intake_.take_control(now.mono));
+  append(output_.sent, sender_.take_over());
+  end_waits(now.mono);
+  collected_ = true;
 }
 
 void EventMachine::tick(MonoTime now) {
@@ -363,6 +376,7 @@ void EventMachine::tick(MonoTime now) {
   intake_.resume(now);
   if (now >= local_at_) resume_local(now);
   requests_.tick(now);
+  end_waits(now);
 }
 
 MonoTime EventMachine::next_timer() const {

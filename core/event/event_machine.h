@@ -6,9 +6,9 @@
 // many in one thread.
 //
 // To publish: offer(); what that did not serve at once goes on with place(), for which alone the time
-// is needed. After any input there may be something to do, in this order: settle() if unsettled(),
-// take_ended(), take_over(), take_runnable(). In each turn of whoever sends: collect(), then take()
-// until it is empty; tick() at next_timer().
+// is needed. All that comes of inputs leaves as one Output: take_output(), after any of them. In each
+// turn of whoever sends: collect(); tick() at next_timer(). Events themselves stay in their bounded
+// queues until somebody has room: a socket asks for next_frame(), a worker for next_batch().
 #pragma once
 
 #include <algorithm>
@@ -40,18 +40,23 @@ class EventMachine final {
   // Of a payload that goes in pieces. Null: it is made where it is needed.
   using Copy = std::shared_ptr<const Bytes>;
 
-  // A publisher that does not stand and wait. `published.dropped` is right when it is over.
+  // A publisher that does not stand and wait. `published` is right when it is over.
   struct Waiting {
     std::shared_ptr<EventParcel> parcel;
     MonoTime deadline{};
-    Published published{};
+    Result<Published> published{};
     std::function<void(Result<Published>)> done{};  // may be empty
   };
-  // What a turn has for others.
-  struct Mail {
+  // What is to be done by others, and without a lock.
+  struct Output {
+    std::vector<RegistrationId> runnable;      // have a next_batch(), and no worker yet
+    std::vector<RegistrationId> ended;         // their count has run out, and their callbacks too
+    std::vector<OpenRequests::Over> requests;  // that are over
+    // Only after collect() and tick(), so for whoever sends:
+    std::vector<Waiting> publishes;                  // that are over
     std::optional<Bytes> advert;                     // of this node's registrations, if it changed
     std::vector<std::pair<NodeId, Bytes>> control;   // messages for the control lane
-    std::vector<std::shared_ptr<EventParcel>> sent;  // large: to be freed without a lock
+    std::vector<std::shared_ptr<EventParcel>> sent;  // large: to be freed
   };
 
   // `watch`: see EventIntake. Asked for no registration before add() has told its id.
@@ -59,6 +64,8 @@ class EventMachine final {
   // Under another incarnation, knowing no member. What was under way is dropped; registrations, and
   // what waits for their callbacks, stay.
   void restart(Incarnation life);
+  // Ends all requests so, and with the next collect() or tick() the publishes that wait.
+  void close(const Error& why);
 
   // --- Events of this node
   // Numbers the event, whose time, topic, parameters, payload and extras are given, and sends it to
@@ -78,8 +85,6 @@ class EventMachine final {
   // It waits no longer.
   void cancel(EventParcel& parcel, MonoTime now);
   void wait(Waiting waiting) { waiting_.push_back(std::move(waiting)); }
-  // Those that have come to their end, or all.
-  std::vector<Waiting> take_waited(MonoTime now, bool all = false);
   // Headrace's own, for this node's registrations alone. What finds no room in time is dropped.
   void publish_system(std::string_view topic, BytesView params, const Now& now);
   // Nodes that an event there would go to; 0 for what is no topic.
@@ -93,7 +98,6 @@ class EventMachine final {
   Result<void> ask(std::uint64_t number, wire::Event event, const Copy& payload,
                    OpenRequests::Request& request, MonoTime now);
   void forget_request(std::uint64_t number) { requests_.forget(number); }
-  void end_requests(const Error& why) { requests_.end_all(why); }
   // One more answer of a callback that was asked, offered to who asked as if by offer(); null if that
   // is this node, which has it. kUnreachable.
   Result<const Offered*> answer(Asked& asked, bool failed, wire::Event& event);
@@ -101,10 +105,9 @@ class EventMachine final {
   // --- Registrations of this node
   Result<RegistrationId> add(LocalRegistration registration, MonoTime now);
   void remove(RegistrationId id);
-  std::vector<RegistrationId> take_runnable() { return intake_.take_runnable(); }
   // What its callbacks are to be run for: but for requests that nobody waits for any more. Until it gives
   // nothing: then the registration may become runnable again.
-  std::optional<EventBatch> run(RegistrationId id, MonoTime now);
+  std::optional<EventBatch> next_batch(RegistrationId id, MonoTime now);
   void finish(RegistrationId id, EventBatch batch);
   void put_back(RegistrationId id, EventBatch batch) { intake_.put_back(id, std::move(batch)); }
   bool idle() const { return local_.empty() && intake_.idle(); }
@@ -122,13 +125,11 @@ class EventMachine final {
   void refuse_events() { intake_.refuse(); }
 
   // --- What follows
-  bool unsettled() const { return intake_.has_spent() || intake_.has_requests(); }
-  void settle(MonoTime now);
-  // Registrations whose count has run out, and their callbacks too.
-  std::vector<RegistrationId> take_ended() { return std::exchange(ended_, {}); }
-  // Requests that are over; to be told without a lock.
-  bool has_over() const { return requests_.has_over(); }
-  std::vector<OpenRequests::Over> take_over(MonoTime now);
+  bool has_output() const {  // false spares reading the clock
+    return collected_ || intake_.has_spent() || intake_.has_requests() || requests_.has_over() ||
+           intake_.has_runnable();
+  }
+  Output take_output(MonoTime now);
   // Grows with each event that no longer waits, and with what is known of registrations.
   std::uint64_t changes() const {
     return sender_.settled() + local_settled_ + sender_.router().changes();
@@ -139,8 +140,8 @@ class EventMachine final {
     return sender_.has_frames() || sender_.has_control() || intake_.has_control() || resume_due_ ||
            advert_due_ || sender_.slow().due() || intake_.has_slow();
   }
-  Mail collect(const Now& now);
-  std::optional<EventFrameOut> take(MonoTime now) { return sender_.take(now); }
+  void collect(const Now& now);
+  std::optional<EventFrameOut> next_frame(MonoTime now) { return sender_.take(now); }
   void put_back(EventFrameOut frame, MonoTime now) { sender_.put_back(std::move(frame), now); }
   void on_room(const NodeId& node) { sender_.on_room(node); }
   bool all_arrived(MonoTime now) { return sender_.all_arrived(now); }  // see there
@@ -166,6 +167,8 @@ class EventMachine final {
   void place_latest(const Interest& interest, MonoTime now);
   void apply(const LocalRegistrations::Changed& changed);
   void see_to_requests(MonoTime now);
+  void settle(MonoTime now);
+  void end_waits(MonoTime now);
   void tell_slow(const Now& now);
 
   Self self_;
@@ -179,7 +182,9 @@ class EventMachine final {
   std::deque<Local> local_;     // events that its own registrations have no room for
   MonoTime local_at_ = kNever;  // when to try again
   std::vector<Waiting> waiting_;
-  std::vector<RegistrationId> ended_;
+  std::optional<Error> closed_;
+  Output output_;
+  bool collected_ = false;  // something may stand there
   RegistrationId last_id_ = 0;
   bool advert_due_ = false;
   bool resume_due_ = false;

@@ -42,26 +42,32 @@ void EventPlane::tell_changes() {
   if (waiting_ > 0) room_.notify_all();
 }
 
-// Unlocks, then does what may not be done under the lock: workers for the registrations that have
-// become runnable, publishers that wait no longer, the loop if it sleeps over work, and requests that
-// are over.
+// Unlocks after an input, and does what has come of it.
 void EventPlane::leave(Lock& lock) {
-  if (machine_.unsettled()) machine_.settle(hooks_.mono());
-  for (const auto id : machine_.take_ended()) {
-    if (auto at = runners_.extract(id)) hooks_.part_with(std::move(at.mapped()));
+  if (machine_.has_output()) {
+    auto output = machine_.take_output(hooks_.mono());
+    return leave(lock, output);
   }
-  auto over =
-      machine_.has_over() ? machine_.take_over(hooks_.mono()) : std::vector<OpenRequests::Over>();
   tell_changes();
-  const auto runnable = machine_.take_runnable();
-  const bool wake = must_wake();
-  lock.unlock();
-  for (const auto id : runnable) hooks_.schedule(id);
-  if (wake) hooks_.wake();
-  for (auto& [parcel, done, answers] : over) done(std::move(answers));
+  leave_sent(lock);
 }
 
-// The same after an event that went to the lanes of other nodes, and so changed nothing else.
+void EventPlane::leave(Lock& lock, EventMachine::Output& output) {
+  for (const auto id : output.ended) {
+    if (auto at = runners_.extract(id)) hooks_.part_with(std::move(at.mapped()));
+  }
+  tell_changes();
+  const bool wake = must_wake();
+  lock.unlock();
+  for (const auto id : output.runnable) hooks_.schedule(id);
+  if (wake) hooks_.wake();
+  for (auto& one : output.publishes) one.done(std::move(one.published));
+  for (auto& one : output.requests) one.done(std::move(one.answers));
+  if (output.advert) hooks_.registrations_changed(std::move(*output.advert));
+  for (auto& [node, message] : output.control) hooks_.send_control(node, std::move(message));
+}
+
+// Where nothing has changed but, perhaps, the lanes to other nodes.
 void EventPlane::leave_sent(Lock& lock) {
   const bool wake = must_wake();
   lock.unlock();
@@ -161,19 +167,6 @@ void EventPlane::publish_system(std::string_view topic, BytesView params) {
   if (closed_) return;
   machine_.publish_system(topic, params, {hooks_.mono(), hooks_.wall()});
   leave(lock);
-}
-
-// Answers the publishes of publish_async that have come to their end.
-void EventPlane::fulfil(Lock& lock, MonoTime now) {
-  const bool is_closed = closed_;
-  auto over = machine_.take_waited(now, is_closed);
-  if (over.empty()) return;
-  lock.unlock();
-  for (auto& one : over) {
-    one.done(is_closed ? Result<Published>(closed()) : one.published);
-  }
-  over.clear();  // before there is a lock again
-  lock.lock();
 }
 
 std::size_t EventPlane::match_count(std::string_view topic) {

@@ -227,10 +227,10 @@ class EventPlane final : public EventPort {
   bool is_shut() const;
   bool must_wake();
   void tell_changes();
-  bool is_lone(std::uint64_t received) const;
+  bool is_lone(std::uint64_t received, const std::vector<RegistrationId>& runnable) const;
   void leave(Lock& lock);
+  void leave(Lock& lock, EventMachine::Output& output);
   void leave_sent(Lock& lock);
-  void fulfil(Lock& lock, MonoTime now);
   void set_idle(Runner& runner);
   EventIntake::Progress progress(RegistrationId id) const;
   bool run_batch(Runner& runner, EventBatch& batch, MonoTime until);
@@ -239,7 +239,6 @@ class EventPlane final : public EventPort {
   std::optional<std::string> call(Runner& runner, const Event& event, const wire::Event& sent,
                                   const std::shared_ptr<Replier>& replier, bool& told);
   static void act(Runner& runner, const Event& event);
-  void send(const std::vector<std::pair<NodeId, Bytes>>& messages);
 
   const EventPlaneConfig config_;
   const EventPlaneHooks hooks_;

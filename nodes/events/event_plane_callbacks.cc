@@ -120,12 +120,12 @@ void EventPlane::close() {
     if (!runner->running) over_now.push_back(std::move(runner));
   }
   std::erase_if(runners_, [](const auto& entry) { return !entry.second; });
-  machine_.end_requests({Code::kClosed, "the node is closed"});
-  auto over = machine_.take_over(hooks_.mono());
+  machine_.close({Code::kClosed, "the node is closed"});
+  auto output = machine_.take_output(hooks_.mono());
   lock.unlock();
   room_.notify_all();
   back_->close();
-  for (auto& [parcel, done, answers] : over) done(std::move(answers));
+  for (auto& [parcel, done, answers] : output.requests) done(std::move(answers));
 }
 
 void EventPlane::run(RegistrationId id) {
@@ -142,7 +142,7 @@ void EventPlane::run(RegistrationId id) {
   bool more = true;
   auto last = began;
   for (unsigned i = 0; more && i < kTurnBatches; ++i) {
-    auto batch = machine_.run(id, last);
+    auto batch = machine_.next_batch(id, last);
     if (!batch) {
       set_idle(*runner);
       ended_.notify_all();
@@ -163,7 +163,7 @@ void EventPlane::run(RegistrationId id) {
     } else {
       machine_.finish(id, std::move(*batch));
     }
-    if ((asleep_ && machine_.resumes()) || machine_.unsettled()) {
+    if ((asleep_ && machine_.resumes()) || machine_.has_output()) {
       leave(lock);
       lock.lock();
     }

@@ -43,8 +43,12 @@ void EventPlane::receive(const Now& now, const NodeId& from, Incarnation life,
   Lock lock(mutex_);
   const auto received = machine_.intake().counts().received;
   machine_.receive(from, life, message, frame, now);
-  if (is_lone(received)) lone_ = machine_.take_runnable().front();
-  leave(lock);
+  auto output = machine_.take_output(now.mono);
+  if (is_lone(received, output.runnable)) {
+    lone_ = output.runnable.front();
+    output.runnable.clear();
+  }
+  leave(lock, output);
 }
 
 void EventPlane::refuse_events() {
@@ -58,9 +62,9 @@ void EventPlane::held_up(Nanos duration, MonoTime now) {
 }
 
 // Whether one event has come since then, for one registration with quick callbacks.
-bool EventPlane::is_lone(std::uint64_t received) const {
+bool EventPlane::is_lone(std::uint64_t received,
+                         const std::vector<RegistrationId>& runnable) const {
   if (!config_.lone || machine_.intake().counts().received != received + 1) return false;
-  const auto& runnable = machine_.intake().runnable();
   return runnable.size() == 1 && runners_.at(runnable.front())->quick;
 }
 
@@ -68,11 +72,9 @@ void EventPlane::flush(const Emit& emit, std::vector<Bytes> spare) {
   Lock lock(mutex_);
   const Now now{hooks_.mono(), hooks_.wall()};
   machine_.add_spare(std::move(spare));
-  auto mail = machine_.collect(now);
-  fulfil(lock, now.mono);
-  leave(lock);
-  if (mail.advert) hooks_.registrations_changed(std::move(*mail.advert));
-  for (const auto& [node, message] : mail.control) hooks_.send_control(node, message);
+  machine_.collect(now);
+  auto output = machine_.take_output(now.mono);
+  leave(lock, output);
   for (std::size_t sent = 0; sent < kFramesPerFlush; sent += kFramesAtOnce) {
     if (hand_over(emit, now.mono) == Handed::kAll) return;
   }
@@ -83,7 +85,7 @@ EventPlane::Handed EventPlane::hand_over(const Emit& emit, MonoTime now) {
   std::vector<EventFrameOut> frames;
   Lock lock(mutex_);
   while (frames.size() < kFramesAtOnce) {
-    auto frame = machine_.take(now);
+    auto frame = machine_.next_frame(now);
     if (!frame) break;
     frames.push_back(std::move(*frame));
   }
@@ -121,7 +123,6 @@ void EventPlane::on_room(const NodeId& node) {
 void EventPlane::tick(MonoTime now) {
   Lock lock(mutex_);
   machine_.tick(now);
-  fulfil(lock, now);
   leave(lock);
 }
 

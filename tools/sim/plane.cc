@@ -25,11 +25,13 @@ void Plane::restart(Incarnation life) {
   known_.clear();
 }
 
-// What inputs leave to do.
-void Plane::settle(MonoTime now) {
-  if (machine_.unsettled()) machine_.settle(now);
-  for (const auto id : machine_.take_ended()) programs_.erase(id);
-  for (auto& [parcel, done, answers] : machine_.take_over(now)) done(std::move(answers));
+// Does what inputs leave to do, but for what needs the Peer.
+EventMachine::Output Plane::settle(MonoTime now) {
+  auto output = machine_.take_output(now);
+  runnable_.insert(runnable_.end(), output.runnable.begin(), output.runnable.end());
+  for (const auto id : output.ended) programs_.erase(id);
+  for (auto& [parcel, done, answers] : output.requests) done(std::move(answers));
+  return output;
 }
 
 void Plane::add(Wish wish, const Wanted& wanted) {
@@ -100,18 +102,17 @@ void Plane::receive(const Now& now, const NodeId& from, Incarnation life, BytesV
 }
 
 void Plane::flush(Peer& peer, const Now& now, const Emit& emit) {
-  auto mail = machine_.collect(now);
-  machine_.take_waited(now.mono);
-  settle(now.mono);
-  if (mail.advert) peer.set_registrations(now, std::move(*mail.advert));
-  for (auto& [to, message] : mail.control) peer.send_event_control(to, message);
-  while (auto frame = machine_.take(now.mono)) emit(frame->to, std::move(frame->bytes));
+  machine_.collect(now);
+  auto output = settle(now.mono);
+  if (output.advert) peer.set_registrations(now, std::move(*output.advert));
+  for (auto& [to, message] : output.control) peer.send_event_control(to, message);
+  while (auto frame = machine_.next_frame(now.mono)) emit(frame->to, std::move(frame->bytes));
 }
 
 void Plane::tick(MonoTime now) { machine_.tick(now); }
 
 bool Plane::run(RegistrationId id, Nanos took, const Act& act) {
-  auto batch = machine_.run(id, time_.now() - took);  // when they began
+  auto batch = machine_.next_batch(id, time_.now() - took);  // when they began
   if (!batch) return false;
   for (; batch->next < batch->events.size(); ++batch->next) {
     Program& program = programs_.at(id);

@@ -10,6 +10,7 @@
 #include <memory>
 #include <optional>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "core/event/event_machine.h"
@@ -49,7 +50,7 @@ class Plane final : public EventPort {
   MonoTime next_timer() const { return machine_.next_timer(); }
 
   // Workers: one batch of callbacks, which took so long. False if nothing waits: then it is told as runnable again.
-  std::vector<RegistrationId> take_runnable() { return machine_.take_runnable(); }
+  std::vector<RegistrationId> take_runnable() { return std::exchange(runnable_, {}); }
   bool run(RegistrationId id, Nanos took, const Act& act);
 
   // What it holds registered, and what it believes of others.
@@ -64,12 +65,13 @@ class Plane final : public EventPort {
     EventIntake::Progress progress{};
     Nanos last_request{0};  // what it took
   };
-  void settle(MonoTime now);
+  EventMachine::Output settle(MonoTime now);
   void answer(const EventBatch& batch, const Bytes& params, MonoTime now);
 
   const EventQueue& time_;
   std::map<RegistrationId, Program> programs_;
   EventMachine machine_;
+  std::vector<RegistrationId> runnable_;
   std::map<NodeId, std::vector<Interest>> known_;
   std::uint64_t last_request_ = 0;
 };
