@@ -11,12 +11,12 @@
 #include <array>
 #include <charconv>
 #include <cstring>
-#include <mutex>
 #include <string_view>
 #include <utility>
 #include <vector>
 
 #include "transport/interfaces.h"
+#include "transport/mutex.h"
 
 namespace headrace::transport {
 
@@ -36,10 +36,10 @@ struct Watched {
 
 // Descriptors are the process's, and so is this.
 struct Entries {
-  std::mutex mutex;
-  std::vector<Entry> all;
-  std::vector<Watched> sockets;  // from before a fork until after it
-  std::uint64_t last = 0;
+  Mutex mutex;
+  std::vector<Entry> all HEADRACE_GUARDED_BY(mutex);
+  std::vector<Watched> sockets HEADRACE_GUARDED_BY(mutex);  // from before a fork until after it
+  std::uint64_t last HEADRACE_GUARDED_BY(mutex) = 0;
 };
 Entries& entries();
 
@@ -143,20 +143,19 @@ std::vector<Watched> sockets_of(const std::vector<Entry>& all) {
 
 // The sockets are looked up here, as the epoll descriptor is one with the parent's: what that closes
 // before the child has a processor would no longer stand in it.
-void before_fork() {
+void before_fork() HEADRACE_ACQUIRES(entries().mutex) {
   entries().mutex.lock();
-  const auto& all = entries().all;
-  if (std::any_of(all.begin(), all.end(), [](const Entry& entry) { return entry.fd < 0; })) {
-    entries().sockets = sockets_of(all);
+  if (std::ranges::any_of(entries().all, [](const Entry& entry) { return entry.fd < 0; })) {
+    entries().sockets = sockets_of(entries().all);
   }
 }
 
-void in_parent() {
+void in_parent() HEADRACE_RELEASES(entries().mutex) {
   entries().sockets.clear();
   entries().mutex.unlock();
 }
 
-void in_child() {
+void in_child() HEADRACE_RELEASES(entries().mutex) {
   ++detail::fork_count;
   for (const auto& entry : entries().all) {
     if (entry.fd >= 0) ::close(entry.fd);
@@ -184,7 +183,7 @@ Entries& entries() {
 }  // namespace
 
 NotForChildren::NotForChildren(int fd, const Endpoint& at) : number_(0) {
-  const std::lock_guard lock(entries().mutex);
+  const MutexLock lock(entries().mutex);
   number_ = ++entries().last;
   entries().all.push_back({number_, fd, at});
 }
@@ -198,7 +197,7 @@ NotForChildren::NotForChildren(NotForChildren&& other) noexcept
 
 NotForChildren::~NotForChildren() {
   if (number_ == 0) return;
-  const std::lock_guard lock(entries().mutex);
+  const MutexLock lock(entries().mutex);
   std::erase_if(entries().all, [this](const Entry& entry) { return entry.number == number_; });
 }
 

@@ -6,12 +6,12 @@
 #include <algorithm>
 #include <chrono>
 #include <map>
-#include <mutex>
 #include <thread>
 #include <utility>
 
 #include "headrace/limits.h"
 #include "transport/interfaces.h"
+#include "transport/mutex.h"
 #include "transport/thread.h"
 
 namespace headrace::transport {
@@ -56,7 +56,7 @@ struct Names::Shared {
 
   void look_up(const std::string& name) {
     auto hosts = ask(name);
-    const std::lock_guard lock(mutex);
+    const MutexLock lock(mutex);
     auto& known = names[name];
     // An address that was good may still be: servers fail more often than hosts vanish.
     if (!hosts.empty() || !known.hosts) known.hosts = std::move(hosts);
@@ -66,11 +66,11 @@ struct Names::Shared {
     if (answered) answered();
   }
 
-  std::mutex mutex;
-  std::function<void()> answered;  // empty once its owner is gone
+  Mutex mutex;
+  std::function<void()> answered HEADRACE_GUARDED_BY(mutex);  // empty once its owner is gone
   LookUp ask;
-  std::map<std::string, Name> names;
-  std::size_t asking = 0;
+  std::map<std::string, Name> names HEADRACE_GUARDED_BY(mutex);
+  std::size_t asking HEADRACE_GUARDED_BY(mutex) = 0;
 };
 
 Names::Names(std::function<void()> answered, LookUp look_up) : shared_(std::make_shared<Shared>()) {
@@ -79,12 +79,12 @@ Names::Names(std::function<void()> answered, LookUp look_up) : shared_(std::make
 }
 
 Names::~Names() {
-  const std::lock_guard lock(shared_->mutex);
+  const MutexLock lock(shared_->mutex);
   shared_->answered = nullptr;
 }
 
 std::optional<Names::Hosts> Names::addresses(const std::string& name) {
-  const std::lock_guard lock(shared_->mutex);
+  const MutexLock lock(shared_->mutex);
   if (shared_->names.size() >= limits::kMembers && !shared_->names.contains(name)) return Hosts{};
   auto& known = shared_->names[name];
   if (known.due() && shared_->asking < kAtATime) {

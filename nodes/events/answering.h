@@ -5,9 +5,7 @@
 
 #include <atomic>
 #include <memory>
-#include <mutex>
 #include <optional>
-#include <shared_mutex>
 #include <string>
 
 #include "core/event/asked.h"
@@ -15,6 +13,7 @@
 #include "headrace/error.h"
 #include "headrace/node.h"
 #include "transport/forks.h"
+#include "transport/mutex.h"
 
 namespace headrace::runtime {
 
@@ -37,8 +36,8 @@ class WayBack final {
   }  // else the plane is the parent's
 
   const unsigned forks_ = transport::forks();
-  std::shared_mutex mutex_;
-  EventPlane* plane_;
+  transport::SharedMutex mutex_;
+  EventPlane* plane_ HEADRACE_GUARDED_BY(mutex_);
 };
 
 class Answering final : public Replier {
@@ -56,11 +55,11 @@ class Answering final : public Replier {
   void end(const std::optional<std::string>& failure);
 
  private:
-  Result<void> send(BytesView params, BytesView payload, bool failed);
+  Result<void> send(BytesView params, BytesView payload, bool failed) HEADRACE_REQUIRES(mutex_);
 
   const std::shared_ptr<WayBack> back_;
-  std::mutex mutex_;
-  std::shared_ptr<Asked> asked_;  // null: it is over
+  transport::Mutex mutex_;
+  std::shared_ptr<Asked> asked_ HEADRACE_GUARDED_BY(mutex_);  // null: it is over
   std::atomic<bool> kept_{false};
 };
 

@@ -24,7 +24,7 @@ EventPlane::EventPlane(EventPlaneConfig config, EventPlaneHooks hooks)
     : config_(config),
       hooks_(std::move(hooks)),
       machine_({config.self, config.incarnation, config.cluster},
-               [this](RegistrationId id) { return progress(id); }),
+               [this](RegistrationId id) HEADRACE_REQUIRES(mutex_) { return progress(id); }),
       back_(std::make_shared<WayBack>(*this)) {}
 
 EventPlane::~EventPlane() = default;
@@ -58,7 +58,7 @@ void EventPlane::leave(Lock& lock, EventMachine::Output& output) {
   }
   tell_changes();
   const bool wake = must_wake();
-  lock.unlock();
+  lock.unlock(mutex_);
   for (const auto id : output.runnable) hooks_.schedule(id);
   if (wake) hooks_.wake();
   for (auto& one : output.publishes) one.done(std::move(one.published));
@@ -70,7 +70,7 @@ void EventPlane::leave(Lock& lock, EventMachine::Output& output) {
 // Where nothing has changed but, perhaps, the lanes to other nodes.
 void EventPlane::leave_sent(Lock& lock) {
   const bool wake = must_wake();
-  lock.unlock();
+  lock.unlock(mutex_);
   if (wake) hooks_.wake();
 }
 
@@ -126,11 +126,15 @@ Result<std::uint32_t> EventPlane::deliver(Lock& lock, const wire::Event& event,
     ++waiting_;
     const auto deadline = deadline_after(mono_now(), timeout);
     leave(lock);
-    lock.lock();
-    wait_until(room_, lock, deadline, [&] { return parcel->waiting == 0 || closed_; });
+    lock.lock(mutex_);
+    wait_until(room_, lock.native(), deadline,
+               [&]() HEADRACE_REQUIRES(mutex_) { return parcel->waiting == 0 || closed_; });
     --waiting_;
     if (parcel->waiting > 0) machine_.cancel(*parcel, hooks_.mono());
-    if (closed_) return closed();
+    if (closed_) {
+      lock.unlock(mutex_);
+      return closed();
+    }
   }
   const auto dropped = parcel->dropped;
   leave(lock);
@@ -179,8 +183,9 @@ Result<void> EventPlane::wait_listener(std::string_view topic, Millis timeout) {
   const auto deadline = deadline_after(mono_now(), timeout);
   Lock lock(mutex_);
   ++waiting_;
-  const bool heard =
-      wait_until(room_, lock, deadline, [&] { return closed_ || machine_.match_count(topic) > 0; });
+  const bool heard = wait_until(room_, lock.native(), deadline, [&]() HEADRACE_REQUIRES(mutex_) {
+    return closed_ || machine_.match_count(topic) > 0;
+  });
   --waiting_;
   if (closed_) return closed();
   if (heard) return {};

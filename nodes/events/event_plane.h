@@ -24,7 +24,6 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
-#include <mutex>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -39,6 +38,7 @@
 #include "headrace/ids.h"
 #include "headrace/node.h"
 #include "headrace/time.h"
+#include "transport/mutex.h"
 
 namespace headrace::runtime {
 
@@ -200,12 +200,13 @@ class EventPlane final : public EventPort {
     std::atomic<std::uint64_t> declined{0};  // ... by `evaluate`
     std::atomic<std::uint64_t> failed{0};    // ... by an exception
     std::atomic<bool> removed{false};        // no further one may start
-    bool running = false;                    // under the lock, as is the rest
-    bool quick = true;
-    std::array<Nanos, 2> requests{};  // what the last ones took
+    bool running HEADRACE_GUARDED_BY(&EventPlane::mutex_) = false;
+    bool quick HEADRACE_GUARDED_BY(&EventPlane::mutex_) = true;
+    std::array<Nanos, 2> requests
+        HEADRACE_GUARDED_BY(&EventPlane::mutex_){};  // what the last ones took
   };
   friend WayBack;
-  using Lock = std::unique_lock<std::mutex>;
+  using Lock = transport::MutexLock;
   using Copy = EventMachine::Copy;
   using Offered = EventMachine::Offered;
   // What few events have.
@@ -215,24 +216,26 @@ class EventPlane final : public EventPort {
   };
 
   // `retained`: null unless it is to be kept; then a copy of its payload, if there is one.
-  Result<const Offered*> offer(wire::Event& event, Millis timeout, const Copy* retained);
+  Result<const Offered*> offer(wire::Event& event, Millis timeout, const Copy* retained)
+      HEADRACE_REQUIRES(mutex_);
   Prepared prepare(std::string_view topic, BytesView payload, const EventOptions& options);
   Result<std::uint32_t> deliver(Lock& lock, const wire::Event& event, const Offered& offered,
-                                const Copy& payload, Millis timeout);
+                                const Copy& payload, Millis timeout) HEADRACE_RELEASES(mutex_);
   Result<void> answer(Asked& asked, BytesView params, BytesView payload, bool failed);
   void let_go_of(std::shared_ptr<Asked> asked);
   enum class Handed : std::uint8_t { kAll, kSome, kRefused };
   Handed hand_over(const Emit& emit, MonoTime now);
   bool rest();  // before_sleep() without a nap
-  bool is_shut() const;
-  bool must_wake();
-  void tell_changes();
-  bool is_lone(std::uint64_t received, const std::vector<RegistrationId>& runnable) const;
-  void leave(Lock& lock);
-  void leave(Lock& lock, EventMachine::Output& output);
-  void leave_sent(Lock& lock);
-  void set_idle(Runner& runner);
-  EventIntake::Progress progress(RegistrationId id) const;
+  bool is_shut() const HEADRACE_REQUIRES(mutex_);
+  bool must_wake() HEADRACE_REQUIRES(mutex_);
+  void tell_changes() HEADRACE_REQUIRES(mutex_);
+  bool is_lone(std::uint64_t received, const std::vector<RegistrationId>& runnable) const
+      HEADRACE_REQUIRES(mutex_);
+  void leave(Lock& lock) HEADRACE_RELEASES(mutex_);
+  void leave(Lock& lock, EventMachine::Output& output) HEADRACE_RELEASES(mutex_);
+  void leave_sent(Lock& lock) HEADRACE_RELEASES(mutex_);
+  void set_idle(Runner& runner) HEADRACE_REQUIRES(mutex_);
+  EventIntake::Progress progress(RegistrationId id) const HEADRACE_REQUIRES(mutex_);
   bool run_batch(Runner& runner, EventBatch& batch, MonoTime until);
   void run_callback(Runner& runner, const Event& event, const wire::Event& sent,
                     const std::shared_ptr<Asked>& asked);
@@ -243,23 +246,24 @@ class EventPlane final : public EventPort {
   const EventPlaneConfig config_;
   const EventPlaneHooks hooks_;
 
-  mutable std::mutex mutex_;
+  mutable transport::Mutex mutex_;
   // Publishers: something was admitted or dropped. wait_listener: somebody registered.
   std::condition_variable room_;
   std::condition_variable ended_;  // removers: a worker left a registration
-  std::unordered_map<RegistrationId, std::shared_ptr<Runner>> runners_;
-  std::vector<Runner*> busy_;  // whose callbacks run
-  EventMachine machine_;
+  std::unordered_map<RegistrationId, std::shared_ptr<Runner>> runners_ HEADRACE_GUARDED_BY(mutex_);
+  std::vector<Runner*> busy_ HEADRACE_GUARDED_BY(mutex_);  // whose callbacks run
+  EventMachine machine_ HEADRACE_GUARDED_BY(mutex_);
   std::atomic<std::uint64_t> last_request_{0};
   const std::shared_ptr<WayBack> back_;  // of answers to the requests of others
   std::optional<RegistrationId> lone_;  // the loop's own
-  bool asleep_ = false;
+  bool asleep_ HEADRACE_GUARDED_BY(mutex_) = false;
   // Of the loop, or who sends in its place.
   std::size_t sent_ = 0;  // events, since the loop last looked for sleep
   MonoTime few_at_{};     // the last send_few()
-  bool shut_ = false, closed_ = false;
-  std::size_t waiting_ = 0;         // in `room_`
-  std::uint64_t told_changes_ = 0;  // of the machine's
+  bool shut_ HEADRACE_GUARDED_BY(mutex_) = false;
+  bool closed_ HEADRACE_GUARDED_BY(mutex_) = false;
+  std::size_t waiting_ HEADRACE_GUARDED_BY(mutex_) = 0;         // in `room_`
+  std::uint64_t told_changes_ HEADRACE_GUARDED_BY(mutex_) = 0;  // of the machine's
   std::atomic<std::uint64_t> delivered_{0}, failed_{0};
 };
 

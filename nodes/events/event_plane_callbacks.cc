@@ -80,7 +80,9 @@ bool EventPlane::remove_registration(RegistrationId id) {
   lock.lock();
   if (!runner->running) return true;
   const Waiting waiting(runner.get());
-  if (waiting.possible()) wait_until(ended_, lock, kNever, [&] { return !runner->running; });
+  if (waiting.possible())
+    wait_until(ended_, lock.native(), kNever,
+               [&]() HEADRACE_REQUIRES(mutex_) { return !runner->running; });
   return true;
 }
 

@@ -21,13 +21,13 @@ constexpr Millis kAnswerPatience{30'000};
 // --- Answering
 
 void WayBack::close() {
-  const std::unique_lock lock(mutex_);
+  const transport::WriteLock lock(mutex_);
   plane_ = nullptr;
 }
 
 Result<void> WayBack::answer(Asked& asked, BytesView params, BytesView payload, bool failed) {
   if (!leads_home()) return fail(Code::kClosed, "the node is that of the parent process");
-  const std::shared_lock lock(mutex_);
+  const transport::ReadLock lock(mutex_);
   if (plane_ == nullptr) return fail(Code::kClosed, "the node is closed");
   return plane_->answer(asked, params, payload, failed);
 }
@@ -37,10 +37,10 @@ void WayBack::let_go(std::shared_ptr<Asked> asked) {
     new std::shared_ptr<Asked>(std::move(asked));  // never freed, as all of a node in a child
     return;
   }
-  if (const std::shared_lock lock(mutex_); plane_ != nullptr) {
+  if (const transport::ReadLock lock(mutex_); plane_ != nullptr) {
     return plane_->let_go_of(std::move(asked));
   }
-  const std::unique_lock lock(mutex_);
+  const transport::WriteLock lock(mutex_);
   asked->open = 0;  // there is nobody left who could tell
 }
 
@@ -57,7 +57,7 @@ Result<void> Answering::send(BytesView params, BytesView payload, bool failed) {
 Result<void> Answering::reply(const ParamSet& params, BytesView payload) {
   const auto encoded = encode(params);
   if (!encoded) return fail(encoded.error());
-  const std::lock_guard lock(mutex_);
+  const transport::MutexLock lock(mutex_);
   if (asked_) return send(*encoded, payload, false);
   return fail(Code::kClosed, "the request was answered already, or its callback has ended");
 }
@@ -65,7 +65,7 @@ Result<void> Answering::reply(const ParamSet& params, BytesView payload) {
 void Answering::keep() { kept_ = true; }
 
 void Answering::end(const std::optional<std::string>& failure) {
-  const std::lock_guard lock(mutex_);
+  const transport::MutexLock lock(mutex_);
   if (!asked_ || (kept_ && !failure)) return;
   if (failure) {
     static_cast<void>(send({}, BytesView(*failure).substr(0, limits::kErrorBytes), true));

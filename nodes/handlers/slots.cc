@@ -26,7 +26,7 @@ thread_local ThreadRun thread_run;
 void Slots::add(std::vector<std::shared_ptr<RunningJobState>>& runs) {
   std::size_t fresh = 0;
   {
-    const std::lock_guard lock(mutex_);
+    const transport::MutexLock lock(mutex_);
     std::move(runs.begin(), runs.end(), std::back_inserter(waiting_));
     while (working_ + returning_ < parallel_ && fresh < runs.size()) {
       ++working_;
@@ -40,7 +40,7 @@ void Slots::add(std::vector<std::shared_ptr<RunningJobState>>& runs) {
 }
 
 std::deque<std::shared_ptr<RunningJobState>> Slots::withdraw() {
-  const std::lock_guard lock(mutex_);
+  const transport::MutexLock lock(mutex_);
   return std::exchange(waiting_, {});
 }
 
@@ -48,7 +48,7 @@ std::deque<std::shared_ptr<RunningJobState>> Slots::withdraw() {
 // nothing waits behind it.
 std::shared_ptr<RunningJobState> Slots::next(const std::shared_ptr<RunningJobState>& done,
                                              bool& last) {
-  const std::lock_guard lock(mutex_);
+  const transport::MutexLock lock(mutex_);
   if (done) std::erase(running_, done);
   if (waiting_.empty() || ended_ || working_ + returning_ > parallel_) {
     --working_;
@@ -78,7 +78,7 @@ void Slots::work() {
     report_(std::move(ended), urgent);
     if (!workers_.by_program()) continue;
     {
-      const std::lock_guard lock(mutex_);
+      const transport::MutexLock lock(mutex_);
       std::erase(running_, run);
     }
     return workers_.push([self = shared_from_this()] { self->work(); });  // others have their turn
@@ -86,7 +86,7 @@ void Slots::work() {
 }
 
 void Slots::end() {
-  const std::lock_guard lock(mutex_);
+  const transport::MutexLock lock(mutex_);
   ended_ = true;
   for (const auto& run : running_) run->stopping.store(true, std::memory_order_relaxed);
   changed_.notify_all();
@@ -95,12 +95,13 @@ void Slots::end() {
 bool Slots::wait_idle(MonoTime until) {
   const Waiting waiting(this);
   if (!waiting.possible()) return true;
-  std::unique_lock lock(mutex_);
-  return wait_until(changed_, lock, until, [this] { return running_.empty(); });
+  transport::MutexLock lock(mutex_);
+  return wait_until(changed_, lock.native(), until,
+                    [this]() HEADRACE_REQUIRES(mutex_) { return running_.empty(); });
 }
 
 std::vector<std::string> Slots::running() const {
-  const std::lock_guard lock(mutex_);
+  const transport::MutexLock lock(mutex_);
   std::vector<std::string> jobs;
   for (const auto& run : running_) {
     jobs.push_back("job " + run->job->id.hex() + " at " + run->job->topic);
@@ -109,7 +110,7 @@ std::vector<std::string> Slots::running() const {
 }
 
 bool Slots::runs(const JobId& job) const {
-  const std::lock_guard lock(mutex_);
+  const transport::MutexLock lock(mutex_);
   return std::any_of(running_.begin(), running_.end(),
                      [&](const auto& run) { return run->job->id == job; });
 }
@@ -117,7 +118,7 @@ bool Slots::runs(const JobId& job) const {
 Result<void> Slots::lend(const RunningJobState& run) {
   bool runnable = false;
   {
-    const std::lock_guard lock(mutex_);
+    const transport::MutexLock lock(mutex_);
     if (lent_ >= lending_.most) {
       return fail(Code::kFull,
                   "no other job can take the place of the handler that waits for it: " +
@@ -136,9 +137,10 @@ Result<void> Slots::lend(const RunningJobState& run) {
 
 void Slots::take_back(const RunningJobState& run) {
   {
-    std::unique_lock lock(mutex_);
+    transport::MutexLock lock(mutex_);
     ++returning_;
-    wait_until(changed_, lock, kNever, [this] { return ended_ || working_ < parallel_; });
+    wait_until(changed_, lock.native(), kNever,
+               [this]() HEADRACE_REQUIRES(mutex_) { return ended_ || working_ < parallel_; });
     --returning_;
     --lent_;
     ++working_;

@@ -18,7 +18,6 @@
 #include <deque>
 #include <functional>
 #include <memory>
-#include <mutex>
 #include <string>
 #include <vector>
 
@@ -26,6 +25,7 @@
 #include "headrace/time.h"
 #include "nodes/handlers/consumer_entry.h"
 #include "nodes/threads/workers.h"
+#include "transport/mutex.h"
 
 namespace headrace::runtime {
 
@@ -73,13 +73,15 @@ class Slots final : public std::enable_shared_from_this<Slots> {
   const Report report_;
   const unsigned parallel_;
   const Lending lending_;
-  mutable std::mutex mutex_;
+  mutable transport::Mutex mutex_;
   std::condition_variable changed_;
-  std::deque<std::shared_ptr<RunningJobState>> waiting_;   // guarded by mutex_, as the next
-  std::vector<std::shared_ptr<RunningJobState>> running_;  // those that wait for others included
-  unsigned working_ = 0;    // workers inside work(), without those whose handlers wait
-  unsigned lent_ = 0;       // by those
-  unsigned returning_ = 0;  // of which so many want a slot again
+  std::deque<std::shared_ptr<RunningJobState>> waiting_ HEADRACE_GUARDED_BY(mutex_);
+  // Those that wait for others included.
+  std::vector<std::shared_ptr<RunningJobState>> running_ HEADRACE_GUARDED_BY(mutex_);
+  // Workers inside work(), without those whose handlers wait.
+  unsigned working_ HEADRACE_GUARDED_BY(mutex_) = 0;
+  unsigned lent_ HEADRACE_GUARDED_BY(mutex_) = 0;       // by those
+  unsigned returning_ HEADRACE_GUARDED_BY(mutex_) = 0;  // of which so many want a slot again
   std::atomic<bool> ended_{false};
 };
 

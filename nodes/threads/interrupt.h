@@ -15,6 +15,7 @@
 #include "nodes/runtime/clock.h"
 #include "nodes/threads/host_lock.h"
 #include "nodes/threads/lead.h"
+#include "transport/mutex.h"
 
 namespace headrace::runtime {
 
@@ -30,10 +31,10 @@ inline void let_go_to_wait() {
   Lead::give_up();
 }
 
-// What ready() says at the end. kNever: for ever.
+// What ready() says at the end. kNever: for ever. It is asked under the lock, and may require that.
 template <typename Ready>
 bool wait_until(std::condition_variable& changed, std::unique_lock<std::mutex>& lock,
-                MonoTime deadline, Ready ready) {
+                MonoTime deadline, Ready ready) HEADRACE_UNCHECKED {
   if (!ready()) {
     lock.unlock();
     let_go_to_wait();

@@ -19,7 +19,7 @@ thread_local const Workers* employer = nullptr;
 bool Workers::on_worker() const { return employer == this; }
 
 Result<Workers::Reservation> Workers::reserve(std::size_t threads) {
-  const std::lock_guard lock(mutex_);
+  const transport::MutexLock lock(mutex_);
   *reserved_ += threads;
   Reservation reservation(this,
                           [reserved = reserved_, threads](const void*) { *reserved -= threads; });
@@ -51,7 +51,7 @@ void Workers::push(std::vector<Task>& tasks) {
   }
   std::size_t idle = 0;
   {
-    const std::lock_guard lock(mutex_);
+    const transport::MutexLock lock(mutex_);
     if (!closed_) std::move(tasks.begin(), tasks.end(), std::back_inserter(tasks_));
     idle = full() ? 0 : idle_;
     call_watch();
@@ -64,7 +64,7 @@ void Workers::push(Task task) {
   if (by_program()) return own_loop_->push([this, task = std::move(task)] { run_as(task); });
   std::size_t idle = 0;
   {
-    const std::lock_guard lock(mutex_);
+    const transport::MutexLock lock(mutex_);
     if (!closed_) tasks_.push_back(std::move(task));
     idle = full() ? 0 : idle_;
     call_watch();
@@ -93,12 +93,14 @@ void Workers::run_as(const Task& task) const {
 
 void Workers::run() {
   employer = this;
-  std::unique_lock lock(mutex_);
-  const auto called = [this] { return closed_ || (!tasks_.empty() && !full()); };
+  transport::MutexLock lock(mutex_);
+  const auto called = [this]() HEADRACE_REQUIRES(mutex_) {
+    return closed_ || (!tasks_.empty() && !full());
+  };
   for (;;) {
     if (!called()) {
       ++idle_;
-      work_.wait(lock, called);
+      work_.wait(lock.native(), called);
       --idle_;
     }
     if (closed_) return;
@@ -133,12 +135,14 @@ void Workers::call_watch() {
 }
 
 void Workers::watch() {
-  std::unique_lock lock(mutex_);
+  transport::MutexLock lock(mutex_);
   while (!closed_) {
-    watched_.wait(lock, [this] { return closed_ || watches_; });
+    watched_.wait(lock.native(),
+                  [this]() HEADRACE_REQUIRES(mutex_) { return closed_ || watches_; });
     while (!closed_ && crowded()) {
       for (Turn* turn : turns_) turn->seen = true;
-      watched_.wait_for(lock, kLong, [this] { return closed_; });
+      watched_.wait_for(lock.native(), kLong,
+                        [this]() HEADRACE_REQUIRES(mutex_) { return closed_; });
       for (Turn* turn : turns_) {
         if (turn->seen && !turn->replaced && crowded()) replace(*turn);
       }
@@ -160,12 +164,14 @@ bool Workers::close(MonoTime until) {
   std::deque<Task> dropped;
   std::vector<std::thread> threads;
   {
-    std::unique_lock lock(mutex_);
+    transport::MutexLock lock(mutex_);
     closed_ = true;
     dropped.swap(tasks_);
     work_.notify_all();
     watched_.notify_all();
-    if (!wait_until(left_, lock, until, [this] { return turns_.empty(); })) return false;
+    if (!wait_until(left_, lock.native(), until,
+                    [this]() HEADRACE_REQUIRES(mutex_) { return turns_.empty(); }))
+      return false;
     threads.swap(threads_);
     if (watcher_.joinable()) threads.push_back(std::move(watcher_));
   }

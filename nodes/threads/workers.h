@@ -14,7 +14,6 @@
 #include <deque>
 #include <functional>
 #include <memory>
-#include <mutex>
 #include <thread>
 #include <vector>
 
@@ -22,6 +21,7 @@
 #include "headrace/time.h"
 #include "nodes/threads/own_loop.h"
 #include "nodes/threads/signal_mask.h"
+#include "transport/mutex.h"
 
 namespace headrace::runtime {
 
@@ -66,29 +66,29 @@ class Workers final {
   void run_as(const Task& task) const;
   void run();
   void watch();
-  void call_watch();
-  void replace(Turn& turn);
-  Result<void> start_missing();
-  bool full() const;
-  bool crowded() const { return !tasks_.empty() && full(); }
+  void call_watch() HEADRACE_REQUIRES(mutex_);
+  void replace(Turn& turn) HEADRACE_REQUIRES(mutex_);
+  Result<void> start_missing() HEADRACE_REQUIRES(mutex_);
+  bool full() const HEADRACE_REQUIRES(mutex_);
+  bool crowded() const HEADRACE_REQUIRES(mutex_) { return !tasks_.empty() && full(); }
   void wake(std::size_t tasks, std::size_t idle);
 
   const std::size_t stand_ins_;
   const SignalMask signals_;
   OwnLoop* const own_loop_;
-  std::mutex mutex_;
+  transport::Mutex mutex_;
   std::condition_variable work_, watched_, left_;
-  std::deque<Task> tasks_;  // all guarded by mutex_
-  std::vector<std::thread> threads_;
-  std::thread watcher_;
-  bool watches_ = false;
-  std::vector<Turn*> turns_;
-  std::size_t replaced_ = 0;  // of these
-  std::size_t idle_ = 0;
+  std::deque<Task> tasks_ HEADRACE_GUARDED_BY(mutex_);
+  std::vector<std::thread> threads_ HEADRACE_GUARDED_BY(mutex_);
+  std::thread watcher_ HEADRACE_GUARDED_BY(mutex_);
+  bool watches_ HEADRACE_GUARDED_BY(mutex_) = false;
+  std::vector<Turn*> turns_ HEADRACE_GUARDED_BY(mutex_);
+  std::size_t replaced_ HEADRACE_GUARDED_BY(mutex_) = 0;  // of these
+  std::size_t idle_ HEADRACE_GUARDED_BY(mutex_) = 0;
   const std::shared_ptr<std::atomic<std::size_t>> reserved_ =
       std::make_shared<std::atomic<std::size_t>>(0);
-  unsigned next_name_;
-  bool closed_ = false;
+  unsigned next_name_ HEADRACE_GUARDED_BY(mutex_);
+  bool closed_ HEADRACE_GUARDED_BY(mutex_) = false;
 };
 
 }  // namespace headrace::runtime
