@@ -4,6 +4,8 @@
 // One thread. Cost: O(1) to add what waits for the newest commit, which is the rule.
 #pragma once
 
+#include <array>
+#include <cstddef>
 #include <deque>
 #include <utility>
 
@@ -18,8 +20,9 @@ class AfterQueue final {
   // Calls use(thing) for each whose time has come.
   template <typename Use>
   void pass(const After& reached, Use&& use) {
-    const auto pass_from = [&](std::deque<Waiting>& queue, CommitNumber After::*level) {
-      while (!queue.empty() && queue.front().after.*level <= reached.*level) {
+    for (std::size_t level = 0; level < kCommitLevels; ++level) {
+      auto& queue = queues_[level];
+      while (!queue.empty() && queue.front().commit(level) <= reached.levels()[level]) {
         Waiting first = std::move(queue.front());
         queue.pop_front();
         if (first.after.met(reached)) {
@@ -28,21 +31,19 @@ class AfterQueue final {
           insert(std::move(first), reached);
         }
       }
-    };
-    pass_from(written_, &After::written);
-    pass_from(synced_, &After::synced);
+    }
   }
   template <typename If>
   void erase_if(If&& match) {
-    for (auto* queue : {&written_, &synced_}) {
-      std::erase_if(*queue, [&](const Waiting& waiting) { return match(waiting.thing); });
+    for (auto& queue : queues_) {
+      std::erase_if(queue, [&](const Waiting& waiting) { return match(waiting.thing); });
     }
   }
   // Empties it.
   template <typename Use>
   void drain(Use&& use) {
-    for (auto* queue : {&written_, &synced_}) {
-      for (auto& waiting : std::exchange(*queue, {})) use(std::move(waiting.thing));
+    for (auto& queue : queues_) {
+      for (auto& waiting : std::exchange(queue, {})) use(std::move(waiting.thing));
     }
   }
 
@@ -50,20 +51,22 @@ class AfterQueue final {
   struct Waiting {
     After after;
     Thing thing;
+
+    CommitNumber commit(std::size_t level) const { return after.levels()[level]; }
   };
 
-  // Behind all that wait for the same commit. What waits at both levels stands in line for one of them,
-  // and for the other when that is reached.
+  // Behind all that wait for the same commit. What waits at several levels stands in line for the
+  // strongest, and for the next when that is reached.
   void insert(Waiting waiting, const After& reached = {}) {
-    const bool sync = waiting.after.synced > reached.synced;
-    auto& queue = sync ? synced_ : written_;
-    const auto level = sync ? &After::synced : &After::written;
+    auto level = kCommitLevels - 1;
+    while (level > 0 && waiting.commit(level) <= reached.levels()[level]) --level;
+    auto& queue = queues_[level];
     auto at = queue.end();
-    while (at != queue.begin() && std::prev(at)->after.*level > waiting.after.*level) --at;
+    while (at != queue.begin() && std::prev(at)->commit(level) > waiting.commit(level)) --at;
     queue.insert(at, std::move(waiting));
   }
 
-  std::deque<Waiting> written_, synced_;  // by commit
+  std::array<std::deque<Waiting>, kCommitLevels> queues_;  // each by commit
 };
 
 }  // namespace headrace

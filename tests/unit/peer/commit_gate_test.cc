@@ -37,6 +37,34 @@ TEST_CASE("What waits for nothing or for memory leaves at once, in order") {
   CHECK(release(gate).empty());
 }
 
+TEST_CASE("What waits at all levels leaves with the last of them, in whatever order they come") {
+  const auto at = [](std::size_t level, CommitNumber commit) {
+    auto levels = After{}.levels();
+    levels.at(level) = commit;
+    return std::bit_cast<After>(levels);
+  };
+  std::vector<std::size_t> order;
+  After all;
+  for (std::size_t level = 0; level < kCommitLevels; ++level) {
+    order.push_back(level);
+    all.join(at(level, 9));
+  }
+  all.limit(5);
+  do {
+    CommitGate gate;
+    gate.add(control("all"), all);
+    for (const auto level : order) gate.add(control(std::to_string(level)), at(level, 5));
+    for (const auto level : order) {
+      gate.reach(at(level, 4));
+      CHECK(release(gate).empty());
+      gate.reach(at(level, 5));
+      Texts due{std::to_string(level)};
+      if (level == order.back()) due.push_back("all");
+      CHECK_THAT(release(gate), Catch::UnorderedEquals(due));
+    }
+  } while (std::next_permutation(order.begin(), order.end()));
+}
+
 TEST_CASE("An action leaves when its commit has reached its level, no earlier") {
   CommitGate gate;
   gate.add(control("os"), written(5));
