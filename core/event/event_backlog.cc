@@ -6,7 +6,7 @@
 
 namespace headrace {
 
-EventParcel::EventParcel(const wire::Event& source, std::shared_ptr<const Bytes> shared)
+EventParcel::EventParcel(const wire::EventMessage& source, std::shared_ptr<const Bytes> shared)
     : payload(std::move(shared)), event(source) {
   if (payload) event.payload = {};
   BytesView* const parts[] = {&event.topic, &event.params, &event.payload, &event.extras};

@@ -23,7 +23,7 @@ namespace headrace {
 // An event with memory of its own, for those destinations where it has to wait.
 struct EventParcel {
   // `shared`: a copy of the payload, if there is one; else it is made here.
-  explicit EventParcel(const wire::Event& source, std::shared_ptr<const Bytes> shared = {});
+  explicit EventParcel(const wire::EventMessage& source, std::shared_ptr<const Bytes> shared = {});
   EventParcel(const EventParcel&) = delete;
   EventParcel& operator=(const EventParcel&) = delete;
 
@@ -33,7 +33,7 @@ struct EventParcel {
 
   Bytes bytes;
   std::shared_ptr<const Bytes> payload;
-  wire::Event event;          // looks into these
+  wire::EventMessage event;   // looks into these
   std::uint32_t waiting = 0;  // destinations for which its publisher waits
   std::uint32_t dropped = 0;  // ... and that it will not go to
   std::uint32_t lanes = 0;    // that hold it while no publisher waits

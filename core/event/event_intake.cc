@@ -89,7 +89,7 @@ const EventIntake::Audience& EventIntake::audience(std::string_view topic, unsig
 
 // Which of those that are offered the event act on it.
 void EventIntake::evaluate(const Audience& audience, const EventOrigin& origin,
-                           const wire::Event& event, MonoTime now) {
+                           const wire::EventMessage& event, MonoTime now) {
   if (origin.node != publisher_ || publisher_hex_.empty()) {
     publisher_ = origin.node;
     publisher_hex_ = origin.node.hex();
@@ -142,7 +142,7 @@ void EventIntake::end_if_over(RegistrationId id) {
   over_.push_back(id);
 }
 
-EventIntake::Placed EventIntake::place(const EventOrigin& origin, const wire::Event& event,
+EventIntake::Placed EventIntake::place(const EventOrigin& origin, const wire::EventMessage& event,
                                        Millis timeout, MonoTime now) {
   patience_ = timeout == Millis{0}
                   ? Nanos{-1}
@@ -152,7 +152,8 @@ EventIntake::Placed EventIntake::place(const EventOrigin& origin, const wire::Ev
 }
 
 EventIntake::Placed EventIntake::place(const Audience& audience, const EventOrigin& origin,
-                                       const wire::Event& event, std::size_t left, MonoTime now) {
+                                       const wire::EventMessage& event, std::size_t left,
+                                       MonoTime now) {
   if (audience.takers.empty()) return Placed::kUnwanted;
   if (!audience.simple) evaluate(audience, origin, event, now);
   const auto placed = push(audience.simple ? audience.takers : acting_, origin, event, left, now);
@@ -164,7 +165,8 @@ EventIntake::Placed EventIntake::place(const Audience& audience, const EventOrig
 
 // Into the queues of those that act on it. kNoRoom: into none.
 EventIntake::Placed EventIntake::push(const std::vector<Taker*>& takers, const EventOrigin& origin,
-                                      const wire::Event& event, std::size_t left, MonoTime now) {
+                                      const wire::EventMessage& event, std::size_t left,
+                                      MonoTime now) {
   // Most events are for one registration, and follow another one of their frame there.
   if (takers.size() == 1 && takers.front()->queue.join(origin, event)) {
     ++takers.front()->use.taken;
@@ -294,7 +296,7 @@ bool EventIntake::take_in(Source& source, Pending& pending, MonoTime now) {
     const auto fields = in.array(kFieldsMax);
     const auto kind = in.u64();
     const bool is_event = kind == number(wire::Kind::kEvent);
-    wire::Event event;
+    wire::EventMessage event;
     if (is_event) {
       decode(in, fields, event);
     } else {
@@ -324,7 +326,7 @@ bool EventIntake::take_in(Source& source, Pending& pending, MonoTime now) {
 }
 
 // One whose payload came in pieces. False if there is no room for it.
-bool EventIntake::take_whole(Source& source, const EventOrigin& origin, wire::Event event,
+bool EventIntake::take_whole(Source& source, const EventOrigin& origin, wire::EventMessage event,
                              MonoTime now) {
   if (!source.whole) {
     source.window.report();
@@ -345,8 +347,8 @@ bool EventIntake::take_whole(Source& source, const EventOrigin& origin, wire::Ev
 }
 
 // False if there is no room for it.
-bool EventIntake::take_event(Source& source, const EventOrigin& origin, const wire::Event& event,
-                             std::size_t left, MonoTime now) {
+bool EventIntake::take_event(Source& source, const EventOrigin& origin,
+                             const wire::EventMessage& event, std::size_t left, MonoTime now) {
   const bool special = !event.extras.empty();
   if (special && take_answer(origin, event)) return true;
   const auto placed = special ? place_special(origin, event, left, now)
@@ -396,7 +398,7 @@ void EventIntake::drop_unfinished(Source& source) {
   source.blobs.clear();
 }
 
-void EventIntake::answer_gone(Source& source, const wire::Event& event) {
+void EventIntake::answer_gone(Source& source, const wire::EventMessage& event) {
   ++counts_.unwanted;
   auto& told = source.told_gone;
   if (told.size() >= limits::kGoneTold) told.clear();

@@ -84,7 +84,7 @@ class EventIntake final {
   // To a request of this node.
   struct Answered {
     EventOrigin origin;  // keeps what `event` looks into
-    wire::Event event;
+    wire::EventMessage event;
     wire::EventExtras::Answer answer;
   };
 
@@ -110,7 +110,8 @@ class EventIntake final {
 
   // An event of this node itself, whose publisher waits so long; if not at all, those get it that have
   // room.
-  Placed place(const EventOrigin& origin, const wire::Event& event, Millis timeout, MonoTime now);
+  Placed place(const EventOrigin& origin, const wire::EventMessage& event, Millis timeout,
+               MonoTime now);
 
   // From other nodes.
   // `now.wall`: by the sender's clock, as far as that is known.
@@ -232,36 +233,37 @@ class EventIntake final {
   void resize(Source& source, MonoTime now);
   void forget_gone();
   const Audience& audience(std::string_view topic, unsigned depth);
-  void evaluate(const Audience& audience, const EventOrigin& origin, const wire::Event& event,
-                MonoTime now);
+  void evaluate(const Audience& audience, const EventOrigin& origin,
+                const wire::EventMessage& event, MonoTime now);
   void count(const Audience& audience, MonoTime now);
   void count_dropped(Taker& taker, std::uint64_t events);
   void spend(RegistrationId id);
   void end_if_over(RegistrationId id);
   // `left`: bytes of the frame from there on.
-  Placed place(const Audience& audience, const EventOrigin& origin, const wire::Event& event,
+  Placed place(const Audience& audience, const EventOrigin& origin, const wire::EventMessage& event,
                std::size_t left, MonoTime now);
   Placed push(const std::vector<Taker*>& takers, const EventOrigin& origin,
-              const wire::Event& event, std::size_t left, MonoTime now);
-  Placed place_special(const EventOrigin& origin, const wire::Event& event, std::size_t left,
+              const wire::EventMessage& event, std::size_t left, MonoTime now);
+  Placed place_special(const EventOrigin& origin, const wire::EventMessage& event, std::size_t left,
                        MonoTime now);
-  Placed place_request(const EventOrigin& origin, const wire::Event& event,
+  Placed place_request(const EventOrigin& origin, const wire::EventMessage& event,
                        const wire::EventExtras& extras, MonoTime now);
   static Nanos to_patience(std::uint64_t millis);
-  Nanos age(const EventOrigin& origin, const wire::Event& event, MonoTime now) const;
-  Placed place_latest(const EventOrigin& origin, const wire::Event& event, RegistrationId id,
+  Nanos age(const EventOrigin& origin, const wire::EventMessage& event, MonoTime now) const;
+  Placed place_latest(const EventOrigin& origin, const wire::EventMessage& event, RegistrationId id,
                       MonoTime now);
-  bool take_answer(const EventOrigin& origin, const wire::Event& event);
+  bool take_answer(const EventOrigin& origin, const wire::EventMessage& event);
   void take_in(Source& source, MonoTime now);
   bool take_in(Source& source, Pending& pending, MonoTime now);
-  bool take_event(Source& source, const EventOrigin& origin, const wire::Event& event,
+  bool take_event(Source& source, const EventOrigin& origin, const wire::EventMessage& event,
                   std::size_t left, MonoTime now);
-  bool take_whole(Source& source, const EventOrigin& origin, wire::Event event, MonoTime now);
+  bool take_whole(Source& source, const EventOrigin& origin, wire::EventMessage event,
+                  MonoTime now);
   void take_piece(Source& source, const wire::BlobPiece& piece, MonoTime now);
   bool make_room(const Source& source, std::size_t bytes);
   void drop_idle(MonoTime now);
   void drop_unfinished(Source& source);
-  void answer_gone(Source& source, const wire::Event& event);
+  void answer_gone(Source& source, const wire::EventMessage& event);
   void registrations_changed();
 
   Incarnation self_;
@@ -275,7 +277,7 @@ class EventIntake final {
   std::vector<Source*> watched_;  // whose window may have something to say
   std::vector<RegistrationId> runnable_;
   std::vector<std::pair<NodeId, Bytes>> control_;
-  std::vector<std::vector<wire::Event>> spare_;  // memory of finished batches
+  std::vector<std::vector<wire::EventMessage>> spare_;  // memory of finished batches
   bool touched_ = false;
   bool refuses_ = false;
   std::size_t senders_ = 0;      // sources that sent events since then

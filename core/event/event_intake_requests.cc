@@ -23,8 +23,9 @@ Nanos EventIntake::to_patience(std::uint64_t millis) {
 }
 
 // One with extras.
-EventIntake::Placed EventIntake::place_special(const EventOrigin& origin, const wire::Event& event,
-                                               std::size_t left, MonoTime now) {
+EventIntake::Placed EventIntake::place_special(const EventOrigin& origin,
+                                               const wire::EventMessage& event, std::size_t left,
+                                               MonoTime now) {
   wire::EventExtras extras;
   decode_extras(event.extras, extras);
   if (extras.latest != 0) return place_latest(origin, event, extras.latest, now);
@@ -40,8 +41,9 @@ EventIntake::Placed EventIntake::place_special(const EventOrigin& origin, const 
 
 // The publisher has decided that it is offered the event; whether it still stands there, and has had
 // nothing newer, shows here.
-EventIntake::Placed EventIntake::place_latest(const EventOrigin& origin, const wire::Event& event,
-                                              RegistrationId id, MonoTime now) {
+EventIntake::Placed EventIntake::place_latest(const EventOrigin& origin,
+                                              const wire::EventMessage& event, RegistrationId id,
+                                              MonoTime now) {
   const auto standing = registrations_.offered(event.topic, 0);
   if (!standing || !std::binary_search(standing->begin(), standing->end(), id)) {
     return Placed::kTaken;
@@ -54,7 +56,8 @@ EventIntake::Placed EventIntake::place_latest(const EventOrigin& origin, const w
 
 // How long an event has waited for this process to go on. If the clocks of two nodes don't agree, it is
 // at most that long.
-Nanos EventIntake::age(const EventOrigin& origin, const wire::Event& event, MonoTime now) const {
+Nanos EventIntake::age(const EventOrigin& origin, const wire::EventMessage& event,
+                       MonoTime now) const {
   const auto at = sources_.find(origin.node);
   if (at == sources_.end() || now - kCatchUp > held_up_at_) return Nanos{0};
   const Nanos there = now.time_since_epoch() + at->second->clock;
@@ -62,7 +65,8 @@ Nanos EventIntake::age(const EventOrigin& origin, const wire::Event& event, Mono
 }
 
 // The queues that take a request share an Asked, which tells when none of them has it any more.
-EventIntake::Placed EventIntake::place_request(const EventOrigin& origin, const wire::Event& event,
+EventIntake::Placed EventIntake::place_request(const EventOrigin& origin,
+                                               const wire::EventMessage& event,
                                                const wire::EventExtras& extras, MonoTime now) {
   const Asker asker{origin.node, origin.life, extras.request};
   const auto asked = std::make_shared<Asked>(asker, unanswered_);
@@ -73,7 +77,7 @@ EventIntake::Placed EventIntake::place_request(const EventOrigin& origin, const 
   }
   EventOrigin own = origin;
   own.asked = asked;
-  wire::Event copy = event;
+  wire::EventMessage copy = event;
   if (event.payload.size() <= limits::kChunkBytes) {
     // In memory of its own, so that a queue is not charged for the whole frame. Larger ones have it.
     const auto parcel = std::make_shared<const EventParcel>(event);
@@ -106,7 +110,7 @@ void EventIntake::pass_over(RegistrationId id, const EventBatch& batch) {
 }
 
 // False if it is none.
-bool EventIntake::take_answer(const EventOrigin& origin, const wire::Event& event) {
+bool EventIntake::take_answer(const EventOrigin& origin, const wire::EventMessage& event) {
   wire::EventExtras extras;
   if (!decode_extras(event.extras, extras) || extras.answer.request == 0) return false;
   answers_.push_back({origin, event, extras.answer});

@@ -95,7 +95,7 @@ void EventLane::close(Frame& frame) {
   frame.open = false;
 }
 
-BytesView EventLane::add(const wire::Event& event) {
+BytesView EventLane::add(const wire::EventMessage& event) {
   Frame& frame = this->frame(cost(event));
   const auto begin = frame.end;
   char* const at = frame.bytes.data() + begin;
@@ -150,7 +150,7 @@ bool EventLane::admits_next(MonoTime now) {
 
 std::optional<EventWaiting> EventLane::add_next() {
   EventWaiting& next = backlog_.next();
-  wire::Event event = next.parcel->event;
+  wire::EventMessage event = next.parcel->event;
   event.extras = next.extras;
   if (in_pieces(event)) {
     if (next.sent < event.payload.size()) {

@@ -33,11 +33,11 @@ struct EventFrameOut {
 
 class EventLane final {
  public:
-  static bool in_pieces(const wire::Event& event) {
+  static bool in_pieces(const wire::EventMessage& event) {
     return event.payload.size() > limits::kChunkBytes;
   }
   // The most that an event takes from a window, but for those in pieces.
-  static std::size_t cost(const wire::Event& event) { return wire::encoded_bound(event); }
+  static std::size_t cost(const wire::EventMessage& event) { return wire::encoded_bound(event); }
 
   // `spare`: memory for frames, of all lanes.
   EventLane(const wire::FrameHead& head, std::vector<Bytes>& spare);
@@ -63,7 +63,7 @@ class EventLane final {
   }
   // `event` must fit. Returns the encoded message, for add_encoded() of other lanes, until the next
   // call.
-  BytesView add(const wire::Event& event);
+  BytesView add(const wire::EventMessage& event);
   void add_encoded(BytesView message);
 
   // Puts an event behind those of its topic that wait. It must be one in pieces, or lines_up() say

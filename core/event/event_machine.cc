@@ -53,14 +53,15 @@ void EventMachine::close(const Error& why) {
 
 // --- Events of this node
 
-Result<const EventMachine::Offered*> EventMachine::offer(wire::Event& event, Millis timeout) {
+Result<const EventMachine::Offered*> EventMachine::offer(wire::EventMessage& event,
+                                                         Millis timeout) {
   if (is_system_topic(event.topic)) {
     return fail(Code::kForbidden, "only Headrace publishes to $sys and below; use another topic");
   }
   return sender_.offer(event, timeout);
 }
 
-std::shared_ptr<EventParcel> EventMachine::place(wire::Event event, const Offered& offered,
+std::shared_ptr<EventParcel> EventMachine::place(wire::EventMessage event, const Offered& offered,
                                                  const Copy& payload, Millis timeout,
                                                  MonoTime now) {
   event.extras = offered.local_extras;
@@ -146,7 +147,7 @@ void EventMachine::end_waits(MonoTime now) {
 void EventMachine::publish_system(std::string_view topic, BytesView params, const Now& now) {
   const auto route = system_.route(topic);
   if (!route || route->reach(self_.node) == 0) return;
-  const wire::Event event{
+  const wire::EventMessage event{
       kSystemSeq | ++system_seq_, now.wall, topic, route->depth, params, {}, 0, {}};
   const auto parcel = std::make_shared<EventParcel>(event);
   if (local_.size() >= kSystemWaiting) parcel->timeout = Millis{0};
@@ -155,7 +156,7 @@ void EventMachine::publish_system(std::string_view topic, BytesView params, cons
 
 // --- Requests
 
-Result<void> EventMachine::ask(std::uint64_t number, wire::Event event, const Copy& payload,
+Result<void> EventMachine::ask(std::uint64_t number, wire::EventMessage event, const Copy& payload,
                                OpenRequests::Request& request, MonoTime now) {
   if (requests_.full()) {
     return fail(Code::kFull, std::to_string(limits::kOpenRequests) +
@@ -178,7 +179,7 @@ Result<void> EventMachine::ask(std::uint64_t number, wire::Event event, const Co
 }
 
 Result<const EventMachine::Offered*> EventMachine::answer(Asked& asked, bool failed,
-                                                          wire::Event& event) {
+                                                          wire::EventMessage& event) {
   const auto& [node, life, request] = asked.asker;
   wire::EventExtras extras;
   extras.answer = {request, --asked.open == 0, false, failed};
@@ -210,7 +211,7 @@ void EventMachine::see_to_requests(MonoTime now) {
       continue;
     }
     const auto encoded = encode_extras(extras);
-    wire::Event event{0, {}, {}, 0, {}, {}, 0, encoded};
+    wire::EventMessage event{0, {}, {}, 0, {}, {}, 0, encoded};
     const auto* offered = sender_.offer_to(node, life, event);
     if (offered != nullptr && !offered->without_room.empty()) {
       place(event, *offered, {}, kPublishTimeout, now);
@@ -246,7 +247,7 @@ Result<RegistrationId> EventMachine::add(LocalRegistration registration, MonoTim
 // What this node itself has retained. The others send theirs when they hear of the registration.
 void EventMachine::place_latest(const Interest& interest, MonoTime now) {
   for (const auto& retained : sender_.latest_for(interest)) {
-    wire::Event event = retained->event;
+    wire::EventMessage event = retained->event;
     wire::EventExtras extras;
     decode_extras(event.extras, extras);
     extras.latest = interest.latest;

@@ -71,17 +71,19 @@ class EventMachine final {
   // Numbers the event, whose time, topic, parameters, payload and extras are given, and sends it to
   // all nodes that have room. The answer stands until the next offer. kInvalid, kForbidden: `$sys`.
   // `timeout` as in place().
-  Result<const Offered*> offer(wire::Event& event, Millis timeout);
+  Result<const Offered*> offer(wire::EventMessage& event, Millis timeout);
   // Keeps the event that was offered last as the last one of its topic.
-  void retain(const wire::Event& event, Copy payload) { sender_.retain(event, std::move(payload)); }
-  Published published(const wire::Event& event, const Offered& offered) const {
+  void retain(const wire::EventMessage& event, Copy payload) {
+    sender_.retain(event, std::move(payload));
+  }
+  Published published(const wire::EventMessage& event, const Offered& offered) const {
     return {EventId::from_halves(id_base_, event.seq), offered.destinations, 0};
   }
   // For the destinations that offer() did not serve: this node, and those without room. The parcel
   // says for how many the event is `waiting`, and how many have `dropped` it. `timeout`: how long its
   // publisher waits; 0, or kForever, is possible.
-  std::shared_ptr<EventParcel> place(wire::Event event, const Offered& offered, const Copy& payload,
-                                     Millis timeout, MonoTime now);
+  std::shared_ptr<EventParcel> place(wire::EventMessage event, const Offered& offered,
+                                     const Copy& payload, Millis timeout, MonoTime now);
   // It waits no longer.
   void cancel(EventParcel& parcel, MonoTime now);
   void wait(Waiting waiting) { waiting_.push_back(std::move(waiting)); }
@@ -95,12 +97,12 @@ class EventMachine final {
   // --- Requests
   // As offer() and place(), for an event whose extras name the request; `request` says `all`,
   // `deadline` and `done`, and is left alone if there is an error. kFull, kNotFound.
-  Result<void> ask(std::uint64_t number, wire::Event event, const Copy& payload,
+  Result<void> ask(std::uint64_t number, wire::EventMessage event, const Copy& payload,
                    OpenRequests::Request& request, MonoTime now);
   void forget_request(std::uint64_t number) { requests_.forget(number); }
   // One more answer of a callback that was asked, offered to who asked as if by offer(); null if that
   // is this node, which has it. kUnreachable.
-  Result<const Offered*> answer(Asked& asked, bool failed, wire::Event& event);
+  Result<const Offered*> answer(Asked& asked, bool failed, wire::EventMessage& event);
 
   // --- Registrations of this node
   Result<RegistrationId> add(LocalRegistration registration, MonoTime now);

@@ -122,7 +122,7 @@ std::size_t EventSender::load(const NodeId& node) {
 }
 
 // The event as it stands, to each of them.
-void EventSender::send(const wire::Event& event, const std::vector<EventLane*>& lanes) {
+void EventSender::send(const wire::EventMessage& event, const std::vector<EventLane*>& lanes) {
   const auto cost = EventLane::cost(event);
   const bool in_pieces = EventLane::in_pieces(event);
   BytesView encoded;
@@ -142,7 +142,7 @@ void EventSender::send(const wire::Event& event, const std::vector<EventLane*>& 
   }
 }
 
-void EventSender::send_selected(wire::Event& event, const Route& route) {
+void EventSender::send_selected(wire::EventMessage& event, const Route& route) {
   const auto common = event.extras;
   wire::EventExtras extras;
   if (!common.empty()) decode_extras(common, extras);
@@ -171,7 +171,7 @@ void EventSender::send_selected(wire::Event& event, const Route& route) {
   send(event, same_);
 }
 
-Result<const EventSender::Offered*> EventSender::offer(wire::Event& event, Millis timeout) {
+Result<const EventSender::Offered*> EventSender::offer(wire::EventMessage& event, Millis timeout) {
   if (event.params.size() > limits::kParamsBytes)
     return too_large("parameters", event.params.size(), limits::kParamsBytes);
   if (event.payload.size() > limits::kEventPayloadBytes)
@@ -317,7 +317,7 @@ void EventSender::promote(EventLane& lane, MonoTime now) {
   advance(lane, now);
   while (!lane.waiting.empty()) {
     const auto& [parcel, extras, awaited, sent] = lane.waiting.front();
-    wire::Event event = parcel->event;
+    wire::EventMessage event = parcel->event;
     event.extras = extras;
     const auto cost = EventLane::cost(event);
     const bool admitted =

@@ -74,9 +74,9 @@ class EventSender final {
   // Numbers the event, whose topic, time, parameters, payload and extras are given, and sends it to
   // all that have room. kInvalid: the topic, or something is too large; then nothing was done. The
   // answer stands until the next offer, of any kind. `timeout`: for how long its publisher waits for room.
-  Result<const Offered*> offer(wire::Event& event, Millis timeout = kPublishTimeout);
+  Result<const Offered*> offer(wire::EventMessage& event, Millis timeout = kPublishTimeout);
   // Keeps an event that was offered, as the last one of its topic.
-  void retain(const wire::Event& event, std::shared_ptr<const Bytes> payload) {
+  void retain(const wire::EventMessage& event, std::shared_ptr<const Bytes> payload) {
     retained_.put(event, std::move(payload));
   }
   // What a registration of that interest is to get of these. For other nodes' it is found out by
@@ -89,7 +89,7 @@ class EventSender final {
   // Answers go to one node, whatever it registers. meet() opens its lane, as early as can be;
   // offer_to() gives null if there is none, because the node is gone or in another life.
   void meet(const NodeId& node, Incarnation life);
-  const Offered* offer_to(const NodeId& node, Incarnation life, wire::Event& event);
+  const Offered* offer_to(const NodeId& node, Incarnation life, wire::EventMessage& event);
   // What is not taken over waits for room at nodes that move, or with kForever at all, if its publisher
   // waits; the others are counted in `parcel.dropped`.
   void place(const std::vector<NoRoom>& without_room, const std::shared_ptr<EventParcel>& parcel,
@@ -142,8 +142,8 @@ class EventSender final {
 
   const Aim* known_aim(std::string_view topic);
   Result<const Aim*> new_aim(std::string_view topic);
-  void send(const wire::Event& event, const std::vector<EventLane*>& lanes);
-  void send_selected(wire::Event& event, const Route& route);
+  void send(const wire::EventMessage& event, const std::vector<EventLane*>& lanes);
+  void send_selected(wire::EventMessage& event, const Route& route);
   std::size_t load(const NodeId& node);
   EventLane* find(const NodeId& node);
   EventLane& open_lane(const NodeId& node, Incarnation life);

@@ -32,7 +32,7 @@ void EventSender::meet(const NodeId& node, Incarnation life) {
 }
 
 const EventSender::Offered* EventSender::offer_to(const NodeId& node, Incarnation life,
-                                                  wire::Event& event) {
+                                                  wire::EventMessage& event) {
   EventLane* lane = find(node);
   if (lane == nullptr || !lane->open || lane->life() != life) return nullptr;
   offered_ = {false, 1, {}, {}};

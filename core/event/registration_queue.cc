@@ -8,13 +8,13 @@
 namespace headrace {
 namespace {
 
-std::size_t own_bytes(const wire::Event& event) {
+std::size_t own_bytes(const wire::EventMessage& event) {
   return sizeof(EventParcel) + event.topic.size() + event.params.size() + event.payload.size() +
          event.extras.size();
 }
 
 // An event that is but a little of what its origin keeps.
-bool needs_copy(const EventOrigin& origin, const wire::Event& event) {
+bool needs_copy(const EventOrigin& origin, const wire::EventMessage& event) {
   return 2 * own_bytes(event) < origin.bytes;
 }
 
@@ -29,21 +29,22 @@ RegistrationQueue::RegistrationQueue(const LocalRegistration& registration)
       waiting_(registration.overflow) {}
 
 // What the event adds to the charge.
-std::size_t RegistrationQueue::cost(const EventOrigin& origin, const wire::Event& event) const {
+std::size_t RegistrationQueue::cost(const EventOrigin& origin,
+                                    const wire::EventMessage& event) const {
   if (joins(origin)) return kJoinedBytes;
   const auto kept = apart_ && needs_copy(origin, event) ? own_bytes(event) : origin.bytes;
-  return sizeof(wire::Event) + sizeof(EventBatch) + kept;
+  return sizeof(wire::EventMessage) + sizeof(EventBatch) + kept;
 }
 
-bool RegistrationQueue::fits(const EventOrigin& origin, const wire::Event& event) const {
+bool RegistrationQueue::fits(const EventOrigin& origin, const wire::EventMessage& event) const {
   if (waiting_.empty()) return true;
   const bool place = !apart_ || waiting_.size() < most_;
   return place && charge_ - taken_ + cost(origin, event) <= limits::kRegistrationQueueBytes;
 }
 
-std::uint64_t RegistrationQueue::push(const EventOrigin& origin, const wire::Event& event,
+std::uint64_t RegistrationQueue::push(const EventOrigin& origin, const wire::EventMessage& event,
                                       std::size_t expect,
-                                      std::vector<std::vector<wire::Event>>& spare) {
+                                      std::vector<std::vector<wire::EventMessage>>& spare) {
   if (join(origin, event)) return 0;
   const auto more = cost(origin, event);
   EventBatch batch;

@@ -39,7 +39,7 @@ struct EventOrigin {
 
 struct EventBatch {
   EventOrigin origin;
-  std::vector<wire::Event> events;  // payloads in place, never in blobs
+  std::vector<wire::EventMessage> events;  // payloads in place, never in blobs
   std::size_t next = 0;             // the first whose callback has not run
   std::size_t charge = 0;
 
@@ -48,7 +48,7 @@ struct EventBatch {
 
 class RegistrationQueue final {
  public:
-  static constexpr std::size_t kJoinedBytes = sizeof(wire::Event);  // what join() charges
+  static constexpr std::size_t kJoinedBytes = sizeof(wire::EventMessage);  // what join() charges
 
   explicit RegistrationQueue(const LocalRegistration& registration);
 
@@ -58,7 +58,7 @@ class RegistrationQueue final {
 
   // Publishers wait for room, if that is worth it: see time_left(). Else older events make room.
   bool holds_back() const { return overflow_ == Overflow::kDropNewest; }
-  bool fits(const EventOrigin& origin, const wire::Event& event) const;
+  bool fits(const EventOrigin& origin, const wire::EventMessage& event) const;
   // Events of that origin are no batch of their own: they cost next to nothing.
   bool joins(const EventOrigin& origin) const {
     return !apart_ && !waiting_.empty() && waiting_.back().origin.hold == origin.hold;
@@ -69,7 +69,7 @@ class RegistrationQueue final {
   }
   // Takes an event that joins those of its frame, if there is room. Nothing follows from that: they
   // have their turn already.
-  bool join(const EventOrigin& origin, const wire::Event& event) {
+  bool join(const EventOrigin& origin, const wire::EventMessage& event) {
     if (!joins(origin) || charge_ - taken_ + kJoinedBytes > limits::kRegistrationQueueBytes) {
       return false;
     }
@@ -82,8 +82,8 @@ class RegistrationQueue final {
   }
   // It must fit, unless older ones make room. `expect` events of that origin are likely; `spare`
   // gives their memory. Returns how many events were dropped for it.
-  std::uint64_t push(const EventOrigin& origin, const wire::Event& event, std::size_t expect,
-                     std::vector<std::vector<wire::Event>>& spare);
+  std::uint64_t push(const EventOrigin& origin, const wire::EventMessage& event, std::size_t expect,
+                     std::vector<std::vector<wire::EventMessage>>& spare);
   // Not when empty(). Give it to finish(), or to put_back() if it was not run to its end.
   EventBatch take() {
     auto batch = waiting_.pop();
@@ -112,7 +112,7 @@ class RegistrationQueue final {
   bool scheduled = false;  // a worker takes from it, or is about to
 
  private:
-  std::size_t cost(const EventOrigin& origin, const wire::Event& event) const;
+  std::size_t cost(const EventOrigin& origin, const wire::EventMessage& event) const;
 
   RegistrationId id_;
   Overflow overflow_;

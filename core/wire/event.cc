@@ -66,7 +66,7 @@ unsigned read_depth(Reader& in) { return static_cast<unsigned>(in.u64(limits::kT
 
 }  // namespace
 
-char* encode_at(char* at, const Event& event) {
+char* encode_at(char* at, const EventMessage& event) {
   Put put(at);
   put.byte(0x90 | (event.extras.empty() ? kEventFields : kEventFields + 1));
   put.number(number(Kind::kEvent));
@@ -81,13 +81,13 @@ char* encode_at(char* at, const Event& event) {
   return put.end();
 }
 
-void encode(Bytes& out, const Event& event) {
+void encode(Bytes& out, const EventMessage& event) {
   const auto before = out.size();
   out.resize(before + encoded_bound(event));
   out.resize(static_cast<std::size_t>(encode_at(out.data() + before, event) - out.data()));
 }
 
-bool decode(Reader& in, std::size_t fields, Event& event) {
+bool decode(Reader& in, std::size_t fields, EventMessage& event) {
   if (fields < kEventFields) in.fail();
   event.seq = in.u64();
   event.time = in.time();

@@ -15,7 +15,7 @@ namespace headrace::wire {
 
 // Data lane. A payload of up to limits::kChunkBytes travels inside; a larger one in blobs before
 // it.
-struct Event {
+struct EventMessage {
   std::uint64_t seq = 0;  // counts the publisher's events
   WallTime time;
   BytesView topic;
@@ -25,20 +25,20 @@ struct Event {
   std::uint64_t blob = 0;  // 0: the payload is here
   BytesView extras;        // encoded EventExtras; empty for most
 
-  bool operator==(const Event&) const = default;
+  bool operator==(const EventMessage&) const = default;
 };
 inline constexpr std::size_t kEventFields = 8;  // with the kind; extras are a ninth
 // The most that an encoded event takes.
-inline std::size_t encoded_bound(const Event& event) {
+inline std::size_t encoded_bound(const EventMessage& event) {
   constexpr std::size_t kFieldBytes = 64;  // all but the byte strings
   return kFieldBytes + event.topic.size() + event.params.size() + event.payload.size() +
          event.extras.size();
 }
 // Writes it where so much room is. Returns its end.
-char* encode_at(char* at, const Event& event);
-void encode(Bytes& out, const Event& event);
+char* encode_at(char* at, const EventMessage& event);
+void encode(Bytes& out, const EventMessage& event);
 // `fields` of the message's array, the kind included. Passes over all of them.
-bool decode(Reader& in, std::size_t fields, Event& event);
+bool decode(Reader& in, std::size_t fields, EventMessage& event);
 
 // Control lane: the receiver offered an event of that topic and depth to nobody. `version` is that
 // of its advert of registrations, so that a publisher with a newer one takes no harm.

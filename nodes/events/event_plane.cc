@@ -77,7 +77,7 @@ void EventPlane::leave_sent(Lock& lock) {
 // For the calling thread.
 bool EventPlane::is_shut() const { return closed_ || (shut_ && !hooks_.in_callback()); }
 
-Result<const EventPlane::Offered*> EventPlane::offer(wire::Event& event, Millis timeout,
+Result<const EventPlane::Offered*> EventPlane::offer(wire::EventMessage& event, Millis timeout,
                                                      const Copy* retained) {
   if (is_shut()) return closed();
   event.time = hooks_.wall();
@@ -101,7 +101,7 @@ EventPlane::Prepared EventPlane::prepare(std::string_view topic, BytesView paylo
 Result<Published> EventPlane::publish(std::string_view topic, BytesView params, BytesView payload,
                                       Millis timeout, const EventOptions& options) {
   const auto [extras, copy] = prepare(topic, payload, options);
-  wire::Event event{0, {}, topic, 0, params, payload, 0, extras};
+  wire::EventMessage event{0, {}, topic, 0, params, payload, 0, extras};
   Lock lock(mutex_);
   const auto found = offer(event, timeout, options.retain ? &copy : nullptr);
   if (!found) return fail(found.error());
@@ -118,7 +118,7 @@ Result<Published> EventPlane::publish(std::string_view topic, BytesView params, 
 }
 
 // Waits for those that were not served at once. Returns how many it did not go to.
-Result<std::uint32_t> EventPlane::deliver(Lock& lock, const wire::Event& event,
+Result<std::uint32_t> EventPlane::deliver(Lock& lock, const wire::EventMessage& event,
                                           const Offered& offered, const Copy& payload,
                                           Millis timeout) {
   const auto parcel = machine_.place(event, offered, payload, known(timeout), hooks_.mono());
@@ -144,7 +144,7 @@ Result<std::uint32_t> EventPlane::deliver(Lock& lock, const wire::Event& event,
 void EventPlane::publish_async(std::string_view topic, BytesView params, BytesView payload,
                                Millis patience, Done done, const EventOptions& options) {
   const auto [extras, copy] = prepare(topic, payload, options);
-  wire::Event event{0, {}, topic, 0, params, payload, 0, extras};
+  wire::EventMessage event{0, {}, topic, 0, params, payload, 0, extras};
   Lock lock(mutex_);
   const auto found = offer(event, patience, options.retain ? &copy : nullptr);
   if (!found) {

@@ -216,10 +216,10 @@ class EventPlane final : public EventPort {
   };
 
   // `retained`: null unless it is to be kept; then a copy of its payload, if there is one.
-  Result<const Offered*> offer(wire::Event& event, Millis timeout, const Copy* retained)
+  Result<const Offered*> offer(wire::EventMessage& event, Millis timeout, const Copy* retained)
       HEADRACE_REQUIRES(mutex_);
   Prepared prepare(std::string_view topic, BytesView payload, const EventOptions& options);
-  Result<std::uint32_t> deliver(Lock& lock, const wire::Event& event, const Offered& offered,
+  Result<std::uint32_t> deliver(Lock& lock, const wire::EventMessage& event, const Offered& offered,
                                 const Copy& payload, Millis timeout) HEADRACE_RELEASES(mutex_);
   Result<void> answer(Asked& asked, BytesView params, BytesView payload, bool failed);
   void let_go_of(std::shared_ptr<Asked> asked);
@@ -237,10 +237,11 @@ class EventPlane final : public EventPort {
   void set_idle(Runner& runner) HEADRACE_REQUIRES(mutex_);
   EventIntake::Progress progress(RegistrationId id) const HEADRACE_REQUIRES(mutex_);
   bool run_batch(Runner& runner, EventBatch& batch, MonoTime until);
-  void run_callback(Runner& runner, const Event& event, const wire::Event& sent,
+  void run_callback(Runner& runner, const Event& event, const wire::EventMessage& sent,
                     const std::shared_ptr<Asked>& asked);
-  std::optional<std::string> call(Runner& runner, const Event& event, const wire::Event& sent,
-                                  const std::shared_ptr<Replier>& replier, bool& told);
+  std::optional<std::string> invoke(Runner& runner, const Event& event,
+                                    const wire::EventMessage& sent,
+                                    const std::shared_ptr<Replier>& replier, bool& told);
   static void act(Runner& runner, const Event& event);
 
   const EventPlaneConfig config_;

@@ -194,7 +194,7 @@ bool EventPlane::run_batch(Runner& runner, EventBatch& batch, MonoTime until) {
         done >= kCallbacksPerLook ? done % kCallbacksPerLook == 0 : std::has_single_bit(done);
     if (look && hooks_.mono() >= until) break;
     if (runner.removed.load(std::memory_order_relaxed)) break;
-    const wire::Event& event = batch.events[batch.next++];
+    const wire::EventMessage& event = batch.events[batch.next++];
     const auto id = EventId::from_halves(id_base, event.seq);
     run_callback(
         runner,
@@ -213,12 +213,12 @@ void EventPlane::act(Runner& runner, const Event& event) {
   runner.declined.fetch_add(1, std::memory_order_relaxed);
 }
 
-void EventPlane::run_callback(Runner& runner, const Event& event, const wire::Event& sent,
+void EventPlane::run_callback(Runner& runner, const Event& event, const wire::EventMessage& sent,
                               const std::shared_ptr<Asked>& asked) {
   std::shared_ptr<Answering> answering;
   if (asked) answering = std::make_shared<Answering>(back_, asked);
   bool told = false;
-  const auto failure = call(runner, event, sent, answering, told);
+  const auto failure = invoke(runner, event, sent, answering, told);
   if (answering) {
     let_go();  // a reply that another thread sends may be in the way
     answering->end(failure);
@@ -231,9 +231,9 @@ void EventPlane::run_callback(Runner& runner, const Event& event, const wire::Ev
 }
 
 // Returns why it failed, if it did. `told`: that needs no note.
-std::optional<std::string> EventPlane::call(Runner& runner, const Event& event,
-                                            const wire::Event& sent,
-                                            const std::shared_ptr<Replier>& replier, bool& told) {
+std::optional<std::string> EventPlane::invoke(Runner& runner, const Event& event,
+                                              const wire::EventMessage& sent,
+                                              const std::shared_ptr<Replier>& replier, bool& told) {
   try {
     if (sent.params.empty() && sent.extras.empty()) {
       act(runner, event);

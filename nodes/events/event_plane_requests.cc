@@ -92,7 +92,7 @@ std::uint64_t EventPlane::request(std::string_view topic, BytesView params, Byte
   Lock lock(mutex_);
   Result<void> asked = fail(Code::kClosed, "the node is closed");
   if (!is_shut()) {
-    const wire::Event event{0, hooks_.wall(), topic, 0, params, payload, 0, encoded};
+    const wire::EventMessage event{0, hooks_.wall(), topic, 0, params, payload, 0, encoded};
     asked = machine_.ask(number, event, copy, request, now);
   }
   leave(lock);
@@ -123,7 +123,7 @@ Result<void> EventPlane::answer(Asked& asked, BytesView params, BytesView payloa
   if (payload.size() > limits::kChunkBytes) copy = std::make_shared<const Bytes>(payload);
   Lock lock(mutex_);
   if (closed_) return fail(Code::kClosed, "the node is closed");
-  wire::Event event{0, {}, {}, 0, params, payload, 0, {}};
+  wire::EventMessage event{0, {}, {}, 0, params, payload, 0, {}};
   const auto offered = machine_.answer(asked, failed, event);
   if (!offered || *offered == nullptr || (*offered)->without_room.empty()) {
     leave(lock);

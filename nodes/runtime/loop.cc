@@ -51,7 +51,7 @@ Result<void> Loop::start() {
 }
 
 bool Loop::call(Waiter waiter, BeginCall begin) {
-  return inbox_.push(Call{std::move(waiter), std::move(begin)});
+  return inbox_.push(Submission{std::move(waiter), std::move(begin)});
 }
 
 bool Loop::post(Task task) { return inbox_.push(Item(std::move(task))); }
@@ -207,7 +207,7 @@ void Loop::take_inbox() {
   items_.clear();
 }
 
-void Loop::take(Call& call) {
+void Loop::take(Submission& call) {
   if (call.waiter.begin_at > now_.mono) return later_.push_back(std::move(call));
   if (!peer_) return calls_.answer(std::move(call.waiter), fail(down_));
   call.begin(*peer_, now_, calls_.open(std::move(call.waiter)));
@@ -215,7 +215,7 @@ void Loop::take(Call& call) {
 
 void Loop::begin_later() {
   if (later_.empty()) return;
-  std::vector<Call> calls;
+  std::vector<Submission> calls;
   calls.swap(later_);
   for (auto& call : calls) take(call);
 }
@@ -297,7 +297,8 @@ void Loop::finish() {
   inbox_.close();
   inbox_.take(items_);
   for (auto& item : items_) {
-    if (auto* call = std::get_if<Call>(&item)) calls_.answer(std::move(call->waiter), fail(closed));
+    if (auto* call = std::get_if<Submission>(&item))
+      calls_.answer(std::move(call->waiter), fail(closed));
     if (auto* condition = std::get_if<Condition>(&item)) take(*condition);
   }
   for (auto& call : later_) calls_.answer(std::move(call.waiter), fail(closed));

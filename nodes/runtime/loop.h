@@ -97,7 +97,7 @@ class Loop final : private transport::TransportEvents {
   void send_event_control(const NodeId& to, Bytes message);
 
  private:
-  struct Call {
+  struct Submission {
     Waiter waiter;
     BeginCall begin;
   };
@@ -118,7 +118,8 @@ class Loop final : private transport::TransportEvents {
     MonoTime deadline{};
     std::shared_ptr<std::promise<bool>> answer;
   };
-  using Item = std::variant<Call, JobEnded, Committed, ReadDone, StoreFailed, Condition, Task>;
+  using Item =
+      std::variant<Submission, JobEnded, Committed, ReadDone, StoreFailed, Condition, Task>;
 
   // loop.cc: a turn.
   void run();
@@ -128,7 +129,7 @@ class Loop final : private transport::TransportEvents {
   MonoTime next_deadline() const;
   void woke_up();
   void take_inbox();
-  void take(Call& call);
+  void take(Submission& call);
   void take(JobEnded& ended);
   void take(Committed& committed);
   void take(ReadDone& done);
@@ -218,7 +219,7 @@ class Loop final : private transport::TransportEvents {
   Bytes registrations_;
   bool consuming_ = true;
   std::vector<Condition> conditions_;
-  std::vector<Call> later_;  // their time to begin has not come
+  std::vector<Submission> later_;  // their time to begin has not come
 
   // The turn.
   Now now_;

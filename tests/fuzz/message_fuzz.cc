@@ -91,7 +91,7 @@ void events(BytesView message) {
   while (each.ok() && !each.at_end()) {
     const auto fields = each.array(64);
     each.u64();
-    wire::Event once, again;
+    wire::EventMessage once, again;
     if (!decode(each, fields, once)) return;
     Bytes bytes;
     encode(bytes, once);

@@ -20,13 +20,13 @@ Bytes lane_message(Kind kind, const auto& message) {
 }  // namespace
 
 TEST_CASE("Events and their lanes have the bytes of the specification") {
-  const Event event{1, kTime, "a.b", 2, {}, "hi", 0, {}};
+  const EventMessage event{1, kTime, "a.b", 2, {}, "hi", 0, {}};
   auto in = check_bytes("event", Kind::kEvent, event);
-  Event read;
+  EventMessage read;
   REQUIRE(decode(in, kEventFields, read));
   CHECK(read == event);
   const auto extras = encode_extras({{"g"}});
-  Event shared = event;
+  EventMessage shared = event;
   shared.extras = extras;
   in = check_bytes("event_for_a_group", Kind::kEvent, shared);
   REQUIRE(decode(in, kEventFields + 1, read));
@@ -55,7 +55,7 @@ TEST_CASE("Events and their lanes have the bytes of the specification") {
   answer.answer = {7, true};
   const auto answers = encode_extras(answer);
   in = check_bytes("event_answer", Kind::kEvent,
-                   Event{(1ULL << 62) + 1, {}, {}, 0, {}, "hi", 0, answers});
+                   EventMessage{(1ULL << 62) + 1, {}, {}, 0, {}, "hi", 0, answers});
   REQUIRE(decode(in, kEventFields + 1, read));
   read_extras = {};
   REQUIRE(decode_extras(read.extras, read_extras));
@@ -96,7 +96,7 @@ TEST_CASE("Events and their lanes have the bytes of the specification") {
 
   Bytes frame;
   const auto begin = open_event_frame(frame);
-  encode(frame, Event{1, kTime, "a.b", 2, {}, {}, 0, {}});
+  encode(frame, EventMessage{1, kTime, "a.b", 2, {}, {}, 0, {}});
   const LaneHead head{{2000, 1}, 100, frame.size() - begin};
   close_event_frame(frame, begin, head);
   CHECK(to_hex(frame) == to_hex(golden("event_frame")));

@@ -102,7 +102,7 @@ void EventLedger::wrong(Check check, WishNumber number, EventNumber event, const
 }
 
 // Which event it is, if it is whole.
-std::optional<EventLedger::EventNumber> EventLedger::find(const wire::Event& event) const {
+std::optional<EventLedger::EventNumber> EventLedger::find(const wire::EventMessage& event) const {
   wire::Reader in(event.params);
   in.map(2);
   in.text(5);
@@ -115,7 +115,7 @@ std::optional<EventLedger::EventNumber> EventLedger::find(const wire::Event& eve
 }
 
 void EventLedger::delivered(WishNumber number, const EventOrigin& origin,
-                            const wire::Event& event) {
+                            const wire::EventMessage& event) {
   ++deliveries_;
   const auto found = find(event);
   if (!found) {
@@ -145,7 +145,8 @@ void EventLedger::delivered(WishNumber number, const EventOrigin& origin,
   }
 }
 
-std::optional<Bytes> EventLedger::answer_of(WishNumber number, const wire::Event& event) const {
+std::optional<Bytes> EventLedger::answer_of(WishNumber number,
+                                            const wire::EventMessage& event) const {
   const auto tag = find(event);
   if (!tag || number >= wishes_.size() || !wishes_[number].wish.answers) return {};
   Bytes params;

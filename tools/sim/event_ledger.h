@@ -65,10 +65,10 @@ class EventLedger final {
   const EventPlan& event(EventNumber number) const { return events_.at(number); }
   Bytes params_of(EventNumber number) const;
   Bytes payload_of(EventNumber number) const;
-  void delivered(WishNumber number, const EventOrigin& origin, const wire::Event& event);
+  void delivered(WishNumber number, const EventOrigin& origin, const wire::EventMessage& event);
 
   // What a registration says to a request, if it answers.
-  std::optional<Bytes> answer_of(WishNumber number, const wire::Event& event) const;
+  std::optional<Bytes> answer_of(WishNumber number, const wire::EventMessage& event) const;
   void answered(EventNumber number, const Result<std::vector<RawAnswer>>& answers);
 
   // With all faults over and all views alike: what a new registration must get of what is kept, whom
@@ -91,7 +91,7 @@ class EventLedger final {
   };
   using Reached = std::set<WishNumber>;
 
-  std::optional<EventNumber> find(const wire::Event& event) const;
+  std::optional<EventNumber> find(const wire::EventMessage& event) const;
   std::string named(WishNumber number) const;
   bool offered(const Wish& wish, const std::string& topic) const;
   void check_answers(EventNumber number);

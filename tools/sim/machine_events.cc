@@ -84,7 +84,8 @@ void Machine::end_callbacks(RegistrationId id, Nanos took) {
     });
   }
   const bool more = process_->plane->run(
-      id, took, [this](Plane::Wish wish, const EventOrigin& origin, const wire::Event& event) {
+      id, took,
+      [this](Plane::Wish wish, const EventOrigin& origin, const wire::EventMessage& event) {
         auto& ledger = world_.event_ledger;
         const bool loses = world_.plant == Plant::kLosesEvents && world_.random.chance(0.1);
         if (!loses) ledger.delivered(wish, origin, event);

@@ -49,7 +49,7 @@ void Plane::remove(Wish wish) {
 
 void Plane::publish(const Now& now, std::string_view topic, BytesView params, BytesView payload,
                     Nanos patience, bool retain) {
-  wire::Event event{0, now.wall, topic, 0, params, payload, 0, {}};
+  wire::EventMessage event{0, now.wall, topic, 0, params, payload, 0, {}};
   const auto timeout = std::chrono::ceil<Millis>(patience);
   const auto& offered = *machine_.offer(event, timeout).value();
   if (retain) machine_.retain(event, {});
@@ -67,14 +67,14 @@ void Plane::ask(const Now& now, std::string_view topic, BytesView params, BytesV
   OpenRequests::Request request{{}, all};
   request.deadline = now.mono + patience;
   request.done = std::move(done);
-  const wire::Event event{0, now.wall, topic, 0, params, payload, 0, encoded};
+  const wire::EventMessage event{0, now.wall, topic, 0, params, payload, 0, encoded};
   const auto asked = machine_.ask(last_request_, event, {}, request, now.mono);
   settle(now.mono);
   if (!asked) request.done(fail(asked.error()));
 }
 
 void Plane::answer(const EventBatch& batch, const Bytes& params, MonoTime now) {
-  wire::Event event{0, {}, {}, 0, params, {}, 0, {}};
+  wire::EventMessage event{0, {}, {}, 0, params, {}, 0, {}};
   const auto offered = machine_.answer(*batch.origin.asked, false, event);
   if (!offered || *offered == nullptr || (*offered)->without_room.empty()) return;
   const auto parcel = machine_.place(event, **offered, {}, kPublishTimeout, now);

@@ -24,7 +24,8 @@ class Plane final : public EventPort {
   // What a program calls its registration by.
   using Wish = std::size_t;
   // Parameters of its answer, if the event is a request that it answers.
-  using Act = std::function<std::optional<Bytes>(Wish, const EventOrigin&, const wire::Event&)>;
+  using Act =
+      std::function<std::optional<Bytes>(Wish, const EventOrigin&, const wire::EventMessage&)>;
   using Emit = std::function<void(const NodeId& to, Bytes frame)>;
 
   Plane(const EventQueue& time, NodeId self, Incarnation life);

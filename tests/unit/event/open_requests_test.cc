@@ -35,7 +35,7 @@ struct Asked {
 };
 
 std::shared_ptr<EventParcel> missed(std::uint32_t nodes) {
-  auto parcel = std::make_shared<EventParcel>(wire::Event{});
+  auto parcel = std::make_shared<EventParcel>(wire::EventMessage{});
   parcel->dropped = nodes;
   return parcel;
 }

@@ -39,8 +39,9 @@ class Frames {
   std::vector<std::weak_ptr<const Bytes>> frames_;
 };
 
-wire::Event event_in(const EventOrigin& origin, std::size_t size, std::string_view topic = "a") {
-  wire::Event event;
+wire::EventMessage event_in(const EventOrigin& origin, std::size_t size,
+                            std::string_view topic = "a") {
+  wire::EventMessage event;
   event.topic = topic;
   event.payload = BytesView(*std::static_pointer_cast<const Bytes>(origin.hold)).substr(0, size);
   return event;
@@ -55,7 +56,7 @@ TEST_CASE("whatever comes, no more memory waits in a queue than may") {
       Random random(11);
       Frames frames;
       RegistrationQueue queue(registration(overflow, most));
-      std::vector<std::vector<wire::Event>> spare;
+      std::vector<std::vector<wire::EventMessage>> spare;
       std::deque<EventBatch> running;
       std::uint64_t dropped = 0, pushed = 0, taken = 0;
       for (int i = 0; i < 3'000; ++i) {
@@ -93,7 +94,7 @@ TEST_CASE("whatever comes, no more memory waits in a queue than may") {
 TEST_CASE("a small event does not keep the frame that it came in, if it must wait by itself") {
   Frames frames;
   RegistrationQueue queue(registration(Overflow::kDropOldest));
-  std::vector<std::vector<wire::Event>> spare;
+  std::vector<std::vector<wire::EventMessage>> spare;
   for (int i = 0; i < 1'000; ++i) {
     const auto origin = frames.frame(64'000);
     CHECK(queue.push(origin, event_in(origin, 10), 1, spare) == 0);
@@ -104,7 +105,7 @@ TEST_CASE("a small event does not keep the frame that it came in, if it must wai
 
 TEST_CASE("an event larger than the limit waits alone") {
   Frames frames;
-  std::vector<std::vector<wire::Event>> spare;
+  std::vector<std::vector<wire::EventMessage>> spare;
   for (const auto overflow : {Overflow::kDropOldest, Overflow::kKeepLatest}) {
     RegistrationQueue queue(registration(overflow));
     const auto small = frames.frame(10), large = frames.frame(kLimit + 1);
@@ -119,7 +120,7 @@ TEST_CASE("an event larger than the limit waits alone") {
 TEST_CASE("how long a full queue will take is known after half a second") {
   Frames frames;
   RegistrationQueue queue(registration(Overflow::kDropNewest));
-  std::vector<std::vector<wire::Event>> spare;
+  std::vector<std::vector<wire::EventMessage>> spare;
   for (int i = 0; i < 100; ++i) {
     const auto origin = frames.frame(10);
     queue.push(origin, event_in(origin, 10), 1, spare);
@@ -146,7 +147,7 @@ TEST_CASE("a short queue makes no slow callback quick, and a group has others fo
     auto wanted = registration(Overflow::kDropNewest, 1);
     if (grouped) wanted.group = "g";
     RegistrationQueue queue(wanted);
-    std::vector<std::vector<wire::Event>> spare;
+    std::vector<std::vector<wire::EventMessage>> spare;
     const auto origin = frames.frame(10);
     queue.push(origin, event_in(origin, 10), 1, spare);
     const auto running = queue.take();

@@ -13,7 +13,7 @@ using namespace headrace;
 namespace {
 
 void put(RetainedEvents& retained, std::string_view topic, std::string_view payload) {
-  wire::Event event;
+  wire::EventMessage event;
   event.topic = topic;
   event.payload = payload;
   retained.put(event);

@@ -19,7 +19,7 @@ bool decodes(BytesView bytes, Kind kind, EventGone& gone) {
   if (in.u64() != number(kind)) in.fail();
   return decode(in, gone) && in.at_end();
 }
-bool decodes(BytesView bytes, Kind kind, Event& event) {
+bool decodes(BytesView bytes, Kind kind, EventMessage& event) {
   Reader in(bytes);
   const auto fields = in.array(64);
   if (in.u64() != number(kind)) in.fail();
@@ -27,7 +27,7 @@ bool decodes(BytesView bytes, Kind kind, Event& event) {
 }
 
 // The same message through the ordinary writer.
-Bytes plainly(const Event& event) {
+Bytes plainly(const EventMessage& event) {
   Bytes bytes;
   Writer out(bytes);
   out.array(8)
@@ -43,7 +43,7 @@ Bytes plainly(const Event& event) {
 }  // namespace
 
 TEST_CASE("an event has these bytes, both ways") {
-  const Event event{300, WallTime{Micros{1'000'000}}, "a.b", 2, "\x81", "payload", 0, {}};
+  const EventMessage event{300, WallTime{Micros{1'000'000}}, "a.b", 2, "\x81", "payload", 0, {}};
   Bytes bytes;
   encode(bytes, event);
   CHECK(to_hex(bytes) ==
@@ -56,7 +56,7 @@ TEST_CASE("an event has these bytes, both ways") {
         "c40181"
         "c4077061796c6f6164"
         "00");
-  Event back;
+  EventMessage back;
   REQUIRE(decodes(bytes, Kind::kEvent, back));
   CHECK(back == event);
 }
@@ -84,10 +84,10 @@ TEST_CASE("an event is written as the ordinary writer would, whatever its fields
     const Bytes params(random.below(random.chance(0.9) ? 300 : 70'000), 'p');
     const Bytes payload(random.below(random.chance(0.9) ? 300 : limits::kChunkBytes + 1), 'x');
     const auto micros = static_cast<std::int64_t>(bits());
-    Event event{bits(), WallTime{Micros{micros}},
-                topic,  static_cast<unsigned>(random.below(129)),
-                params, payload,
-                0,      {}};
+    EventMessage event{bits(), WallTime{Micros{micros}},
+                       topic,  static_cast<unsigned>(random.below(129)),
+                       params, payload,
+                       0,      {}};
     if (random.chance(0.2)) {
       event.payload = {};
       event.blob = 1 + bits() / 2;
@@ -95,7 +95,7 @@ TEST_CASE("an event is written as the ordinary writer would, whatever its fields
     Bytes bytes = "before";
     encode(bytes, event);
     if (micros >= 0) REQUIRE(bytes == "before" + plainly(event));
-    Event back;
+    EventMessage back;
     REQUIRE(decodes(BytesView(bytes).substr(6), Kind::kEvent, back));
     REQUIRE(back == event);
   }
@@ -105,8 +105,8 @@ TEST_CASE("times before the epoch travel too") {
   for (const auto micros : {std::int64_t{-1}, std::int64_t{-1'000'000'000'000},
                             std::numeric_limits<std::int64_t>::min()}) {
     Bytes bytes;
-    encode(bytes, Event{1, WallTime{Micros{micros}}, "a", 1, "", "", 0, {}});
-    Event back;
+    encode(bytes, EventMessage{1, WallTime{Micros{micros}}, "a", 1, "", "", 0, {}});
+    EventMessage back;
     REQUIRE(decodes(bytes, Kind::kEvent, back));
     CHECK(back.time == WallTime{Micros{micros}});
   }
@@ -118,8 +118,8 @@ TEST_CASE("an event at the limits is taken, and one past any of them is not") {
     const std::string names(topic, 't');
     const Bytes first(params, 'p');
     const Bytes second(payload, 'x');
-    const auto bytes = plainly(Event{1, WallTime{}, names, depth, first, second, blob, {}});
-    Event back;
+    const auto bytes = plainly(EventMessage{1, WallTime{}, names, depth, first, second, blob, {}});
+    EventMessage back;
     return decodes(bytes, Kind::kEvent, back);
   };
   CHECK(taken(limits::kTopicBytes, 128, limits::kParamsBytes, limits::kChunkBytes, 0));
@@ -133,9 +133,9 @@ TEST_CASE("an event at the limits is taken, and one past any of them is not") {
 
 TEST_CASE("an event that is cut short anywhere is refused") {
   Bytes bytes;
-  encode(bytes, Event{300, WallTime{Micros{1'000'000}}, "a.b", 2, "\x80", "payload", 0, {}});
+  encode(bytes, EventMessage{300, WallTime{Micros{1'000'000}}, "a.b", 2, "\x80", "payload", 0, {}});
   for (std::size_t size = 0; size < bytes.size(); ++size) {
-    Event back;
+    EventMessage back;
     CHECK_FALSE(decodes(BytesView(bytes).substr(0, size), Kind::kEvent, back));
   }
 }
