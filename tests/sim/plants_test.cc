@@ -80,6 +80,18 @@ TEST_CASE("an event that a selector refuses and that comes all the same is caugh
   REQUIRE(caught("events", Plant::kForgetsSelectors, Check::kEventsWanted));
 }
 
+TEST_CASE("a slow registration that loses other events than it chose to is caught") {
+  REQUIRE(caught("events", Plant::kForgetsOverflow, Check::kEventsReach));
+}
+
+TEST_CASE("a slow registration that holds up the others is caught") {
+  REQUIRE(caught("events", Plant::kWaitsForTheSlow, Check::kEventsReach));
+}
+
+TEST_CASE("a slow registration that loses events uncounted is caught") {
+  REQUIRE(caught("events", Plant::kLosesUncounted, Check::kEventsReach));
+}
+
 TEST_CASE("an answer that somebody else gave is caught") {
   REQUIRE(caught("events", Plant::kMixesAnswers, Check::kRequests));
 }

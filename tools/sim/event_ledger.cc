@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "core/wire/codec.h"
+#include "headrace/limits.h"
 
 namespace headrace::sim {
 namespace {
@@ -124,7 +125,7 @@ void EventLedger::delivered(WishNumber number, const EventOrigin& origin,
   const auto tag = *found;
   if (expected_ == tag) reached_.insert(number);
   auto& standing = wishes_.at(number);
-  if ((standing.wish.latest || standing.wish.answers) && !standing.got.insert(tag).second) {
+  if (!standing.got.insert(tag).second) {
     wrong(Check::kEventsOrder, number, tag, "twice");
   }
   const auto& wish = standing.wish;
@@ -243,6 +244,44 @@ void EventLedger::check_reach() {
     }
   }
   if (events_[number].asks != Asks::kNothing) check_answers(number);
+}
+
+void EventLedger::check_kept_up(WishNumber number, EventNumber first, std::size_t under_way) {
+  for (auto event = first; event + under_way < events_.size(); ++event) {
+    if (wishes_.at(number).got.contains(event)) continue;
+    return ledger_.broken(Check::kEventsReach, named(number) + " lacks event " +
+                                                   std::to_string(event) + " beside a slow one");
+  }
+}
+
+void EventLedger::check_losses(WishNumber number, EventNumber first, std::uint64_t dropped) {
+  const auto broken = [&](const std::string& why) {
+    ledger_.broken(Check::kEventsReach, "slow " + named(number) + why);
+  };
+  const auto& standing = wishes_.at(number);
+  const auto lost = events_.size() - first - standing.got.size();
+  if (lost == 0) broken(" is waited for to the end");
+  if (lost != dropped) {
+    broken(" loses " + std::to_string(lost) + " events, and counts " + std::to_string(dropped));
+  }
+  // Without a number of places, half of its bytes are surely for payloads.
+  const auto places = standing.wish.queue > 0
+                          ? standing.wish.queue
+                          : limits::kRegistrationQueueBytes / 2 / events_.back().payload_bytes;
+  std::map<std::string, EventNumber> last;  // of each topic
+  for (auto event = first; event < events_.size(); ++event) last[events_[event].topic] = event;
+  const auto kept = [&](EventNumber event) {
+    switch (standing.wish.overflow) {
+      case Overflow::kDropNewest: return event < first + places;
+      case Overflow::kDropOldest: return event + places >= events_.size();
+      case Overflow::kKeepLatest: return event == last.at(events_[event].topic);
+    }
+    return false;
+  };
+  for (auto event = first; event < events_.size(); ++event) {
+    if (!kept(event) || standing.got.contains(event)) continue;
+    return broken(" loses event " + std::to_string(event) + " against its policy");
+  }
 }
 
 // Of a request that came to those whom the rules name.

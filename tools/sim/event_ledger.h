@@ -33,6 +33,7 @@ struct Wish {
   bool latest = false;   // gets what publishers keep
   bool answers = false;  // requests
   bool aside = false;    // subscribes: gets everything there and below, and takes it from nobody
+  Millis takes{0};       // each callback, of one that is slow for good
 };
 Wanted to_wanted(const Wish& wish);
 
@@ -76,6 +77,12 @@ class EventLedger final {
   void check_latest(WishNumber number);
   void expect(EventNumber number);
   void check_reach();
+  // Likewise, of the events from `first` on, which all registrations want and some are too slow for.
+  // One that keeps up has them all, but for the last `under_way`.
+  void check_kept_up(WishNumber number, EventNumber first, std::size_t under_way);
+  // A slow one has come to their end, and its node counts so many as `dropped` for it.
+  void check_losses(WishNumber number, EventNumber first, std::uint64_t dropped);
+  EventNumber next_event() const { return events_.size(); }
   std::uint64_t deliveries() const { return deliveries_; }
 
  private:
@@ -87,7 +94,7 @@ class EventLedger final {
     std::uint64_t left = 0;  // evaluations, if they are counted
     // The last event of each publisher, in each of its lives, and topic.
     std::map<std::tuple<NodeId, Incarnation, std::string>, std::uint64_t> last;
-    std::set<EventNumber> got;  // if it gets the latest, or answers
+    std::set<EventNumber> got;
   };
   using Reached = std::set<WishNumber>;
 

@@ -11,6 +11,13 @@ constexpr std::chrono::minutes kAdvertTime{1};  // for the nodes to know each ot
 constexpr unsigned kEventsAtRest = 12;
 constexpr std::chrono::seconds kArrival{2};
 
+// A stream that the slow can't keep up with.
+constexpr unsigned kStream = 240;
+constexpr Millis kStreamGap{10};
+constexpr unsigned kStreamOnTime = 200;  // from there on: the slow have held it up once
+
+Millis slow_callback(Random& random) { return Millis{random.between(50, 120)}; }
+
 }  // namespace
 
 Wish World::plan_wish(MachineNumber machine, bool counted) {
@@ -47,7 +54,11 @@ void World::event_step() {
   const auto number = some(0, scenario_.nodes - 1);
   if (!machine(number).up() || machine(number).paused()) return;
   const auto what = random_.unit();
-  if (what < 0.1) return add_wish(plan_wish(number, random_.chance(0.2)));
+  if (what < 0.1) {
+    auto wish = plan_wish(number, random_.chance(0.2));
+    if (random_.chance(0.15)) wish.takes = slow_callback(random_);
+    return add_wish(std::move(wish));
+  }
   const auto standing = event_ledger_.standing();
   if (what < 0.18 && !standing.empty()) {
     return remove_wish(standing[random_.below(standing.size())]);
@@ -102,23 +113,31 @@ bool World::adverts_agree() {
   return true;
 }
 
+bool World::await_adverts() {
+  const auto latest = events_.now() + kAdvertTime;
+  while (!adverts_agree() && events_.now() < latest) {
+    events_.run_until(events_.now() + Millis{100});
+  }
+  if (adverts_agree()) return true;
+  ledger_.broken(Check::kViews, "registrations do not get known");
+  return false;
+}
+
 // One event after another, and before each the nodes have heard of what has changed. How often
-// those with a count were asked before nobody knows here, so they make room for others.
+// those with a count were asked before nobody knows here, so they make room for others, as do
+// the slow.
 void World::check_events() {
   if (scenario_.events == 0) return;
   for (const auto number : event_ledger_.standing()) {
-    if (event_ledger_.wish(number).count > 0) remove_wish(number);
+    const auto& wish = event_ledger_.wish(number);
+    if (wish.count > 0 || wish.takes > Millis{0}) remove_wish(number);
   }
   events_.run_until(events_.now() + kArrival);  // slow callbacks catch up
   for (unsigned i = 0; i < kEventsAtRest; ++i) {
     const auto number = some(0, scenario_.nodes - 1);
     if (!machine(number).up()) continue;
     add_wish(plan_wish(number, random_.chance(0.4)));
-    const auto latest = events_.now() + kAdvertTime;
-    while (!adverts_agree() && events_.now() < latest) {
-      events_.run_until(events_.now() + Millis{100});
-    }
-    if (!adverts_agree()) return ledger_.broken(Check::kViews, "registrations do not get known");
+    if (!await_adverts()) return;
     const auto publisher = some(0, scenario_.nodes - 1);
     if (!machine(publisher).up()) continue;
     events_.run_until(events_.now() + kArrival);
@@ -127,6 +146,41 @@ void World::check_events() {
     events_.run_until(events_.now() + 2 * kArrival);
     event_ledger_.check_reach();
   }
+  check_slow();
+}
+
+// A stream to one registration that is slow for good, a quick one beside it, and one anywhere.
+void World::check_slow() {
+  for (const auto number : event_ledger_.standing()) remove_wish(number);
+  const auto publisher = some(0, scenario_.nodes - 1);
+  const auto here = some(0, scenario_.nodes - 1);
+  const auto there = some(0, scenario_.nodes - 1);
+  if (!machine(publisher).up() || !machine(here).up() || !machine(there).up()) return;
+  const auto add = [this](const Wish& wish) {
+    add_wish(wish);
+    return event_ledger_.newest();
+  };
+  Wish wish{here, "s"};
+  wish.takes = slow_callback(random_);
+  wish.overflow = static_cast<Overflow>(random_.below(3));
+  if (random_.chance(0.9)) wish.queue = 2 + random_.below(5);  // else its bytes are the limit
+  const auto slow = add(wish);
+  const auto quick = {add({here, "s"}), add({there, "s"})};
+  if (!await_adverts()) return;
+
+  const auto first = event_ledger_.next_event();
+  const auto bytes = wish.queue > 0 ? 100 : limits::kRegistrationQueueBytes / 80;
+  for (unsigned i = 0; i < kStream; ++i) {
+    const auto* topic = i == kStream / 2 ? "s.rare" : "s.often";
+    machine(publisher).publish(event_ledger_.publish({publisher, topic, 0, bytes}),
+                               kPublishTimeout);
+    events_.run_until(events_.now() + kStreamGap);
+    if (i < kStreamOnTime) continue;
+    for (const auto number : quick) event_ledger_.check_kept_up(number, first, 1);
+  }
+  events_.run_until(events_.now() + kStream * wish.takes);
+  for (const auto number : quick) event_ledger_.check_kept_up(number, first, 0);
+  event_ledger_.check_losses(slow, first, machine(here).plane()->dropped(slow));
 }
 
 }  // namespace headrace::sim

@@ -47,6 +47,9 @@ enum class Plant : std::uint8_t {
   kForgetsSelectors,  // registrations are made without theirs
   kLosesEvents,       // callbacks miss some events
   kMixesAnswers,      // requests get answers of others
+  kForgetsOverflow,   // all registrations lose the newest events
+  kWaitsForTheSlow,   // publishers let slow registrations set their pace
+  kLosesUncounted,    // slow registrations miss events that nobody counts
 };
 
 struct Disk {

@@ -12,9 +12,11 @@ constexpr Millis kPausedLook{20};
 Plane* Machine::plane() const { return process_ ? process_->plane.get() : nullptr; }
 
 void Machine::add_wish(EventLedger::WishNumber number) {
-  auto wanted = to_wanted(world_.event_ledger.wish(number));
+  const auto& wish = world_.event_ledger.wish(number);
+  auto wanted = to_wanted(wish);
   if (world_.plant == Plant::kForgetsSelectors) wanted.where.clear();
-  process_->plane->add(number, wanted);
+  if (world_.plant == Plant::kForgetsOverflow) wanted.overflow = Overflow::kDropNewest;
+  process_->plane->add(number, wanted, wish.takes);
   tell("registers " + std::to_string(number) + " at " + wanted.topic);
   wake();
 }
@@ -28,6 +30,7 @@ void Machine::remove_wish(EventLedger::WishNumber number) {
 void Machine::publish(EventLedger::EventNumber number, Nanos patience) {
   const auto& ledger = world_.event_ledger;
   const auto& event = ledger.event(number);
+  if (world_.plant == Plant::kWaitsForTheSlow) patience = std::chrono::minutes{1};
   tell("publishes event " + std::to_string(number) + " at " + event.topic);
   process_->plane->publish(now(), event.topic, ledger.params_of(number), ledger.payload_of(number),
                            patience, event.retain);
@@ -64,11 +67,12 @@ void Machine::flush_events() {
   for (const auto id : plane.take_runnable()) run_callbacks(id);
 }
 
-// Most callbacks are quick; some stand still for a while.
+// Most callbacks are quick; some stand still for a while, and some are slow for good.
 void Machine::run_callbacks(RegistrationId id) {
   const bool slow = !world_.calm && world_.random.chance(0.03);
-  const Nanos time{slow ? Millis{world_.random.between(20, 500)}
-                        : Micros{world_.random.between(1, 300)}};
+  const Nanos usual{slow ? Millis{world_.random.between(20, 500)}
+                         : Micros{world_.random.between(1, 300)}};
+  const auto time = usual + process_->plane->busy_for(id);
   const std::weak_ptr<Plane> plane = process_->plane;
   world_.events.after(time, [this, plane, id, time] {
     if (!plane.expired()) end_callbacks(id, time);
@@ -88,7 +92,9 @@ void Machine::end_callbacks(RegistrationId id, Nanos took) {
       [this](Plane::Wish wish, const EventOrigin& origin, const wire::EventMessage& event) {
         auto& ledger = world_.event_ledger;
         const bool loses = world_.plant == Plant::kLosesEvents && world_.random.chance(0.1);
-        if (!loses) ledger.delivered(wish, origin, event);
+        const bool skips = world_.plant == Plant::kLosesUncounted &&
+                           ledger.wish(wish).takes > Millis{0} && world_.random.chance(0.1);
+        if (!loses && !skips) ledger.delivered(wish, origin, event);
         if (world_.plant == Plant::kRepeatsEvents && world_.random.chance(0.1)) {
           ledger.delivered(wish, origin, event);
         }

@@ -34,9 +34,9 @@ EventMachine::Output Plane::settle(MonoTime now) {
   return output;
 }
 
-void Plane::add(Wish wish, const Wanted& wanted) {
+void Plane::add(Wish wish, const Wanted& wanted, Nanos takes) {
   const auto id = machine_.add(to_registration(wanted).value(), time_.now()).value();
-  programs_[id] = {wish};
+  programs_[id] = {wish, takes};
 }
 
 void Plane::remove(Wish wish) {
@@ -111,21 +111,52 @@ void Plane::flush(Peer& peer, const Now& now, const Emit& emit) {
 
 void Plane::tick(MonoTime now) { machine_.tick(now); }
 
+void Plane::run_next(Program& program, EventBatch& batch, Nanos took, const Act& act) {
+  if (batch.origin.asked) {
+    program.progress.request = std::min(std::exchange(program.last_request, took), took);
+  }
+  const auto answers = act(program.wish, batch.origin, batch.events[batch.next++]);
+  if (batch.origin.asked && answers) answer(batch, *answers, time_.now());
+  ++program.progress.ended;
+}
+
 bool Plane::run(RegistrationId id, Nanos took, const Act& act) {
+  const auto at = programs_.find(id);
+  if (at == programs_.end()) return false;
+  if (at->second.takes > Nanos{0}) return run_slowly(id, at->second, act);
   auto batch = machine_.next_batch(id, time_.now() - took);  // when they began
   if (!batch) return false;
-  for (; batch->next < batch->events.size(); ++batch->next) {
-    Program& program = programs_.at(id);
-    if (batch->origin.asked) {
-      program.progress.request = std::min(std::exchange(program.last_request, took), took);
-    }
-    const auto answers = act(program.wish, batch->origin, batch->events[batch->next]);
-    if (batch->origin.asked && answers) answer(*batch, *answers, time_.now());
-    ++program.progress.ended;
-  }
+  while (batch->next < batch->events.size()) run_next(at->second, *batch, took, act);
   machine_.finish(id, std::move(*batch));
   settle(time_.now());
   return true;
+}
+
+// As a worker does, it has the batch while a callback runs, and then its turn is over.
+bool Plane::run_slowly(RegistrationId id, Program& program, const Act& act) {
+  auto& batch = program.running;
+  if (batch && batch->next < batch->events.size()) {
+    machine_.put_back(id, std::move(*batch));
+  } else if (batch) {
+    machine_.finish(id, std::move(*batch));
+  }
+  batch = machine_.next_batch(id, time_.now());
+  const bool more = batch.has_value();
+  if (more) run_next(program, *batch, program.takes, act);
+  settle(time_.now());
+  return more;
+}
+
+Nanos Plane::busy_for(RegistrationId id) const {
+  const auto at = programs_.find(id);
+  return at != programs_.end() && at->second.running ? at->second.takes : Nanos{0};
+}
+
+std::uint64_t Plane::dropped(Wish wish) const {
+  for (const auto& [id, program] : programs_) {
+    if (program.wish == wish) return machine_.intake().use(id)->dropped;
+  }
+  return 0;
 }
 
 const std::vector<Interest>& Plane::interests_of(const NodeId& node) const {

@@ -31,7 +31,8 @@ class Plane final : public EventPort {
   Plane(const EventQueue& time, NodeId self, Incarnation life);
   void restart(Incarnation life);
 
-  void add(Wish wish, const Wanted& wanted);  // which must be valid
+  // `wanted` must be valid. `takes`: each callback, if it is slow for good; else 0.
+  void add(Wish wish, const Wanted& wanted, Nanos takes);
   void remove(Wish wish);
   // Waits for room, up to `patience`, at nodes that move.
   void publish(const Now& now, std::string_view topic, BytesView params, BytesView payload,
@@ -53,20 +54,27 @@ class Plane final : public EventPort {
   // Workers: one batch of callbacks, which took so long. False if nothing waits: then it is told as runnable again.
   std::vector<RegistrationId> take_runnable() { return std::exchange(runnable_, {}); }
   bool run(RegistrationId id, Nanos took, const Act& act);
+  // Of a slow one, run() ends a callback and begins the next. What that takes; 0 if none has begun.
+  Nanos busy_for(RegistrationId id) const;
 
   // What it holds registered, and what it believes of others.
   const std::vector<Interest>& interests() { return machine_.intake().advert().interests; }
   const std::vector<Interest>& interests_of(const NodeId& node) const;
   const EventIntake::Counts& counts() const { return machine_.intake().counts(); }
   std::uint64_t dropped() const { return machine_.sender().dropped(); }
+  std::uint64_t dropped(Wish wish) const;  // by its queue
 
  private:
   struct Program {
     Wish wish = 0;
+    Nanos takes{0};
+    std::optional<EventBatch> running{};  // of a slow one
     EventIntake::Progress progress{};
     Nanos last_request{0};  // what it took
   };
   EventMachine::Output settle(MonoTime now);
+  bool run_slowly(RegistrationId id, Program& program, const Act& act);
+  void run_next(Program& program, EventBatch& batch, Nanos took, const Act& act);
   void answer(const EventBatch& batch, const Bytes& params, MonoTime now);
 
   const EventQueue& time_;

@@ -72,7 +72,9 @@ class World final {
   void remove_wish(EventLedger::WishNumber number);
   EventLedger::EventNumber publish(MachineNumber publisher, Millis patience, bool expected = false);
   bool adverts_agree();
+  bool await_adverts();
   void check_events();
+  void check_slow();
 
   // faults.cc
   void plan_faults();
