@@ -6,7 +6,6 @@
 #include "core/base/utf8.h"
 #include "core/event/event_id.h"
 #include "core/event/slow_news.h"
-#include "core/topic/topic.h"
 #include "core/wire/event_extras.h"
 #include "core/wire/event_frame.h"
 #include "core/wire/kinds.h"
@@ -53,12 +52,8 @@ void EventMachine::close(const Error& why) {
 
 // --- Events of this node
 
-Result<const EventMachine::Offered*> EventMachine::offer(wire::EventMessage& event,
-                                                         Millis timeout) {
-  if (is_system_topic(event.topic)) {
-    return fail(Code::kForbidden, "only Headrace publishes to $sys and below; use another topic");
-  }
-  return sender_.offer(event, timeout);
+Result<const EventMachine::Offered*> EventMachine::forbidden() {
+  return fail(Code::kForbidden, "only Headrace publishes to $sys and below; use another topic");
 }
 
 std::shared_ptr<EventParcel> EventMachine::place(wire::EventMessage event, const Offered& offered,

@@ -25,6 +25,7 @@
 #include "core/event/event_router.h"
 #include "core/event/event_sender.h"
 #include "core/event/open_requests.h"
+#include "core/topic/topic.h"
 #include "headrace/bytes.h"
 #include "headrace/error.h"
 #include "headrace/ids.h"
@@ -71,7 +72,9 @@ class EventMachine final {
   // Numbers the event, whose time, topic, parameters, payload and extras are given, and sends it to
   // all nodes that have room. The answer stands until the next offer. kInvalid, kForbidden: `$sys`.
   // `timeout` as in place().
-  Result<const Offered*> offer(wire::EventMessage& event, Millis timeout);
+  Result<const Offered*> offer(wire::EventMessage& event, Millis timeout) {
+    return is_system_topic(event.topic) ? forbidden() : sender_.offer(event, timeout);
+  }
   // Keeps the event that was offered last as the last one of its topic.
   void retain(const wire::EventMessage& event, Copy payload) {
     sender_.retain(event, std::move(payload));
@@ -163,6 +166,7 @@ class EventMachine final {
     EventOrigin origin;
   };
 
+  static Result<const Offered*> forbidden();
   void place_local(const std::shared_ptr<EventParcel>& parcel, MonoTime now);
   void resume_local(MonoTime now);
   void drop_local(EventParcel& parcel);

@@ -11,7 +11,7 @@
 namespace headrace::runtime {
 namespace {
 
-tl::unexpected<Error> closed() { return fail(Code::kClosed, "the node is closed"); }
+[[gnu::cold]] tl::unexpected<Error> closed() { return fail(Code::kClosed, "the node is closed"); }
 
 // Some years are for ever, too.
 Millis known(Millis timeout) {
@@ -30,7 +30,7 @@ EventPlane::EventPlane(EventPlaneConfig config, EventPlaneHooks hooks)
 EventPlane::~EventPlane() = default;
 
 // Whether the loop sleeps over work: the caller wakes it once it has let go of the lock.
-bool EventPlane::must_wake() {
+inline bool EventPlane::must_wake() {
   return asleep_ && machine_.has_work() && std::exchange(asleep_, false);
 }
 
@@ -68,20 +68,16 @@ void EventPlane::leave(Lock& lock, EventMachine::Output& output) {
 }
 
 // Where nothing has changed but, perhaps, the lanes to other nodes.
-void EventPlane::leave_sent(Lock& lock) {
+inline void EventPlane::leave_sent(Lock& lock) {
   const bool wake = must_wake();
   lock.unlock(mutex_);
   if (wake) hooks_.wake();
 }
 
-// For the calling thread.
-bool EventPlane::is_shut() const { return closed_ || (shut_ && !hooks_.in_callback()); }
-
-Result<const EventPlane::Offered*> EventPlane::offer(wire::EventMessage& event, Millis timeout,
-                                                     const Copy* retained) {
-  if (is_shut()) return closed();
+inline Result<const EventPlane::Offered*> EventPlane::offer(wire::EventMessage& event,
+                                                            Millis timeout, const Copy* retained) {
   event.time = hooks_.wall();
-  const auto offered = machine_.offer(event, timeout);
+  auto offered = is_shut() ? closed() : machine_.offer(event, timeout);
   if (retained != nullptr && offered) machine_.retain(event, *retained);
   return offered;
 }
@@ -100,10 +96,19 @@ EventPlane::Prepared EventPlane::prepare(std::string_view topic, BytesView paylo
 
 Result<Published> EventPlane::publish(std::string_view topic, BytesView params, BytesView payload,
                                       Millis timeout, const EventOptions& options) {
+  wire::EventMessage event{0, {}, topic, 0, params, payload, 0, {}};
+  if (options.headers.empty() && payload.size() <= limits::kChunkBytes) {
+    return publish(event, {}, timeout, options.retain);
+  }
   const auto [extras, copy] = prepare(topic, payload, options);
-  wire::EventMessage event{0, {}, topic, 0, params, payload, 0, extras};
+  event.extras = extras;
+  return publish(event, copy, timeout, options.retain);
+}
+
+Result<Published> EventPlane::publish(wire::EventMessage& event, const Copy& copy, Millis timeout,
+                                      bool retain) {
   Lock lock(mutex_);
-  const auto found = offer(event, timeout, options.retain ? &copy : nullptr);
+  const auto found = offer(event, timeout, retain ? &copy : nullptr);
   if (!found) return fail(found.error());
   const auto& offered = **found;
   auto result = machine_.published(event, offered);

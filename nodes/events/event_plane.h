@@ -205,6 +205,12 @@ class EventPlane final : public EventPort {
     std::array<Nanos, 2> requests
         HEADRACE_GUARDED_BY(&EventPlane::mutex_){};  // what the last ones took
   };
+  // Of a callback.
+  struct Failure {
+    static Failure caught();  // in a handler of exceptions
+    std::string why;
+    bool told = false;  // it needs no note
+  };
   friend WayBack;
   using Lock = transport::MutexLock;
   using Copy = EventMachine::Copy;
@@ -215,6 +221,8 @@ class EventPlane final : public EventPort {
     Copy payload{};  // of one that will go in pieces
   };
 
+  Result<Published> publish(wire::EventMessage& event, const Copy& copy, Millis timeout,
+                            bool retain);
   // `retained`: null unless it is to be kept; then a copy of its payload, if there is one.
   Result<const Offered*> offer(wire::EventMessage& event, Millis timeout, const Copy* retained)
       HEADRACE_REQUIRES(mutex_);
@@ -226,7 +234,9 @@ class EventPlane final : public EventPort {
   enum class Handed : std::uint8_t { kAll, kSome, kRefused };
   Handed hand_over(const Emit& emit, MonoTime now);
   bool rest();  // before_sleep() without a nap
-  bool is_shut() const HEADRACE_REQUIRES(mutex_);
+  bool is_shut() const HEADRACE_REQUIRES(mutex_) {  // for the calling thread
+    return closed_ || (shut_ && !hooks_.in_callback());
+  }
   bool must_wake() HEADRACE_REQUIRES(mutex_);
   void tell_changes() HEADRACE_REQUIRES(mutex_);
   bool is_lone(std::uint64_t received, const std::vector<RegistrationId>& runnable) const
@@ -239,9 +249,11 @@ class EventPlane final : public EventPort {
   bool run_batch(Runner& runner, EventBatch& batch, MonoTime until);
   void run_callback(Runner& runner, const Event& event, const wire::EventMessage& sent,
                     const std::shared_ptr<Asked>& asked);
-  std::optional<std::string> invoke(Runner& runner, const Event& event,
-                                    const wire::EventMessage& sent,
-                                    const std::shared_ptr<Replier>& replier, bool& told);
+  static std::optional<Failure> invoke(Runner& runner, const Event& event,
+                                       const wire::EventMessage& sent,
+                                       const std::shared_ptr<Replier>& replier);
+  void run_plain(Runner& runner, const Event& event);
+  void count(Runner& runner, const Event& event, const Failure& failure);
   static void act(Runner& runner, const Event& event);
 
   const EventPlaneConfig config_;

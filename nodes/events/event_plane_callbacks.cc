@@ -196,10 +196,13 @@ bool EventPlane::run_batch(Runner& runner, EventBatch& batch, MonoTime until) {
     if (runner.removed.load(std::memory_order_relaxed)) break;
     const wire::EventMessage& event = batch.events[batch.next++];
     const auto id = EventId::from_halves(id_base, event.seq);
-    run_callback(
-        runner,
-        {event.topic, none, event.payload, origin.node, id, event.time, event.seq, no_headers},
-        event, origin.asked);
+    const Event plain{event.topic, none,       event.payload, origin.node,
+                      id,          event.time, event.seq,     no_headers};
+    if (event.params.empty() && event.extras.empty()) {
+      run_plain(runner, plain);
+    } else {
+      run_callback(runner, plain, event, origin.asked);
+    }
     runner.ended.store(ended + ++done, std::memory_order_relaxed);
   }
   let_go();
@@ -207,53 +210,67 @@ bool EventPlane::run_batch(Runner& runner, EventBatch& batch, MonoTime until) {
   return batch.next == count || runner.removed.load(std::memory_order_relaxed);
 }
 
-void EventPlane::act(Runner& runner, const Event& event) {
+inline void EventPlane::act(Runner& runner, const Event& event) {
   const transport::ChildEndsHere forked;
   if (!runner.evaluate || runner.evaluate(event) == runner.phase) return runner.callback(event);
   runner.declined.fetch_add(1, std::memory_order_relaxed);
+}
+
+// For an event with nothing to decode, which is no request either.
+inline void EventPlane::run_plain(Runner& runner, const Event& event) {
+  try {
+    act(runner, event);
+  } catch (...) {
+    count(runner, event, Failure::caught());
+  }
 }
 
 void EventPlane::run_callback(Runner& runner, const Event& event, const wire::EventMessage& sent,
                               const std::shared_ptr<Asked>& asked) {
   std::shared_ptr<Answering> answering;
   if (asked) answering = std::make_shared<Answering>(back_, asked);
-  bool told = false;
-  const auto failure = invoke(runner, event, sent, answering, told);
+  const auto failure = invoke(runner, event, sent, answering);
   if (answering) {
     let_go();  // a reply that another thread sends may be in the way
-    answering->end(failure);
+    answering->end(failure ? std::optional(failure->why) : std::nullopt);
   }
-  if (!failure) return;
-  failed_.fetch_add(1, std::memory_order_relaxed);
-  runner.failed.fetch_add(1, std::memory_order_relaxed);
-  if (told) return;
-  hooks_.note("the callback for an event at " + std::string(event.topic) + " failed: " + *failure);
+  if (failure) count(runner, event, *failure);
 }
 
-// Returns why it failed, if it did. `told`: that needs no note.
-std::optional<std::string> EventPlane::invoke(Runner& runner, const Event& event,
-                                              const wire::EventMessage& sent,
-                                              const std::shared_ptr<Replier>& replier, bool& told) {
+void EventPlane::count(Runner& runner, const Event& event, const Failure& failure) {
+  failed_.fetch_add(1, std::memory_order_relaxed);
+  runner.failed.fetch_add(1, std::memory_order_relaxed);
+  if (failure.told) return;
+  hooks_.note("the callback for an event at " + std::string(event.topic) +
+              " failed: " + failure.why);
+}
+
+std::optional<EventPlane::Failure> EventPlane::invoke(Runner& runner, const Event& event,
+                                                      const wire::EventMessage& sent,
+                                                      const std::shared_ptr<Replier>& replier) {
   try {
-    if (sent.params.empty() && sent.extras.empty()) {
-      act(runner, event);
-      return {};
-    }
     const auto params = decode_params(sent.params);
-    if (!params) return params.error().message;
+    if (!params) return Failure{params.error().message};
     wire::EventExtras extras;
     if (!sent.extras.empty()) decode_extras(sent.extras, extras);
     const auto headers = decode_headers(extras.headers);
     act(runner, {event.topic, *params, event.payload, event.node, event.id, event.time, event.seq,
                  headers, replier ? &replier : nullptr});
     return {};
-  } catch (const ToldAlready& error) {
-    told = true;
-    return error.what();
-  } catch (const std::exception& error) {
-    return error.what();
   } catch (...) {
-    return "an exception that is no std::exception";
+    return Failure::caught();
+  }
+}
+
+EventPlane::Failure EventPlane::Failure::caught() {
+  try {
+    throw;
+  } catch (const ToldAlready& error) {
+    return {error.what(), true};
+  } catch (const std::exception& error) {
+    return {error.what()};
+  } catch (...) {
+    return {"an exception that is no std::exception"};
   }
 }
 

@@ -47,8 +47,7 @@ Result<std::shared_ptr<Runtime>> Runtime::open(NodeOptions options, InternalOpti
   return runtime;
 }
 
-Result<void> Runtime::usable() const {
-  if (forks_ == transport::forks()) return {};
+Result<void> Runtime::inherited() {
   return fail(Code::kClosed,
               "this node was opened by the process that forked this one; open one of your own here");
 }

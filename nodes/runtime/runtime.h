@@ -58,7 +58,9 @@ class Runtime final : public CallTarget, public std::enable_shared_from_this<Run
 
   // kClosed in a child that this process, or one before it, forked off since: there the node is the
   // parent's, and its locks may be held for ever. Each call of a program asks this first.
-  Result<void> usable() const;
+  Result<void> usable() const {
+    return forks_ == transport::forks() ? Result<void>() : inherited();
+  }
 
   const Setup& setup() const { return setup_; }
   Board& board() { return board_; }
@@ -84,6 +86,7 @@ class Runtime final : public CallTarget, public std::enable_shared_from_this<Run
   bool in_callback() const { return callbacks_.on_worker() || jobs_.on_worker(); }
 
  private:
+  static Result<void> inherited();  // what a forked child is told
   Result<void> bring_up();
   Result<Incarnation> make_identity_and_name(Storage* storage);
   Result<void> open_sockets();
