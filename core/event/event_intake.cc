@@ -290,13 +290,13 @@ void EventIntake::take_in(Source& source, MonoTime now) {
 // False if there is no room for the next event, or no time.
 bool EventIntake::take_in(Source& source, Pending& pending, MonoTime now) {
   patience_ = pending.patience;
+  wire::EventMessage event;  // one for all: to clear it takes half as long as to decode it
   while (!pending.rest.empty()) {
     if (begun_ >= kBatchesPerTurn) return false;
     wire::Reader in(pending.rest);
     const auto fields = in.array(kFieldsMax);
     const auto kind = in.u64();
     const bool is_event = kind == number(wire::Kind::kEvent);
-    wire::EventMessage event;
     if (is_event) {
       decode(in, fields, event);
     } else {

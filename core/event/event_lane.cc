@@ -56,7 +56,7 @@ EventLane::Frame& EventLane::frame(std::size_t room) {
   return frame;
 }
 
-void EventLane::open_frame(std::size_t room) {
+[[gnu::noinline]] void EventLane::open_frame(std::size_t room) {
   Frame& frame = frames_.emplace_back();
   const auto expected = std::max(room, expect_);
   if (expected >= limits::kBatchBytes && !spare_.empty()) {
@@ -87,7 +87,7 @@ void EventLane::added(Frame& frame, std::size_t size) {
   close(frame);
 }
 
-void EventLane::close(Frame& frame) {
+[[gnu::noinline]] void EventLane::close(Frame& frame) {
   if (!frame.open) return;
   frame.bytes.resize(frame.end);
   wire::close_event_frame(frame.bytes, opening_.size(), frame.lane);
@@ -95,7 +95,7 @@ void EventLane::close(Frame& frame) {
   frame.open = false;
 }
 
-BytesView EventLane::add(const wire::EventMessage& event) {
+[[gnu::flatten]] BytesView EventLane::add(const wire::EventMessage& event) {
   Frame& frame = this->frame(cost(event));
   const auto begin = frame.end;
   char* const at = frame.bytes.data() + begin;
@@ -105,7 +105,7 @@ BytesView EventLane::add(const wire::EventMessage& event) {
   return BytesView(frame.bytes).substr(begin, size);
 }
 
-void EventLane::add_encoded(BytesView message) {
+[[gnu::flatten]] void EventLane::add_encoded(BytesView message) {
   Frame& frame = this->frame(message.size());
   message.copy(frame.bytes.data() + frame.end, message.size());
   ++frame.events;

@@ -35,7 +35,8 @@ constexpr std::size_t kSpareMost = 32;
 
 constexpr Millis kAskEvery{10};  // whether all has arrived
 
-tl::unexpected<Error> too_large(const char* what, std::size_t size, std::size_t limit) {
+[[gnu::noinline]] tl::unexpected<Error> too_large(const char* what, std::size_t size,
+                                                  std::size_t limit) {
   return fail(Code::kInvalid, std::string("the event's ") + what + " of " + std::to_string(size) +
                                   " bytes is larger than the limit of " + std::to_string(limit));
 }
@@ -95,7 +96,7 @@ const EventSender::Aim* EventSender::known_aim(std::string_view topic) {
   return aims_.find(topic);
 }
 
-Result<const EventSender::Aim*> EventSender::new_aim(std::string_view topic) {
+[[gnu::noinline]] Result<const EventSender::Aim*> EventSender::new_aim(std::string_view topic) {
   auto route = router_.route(topic);
   if (!route) return fail(route.error());
   Aim aim{route->depth, route->local, {}, nullptr};
@@ -142,7 +143,7 @@ void EventSender::send(const wire::EventMessage& event, const std::vector<EventL
   }
 }
 
-void EventSender::send_selected(wire::EventMessage& event, const Route& route) {
+[[gnu::noinline]] void EventSender::send_selected(wire::EventMessage& event, const Route& route) {
   const auto common = event.extras;
   wire::EventExtras extras;
   if (!common.empty()) decode_extras(common, extras);
@@ -171,7 +172,8 @@ void EventSender::send_selected(wire::EventMessage& event, const Route& route) {
   send(event, same_);
 }
 
-Result<const EventSender::Offered*> EventSender::offer(wire::EventMessage& event, Millis timeout) {
+[[gnu::flatten]] Result<const EventSender::Offered*> EventSender::offer(wire::EventMessage& event,
+                                                                        Millis timeout) {
   if (event.params.size() > limits::kParamsBytes)
     return too_large("parameters", event.params.size(), limits::kParamsBytes);
   if (event.payload.size() > limits::kEventPayloadBytes)

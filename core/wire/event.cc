@@ -87,7 +87,7 @@ void encode(Bytes& out, const EventMessage& event) {
   out.resize(static_cast<std::size_t>(encode_at(out.data() + before, event) - out.data()));
 }
 
-bool decode(Reader& in, std::size_t fields, EventMessage& event) {
+[[gnu::flatten]] bool decode(Reader& in, std::size_t fields, EventMessage& event) {
   if (fields < kEventFields) in.fail();
   event.seq = in.u64();
   event.time = in.time();
@@ -97,7 +97,7 @@ bool decode(Reader& in, std::size_t fields, EventMessage& event) {
   event.payload = in.bin(limits::kChunkBytes);
   event.blob = in.u64();
   if (event.blob != 0 && !event.payload.empty()) in.fail();
-  if (fields > kEventFields) event.extras = in.bin(limits::kExtrasBytes);
+  event.extras = fields > kEventFields ? in.bin(limits::kExtrasBytes) : BytesView();
   for (auto i = kEventFields + 1; i < fields && in.ok(); ++i) in.skip();
   return in.ok();
 }

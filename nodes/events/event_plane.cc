@@ -11,7 +11,9 @@
 namespace headrace::runtime {
 namespace {
 
-[[gnu::cold]] tl::unexpected<Error> closed() { return fail(Code::kClosed, "the node is closed"); }
+[[gnu::cold, gnu::noinline]] tl::unexpected<Error> closed() {
+  return fail(Code::kClosed, "the node is closed");
+}
 
 // Some years are for ever, too.
 Millis known(Millis timeout) {
@@ -30,7 +32,7 @@ EventPlane::EventPlane(EventPlaneConfig config, EventPlaneHooks hooks)
 EventPlane::~EventPlane() = default;
 
 // Whether the loop sleeps over work: the caller wakes it once it has let go of the lock.
-inline bool EventPlane::must_wake() {
+bool EventPlane::must_wake() {
   return asleep_ && machine_.has_work() && std::exchange(asleep_, false);
 }
 
@@ -68,14 +70,14 @@ void EventPlane::leave(Lock& lock, EventMachine::Output& output) {
 }
 
 // Where nothing has changed but, perhaps, the lanes to other nodes.
-inline void EventPlane::leave_sent(Lock& lock) {
+void EventPlane::leave_sent(Lock& lock) {
   const bool wake = must_wake();
   lock.unlock(mutex_);
   if (wake) hooks_.wake();
 }
 
-inline Result<const EventPlane::Offered*> EventPlane::offer(wire::EventMessage& event,
-                                                            Millis timeout, const Copy* retained) {
+Result<const EventPlane::Offered*> EventPlane::offer(wire::EventMessage& event, Millis timeout,
+                                                     const Copy* retained) {
   event.time = hooks_.wall();
   auto offered = is_shut() ? closed() : machine_.offer(event, timeout);
   if (retained != nullptr && offered) machine_.retain(event, *retained);
@@ -96,17 +98,18 @@ EventPlane::Prepared EventPlane::prepare(std::string_view topic, BytesView paylo
 
 Result<Published> EventPlane::publish(std::string_view topic, BytesView params, BytesView payload,
                                       Millis timeout, const EventOptions& options) {
-  wire::EventMessage event{0, {}, topic, 0, params, payload, 0, {}};
-  if (options.headers.empty() && payload.size() <= limits::kChunkBytes) {
-    return publish(event, {}, timeout, options.retain);
-  }
+  const auto send = [&](BytesView extras, const Copy& copy) {
+    wire::EventMessage event{0, {}, topic, 0, params, payload, 0, extras};
+    return publish(event, copy, timeout, options.retain);
+  };
+  if (options.headers.empty() && payload.size() <= limits::kChunkBytes) return send({}, {});
   const auto [extras, copy] = prepare(topic, payload, options);
-  event.extras = extras;
-  return publish(event, copy, timeout, options.retain);
+  return send(extras, copy);
 }
 
-Result<Published> EventPlane::publish(wire::EventMessage& event, const Copy& copy, Millis timeout,
-                                      bool retain) {
+// In one piece, but for what is rare.
+[[gnu::flatten]] Result<Published> EventPlane::publish(wire::EventMessage& event, const Copy& copy,
+                                                       Millis timeout, bool retain) {
   Lock lock(mutex_);
   const auto found = offer(event, timeout, retain ? &copy : nullptr);
   if (!found) return fail(found.error());
@@ -123,9 +126,10 @@ Result<Published> EventPlane::publish(wire::EventMessage& event, const Copy& cop
 }
 
 // Waits for those that were not served at once. Returns how many it did not go to.
-Result<std::uint32_t> EventPlane::deliver(Lock& lock, const wire::EventMessage& event,
-                                          const Offered& offered, const Copy& payload,
-                                          Millis timeout) {
+[[gnu::noinline]] Result<std::uint32_t> EventPlane::deliver(Lock& lock,
+                                                            const wire::EventMessage& event,
+                                                            const Offered& offered,
+                                                            const Copy& payload, Millis timeout) {
   const auto parcel = machine_.place(event, offered, payload, known(timeout), hooks_.mono());
   if (parcel->waiting > 0) {
     ++waiting_;
