@@ -29,22 +29,24 @@ class EventClock final {
  private:
   static constexpr Nanos kSpan{1'000'000};
   static constexpr Nanos kPause{1'000'000'000};  // the machine may have slept: measure anew
+  static constexpr std::uint64_t kReadingTicks = 10'000;  // a few microseconds
 
   WallTime read() {
     const std::uint64_t ticks = __rdtsc();
     const MonoTime mono = mono_now();
+    wall_ = wall_now();
+    // This thread may have stood still between the readings: then they tell no rate either.
+    span_ = 0;
+    if (__rdtsc() - ticks > kReadingTicks) return wall_;
     if (const auto passed = mono - measured_; passed >= kSpan) {
       const auto counted = static_cast<double>(ticks - measured_ticks_);
       rate_ = passed < kPause ? counted / static_cast<double>(passed.count()) : 0;
       measured_ = mono;
       measured_ticks_ = ticks;
     }
-    wall_ = wall_now();
     ticks_ = ticks;
     span_ = static_cast<std::uint64_t>(rate_ * kSpan.count());
     if (rate_ > 0) micros_ = static_cast<std::uint64_t>((1ULL << 32) / (rate_ * 1000));
-    // This thread may have stood still between the readings.
-    if (__rdtsc() - ticks > span_ / 50) span_ = 0;
     return wall_;
   }
 

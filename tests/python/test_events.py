@@ -298,7 +298,7 @@ def test_a_registration_acts_on_what_its_evaluator_says(pair: Pair) -> None:
     wait_for(lambda: owner.match_count("count") == 1)
     for number in range(1, 9):
         assert owner.publish("count", {"n": number}).destinations == 1
-    wait_for(lambda: len(seen["others"]) == 5 and len(seen["code"]) == 2)
+    wait_for(lambda: sum(map(len, seen.values())) >= 12)
     assert seen == {"where": [3, 4, 5], "code": [4, 8], "others": [1, 2, 6, 7, 8], "first": [1, 2]}
 
 
