@@ -34,12 +34,14 @@ static_assert(each_once(), "two calls have one kind");
 
 }  // namespace
 
+std::size_t bytes_of(const NewJob& job) {
+  return sizeof job + job.topic.size() + job.params.size() + job.payload.size();
+}
+
 std::size_t bytes_of(const Any& call) {
   std::size_t bytes = 0;
   if (const auto* add = std::get_if<AddJobs>(&call)) {
-    for (const auto& job : add->jobs) {
-      bytes += sizeof job + job.topic.size() + job.params.size() + job.payload.size();
-    }
+    for (const auto& job : add->jobs) bytes += bytes_of(job);
   } else if (const auto* event = std::get_if<Publish>(&call)) {
     bytes = event->params.size() + event->payload.size();
   } else if (const auto* change = std::get_if<ChangeSetting>(&call)) {
@@ -52,8 +54,12 @@ bool changes(const Any& call) {
   return std::visit([](const auto& which) { return requires { which.kChanges; }; }, call);
 }
 
+bool adds(const Any& call) {
+  return std::holds_alternative<AddJobs>(call) || std::holds_alternative<AddPart>(call);
+}
+
 wire::Lane lane_of(const Any& call, BytesView message) {
-  if (std::holds_alternative<AddJobs>(call) || std::holds_alternative<Publish>(call)) {
+  if (adds(call) || std::holds_alternative<Publish>(call)) {
     return wire::Lane::kData;
   }
   return std::holds_alternative<ChangeSetting>(call) ? wire::lane_of(message)

@@ -56,6 +56,26 @@ struct AddJobs {  // all or none
   }
 };
 
+// Of an add that is too large for one message. All of its parts have one call number.
+struct AddPart {
+  static constexpr Kind kKind{106};
+  static constexpr bool kChanges = true;
+  using Answer =
+      Bytes;  // a number: of its jobs that the owner has; once it says all, they are added
+  bool look_up = false;     // they may have been added before
+  std::uint64_t first = 0;  // of these, among all
+  std::uint64_t total = 0;
+  std::vector<NewJob> jobs{};
+
+  template <typename Fields>
+  void fields(Fields& f) {
+    f.flag(look_up)
+        .number(first, limits::kAddMany)
+        .number(total, limits::kAddMany)
+        .list(jobs, limits::kAddMany);
+  }
+};
+
 struct GetJob {
   static constexpr Kind kKind{92};
   using Answer = JobInfo;
@@ -137,7 +157,7 @@ struct Publish {
   }
 };
 
-// Events come as wire::ClientEvent until Unsubscribe, or until nothing was heard of the client for a while.
+// Events come as wire::ClientEventMessage until Unsubscribe, or until nothing was heard of the client for a while.
 struct Subscribe {
   static constexpr Kind kKind{97};
   using Answer = Nothing;
@@ -227,13 +247,15 @@ struct RemoveKept {
 };
 
 // All of them: who passes calls on, or answers them, sees from here what there is.
-using Any = std::variant<Hello, AddJobs, GetJob, FindJobs, WaitJob, ListMembers, ListRegistrations,
-                         Publish, Subscribe, Unsubscribe, ChangeSetting, ReadSettings,
-                         KeepRegistration, ListKept, RemoveKept>;
+using Any = std::variant<Hello, AddJobs, AddPart, GetJob, FindJobs, WaitJob, ListMembers,
+                         ListRegistrations, Publish, Subscribe, Unsubscribe, ChangeSetting,
+                         ReadSettings, KeepRegistration, ListKept, RemoveKept>;
 
 // What it holds, about.
+std::size_t bytes_of(const NewJob& job);
 std::size_t bytes_of(const Any& call);
 bool changes(const Any& call);
+bool adds(const Any& call);  // jobs
 
 // Appends the message. `repeat`: it was asked before.
 void encode(Bytes& out, std::uint64_t number, Any& call, bool repeat, const Cut& cut);

@@ -1,5 +1,6 @@
 #include "core/call/new_job.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "core/topic/topic.h"
@@ -53,6 +54,12 @@ Result<NewJob> to_new_job(JobSpec spec) {
              std::move(spec.payload)};
   if (auto good = check_new(job); !good) return fail(good.error());
   return job;
+}
+
+Level weakest_level(const std::vector<NewJob>& jobs) {
+  Level level = Level::kDisk;
+  for (const auto& job : jobs) level = std::max(level, job.level);
+  return level;
 }
 
 Result<void> check_filter(const JobFilter& filter) {

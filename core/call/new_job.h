@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "headrace/bytes.h"
 #include "headrace/error.h"
@@ -37,6 +38,8 @@ struct NewJob {
 Result<void> check_new(const NewJob& job);
 // What a program gives, checked and with its parameters encoded.
 Result<NewJob> to_new_job(JobSpec spec);
+// What the answer to their add can promise.
+Level weakest_level(const std::vector<NewJob>& jobs);
 // kInvalid: a topic that is none, or more jobs than one answer takes.
 Result<void> check_filter(const JobFilter& filter);
 

@@ -28,6 +28,11 @@ void AutoMarks::on_run(Nanos run_time) {
   mean_run_ += (static_cast<double>(run_time.count()) - mean_run_) / runs_;
 }
 
+void AutoMarks::on_item(std::size_t bytes) {
+  const auto value = static_cast<double>(bytes);
+  item_bytes_ = item_bytes_ == 0 ? value : item_bytes_ + (value - item_bytes_) / 8;
+}
+
 void AutoMarks::on_round_trip(Nanos round_trip) {
   const auto value = static_cast<double>(round_trip.count());
   round_trip_ = round_trip_ == 0 ? value : round_trip_ + (value - round_trip_) / 8;
@@ -37,7 +42,8 @@ unsigned AutoMarks::starts_within(Nanos time) const {
   if (runs_ == 0) return 0;
   const double run = std::max(mean_run_, 1000.0);  // a microsecond: nothing is run faster
   const double starts = static_cast<double>(time.count()) * parallel_ / run;
-  return static_cast<unsigned>(std::min(starts, double{limits::kHighWaterMark}));
+  const double fit = limits::kWindowBytes / (item_bytes_ + 1);
+  return static_cast<unsigned>(std::min({starts, fit, double{limits::kHighWaterMark}}));
 }
 
 bool AutoMarks::update() {

@@ -1,6 +1,7 @@
 // The marks of a consumer that names none: its slots, and as many jobs as measured run times say
 // will start within the larger of 100 ms and two round trips. So a minute-long job never has
-// another waiting behind it, and tiny jobs are not starved by round trips.
+// another waiting behind it, and tiny jobs are not starved by round trips. Of large jobs no more wait
+// than make limits::kWindowBytes.
 //
 // Owned by the consumer's intake. Feed it with each run time and with round trips as they are
 // measured; apply marks() when update() says that they have changed. Both estimates are running
@@ -18,6 +19,7 @@ class AutoMarks final {
   explicit AutoMarks(unsigned parallel);
 
   void on_run(Nanos run_time);
+  void on_item(std::size_t bytes);
   void on_round_trip(Nanos round_trip);
 
   // True if the marks are others than before.
@@ -33,6 +35,7 @@ class AutoMarks final {
   double mean_run_ = 0;  // ns
   unsigned runs_ = 0;    // that the mean is over; stops at its memory
   double round_trip_ = 0;
+  double item_bytes_ = 0;  // a running mean
 };
 
 }  // namespace headrace

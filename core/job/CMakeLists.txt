@@ -1,2 +1,2 @@
 file(GLOB sources CONFIGURE_DEPENDS *.cc)
-headrace_part(job SOURCES ${sources} APART record.cc DEPENDS base value wire rows topic flow store call turn)
+headrace_part(job SOURCES ${sources} DEPENDS base value wire rows topic flow store call turn job_store)

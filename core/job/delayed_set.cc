@@ -1,65 +1,56 @@
 #include "core/job/delayed_set.h"
 
+#include <algorithm>
+
 namespace headrace::job {
+namespace {
 
-void DelayedSet::add(const Entry& entry) {
-  if (!complete_ && horizon_ < entry) {
-    if (reading_) late_.push_back(entry);
-    return;
-  }
-  soonest_.insert(entry);
-  if (soonest_.size() <= kInMemory || reading_) return;
-  // Too many: the latest go back to being on disk only. Unstored ones have no row, so they stay.
-  auto last = std::prev(soonest_.end());
-  while (last != soonest_.begin() && unstored_.contains(last->job)) --last;
-  if (unstored_.contains(last->job)) return;
-  soonest_.erase(last);
-  complete_ = false;
-  horizon_ = {};
-  for (auto at = soonest_.rbegin(); at != soonest_.rend(); ++at) {
-    if (unstored_.contains(at->job)) continue;
-    horizon_ = *at;
-    break;
-  }
+std::uint32_t parked_as(std::chrono::seconds later, std::uint64_t job) {
+  return static_cast<std::uint32_t>(std::min<std::int64_t>(later.count(), UINT32_MAX >> 8) << 8 | slot_of(job));
+}
+std::chrono::seconds later_of(std::uint32_t parked) { return std::chrono::seconds{parked >> 8}; }
+
+}  // namespace
+
+void DelayedSet::add(const Entry& entry, bool stored, Micros now) {
+  if (stored && timers_.size() >= most_ && entry.due > now + 2 * kLookBefore) return park(entry.job, entry.due);
+  timers_.push(entry);
 }
 
-void DelayedSet::add_unstored(JobPtr job) {
-  soonest_.insert(Entry{*job->due, job->number, job->topic, job->priority});
-  const auto number = job->number;
-  unstored_.emplace(number, std::move(job));
+void DelayedSet::park(std::uint64_t job, Micros due) {
+  const auto second = std::chrono::floor<std::chrono::seconds>(due);
+  auto& [soonest, jobs] = parked_[chapter_of(job)];
+  if (jobs.empty() || second < soonest) {
+    for (auto& other : jobs) other = parked_as(soonest - second + later_of(other), other);
+    by_time_.erase({soonest, chapter_of(job)});
+    by_time_.emplace(soonest = second, chapter_of(job));
+  }
+  jobs.push_back(parked_as(second - soonest, job));
 }
 
-std::optional<DelayedSet::Entry> DelayedSet::pop_due(WallTime now, JobPtr& unstored) {
-  if (soonest_.empty() || soonest_.begin()->due > now) return {};
-  const Entry entry = *soonest_.begin();
-  soonest_.erase(soonest_.begin());
-  if (const auto at = unstored_.find(entry.job); at != unstored_.end()) {
-    unstored = std::move(at->second);
-    unstored_.erase(at);
-  }
+std::optional<DelayedSet::Entry> DelayedSet::pop_due(Micros now) {
+  if (next_due() > now) return {};
+  const Entry entry = timers_.top();
+  timers_.pop();
   return entry;
 }
 
-std::optional<WallTime> DelayedSet::next() const {
-  if (soonest_.empty()) return {};
-  return soonest_.begin()->due;
+Micros DelayedSet::next_unpark() const {
+  if (by_time_.empty()) return Micros::max();
+  // Where many are due at once, the rest are looked up when they can go on to their lanes.
+  return by_time_.begin()->first - (timers_.size() < 2 * most_ ? kLookBefore : Millis{0});
 }
 
-std::optional<DelayedSet::Entry> DelayedSet::next_refill() {
-  if (complete_ || reading_ || soonest_.size() > kInMemory / 2) return {};
-  reading_ = true;
-  return horizon_;
-}
-
-void DelayedSet::refilled(const std::vector<Entry>& entries, bool end) {
-  reading_ = false;
-  soonest_.insert(entries.begin(), entries.end());
-  if (!entries.empty()) horizon_ = entries.back();
-  complete_ = end;
-  for (const auto& entry : late_) {
-    if (complete_ || entry < horizon_) soonest_.insert(entry);
+std::vector<std::uint64_t> DelayedSet::unpark(Micros now) {
+  std::vector<std::uint64_t> jobs;
+  if (next_unpark() > now) return jobs;
+  const auto chapter = parked_.extract(by_time_.extract(by_time_.begin()).value().second);
+  for (const auto parked : chapter.mapped().jobs) {
+    const auto job = job_at(chapter.key(), slot_of(parked));
+    const Micros due = chapter.mapped().soonest + later_of(parked);
+    due <= now + kLookBefore ? jobs.push_back(job) : park(job, due);
   }
-  late_.clear();
+  return jobs;
 }
 
 }  // namespace headrace::job

@@ -1,50 +1,54 @@
-// The jobs that wait for their time: the soonest in memory, the rest on disk. Owned by JobOwner.
-// The same two rules as ReadyQueue: memory holds everything up to a horizon, and what lies beyond is read when
-// the memory runs low.
+// The jobs that wait for their time, by one clock. Owned by JobOwner.
+//
+// Up to a limit each has a timer. Further ones are parked, in four bytes each, which tell their time to the second.
+// Shortly before that they are to be looked up and added again.
 #pragma once
 
-#include <cstdint>
+#include <map>
 #include <optional>
+#include <queue>
 #include <set>
-#include <unordered_map>
 #include <vector>
 
-#include "core/job/record.h"
+#include "core/job_store/chapter.h"
 
 namespace headrace::job {
 
 class DelayedSet final {
  public:
-  static constexpr std::size_t kInMemory = 50'000;
+  static constexpr Millis kLookBefore{2000};
 
   struct Entry {
-    WallTime due{};
+    Micros due{};
     std::uint64_t job = 0;
-    std::uint32_t topic = 0;
-    std::uint8_t priority = 0;
+    LaneNumber lane = 0;
     auto operator<=>(const Entry&) const = default;
   };
 
-  // A stored job; its row under keys::delayed is the caller's.
-  void add(const Entry& entry);
-  void add_unstored(JobPtr job);  // of level memory
+  explicit DelayedSet(std::size_t timers) : most_(timers) {}
 
-  // The next entry that is due; nothing if none is. An unstored one comes with its job.
-  std::optional<Entry> pop_due(WallTime now, JobPtr& unstored);
-  std::optional<WallTime> next() const;
+  // Only a stored job can be parked, and none whose time is near.
+  void add(const Entry& entry, bool stored, Micros now);
+  void park(std::uint64_t job, Micros due);
 
-  // Where to read on from; nothing while memory has enough or a read is under way.
-  std::optional<Entry> next_refill();
-  void refilled(const std::vector<Entry>& entries, bool end);
-  void found_on_disk() { complete_ = false; }
+  std::optional<Entry> pop_due(Micros now);
+  // Those of one chapter whose time is near.
+  std::vector<std::uint64_t> unpark(Micros now);
+  // When one of these two has something; Micros::max() if never.
+  Micros next_due() const { return timers_.empty() ? Micros::max() : timers_.top().due; }
+  Micros next_unpark() const;
+  std::size_t timers() const { return timers_.size(); }
 
  private:
-  std::set<Entry> soonest_;
-  std::unordered_map<std::uint64_t, JobPtr> unstored_;
-  Entry horizon_{};        // if not complete: entries beyond it are on disk only
-  bool complete_ = true;   // memory holds them all
-  bool reading_ = false;
-  std::vector<Entry> late_;  // beyond the horizon, added while a read is under way that may not see them
+  struct Parked {
+    std::chrono::seconds soonest{};
+    std::vector<std::uint32_t> jobs;  // seconds after that, or fewer; below them the slot
+  };
+
+  std::size_t most_;
+  std::priority_queue<Entry, std::vector<Entry>, std::greater<>> timers_;
+  std::map<std::uint64_t, Parked> parked_;  // by chapter
+  std::set<std::pair<Micros, std::uint64_t>> by_time_;
 };
 
 }  // namespace headrace::job

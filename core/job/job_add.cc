@@ -1,26 +1,17 @@
-// Taking jobs in.
+// Taking jobs in. Whether an id has its job already is known from:
+//
+//   made here, in this view       its number; the store tells whether it is meant the same
+//   made here before              the store: its add may have been lost, and then it counts as a caller's
+//   a caller's, of level memory   Unstored
+//   a caller's otherwise          the store, if the add may be a repeat (CallerIds)
 #include <algorithm>
+#include <unordered_map>
 
 #include "core/base/check.h"
 #include "core/job/job_owner.h"
-#include "core/store/keys.h"
-#include "core/store/record.h"
-#include "core/topic/topic.h"
-#include "core/wire/codec.h"
-#include "headrace/limits.h"
 
 namespace headrace::job {
 namespace {
-
-// Numbers are handed out from blocks whose end is on disk before the first of them is used: what is erased from
-// history can't make a number come back.
-constexpr std::uint64_t kBlock = 1 << 20;
-
-void put_number(WriteBatch& batch, BytesView key, std::uint64_t number) {
-  Bytes body;
-  wire::Writer(body).u64(number);
-  record::put(batch, key, kRecordVersion, body);
-}
 
 // What a job is to its caller: an id that comes again with something else was not meant to be the same job.
 struct Meant {
@@ -31,241 +22,128 @@ struct Meant {
 };
 
 Meant meant(const NewJob& job) { return {job.topic, job.params, job.payload.size()}; }
+Meant meant(const Job& job) { return {job.topic, job.params, job.payload_bytes}; }
 
-Error id_taken(const JobId& id, std::string_view topic) {
-  return {Code::kInvalid, "the id " + id.hex() + " belongs to a job at topic '" + std::string(topic) +
-                              "' with another topic, other parameters or another payload: give each job an id of its own"};
+Result<void> check_same(const NewJob& job, const Meant& known) {
+  if (meant(job) == known) return {};
+  return fail(Code::kInvalid, "the id " + job.id->hex() + " belongs to a job at topic '" + std::string(known.topic) +
+                                  "' with another topic, other parameters or another payload: give each job an id of its own");
 }
 
 }  // namespace
 
+struct JobOwner::Add {
+  std::vector<NewJob> jobs;
+  Added added;
+  std::set<std::size_t> known{};      // which of them are there already
+  std::vector<std::size_t> sought{};  // in the store
+  std::uint64_t began = 0;            // that, by CallerIds
+  Result<void> good{};
+};
+
 void JobOwner::add(Turn& turn, std::vector<NewJob> jobs, bool look, Added added) {
   HEADRACE_CHECK(!jobs.empty());
-  if (const auto full = lacks_memory(jobs)) return added(fail(*full), Level::kMemory);
-  if (const auto taken = repeats_differ(jobs)) return added(fail(*taken), Level::kMemory);
-  if (std::any_of(jobs.begin(), jobs.end(), [&](const NewJob& job) { return job.id && (look || number_of(*job.id)); })) {
-    return look_up(turn, std::move(jobs), Look::kFirst, std::move(added));
+  Add add{std::move(jobs), std::move(added)};
+  for (std::size_t i = 0; i < add.jobs.size(); ++i) {
+    const auto& id = add.jobs[i].id;
+    if (id && (look || journal_.numbers().number_in(*id) != 0 || ids_.may_be_recent(*id))) add.sought.push_back(i);
   }
-  admit(turn, std::move(jobs), added);
+  if (add.sought.empty()) return admit(turn, add);
+  look_up(std::make_shared<Add>(std::move(add)));
 }
 
-std::optional<Error> JobOwner::repeats_differ(const std::vector<NewJob>& jobs) {
-  if (jobs.size() < 2) return {};
-  std::unordered_map<JobId, const NewJob*> seen;
-  for (const auto& job : jobs) {
-    if (!job.id) continue;
-    const auto [at, first] = seen.emplace(*job.id, &job);
-    if (!first && meant(*at->second) != meant(job)) return id_taken(*job.id, at->second->topic);
+void JobOwner::look_up(const std::shared_ptr<Add>& add) {
+  add->began = ids_.now();
+  for (const auto& job : add->jobs) {
+    if (job.id) ids_.begin_lookup(*job.id);
   }
-  return {};
+  for (const auto i : add->sought) {
+    const JobId& id = *add->jobs[i].id;
+    lookups_.ask({Lookups::Depth::kContents, journal_.numbers().number_in(id), id},
+                 [this, add, i](Turn& turn, const Result<Lookups::Found>& found) {
+                   if (!found) add->good = fail(found.error());
+                   if (add->good && found->job) {
+                     add->known.insert(i);
+                     if (!found->job->purged) add->good = check_same(add->jobs[i], meant(*found->job));
+                   }
+                   if (i == add->sought.back()) looked_up(turn, add);
+                 });
+  }
 }
 
-const Job* JobOwner::find_unstored(const JobId& id) const {
-  const auto number = number_of(id);
-  if (!number) return nullptr;
-  if (const auto at = unstored_.find(*number); at != unstored_.end()) return at->second;
-  const auto ended = unstored_ended_.find(*number);
-  return ended == unstored_ended_.end() ? nullptr : ended->second.get();
+void JobOwner::looked_up(Turn& turn, const std::shared_ptr<Add>& add) {
+  add->sought.clear();
+  for (std::size_t i = 0; i < add->jobs.size(); ++i) {
+    const auto& id = add->jobs[i].id;
+    if (id && ids_.end_lookup(*id, add->began) && !add->known.contains(i)) add->sought.push_back(i);
+  }
+  if (!add->good) return add->added(fail(add->good.error()), Level::kMemory);
+  add->sought.empty() ? admit(turn, *add) : look_up(add);
 }
 
-std::optional<Error> JobOwner::differs(const NewJob& job, const Job& known) const {
-  const auto& topic = topics_.text(known.topic);
-  if (meant(job) == Meant{topic, known.params, known.payload_bytes}) return {};
-  return id_taken(known.id, topic);
-}
-
-// Jobs of level memory are bounded, since nothing else bounds them.
-std::optional<Error> JobOwner::lacks_memory(const std::vector<NewJob>& jobs) const {
-  std::size_t more = 0, bytes = 0;
-  for (const auto& job : jobs) {
-    if (job.level != Level::kMemory || (job.id && known(*job.id))) continue;  // a repeat takes none
-    ++more;
+// What memory knows of its ids, and whether there is room for the others.
+Result<void> JobOwner::sort_out(Add& add) const {
+  std::unordered_map<JobId, const NewJob*> before;
+  std::size_t unstored = 0, bytes = 0;
+  for (std::size_t i = 0; i < add.jobs.size(); ++i) {
+    const NewJob& job = add.jobs[i];
+    if (job.id) {
+      const NewJob* first = add.jobs.size() > 1 ? before.emplace(*job.id, &job).first->second : &job;
+      const auto here = find_unstored(*job.id);
+      if (auto same = check_same(job, here ? meant(*here) : meant(*first)); !same) return same;
+      const auto& numbers = journal_.numbers();
+      if (first != &job || unstored_.number_of(*job.id) != 0 || numbers.of_this_view(numbers.number_in(*job.id))) {
+        add.known.insert(i);
+      }
+    }
+    if (job.level != Level::kMemory || add.known.contains(i)) continue;
+    ++unstored;
     bytes += job.params.size() + job.payload.size();
   }
-  if (more == 0) return {};
-  if (unstored_.size() + more <= limits::kUnstoredJobs &&
-      unstored_bytes_ + bytes <= limits::kUnstoredBytes)
-    return {};
-  return Error{Code::kFull, std::to_string(unstored_.size()) +
-                                " unfinished jobs of level memory with " +
-                                std::to_string(unstored_bytes_ >> 20) + " MiB are kept here, of " +
-                                std::to_string(limits::kUnstoredJobs) + " and " +
-                                std::to_string(limits::kUnstoredBytes >> 20) +
-                                " MiB: add when some have ended, or at level os or disk"};
+  if (refusal_ && add.known.size() < add.jobs.size()) return fail(*refusal_);
+  return unstored_.has_room(unstored, bytes);
 }
 
-void JobOwner::look_up(Turn& turn, std::vector<NewJob> jobs, Look look, Added added) {
-  std::vector<std::pair<JobId, std::optional<std::uint64_t>>> ids;
-  for (const auto& job : jobs) {
-    if (job.id) ids.emplace_back(*job.id, own_number(*job.id));
-  }
-  auto shared = std::make_shared<std::vector<NewJob>>(std::move(jobs));
-  turn.read([this, shared, look, added = std::move(added), ids = std::move(ids)](const Snapshot& snapshot) -> Continuation {
-    auto stored = std::make_shared<std::vector<Found>>();
-    std::string fault;
-    for (const auto& [id, number] : ids) {
-      auto found = read_by_id(snapshot, id, number);
-      if (!found) fault = found.error().message;
-      if (found && *found) stored->push_back(std::move(**found));
-    }
-    return [this, shared, look, added, stored, fault](Turn& later) {
-      if (!fault.empty()) return added(fail(Code::kStore, fault), Level::kDisk);
-      std::unordered_map<JobId, const Job*> known;
-      for (const auto& found : *stored) known.emplace(found.job.id, &found.job);
-      for (const auto& job : *shared) {
-        if (!job.id) continue;
-        const auto at = known.find(*job.id);
-        const Job* same = at != known.end() ? at->second : find_unstored(*job.id);
-        if (same == nullptr) {
-          // Added since this was asked; or it has fallen out of the history.
-          if (look == Look::kFirst && number_of(*job.id)) {
-            return look_up(later, std::move(*shared), Look::kAgain, added);
-          }
-          continue;
-        }
-        if (const auto taken = differs(job, *same)) return added(fail(*taken), Level::kDisk);
-      }
-      for (const auto& found : *stored) {
-        const bool fresh = foreign_.emplace(found.job.id, found.job.number).second;
-        if (fresh && is_terminal(found.job.state)) foreign_old_.emplace_back(later.mono, found.job.id);
-      }
-      admit(later, std::move(*shared), added);
-    };
-  });
-}
-
-void JobOwner::admit(Turn& turn, std::vector<NewJob> jobs, const Added& added) {
-  // The weakest level of a group is what its answer can promise; a repeat says what was asked again.
-  Level level = Level::kDisk;
-  for (const auto& job : jobs) level = std::max(level, job.level);
+void JobOwner::admit(Turn& turn, Add& add) {
+  if (auto good = sort_out(add); !good) return add.added(fail(good.error()), Level::kMemory);
+  const Level level = weakest_level(add.jobs);  // a repeat is told what was asked again
   std::vector<JobId> ids;
-  ids.reserve(jobs.size());
-  for (auto& spec : jobs) {
-    if (spec.id && known(*spec.id)) {
-      ids.push_back(*spec.id);
-      if (spec.level != Level::kMemory) turn.batch(spec.level);  // the first add may not be on disk yet
-      continue;
-    }
-    JobPtr job = make_job(turn, std::move(spec));
-    ids.push_back(job->id);
-    if (job->due) {
-      write_rows(turn, *job);
-      delay(turn, std::move(job));
-    } else {
-      enqueue(turn, std::move(job));
-    }
+  ids.reserve(add.jobs.size());
+  for (auto& job : add.jobs) {
+    if (job.level != Level::kMemory) turn.batch(job.level);  // of a repeat the first add may not be on disk yet
+    ids.push_back(add.known.contains(ids.size()) ? *job.id : make_job(turn, std::move(job)));
   }
-  work_changed_ = true;
-  added(std::move(ids), level);
+  journal_.cut(turn);
+  add.added(std::move(ids), level);
 }
 
-JobPtr JobOwner::make_job(Turn& turn, NewJob spec) {
-  reserve_numbers(turn);
-  auto job = std::make_unique<Job>();
-  // An id made here tells owner and number, so that it needs no row to be found by. One of an earlier life whose add
-  // was lost with the store comes back under its number.
-  job->number = spec.id && of_earlier_life(*spec.id) ? spec.id->low() : next_number_++;
-  job->foreign_id = spec.id.has_value();
-  job->id = spec.id.value_or(JobId::from_halves(config_.self.high(), job->number));
-  job->level = spec.level;
-  job->priority = spec.priority;
-  job->max_attempts = spec.max_attempts;
-  job->added = turn.wall;
-  if (spec.not_before && *spec.not_before > turn.wall) job->due = spec.not_before;
-  job->params = std::move(spec.params);
-  job->payload = std::move(spec.payload);
-  job->payload_bytes = job->payload.size();
-  // The row of a topic outlives its jobs and is shared: it goes with whatever is written next.
-  WriteBatch topic_row;
-  const auto topics = topics_.texts().size();
-  job->topic = topics_.number_of(spec.topic, topic_row);
-  if (!topic_row.empty()) turn.batch(job->stored() ? job->level : Level::kOs).append(topic_row);
-  if (topics_.texts().size() != topics) {
-    for (auto& [key, consumer] : consumers_) {
-      if (consumer.retired || !consumer.topics.matches(spec.topic)) continue;
-      consumer.matching.push_back(job->topic);
-      takers_[job->topic].push_back(key);
-    }
+JobId JobOwner::make_job(Turn& turn, NewJob spec) {
+  Lane& lane = queues_.admit(spec.topic, spec.priority);
+  Job job;
+  job.number = journal_.numbers().take(turn, Numbering::kJobs);
+  job.foreign_id = spec.id.has_value();
+  const JobId id = job.id = spec.id.value_or(journal_.numbers().id_of(job.number));
+  job.lane = lane.number;
+  job.topic = std::move(spec.topic);
+  job.queue = queues_.name(lane.queue);
+  job.level = spec.level;
+  job.priority = spec.priority;
+  job.max_attempts = spec.max_attempts;
+  job.added = turn.wall;
+  if (spec.not_before && *spec.not_before > turn.wall) job.due = spec.not_before;
+  job.params = std::move(spec.params);
+  job.payload = std::move(spec.payload);
+  job.payload_bytes = job.payload.size();
+  job.due ? delay(turn, job, job.stored()) : queues_.push(lane, {job.number, job.number});
+  if (!job.stored()) {
+    unstored_.add(std::make_shared<Job>(std::move(job)));
+    return id;
   }
-  if (job->foreign_id) foreign_.emplace(job->id, job->number);
-  if (!job->stored()) {
-    unstored_.emplace(job->number, job.get());
-    unstored_bytes_ += job->payload_bytes + job->params.size();
-  }
-  return job;
-}
-
-void JobOwner::reserve_numbers(Turn& turn) {
-  if (next_number_ + kBlock / 2 >= reserved_number_) {
-    reserved_number_ = next_number_ + kBlock;
-    put_number(turn.batch(Level::kDisk), keys::meta("job-numbers"), reserved_number_);
-  }
-  if (ready_.next_number() + kBlock / 2 >= reserved_ready_) {
-    reserved_ready_ = ready_.next_number() + kBlock;
-    put_number(turn.batch(Level::kDisk), keys::meta("ready-numbers"), reserved_ready_);
-  }
-}
-
-void JobOwner::write_job(Turn& turn, const Job& job) {
-  Bytes body;
-  encode(body, job);
-  record::put(turn.batch(job.level), keys::job(job.number), kRecordVersion, body);
-}
-
-// Everything of a new job but its place in a queue.
-void JobOwner::write_rows(Turn& turn, Job& job) {
-  job.unwritten = false;
-  if (!job.stored()) return;
-  write_job(turn, job);
-  WriteBatch& batch = turn.batch(job.level);
-  if (job.foreign_id) put_number(batch, keys::job_id(job.id), job.number);
-  if (!job.payload_apart() || job.payload.empty()) return;
-  record::put(batch, keys::payload(job.number), kRecordVersion, job.payload);
-}
-
-void JobOwner::enqueue(Turn& turn, JobPtr job) {
-  job->ready = ready_.take_number();
-  if (!job->stored()) {
-    ready_.push(std::move(job));
-    return;
-  }
-  if (!ready_.keeps(*job)) {
-    write_rows(turn, *job);
-    put_number(turn.batch(job->level), keys::ready({job->queue, job->topic, job->priority, job->ready}), job->number);
-    ready_.push(std::move(job));
-    return;
-  }
-  // It may be dispatched within this turn: then it never needs a row in the queue.
-  job->unwritten = true;
-  unwritten_.push_back(ready_.push(std::move(job)));
-}
-
-void JobOwner::delay(Turn& turn, JobPtr job) {
-  if (!job->stored()) return delayed_.add_unstored(std::move(job));
-  const DelayedSet::Entry entry{*job->due, job->number, job->topic, job->priority};
-  put_delayed(turn.batch(job->level), entry);
-  delayed_.add(entry);
-}
-
-std::optional<std::uint64_t> JobOwner::number_of(const JobId& id) const {
-  if (const auto at = foreign_.find(id); at != foreign_.end()) return at->second;
-  return own_number(id);
-}
-
-// The number in an id that was made here.
-std::optional<std::uint64_t> JobOwner::own_number(const JobId& id) const {
-  if (id.high() == config_.self.high() && id.low() != 0 && id.low() < next_number_) return id.low();
-  return {};
-}
-
-// Made here before this start: whether its add reached the disk, only the disk tells.
-bool JobOwner::of_earlier_life(const JobId& id) const {
-  const auto number = own_number(id);
-  return number && *number < first_number_;
-}
-
-bool JobOwner::known(const JobId& id) const {
-  return foreign_.contains(id) || (own_number(id) && !of_earlier_life(id));
+  if (!std::exchange(lane.stored, true)) Journal::put_lane(turn, lane.number, lane.topic, lane.priority);
+  if (job.foreign_id) ids_.added(id);
+  journal_.add(turn, job);
+  if (!job.due && at_hand_.worth_keeping(lane, job)) at_hand_.keep(std::make_shared<Job>(std::move(job)));
+  return id;
 }
 
 }  // namespace headrace::job

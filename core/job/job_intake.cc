@@ -27,7 +27,9 @@ constexpr Millis kAhead{1};
 constexpr unsigned kFarewell = 50;
 
 // A handler may have kept the job (RunningJob::hold), so its contents are left to it.
-std::shared_ptr<HeldJob> without_contents(const HeldJob& job) {
+std::shared_ptr<HeldJob> without_contents(const std::shared_ptr<HeldJob>& held) {
+  const HeldJob& job = *held;
+  if (job.params.size() + job.payload.size() <= sizeof job) return held;
   auto rest = std::make_shared<HeldJob>();
   rest->from = job.from;
   rest->life = job.life;
@@ -140,6 +142,7 @@ void JobIntake::on_item(Turn& turn, const NodeId& from, Incarnation life, const 
   Consumer& consumer = at->second;
   const SenderKey sender{from, item.window.queue};
   if (consumer.window.on_item(sender, life, item.head) != Arrival::kTaken) return;
+  consumer.automatic.on_item(item.params.size() + payload.size());
   auto job = std::make_shared<HeldJob>();
   job->from = sender;
   job->life = life;
@@ -272,7 +275,7 @@ void JobIntake::ended(Turn& turn, RunId run, JobEnd end, Nanos took) {
   }
   wire::JobDone done{running.job->token, running.job->number, static_cast<std::uint8_t>(end.kind), end.result,
                      end.error, end.retry_after, end.traceback};
-  Completion completion{running.consumer, without_contents(*running.job), {}, {}, 0, kNever,
+  Completion completion{running.consumer, without_contents(running.job), {}, {}, 0, kNever,
                         first_pause(0)};
   if (end.result.size() > limits::kResultInRow) {
     done.result = {};
@@ -280,6 +283,7 @@ void JobIntake::ended(Turn& turn, RunId run, JobEnd end, Nanos took) {
     completion.pause = first_pause(end.result.size());
     completion.result = std::move(end.result);
   }
+  completion.message.reserve(56 + done.result.size());
   encode(completion.message, done);
   if (completion.blob == 0 || !sends_large(running.job->from.node)) send(turn, completion);
   completions_.emplace(running.job->token, std::move(completion));
@@ -313,6 +317,11 @@ void JobIntake::send_next_large(Turn& turn, const NodeId& to) {
     if (next == nullptr || completion.blob < next->blob) next = &completion;
   }
   if (next != nullptr) send(turn, *next);
+}
+
+void JobIntake::on_round_trip(const NodeId& node, Nanos took) {
+  if (!owners_.contains(node)) return;
+  for (auto& [number, consumer] : consumers_) consumer.automatic.on_round_trip(took);
 }
 
 void JobIntake::on_dead(const NodeId& node) {

@@ -94,6 +94,7 @@ class JobIntake final {
   void ended(Turn& turn, RunId run, JobEnd end, Nanos took);
 
   // What membership says.
+  void on_round_trip(const NodeId& node, Nanos took);
   void on_dead(const NodeId& node);
   void on_incarnation(const NodeId& node, Incarnation life);
   void forget(Turn& turn, const NodeId& node);
@@ -129,7 +130,7 @@ class JobIntake final {
   };
   struct Completion {
     ConsumerNumber consumer = 0;
-    std::shared_ptr<HeldJob> job;  // without payload
+    std::shared_ptr<HeldJob> job;  // without contents, unless they are small
     Bytes message;
     Bytes result;                  // a large one, which goes ahead of the message
     std::uint64_t blob = 0;        // its number; 0: the message has it all
@@ -138,7 +139,7 @@ class JobIntake final {
   };
   struct TokenHash {
     std::size_t operator()(const wire::Token& token) const {
-      return static_cast<std::size_t>(token.life ^ token.number * 0x9E3779B97F4A7C15ULL);
+      return static_cast<std::size_t>(token.life + token.number);  // neighbours stay neighbours in memory
     }
   };
   struct Owner {

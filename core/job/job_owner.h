@@ -1,8 +1,8 @@
-// The jobs of which this node is the owner: their states, their rows, who runs them.
+// The jobs of which this node is the owner: each one's way through the three parts of the engine. The Journal
+// (core/job_store) has the records, the Queues know what is next, the Dispatcher who gets it.
 //
 // Owned by the Peer; called by its thread; nothing blocks: rows go into the turn's batch and what must be read
-// comes back as an input. The owner alone changes a job. Each change of state is one batch; nothing leaves before
-// the batch it depends on (core/turn).
+// comes back as an input. The owner alone changes a job; nothing leaves before the batch it depends on (core/turn).
 //
 // A job goes: add -> QUEUED (or ACTIVE at once if a consumer has credit: one batch) -> ACTIVE under a token ->
 // an end, or back. A completion counts only with the token of the current dispatch; the last one accepted is on
@@ -13,24 +13,24 @@
 #pragma once
 
 #include <cstdint>
-#include <deque>
 #include <functional>
 #include <map>
 #include <memory>
 #include <set>
 #include <string>
-#include <unordered_map>
 #include <vector>
 
 #include "core/base/random.h"
 #include "core/call/new_job.h"
-#include "core/flow/window_sender.h"
+#include "core/job/caller_ids.h"
 #include "core/job/delayed_set.h"
-#include "core/job/history.h"
+#include "core/job/dispatcher.h"
 #include "core/job/job_intake.h"
-#include "core/job/lookup.h"
-#include "core/job/ready_queue.h"
-#include "core/job/topic_table.h"
+#include "core/job/owner_options.h"
+#include "core/job/read_ahead.h"
+#include "core/job_store/journal.h"
+#include "core/job_store/lookup.h"
+#include "core/job_store/search.h"
 #include "core/turn/turn.h"
 
 namespace headrace::job {
@@ -38,13 +38,8 @@ namespace headrace::job {
 struct OwnerConfig {
   NodeId self;
   Incarnation incarnation = 0;
-  std::uint64_t life = 0;         // of tokens; random, never 0
-  Retention retention;
+  OwnerOptions options{};
 };
-
-// Before a copy of a store is used: the jobs that will be added there get other ids than those that were added to
-// the original since it was copied. kStore.
-Result<void> renumber_copy(Store& copy);
 
 class JobOwner final {
  public:
@@ -53,8 +48,9 @@ class JobOwner final {
   // The ids of an add, to be told when this turn's batch has reached `level`; an error at once.
   using Added = std::function<void(Result<std::vector<JobId>> ids, Level level)>;
 
-  JobOwner(Random& random, OwnerConfig config, Ended ended)
-      : random_(random), config_(config), ended_(std::move(ended)), history_(config.retention) {}
+  using Seen = std::function<void(Result<JobInfo> info)>;
+
+  JobOwner(Random& random, OwnerConfig config, Ended ended);
 
   // Once, first: what the store holds. kStore if it cannot be read.
   Result<void> open(Turn& turn, const Snapshot& snapshot);
@@ -63,6 +59,8 @@ class JobOwner final {
   // them before, so ids are looked up on disk too. An id that a job has already is that job, and kInvalid if its
   // topic, parameters or length of payload are others.
   void add(Turn& turn, std::vector<NewJob> jobs, bool look_up, Added added);
+  // What adds of new jobs are told from now on, if anything: the disk is full.
+  void refuse_adds(std::optional<Error> why) { refusal_ = std::move(why); }
 
   // The consumers of a node, all of them, whenever its advert or incarnation changes.
   void set_consumers(Turn& turn, const NodeId& node, Incarnation life, const std::vector<ConsumerAdvert>& consumers);
@@ -86,90 +84,74 @@ class JobOwner final {
   // The loop stood still that long: no lease runs out for it.
   void held_up(Nanos duration);
 
-  // What memory knows without a read: jobs of level memory and what ended a moment ago.
-  std::optional<JobInfo> info_in_memory(const Now& now, const JobId& id) const;
+  // `seen` is called once, now or in a later turn. kNotFound, kStore.
+  void look(Turn& turn, const JobId& id, Seen seen);
+  void find(Turn& turn, Search search);
+  // True only if it runs; false may be wrong.
+  bool surely_runs(const JobId& id) const;
   std::vector<JobInfo> find_in_memory(const Now& now, const JobFilter& filter) const;
-  // Where to look on disk: the number, if `id` tells it.
-  std::optional<std::uint64_t> number_of(const JobId& id) const;
-  const TopicNames& topics() const { return topics_.texts(); }
+  Viewpoint viewpoint(const Now& now) const { return {config_.self, now.wall, journal_.time(now)}; }
 
   struct Counts {
-    std::uint64_t active = 0, ready_in_memory = 0, refused_completions = 0, dispatched = 0, taken_back = 0;
+    std::uint64_t active = 0, waiting = 0, lanes = 0, timers = 0, bytes_at_hand = 0;
+    std::uint64_t refused_completions = 0, dispatched = 0, taken_back = 0;
   };
   Counts counts() const;
 
  private:
-  using ConsumerKey = std::pair<NodeId, ConsumerNumber>;
-  struct Consumer {
-    Incarnation life = 0;
-    TopicPattern topics;
-    WindowSender window;
-    std::vector<std::uint32_t> matching{};  // topic numbers
-    std::uint64_t leaving = 0;            // dispatched, and not sent yet
-    MonoTime left{};                      // the last of them, or the first one was dispatched
-    MonoTime heard{};
-    bool retired = false;                 // gone from the advert: ends what it has, gets nothing more
-    bool silent = false;                  // its lease lapsed and it has said nothing since: asked, given nothing
-    bool passed_over = false;             // in this turn, for want of credit
-    std::uint64_t credit() const {
-      return !silent && window.credit() > leaving ? window.credit() - leaving : 0;
-    }
-  };
   struct Active {
-    JobPtr job;
-    Dispatch dispatch;
-    wire::ItemId item;            // in the window of the consumer; not set before it is sent, nor if recovered
-    bool recovered = false;       // found at open
-    MonoTime lease = kNever;      // of a recovered one; else the consumer's window has it
+    enum class Stage : std::uint8_t {
+      kLeaving,    // waits for its commit, or its payload
+      kRecorded,   // for credit
+      kSent,
+      kRecovered,  // found at open: in no window
+    };
+    JobPtr job;  // with its dispatch
+    std::uint64_t place = 0;
+    Stage stage = Stage::kLeaving;
+    Window* window = nullptr;
+    std::size_t bytes = 0;
+    wire::ItemId item{};  // once it is sent
   };
+  using Stage = Active::Stage;
+  using Leaving = std::vector<wire::JobClaim>;
+  struct Add;
 
-  // A dispatch on its way out.
-  struct Leaving {
-    ConsumerKey to;
-    Incarnation life = 0;  // of the consumer
-    std::uint64_t job = 0;
-    wire::Token token;
-  };
+  // job_owner.cc
+  void restore(Turn& turn, JobReader& reader, const Standing& job);
+  JobPtr find_unstored(const JobId& id) const;
 
   // job_add.cc
-  void admit(Turn& turn, std::vector<NewJob> jobs, const Added& added);
-  enum class Look { kFirst, kAgain };
-  void look_up(Turn& turn, std::vector<NewJob> jobs, Look look, Added added);
-  static std::optional<Error> repeats_differ(const std::vector<NewJob>& jobs);
-  std::optional<Error> differs(const NewJob& job, const Job& known) const;
-  const Job* find_unstored(const JobId& id) const;
-  JobPtr make_job(Turn& turn, NewJob spec);
-  std::optional<Error> lacks_memory(const std::vector<NewJob>& jobs) const;
-  void reserve_numbers(Turn& turn);
-  std::optional<std::uint64_t> own_number(const JobId& id) const;
-  bool of_earlier_life(const JobId& id) const;
-  bool known(const JobId& id) const;
-  void write_rows(Turn& turn, Job& job);
-  void write_job(Turn& turn, const Job& job);
-  void enqueue(Turn& turn, JobPtr job);
-  void delay(Turn& turn, JobPtr job);
+  void look_up(const std::shared_ptr<Add>& add);
+  void looked_up(Turn& turn, const std::shared_ptr<Add>& add);
+  Result<void> sort_out(Add& add) const;
+  void admit(Turn& turn, Add& add);
+  JobId make_job(Turn& turn, NewJob spec);
+
+  // job_delay.cc
+  void delay(const Now& now, const Standing& job, bool stored);
+  void set_aside(const Now& now, std::uint64_t job, const Lane& lane, Millis pause);
+  void wake_delayed(DelayedSet& delayed, Micros time);
+  MonoTime next_wake(const DelayedSet& delayed, MonoTime now, Micros time) const;
 
   // job_dispatch.cc
-  void match_topics(const ConsumerKey& key, Consumer& consumer);
-  void unmatch_topics(const ConsumerKey& key, Consumer& consumer);
-  void dispatch_all(Turn& turn);
-  Consumer* best_consumer(std::uint32_t topic, ConsumerKey& key);
-  void dispatch(Turn& turn, const ConsumerKey& key, Consumer& consumer, JobPtr job);
+  bool dispatch(Turn& turn, Feed& feed, Lane& lane, Window& window);
   void let_leave(Turn& turn);
-  void leave(Turn& turn, const Leaving& leaving);
-  Active* current(const Leaving& leaving);
-  void load_payload(Turn& turn, const Leaving& leaving);
-  void send_item(Turn& turn, const ConsumerKey& key, Consumer& consumer, Active& active);
-  void set_wants();
-  void flush_windows(Turn& turn);
-  void drop_retired();
-  void refill(Turn& turn);
+  void warm(std::uint64_t number) const;
+  Active* current(const wire::JobClaim& dispatch);
+  void load_payload(Turn& turn, const Job& job);
+  void leave(Turn& turn, Active& active);
+  void send_recorded(Turn& turn, Window& window);
+  void send_item(Turn& turn, Active& active);
+  void end_stage(Active& active);
 
   // job_end.cc
-  void finish(Turn& turn, JobPtr job, JobState state);
-  void failed(Turn& turn, JobPtr job, const wire::JobDone& done);
-  void heard(Turn& turn, const ConsumerKey& key);
-  void end_flight(const Active& active);
+  enum class Next { kElsewhere, kItsPlace };
+  JobPtr end_dispatch(std::uint64_t number, Next next);
+  void accept(Turn& turn, Job& job, const wire::JobDone& done);
+  void finish(Turn& turn, Job& job, JobState state);
+  void failed(Turn& turn, Job& job, const wire::JobDone& done);
+  void heard(Turn& turn, Window& window);
   void answer(const NodeId& to, const wire::Token& token, bool accepted, const After& after);
   void flush_answers(Turn& turn);
 
@@ -177,44 +159,31 @@ class JobOwner final {
   enum class Charge { kNo, kDelivery };
   void take_back(Turn& turn, std::uint64_t number, Charge charge);
   void take_back(Turn& turn, const std::vector<std::uint64_t>& numbers, Charge charge);
-  void take_back_recovered(Turn& turn, const NodeId& node);
-  void drop_consumer(Turn& turn, const ConsumerKey& key);
+  void take_back_sent(Turn& turn, Window& window);
+  std::vector<std::uint64_t> recovered_of(const NodeId& node) const;
+  void drop_window(Turn& turn, Window& window);
   void check_leases(Turn& turn);
-  void wake_delayed(Turn& turn);
-  void remember(const Job& job);
 
   Random& random_;
-  OwnerConfig config_;
+  const OwnerConfig config_;
   const Ended ended_;
-  TopicTable topics_;
-  ReadyQueue ready_{1};
-  DelayedSet delayed_;
-  History history_;
+  Journal journal_;
+  Lookups lookups_{journal_.chapters()};
+  Unstored unstored_;
+  CallerIds ids_;
+  Queues queues_;
+  Dispatcher dispatcher_{queues_};
+  ReadAhead at_hand_;
+  DelayedSet by_wall_, by_store_clock_;
 
-  std::map<ConsumerKey, Consumer> consumers_;
-  std::unordered_map<std::uint32_t, std::vector<ConsumerKey>> takers_;  // by topic number
-  std::unordered_map<std::uint64_t, Active> active_;                     // by job number
-  std::map<NodeId, std::set<std::uint64_t>> recovered_;
-  std::vector<Job*> unwritten_;
-  std::map<Level, std::vector<Leaving>> leaving_;  // with this turn's batch
-
-  std::uint64_t next_number_ = 1;
-  std::uint64_t first_number_ = 1;  // of this life
-  std::uint64_t reserved_number_ = 0;
-  std::uint64_t reserved_ready_ = 0;
-  std::uint64_t dispatches_ = 0;
-  std::uint64_t rotation_ = 0;
-  std::uint64_t forgotten_ = 0;   // nodes, in this life
-
-  std::unordered_map<JobId, std::uint64_t> foreign_;   // ids made by callers, of unfinished jobs and of late ones
-  std::deque<std::pair<MonoTime, JobId>> foreign_old_; // those of finished jobs, oldest first
-  std::size_t unstored_bytes_ = 0;
-  std::map<std::uint64_t, const Job*> unstored_;              // of level memory, unfinished, wherever they are
-  std::unordered_map<std::uint64_t, JobPtr> unstored_ended_;
-  std::deque<std::uint64_t> unstored_order_;
-  std::size_t unstored_results_ = 0;                          // bytes, of those that have ended
-  std::unordered_map<std::uint64_t, wire::Token> answered_;   // of the newest ends
-  std::deque<std::uint64_t> answered_order_;
+  std::uint64_t life_ = 0;                 // of tokens
+  std::vector<std::string> window_names_;  // by queue
+  std::optional<Error> refusal_;
+  ByNumber<Active> active_;
+  std::map<std::pair<NodeId, std::uint64_t>, MonoTime> recovered_;  // the leases, by consumer and job
+  std::map<Level, Leaving> leaving_;                                // with this turn's batch
+  std::size_t leaving_bytes_ = 0;
+  std::uint64_t forgotten_ = 0;  // nodes, in this life
 
   struct AnswerKey {
     NodeId to;
@@ -224,9 +193,6 @@ class JobOwner final {
   };
   std::map<AnswerKey, wire::JobDoneAck> answers_;
 
-  bool work_changed_ = false;
-  MonoTime next_period_ = kNever;
-  MonoTime next_purge_{};
   MonoTime next_lease_ = kNever;
   Counts counts_;
 };

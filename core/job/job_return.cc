@@ -2,10 +2,6 @@
 #include <algorithm>
 
 #include "core/job/job_owner.h"
-#include "core/store/keys.h"
-#include "core/store/record.h"
-#include "core/wire/codec.h"
-#include "core/wire/kinds.h"
 #include "headrace/limits.h"
 
 namespace headrace::job {
@@ -18,87 +14,74 @@ constexpr Millis kAskSilent{1000};
 void JobOwner::take_back(Turn& turn, std::uint64_t number, Charge charge) {
   const auto at = active_.find(number);
   if (at == active_.end()) return;
-  Active active = std::move(at->second);
-  active_.erase(at);
-  end_flight(active);
-  if (active.recovered) recovered_[active.dispatch.consumer].erase(number);
+  const JobPtr job = at->second.job;
   ++counts_.taken_back;
-  work_changed_ = true;
-  JobPtr job = std::move(active.job);
-  if (job->payload_apart()) job->payload = {};
   if (charge == Charge::kDelivery) {
-    job->deliveries = active.dispatch.deliveries;
+    job->deliveries = job->dispatch->deliveries;
     // Failed attempts have a limit of their own.
     if (job->deliveries - std::min(job->deliveries, job->attempts) >= limits::kDeliveries) {
-      job->consumer = active.dispatch.consumer;
-      job->started = active.dispatch.started;
+      job->consumer = job->dispatch->consumer;
+      job->started = job->dispatch->started;
       job->error = "handed out " + std::to_string(job->deliveries) + " times without a word of how it ended";
       job->traceback.clear();
-      return finish(turn, std::move(job), JobState::kGivenUp);
+      return finish(turn, *end_dispatch(number, Next::kElsewhere), JobState::kGivenUp);
     }
   }
-  if (!job->stored()) return ready_.put_back(std::move(job));
-  WriteBatch& batch = turn.batch(job->level);
-  batch.erase(keys::active(number));
-  // Found active at open: its place is lost, and a new one lies beyond what its lane has read.
-  if (job->ready == 0) return enqueue(turn, std::move(job));
-  if (charge == Charge::kDelivery) write_job(turn, *job);
-  Bytes body;
-  wire::Writer(body).u64(number);
-  record::put(batch, keys::ready({job->queue, job->topic, job->priority, job->ready}), kRecordVersion, body);
-  ready_.put_back(std::move(job));
+  end_dispatch(number, Next::kItsPlace);
+  if (job->stored()) journal_.change(turn, *job);
 }
 
 void JobOwner::take_back(Turn& turn, const std::vector<std::uint64_t>& numbers, Charge charge) {
   for (const auto number : numbers) take_back(turn, number, charge);
 }
 
-void JobOwner::on_state(Turn& turn, const NodeId& from, Incarnation life, const wire::WindowId& window,
+void JobOwner::on_state(Turn& turn, const NodeId& from, Incarnation life, const wire::WindowId& id,
                         const wire::WindowState& state) {
-  const auto at = consumers_.find({from, window.consumer});
-  if (at == consumers_.end() || at->second.life != life) return;
-  heard(turn, at->first);
+  const auto queue = std::find(window_names_.begin(), window_names_.end(), id.queue) - window_names_.begin();
+  Window* window = dispatcher_.find({from, id.consumer, static_cast<QueueNumber>(queue)});
+  if (window == nullptr || window->life != life) return;
+  heard(turn, *window);
   std::vector<std::uint64_t> back;
-  at->second.window.on_state(state, back);
+  window->sender.on_state(state, back);
   take_back(turn, back, Charge::kNo);
-  work_changed_ = true;
-  wire::WindowOver over{state.session.receiver, at->second.window.over(state)};
-  if (over.items.empty()) return;
-  Bytes message;
-  wire::Writer out(message);
-  out.array(3).u64(wire::number(wire::Kind::kWindowOver));
-  encode(out, window);
-  encode(out, over);
-  turn.send(from, wire::Lane::kControl, std::move(message));
+  const wire::WindowOver over{state.session.receiver, window->sender.over(state)};
+  if (!over.items.empty()) send_of_window(turn, *window, wire::Lane::kControl, wire::Kind::kWindowOver, over);
+  send_recorded(turn, *window);
 }
 
 void JobOwner::on_hand_back(Turn& turn, const NodeId& from, const wire::JobHandBack& back) {
   for (const auto& claim : back.jobs) {
-    const auto at = active_.find(claim.job_number);
-    if (at == active_.end() || at->second.dispatch.token != claim.token) continue;
-    if (at->second.dispatch.consumer == from) take_back(turn, claim.job_number, Charge::kNo);
+    const Active* active = current(claim);
+    if (active != nullptr && active->job->dispatch->consumer == from) take_back(turn, claim.job_number, Charge::kNo);
   }
+}
+
+std::vector<std::uint64_t> JobOwner::recovered_of(const NodeId& node) const {
+  std::vector<std::uint64_t> numbers;
+  for (auto at = recovered_.lower_bound({node, 0}); at != recovered_.end() && at->first.first == node; ++at) {
+    numbers.push_back(at->first.second);
+  }
+  return numbers;
 }
 
 void JobOwner::on_claims(Turn& turn, const NodeId& from, Incarnation life, const wire::JobClaims& claims) {
   wire::JobClaimsAck ack;
   std::set<std::uint64_t> claimed;
   for (const auto& claim : claims.jobs) {
-    const auto at = active_.find(claim.job_number);
-    if (at == active_.end() || at->second.dispatch.token != claim.token) {
+    if (current(claim) == nullptr) {
       ack.refused.push_back(claim);
-      continue;
+    } else {
+      claimed.insert(claim.job_number);
     }
-    claimed.insert(claim.job_number);
-    at->second.lease = turn.mono + kLease;
   }
-  const auto numbers = recovered_[from];
-  for (const auto number : numbers) {
-    const auto at = active_.find(number);
-    if (at == active_.end() || claimed.contains(number)) continue;
-    if (number < claims.first || number > claims.last) continue;  // another message speaks for it
-    // A later life of the consumer can't know what became of it; the same life says that it does not run it.
-    take_back(turn, number, at->second.dispatch.consumer_incarnation == life ? Charge::kNo : Charge::kDelivery);
+  for (const auto number : recovered_of(from)) {
+    if (claimed.contains(number)) {
+      recovered_[{from, number}] = turn.mono + kLease;
+    } else if (number >= claims.first && number <= claims.last) {  // else another message speaks for it
+      // A later life of the consumer can't know what became of it; the same life says that it does not run it.
+      const bool same = active_.at(number).job->dispatch->consumer_incarnation == life;
+      take_back(turn, number, same ? Charge::kNo : Charge::kDelivery);
+    }
   }
   // A completion that memory does not know may be on its way to a lookup: refusing its token here would lose
   // nothing, since only the current dispatch can still be accepted.
@@ -107,109 +90,79 @@ void JobOwner::on_claims(Turn& turn, const NodeId& from, Incarnation life, const
   turn.send(from, wire::Lane::kControl, std::move(message), turn.after(Level::kDisk));
 }
 
-void JobOwner::drop_consumer(Turn& turn, const ConsumerKey& key) {
-  const auto at = consumers_.find(key);
-  std::vector<std::uint64_t> back, unsent;
-  for (const auto& [number, active] : active_) {
-    if (active.dispatch.consumer == key.first && active.dispatch.consumer_number == key.second && !active.recovered) {
-      (active.item == wire::ItemId{} ? unsent : back).push_back(number);
-    }
-  }
-  std::sort(back.begin(), back.end());  // a hash map's order is no order to act in
-  std::sort(unsent.begin(), unsent.end());
+void JobOwner::take_back_sent(Turn& turn, Window& window) {
+  std::vector<std::uint64_t> back;
+  window.sender.on_dead(back);
+  dispatcher_.changed(window);
   take_back(turn, back, Charge::kDelivery);
+}
+
+void JobOwner::drop_window(Turn& turn, Window& window) {
+  take_back_sent(turn, window);
+  std::vector<std::uint64_t> unsent;
+  for (auto at = active_.begin(); unsent.size() < window.leaving; ++at) {
+    if (at->second.window == &window) unsent.push_back(at->first);
+  }
+  std::sort(unsent.begin(), unsent.end());  // a hash map's order is no order to act in
   take_back(turn, unsent, Charge::kNo);
-  unmatch_topics(key, at->second);
-  consumers_.erase(at);
+  dispatcher_.erase(window);
 }
 
 void JobOwner::on_dead(Turn& turn, const NodeId& node) {
-  for (auto at = consumers_.lower_bound({node, 0}); at != consumers_.end() && at->first.first == node; ++at) {
-    std::vector<std::uint64_t> back;
-    at->second.window.on_dead(back);
-    take_back(turn, back, Charge::kDelivery);
-  }
-  take_back_recovered(turn, node);
+  for (Window* window : dispatcher_.of(node)) take_back_sent(turn, *window);
+  take_back(turn, recovered_of(node), Charge::kDelivery);
 }
 
 void JobOwner::forget(Turn& turn, const NodeId& node) {
   ++forgotten_;  // it may come back in the same life, and remembers what was announced
-  std::vector<ConsumerKey> gone;
-  for (auto at = consumers_.lower_bound({node, 0}); at != consumers_.end() && at->first.first == node; ++at) {
-    gone.push_back(at->first);
-  }
-  for (const auto& key : gone) drop_consumer(turn, key);
-  take_back_recovered(turn, node);
-  recovered_.erase(node);
-}
-
-void JobOwner::take_back_recovered(Turn& turn, const NodeId& node) {
-  const auto at = recovered_.find(node);
-  if (at == recovered_.end()) return;
-  const std::vector<std::uint64_t> numbers(at->second.begin(), at->second.end());
-  take_back(turn, numbers, Charge::kDelivery);
+  for (Window* window : dispatcher_.of(node)) drop_window(turn, *window);
+  take_back(turn, recovered_of(node), Charge::kDelivery);
 }
 
 void JobOwner::on_alive(const NodeId& node) {
-  for (auto at = consumers_.lower_bound({node, 0}); at != consumers_.end() && at->first.first == node; ++at) {
-    at->second.window.on_alive();
-  }
-  work_changed_ = true;
+  for (Window* window : dispatcher_.of(node)) dispatcher_.ask(*window);
 }
 
 void JobOwner::on_restarted(Turn& turn, const NodeId& node, Incarnation life) {
-  std::vector<ConsumerKey> gone;
-  for (auto at = consumers_.lower_bound({node, 0}); at != consumers_.end() && at->first.first == node; ++at) {
-    if (at->second.life < life) gone.push_back(at->first);
+  for (Window* window : dispatcher_.of(node)) {
+    if (window->life < life) drop_window(turn, *window);
   }
-  for (const auto& key : gone) drop_consumer(turn, key);
-  const auto numbers = recovered_[node];
-  for (const auto number : numbers) {
-    const auto at = active_.find(number);
-    if (at != active_.end() && at->second.dispatch.consumer_incarnation < life) {
-      take_back(turn, number, Charge::kDelivery);
-    }
+  for (const auto number : recovered_of(node)) {
+    if (active_.at(number).job->dispatch->consumer_incarnation < life) take_back(turn, number, Charge::kDelivery);
   }
 }
 
 void JobOwner::check_leases(Turn& turn) {
   next_lease_ = kNever;
-  for (auto& [key, consumer] : consumers_) {
-    if (consumer.silent) {
-      consumer.window.on_alive();
+  for (auto& [key, window] : dispatcher_.all()) {
+    // No job waits for this one's credit while another has some to spare.
+    send_recorded(turn, window);
+    for (const auto number : std::vector(window.recorded.begin(), window.recorded.end())) {
+      const Lane& lane = queues_.lane(active_.at(number).job->lane);
+      if (!window.open() || dispatcher_.has_credit_to_spare(lane)) take_back(turn, number, Charge::kNo);
+    }
+    if (window.sender.flights() > 0 && window.heard + kLease <= turn.mono) {
+      take_back_sent(turn, window);
+      window.silent = true;
+    }
+    if (window.silent) {
+      dispatcher_.ask(window);  // only its jobs are over: as a member it may well be alive
       next_lease_ = std::min(next_lease_, turn.mono + kAskSilent);
-      continue;
+    } else if (window.sender.flights() > 0) {
+      next_lease_ = std::min(next_lease_, window.heard + kLease);
     }
-    if (consumer.window.flights() == 0) continue;
-    const auto deadline = consumer.heard + kLease;
-    if (deadline > turn.mono) {
-      next_lease_ = std::min(next_lease_, deadline);
-      continue;
-    }
-    std::vector<std::uint64_t> back;
-    consumer.window.on_dead(back);
-    take_back(turn, back, Charge::kDelivery);
-    // Only its jobs are over: as a member it may well be alive, so its window goes on asking.
-    consumer.window.on_alive();
-    consumer.silent = true;
-    next_lease_ = std::min(next_lease_, turn.mono + kAskSilent);
   }
   std::vector<std::uint64_t> lapsed;
-  for (const auto& [node, numbers] : recovered_) {
-    for (const auto number : numbers) {
-      const auto lease = active_.at(number).lease;
-      if (lease <= turn.mono) lapsed.push_back(number);
-      else next_lease_ = std::min(next_lease_, lease);
-    }
+  for (const auto& [whose, lease] : recovered_) {
+    if (lease <= turn.mono) lapsed.push_back(whose.second);
+    else next_lease_ = std::min(next_lease_, lease);
   }
   take_back(turn, lapsed, Charge::kDelivery);
 }
 
 void JobOwner::held_up(Nanos duration) {
-  for (auto& [key, consumer] : consumers_) consumer.heard += duration;
-  for (auto& [number, active] : active_) {
-    if (active.lease != kNever) active.lease += duration;
-  }
+  for (auto& [key, window] : dispatcher_.all()) window.heard += duration;
+  for (auto& [whose, lease] : recovered_) lease += duration;
 }
 
 }  // namespace headrace::job

@@ -5,7 +5,7 @@
 
 namespace headrace {
 
-void CommitGate::add(Action action, After after) {
+void CommitGate::add(Action&& action, After after) {
   if (!opening_.met(reached_)) after.join(opening_);
   if (after.met(reached_)) {
     free_.push_back(std::move(action));
@@ -22,8 +22,8 @@ void CommitGate::forget_mail(const NodeId& node) {
 }
 
 void CommitGate::release(std::vector<Action>& out) {
-  waiting_.pass(reached_, [&](Action action) { out.push_back(std::move(action)); });
-  std::move(free_.begin(), free_.end(), std::back_inserter(out));
+  waiting_.pass(reached_, [&](Action&& action) { out.push_back(std::move(action)); });
+  out.insert(out.end(), std::make_move_iterator(free_.begin()), std::make_move_iterator(free_.end()));
   free_.clear();
 }
 
@@ -33,6 +33,7 @@ std::vector<AnswerCall> CommitGate::abandon(const Error& why) {
     auto* call = std::get_if<AnswerCall>(&action);
     if (call == nullptr) return;
     const auto* added = call->answer ? std::get_if<Added>(&*call->answer) : nullptr;
+    if (added != nullptr) call->unsure = added->ids;
     const bool changed = call->answer && call->changes;
     call->answer = added != nullptr ? fail(unknown_outcome(added->ids, why.message))
                    : changed        ? fail(unknown_change(why.message))

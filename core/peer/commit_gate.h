@@ -13,7 +13,7 @@ namespace headrace {
 
 class CommitGate final {
  public:
-  void add(Action action, After after);
+  void add(Action&& action, After after);
   // The highest commits of each level; they only grow.
   void reach(const After& commits) { reached_.join(commits); }
   const After& reached() const { return reached_; }

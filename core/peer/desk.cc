@@ -34,16 +34,16 @@ Ticket Desk::open(Caller caller, MonoTime deadline) {
   return ticket;
 }
 
-Desk::Call* Desk::find(Ticket ticket) {
+Desk::Entry* Desk::find(Ticket ticket) {
   const auto at = calls_.find(ticket);
   return at == calls_.end() ? nullptr : &at->second;
 }
 
-std::optional<Desk::Call> Desk::close(Ticket ticket) {
+std::optional<Desk::Entry> Desk::close(Ticket ticket) {
   const auto at = calls_.find(ticket);
   if (at == calls_.end()) return {};
   wait_no_longer(ticket);
-  Call call = std::move(at->second);
+  Entry call = std::move(at->second);
   calls_.erase(at);  // its times find nothing and are passed over
   if (call.caller.kind == Caller::Kind::kProgram) return call;
   const auto open = open_.find(call.caller.source());
@@ -60,8 +60,8 @@ void Desk::close_of_program(std::uint64_t number) {
   }
 }
 
-std::vector<Desk::Call> Desk::close_all() {
-  std::vector<Call> calls;
+std::vector<Desk::Entry> Desk::close_all() {
+  std::vector<Entry> calls;
   calls.reserve(calls_.size());
   for (auto& [ticket, call] : calls_) calls.push_back(std::move(call));
   calls_.clear();
@@ -76,7 +76,7 @@ void Desk::wait_for(Ticket ticket, const JobId& job) {
 }
 
 void Desk::wait_no_longer(Ticket ticket) {
-  Call& call = at(ticket);
+  Entry& call = at(ticket);
   if (!call.waits) return;
   const auto waiters = waiters_.find(*std::exchange(call.waits, {}));
   if (waiters == waiters_.end()) return;
@@ -102,12 +102,12 @@ void Desk::ask_at(Ticket ticket, MonoTime when) {
   asks_.emplace(when, ticket);
 }
 
-std::vector<Ticket> Desk::take(Times& times, MonoTime now, MonoTime Call::*when) {
+std::vector<Ticket> Desk::take(Times& times, MonoTime now, MonoTime Entry::*when) {
   std::vector<Ticket> due;
   while (!times.empty() && times.begin()->first <= now) {
     const auto ticket = times.begin()->second;
     times.erase(times.begin());
-    Call* call = find(ticket);
+    Entry* call = find(ticket);
     if (call == nullptr || call->*when > now) continue;  // it is over, or put off
     call->*when = kNever;
     due.push_back(ticket);
@@ -116,9 +116,9 @@ std::vector<Ticket> Desk::take(Times& times, MonoTime now, MonoTime Call::*when)
 }
 
 std::vector<Ticket> Desk::take_overdue(MonoTime now) {
-  return take(deadlines_, now, &Call::deadline);
+  return take(deadlines_, now, &Entry::deadline);
 }
-std::vector<Ticket> Desk::take_to_ask(MonoTime now) { return take(asks_, now, &Call::ask_at); }
+std::vector<Ticket> Desk::take_to_ask(MonoTime now) { return take(asks_, now, &Entry::ask_at); }
 
 MonoTime Desk::next_timer() const {
   const auto first = [](const Times& times) {

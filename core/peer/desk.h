@@ -26,17 +26,19 @@ class Desk final {
     kToAsk,  // another one, which has not been met
     kAsked,  // ... and may have done it
   };
-  struct Call {
+  struct Entry {
     Caller caller{};
     bool changes = false;  // call::changes()
     State state = State::kHere;
     MonoTime deadline = kNever;
     bool adds = false;
     std::vector<JobId> ids{};               // of an add, as far as they are known
+    std::size_t bytes = 0;                  // of another's add
     std::optional<JobId> waits{};           // for this job's end
     std::unique_ptr<call::Any> question{};  // for the node that answers it
-    MonoTime ask_at = kNever;               // again
-    unsigned put_off = 0;                   // repeats, for a large answer that comes
+    std::optional<std::size_t> part{};  // of an add that goes in parts: the first job of the next
+    MonoTime ask_at = kNever;           // again
+    unsigned put_off = 0;               // repeats, for a large answer that comes
   };
 
   // Whether one more can be taken of this caller. kFull.
@@ -45,12 +47,12 @@ class Desk final {
   std::optional<Ticket> repeated(const Caller& caller) const;
 
   Ticket open(Caller caller, MonoTime deadline);
-  Call* find(Ticket ticket);  // null: it is over
-  Call& at(Ticket ticket) { return calls_.at(ticket); }
+  Entry* find(Ticket ticket);  // null: it is over
+  Entry& at(Ticket ticket) { return calls_.at(ticket); }
   // To be answered by who closes it. Nothing: it is over.
-  std::optional<Call> close(Ticket ticket);
+  std::optional<Entry> close(Ticket ticket);
   void close_of_program(std::uint64_t number);
-  std::vector<Call> close_all();
+  std::vector<Entry> close_all();
 
   void wait_for(Ticket ticket, const JobId& job);
   void wait_no_longer(Ticket ticket);
@@ -65,10 +67,10 @@ class Desk final {
 
  private:
   using Times = std::multimap<MonoTime, Ticket>;
-  std::vector<Ticket> take(Times& times, MonoTime now, MonoTime Call::*when);
+  std::vector<Ticket> take(Times& times, MonoTime now, MonoTime Entry::*when);
 
   Ticket last_ = 0;
-  std::unordered_map<Ticket, Call> calls_;
+  std::unordered_map<Ticket, Entry> calls_;
   std::map<Bytes, std::unordered_map<std::uint64_t, Ticket>>
       open_;  // of others, by source and their number
   Times deadlines_;

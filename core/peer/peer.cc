@@ -3,15 +3,13 @@
 #include <algorithm>
 
 #include "core/base/check.h"
+#include "core/job/job_owner.h"
 #include "core/settings/shared_settings.h"
 #include "core/store/meta.h"
 #include "headrace/limits.h"
 
 namespace headrace {
 namespace {
-
-// More than a process ever makes; and no store is opened as often as would use them up.
-constexpr CommitNumber kCommitsOfALife = 1ULL << 40;
 
 MembershipOptions membership_options(const PeerConfig& config) {
   MembershipOptions options;
@@ -48,9 +46,9 @@ Result<void> Peer::open(const Now& now, const Snapshot* store) {
     const auto last = meta::commits(*store);
     if (!last) return fail(last.error());
     turn_ = Turn(now, *last);
-    meta::set_commits(turn_.batch(Level::kDisk), *last + kCommitsOfALife);
-    gate_.hold_until_synced(turn_.after(Level::kDisk).synced);
-    job::OwnerConfig owner{config_.id, config_.incarnation, random_.next() | 1, config_.retention};
+    meta::set_format_version(turn_.batch(Level::kDisk), meta::kFormatVersion);
+    gate_.hold_until_synced(turn_.commit());
+    job::OwnerConfig owner{config_.id, config_.incarnation, config_.jobs};
     owner_ = std::make_unique<job::JobOwner>(random_, owner, [this](Turn&, const job::Job& job) { ended(job); });
     if (auto opened = owner_->open(at(now), *store); !opened) return opened;
     if (auto opened = open_settings(now, *store); !opened) return opened;
@@ -62,6 +60,13 @@ Result<void> Peer::open(const Now& now, const Snapshot* store) {
 
 void Peer::on_commit(const Now&, CommitNumber written, CommitNumber synced) {
   gate_.reach({written, synced});
+}
+
+void Peer::set_room(bool room) {
+  if (std::exchange(room_, room) == room || !owner_) return;
+  const Error full{Code::kFull, "the disk of node " + config_.name +
+                                    " is full: free some space and add again; nothing that was stored is lost"};
+  owner_->refuse_adds(room ? std::nullopt : std::optional(full));
 }
 
 void Peer::on_read(const Now& now, const Continuation& continuation) { continuation(at(now)); }
@@ -97,6 +102,7 @@ void Peer::tick(const Now& now) {
   if (owner_) owner_->tick(at(now));
   if (settings_) settings_->tick(now.mono);
   check_calls(now);
+  parts_.forget_silent(now.mono);
   drop_silent_clients(now);
 }
 
@@ -142,6 +148,8 @@ TurnOutput Peer::end_turn(const Now& now) {
   follow_membership(now);
   intake_.end_turn(at(now));
   if (owner_) owner_->end_turn(at(now));
+  for_adds_.end_turn(turn_);
+  for_results_.end_turn(turn_);
   if (settings_) follow_settings(now);
 
   if (std::exchange(members_changed_, false)) turn_.act(MembersChanged{});
@@ -150,19 +158,26 @@ TurnOutput Peer::end_turn(const Now& now) {
     turn_.act(ReadyNow{});
   }
   auto turn = turn_.end();
-  for (auto& [after, continuation] : turn.later) later_.add(after, std::move(continuation));
+  resumes_ = false;
+  for (auto& [after, continuation] : turn.later) {
+    resumes_ = resumes_ || after.met(gate_.reached());
+    later_.add(after, std::move(continuation));
+  }
   for (auto& [after, action] : turn.actions) {
     const auto* reach = std::get_if<Reach>(&action);
     if (reach != nullptr && !reach->moved) gate_.forget_mail(reach->node);
     if (const auto* unreach = std::get_if<Unreach>(&action)) gate_.forget_mail(unreach->node);
     gate_.add(std::move(action), after);
   }
-  TurnOutput output{std::move(turn.commit), std::move(turn.reads), {}};
+  for (auto& commit : turn.commits) meta::set_commits(commit.batch, commit.number);
+  TurnOutput output{std::move(turn.commits), std::move(turn.reads), {}};
+  turn_.reuse(std::move(turn));
   gate_.release(output.actions);
   return output;
 }
 
 MonoTime Peer::next_timer(const Now& now) const {
+  if (resumes_) return now.mono;
   auto next = std::min({membership_.next_timer(), intake_.next_timer(), desk_.next_timer(), next_client_check_});
   if (owner_) next = std::min(next, owner_->next_timer(now));
   if (settings_) next = std::min(next, settings_->next_timer());

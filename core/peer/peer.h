@@ -3,7 +3,7 @@
 //
 // Owned by a node (nodes/runtime) or by the simulator; called by one thread. Nothing blocks, reads a clock, or
 // touches a socket or a disk: time comes in, actions go out. A turn: any number of inputs, then one end_turn(), whose
-// output is carried out. Everything that the inputs of a turn changed is one commit.
+// output is carried out. Everything that the inputs of a turn changed is one commit, or several if it is large.
 //
 // Call tick() when next_timer() has come, after the input that was waiting; held_up() if the thread stood still.
 // After a failed write there is no going on: end the Peer and open another on the reopened store.
@@ -20,8 +20,10 @@
 
 #include "core/base/random.h"
 #include "core/job/job_intake.h"
-#include "core/job/job_owner.h"
+#include "core/job/owner_options.h"
 #include "core/member/membership.h"
+#include "core/peer/add_parts.h"
+#include "core/peer/allowance.h"
 #include "core/peer/caller.h"
 #include "core/peer/commit_gate.h"
 #include "core/peer/desk.h"
@@ -34,6 +36,10 @@
 namespace headrace {
 
 class SharedSettings;
+namespace job {
+class JobOwner;
+struct Job;
+}  // namespace job
 
 struct PeerConfig {
   NodeId id;
@@ -52,7 +58,7 @@ struct PeerConfig {
   bool has_store = false;
   bool reopened = false;                 // by this process, after a failed write
   bool daemon = false;                   // somebody answers ServeCall
-  job::Retention retention;
+  job::OwnerOptions jobs{};
 };
 
 class Peer final {
@@ -77,7 +83,7 @@ class Peer final {
   void on_moved(const Now& now, const wire::Description& about);  // see Membership::moved()
   void on_client_gone(const Now& now, BytesView client);
   void held_up(const Now& now, Nanos duration);
-  void set_room(bool room) { room_ = room; }                 // the store takes new work
+  void set_room(bool room);  // the store takes new work
   void tick(const Now& now);
 
   // A call of this node's own program. Answered once by AnswerCall, at `deadline` at the latest; kNever: the answer
@@ -90,7 +96,7 @@ class Peer final {
   // What this node's event plane holds registered, as an advert's part.
   void set_registrations(const Now& now, Bytes registrations);
 
-  void client_event(std::uint64_t subscription, const wire::ClientEvent& event);
+  void client_event(std::uint64_t subscription, const wire::ClientEventMessage& event);
   // What became of a ClientPublish or a ServeCall. `rows` go to the store with this turn; the client hears of it once
   // they are on disk.
   void served(Ticket ticket, const Result<Bytes>& body, const WriteBatch& rows = {});
@@ -169,6 +175,7 @@ class Peer final {
   // Each call of core/call. What they were asked is theirs to take.
   void serve(const Now& now, Ticket ticket, call::Hello& call);
   void serve(const Now& now, Ticket ticket, call::AddJobs& call);
+  void serve(const Now& now, Ticket ticket, call::AddPart& call);
   void serve(const Now& now, Ticket ticket, call::GetJob& call);
   void serve(const Now& now, Ticket ticket, call::FindJobs& call);
   void serve(const Now& now, Ticket ticket, call::WaitJob& call);
@@ -187,16 +194,15 @@ class Peer final {
   void drop_silent_clients(const Now& now);
 
   // peer_jobs.cc
+  void add_here(const Now& now, Ticket ticket, call::AddJobs add);
   void ended(const job::Job& job);
   void look_at(const Now& now, Ticket ticket, const JobId& id);
-  void look_on_disk(Ticket ticket, const JobId& id, WallTime now);
-  void seen(Ticket ticket, JobInfo info);
-  void search(const Now& now, Ticket ticket, const JobFilter& filter);
 
   // peer_owner.cc
   void on_reply(const Now& now, wire::Reader& in, const Bytes& source);
   void forward(const Now& now, Ticket ticket, call::Any question);
   void ask_owner(const Now& now, Ticket ticket);
+  void part_arrived(const Now& now, Ticket ticket, BytesView body);
   void ask_again(const Now& now, Ticket ticket);
   std::optional<NodeId> owner_node();
   std::optional<NodeId> choose_owner() const;
@@ -219,6 +225,8 @@ class Peer final {
 
   Turn turn_;
   AfterQueue<Continuation> later_;
+  bool resumes_ = false;  // some of these need not wait
+  Allowance for_adds_, for_results_;
   Bytes registrations_;
   bool advert_due_ = false;
   bool members_changed_ = false;
@@ -228,6 +236,7 @@ class Peer final {
   bool room_ = true;
 
   Desk desk_;
+  AddParts parts_;
   std::map<Bytes, Client> clients_;
   std::unordered_map<std::uint64_t, std::pair<Bytes, std::uint64_t>> subscriptions_;  // ours to client and its number
   std::uint64_t last_subscription_ = 0;

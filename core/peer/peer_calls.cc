@@ -35,6 +35,7 @@ bool Peer::on_call(const Now& now, Caller caller, wire::Kind kind, wire::Reader&
   auto call = call::decode(in, kind, [&](std::uint64_t blob) { return payload_of(source, {{}, blob}); });
   if (!in.ok()) reply(caller, fail(Code::kProtocol, "the call is malformed, or beyond a limit"));
   if (!call) return true;  // or a piece was lost on the way, and the caller repeats the whole
+  if (call::adds(*call) && for_adds_.used_up()) return true;  // it waits with its caller, who repeats it
   auto deadline = now.mono + kRemoteWait;
   if (const auto* wait = std::get_if<call::WaitJob>(&*call)) {
     deadline = now.mono + std::clamp<Millis>(wait->patience, Millis{0}, kRemoteWait);
@@ -44,8 +45,7 @@ bool Peer::on_call(const Now& now, Caller caller, wire::Kind kind, wire::Reader&
     }
   }
   // The store knows in the end, and so does the event plane.
-  const bool certain = (owner_ && std::holds_alternative<call::AddJobs>(*call)) ||
-                       std::holds_alternative<call::Publish>(*call);
+  const bool certain = (owner_ && call::adds(*call)) || std::holds_alternative<call::Publish>(*call);
   begin(now, std::move(caller), std::move(*call), certain ? kNever : deadline);
   return true;
 }
@@ -65,6 +65,9 @@ Result<void> Peer::admit(Caller::Kind caller, const call::Any& call) const {
   const bool client = caller == Caller::Kind::kClient;
   if (!client && is.operator()<call::Publish, call::Subscribe, call::Unsubscribe>()) {
     return fail(Code::kInvalid, "only clients publish and subscribe through a node");
+  }
+  if (is.operator()<call::AddPart>() && !owner_) {
+    return fail(Code::kNoStore, "node " + config_.name + " has no data directory: ask one that has");
   }
   if (is.operator()<call::KeepRegistration, call::ListKept, call::RemoveKept>() && !(client && config_.daemon)) {
     return fail(Code::kForbidden, "node " + config_.name +
@@ -93,7 +96,7 @@ void Peer::reply(const Caller& caller, const Result<Bytes>& body, const After& a
                                                std::to_string(limits::kReplyBytes) +
                                                " come at a time: ask for fewer"));
   }
-  wire::Reply reply;
+  wire::AnswerMessage reply;
   reply.call = caller.call;
   std::string text;
   const auto out = [&](Bytes message) {
@@ -122,7 +125,7 @@ void Peer::check_calls(const Now& now) {
 }
 
 void Peer::overdue(const Now& now, Ticket ticket) {
-  const Desk::Call& call = desk_.at(ticket);
+  const Desk::Entry& call = desk_.at(ticket);
   const bool asked = call.state == Desk::State::kAsked;
   if (call.state == Desk::State::kToAsk) {
     return close_call(ticket, fail(Code::kUnreachable, "no node with a store was met in time: is the node that this "
@@ -150,7 +153,11 @@ std::vector<AnswerCall> Peer::abandon(const Error& why) {
   for (auto& [after, action] : turn_.end().actions) gate_.add(std::move(action), after);
   std::vector<AnswerCall> answers = gate_.abandon(why);
   for (const auto& call : desk_.close_all()) {
-    if (call.caller.kind == Caller::Kind::kProgram) answers.push_back({call.caller.call, fail(why)});
+    if (call.caller.kind != Caller::Kind::kProgram) continue;
+    const bool may_be_done = call.state == Desk::State::kAsked && call.changes;
+    answers.push_back({call.caller.call, fail(!may_be_done ? why
+                                              : call.adds  ? unknown_outcome(call.ids, why.message)
+                                                           : unknown_change(why.message))});
   }
   return answers;
 }

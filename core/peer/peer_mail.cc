@@ -1,6 +1,7 @@
 // Frames that arrive: whose they are, and to which part each message goes.
 #include <algorithm>
 
+#include "core/job/job_owner.h"
 #include "core/peer/peer.h"
 #include "core/settings/shared_settings.h"
 #include "core/wire/kinds.h"
@@ -9,7 +10,6 @@
 namespace headrace {
 namespace {
 
-constexpr std::size_t kBlobs = 8;                // of one sender at a time
 constexpr std::size_t kBlobBytes =
     std::max(4 * limits::kJobPayloadBytes, limits::kEventPayloadBytes);
 constexpr std::size_t kBlobSources = 64;         // all together at most 64 times that: see take_blob
@@ -22,8 +22,8 @@ wire::Kind kind_of(wire::Reader& in) {
 }
 
 bool is_member_kind(wire::Kind kind) { return kind >= wire::Kind::kHello && kind <= wire::Kind::kAdvertEdits; }
-bool is_event_kind(wire::Kind kind) { return kind >= wire::Kind::kEvent && kind < wire::Kind::kReply; }
-bool is_call_kind(wire::Kind kind) { return kind >= wire::Kind::kReply; }
+bool is_event_kind(wire::Kind kind) { return kind >= wire::Kind::kEvent && kind < wire::Kind::kAnswer; }
+bool is_call_kind(wire::Kind kind) { return kind >= wire::Kind::kAnswer; }
 bool is_setting_kind(wire::Kind kind) {
   return kind >= wire::Kind::kSettingDigest && kind <= wire::Kind::kSettingChanges;
 }
@@ -83,7 +83,7 @@ void Peer::on_node_mail(const Now& now, const NodeId& from, Incarnation life, By
   bool known = true;
   if (kind == wire::Kind::kBlob) {
     known = take_blob(now, source, in);
-  } else if (kind == wire::Kind::kReply) {
+  } else if (kind == wire::Kind::kAnswer) {
     on_reply(now, in, source);
   } else if (is_setting_kind(kind)) {
     if (settings_) known = settings_->receive(now.mono, from, kind, in);
@@ -157,6 +157,10 @@ bool Peer::on_job_mail(const Now& now, const NodeId& from, Incarnation life, wir
         if (!result) return true;  // a piece was lost: it is repeated
         done.result = *result;
       }
+      if (done.result.size() > limits::kResultBytes) in.fail();
+      if (!in.ok() || (for_results_.used_up() && done.result.size() > job::kResultInStanding)) return true;
+      for_results_.take(done.result.size());
+      for_results_.hand_on(done.result.size());
       owner_->on_done(at(now), from, life, done);
       return true;
     }
@@ -201,7 +205,7 @@ bool Peer::take_blob(const Now& now, const Bytes& source, wire::Reader& in) {
       }
       blobs_.erase(least);
     }
-    at = blobs_.emplace(source, Pieces{wire::BlobAssembler(kBlobs, kBlobBytes)}).first;
+    at = blobs_.emplace(source, Pieces{wire::BlobAssembler(limits::kBlobs, kBlobBytes)}).first;
   }
   std::size_t held = 0;
   for (const auto& [other, pieces] : blobs_) held += pieces.blobs.held_bytes();

@@ -1,6 +1,7 @@
 // What membership finds out, told to whom it concerns.
 #include <algorithm>
 
+#include "core/job/job_owner.h"
 #include "core/peer/node_advert.h"
 #include "core/peer/peer.h"
 #include "core/store/meta.h"
@@ -10,7 +11,9 @@ namespace headrace {
 
 void Peer::take_ping_figures(const Now& now) {
   const auto trip = membership_.take_round_trip();
-  if (trip) pings_[trip->member].answered(now.mono, trip->took, trip->clock, now.wall);
+  if (!trip) return;
+  pings_[trip->member].answered(now.mono, trip->took, trip->clock, now.wall);
+  intake_.on_round_trip(trip->member, trip->took);
 }
 
 // Only who has stood still must know how old the mail is.

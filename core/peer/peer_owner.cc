@@ -52,7 +52,7 @@ std::optional<NodeId> Peer::choose_owner() const {
 
 // Only clients are passed on: a node asks one that has a store.
 void Peer::forward(const Now& now, Ticket ticket, call::Any question) {
-  Desk::Call& call = desk_.at(ticket);
+  Desk::Entry& call = desk_.at(ticket);
   if (call.caller.kind == Caller::Kind::kNode) {
     return close_call(ticket, fail(Code::kNoStore, "node " + config_.name + " has no data directory: ask one that has"));
   }
@@ -70,10 +70,17 @@ void Peer::ask_owner(const Now& now, Ticket ticket) {
   const auto owner = owner_node();
   const auto* member = owner ? membership_.find(*owner) : nullptr;
   if (member == nullptr || !member->live()) return;  // not met, or away: asked again until the deadline
-  Desk::Call& call = desk_.at(ticket);
+  Desk::Entry& call = desk_.at(ticket);
   if (auto* wait = std::get_if<call::WaitJob>(&*call.question)) wait->patience = call.waits ? kOwnerWait : Millis{0};
+  std::optional<call::Any> part;
+  if (call.part) {
+    auto& add = std::get<call::AddJobs>(*call.question);
+    auto next = part_of(add, *call.part);
+    add.repeat = add.repeat || next.first + next.jobs.size() == next.total;
+    part = std::move(next);
+  }
   Bytes message;
-  encode(message, ticket, *call.question, call.state == Desk::State::kAsked, [&](BytesView large) {
+  encode(message, ticket, part ? *part : *call.question, call.state == Desk::State::kAsked, [&](BytesView large) {
     const auto blob = turn_.next_blob();
     wire::cut_blob(blob, large, limits::kChunkBytes,
                    [&](Bytes piece) { turn_.send(*owner, wire::Lane::kData, std::move(piece)); });
@@ -87,23 +94,34 @@ void Peer::ask_owner(const Now& now, Ticket ticket) {
 // No answer came for a while. A large one may be on its way: asked again, the owner would send it again, and push it out
 // of a slow link.
 void Peer::ask_again(const Now& now, Ticket ticket) {
-  Desk::Call& call = desk_.at(ticket);
+  Desk::Entry& call = desk_.at(ticket);
   const auto from = chosen_owner_ && !call.adds ? blobs_.find(Bytes(chosen_owner_->raw())) : blobs_.end();
   const bool comes = from != blobs_.end() && now.mono - from->second.piece_at < kAskAgain;
   if (!comes || call.put_off++ >= kPutOff) return ask_owner(now, ticket);
   desk_.ask_at(ticket, now.mono + kAskAgain);
 }
 
+void Peer::part_arrived(const Now& now, Ticket ticket, BytesView body) {
+  Desk::Entry& call = desk_.at(ticket);
+  const auto& jobs = std::get<call::AddJobs>(*call.question).jobs;
+  wire::Reader in(body);
+  const auto there = in.u64(jobs.size());
+  if (!in.ok() || std::exchange(*call.part, there) == there) return;  // said before
+  if (there < jobs.size()) return ask_owner(now, ticket);
+  close_call(ticket, Added{call.ids, weakest_level(jobs)});
+}
+
 void Peer::on_reply(const Now& now, wire::Reader& in, const Bytes& source) {
-  wire::Reply reply;
+  wire::AnswerMessage reply;
   if (!decode(in, reply)) return;
-  Desk::Call* call = desk_.find(reply.call);
+  Desk::Entry* call = desk_.find(reply.call);
   if (call == nullptr || call->question == nullptr) return;
   if (reply.code != 0) {
     return close_call(reply.call, fail(static_cast<Code>(reply.code), std::string(reply.message)));
   }
   const auto body = payload_of(source, reply.body);
   if (!body) return;  // lost: it is asked again
+  if (call->part) return part_arrived(now, reply.call, *body);
   std::visit(
       [&](const auto& question) {
         typename std::decay_t<decltype(question)>::Answer answer;

@@ -96,11 +96,11 @@ void Peer::on_client_gone(const Now&, BytesView client) {
   clients_.erase(at);
 }
 
-void Peer::client_event(std::uint64_t subscription, const wire::ClientEvent& event) {
+void Peer::client_event(std::uint64_t subscription, const wire::ClientEventMessage& event) {
   const auto at = subscriptions_.find(subscription);
   if (at == subscriptions_.end()) return;
   const auto& [client, theirs] = at->second;
-  wire::ClientEvent copy = event;
+  wire::ClientEventMessage copy = event;
   copy.subscription = theirs;
   if (copy.payload.inlined.size() > limits::kChunkBytes) {
     copy.payload.blob = turn_.next_blob();

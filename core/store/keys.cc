@@ -8,9 +8,6 @@ namespace headrace::keys {
 
 namespace {
 
-constexpr std::uint8_t kTopPriority = 9;
-constexpr std::uint64_t kSignBit = 1ULL << 63;  // flipped, two's complement sorts as unsigned
-
 std::optional<std::uint64_t> parse_u64(BytesView key, Space space) {
   KeyReader reader(key, space);
   const auto number = reader.u64();
@@ -18,8 +15,6 @@ std::optional<std::uint64_t> parse_u64(BytesView key, Space space) {
 }
 
 }  // namespace
-
-Key& Key::i64(std::int64_t value) { return u64(static_cast<std::uint64_t>(value) ^ kSignBit); }
 
 Key& Key::raw(BytesView bytes) {
   HEADRACE_CHECK(bytes.size() <= kCapacity - size_);
@@ -39,8 +34,6 @@ Key& Key::number(std::uint64_t value, unsigned width) {
 KeyReader::KeyReader(BytesView key, Space space) : left_(key) {
   if (u8() != static_cast<std::uint8_t>(space)) ok_ = false;
 }
-
-std::int64_t KeyReader::i64() { return static_cast<std::int64_t>(u64() ^ kSignBit); }
 
 BytesView KeyReader::raw(std::size_t size) {
   if (!ok_ || left_.size() < size) {
@@ -68,62 +61,21 @@ std::optional<std::string_view> parse_setting(BytesView key) {
   return key.substr(1);
 }
 
-Key ready(const Ready& at) {
-  HEADRACE_CHECK(at.priority <= kTopPriority);
-  return Key(Space::kReady)
-      .u32(at.queue)
-      .u32(at.topic)
-      .u8(static_cast<std::uint8_t>(kTopPriority - at.priority))
-      .u64(at.number);
-}
-
-std::optional<std::uint32_t> parse_topic(BytesView key) {
-  KeyReader reader(key, Space::kTopic);
+std::optional<std::uint32_t> parse_lane(BytesView key) {
+  KeyReader reader(key, Space::kLane);
   const auto number = reader.u32();
   return reader.done() ? std::optional(number) : std::nullopt;
 }
 
-std::optional<std::uint64_t> parse_job(BytesView key) { return parse_u64(key, Space::kJob); }
-std::optional<std::uint64_t> parse_payload(BytesView key) {
-  return parse_u64(key, Space::kPayload);
-}
-std::optional<std::uint64_t> parse_active(BytesView key) { return parse_u64(key, Space::kActive); }
+std::optional<std::uint64_t> parse_view(BytesView key) { return parse_u64(key, Space::kView); }
+std::optional<std::uint64_t> parse_contents(BytesView key) { return parse_u64(key, Space::kContents); }
 std::optional<std::uint64_t> parse_registration(BytesView key) {
   return parse_u64(key, Space::kRegistration);
 }
 
-std::optional<JobId> parse_job_id(BytesView key) {
-  KeyReader reader(key, Space::kJobId);
-  const auto raw = reader.raw(16);
-  return reader.done() ? std::optional(JobId::from_raw(raw)) : std::nullopt;
-}
-
-std::optional<Ready> parse_ready(BytesView key) {
-  KeyReader reader(key, Space::kReady);
-  Ready at;
-  at.queue = reader.u32();
-  at.topic = reader.u32();
-  const auto below_top = reader.u8();
-  at.number = reader.u64();
-  if (!reader.done() || below_top > kTopPriority) return std::nullopt;
-  at.priority = static_cast<std::uint8_t>(kTopPriority - below_top);
-  return at;
-}
-
-std::optional<Delayed> parse_delayed(BytesView key) {
-  KeyReader reader(key, Space::kDelayed);
-  Delayed at;
-  at.due = reader.time();
-  at.job = reader.u64();
-  return reader.done() ? std::optional(at) : std::nullopt;
-}
-
-std::optional<History> parse_history(BytesView key) {
-  KeyReader reader(key, Space::kHistory);
-  History at;
-  at.queue = reader.u32();
-  at.end = reader.time();
-  at.job = reader.u64();
+std::optional<Standings> parse_standings(BytesView key) {
+  KeyReader reader(key, Space::kStandings);
+  const Standings at{reader.u64(), ~reader.u64()};
   return reader.done() ? std::optional(at) : std::nullopt;
 }
 

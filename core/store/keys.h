@@ -12,23 +12,21 @@
 
 #include "headrace/bytes.h"
 #include "headrace/ids.h"
-#include "headrace/time.h"
 
 namespace headrace::keys {
 
 enum class Space : char {
-  kActive = 'a',      // job number
-  kDelayed = 'd',     // due, job number
-  kHistory = 'h',     // queue, end, job number
+  kErrors = 'E',      // job number
+  kContents = 'J',    // number of the first job in the row
+  kLane = 'L',        // lane number
+  kStandings = 'S',   // chapter, serial number downwards
+  kView = 'V',        // view
   kJobId = 'i',       // id
-  kJob = 'j',         // job number
   kMeta = 'm',        // name
-  kResult = 'o',      // job number
-  kPayload = 'p',     // job number
+  kResult = 'o',      // job number, piece
+  kPayload = 'p',     // job number, piece
   kQuarantine = 'q',  // the key of what could not be read
-  kReady = 'r',       // queue, topic number, 9 - priority, ready number
   kSetting = 's',     // name of a shared record
-  kTopic = 't',       // topic number
   kRegistration = 'R',  // number; 0: the last one given
 };
 
@@ -41,8 +39,6 @@ class Key final {
   Key& u8(std::uint8_t value) { return number(value, 1); }
   Key& u32(std::uint32_t value) { return number(value, 4); }
   Key& u64(std::uint64_t value) { return number(value, 8); }
-  Key& i64(std::int64_t value);  // negative numbers come first
-  Key& time(WallTime value) { return i64(value.time_since_epoch().count()); }
   Key& raw(BytesView bytes);
 
   BytesView view() const { return {bytes_.data(), size_}; }
@@ -63,8 +59,6 @@ class KeyReader final {
   std::uint8_t u8() { return static_cast<std::uint8_t>(number(1)); }
   std::uint32_t u32() { return static_cast<std::uint32_t>(number(4)); }
   std::uint64_t u64() { return number(8); }
-  std::int64_t i64();
-  WallTime time() { return WallTime{Micros{i64()}}; }
   BytesView raw(std::size_t size);
 
   bool done() const { return ok_ && left_.empty(); }  // everything fitted and nothing is left
@@ -82,11 +76,13 @@ inline bool in_space(BytesView key, Space name) {
 }
 
 inline Key meta(std::string_view name) { return Key(Space::kMeta).raw(name); }
-inline Key topic(std::uint32_t number) { return Key(Space::kTopic).u32(number); }
-inline Key job(std::uint64_t number) { return Key(Space::kJob).u64(number); }
+inline Key view(std::uint64_t number) { return Key(Space::kView).u64(number); }
+inline Key lane(std::uint32_t number) { return Key(Space::kLane).u32(number); }
+inline Key contents(std::uint64_t first) { return Key(Space::kContents).u64(first); }
+inline Key errors(std::uint64_t number) { return Key(Space::kErrors).u64(number); }
 inline Key payload(std::uint64_t number) { return Key(Space::kPayload).u64(number); }
 inline Key result(std::uint64_t number) { return Key(Space::kResult).u64(number); }
-inline Key active(std::uint64_t number) { return Key(Space::kActive).u64(number); }
+inline Key piece(Key first, unsigned n) { return n == 0 ? first : first.u32(n); }
 inline Key registration(std::uint64_t number) { return Key(Space::kRegistration).u64(number); }
 inline Key job_id(const JobId& id) { return Key(Space::kJobId).raw(id.raw()); }
 
@@ -94,40 +90,23 @@ inline Key job_id(const JobId& id) { return Key(Space::kJobId).raw(id.raw()); }
 Bytes setting(std::string_view name);
 std::optional<std::string_view> parse_setting(BytesView key);  // looks into `key`
 
-struct Ready {
-  std::uint32_t queue = 0;
-  std::uint32_t topic = 0;
-  std::uint8_t priority = 0;  // 0 to 9; 9 comes first
-  std::uint64_t number = 0;   // given when the job became ready; it only grows
-  bool operator==(const Ready&) const = default;
+struct Standings {
+  std::uint64_t chapter = 0;
+  std::uint64_t serial = 0;  // the highest comes first
+  bool operator==(const Standings&) const = default;
 };
-Key ready(const Ready& at);
+inline Key standings(const Standings& at) { return Key(Space::kStandings).u64(at.chapter).u64(~at.serial); }
 
-struct Delayed {
-  WallTime due;
-  std::uint64_t job = 0;
-  bool operator==(const Delayed&) const = default;
-};
-inline Key delayed(const Delayed& at) { return Key(Space::kDelayed).time(at.due).u64(at.job); }
-
-struct History {
-  std::uint32_t queue = 0;
-  WallTime end;
-  std::uint64_t job = 0;
-  bool operator==(const History&) const = default;
-};
-inline Key history(const History& at) {
-  return Key(Space::kHistory).u32(at.queue).time(at.end).u64(at.job);
-}
-
-std::optional<std::uint32_t> parse_topic(BytesView key);
-std::optional<std::uint64_t> parse_job(BytesView key);
-std::optional<std::uint64_t> parse_payload(BytesView key);
-std::optional<std::uint64_t> parse_active(BytesView key);
+std::optional<std::uint64_t> parse_view(BytesView key);
+std::optional<std::uint32_t> parse_lane(BytesView key);
+std::optional<std::uint64_t> parse_contents(BytesView key);
+std::optional<Standings> parse_standings(BytesView key);
 std::optional<std::uint64_t> parse_registration(BytesView key);
-std::optional<JobId> parse_job_id(BytesView key);
-std::optional<Ready> parse_ready(BytesView key);
-std::optional<Delayed> parse_delayed(BytesView key);
-std::optional<History> parse_history(BytesView key);
+
+// What only stores of format 1 have. No other row may get these letters.
+namespace format1 {
+inline constexpr Space kActive{'a'}, kDelayed{'d'}, kHistory{'h'}, kJob{'j'}, kReady{'r'}, kTopic{'t'};
+inline Key job_numbers() { return meta("job-numbers"); }
+}  // namespace format1
 
 }  // namespace headrace::keys

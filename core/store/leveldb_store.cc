@@ -96,6 +96,7 @@ Result<void> LevelDbStore::open_database() {
 }
 
 Result<void> LevelDbStore::check_format() {
+  auto format = meta::kFormatVersion;  // an older one is raised by who changes the rows
   {
     const auto now = snapshot();
     if (!now) return fail(now.error());
@@ -106,6 +107,7 @@ Result<void> LevelDbStore::check_format() {
                                          std::to_string(meta::kFormatVersion) +
                                          ", the newest this program knows; use a newer Headrace");
     }
+    format = version->value_or(format);
     if (!*version) {
       const auto first = (*now)->cursor();
       first->seek({});
@@ -115,7 +117,7 @@ Result<void> LevelDbStore::check_format() {
     }
   }
   WriteBatch batch;
-  meta::set_format_version(batch, meta::kFormatVersion);
+  meta::set_format_version(batch, format);
   return write(batch, true);
 }
 

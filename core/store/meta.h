@@ -16,7 +16,7 @@
 namespace headrace::meta {
 
 // Of the whole layout on disk. Raised when an older program would misread a store.
-inline constexpr std::uint64_t kFormatVersion = 1;
+inline constexpr std::uint64_t kFormatVersion = 2;
 
 Result<std::optional<std::uint64_t>> format_version(const Snapshot& snapshot);
 void set_format_version(WriteBatch& batch, std::uint64_t version);
@@ -27,7 +27,7 @@ void set_last_incarnation(WriteBatch& batch, Incarnation incarnation);
 // What this start is to be called: above the last one even if the clock went backwards.
 Incarnation next_incarnation(Incarnation last, WallTime now);
 
-// The commit before the first one of the next start: commits are numbered through all lives of a store.
+// The last commit, written by itself: they are numbered through all lives of a store.
 Result<std::uint64_t> commits(const Snapshot& snapshot);
 void set_commits(WriteBatch& batch, std::uint64_t number);
 

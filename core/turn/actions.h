@@ -51,7 +51,7 @@ struct Commit {
 struct Read {
   CommitNumber after = 0;
   ReadTask task;
-  bool search = false;  // looks through all jobs: may take seconds, and others need not wait for it
+  bool search = false;  // of the slow class, for which no queue waits
 };
 
 // To a node that Reach has named. Messages of one lane to one node keep their order; they may share a frame.
@@ -103,6 +103,7 @@ struct AnswerCall {
   CallNumber call = 0;
   Result<Answer> answer;
   bool changes = false;  // the call did: call::changes()
+  std::vector<JobId> unsure{};  // the jobs of an add that ended while it waited for its commit
 };
 
 // A client wants events: Peer::client_event() passes them on. Register and unregister them like a program's own.
@@ -137,7 +138,7 @@ using Action = std::variant<Send, SendEndpoint, SendClient, Reach, Unreach, Star
                             ClientUnsubscribe, ClientPublish, ServeCall, MembersChanged, ReadyNow, IncarnationNeeded, Note>;
 
 struct TurnOutput {
-  std::optional<Commit> commit;
+  std::vector<Commit> commits;
   std::vector<Read> reads;
   std::vector<Action> actions;
 };

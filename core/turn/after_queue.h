@@ -16,20 +16,20 @@ namespace headrace {
 template <typename Thing>
 class AfterQueue final {
  public:
-  void add(const After& after, Thing thing) { insert({after, std::move(thing)}); }
-  // Calls use(thing) for each whose time has come.
+  void add(const After& after, Thing&& thing) { insert(after, std::move(thing)); }
+  // Calls use(thing) for each whose time has come; that adds none.
   template <typename Use>
   void pass(const After& reached, Use&& use) {
     for (std::size_t level = 0; level < kCommitLevels; ++level) {
       auto& queue = queues_[level];
       while (!queue.empty() && queue.front().commit(level) <= reached.levels()[level]) {
-        Waiting first = std::move(queue.front());
-        queue.pop_front();
+        Waiting& first = queue.front();
         if (first.after.met(reached)) {
           use(std::move(first.thing));
         } else {
-          insert(std::move(first), reached);
+          insert(first.after, std::move(first.thing), reached);
         }
+        queue.pop_front();
       }
     }
   }
@@ -49,6 +49,7 @@ class AfterQueue final {
 
  private:
   struct Waiting {
+    Waiting(const After& what, Thing&& which) : after(what), thing(std::move(which)) {}
     After after;
     Thing thing;
 
@@ -57,13 +58,13 @@ class AfterQueue final {
 
   // Behind all that wait for the same commit. What waits at several levels stands in line for the
   // strongest, and for the next when that is reached.
-  void insert(Waiting waiting, const After& reached = {}) {
+  void insert(const After& after, Thing&& thing, const After& reached = {}) {
     auto level = kCommitLevels - 1;
-    while (level > 0 && waiting.commit(level) <= reached.levels()[level]) --level;
+    while (level > 0 && after.levels()[level] <= reached.levels()[level]) --level;
     auto& queue = queues_[level];
     auto at = queue.end();
-    while (at != queue.begin() && std::prev(at)->commit(level) > waiting.commit(level)) --at;
-    queue.insert(at, std::move(waiting));
+    while (at != queue.begin() && std::prev(at)->commit(level) > after.levels()[level]) --at;
+    queue.emplace(at, after, std::move(thing));
   }
 
   std::array<std::deque<Waiting>, kCommitLevels> queues_;  // each by commit

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "core/base/check.h"
+#include "headrace/limits.h"
 
 namespace headrace {
 
@@ -12,32 +13,49 @@ WriteBatch& Turn::batch(Level level) {
   return batch_;
 }
 
+WriteBatch& Turn::batch_with_room(Level level, std::size_t bytes) {
+  constexpr std::size_t kSpare = 256 << 10;  // for the small rows of those who don't ask
+  if (!batch_.empty() && batch_.bytes() + bytes + kSpare > limits::kCommitBytes) {
+    full_.push_back(std::exchange(batch_, {}));
+  }
+  return batch(level);
+}
+
 After Turn::after(Level level) const {
-  const auto commit = last_commit_ + 1;
   switch (level) {
     case Level::kMemory: return {};
-    case Level::kOs: return {.written = commit};
-    case Level::kDisk: return {.synced = commit};
+    case Level::kOs: return {.written = kLast};
+    case Level::kDisk: return {.synced = kLast};
   }
   return {};
+}
+
+void Turn::reuse(Output&& done) {
+  constexpr std::size_t kKept = 8192;
+  HEADRACE_CHECK(actions_.empty());
+  done.actions.clear();
+  if (done.actions.capacity() <= kKept) actions_.swap(done.actions);
 }
 
 Turn::Output Turn::end() {
   Output output{
       {}, std::exchange(reads_, {}), std::exchange(actions_, {}), std::exchange(later_, {})};
-  if (!batch_.empty()) {
+  if (!batch_.empty()) full_.push_back(std::exchange(batch_, {}));
+  for (auto& batch : full_)
+    output.commits.push_back({++last_commit_, Level::kOs, std::move(batch)});
+  full_.clear();
+  Commit* last = output.commits.empty() ? nullptr : &output.commits.back();
+  if (last != nullptr) {
     // A level that was asked for without writing anything holds for the next batch.
-    output.commit =
-        Commit{++last_commit_, std::exchange(level_, Level::kOs), std::exchange(batch_, {})};
-    if (output.commit->level == Level::kDisk) last_synced_ = last_commit_;
+    last->level = std::exchange(level_, Level::kOs);
+    if (last->level == Level::kDisk) last_synced_ = last_commit_;
   }
-  for (auto& read : output.reads) read.after = last_commit_;
+  for (auto& read : output.reads) read.after = std::min(read.after, last_commit_);
   const auto settle = [&](After& after) {
     // Where nothing was written, what came before counts.
-    after.written = std::min(after.written, last_commit_);
-    after.synced = std::min(after.synced, last_commit_);
-    const bool early = output.commit && after.written == last_commit_;
-    if (early && output.commit->level == Level::kDisk) output.commit->early = true;
+    after.limit(last_commit_);
+    const bool early = last != nullptr && after.written == last_commit_;
+    if (early && last->level == Level::kDisk) last->early = true;
   };
   for (auto& [after, action] : output.actions) settle(after);
   for (auto& [after, continuation] : output.later) settle(after);

@@ -1,7 +1,7 @@
 // Turn: what each input of a state machine is handed: the time, and everything that goes out.
 //
 // Owned by who composes the machines (core/peer), or by a test; one for all inputs of a turn. What they
-// change is one batch. Whatever goes out says what it waits for; who ends the turn sees to it. None of its
+// change is one batch, unless that grows large. Whatever goes out says what it waits for; who ends the turn sees to it. None of its
 // functions calls back.
 #pragma once
 
@@ -34,14 +34,19 @@ class Turn final : public Now {
 
   // This turn's batch; asking for it makes its commit reach at least `level`: kOs or kDisk.
   WriteBatch& batch(Level level);
+  // Likewise, for `bytes` that belong together. If they would take it beyond limits::kCommitBytes, what it
+  // holds becomes a commit of its own, after which the process may end.
+  WriteBatch& batch_with_room(Level level, std::size_t bytes);
+  CommitNumber commit() const { return last_commit_ + full_.size() + 1; }  // that the batch will be
   // That this turn's batch, and each one before, has reached `level`; nothing for kMemory.
   After after(Level level) const;
 
   // What a read has seen: a batch may be visible before it is synced.
   After visible() const { return {.synced = last_synced_}; }
 
-  void act(Action action, const After& after = {}) {
-    actions_.emplace_back(after, std::move(action));
+  template <typename What>
+  void act(What&& action, const After& after = {}) {
+    actions_.emplace_back(after, std::forward<What>(action));
   }
   void send(const NodeId& to, wire::Lane lane, Bytes message, const After& after = {}) {
     act(Send{to, lane, std::move(message)}, after);
@@ -50,25 +55,39 @@ class Turn final : public Now {
   void when(const After& after, Continuation continuation) {
     later_.emplace_back(after, std::move(continuation));
   }
-  // Of what the batches of earlier turns and of this one have brought to the store.
-  void read(ReadTask task) { reads_.push_back({0, std::move(task), false}); }
-  // Likewise, for reads that may take seconds: others need not wait for them.
-  void search(ReadTask task) { reads_.push_back({0, std::move(task), true}); }
+  enum class Sees : std::uint8_t {
+    kAll,          // that earlier turns and this one have written: it waits for their commits
+    kWhatIsThere,  // no less than reads that have ended
+  };
+  void read(ReadTask task, Sees sees = Sees::kAll) {
+    reads_.push_back({awaited(sees), std::move(task), false});
+  }
+  // Likewise, for what no queue needs to go on: other reads don't wait for it.
+  void search(ReadTask task, Sees sees = Sees::kAll) {
+    reads_.push_back({awaited(sees), std::move(task), true});
+  }
   void note(std::string text) { act(Note{std::move(text)}); }
   std::uint64_t next_blob() { return ++last_blob_; }  // numbers of what goes in pieces
 
   // For who ends the turn.
   struct Output {
-    std::optional<Commit> commit;
+    std::vector<Commit> commits;
     std::vector<Read> reads;
     std::vector<std::pair<After, Action>> actions;
     std::vector<std::pair<After, Continuation>> later;
   };
   Output end();
+  // Right after: the memory of its actions serves again.
+  void reuse(Output&& done);
 
  private:
+  static constexpr CommitNumber kLast =
+      UINT64_MAX;  // of this turn, until its end tells which that is
+  static CommitNumber awaited(Sees sees) { return sees == Sees::kAll ? kLast : 0; }
+
   CommitNumber last_commit_;
   CommitNumber last_synced_ = 0;  // the last one of level disk
+  std::vector<WriteBatch> full_;
   WriteBatch batch_;
   Level level_ = Level::kOs;
   std::vector<Read> reads_;

@@ -18,13 +18,13 @@ PayloadRef read_payload(Reader& in) {
 
 void encode(Bytes& bytes, const ClientAlive&) { Writer(bytes).array(1).u64(number(Kind::kClientAlive)); }
 
-void encode(Bytes& bytes, const Reply& reply) {
+void encode(Bytes& bytes, const AnswerMessage& reply) {
   Writer out(bytes);
-  out.array(6).u64(number(Kind::kReply)).u64(reply.call).u64(reply.code).bin(reply.message);
+  out.array(6).u64(number(Kind::kAnswer)).u64(reply.call).u64(reply.code).bin(reply.message);
   put(out, reply.body);
 }
 
-bool decode(Reader& in, Reply& reply) {
+bool decode(Reader& in, AnswerMessage& reply) {
   reply.call = in.u64();
   reply.code = static_cast<std::uint8_t>(in.u64(UINT8_MAX));
   reply.message = in.bin(limits::kErrorBytes);
@@ -32,7 +32,7 @@ bool decode(Reader& in, Reply& reply) {
   return in.ok();
 }
 
-void encode(Bytes& bytes, const ClientEvent& event) {
+void encode(Bytes& bytes, const ClientEventMessage& event) {
   Writer out(bytes);
   out.array(11).u64(number(Kind::kClientEvent)).u64(event.subscription).id(event.node).id(event.id).time(event.time);
   out.u64(event.seq).text(event.topic).bin(event.params);
@@ -40,7 +40,7 @@ void encode(Bytes& bytes, const ClientEvent& event) {
   out.bin(event.headers);
 }
 
-bool decode(Reader& in, ClientEvent& event) {
+bool decode(Reader& in, ClientEventMessage& event) {
   event.subscription = in.u64();
   event.node = in.id<NodeId>();
   event.id = in.id<EventId>();

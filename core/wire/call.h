@@ -20,14 +20,14 @@ namespace headrace::wire {
 // To a client that has subscriptions or waits: it says this each second.
 struct ClientAlive {};
 
-struct Reply {
+struct AnswerMessage {
   std::uint64_t call = 0;
   std::uint8_t code = 0;      // 0: done; else Code
   BytesView message;
   PayloadRef body;            // large ones come as blobs ahead of the reply, on the same lane
 };
 
-struct ClientEvent {
+struct ClientEventMessage {
   std::uint64_t subscription = 0;
   NodeId node;
   EventId id;
@@ -40,9 +40,9 @@ struct ClientEvent {
 };
 
 void encode(Bytes& out, const ClientAlive& alive);
-void encode(Bytes& out, const Reply& reply);
-bool decode(Reader& in, Reply& reply);
-void encode(Bytes& out, const ClientEvent& event);
-bool decode(Reader& in, ClientEvent& event);
+void encode(Bytes& out, const AnswerMessage& reply);
+bool decode(Reader& in, AnswerMessage& reply);
+void encode(Bytes& out, const ClientEventMessage& event);
+bool decode(Reader& in, ClientEventMessage& event);
 
 }  // namespace headrace::wire

@@ -69,6 +69,7 @@ class Reader final {
     fail();
     return 0;
   }
+  std::uint32_t u32() { return static_cast<std::uint32_t>(u64(UINT32_MAX)); }
   std::int64_t i64();
   BytesView text(std::size_t max) {  // fails if longer; does not check UTF-8
     if (at_ == end_ || (next() & 0xe0) != 0xa0 || (next() & 0x1f) > max) return long_text(max);

@@ -14,11 +14,11 @@
 
 namespace headrace::wire {
 
-// Names one dispatch of one job for ever: `life` is drawn at random at each start of an owner, so that not even
-// a restored copy of its store repeats a token.
+// Names one dispatch of one job for ever. `life` names the store, and has a part that is drawn at each start of
+// its owner, so that not even a restored copy of the store repeats a token.
 struct Token {
   std::uint64_t life = 0;
-  std::uint64_t number = 0;  // counts the dispatches of that life from 1
+  std::uint64_t number = 0;  // grows with each dispatch, through all lives
   auto operator<=>(const Token&) const = default;
 };
 

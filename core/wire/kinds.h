@@ -50,7 +50,7 @@ enum class Kind : std::uint8_t {
   kEventFrame = 75, // data: a frame of kEvent messages, and its place in the lane's window
 
   // Calls, whose kinds stand with them in core/call/calls.h: 91 to 98, 101 to 119, 124 to 199.
-  kReply = 90,
+  kAnswer = 90,
   kClientEvent = 99,
   kClientAlive = 100,
 

@@ -92,8 +92,8 @@ class Connection final : public CallTarget {
   bool flush();
   Millis until_due();
   void take(const transport::Frame& frame);
-  void on_reply(const wire::Reply& reply, bool from_node);
-  void on_event(const wire::ClientEvent& event);
+  void on_reply(const wire::AnswerMessage& reply, bool from_node);
+  void on_event(const wire::ClientEventMessage& event);
   void on_hello(const Greeting& hello);
   void on_time();
   void on_broken();

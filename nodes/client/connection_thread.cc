@@ -85,8 +85,8 @@ void Connection::take(const transport::Frame& frame) {
     wire::Reader in(*message);
     in.array(UINT32_MAX);
     const auto kind = in.u64();
-    if (kind == wire::number(wire::Kind::kReply)) {
-      wire::Reply reply;
+    if (kind == wire::number(wire::Kind::kAnswer)) {
+      wire::AnswerMessage reply;
       if (decode(in, reply)) on_reply(reply, from_node);
     } else if (!from_node) {
       continue;  // of another node that had this address
@@ -95,7 +95,7 @@ void Connection::take(const transport::Frame& frame) {
       if (decode(in, piece)) blobs_.add(piece);
       piece_at_ = Steady::now();
     } else if (kind == wire::number(wire::Kind::kClientEvent)) {
-      wire::ClientEvent event;
+      wire::ClientEventMessage event;
       if (decode(in, event)) on_event(event);
     }
   }
@@ -106,7 +106,7 @@ std::optional<Bytes> Connection::whole(const wire::PayloadRef& ref) {
   return blobs_.take(ref.blob);
 }
 
-void Connection::on_reply(const wire::Reply& reply, bool from_node) {
+void Connection::on_reply(const wire::AnswerMessage& reply, bool from_node) {
   auto body = whole(reply.body);
   if (!body) return;  // a piece was lost: as if it had not been answered
   if (reply.call == hello_call_) {
@@ -129,7 +129,7 @@ void Connection::on_reply(const wire::Reply& reply, bool from_node) {
   }
 }
 
-void Connection::on_event(const wire::ClientEvent& event) {
+void Connection::on_event(const wire::ClientEventMessage& event) {
   auto payload = whole(event.payload);
   std::shared_ptr<EventQueue> queue;
   {

@@ -38,8 +38,8 @@ Copy copy(std::uint64_t subscription, const Event& event) {
           encode_headers(event.headers).value_or(Bytes{})};  // likewise
 }
 
-wire::ClientEvent to_wire(const Copy& event) {
-  wire::ClientEvent wire;
+wire::ClientEventMessage to_wire(const Copy& event) {
+  wire::ClientEventMessage wire;
   wire.subscription = event.subscription;
   wire.node = event.node;
   wire.id = event.id;

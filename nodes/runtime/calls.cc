@@ -5,28 +5,50 @@
 namespace headrace::runtime {
 
 CallNumber Calls::open(Waiter waiter) {
-  if (waiter.adds) ++adds_;
-  waiting_.emplace(++last_, std::move(waiter));
+  std::vector<Waiter> alone;
+  alone.push_back(std::move(waiter));
+  return open(std::move(alone));
+}
+
+CallNumber Calls::open(std::vector<Waiter> adders) {
+  if (adders.front().adds) adds_ += adders.size();
+  waiting_.emplace(++last_, std::move(adders));
   return last_;
 }
 
-void Calls::answer(CallNumber call, Result<Answer> answer) {
-  const auto found = waiting_.find(call);
-  if (found == waiting_.end()) return;
-  auto waiter = std::move(found->second);
-  waiting_.erase(found);
-  if (waiter.adds) --adds_;
-  this->answer(std::move(waiter), std::move(answer));
+std::vector<Waiter> Calls::close(CallNumber call) {
+  auto found = waiting_.extract(call);
+  if (!found) return {};
+  if (found.mapped().front().adds) adds_ -= found.mapped().size();
+  return std::move(found.mapped());
 }
 
-void Calls::answer(Waiter waiter, Result<Answer> answer) {
+void Calls::answer(AnswerCall&& whole) {
+  auto waiters = close(whole.call);
+  if (waiters.size() == 1) return answer(std::move(waiters.front()), std::move(whole.answer));
+  for (std::size_t i = 0; i < waiters.size(); ++i) {
+    answer(std::move(waiters[i]), whole.answer.map([&](const Answer& all) -> Answer {
+      return Added{{std::get<Added>(all).ids[i]}, std::get<Added>(all).level};
+    }));
+  }
+}
+
+void Calls::answer(Waiter&& waiter, Result<Answer>&& answer) {
   if (!waiter.on_worker) return waiter.callback(std::move(answer));
   for_workers_.push_back({std::move(waiter.callback), std::move(answer), waiter.bytes, waiter.placed});
 }
 
-void Calls::answer_all(const Error& error) {
-  adds_ = 0;
-  for (auto& [call, waiter] : std::exchange(waiting_, {})) answer(std::move(waiter), fail(error));
+void Calls::end(std::vector<AnswerCall> answers, const Error& why) {
+  for (auto& whole : answers) {
+    const auto found = waiting_.find(whole.call);
+    if (found == waiting_.end() || found->second.size() != whole.unsure.size()) {
+      answer(std::move(whole));
+      continue;
+    }
+    auto id = whole.unsure.begin();  // each needs its own, to add it again
+    for (auto& waiter : close(whole.call)) answer(std::move(waiter), fail(unknown_outcome({*id++}, why.message)));
+  }
+  while (!waiting_.empty()) answer({waiting_.begin()->first, fail(why)});
 }
 
 }  // namespace headrace::runtime

@@ -30,21 +30,25 @@ class Calls final {
   explicit Calls(DoneQueue& done) : done_(done) {}
 
   CallNumber open(Waiter waiter);
-  void answer(CallNumber call, Result<Answer> answer);
+  // Of an add: each waits for one of its jobs.
+  CallNumber open(std::vector<Waiter> adders);
+  void answer(AnswerCall&& answer);
+  // The Peer has ended, for the reason `why`: its last answers, and all that are open beyond those.
+  void end(std::vector<AnswerCall> answers, const Error& why);
   // Without having been opened.
-  void answer(Waiter waiter, Result<Answer> answer);
-  // All that are open.
-  void answer_all(const Error& error);
+  void answer(Waiter&& waiter, Result<Answer>&& answer);
   // Answers for user code leave for the workers.
   void flush() { done_.push(for_workers_); }
 
   std::size_t adds() const { return adds_; }  // open ones
 
  private:
+  std::vector<Waiter> close(CallNumber call);
+
   DoneQueue& done_;
   CallNumber last_ = 0;
   std::size_t adds_ = 0;
-  std::unordered_map<CallNumber, Waiter> waiting_;
+  std::unordered_map<CallNumber, std::vector<Waiter>> waiting_;
   std::vector<Done> for_workers_;
 };
 

@@ -13,6 +13,7 @@ namespace {
 
 constexpr Millis kHeldUp{500};         // later than that it was not the others who were silent
 constexpr unsigned kTicksPutOff = 20;  // turns for which a flood of frames may delay the timers
+constexpr std::size_t kAddsTogether = 32;  // more would only leave the processor's cache
 constexpr Millis kConditionEvery{10};  // conditions may depend on other threads
 constexpr Millis kHostsEvery{5'000};   // at the addresses of this machine
 // libzmq reads so many bytes at once, and leaves small frames there: who keeps one keeps them all. So
@@ -53,6 +54,8 @@ Result<void> Loop::start() {
 bool Loop::call(Waiter waiter, BeginCall begin) {
   return inbox_.push(Submission{std::move(waiter), std::move(begin)});
 }
+
+bool Loop::add(Waiter waiter, NewJob job) { return inbox_.push(PlainAdd{std::move(waiter), std::move(job)}); }
 
 bool Loop::post(Task task) { return inbox_.push(Item(std::move(task))); }
 
@@ -202,9 +205,24 @@ void Loop::take_own_frames() {
 void Loop::take_inbox() {
   inbox_.take(items_);
   for (auto& item : items_) {
+    if (!std::holds_alternative<PlainAdd>(item)) begin_adds();
     std::visit([this](auto& what) { take(what); }, item);
   }
+  begin_adds();
   items_.clear();
+}
+
+void Loop::take(PlainAdd& add) {
+  if (!peer_) return calls_.answer(std::move(add.waiter), fail(down_));
+  if (adders_.size() == kAddsTogether || (!adders_.empty() && adds_.jobs.back().level != add.job.level)) begin_adds();
+  adders_.reserve(std::min(items_.size(), kAddsTogether));
+  adds_.jobs.reserve(adders_.capacity());
+  adders_.push_back(std::move(add.waiter));
+  adds_.jobs.push_back(std::move(add.job));
+}
+
+void Loop::begin_adds() {
+  if (!adders_.empty()) peer_->ask(now_, calls_.open(std::exchange(adders_, {})), std::exchange(adds_, {}), kNever);
 }
 
 void Loop::take(Submission& call) {
@@ -299,15 +317,12 @@ void Loop::finish() {
   for (auto& item : items_) {
     if (auto* call = std::get_if<Submission>(&item))
       calls_.answer(std::move(call->waiter), fail(closed));
+    if (auto* add = std::get_if<PlainAdd>(&item)) calls_.answer(std::move(add->waiter), fail(closed));
     if (auto* condition = std::get_if<Condition>(&item)) take(*condition);
   }
   for (auto& call : later_) calls_.answer(std::move(call.waiter), fail(closed));
   for (auto& condition : conditions_) condition.answer->set_value(false);
-  if (peer_) {
-    for (auto& answer : peer_->abandon(closed))
-      calls_.answer(answer.call, std::move(answer.answer));
-  }
-  calls_.answer_all(closed);
+  calls_.end(peer_ ? peer_->abandon(closed) : std::vector<AnswerCall>{}, closed);
   calls_.flush();
   discovery_.stop();
   parts_.transport.close(last_flush_);

@@ -68,6 +68,9 @@ class Loop final : private transport::TransportEvents {
 
   // Begins a call at the Peer. False if the loop has ended: `waiter` is not called then.
   bool call(Waiter waiter, BeginCall begin);
+  // Of a job for this node's store that has no id, and so fails only where any other would: those that come
+  // in a row are one call.
+  bool add(Waiter waiter, NewJob job);
   bool post(Task task);
   // Of a worker. Not `urgent`: it need not be woken for it.
   void job_ended(JobEnded ended, bool urgent) { inbox_.push(std::move(ended), urgent); }
@@ -101,6 +104,10 @@ class Loop final : private transport::TransportEvents {
     Waiter waiter;
     BeginCall begin;
   };
+  struct PlainAdd {
+    Waiter waiter;
+    NewJob job;
+  };
   struct Committed {
     std::uint64_t era = 0;
     CommitReport report;
@@ -119,7 +126,7 @@ class Loop final : private transport::TransportEvents {
     std::shared_ptr<std::promise<bool>> answer;
   };
   using Item =
-      std::variant<Submission, JobEnded, Committed, ReadDone, StoreFailed, Condition, Task>;
+      std::variant<Submission, PlainAdd, JobEnded, Committed, ReadDone, StoreFailed, Condition, Task>;
 
   // loop.cc: a turn.
   void run();
@@ -130,6 +137,8 @@ class Loop final : private transport::TransportEvents {
   void woke_up();
   void take_inbox();
   void take(Submission& call);
+  void take(PlainAdd& add);
+  void begin_adds();
   void take(JobEnded& ended);
   void take(Committed& committed);
   void take(ReadDone& done);
@@ -200,6 +209,8 @@ class Loop final : private transport::TransportEvents {
   std::optional<Links> links_;
   std::unique_ptr<Peer> peer_;
   std::unique_ptr<Clients> clients_;
+  call::AddJobs adds_;  // PlainAdds of one level, while the inbox is being taken
+  std::vector<Waiter> adders_;
   CommitNumber submitted_ = 0;
   CommitNumber through_ = 0;  // CommitReport::through
   std::vector<Read> waiting_reads_;  // for their commit; in order

@@ -12,9 +12,9 @@ constexpr Millis kShowMembersEvery{1000};
 }  // namespace
 
 void Loop::carry_out(TurnOutput output) {
-  if (output.commit) {
-    submitted_ = output.commit->number;
-    storage_->commits().submit(std::move(*output.commit));
+  if (!output.commits.empty()) {
+    submitted_ = output.commits.back().number;
+    storage_->commits().submit(std::move(output.commits));
   }
   for (auto& read : output.reads) waiting_reads_.push_back(std::move(read));
   submit_reads();
@@ -26,14 +26,11 @@ void Loop::carry_out(TurnOutput output) {
 
 // What is read may be told to others: so all of it is as safe as it was to be.
 void Loop::submit_reads() {
-  std::size_t through = 0;
   for (auto& read : waiting_reads_) {
-    if (read.after > through_) break;
+    if (read.after > through_) continue;
     (read.search ? storage_->searches() : storage_->reads()).submit(std::move(read.task));
-    ++through;
   }
-  waiting_reads_.erase(waiting_reads_.begin(),
-                       waiting_reads_.begin() + static_cast<std::ptrdiff_t>(through));
+  std::erase_if(waiting_reads_, [&](const Read& read) { return read.after <= through_; });
 }
 
 void Loop::act(Send& action) {
@@ -62,7 +59,7 @@ void Loop::act(StartJob& action) { runs_.start(std::move(action)); }
 
 void Loop::act(StopJob& action) { runs_.stop(action.run); }
 
-void Loop::act(AnswerCall& action) { calls_.answer(action.call, std::move(action.answer)); }
+void Loop::act(AnswerCall& action) { calls_.answer(std::move(action)); }
 
 void Loop::act(ClientSubscribe& action) {
   if (auto subscribed = clients_->subscribe(action); !subscribed) {

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "core/job_store/upgrade.h"
 #include "nodes/runtime/clock.h"
 #include "nodes/runtime/loop.h"
 #include "nodes/storage/incarnation.h"
@@ -70,9 +71,9 @@ PeerConfig Loop::peer_config(Incarnation incarnation) const {
   config.seeds = setup.options.join;
   config.owner = setup.options.owner;
   config.has_store = storage_ != nullptr;
-  config.retention.succeeded_age = setup.options.keep_results;
-  config.retention.succeeded_count = setup.options.keep_results_count;
-  config.retention.other_age = std::max(config.retention.other_age, setup.options.keep_results);
+  config.jobs.retention.succeeded_age = setup.options.keep_results;
+  config.jobs.retention.succeeded_count = setup.options.keep_results_count;
+  config.jobs.retention.other_age = std::max(config.jobs.retention.other_age, setup.options.keep_results);
   config.reopened = era_ > 1;
   config.daemon = setup.internal.service.serve != nullptr;
   return config;
@@ -97,6 +98,8 @@ Result<void> Loop::begin_life(Incarnation incarnation) {
   auto config = peer_config(incarnation);
   std::unique_ptr<Snapshot> snapshot;
   if (storage_) {
+    if (auto moved = job::upgrade(storage_->store(), config.id, now_, parts_.note); !moved) return moved;
+    now_ = now();
     auto taken = storage_->store().snapshot();
     if (!taken) return fail(taken.error());
     snapshot = std::move(*taken);
@@ -144,10 +147,7 @@ Result<void> Loop::begin_life(Incarnation incarnation) {
 void Loop::end_life(const Error& why) {
   life_ends_.reset();
   down_ = Error{Code::kStore, why.message};
-  if (peer_) {
-    for (auto& answer : peer_->abandon(why)) calls_.answer(answer.call, std::move(answer.answer));
-  }
-  calls_.answer_all(why);
+  calls_.end(peer_ ? peer_->abandon(why) : std::vector<AnswerCall>{}, why);
   runs_.stop_all();
   waiting_reads_.clear();
   clients_.reset();

@@ -62,10 +62,7 @@ Result<void> Runtime::add_async(NewJob job, std::function<void(Result<JobHandle>
         Code::kInvalid,
         "add_async may wait for other callbacks to end, so no callback may call it; use add");
   }
-  call::AddJobs add{job.id.has_value()};
-  add.jobs.push_back(std::move(job));
-  call::Any call(std::move(add));
-  const auto bytes = call::bytes_of(call);
+  const auto bytes = call::bytes_of(job);
   if (auto place = places_.take(bytes, kNever); !place) return place;
   // With a store of its own the node always knows in the end.
   const auto deadline = setup_.keeps() ? kNever : mono_now() + kAsyncTimeout;
@@ -78,7 +75,13 @@ Result<void> Runtime::add_async(NewJob job, std::function<void(Result<JobHandle>
   waiter.on_worker = true;
   waiter.bytes = bytes;
   waiter.adds = true;
-  if (loop_->call(std::move(waiter), begin(std::move(call), deadline))) return {};
+  if (setup_.keeps() && !job.id && job.level != Level::kMemory) {
+    if (loop_->add(std::move(waiter), std::move(job))) return {};
+  } else {
+    call::AddJobs add{job.id.has_value()};
+    add.jobs.push_back(std::move(job));
+    if (loop_->call(std::move(waiter), begin(std::move(add), deadline))) return {};
+  }
   places_.give_back(1, bytes);
   return closed();
 }

@@ -25,12 +25,12 @@ CommitThread::~CommitThread() {
   thread_.join();
 }
 
-void CommitThread::submit(Commit commit) {
+void CommitThread::submit(std::vector<Commit> commits) {
   bool first = false;
   {
     const std::lock_guard lock(mutex_);
     first = pending_.empty();
-    pending_.push_back(std::move(commit));
+    for (auto& commit : commits) pending_.push_back(std::move(commit));
   }
   if (first) wake_.notify_one();
 }
@@ -66,24 +66,23 @@ void CommitThread::wait(std::unique_lock<std::mutex>& lock) {
 }
 
 void CommitThread::write(std::vector<Commit>& taken) {
+  bool sync = false, early = false;
   for (auto next = taken.begin(); next != taken.end();) {
-    auto& first = *next++;
-    auto number = first.number;
-    bool sync = first.level == Level::kDisk;
-    bool early = first.early || !sync;
-    while (next != taken.end() &&
-           first.batch.bytes() + next->batch.bytes() <= limits::kJoinedBytes) {
-      first.batch.append(next->batch);
-      number = next->number;
+    WriteBatch joined;
+    do {
       sync = sync || next->level == Level::kDisk;
       early = early || next->early || next->level == Level::kOs;
-      ++next;
+      WriteBatch batch = std::move(next->batch);
+      if (joined.empty()) std::swap(joined, batch);
+      joined.append(batch);
+    } while (++next != taken.end() && joined.bytes() + next->batch.bytes() <= limits::kJoinedBytes);
+    const auto number = std::prev(next)->number;
+    const bool syncs = sync && next == taken.end();
+    if (!syncs || early) {
+      put(joined, false, number, sync ? done_.through : number);
+      joined.clear();
     }
-    if (sync && early) {
-      put(first.batch, false, number, done_.through);
-      first.batch.clear();
-    }
-    put(first.batch, sync, number, number);
+    if (syncs) put(joined, true, number, number);
   }
 }
 

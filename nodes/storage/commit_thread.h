@@ -1,7 +1,7 @@
 // CommitThread: hr-commit, the one thread that writes to the store.
 //
-// It takes all batches that wait, joins them into one write, and reports how far it is. A write is
-// synced if any batch in it asks for kDisk. If something waits for no more than its being written
+// It takes all batches that wait, joins them into as few writes as may be, and reports how far it is. The
+// last write is synced if any batch asks for kDisk. If something waits for no more than its being written
 // (Commit::early), that is reported first. What is written and not synced is synced with the next
 // write that is, or alone after a second.
 //
@@ -43,7 +43,7 @@ class CommitThread final {
   CommitThread& operator=(const CommitThread&) = delete;
 
   Result<void> start();
-  void submit(Commit commit);
+  void submit(std::vector<Commit> commits);
 
  private:
   void run();

@@ -15,6 +15,7 @@ void DoneQueue::push(std::vector<Done>& done) {
   std::vector<Workers::Task> tasks;
   {
     const std::lock_guard lock(mutex_);
+    if (waiting_.empty()) waiting_.reserve(done.size());
     for (auto& one : done) {
       if (one.placed) {
         waiting_.push_back(std::move(one));

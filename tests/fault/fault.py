@@ -334,24 +334,32 @@ def damaged_log(folder):
 
 
 def damaged_table(folder):
-    """A damaged block of a table: its jobs are errors, all others are there and run."""
+    """Damaged blocks of a table: their jobs are told and kept, all others are there and run."""
     with Programs(folder) as programs:
         owner, ids = owner_of_jobs(programs, 300)
         owner = programs.restart(owner)  # an open makes a table of the log
         owner.kill()
         table = largest(owner, "*.ldb")
-        flip(table, table.stat().st_size // 2)
+        rows = table.read_bytes()
+        flip(table, rows.index(bytes.fromhex(ids[0])))  # among the records
+        flip(table, len(rows) // 2)  # among the payloads
         owner = programs.restart(owner)
         states, errors = told_of(owner, ids)
         say(f"{len(states)} jobs are there, {len(errors)} are told as damaged: "
             f"{next(iter(errors.values()), None)}")
         assert len(states) + len(errors) == len(ids), "a job is hidden by the damage"
-        assert 1 <= len(errors) <= 8, "a block holds few jobs of this size"
+        assert 1 <= len(errors) <= 4096 // 50, "a block holds no more records"
         worker = programs.actor("work", "worker", owner, "--topic", "fault.bulk", "--seconds", "0",
                                 "--parallel", "4")
-        wait_for(lambda: f"only {len(worker.events.get('end', []))} ran",
-                 lambda: len({e["job"] for e in worker.events.get("end", [])}) >= len(states), 30)
-        assert {e["job"] for e in worker.events["end"]} == set(states)
+
+        def ran():
+            return {e["job"] for e in worker.events.get("end", [])}
+
+        # A block holds few payloads of this size.
+        wait_for(lambda: f"only {len(ran())} ran", lambda: ids[-1] in ran() and len(ran()) >= len(states) - 8, 30)
+        assert ran() < set(states)
+        left, _ = told_of(owner, set(states) - ran())
+        assert "ERROR" not in left.values() and set(left.values()) & {"QUEUED", "ACTIVE"}
 
 
 CHECKS = {check.__name__: check

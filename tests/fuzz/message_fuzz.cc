@@ -192,8 +192,8 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   whole<wire::JobClaims>(input);
   whole<wire::JobClaimsAck>(input);
   whole<wire::BlobPiece>(input);
-  whole<wire::Reply>(input);
-  whole<wire::ClientEvent>(input);
+  whole<wire::AnswerMessage>(input);
+  whole<wire::ClientEventMessage>(input);
   whole<wire::EventGone>(input);
   part<wire::WindowId>(input);
   part<wire::Announce>(input);

@@ -44,7 +44,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     Turn turn;
     settings.end_turn(turn);
     const auto output = turn.end();
-    if (output.commit) HEADRACE_CHECK(store.write(output.commit->batch, true).has_value());
+    for (const auto& commit : output.commits) HEADRACE_CHECK(store.write(commit.batch, true).has_value());
     for (const auto& [after, action] : output.actions) {
       const auto& mail = std::get<Send>(action);
       HEADRACE_CHECK(mail.to == other && mail.message.size() <= wire::kMessageBytes);

@@ -23,6 +23,13 @@ Call check_call(const std::string& name, const Call& what) {
 
 }  // namespace
 
+TEST_CASE("a part of an add has its golden bytes") {
+  Bytes bytes;
+  call::Any any(call::AddPart{false, 2, 7, {{.id = kJob, .topic = "a.b", .payload = "hi"}}});
+  encode(bytes, 5, any, false, {});
+  CHECK(to_hex(bytes) == to_hex(golden("call_add_part")));
+}
+
 TEST_CASE("Calls have the bytes of the specification") {
   call::AddJobs add{true};
   add.jobs.push_back({kJob, "a.b", 4, {}, 10, Level::kDisk, {}, "hi"});
@@ -112,17 +119,17 @@ TEST_CASE("Calls about kept registrations have the bytes of the specification") 
 }
 
 TEST_CASE("Replies, their bodies and a client's events have the bytes of the specification") {
-  auto in = check_bytes("reply", Kind::kReply, Reply{5, 0, {}, {"hi", 0}});
-  Reply reply;
+  auto in = check_bytes("reply", Kind::kAnswer, AnswerMessage{5, 0, {}, {"hi", 0}});
+  AnswerMessage reply;
   REQUIRE(decode(in, reply));
   CHECK((reply.call == 5 && reply.code == 0 && reply.body.inlined == "hi"));
-  in = check_bytes("reply_refused", Kind::kReply, Reply{5, 4, "full", {}});
+  in = check_bytes("reply_refused", Kind::kAnswer, AnswerMessage{5, 4, "full", {}});
   REQUIRE(decode(in, reply));
   CHECK((reply.code == static_cast<std::uint8_t>(Code::kFull) && reply.message == "full"));
   const auto headers = encode_headers({{"k", "v"}}).value();
   in = check_bytes("client_event", Kind::kClientEvent,
-                   ClientEvent{8, kOne, kEvent, kTime, 1, "a.b", {}, {"hi", 0}, headers});
-  ClientEvent event;
+                   ClientEventMessage{8, kOne, kEvent, kTime, 1, "a.b", {}, {"hi", 0}, headers});
+  ClientEventMessage event;
   REQUIRE(decode(in, event));
   CHECK(
       (event.subscription == 8 && event.node == kOne && event.id == kEvent && event.time == kTime));

@@ -144,6 +144,7 @@ EXPECTED = {
     "lane_query": [[74, [2000, 1, True, 12]]],
     "reply": [[90, 5, 0, b"", b"hi", 0]],
     "reply_refused": [[90, 5, 4, b"full", b"", 0]],
+    "call_add_part": [[106, 5, False, 2, 7, [[JOB, "a.b", 4, None, 10, 0, b"", b"hi", 0]]]],
     "call_add_jobs": [
         [
             91,

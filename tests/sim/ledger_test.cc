@@ -3,7 +3,7 @@
 
 #include <catch2/catch.hpp>
 
-#include "core/job/record.h"
+#include "core/job_store/chapter.h"
 #include "core/store/keys.h"
 #include "core/store/record.h"
 
@@ -32,28 +32,22 @@ struct Books {
     ledger.asked(tag, 0);
   }
 
-  void write_job(JobState state, wire::Token answered = {}) {
+  void write_job(JobState state, wire::Token answered = {}, std::optional<job::Dispatch> dispatch = {}) {
     job::Job job;
     job.number = kNumber;
     job.id = id;
     job.state = state;
     job.answered = answered;
-    Bytes body;
-    encode(body, job);
+    job.dispatch = dispatch;
+    Bytes entry, row;
+    encode_contents(entry, job);
+    job::append_entry(row, kNumber, entry);
     WriteBatch batch;
-    record::put(batch, keys::job(kNumber), job::kRecordVersion, body);
+    record::put(batch, keys::contents(kNumber), job::kRecordVersion, row);
+    batch.append(Shadow::row_of(job));
     shadow.write(batch);
   }
-  void write_dispatch() {
-    job::Dispatch dispatch;
-    dispatch.token = kToken;
-    dispatch.consumer = consumer;
-    Bytes body;
-    encode(body, dispatch);
-    WriteBatch batch;
-    record::put(batch, keys::active(kNumber), job::kRecordVersion, body);
-    shadow.write(batch);
-  }
+  void write_dispatch() { write_job(JobState::kQueued, {}, job::Dispatch{kToken, consumer}); }
   void send_item() {
     const Bytes params = params_of(tag);
     wire::JobItem item;
@@ -138,7 +132,7 @@ TEST_CASE(
   books.shadow.sync();
   books.ledger.added(books.tag, books.id, Level::kDisk);
   WriteBatch gone;
-  gone.erase(keys::job(kNumber));
+  gone.erase(keys::contents(kNumber));
   books.shadow.write(gone);
   SECTION("level disk") {
     books.ledger.process_ended(0, true);

@@ -1,4 +1,6 @@
 // A node whose disk fails under it.
+#include <set>
+
 #include "core/store/env.h"
 #include "nodes/runtime/setup.h"
 #include "tests/system/node_support.h"
@@ -67,6 +69,28 @@ TEST_CASE("after a failed write an add ends unknown, and the node goes on by its
   REQUIRE(eventually([&] { return node.match_count("event") == 1; }));
   must(node.publish("event"));
   CHECK(heard.wait([](int count) { return count == 1; }));
+}
+
+TEST_CASE("adds that fail together are told an id each, and the others get theirs in order") {
+  Fixture fixture;
+  Slot<std::vector<Result<JobHandle>>> answers;
+  auto node = fixture.open();
+  REQUIRE(node.jobs().add(spec("first")));
+  const bool fails = GENERATE(false, true);
+  if (fails) fixture.env.fail_next_sync();
+  for (int i = 0; i < 200; ++i) {
+    must(node.jobs().add_async(spec("t." + std::to_string(i)), [&](Result<JobHandle> answer) {
+      answers.change([&](auto& all) { all.push_back(std::move(answer)); });
+    }));
+  }
+  REQUIRE(answers.wait([](const auto& all) { return all.size() == 200; }));
+  std::set<std::string> told;
+  int i = 0;
+  for (const auto& answer : answers.get()) {
+    if (!fails) CHECK(must(answer.value().info()).topic == "t." + std::to_string(i++));
+    if (!answer && answer.error().code == Code::kOutcomeUnknown) CHECK(told.insert(answer.error().message).second);
+  }
+  CHECK(told.empty() != fails);
 }
 
 TEST_CASE("a wait for a job's end outlives a failure of the store") {

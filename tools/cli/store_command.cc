@@ -1,7 +1,7 @@
 // `headrace store`: what a node keeps on its disk.
 #include <iostream>
 
-#include "core/job/job_owner.h"
+#include "core/job_store/numbering.h"
 #include "core/store/backup.h"
 #include "nodes/storage/data_directory.h"
 #include "tools/cli/commands.h"

@@ -78,20 +78,20 @@ const Shadow::Row* Ledger::row_of(const JobId& id, bool synced, MachineNumber* o
 // --- Calls.
 
 void Ledger::asked(Tag tag, MachineNumber machine) {
-  job(tag).call = Call::kAsked;
+  job(tag).call = AddState::kAsked;
   job(tag).adder = machine;
 }
 
 void Ledger::added(Tag tag, const JobId& id, Level level, bool from_elsewhere) {
   Tracked& tracked = job(tag);
-  if (tracked.call != Call::kAsked) broken(Check::kAnswers, named(tag) + " was answered twice");
+  if (tracked.call != AddState::kAsked) broken(Check::kAnswers, named(tag) + " was answered twice");
   if (tracked.id && *tracked.id != id) {
     broken(Check::kAnswers, named(tag) + " was acknowledged under another id");
   }
   if (level < tracked.plan.level) {
     broken(Check::kAnswers, named(tag) + " was acknowledged deeper than it was asked for");
   }
-  tracked.call = Call::kAdded;
+  tracked.call = AddState::kAdded;
   tracked.id = id;
   tracked.added_level = level;
   if (level == Level::kMemory) return;
@@ -106,13 +106,13 @@ void Ledger::added(Tag tag, const JobId& id, Level level, bool from_elsewhere) {
 }
 
 void Ledger::refused(Tag tag) {
-  if (job(tag).call != Call::kAsked) broken(Check::kAnswers, named(tag) + " was answered twice");
-  job(tag).call = Call::kRefused;
+  if (job(tag).call != AddState::kAsked) broken(Check::kAnswers, named(tag) + " was answered twice");
+  job(tag).call = AddState::kRefused;
 }
 
 void Ledger::unknown(Tag tag) {
-  if (job(tag).call != Call::kAsked) broken(Check::kAnswers, named(tag) + " was answered twice");
-  job(tag).call = Call::kUnknown;
+  if (job(tag).call != AddState::kAsked) broken(Check::kAnswers, named(tag) + " was answered twice");
+  job(tag).call = AddState::kUnknown;
 }
 
 // --- What owners say.
@@ -214,7 +214,7 @@ void Ledger::row_put(MachineNumber machine, const Shadow::Row* before, const Sha
 void Ledger::process_ended(MachineNumber machine, bool power) {
   out_of_touch(machine);
   for (auto& tracked : jobs_) {
-    if (tracked.call == Call::kAsked && tracked.adder == machine) tracked.call = Call::kUnknown;
+    if (tracked.call == AddState::kAsked && tracked.adder == machine) tracked.call = AddState::kUnknown;
     // Of a job that was never told of, the owner may be anybody.
     if (tracked.owner && *tracked.owner != machine) continue;
     const auto level = tracked.plan.level;
@@ -240,7 +240,7 @@ void Ledger::reopened(MachineNumber machine) {
   const auto& image = shadows_[machine]->written();
   for (const auto& tracked : jobs_) {
     if (tracked.owner != machine || tracked.may_be_lost || !tracked.id) continue;
-    if (tracked.call != Call::kAdded || tracked.added_level == Level::kMemory) continue;
+    if (tracked.call != AddState::kAdded || tracked.added_level == Level::kMemory) continue;
     const auto* row = image.find(*tracked.id);
     if (row == nullptr) {
       missing(tracked, "after a restart");

@@ -43,10 +43,10 @@ const char* name_of(Check check);
 
 class Ledger final {
  public:
-  enum class Call : std::uint8_t { kNone, kAsked, kAdded, kRefused, kUnknown };
+  enum class AddState : std::uint8_t { kNone, kAsked, kAdded, kRefused, kUnknown };
   struct Tracked {
     JobPlan plan;
-    Call call = Call::kNone;
+    AddState call = AddState::kNone;
     MachineNumber adder = 0;
     std::optional<Incarnation> asked_in;  // of the adder, when it was first asked for
     std::optional<JobId> id;

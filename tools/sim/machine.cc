@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "core/job/job_owner.h"
 #include "core/base/check.h"
 #include "core/store/meta.h"
 #include "headrace/limits.h"
@@ -88,6 +89,7 @@ void Machine::start() {
   config.seeds = plan_.seeds;
   config.owner = plan_.owner;
   config.has_store = store_ != nullptr;
+  config.jobs = plan_.jobs;
   config.reopened = reopened_;
   std::unique_ptr<Snapshot> snapshot;
   if (store_) {
@@ -287,7 +289,7 @@ bool Machine::idle() const {
   if (!up()) return true;
   const auto& process = *process_;
   const auto* owner = process.peer->owner();
-  if (owner != nullptr && (owner->counts().active > 0 || owner->counts().ready_in_memory > 0)) {
+  if (owner != nullptr && (owner->counts().active > 0 || owner->counts().waiting > 0)) {
     return false;
   }
   return process.peer->idle() && process.runs.empty() && process.calls.empty() &&

@@ -73,6 +73,7 @@ struct MachinePlan {
   std::vector<std::string> seeds;
   std::string owner;
   Micros clock_offset{0};
+  job::OwnerOptions jobs{};
 };
 
 std::string control_endpoint(MachineNumber machine);
@@ -107,6 +108,7 @@ class Machine final {
   void resume(bool told);  // whether the loop notices how long it stood still
   void stop_consuming();   // for good: it hands back what has not started
   void leave();            // then it ends, once that is said
+  void inherit(const std::vector<Tag>& tags);  // before its first start: in a store of format 1
   void let_hanging_end();  // handlers that would never return
   bool up() const { return process_ != nullptr; }
   bool paused() const { return paused_; }

@@ -1,6 +1,6 @@
 // The threads that work on the disk of a simulated machine.
-#include "core/store/keys.h"
-#include "core/store/record.h"
+#include "core/job_store/upgrade.h"
+#include "tools/sim/format1.h"
 #include "tools/sim/process.h"
 
 namespace headrace::sim {
@@ -10,6 +10,36 @@ constexpr std::chrono::seconds kSyncWithin{1};
 constexpr Nanos kRead{Micros{80}};
 
 }  // namespace
+
+void Machine::inherit(const std::vector<Tag>& tags) {
+  const auto id_of = [&](Tag tag) { return world_.ledger.job(tag).id.value_or(JobId::from_halves(id_.high(), 7 * tag)); };
+  WriteBatch batch;
+  for (const auto tag : tags) {
+    auto spec = new_job(world_.ledger.job(tag).plan, now().wall);
+    job::Job job;
+    job.number = 7 * tag;
+    job.id = id_of(tag);
+    job.foreign_id = spec.id.has_value();
+    job.topic = spec.topic;
+    job.priority = spec.priority;
+    job.max_attempts = spec.max_attempts;
+    job.due = spec.not_before;
+    job.params = spec.params;
+    job.payload = spec.payload;
+    if (!job.due && world_.random.chance(0.1)) job.dispatch = {{1, tag}, id_};
+    put_format1(batch, job, tag);
+  }
+  HEADRACE_CHECK(store_->write(batch, true));
+  for (bool done = false; !done; store_->crash(world_.random)) {
+    ShortLived store(*store_, world_.random.below(9));
+    done = job::upgrade(store, id_, now(), [](const auto&) {}).has_value();
+  }
+  shadow_.rebuild(*store_->snapshot().value());
+  for (const auto tag : tags) {
+    world_.ledger.asked(tag, plan_.number);
+    world_.ledger.added(tag, id_of(tag), Level::kDisk);
+  }
+}
 
 void Machine::submit(Commit commit) {
   process_->submitted = commit.number;
@@ -105,13 +135,10 @@ void Machine::finish_commit() {
 void Machine::rewrite_outcome() {
   for (const auto& [number, row] : shadow_.written().jobs) {
     if (row.state != JobState::kSucceeded) continue;
-    auto job = job::decode_job(number, row.body).value();
+    job::Standing job;
+    job.number = number;
     job.state = JobState::kGivenUp;
-    Bytes body;
-    encode(body, job);
-    WriteBatch batch;
-    record::put(batch, keys::job(number), job::kRecordVersion, body);
-    return shadow_.write(batch);
+    return shadow_.write(Shadow::row_of(job));
   }
 }
 
@@ -131,10 +158,11 @@ void Machine::sync_late() {
 void Machine::submit_reads() {
   Process& process = *process_;
   std::vector<ReadTask> tasks;
-  while (!process.reads.empty() && process.reads.front().after <= process.through) {
-    tasks.push_back(std::move(process.reads.front().task));
-    process.reads.erase(process.reads.begin());
+  const auto may_begin = [&](const Read& read) { return read.after <= process.through; };
+  for (auto& read : process.reads) {
+    if (may_begin(read)) tasks.push_back(std::move(read.task));
   }
+  std::erase_if(process.reads, may_begin);
   if (tasks.empty()) return;
   const Nanos time = kRead + Nanos{world_.random.between(0, kRead.count())};
   world_.events.after(time, [this, life = life_, tasks = std::move(tasks)] {

@@ -65,6 +65,24 @@ Scenario power_loss() {
   return s;
 }
 
+Scenario upgrade() {
+  Scenario s = power_loss();
+  s.name = "upgrade";
+  s.line = "owners begin on stores of format 1, and lose power while they move the jobs and after";
+  s.inherited = s.jobs = 50;
+  return s;
+}
+
+Scenario slow_disk() {
+  Scenario s = steady();
+  s.name = "slow-disk";
+  s.line = "a sync takes up to two seconds: every job runs once";
+  s.jobs = 60;
+  s.disk.sync = std::chrono::seconds{2};
+  s.large = 0.1;
+  return s;
+}
+
 Scenario late_joiner() {
   Scenario s;
   s.name = "late-joiner";
@@ -219,7 +237,7 @@ const std::vector<Scenario>& scenarios() {
   static const std::vector<Scenario> all = {
       steady(),    lossy(),  consumer_crash(), owner_crash(), power_loss(), late_joiner(),
       partition(), stalls(), retries(),        hand_back(),   levels(),     storeless_producer(),
-      settings(),  events(),   chaos()};
+      settings(),  events(), upgrade(),      slow_disk(),   chaos()};
   return all;
 }
 

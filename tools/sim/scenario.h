@@ -15,6 +15,7 @@ struct Scenario {
   // The world.
   unsigned nodes = 5;  // machines
   unsigned jobs = 150;
+  unsigned inherited = 0;  // jobs that each owner finds in a store of format 1
   unsigned changes = 0;  // of shared records
   unsigned owners = 1;  // machines with a store, the first ones; the others only consume
   bool owners_consume = false;

@@ -1,8 +1,8 @@
 #include "tools/sim/shadow.h"
 
 #include "core/base/check.h"
-#include "core/store/keys.h"
-#include "core/store/record.h"
+#include "core/job_store/chapter.h"
+#include "core/job_store/rows.h"
 
 namespace headrace::sim {
 
@@ -29,7 +29,7 @@ void Shadow::rebuild(const Snapshot& found) {
   const auto told_for_good = std::move(synced_);
   written_ = {};
   const auto cursor = found.cursor();
-  for (const auto space : {keys::Space::kActive, keys::Space::kJob}) {
+  for (const auto space : {keys::Space::kContents, keys::Space::kStandings}) {
     for (cursor->seek(keys::space(space)); cursor->valid(); cursor->next()) {
       if (!keys::in_space(cursor->key(), space)) break;
       put(written_, cursor->key(), cursor->value(), {});
@@ -46,30 +46,49 @@ void Shadow::rebuild(const Snapshot& found) {
 void Shadow::apply(Image& image, const WriteBatch& batch, const OnRow& on_row) {
   batch.each([&](BytesView key, BytesView value) { put(image, key, value, on_row); },
              [&](BytesView key) {
-               if (const auto number = keys::parse_active(key)) image.active.erase(*number);
-               if (const auto number = keys::parse_job(key)) image.jobs.erase(*number);
+               const auto first = keys::parse_contents(key);
+               if (!first) return;
+               std::erase_if(image.jobs, [&](const auto& job) { return image.contents.at(job.first).first == *first; });
              });
 }
 
 void Shadow::put(Image& image, BytesView key, BytesView value, const OnRow& on_row) {
-  if (const auto number = keys::parse_active(key)) {
-    const auto dispatch = job::decode_dispatch(record::open(value)->body);
-    HEADRACE_CHECK(dispatch.has_value());
-    image.active[*number] = dispatch->token;
-    image.dispatched.insert(dispatch->token);
-    return;
+  if (const auto first = keys::parse_contents(key)) {
+    job::each_entry(job::body_of(value), [&](unsigned slot, BytesView entry) {
+      image.contents[job::job_at(job::chapter_of(*first), slot)] = {*first, wire::Reader(entry).id<JobId>()};
+    });
   }
-  const auto number = keys::parse_job(key);
-  if (!number) return;
-  const auto body = record::open(value)->body;
-  const auto job = job::decode_job(*number, body);
-  HEADRACE_CHECK(job.has_value());
-  Row row{job->id, job->state, job->level, job->attempts, job->answered, Bytes(body)};
-  const auto before = image.jobs.find(*number);
-  if (on_row) on_row(before == image.jobs.end() ? nullptr : &before->second, *number, row);
-  if (row.answered.life != 0) image.answered.insert(row.answered);
-  image.numbers[row.id] = *number;
-  image.jobs[*number] = std::move(row);
+  const auto at = keys::parse_standings(key);
+  if (!at) return;
+  auto in = job::body_of(value);
+  in.boolean();
+  const bool whole = job::each_entry(in, [&](unsigned slot, BytesView entry) {
+    const auto number = job::job_at(at->chapter, slot);
+    job::Standing job;
+    BytesView tail;
+    HEADRACE_CHECK(job::decode_standing(entry, job, tail));
+    if (job.dispatch) image.dispatched.insert(job.dispatch->token);
+    if (job.answered.life != 0) image.answered.insert(job.answered);
+    const auto before = image.jobs.find(number);
+    if (before != image.jobs.end() && before->second.serial > at->serial) return;
+    Row row{image.contents.at(number).second, job.state, at->serial, Bytes(entry)};
+    if (on_row) on_row(before == image.jobs.end() ? nullptr : &before->second, number, row);
+    image.active.erase(number);
+    if (job.dispatch) image.active[number] = job.dispatch->token;
+    image.numbers[row.id] = number;
+    image.jobs[number] = std::move(row);
+  });
+  HEADRACE_CHECK(whole);
+}
+
+WriteBatch Shadow::row_of(const job::Standing& job) {
+  Bytes entry, row;
+  job::encode_standing(entry, job, {});
+  wire::Writer(row).boolean(false);
+  job::append_entry(row, job.number, entry);
+  WriteBatch batch;
+  record::put(batch, keys::standings({job::chapter_of(job.number), UINT64_MAX}), job::kRecordVersion, row);
+  return batch;
 }
 
 }  // namespace headrace::sim

@@ -11,7 +11,7 @@
 #include <unordered_map>
 #include <vector>
 
-#include "core/job/record.h"
+#include "core/job_store/record.h"
 #include "core/store/store.h"
 
 namespace headrace::sim {
@@ -21,23 +21,25 @@ class Shadow final {
   struct Row {
     JobId id;
     JobState state = JobState::kQueued;
-    Level level = Level::kDisk;
-    unsigned attempts = 0;
-    wire::Token answered;
+    std::uint64_t serial = 0;  // of the row that has its standing
     Bytes body;
   };
   struct Image {
     std::unordered_map<std::uint64_t, Row> jobs;            // by number
     std::unordered_map<std::uint64_t, wire::Token> active;  // the dispatch on record
     std::unordered_map<JobId, std::uint64_t> numbers;
+    std::unordered_map<std::uint64_t, std::pair<std::uint64_t, JobId>> contents;  // row and id, by number
     // Ever on record here: dispatches, and completions that were accepted.
     std::set<wire::Token> dispatched, answered;
     const Row* find(const JobId& id) const;
   };
-  // Told of each row of a job that is put, before the image changes.
+  // Told of each standing of a job that is put, before the image changes.
   using OnRow = std::function<void(const Row* before, std::uint64_t number, const Row& now)>;
 
   explicit Shadow(OnRow on_row) : on_row_(std::move(on_row)) {}
+
+  // For who plants a fault: a newest row with this standing alone.
+  static WriteBatch row_of(const job::Standing& job);
 
   void write(const WriteBatch& batch);
   void sync();

@@ -24,7 +24,7 @@ JobPlan World::plan_job() {
     plan.payload_bytes = 4000 + random_.below(9000);
   else
     plan.payload_bytes = random_.below(300);
-  if (random_.chance(scenario_.delayed)) plan.not_before = Millis{random_.between(1, 4000)};
+  if (random_.chance(scenario_.delayed)) plan.not_before = Millis{random_.between(1, 8000)};
   if (random_.chance(scenario_.own_ids)) {
     plan.id = random_id<JobId>(random_);
   }
@@ -45,6 +45,18 @@ JobPlan World::plan_job() {
   else
     plan.run_time = Micros{random_.between(20, 1000)};
   return plan;
+}
+
+void World::plan_inherited() {
+  for (MachineNumber owner = 0; scenario_.inherited > 0 && owner < scenario_.owners; ++owner) {
+    std::vector<Tag> tags;
+    while (tags.size() < scenario_.inherited) {
+      auto plan = plan_job();
+      plan.level = Level::kDisk;
+      tags.push_back(ledger_.track(std::move(plan)).plan.tag);
+    }
+    machine(owner).inherit(tags);
+  }
 }
 
 // Jobs come one by one and in groups, from the owners' own programs and from elsewhere; in some
@@ -95,7 +107,7 @@ void World::add(const std::vector<Tag>& tags, MachineNumber adder, bool look_up)
   Machine& at = machine(adder);
   if (gone_[adder] || forgotten(ledger_.job(tags.front()))) {
     for (const auto tag : tags)
-      ledger_.job(tag).call = Ledger::Call::kRefused;  // its program is gone
+      ledger_.job(tag).call = Ledger::AddState::kRefused;  // its program is gone
     return;
   }
   if (!at.up() || at.paused()) return add_soon(tags, adder, look_up, Millis{700});
@@ -153,9 +165,9 @@ void World::wait_for(Tag tag, MachineNumber waiter) {
 // A program whose add ended in "nobody knows" adds it again under its id.
 void World::add_again() {
   for (auto& tracked : ledger_.jobs()) {
-    if (tracked.call != Ledger::Call::kUnknown || !tracked.plan.id) continue;
+    if (tracked.call != Ledger::AddState::kUnknown || !tracked.plan.id) continue;
     if (gone_[tracked.adder] || forgotten(tracked)) {
-      tracked.call = Ledger::Call::kRefused;
+      tracked.call = Ledger::AddState::kRefused;
       continue;
     }
     const auto& at = machine(tracked.adder);

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "core/job/job_owner.h"
 #include "headrace/limits.h"
 
 namespace headrace::sim {
@@ -56,6 +57,13 @@ MachinePlan World::plan_machine(MachineNumber number) {
   plan.number = number;
   plan.has_store = number < scenario_.owners;
   plan.clock_offset = Micros{random_.between(-5'000'000, 5'000'000)};
+  if (plan.has_store && random_.chance(0.5)) {  // so that a few jobs are a backlog
+    plan.jobs.bytes_at_hand = random_.below(20'000);
+    plan.jobs.timers = random_.below(4);
+  }
+  if (plan.has_store && random_.chance(0.3)) {
+    plan.jobs.queues.push_back({"second", *TopicPattern::parse("work.b"), std::make_shared<job::Unordered>()});
+  }
   plan.seeds = {control_endpoint(0)};
   if (scenario_.owners > 1) plan.seeds.push_back(control_endpoint(1));
   if (!plan.has_store && random_.chance(0.5)) {
@@ -93,6 +101,7 @@ Report World::run() {
       if (!machine(i).up()) machine(i).start();
     });
   }
+  plan_inherited();
   plan_adds();
   plan_changes();
   plan_faults();
@@ -137,8 +146,8 @@ void World::settle() {
 bool World::settled() {
   if (adds_waiting_ > 0) return false;
   for (const auto& tracked : ledger_.jobs()) {
-    if (tracked.call == Ledger::Call::kAsked) return false;
-    if (tracked.call == Ledger::Call::kUnknown && tracked.plan.id) return false;
+    if (tracked.call == Ledger::AddState::kAsked) return false;
+    if (tracked.call == Ledger::AddState::kUnknown && tracked.plan.id) return false;
   }
   for (const auto& one : machines_) {
     if (!one->idle()) return false;
@@ -177,7 +186,7 @@ bool World::views_agree(bool tell) {
 // Asks for every job that was acknowledged, then listens to the silence.
 void World::finish() {
   for (auto& tracked : ledger_.jobs()) {
-    if (tracked.call != Ledger::Call::kAdded) continue;
+    if (tracked.call != Ledger::AddState::kAdded) continue;
     const auto owner = tracked.owner.value_or(tracked.adder);
     if (!machine(owner).up() || !machine(owner).plan().has_store) continue;
     machine(owner).get(*tracked.id, [this, tag = tracked.plan.tag](const Result<Answer>& answer) {

@@ -49,6 +49,7 @@ class World final {
 
   // workload.cc
   JobPlan plan_job();
+  void plan_inherited();
   void plan_adds();
   void add_soon(const std::vector<Tag>& tags, MachineNumber adder, bool look_up, Nanos delay);
   void add(const std::vector<Tag>& tags, MachineNumber adder, bool look_up);

@@ -151,7 +151,7 @@ TEST_CASE("payloads and answers too large for a message cross in pieces") {
     const auto body = call::encode_infos({info});
     wire::cut_blob(5, body, limits::kChunkBytes,
                    [&](const Bytes& piece) { self.send_bytes(call.from, piece); });
-    self.send(call.from, wire::Reply{call.call, 0, {}, {{}, 5}});
+    self.send(call.from, wire::AnswerMessage{call.call, 0, {}, {{}, 5}});
   });
   auto client = connect_to(node);
   REQUIRE(client.add({.topic = "a", .payload = payload}, kDeadline).has_value());
@@ -274,7 +274,7 @@ TEST_CASE("a subscription hands out its events in order and tells the node when 
     const auto subscription = call.as<call::Subscribe>().subscription;
     const auto params = encode(ParamSet{{"size", 12}}).value();
     for (std::uint64_t seq = 1; seq <= 3; ++seq) {
-      self.send(call.from, wire::ClientEvent{subscription,
+      self.send(call.from, wire::ClientEventMessage{subscription,
                                              self.id(),
                                              EventId::from_halves(1, seq),
                                              {},

@@ -97,10 +97,10 @@ class FakeNode final : private transport::TransportEvents {
     reply(call, body);
   }
   void reply(const SeenCall& call, BytesView body) {
-    send(call.from, wire::Reply{call.call, 0, {}, {body, 0}});
+    send(call.from, wire::AnswerMessage{call.call, 0, {}, {body, 0}});
   }
   void refuse(const SeenCall& call, Code code, BytesView message) {
-    send(call.from, wire::Reply{call.call, static_cast<std::uint8_t>(code), message, {}});
+    send(call.from, wire::AnswerMessage{call.call, static_cast<std::uint8_t>(code), message, {}});
   }
   // Any thread: the calls of that kind so far.
   std::vector<SeenCall> seen(wire::Kind kind) {

@@ -19,6 +19,14 @@ unsigned high_after(unsigned parallel, Nanos run_time, Nanos round_trip = Nanos{
 
 }  // namespace
 
+TEST_CASE("of large jobs no more wait than a window has bytes for") {
+  AutoMarks marks(2);
+  marks.on_run(Micros{10});
+  marks.on_item(5 << 20);
+  marks.update();
+  CHECK(marks.marks().high == 2 + 4);
+}
+
 TEST_CASE("without a measure there is one place a slot") {
   AutoMarks marks(4);
   CHECK_FALSE(marks.update());

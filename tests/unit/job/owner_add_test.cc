@@ -1,23 +1,20 @@
 // How jobs come in: rows, levels, ids, and what is dispatched at once.
-#include "core/job/lookup.h"
 #include "tests/unit/job/owner_world.h"
 
 namespace headrace::job {
 
 using keys::Space;
 
-TEST_CASE("A job that nobody takes is QUEUED, with a row of its own and one in its queue") {
+TEST_CASE("A job that nobody takes is QUEUED") {
   OwnerWorld w;
   const auto id = w.add(spec());
   CHECK(w.state(id) == JobState::kQueued);
-  CHECK(w.rows(Space::kJob) == 1);
-  CHECK(w.rows(Space::kReady) == 1);
-  CHECK(w.rows(Space::kActive) == 0);
+  CHECK(w.stored() == 1);
+  CHECK(w.stored(JobState::kQueued) == 1);
+  CHECK(w.stored(JobState::kActive) == 0);
 }
 
-TEST_CASE(
-    "A job that finds credit is stored ACTIVE in the batch of its add, and never has a row in a "
-    "queue") {
+TEST_CASE("A job that finds credit is stored ACTIVE in the batch of its add") {
   OwnerWorld w;
   auto& consumer = w.consumer(2);
   w.add(spec());
@@ -26,23 +23,14 @@ TEST_CASE(
   jobs.push_back(spec());
   w.begin_add(++w.last_add, std::move(jobs));
   w.owner->end_turn(w.now);
-  std::size_t active = 0, job = 0, ready = 0;
-  w.log().pending.each(
-      [&](BytesView key, BytesView) {
-        active += keys::in_space(key, Space::kActive);
-        job += keys::in_space(key, Space::kJob);
-        ready += keys::in_space(key, Space::kReady);
-      },
-      [&](BytesView key) { ready += keys::in_space(key, Space::kReady); });
-  CHECK(active == 1);
-  CHECK(job == 1);
-  CHECK(ready == 0);
   CHECK(w.log().sync);
   // The dispatch, and the answer, wait for that batch to be on disk.
   CHECK(w.log().sent.empty());
   REQUIRE(w.log().later.size() == 1);
   CHECK(w.log().later.front().first.synced > 0);
   CHECK(w.answers.at(w.last_add).level == Level::kDisk);
+  w.turn();
+  CHECK(w.stored(JobState::kActive) == 1);
   w.settle();
   REQUIRE(consumer.held.size() == 1);
   CHECK(consumer.job().item.attempt == 1);
@@ -121,11 +109,7 @@ TEST_CASE("Each level waits for what it promises") {
     CHECK((after.synced > 0) == (level == Level::kDisk));
     CHECK((after.written > 0) == (level == Level::kOs));
   } else {
-    std::size_t jobs_written = 0;
-    w.log().pending.each(
-        [&](BytesView key, BytesView) { jobs_written += keys::in_space(key, Space::kJob); },
-        [](BytesView) {});
-    CHECK(jobs_written == 0);
+    CHECK(w.log().pending.empty());
   }
   w.settle();
   REQUIRE(consumer.held.size() == 1);
@@ -161,7 +145,7 @@ TEST_CASE(
   CHECK(w.state(id) == JobState::kSucceeded);
   CHECK(w.owner->find_in_memory(w.now, {}).size() == 2);
   CHECK(w.owner->find_in_memory(w.now, {.limit = 1}).size() == 1);
-  CHECK(w.rows(Space::kJob) == 0);
+  CHECK(w.stored() == 0);
   w.reopen();
   CHECK_FALSE(w.info(id));
   CHECK_FALSE(w.info(later));
@@ -181,8 +165,8 @@ TEST_CASE("A job of level memory that fails is tried again, and given up in the 
   CHECK(consumer.job().item.attempt == 2);
   w.finish(consumer, 0, JobEnd::Kind::kFail, "still no");
   CHECK(w.state(id) == JobState::kGivenUp);
-  CHECK(w.rows(Space::kJob) == 0);
-  CHECK(w.rows(Space::kHistory) == 0);
+  CHECK(w.stored() == 0);
+  CHECK(w.rows(Space::kErrors) == 0);
 }
 
 TEST_CASE(
@@ -216,9 +200,8 @@ TEST_CASE("Payloads on disk do not stay in memory, however many jobs wait") {
     job.payload = Bytes(2 << 20, 'x');
     w.add(std::move(job));
   }
-  // 80 MiB of payloads, and the heads (48 MiB at most) still hold every one of these jobs.
-  CHECK(w.owner->counts().ready_in_memory == kJobs);
   auto& consumer = w.consumer(2, "*", {2, 1});
+  CHECK(w.owner->counts().bytes_at_hand < 1 << 20);
   for (int i = 0; i < kJobs; ++i) {
     REQUIRE_FALSE(consumer.held.empty());
     w.finish(consumer);
@@ -267,14 +250,14 @@ TEST_CASE("A job waits for its time, and then runs once") {
   job.not_before = w.now.wall + std::chrono::seconds{5};
   const auto id = w.add(job);
   CHECK(w.state(id) == JobState::kDelayed);
-  CHECK(w.rows(Space::kDelayed) == 1);
+  CHECK(w.stored(JobState::kDelayed) == 1);
   w.advance(Millis{4900});
   CHECK(consumer.held.empty());
   w.advance(Millis{200});
   REQUIRE(consumer.held.size() == 1);
   CHECK(w.state(id) == JobState::kActive);
-  CHECK(w.rows(Space::kDelayed) == 0);
-  CHECK(w.rows(Space::kReady) == 0);
+  CHECK(w.stored(JobState::kDelayed) == 0);
+  CHECK(w.stored(JobState::kQueued) == 0);
   w.finish(consumer);
   w.advance(std::chrono::seconds{10});
   CHECK(consumer.history.size() == 1);
@@ -310,8 +293,8 @@ TEST_CASE("A caller's id names one job, however often it is added") {
   CHECK(w.add(job) == *job.id);
   CHECK(w.add(job, true) == *job.id);
   CHECK(w.add_many({job, spec(), job}).size() == 3);
-  CHECK(w.rows(Space::kJob) == 2);
-  CHECK(w.rows(Space::kReady) == 2);
+  CHECK(w.stored() == 2);
+  CHECK(w.stored(JobState::kQueued) == 2);
   CHECK(w.rows(Space::kJobId) == 1);
   auto& consumer = w.consumer(2);
   CHECK(consumer.held.size() == 2);
@@ -359,35 +342,6 @@ TEST_CASE(
   check();
 }
 
-TEST_CASE("A job whose topic lost its name is never run, nor is its number given to another") {
-  OwnerWorld w;
-  const auto first = w.add(spec("first"));
-  auto job = spec("later");
-  job.not_before = w.now.wall + std::chrono::seconds{5};
-  const auto later = w.add(job);
-  auto& runner = w.consumer(3, "active");
-  const auto active = w.add(spec("active"));
-  REQUIRE(runner.held.size() == 1);
-  WriteBatch batch;
-  for (std::uint32_t topic = 1; topic <= 3; ++topic) batch.erase(keys::topic(topic));
-  REQUIRE(w.store.write(batch, true));
-  w.reopen();
-  CHECK(w.log().notes.size() == 1);
-  w.consumers.clear();
-  auto& consumer = w.consumer(2);
-  const auto next = w.add(spec("next"));
-  w.advance(std::chrono::minutes{2});  // the lease of the one that ran is over, too
-  REQUIRE(consumer.history.size() == 1);
-  CHECK(consumer.history.front().id == next);
-  for (const auto& id : {first, later, active}) {
-    REQUIRE(w.info(id));
-    CHECK(w.info(id)->topic.empty());
-    CHECK(w.state(id) == JobState::kQueued);
-  }
-  auto snapshot = w.store.snapshot();
-  CHECK(find_jobs(**snapshot, {}, w.owner->topics(), w.self, w.now.wall)->size() == 4);
-}
-
 TEST_CASE("A repeated add is found on disk after a restart, running or ended") {
   OwnerWorld w;
   auto job = spec();
@@ -395,12 +349,12 @@ TEST_CASE("A repeated add is found on disk after a restart, running or ended") {
   w.add(job);
   w.reopen();
   CHECK(w.add(job, true) == *job.id);
-  CHECK(w.rows(Space::kJob) == 1);
+  CHECK(w.stored() == 1);
   auto& consumer = w.consumer(2);
   w.finish(consumer);
   w.reopen();
   CHECK(w.add(job, true) == *job.id);
-  CHECK(w.rows(Space::kJob) == 1);
+  CHECK(w.stored() == 1);
   CHECK(w.state(*job.id) == JobState::kSucceeded);
 }
 
@@ -417,9 +371,9 @@ TEST_CASE("An id of an ended job that was looked up on disk is forgotten like an
   CHECK(w.add(job, true) == *job.id);   // known from disk
   w.advance(std::chrono::minutes{61});  // out of history, and out of memory
   w.turn();
-  CHECK(w.rows(Space::kJob) == 0);
+  CHECK(w.stored() == 0);
   CHECK(w.add(job, true) == *job.id);  // new
-  CHECK(w.rows(Space::kJob) == 1);
+  CHECK(w.stored() == 1);
 }
 
 // The store failed before the add was on disk: the error names the id, and the caller adds it again.
@@ -438,7 +392,7 @@ TEST_CASE("An id made here whose add was lost with the store is a new job when i
   REQUIRE(w.info(id));
   CHECK(w.state(id) == JobState::kQueued);
   CHECK(w.add(again, true) == id);  // now it is there
-  CHECK(w.rows(Space::kReady) == 1);
+  CHECK(w.stored(JobState::kQueued) == 1);
   auto& consumer = w.consumer(2);
   REQUIRE(consumer.held.size() == 1);
   CHECK(consumer.job().item.id == id);
@@ -447,7 +401,7 @@ TEST_CASE("An id made here whose add was lost with the store is a new job when i
   w.reopen();
   CHECK(w.state(id) == JobState::kSucceeded);
   CHECK(w.add(again, true) == id);
-  CHECK(w.rows(Space::kJob) == 1);
+  CHECK(w.stored() == 1);
 }
 
 TEST_CASE("An id made here that is added again is the same job, also after a restart") {
@@ -458,7 +412,7 @@ TEST_CASE("An id made here that is added again is the same job, also after a res
   CHECK(w.add(again, true) == id);
   w.reopen();
   CHECK(w.add(again, true) == id);
-  CHECK(w.rows(Space::kJob) == 1);
+  CHECK(w.stored() == 1);
 }
 
 TEST_CASE("Numbers are not given twice, even when nothing is left of those given") {
@@ -475,18 +429,9 @@ TEST_CASE("Numbers are not given twice, even when nothing is left of those given
       w.finish(consumer);
     }
     w.advance(Millis{100});
-    CHECK(w.rows(Space::kJob) == 0);  // all purged
+    CHECK(w.stored() == 0);  // all purged
     w.reopen();
   }
-}
-
-TEST_CASE("The end of the block of numbers is in the store before the numbers are used up") {
-  OwnerWorld w;
-  w.add(spec());
-  auto snapshot = w.store.snapshot();
-  const auto row = (*snapshot)->get(keys::meta("job-numbers"));
-  REQUIRE(row);
-  REQUIRE(*row);
 }
 
 TEST_CASE("A topic keeps its number over restarts") {
@@ -496,7 +441,7 @@ TEST_CASE("A topic keeps its number over restarts") {
   w.reopen();
   w.add(spec("c"));
   w.add(spec("a.b"));
-  CHECK(w.rows(Space::kTopic) == 2);
+  CHECK(w.rows(Space::kLane) == 2);
   auto& consumer = w.consumer(2, "a.*");
   CHECK(consumer.held.size() == 2);
 }
@@ -510,12 +455,12 @@ TEST_CASE("A consumer gets jobs of a topic that was new after it came") {
   CHECK(some.job().item.topic == "a.x.y");
 }
 
-TEST_CASE("A backlog longer than a head is worked off in order") {
+TEST_CASE("A backlog longer than what is read ahead is worked off in order") {
   OwnerWorld w;
-  constexpr std::size_t kJobs = ReadyQueue::kHeadJobs + ReadyQueue::kRefillJobs + 10;
+  constexpr std::size_t kJobs = 12'000;
   std::vector<NewJob> jobs(kJobs, spec());
   const auto ids = w.add_many(std::move(jobs));
-  CHECK(w.owner->counts().ready_in_memory == ReadyQueue::kHeadJobs);
+  CHECK(w.owner->counts().bytes_at_hand == 0);
   const bool reopened = GENERATE(false, true);
   if (reopened) w.reopen();
   auto& consumer = w.consumer(2, "*", {1000, 500});
@@ -525,7 +470,7 @@ TEST_CASE("A backlog longer than a head is worked off in order") {
     w.finish(consumer);
   }
   CHECK(consumer.held.empty());
-  CHECK(w.rows(Space::kReady) == 0);
+  CHECK(w.stored(JobState::kQueued) == 0);
 }
 
 }  // namespace headrace::job

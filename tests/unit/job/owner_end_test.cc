@@ -1,5 +1,4 @@
 // How jobs end, and what a completion counts for.
-#include "core/job/lookup.h"
 #include "core/value/value_codec.h"
 #include "headrace/limits.h"
 #include "tests/unit/job/owner_world.h"
@@ -15,8 +14,8 @@ TEST_CASE("A completion with the current token ends the job, once, and is answer
   const auto done = w.finish(consumer);
   CHECK(w.state(id) == JobState::kSucceeded);
   CHECK(consumer.answers.at(done.token));
-  CHECK(w.rows(Space::kActive) == 0);
-  CHECK(w.rows(Space::kHistory) == 1);
+  CHECK(w.stored(JobState::kActive) == 0);
+  CHECK(w.stored(JobState::kSucceeded) == 1);
   REQUIRE(w.ends.size() == 1);
   CHECK(w.ends.front() == std::pair(id, JobState::kSucceeded));
 }
@@ -36,10 +35,7 @@ TEST_CASE("The traceback of the last failure is kept until a run succeeds, and i
   done.traceback = "where\nit was";
   w.done(consumer, done);
   CHECK(w.info(id)->traceback == done.traceback);
-  auto listed = w.owner->find_in_memory(w.now, {});
-  const auto snapshot = w.store.snapshot().value();
-  const auto stored = find_jobs(*snapshot, {}, w.owner->topics(), w.self, w.now.wall).value();
-  listed.insert(listed.end(), stored.begin(), stored.end());
+  const auto listed = w.find({}).value();
   REQUIRE(listed.size() == 1);
   CHECK(listed.front().error == "no");
   CHECK(listed.front().traceback.empty());
@@ -59,19 +55,13 @@ TEST_CASE("A large result lies apart, in no list, and goes with its job") {
   const Value value(Blob{Bytes(limits::kResultInRow, 'r')});
   const auto result = encode(value, limits::kResultBytes).value();
   w.finish(consumer, 0, JobEnd::Kind::kOk, "", {}, result);
-  CHECK(w.rows(Space::kResult) == 1);
+  CHECK(w.rows(Space::kResult) == 2);  // pieces
   w.reopen();
-  {
-    const auto snapshot = w.store.snapshot().value();
-    const auto found = read_whole(*snapshot, id, w.owner->number_of(id)).value().value();
-    CHECK((found.job.result == result));
-    const auto info = to_info(found.job, nullptr, "work", w.self, w.now.wall);
-    CHECK((info.result == value));
-    const auto listed = find_jobs(*snapshot, {}, w.owner->topics(), w.self, w.now.wall).value();
-    REQUIRE(listed.size() == 1);
-    CHECK(listed.front().state == JobState::kSucceeded);
-    CHECK_FALSE(listed.front().result);
-  }
+  CHECK((w.info(id)->result == value));
+  const auto listed = w.find({}).value();
+  REQUIRE(listed.size() == 1);
+  CHECK(listed.front().state == JobState::kSucceeded);
+  CHECK_FALSE(listed.front().result);
   auto& another = w.consumer(3);
   for (int i = 0; i < 2; ++i) {
     w.add(spec());
@@ -92,8 +82,8 @@ TEST_CASE("Ended jobs of level memory make room for the results of later ones") 
     ids.push_back(w.add(job));
     w.finish(consumer, 0, JobEnd::Kind::kOk, "", {}, result);
   }
-  CHECK_FALSE(w.owner->info_in_memory(w.now, ids.front()));
-  CHECK(w.owner->info_in_memory(w.now, ids[1]));
+  CHECK_FALSE(w.info(ids.front()));
+  CHECK(w.info(ids[1]));
   CHECK(w.rows(Space::kResult) == 0);
 }
 
@@ -268,7 +258,7 @@ TEST_CASE("A job is given up after max_attempts runs, with the last error and al
   CHECK(info.error == "error 3");
   CHECK(info.errors == std::vector<std::string>{"error 1", "error 2", "error 3"});
   CHECK(consumer.held.empty());
-  CHECK(w.rows(Space::kDelayed) == 0);
+  CHECK(w.stored(JobState::kDelayed) == 0);
 }
 
 TEST_CASE("Of many errors the newest are kept") {
@@ -354,8 +344,9 @@ TEST_CASE("Ended jobs fall out of history, row, payload and id, by the retention
     w.finish(consumer);
     w.advance(Millis{100});
   }
-  CHECK(w.rows(Space::kJob) == 3);
+  CHECK(w.stored() == 3);
   CHECK(w.rows(Space::kPayload) == 0);  // nothing runs them again
+  w.skip(kIdKept);
   CHECK(w.rows(Space::kJobId) == 3);
   CHECK(w.info(ids[4]));
   CHECK_FALSE(w.has(keys::job_id(ids[0])));
@@ -368,10 +359,9 @@ TEST_CASE("Finding looks through what is stored, by state and topic, from either
   const auto two = w.add(spec("a"));
   const auto three = w.add(spec("b.c"));
   w.finish(consumer, 0, JobEnd::Kind::kCancel, "x");
-  auto snapshot = w.store.snapshot();
   const auto find = [&](const JobFilter& filter) {
     std::vector<JobId> ids;
-    const auto found = find_jobs(**snapshot, filter, w.owner->topics(), w.self, w.now.wall);
+    const auto found = w.find(filter);
     REQUIRE(found);
     for (const auto& info : *found) ids.push_back(info.id);
     return ids;
@@ -385,7 +375,7 @@ TEST_CASE("Finding looks through what is stored, by state and topic, from either
   CHECK(find({.limit = 2, .newest = true}) == std::vector<JobId>{three, two});
   CHECK(find({.topic = "a", .newest = true}) == std::vector<JobId>{two, one});
   CHECK(find({.state = JobState::kActive, .newest = true}) == std::vector<JobId>{two});
-  CHECK_FALSE(find_jobs(**snapshot, {.topic = "a..b"}, w.owner->topics(), w.self, w.now.wall));
+  CHECK_FALSE(w.find({.topic = "a..b"}));
 }
 
 }  // namespace headrace::job

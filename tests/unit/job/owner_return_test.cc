@@ -188,8 +188,8 @@ TEST_CASE("A job is given up after kDeliveries dispatches of which nobody said h
   const auto info = *w.info(id);
   CHECK(info.state == JobState::kGivenUp);
   CHECK(info.error.find("20 times") != std::string::npos);
-  CHECK(w.rows(Space::kActive) == 0);
-  CHECK(w.rows(Space::kReady) == 0);
+  CHECK(w.stored(JobState::kActive) == 0);
+  CHECK(w.stored(JobState::kQueued) == 0);
 }
 
 // --- The owner's own restart.
@@ -304,8 +304,8 @@ TEST_CASE("What the owner ran itself ended with it: charged, and run again after
   w.settle();
   CHECK(w.state(id) == JobState::kQueued);
   CHECK(w.info(id)->deliveries == 1);
-  CHECK(w.rows(Space::kReady) == 1);
-  CHECK(w.rows(Space::kActive) == 0);
+  CHECK(w.stored(JobState::kQueued) == 1);
+  CHECK(w.stored(JobState::kActive) == 0);
   auto& other = w.consumer(3);
   REQUIRE(other.held.size() == 1);
   CHECK(other.job().item.deliveries == 2);
@@ -362,7 +362,7 @@ TEST_CASE(
   const auto bad = w.add(spec());
   const auto good = w.add(spec());
   WriteBatch batch;
-  batch.put(keys::job(bad.low()), "not a record");
+  batch.put(keys::contents(bad.low()), "not a record");
   REQUIRE(w.store.write(batch, false));
   w.reopen();
   CHECK_FALSE(w.log().notes.empty());

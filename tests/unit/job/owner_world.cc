@@ -3,12 +3,38 @@
 #include <algorithm>
 
 #include "core/flow/period.h"
-#include "core/job/lookup.h"
 #include "core/store/keys.h"
 #include "core/wire/blob.h"
 #include "core/wire/kinds.h"
 
 namespace headrace::job {
+namespace {
+
+const Error kNoFiles{Code::kStore, "Too many open files"};
+
+struct BadCursor final : Cursor {
+  void seek(BytesView) override {}
+  void seek_before(BytesView) override {}
+  bool valid() const override { return false; }
+  void next() override {}
+  void previous() override {}
+  BytesView key() const override { return {}; }
+  BytesView value() const override { return {}; }
+  Result<void> status() const override { return fail(kNoFiles); }
+};
+struct BadSnapshot final : Snapshot {
+  Result<std::optional<Bytes>> get(BytesView) const override { return fail(kNoFiles); }
+  std::unique_ptr<Cursor> cursor() const override { return std::make_unique<BadCursor>(); }
+};
+
+}  // namespace
+
+OwnerWorld::OwnerWorld(Retention retention, OwnerOptions options, const std::function<void(OwnerWorld&)>& before)
+    : options_(std::move(options)) {
+  options_.retention = retention;
+  if (before) before(*this);
+  open();
+}
 
 NewJob spec(const std::string& topic, int priority) {
   NewJob job;
@@ -18,7 +44,7 @@ NewJob spec(const std::string& topic, int priority) {
 }
 
 void OwnerWorld::open() {
-  OwnerConfig config{self, life, random.next() | 1, retention_};
+  OwnerConfig config{self, life, options_};
   owner = std::make_unique<JobOwner>(
       random, config, [this](Turn&, const Job& job) { ends.emplace_back(job.id, job.state); });
   auto snapshot = store.snapshot();
@@ -26,6 +52,7 @@ void OwnerWorld::open() {
   const auto opened = owner->open(now, **snapshot);
   INFO((opened ? std::string("opened") : opened.error().message));
   REQUIRE(opened);
+  turn();  // as the Peer sees to it that nothing is told before
 }
 
 void OwnerWorld::reopen() {
@@ -39,7 +66,7 @@ void OwnerWorld::reopen() {
 
 TestConsumer& OwnerWorld::consumer(std::uint64_t node, const std::string& topics, Marks marks,
                                    ConsumerNumber number) {
-  consumers.push_back(std::make_unique<TestConsumer>(node_id(node), 1000, number, marks));
+  consumers.push_back(std::make_unique<TestConsumer>(node_id(node), node_id(node) == self ? life : 1000, number, marks));
   advertise(*consumers.back(), topics);
   settle();
   return *consumers.back();
@@ -96,7 +123,9 @@ void OwnerWorld::settle() {
       auto snapshot = store.snapshot();
       REQUIRE(snapshot);
       std::vector<Continuation> results;
-      for (auto& task : std::exchange(log_.reads, {})) results.push_back(task(**snapshot));
+      for (auto& task : std::exchange(log_.reads, {})) {
+        results.push_back(read_fails && read_fails() ? task(BadSnapshot()) : task(**snapshot));
+      }
       for (auto& result : results) result(now);
     }
     moved |= deliver();
@@ -117,7 +146,6 @@ bool OwnerWorld::deliver() {
 }
 
 void OwnerWorld::receive(TestConsumer& consumer, const TurnLog::Sent& sent) {
-  const SenderKey from{self, "default"};
   auto bytes = std::make_shared<Bytes>(sent.message);
   wire::Reader in(*bytes);
   in.array(64);
@@ -127,7 +155,7 @@ void OwnerWorld::receive(TestConsumer& consumer, const TurnLog::Sent& sent) {
     wire::JobItem item;
     REQUIRE(decode(in, item));
     if (item.window.consumer != consumer.number) return;
-    if (consumer.window.on_item(from, life, item.head) != Arrival::kTaken) return;
+    if (consumer.window.on_item({self, item.window.queue}, life, item.head) != Arrival::kTaken) return;
     consumer.held.push_back({bytes, item});
     consumer.history.push_back(item);
     consumer.kept.push_back(bytes);
@@ -135,12 +163,12 @@ void OwnerWorld::receive(TestConsumer& consumer, const TurnLog::Sent& sent) {
     wire::Announce announce;
     decode(in, id);
     decode(in, announce);
-    if (id.consumer == consumer.number) consumer.window.on_announce(from, life, announce);
+    if (id.consumer == consumer.number) consumer.window.on_announce({self, id.queue}, life, announce);
   } else if (kind == wire::Kind::kMark) {
     wire::Mark mark;
     decode(in, id);
     decode(in, mark);
-    if (id.consumer == consumer.number) consumer.window.on_mark(from, life, mark);
+    if (id.consumer == consumer.number) consumer.window.on_mark({self, id.queue}, life, mark);
   } else if (kind == wire::Kind::kJobDoneAck) {
     wire::JobDoneAck ack;
     REQUIRE(decode(in, ack));
@@ -173,7 +201,7 @@ bool OwnerWorld::collect() {
     if (one->deaf) continue;
     for (const auto& outgoing : states) {
       if (outgoing.state.sender != life) continue;
-      owner->on_state(now, one->node, one->life, {one->number, "default"}, outgoing.state);
+      owner->on_state(now, one->node, one->life, {one->number, outgoing.to.queue}, outgoing.state);
       any = true;
     }
   }
@@ -194,12 +222,18 @@ void OwnerWorld::advance(Nanos duration) {
   }
 }
 
+void OwnerWorld::skip(Micros duration) {
+  now.at({now.mono + duration, now.wall + duration});
+  owner->held_up(duration);
+  advance(Millis{1});
+}
+
 wire::JobDone OwnerWorld::finish(TestConsumer& consumer, std::size_t i, JobEnd::Kind kind,
                                  const std::string& error, std::optional<Millis> retry_after,
                                  BytesView result) {
   const Arrived arrived = consumer.held.at(i);
   consumer.held.erase(consumer.held.begin() + static_cast<std::ptrdiff_t>(i));
-  const SenderKey from{self, "default"};
+  const SenderKey from{self, arrived.item.window.queue};
   consumer.window.on_started(from, arrived.item.head.id());
   consumer.window.on_ended(from, arrived.item.head.id());
   wire::JobDone done;
@@ -222,22 +256,33 @@ void OwnerWorld::done(const TestConsumer& from, const wire::JobDone& message) {
 }
 
 std::optional<JobInfo> OwnerWorld::info(const JobId& id) {
-  if (auto known = owner->info_in_memory(now, id)) return known;
-  auto snapshot = store.snapshot();
-  REQUIRE(snapshot);
-  auto number = owner->number_of(id);
-  if (!number) {
-    const auto row = read_job_number(**snapshot, id);
-    REQUIRE(row);
-    number = *row;
+  Result<JobInfo> seen = fail(Code::kTimeout, "no answer");
+  owner->look(now, id, [&](Result<JobInfo> info) { seen = std::move(info); });
+  settle();
+  if (seen) return *seen;
+  REQUIRE(seen.error().code == Code::kNotFound);
+  return {};
+}
+
+Result<std::vector<JobInfo>> OwnerWorld::find(const JobFilter& filter, std::size_t most_bytes) {
+  Result<std::vector<JobInfo>> found = fail(Code::kTimeout, "no answer");
+  owner->find(now, {filter, most_bytes, [] { return true; }, [&](Turn&, auto rows) { found = std::move(rows); }});
+  settle();
+  return found;
+}
+
+std::size_t OwnerWorld::stored(std::optional<JobState> state) {
+  const auto snapshot = store.snapshot().value();
+  const auto at = snapshot->cursor();
+  std::size_t count = 0;
+  for (at->seek(keys::standings({0, UINT64_MAX})); at->valid() && keys::parse_standings(at->key());) {
+    Chapter chapter(*at, keys::parse_standings(at->key())->chapter);
+    chapter.each([&](const Standing& job, BytesView) {
+      count += !job.purged && (!state || state == state_of(job, owner->viewpoint(now)));
+    });
+    at->seek(keys::standings({chapter.number() + 1, UINT64_MAX}));
   }
-  if (!number) return {};
-  const auto found = read_job(**snapshot, *number);
-  REQUIRE(found);
-  if (!*found || (*found)->job.id != id) return {};
-  const auto& [job, dispatch] = **found;
-  return to_info(job, dispatch ? &*dispatch : nullptr, owner->topics().at(job.topic), self,
-                 now.wall);
+  return count;
 }
 
 JobState OwnerWorld::state(const JobId& id) {

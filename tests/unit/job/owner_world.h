@@ -53,7 +53,9 @@ class OwnerWorld {
  public:
   static constexpr Incarnation kOwnerLife = 100;
 
-  explicit OwnerWorld(Retention retention = {}) : retention_(retention) { open(); }
+  // `before`: the store is opened for the first time.
+  explicit OwnerWorld(Retention retention = {}, OwnerOptions options = {},
+                      const std::function<void(OwnerWorld&)>& before = {});
 
   void open();
   void reopen();  // the process ended and starts again
@@ -75,6 +77,7 @@ class OwnerWorld {
   bool turn();
   void settle();  // until nothing moves
   void advance(Nanos duration);
+  void skip(Micros duration);  // in one step
 
   // The consumer's handler for its i-th held job ends.
   wire::JobDone finish(TestConsumer& consumer, std::size_t i = 0,
@@ -84,6 +87,8 @@ class OwnerWorld {
 
   std::optional<JobInfo> info(const JobId& id);
   JobState state(const JobId& id);
+  Result<std::vector<JobInfo>> find(const JobFilter& filter, std::size_t most_bytes = SIZE_MAX);
+  std::size_t stored(std::optional<JobState> state = {});  // jobs, by the rows alone
   bool has(BytesView key);
   std::size_t rows(keys::Space space);
 
@@ -103,6 +108,7 @@ class OwnerWorld {
   std::map<std::uint64_t, AddAnswer> answers;
   std::vector<std::pair<JobId, JobState>> ends;
   std::map<std::uint64_t, Bytes> blobs;  // payloads that came in pieces
+  std::function<bool()> read_fails;      // asked for each
 
  private:
   bool deliver();
@@ -110,7 +116,7 @@ class OwnerWorld {
   void receive(TestConsumer& consumer, const TurnLog::Sent& sent);
 
   TurnLog log_;
-  Retention retention_;
+  OwnerOptions options_;
 };
 
 NewJob spec(const std::string& topic = "work", int priority = 4);

@@ -1,11 +1,11 @@
-#include "core/job/record.h"
+#include "core/job_store/record.h"
 
 #include <catch2/catch.hpp>
 
 #include "core/base/random.h"
 #include "core/call/info_codec.h"
-#include "core/job/job_owner.h"
-#include "core/job/lookup.h"
+#include "core/call/new_job.h"
+#include "core/job_store/info.h"
 #include "headrace/limits.h"
 
 namespace headrace::job {
@@ -18,7 +18,12 @@ Job full_job() {
   job.number = 77;
   job.id = JobId::from_halves(1, 2);
   job.foreign_id = true;
-  job.topic = 300;
+  job.topic = "a.b";
+  job.queue = "some";
+  job.lane = 300;
+  job.row = 200;
+  job.stamp = Micros{5};
+  job.dispatch = {{11, 22}, NodeId::from_halves(1, 9), 33, 44, 55, kWhen};
   job.priority = 9;
   job.level = Level::kOs;
   job.attempts = 3;
@@ -42,10 +47,22 @@ Job full_job() {
   return job;
 }
 
-Bytes encoded(const Job& job) {
-  Bytes bytes;
-  encode(bytes, job);
-  return bytes;
+using Parts = std::array<Bytes, 3>;
+
+Parts encoded(const Job& job) {
+  Parts parts;
+  encode_standing(parts[0], job, job.result);
+  encode_contents(parts[1], job);
+  encode_errors(parts[2], job);
+  return parts;
+}
+
+std::optional<Job> decoded(const Parts& parts) {
+  Job job;
+  BytesView result;
+  if (!decode_standing(parts[0], job, result) || !decode_contents(parts[1], job) || !decode_errors(parts[2], job)) return {};
+  job.result = result;
+  return job;
 }
 
 JobInfo full_info() {
@@ -75,13 +92,13 @@ JobInfo full_info() {
 
 TEST_CASE("A job's record gives back every field that is stored") {
   const Job job = full_job();
-  const auto back = decode_job(77, encoded(job));
+  const auto back = decoded(encoded(job));
   REQUIRE(back);
-  CHECK(back->number == 77);
   CHECK(back->id == job.id);
   CHECK(back->foreign_id);
-  CHECK(back->queue == 1);
-  CHECK(back->topic == 300);
+  CHECK(back->queue == "some");
+  CHECK(back->topic == "a.b");
+  CHECK((back->lane == 300 && back->row == 200 && back->stamp == Micros{5}));
   CHECK(back->priority == 9);
   CHECK(back->level == Level::kOs);
   CHECK(back->attempts == 3);
@@ -104,37 +121,6 @@ TEST_CASE("A job's record gives back every field that is stored") {
   CHECK(back->traceback == job.traceback);
 }
 
-TEST_CASE("Records of the first release, without traceback and size of the result, are read") {
-  Bytes old = encoded(full_job());
-  REQUIRE(old.substr(0, 3) == Bytes("\xdc\0\x17", 3));  // 23 fields
-  old[2] = 22;
-  old.pop_back();  // a small number
-  CHECK(decode_job(77, old).value().result_bytes == full_job().result.size());
-  CHECK(decode_job(77, old).value().traceback == full_job().traceback);
-  old[2] = 21;
-  old.resize(old.size() - 2 - full_job().traceback.size());  // a text of less than 256 bytes
-  const auto back = decode_job(77, old).value();
-  CHECK(back.error == "three");
-  CHECK(back.traceback.empty());
-  CHECK(back.result == full_job().result);
-  CHECK(back.result_bytes == full_job().result.size());
-}
-
-TEST_CASE("A result up to 1 MiB stands in the job's record, a larger one does not") {
-  Job job;
-  job.result = Bytes(1 << 20, 'x');
-  job.result_bytes = job.result.size();
-  CHECK((decode_job(1, encoded(job)).value().result == job.result));
-  job.result += 'x';
-  ++job.result_bytes;
-  const auto back = decode_job(1, encoded(job)).value();
-  CHECK(back.result.empty());
-  CHECK(back.result_bytes == job.result_bytes);
-  CHECK(back.result_apart());
-  job.level = Level::kMemory;
-  CHECK_FALSE(job.result_apart());
-}
-
 TEST_CASE("A caller that takes no result as large as a job's is told so") {
   JobInfo info = full_info();
   info.result = Value(Blob{Bytes(limits::kResultInRow, 'x')});
@@ -147,7 +133,7 @@ TEST_CASE("A caller that takes no result as large as a job's is told so") {
 }
 
 TEST_CASE("A job's record leaves unset what is unset") {
-  const auto back = decode_job(1, encoded(Job{}));
+  const auto back = decoded(encoded(Job{}));
   REQUIRE(back);
   CHECK_FALSE(back->due);
   CHECK_FALSE(back->consumer);
@@ -156,44 +142,39 @@ TEST_CASE("A job's record leaves unset what is unset") {
   CHECK(back->state == JobState::kQueued);
 }
 
-TEST_CASE("A payload up to 4096 bytes stands in the job's record, a larger one does not") {
+TEST_CASE("A payload up to 512 bytes stands in the job's record, a larger one does not") {
   Job job;
-  job.payload = Bytes(4096, 'x');
-  job.payload_bytes = 4096;
+  job.payload = Bytes(512, 'x');
+  job.payload_bytes = 512;
   CHECK_FALSE(job.payload_apart());
-  CHECK(decode_job(1, encoded(job))->payload == job.payload);
+  CHECK(decoded(encoded(job))->payload == job.payload);
   job.payload += 'x';
-  job.payload_bytes = 4097;
+  job.payload_bytes = 513;
   CHECK(job.payload_apart());
-  const auto back = decode_job(1, encoded(job));
+  const auto back = decoded(encoded(job));
   CHECK(back->payload.empty());
-  CHECK(back->payload_bytes == 4097);
+  CHECK(back->payload_bytes == 513);
 }
 
-TEST_CASE("A record that is cut anywhere is an error of the store") {
-  const Bytes whole = encoded(full_job());
-  for (std::size_t size = 0; size < whole.size(); ++size) {
-    const auto back = decode_job(77, BytesView(whole).substr(0, size));
-    REQUIRE_FALSE(back);
-    REQUIRE(back.error().code == Code::kStore);
-  }
-  Bytes dispatch;
-  encode(dispatch, Dispatch{{1, 2}, NodeId::from_halves(1, 1), 3, 4, 5, kWhen});
-  for (std::size_t size = 0; size < dispatch.size(); ++size) {
-    REQUIRE(decode_dispatch(BytesView(dispatch).substr(0, size)).error().code == Code::kStore);
+TEST_CASE("A record that is cut anywhere is refused") {
+  auto parts = encoded(full_job());
+  for (Bytes& part = parts[GENERATE(0U, 1U, 2U)]; !part.empty();) {
+    part.pop_back();
+    REQUIRE_FALSE(decoded(parts));
   }
 }
 
 TEST_CASE("A record with bits turned over is read or refused, and nothing worse") {
-  const Bytes whole = encoded(full_job());
+  const auto whole = encoded(full_job());
   Random random(3);
   std::size_t refused = 0;
   for (int i = 0; i < 5000; ++i) {
-    Bytes damaged = whole;
+    auto parts = whole;
+    Bytes& damaged = parts[random.below(parts.size())];
     for (auto n = 1 + random.below(3); n > 0; --n) {
       damaged[random.below(damaged.size())] ^= static_cast<char>(1 + random.below(255));
     }
-    const auto back = decode_job(77, damaged);
+    const auto back = decoded(parts);
     if (!back) {
       ++refused;
       continue;
@@ -206,9 +187,7 @@ TEST_CASE("A record with bits turned over is read or refused, and nothing worse"
 }
 
 TEST_CASE("A dispatch's record gives back every field") {
-  Bytes bytes;
-  encode(bytes, Dispatch{{11, 22}, NodeId::from_halves(1, 9), 33, 44, 55, kWhen});
-  const auto back = decode_dispatch(bytes);
+  const auto back = decoded(encoded(full_job())).value().dispatch;
   REQUIRE(back);
   CHECK(back->token == wire::Token{11, 22});
   CHECK(back->consumer == NodeId::from_halves(1, 9));
@@ -329,7 +308,8 @@ TEST_CASE("A new job is taken at each limit and refused one past it") {
 TEST_CASE("A job's state is what is stored, its dispatch, and its time") {
   Job job;
   const auto show = [&](const Dispatch* dispatch) {
-    return to_info(job, dispatch, "t", NodeId{}, kWhen);
+    if (dispatch != nullptr) job.dispatch = *dispatch;
+    return to_info(job, {{}, kWhen});
   };
   CHECK(show(nullptr).state == JobState::kQueued);
   job.due = kWhen + Micros{1};

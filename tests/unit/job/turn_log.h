@@ -26,9 +26,9 @@ struct TurnLog {
   // Adds what `turn` holds, and leaves it empty.
   void take(Turn& turn) {
     auto output = turn.end();
-    if (output.commit) {
-      sync |= output.commit->level == Level::kDisk;
-      pending.append(output.commit->batch);
+    for (const auto& commit : output.commits) {
+      sync |= commit.level == Level::kDisk;
+      pending.append(commit.batch);
     }
     for (auto& read : output.reads) reads.push_back(std::move(read.task));
     for (auto& waiting : output.later) later.push_back(std::move(waiting));

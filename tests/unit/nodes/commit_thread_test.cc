@@ -76,10 +76,10 @@ struct Fixture {
 TEST_CASE("what is submitted during a write is joined into the next one, in order") {
   Fixture fixture;
   fixture.store.gate.change([](bool& shut) { shut = true; });
-  fixture.commits->submit(commit(1, Level::kDisk));
+  fixture.commits->submit({commit(1, Level::kDisk)});
   REQUIRE(fixture.wait_writes(1));
   for (CommitNumber number = 2; number <= 5; ++number) {
-    fixture.commits->submit(commit(number, Level::kDisk));
+    fixture.commits->submit({commit(number, Level::kDisk)});
   }
   fixture.store.gate.change([](bool& shut) { shut = false; });
   REQUIRE(fixture.wait_written(5));
@@ -93,10 +93,10 @@ TEST_CASE("what is submitted during a write is joined into the next one, in orde
 TEST_CASE("who waits for no more than a write hears of it before the sync that others need") {
   Fixture fixture;
   fixture.store.gate.change([](bool& shut) { shut = true; });
-  fixture.commits->submit(commit(1, Level::kOs));
+  fixture.commits->submit({commit(1, Level::kOs)});
   REQUIRE(fixture.wait_writes(1));
-  fixture.commits->submit(commit(2, Level::kOs));
-  fixture.commits->submit(commit(3, Level::kDisk));
+  fixture.commits->submit({commit(2, Level::kOs)});
+  fixture.commits->submit({commit(3, Level::kDisk)});
   fixture.store.gate.change([](bool& shut) { shut = false; });
   REQUIRE(fixture.reports.wait([](const auto& all) { return all.size() == 3; }));
   const auto writes = fixture.store.writes.get();
@@ -116,7 +116,7 @@ TEST_CASE("who waits for no more than a write hears of it before the sync that o
 
 TEST_CASE("what only the system holds is synced by itself after a while") {
   Fixture fixture;
-  fixture.commits->submit(commit(1, Level::kOs));
+  fixture.commits->submit({commit(1, Level::kOs)});
   REQUIRE(
       fixture.reports.wait([](const auto& all) { return !all.empty() && all.back().synced == 1; }));
   const auto writes = fixture.store.writes.get();
@@ -129,24 +129,27 @@ TEST_CASE("what only the system holds is synced by itself after a while") {
 TEST_CASE("batches are not joined beyond the limit of one write") {
   Fixture fixture;
   fixture.store.gate.change([](bool& shut) { shut = true; });
-  fixture.commits->submit(commit(1, Level::kDisk));
+  fixture.commits->submit({commit(1, Level::kDisk)});
   REQUIRE(fixture.wait_writes(1));
   for (CommitNumber number = 2; number <= 4; ++number) {
     auto large = commit(number, Level::kDisk);
     large.batch.put("large", std::string(limits::kJoinedBytes / 2, 'x'));
-    fixture.commits->submit(std::move(large));
+    fixture.commits->submit({std::move(large)});
   }
   fixture.store.gate.change([](bool& shut) { shut = false; });
   REQUIRE(fixture.wait_written(4));
-  CHECK(fixture.store.writes.get().size() == 4);
+  const auto writes = fixture.store.writes.get();
+  REQUIRE(writes.size() == 4);
+  CHECK((!writes[1].sync && !writes[2].sync && writes[3].sync));  // one sync for all that waited
+  CHECK(fixture.reports.get()[2].through == 1);
 }
 
 TEST_CASE("a failed write is reported once and nothing is written after it") {
   Fixture fixture;
   fixture.store.failing.change([](bool& failing) { failing = true; });
-  fixture.commits->submit(commit(1, Level::kDisk));
+  fixture.commits->submit({commit(1, Level::kDisk)});
   REQUIRE(fixture.wait_written(1));
-  fixture.commits->submit(commit(2, Level::kDisk));
+  fixture.commits->submit({commit(2, Level::kDisk)});
   fixture.commits.reset();
   const auto reports = fixture.reports.get();
   REQUIRE(reports.size() == 1);
@@ -158,8 +161,8 @@ TEST_CASE("a failed write is reported once and nothing is written after it") {
 
 TEST_CASE("ending the commit thread writes what was submitted and syncs it") {
   Fixture fixture;
-  fixture.commits->submit(commit(1, Level::kOs));
-  fixture.commits->submit(commit(2, Level::kOs));
+  fixture.commits->submit({commit(1, Level::kOs)});
+  fixture.commits->submit({commit(2, Level::kOs)});
   fixture.commits.reset();
   CHECK(fixture.reports.get().back().written == 2);
   CHECK(fixture.reports.get().back().synced == 2);

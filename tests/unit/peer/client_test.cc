@@ -35,9 +35,9 @@ Answered read_reply(const std::vector<Bytes>& messages) {
       blobs.add(piece);
       continue;
     }
-    REQUIRE(kind == wire::Kind::kReply);
+    REQUIRE(kind == wire::Kind::kAnswer);
     REQUIRE(&message == &messages.back());  // one answer
-    wire::Reply reply;
+    wire::AnswerMessage reply;
     REQUIRE(decode(in, reply));
     Bytes body(reply.body.inlined);
     if (reply.body.blob != 0) body = blobs.take(reply.body.blob).value();
@@ -400,7 +400,7 @@ TEST_CASE("A client that subscribes gets its events until it unsubscribes") {
   REQUIRE(node.subscribed.size() == 1);
   CHECK(node.subscribed[0].wanted == Wanted{"a.>", true});
   node.to_clients.clear();
-  wire::ClientEvent event;
+  wire::ClientEventMessage event;
   event.topic = "a.b";
   event.payload.inlined = "payload";
   node.peer->client_event(node.subscribed[0].subscription, event);
@@ -409,7 +409,7 @@ TEST_CASE("A client that subscribes gets its events until it unsubscribes") {
   wire::Reader in(node.to_clients["client"][0]);
   in.array(64);
   CHECK(in.u64() == wire::number(wire::Kind::kClientEvent));
-  wire::ClientEvent got;
+  wire::ClientEventMessage got;
   REQUIRE(decode(in, got));
   CHECK(got.subscription == 55);
   CHECK(got.topic == "a.b");

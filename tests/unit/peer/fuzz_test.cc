@@ -63,7 +63,7 @@ std::vector<Bytes> samples() {
   ask(7, call::Unsubscribe{1});
   ask(8, call::Hello{});
   put(wire::ClientAlive{});
-  wire::Reply reply;
+  wire::AnswerMessage reply;
   reply.call = 1;
   reply.body.inlined = payload;
   put(reply);

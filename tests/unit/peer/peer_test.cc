@@ -201,8 +201,8 @@ TEST_CASE("Commits are numbered through all lives of a store") {
   const auto snapshot = node.store.snapshot();
   REQUIRE(next.open(w.now, snapshot->get()));
   const auto output = next.end_turn(w.now);
-  REQUIRE(output.commit);
-  CHECK(output.commit->number > last);
+  REQUIRE(output.commits.size() == 1);
+  CHECK(output.commits.front().number == last + 1);
 }
 
 // --- Mail that is not ours.
@@ -421,10 +421,10 @@ TEST_CASE("A long wait through an owner costs a question a second, however long 
   bare.peer->ask(w.now, 1000, call::WaitJob{id}, kNever);
   w.advance(100s);
   const auto before = count(w, call::WaitJob::kKind);
-  const auto replies = count(w, wire::Kind::kReply);
+  const auto replies = count(w, wire::Kind::kAnswer);
   w.advance(100s);
   CHECK(count(w, call::WaitJob::kKind) - before <= 101);
-  CHECK(count(w, wire::Kind::kReply) - replies <= 10);
+  CHECK(count(w, wire::Kind::kAnswer) - replies <= 10);
   owner.peer->add_consumer(w.now, {*TopicPattern::parse("*"), 1, {}});
   REQUIRE(w.until([&] { return owner.started.size() == 1; }));
   w.finish(owner, 0);
@@ -452,7 +452,7 @@ TEST_CASE("An owner is not asked again while a large answer comes") {
   auto& bare = w.add(2, false);
   w.meet();
   const auto id = add(w, bare);
-  w.loses = [](BytesView message) { return kind_of(message) == wire::Kind::kReply; };
+  w.loses = [](BytesView message) { return kind_of(message) == wire::Kind::kAnswer; };
   bare.peer->ask(w.now, 1000, call::GetJob{id}, in(w, 60s));
   w.settle();
   send_pieces(w, owner, bare, 20);
@@ -550,7 +550,7 @@ TEST_CASE("An answer to an earlier life of a node is no answer to a call of its 
   owner.disk_stands_still = false;
   w.advance(200ms);
   for (const auto& [to, message] : w.seen) {
-    const bool reply = to == bare.id() && kind_of(message) == wire::Kind::kReply;
+    const bool reply = to == bare.id() && kind_of(message) == wire::Kind::kAnswer;
     CHECK_FALSE(reply);
   }
   CHECK_FALSE(bare.answers.contains(2));

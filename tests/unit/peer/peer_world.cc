@@ -130,10 +130,10 @@ void PeerWorld::carry(TestPeer& one, Action& action) {
 bool PeerWorld::turn(TestPeer& one) {
   if (one.peer->next_timer(now) <= now.mono) one.peer->tick(now_at(one));
   auto output = one.peer->end_turn(now_at(one));
-  bool moved = output.commit || !output.reads.empty() || !output.actions.empty();
-  if (output.commit) {
-    REQUIRE(one.store.write(output.commit->batch, output.commit->level == Level::kDisk));
-    one.synced = output.commit->number;
+  bool moved = !output.commits.empty() || !output.reads.empty() || !output.actions.empty();
+  for (const auto& commit : output.commits) {
+    REQUIRE(one.store.write(commit.batch, commit.level == Level::kDisk));
+    one.synced = commit.number;
   }
   for (auto& action : output.actions) carry(one, action);
   if (!one.disk_stands_still && std::exchange(one.told, one.synced) != one.synced) {

@@ -150,7 +150,7 @@ TEST_CASE("a client's settings that make no sense are refused with a reason") {
     wire::Reader in(replies[0]);
     in.array(64);
     in.u64();
-    wire::Reply reply;
+    wire::AnswerMessage reply;
     REQUIRE(decode(in, reply));
     return static_cast<Code>(reply.code);
   };

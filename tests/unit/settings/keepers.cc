@@ -56,7 +56,7 @@ void Keepers::end_turn(Keeper& one) {
   Turn turn;
   one.settings->end_turn(turn);
   auto output = turn.end();
-  if (output.commit) REQUIRE(one.store.write(output.commit->batch, true));
+  for (const auto& commit : output.commits) REQUIRE(one.store.write(commit.batch, true));
   for (auto& [after, action] : output.actions) {
     auto& letter = std::get<Send>(action);
     for (const auto& to : all) {

@@ -56,7 +56,7 @@ TEST_CASE("an incarnation grows with the clock, and by one where the clock went 
 
 TEST_CASE("a row in quarantine is out of the way, with its reason, and counted") {
   MemoryStore store;
-  const auto key = keys::job(5);
+  const auto key = keys::contents(5);
   REQUIRE(test::put(store, key, "unreadable"));
   WriteBatch batch;
   quarantine(batch, key, "unreadable", "the checksum does not match");

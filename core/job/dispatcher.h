@@ -1,0 +1,118 @@
+// Dispatcher: the owner's end of the windows, one for each consumer and queue, and who gets the next job.
+//
+// Windows of one pattern share a feed (queues.h). Those with credit are kept in the order in which they are
+// served: the largest free part of its window first, so that a newcomer, whose window is still small, is not
+// passed over for one that has grown; among equals who was served longest ago. A turn sees only to the feeds
+// and windows that have changed in it: whoever changes a window says changed(). One thread.
+#pragma once
+
+#include <functional>
+#include <list>
+#include <map>
+#include <set>
+#include <unordered_map>
+#include <vector>
+
+#include "core/flow/window_sender.h"
+#include "core/job/queues.h"
+#include "core/turn/turn.h"
+
+namespace headrace::job {
+
+struct WindowKey {
+  NodeId node;
+  ConsumerNumber consumer = 0;
+  QueueNumber queue = 0;
+  auto operator<=>(const WindowKey&) const = default;
+};
+
+struct Window {
+  WindowKey key;
+  wire::WindowId id;
+  Incarnation life = 0;  // of the consumer
+  WindowSender sender;
+  Feed* feed = nullptr;  // null: gone from the advert; it ends what it has, and gets nothing more
+  MonoTime heard{};
+  bool silent = false;  // its lease lapsed and it has said nothing since: asked, given nothing
+
+  // A job is dispatched, then waits for its commit, and, if its credit went meanwhile, for another.
+  std::uint64_t leaving = 0;            // in either wait
+  MonoTime left{};                      // the last one, or the first was dispatched
+  std::list<std::uint64_t> recorded{};  // jobs in the second
+  std::size_t bytes = 0;  // of those that leave, and of large ones that have not arrived
+  std::list<std::pair<wire::ItemId, std::size_t>> large{};
+
+  // The Dispatcher's own.
+  struct Order {
+    double taken = 0;  // the part that is not free
+    std::uint64_t served = 0;
+    auto operator<=>(const Order&) const = default;
+  } order{};
+  bool free = false, changed = false, passed_over = false;
+
+  bool open() const { return feed != nullptr && !silent && !sender.away(); }
+  std::uint64_t credit() const;
+  bool needs_period() const { return sender.period_needed() || !recorded.empty(); }
+};
+
+class Dispatcher final {
+ public:
+  explicit Dispatcher(Queues& queues) : queues_(queues) {}
+
+  void open(Window window, const TopicPattern& topics);
+  void retire(Window& window);
+  void erase(Window& window);
+  Window* find(const WindowKey& key);
+  std::vector<Window*> of(const NodeId& node);
+  std::map<WindowKey, Window>& all() { return windows_; }
+  void changed(Window& window);
+  // Its consumer may be there again: if jobs wait, it is asked how it stands.
+  void ask(Window& window);
+
+  // Calls give(feed, lane, window) for the best lane that somebody has credit for, again and again. If that
+  // says false, the feed is left alone until resume().
+  void serve(const std::function<bool(Feed&, Lane&, Window&)>& give);
+  void resume();
+  // Whether somebody would take a job of `lane` at once. Those who have given no credit are asked for some.
+  bool has_credit_to_spare(const Lane& lane);
+  // Once a turn: says what the windows have to say, and drops retired ones that are over.
+  void end_turn(Turn& turn);
+  // True once a period, as long as a window needs that.
+  bool tick(MonoTime now);
+  MonoTime next_timer(MonoTime now) const { return due_.empty() ? next_period_ : now; }
+
+ private:
+  struct Takers {
+    std::size_t windows = 0;
+    std::map<Window::Order, Window*> free;
+    std::set<WindowKey> idle;  // without credit, and not asking for any
+  };
+
+  Window* best(const Lane& lane);
+  void list(Window& window);
+  void unlist(Window& window);
+  void ask_idle(Takers& takers);
+  void speak(Turn& turn, Window& window);
+
+  Queues& queues_;
+  std::map<WindowKey, Window> windows_;
+  std::unordered_map<FeedNumber, Takers> takers_;
+  std::vector<WindowKey> changed_;
+  std::set<FeedNumber> due_, stalled_;
+  std::uint64_t servings_ = 0;
+  MonoTime next_period_ = kNever;
+};
+
+// A message of a window: its kind, which window, and `body`.
+template <typename Body>
+void send_of_window(Turn& turn, const Window& window, wire::Lane lane, wire::Kind kind,
+                    const Body& body) {
+  Bytes message;
+  wire::Writer out(message);
+  out.array(3).u64(wire::number(kind));
+  encode(out, window.id);
+  encode(out, body);
+  turn.send(window.key.node, lane, std::move(message));
+}
+
+}  // namespace headrace::job

@@ -1,0 +1,82 @@
+#include "core/job/place_list.h"
+
+#include "core/base/check.h"
+
+namespace headrace::job {
+namespace {
+
+// Below a run's step: what follows it.
+constexpr std::uint64_t kHasCount = 1, kHasBehind = 2;
+constexpr std::size_t kLongestRun = 30;
+
+}  // namespace
+
+PlaceList::Run PlaceList::read(std::size_t& at) const {
+  const auto number = [&] {
+    std::uint64_t value = 0;
+    for (unsigned shift = 0;; shift += 7) {
+      const std::uint64_t byte = bytes_[at++];
+      value |= (byte & 0x7f) << shift;
+      if (byte < 0x80) return value;
+    }
+  };
+  const auto head = number();
+  return {head >> 2, (head & kHasCount) != 0 ? number() : 1,
+          (head & kHasBehind) != 0 ? number() : 0};
+}
+
+void PlaceList::write(const Run& run) {
+  // Not by doubling: there may be 100,000 of them.
+  if (bytes_.size() + kLongestRun > bytes_.capacity())
+    bytes_.reserve(bytes_.size() * 5 / 4 + kLongestRun + 10);
+  const auto number = [&](std::uint64_t value) {
+    for (; value >= 0x80; value >>= 7) bytes_.push_back(static_cast<std::uint8_t>(value | 0x80));
+    bytes_.push_back(static_cast<std::uint8_t>(value));
+  };
+  last_run_ = bytes_.size();
+  number(run.step << 2 | (run.count > 1 ? kHasCount : 0) | (run.behind > 0 ? kHasBehind : 0));
+  if (run.count > 1) number(run.count);
+  if (run.behind > 0) number(run.behind);
+}
+
+void PlaceList::push(const Place& last) {
+  HEADRACE_CHECK(last.place >= last_place_ && last.place >= last.job);
+  Run run{last.place - last_place_, 1, last.place - last.job};
+  if (auto at = last_run_; !bytes_.empty()) {
+    if (const Run before = read(at); before.step == run.step && before.behind == run.behind) {
+      run.count += before.count;
+      bytes_.resize(last_run_);
+    }
+  }
+  write(run);
+  last_place_ = last.place;
+  ++size_;
+}
+
+void PlaceList::put_back(const Place& taken) {
+  HEADRACE_CHECK(back_.insert(taken).second);
+  ++size_;
+}
+
+Place PlaceList::pass(Position& at) const {
+  auto end = at.run;
+  const Run run = read(end);
+  at.place += run.step;
+  if (++at.passed == run.count) at = {end, 0, at.place};
+  return {at.place, at.place - run.behind};
+}
+
+Place PlaceList::pop() {
+  HEADRACE_CHECK(size_-- > 0);
+  if (!back_.empty()) return back_.extract(back_.begin()).value();
+  const Place first = pass(front_);
+  if (2 * front_.run > bytes_.size()) {
+    bytes_.erase(bytes_.begin(), bytes_.begin() + static_cast<std::ptrdiff_t>(front_.run));
+    if (bytes_.capacity() > 4 * (bytes_.size() + kLongestRun)) bytes_.shrink_to_fit();
+    last_run_ = bytes_.empty() ? 0 : last_run_ - front_.run;
+    front_.run = 0;
+  }
+  return first;
+}
+
+}  // namespace headrace::job

@@ -1,0 +1,70 @@
+// PlaceList: the jobs that wait in one lane, in their order, by their numbers alone.
+//
+// Kept as differences, and equal ones as runs: jobs that were added in a row or in turns take no memory, those
+// of ten topics mixed a byte each, of 100,000 topics three. O(1) a job, O(log n) for one that comes back.
+#pragma once
+
+#include <compare>
+#include <cstdint>
+#include <set>
+#include <vector>
+
+namespace headrace::job {
+
+// Where a job stands among all: at its number, or, once it has been delayed, at that of the newest job then.
+struct Place {
+  std::uint64_t place = 0;  // not below `job`; below 2^62
+  std::uint64_t job = 0;
+  auto operator<=>(const Place&) const = default;
+};
+
+class PlaceList final {
+  struct Position {
+    std::size_t run = 0;       // where it begins in bytes_
+    std::uint64_t passed = 0;  // of that run
+    std::uint64_t place = 0;   // the one before
+  };
+
+ public:
+  // Looks ahead; ends with any change of the list.
+  class Walk final {
+   public:
+    explicit Walk(const PlaceList& list)
+        : list_(&list), back_(list.back_.begin()), at_(list.front_) {}
+    bool more() const { return back_ != list_->back_.end() || at_.run < list_->bytes_.size(); }
+    Place next() { return back_ != list_->back_.end() ? *back_++ : list_->pass(at_); }
+
+   private:
+    const PlaceList* list_;
+    std::set<Place>::const_iterator back_;
+    Position at_;
+  };
+
+  void push(const Place& last);  // at no lower place than the one before
+  void put_back(const Place& taken);
+  Place front() const { return Walk(*this).next(); }
+  Place pop();
+
+  std::uint64_t size() const { return size_; }
+  bool empty() const { return size_ == 0; }
+  std::size_t packed_bytes() const { return bytes_.capacity(); }
+
+ private:
+  struct Run {
+    std::uint64_t step = 0;  // from place to place
+    std::uint64_t count = 1;
+    std::uint64_t behind = 0;  // place - job
+  };
+  Run read(std::size_t& at) const;
+  void write(const Run& run);
+  Place pass(Position& at) const;
+
+  std::set<Place> back_;
+  std::vector<std::uint8_t> bytes_;
+  Position front_;
+  std::size_t last_run_ = 0;
+  std::uint64_t last_place_ = 0;
+  std::uint64_t size_ = 0;
+};
+
+}  // namespace headrace::job

@@ -1,0 +1,78 @@
+#include "core/job/unstored.h"
+
+#include "core/job_store/retention.h"
+#include "core/topic/topic_pattern.h"
+#include "headrace/limits.h"
+
+namespace headrace::job {
+namespace {
+
+constexpr std::size_t kEndedKept = 10'000;
+
+std::size_t kept_bytes(const Job& ended) { return ended.result.size() + ended.params.size(); }
+
+}  // namespace
+
+Result<void> Unstored::has_room(std::size_t jobs, std::size_t bytes) const {
+  const auto unfinished = jobs_.size() - ended_.size();
+  if (unfinished + jobs <= limits::kUnstoredJobs && bytes_ + bytes <= limits::kUnstoredBytes)
+    return {};
+  return fail(Code::kFull, std::to_string(unfinished) + " unfinished jobs of level memory with " +
+                               std::to_string(bytes_ >> 20) + " MiB are kept here, of " +
+                               std::to_string(limits::kUnstoredJobs) + " and " +
+                               std::to_string(limits::kUnstoredBytes >> 20) +
+                               " MiB: add when some have ended, or at level os or disk");
+}
+
+void Unstored::add(const JobPtr& job) {
+  jobs_.emplace_hint(jobs_.end(), job->number, job);
+  bytes_ += job->payload_bytes + job->params.size();
+  if (job->foreign_id) ids_.emplace(job->id, job->number);
+}
+
+void Unstored::end(Job& job, MonoTime now) {
+  Bytes().swap(job.payload);
+  bytes_ -= job.payload_bytes + job.params.size();
+  ended_.push_back(job.number);
+  ended_bytes_ += kept_bytes(job);
+  for (; ended_.size() > kEndedKept || ended_bytes_ > limits::kUnstoredResults;
+       ended_.pop_front()) {
+    const JobPtr oldest = std::move(jobs_.extract(ended_.front()).mapped());
+    ended_bytes_ -= kept_bytes(*oldest);
+    if (oldest->foreign_id) gone_.emplace_back(now, oldest->id);
+  }
+}
+
+void Unstored::forget_ids(MonoTime now) {
+  while (!gone_.empty() &&
+         (gone_.front().first + kIdKept <= now || gone_.size() > limits::kUnstoredJobs)) {
+    ids_.erase(gone_.front().second);
+    gone_.pop_front();
+  }
+}
+
+JobPtr Unstored::find(std::uint64_t number) const {
+  const auto at = jobs_.find(number);
+  return at == jobs_.end() ? nullptr : at->second;
+}
+
+std::uint64_t Unstored::number_of(const JobId& id) const {
+  const auto at = ids_.find(id);
+  return at == ids_.end() ? 0 : at->second;
+}
+
+std::vector<JobInfo> Unstored::list(const JobFilter& filter, const Viewpoint& from) const {
+  std::vector<JobInfo> found;
+  const auto topics = TopicPattern::parse(filter.topic.empty() ? "*" : filter.topic);
+  const auto walk = [&](auto at, auto end) {
+    for (; topics && at != end && found.size() < filter.limit; ++at) {
+      const Job& job = *at->second;
+      if (filter.state && state_of(job, from) != *filter.state) continue;
+      if (topics->matches(job.topic)) found.push_back(to_listed(job, from));
+    }
+  };
+  filter.newest ? walk(jobs_.rbegin(), jobs_.rend()) : walk(jobs_.begin(), jobs_.end());
+  return found;
+}
+
+}  // namespace headrace::job

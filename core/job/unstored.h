@@ -1,0 +1,35 @@
+// Unstored: the jobs of level memory, which are nowhere else: the unfinished ones, and the newest that have
+// ended. Bounded by limits::kUnstoredJobs, kUnstoredBytes and kUnstoredResults. One thread.
+#pragma once
+
+#include <deque>
+#include <map>
+#include <unordered_map>
+
+#include "core/job_store/info.h"
+
+namespace headrace::job {
+
+class Unstored final {
+ public:
+  // kFull.
+  Result<void> has_room(std::size_t jobs, std::size_t bytes) const;
+  void add(const JobPtr& job);
+  void end(Job& job, MonoTime now);
+  void forget_ids(MonoTime now);
+
+  JobPtr find(std::uint64_t number) const;
+  // Of a caller's id, up to kIdKept after its job has gone; else 0.
+  std::uint64_t number_of(const JobId& id) const;
+  std::vector<JobInfo> list(const JobFilter& filter, const Viewpoint& from) const;
+
+ private:
+  std::map<std::uint64_t, JobPtr> jobs_;
+  std::size_t bytes_ = 0;  // of the unfinished ones
+  std::deque<std::uint64_t> ended_;
+  std::size_t ended_bytes_ = 0;
+  std::unordered_map<JobId, std::uint64_t> ids_;
+  std::deque<std::pair<MonoTime, JobId>> gone_;
+};
+
+}  // namespace headrace::job

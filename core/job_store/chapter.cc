@@ -1,0 +1,182 @@
+#include "core/job_store/chapter.h"
+
+#include <bitset>
+
+#include "core/job_store/rows.h"
+
+namespace headrace::job {
+namespace {
+
+std::string part_of(const char* what, const Job& job) {
+  return std::string("the ") + what + " of job " + std::to_string(job.number);
+}
+
+// Nothing if a piece is missing or damaged.
+Result<std::optional<Bytes>> read_pieces(const Snapshot& snapshot, const keys::Key& first,
+                                         std::uint64_t size) {
+  Bytes whole;
+  whole.reserve(size);
+  for (unsigned piece = 0; whole.size() < size; ++piece) {
+    auto sealed = snapshot.get(keys::piece(first, piece));
+    if (!sealed || !*sealed) return sealed;
+    const auto opened = record::open(**sealed);
+    if (!opened || opened->body.empty() || opened->body.size() > size - whole.size())
+      return std::nullopt;
+    whole.append(opened->body);
+  }
+  return whole;
+}
+
+}  // namespace
+
+void Chapter::found_damaged() {
+  fault_ = damaged("a row of the jobs " + std::to_string(job_at(number_, 0)) + " to " +
+                   std::to_string(job_at(number_, kChapterJobs - 1)))
+               .value();
+}
+
+void Chapter::read_row() {
+  if (!serials_.empty()) at_.next();
+  over_ = true;
+  // LevelDB goes on behind a block that it can't read.
+  if (auto status = at_.status(); !status) {
+    fault_ = status.error();
+    return;
+  }
+  const auto key = at_.valid() ? keys::parse_standings(at_.key()) : std::nullopt;
+  if (!key || key->chapter != number_) return;
+  const auto opened = record::open(at_.value());
+  if (!opened) return found_damaged();
+  wire::Reader in(rows_.emplace_back(opened->body));
+  const bool oldest = in.boolean();
+  std::bitset<kChapterJobs> here;
+  const bool whole = each_entry(in, [&](unsigned slot, BytesView entry) {
+    if (!entries_[slot].empty() && !here[slot]) return;
+    entries_[slot] = entry;
+    here[slot] = true;
+  });
+  if (!whole) return found_damaged();
+  serials_.push_back(key->serial);
+  over_ = oldest;
+}
+
+Result<bool> Chapter::standing(unsigned slot, Standing& standing, BytesView& tail) {
+  while (entries_[slot].empty() && !over_) read_row();
+  if (!entries_[slot].empty()) {
+    standing.number = job_at(number_, slot);
+    if (decode_standing(entries_[slot], standing, tail)) return true;
+    found_damaged();
+  }
+  if (fault_) return fail(*fault_);
+  return false;
+}
+
+void Chapter::each(const std::function<void(const Standing&, BytesView)>& use) {
+  while (!over_) read_row();
+  for (unsigned slot = 0; slot < kChapterJobs; ++slot) {
+    if (entries_[slot].empty()) continue;
+    Standing one;
+    BytesView tail;
+    if (standing(slot, one, tail)) use(one, tail);
+  }
+}
+
+Chapter& JobReader::chapter(std::uint64_t number) {
+  if (chapter_ && chapter_->number() == number) return *chapter_;
+  if (!cursor_ || !cursor_->status()) cursor_ = snapshot_.cursor();  // a failure stays with it
+  cursor_->seek(keys::standings({number, UINT64_MAX}));
+  return chapter_.emplace(*cursor_, number);
+}
+
+Result<JobPtr> JobReader::standing(std::uint64_t number) {
+  auto job = std::make_shared<Job>();
+  BytesView tail;
+  const auto there = chapter(chapter_of(number)).standing(slot_of(number), *job, tail);
+  if (!there) return fail(there.error());
+  if (!*there) return nullptr;
+  if (job->purged) {
+    job->id = JobId::from_raw(tail);
+  } else {
+    job->result = tail;
+  }
+  return job;
+}
+
+Result<JobPtr> JobReader::job(std::uint64_t number) {
+  auto job = standing(number);
+  if (!job || !*job || (*job)->purged) return job;
+  if (auto read = contents(**job); !read) return fail(read.error());
+  if (auto read = errors(**job); !read) return fail(read.error());
+  return job;
+}
+
+Result<std::uint64_t> JobReader::number_of(const JobId& id) const {
+  const auto body = read_body(snapshot_, keys::job_id(id));
+  if (!body) return fail(body.error());
+  return *body ? wire::Reader(**body).u64() : 0;
+}
+
+// By a cursor: LevelDB takes each get() that has to look into several tables for a reason to compact them.
+Result<std::optional<Bytes>> JobReader::seek_row(BytesView key) {
+  if (!rows_) rows_ = snapshot_.cursor();
+  rows_->seek(key);
+  if (rows_->valid() && rows_->key() == key && rows_->status()) return Bytes(rows_->value());
+  return snapshot_.get(key);
+}
+
+// Empty if its row is missing or damaged.
+Result<BytesView> JobReader::entry_of(const Standing& job) {
+  const auto first = job_at(chapter_of(job.number), job.row);
+  if (row_ != first) {
+    auto sealed = seek_row(keys::contents(first));
+    if (!sealed) return fail(sealed.error());
+    row_ = first;
+    row_bytes_ = std::move(*sealed).value_or(Bytes{});
+    contents_ = {};
+    each_entry(body_of(row_bytes_),
+               [&](unsigned slot, BytesView entry) { contents_[slot] = entry; });
+  }
+  return contents_[slot_of(job.number)];
+}
+
+Result<std::optional<std::string_view>> JobReader::topic(const Standing& job) {
+  return entry_of(job).map(topic_in_contents);
+}
+
+Result<void> JobReader::contents(Job& job) {
+  const auto entry = entry_of(job);
+  if (!entry) return fail(entry.error());
+  if (!decode_contents(*entry, job)) return damaged(part_of("record", job));
+  return {};
+}
+
+Result<void> JobReader::errors(Job& job) const {
+  if (!job.erred) return {};
+  const auto sealed = snapshot_.get(keys::errors(job.number));
+  if (!sealed) return fail(sealed.error());
+  const auto opened = record::open(*sealed ? **sealed : BytesView{});
+  // It can run and end without them.
+  if (!opened || !decode_errors(opened->body, job))
+    job.error = damaged("what its attempts said").value().message;
+  return {};
+}
+
+Result<void> JobReader::payload(Job& job) const {
+  if (!job.payload_apart()) return {};
+  auto whole = read_pieces(snapshot_, keys::payload(job.number), job.payload_bytes);
+  if (!whole) return fail(whole.error());
+  if (!*whole) return fail(Code::kNotFound, damaged(part_of("payload", job)).value().message);
+  job.payload = std::move(**whole);
+  return {};
+}
+
+Result<void> JobReader::result(Job& job) const {
+  if (!job.result_apart()) return {};
+  auto whole = read_pieces(snapshot_, keys::result(job.number), job.result_bytes);
+  if (!whole) return fail(whole.error());
+  if (!*whole) return fail(Code::kNotFound, damaged(part_of("result", job)).value().message);
+  job.result = std::move(**whole);
+  return {};
+}
+
+}  // namespace headrace::job

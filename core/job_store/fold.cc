@@ -1,0 +1,93 @@
+#include "core/job_store/fold.h"
+
+#include <algorithm>
+#include <bitset>
+
+#include "core/job_store/rows.h"
+
+namespace headrace::job {
+namespace {
+
+void erase_own_rows(WriteBatch& batch, const Standing& job) {
+  if (job.erred) batch.erase(keys::errors(job.number));
+  if (job.result_apart()) erase_pieces(batch, keys::result(job.number), job.result_bytes);
+  if (job.payload_apart() && job.state != JobState::kSucceeded) {
+    erase_pieces(batch, keys::payload(job.number), job.payload_bytes);
+  }
+}
+
+class Folder final {
+ public:
+  Folder(JobReader& reader, const Stamps& keep_from) : reader_(reader), keep_from_(keep_from) {}
+
+  void take(const Standing& job, BytesView tail) {
+    if (!is_terminal(job.state) || job.stamp >= keep_from_[kept_as(job)]) return keep(job, tail);
+    if (job.purged) return folded_.batch.erase(keys::job_id(JobId::from_raw(tail)));
+    erase_own_rows(folded_.batch, job);
+    left_[job.row] = true;
+    if (job.foreign_id) keep_id(job);
+  }
+
+  Result<Folded> finish(const Chapter& chapter) {
+    if (chapter.fault()) return fail(*chapter.fault());
+    if (!read_) return fail(read_.error());
+    for (unsigned slot = 0; slot < kChapterJobs; ++slot) {
+      if (left_[slot] && !used_[slot])
+        folded_.batch.erase(keys::contents(job_at(chapter.number(), slot)));
+    }
+    for (const auto serial : chapter.serials()) {
+      const auto key = keys::standings({chapter.number(), serial});
+      if (!row_.empty() && serial == chapter.serials().front()) {
+        record::put(folded_.batch, key, kRecordVersion, row_);
+      } else {
+        folded_.batch.erase(key);
+        ++folded_.rows_less;
+      }
+    }
+    return std::move(folded_);
+  }
+
+ private:
+  void keep(const Standing& job, BytesView tail) {
+    if (row_.empty()) wire::Writer(row_).boolean(true);
+    entry_.clear();
+    encode_standing(entry_, job, tail);
+    append_entry(row_, job.number, entry_);
+    if (!job.purged) used_[job.row] = true;
+    if (!is_terminal(job.state)) return;
+    auto& oldest = folded_.oldest[kept_as(job)];
+    oldest = std::min(oldest, job.stamp);
+  }
+
+  // Its caller may still repeat the add.
+  void keep_id(const Standing& ended) {
+    if (const auto topic = reader_.topic(ended); topic && !*topic)
+      return;  // damaged: the id's row stays
+    Job job;
+    job.number = ended.number;
+    job.row = ended.row;
+    if (read_) read_ = reader_.contents(job);
+    job.state = ended.state;
+    job.stamp = ended.stamp;
+    job.purged = true;
+    take(job, job.id.raw());
+  }
+
+  JobReader& reader_;
+  const Stamps& keep_from_;
+  Result<void> read_;
+  Folded folded_;
+  Bytes row_, entry_;
+  std::bitset<kChapterJobs> left_, used_;  // rows of contents that a job has left, that one is in
+};
+
+}  // namespace
+
+Result<Folded> fold(JobReader& reader, std::uint64_t number, const Stamps& keep_from) {
+  Folder folder(reader, keep_from);
+  Chapter& chapter = reader.chapter(number);
+  chapter.each([&](const Standing& job, BytesView tail) { folder.take(job, tail); });
+  return folder.finish(chapter);
+}
+
+}  // namespace headrace::job

@@ -1,0 +1,215 @@
+#include "core/job_store/journal.h"
+
+#include "core/base/check.h"
+#include "core/job_store/rows.h"
+#include "headrace/limits.h"
+
+namespace headrace::job {
+namespace {
+
+// Written as cheaply as larger ones, and one job is read from it as cheaply as from a row of its own.
+constexpr std::size_t kContentsBytes = 4096;
+constexpr std::size_t kRowOverhead = 40;
+// The standings of the largest add take 2.2 MB on top.
+constexpr std::size_t kCollectedBytes = limits::kCommitBytes / 4;
+
+keys::Key head_key() { return keys::meta("jobs"); }
+
+WriteBatch& ahead(Turn& turn, std::size_t bytes) {
+  return turn.batch_with_room(Level::kOs, bytes + kRowOverhead);
+}
+
+void put_pieces(Turn& turn, const keys::Key& first, BytesView whole) {
+  for (unsigned n = 0; n * kPieceBytes < whole.size(); ++n) {
+    const auto piece = whole.substr(n * kPieceBytes, kPieceBytes);
+    record::put(ahead(turn, piece.size()), keys::piece(first, n), kRecordVersion, piece);
+  }
+}
+
+Result<void> read_lanes(const Snapshot& snapshot, const Journal::Found& found) {
+  return each_row(snapshot, keys::space(keys::Space::kLane),
+                  [&](BytesView key, BytesView sealed) -> Result<void> {
+                    const auto number = keys::parse_lane(key);
+                    auto in = body_of(sealed);
+                    const auto topic = in.text(limits::kTopicBytes);
+                    const auto priority = static_cast<std::uint8_t>(in.u64(9));
+                    if (number && in.ok())
+                      found.lane(*number, topic, priority);  // else its jobs tell
+                    return {};
+                  });
+}
+
+}  // namespace
+
+Result<void> Journal::open(Turn& turn, const Snapshot& snapshot, const NodeId& node,
+                           const Found& found) {
+  if (auto opened = numbers_.open(turn, snapshot, node); !opened) return opened;
+  const auto head = read_body(snapshot, head_key());
+  if (!head) return fail(head.error());
+  whole_below_ = numbers_.next(Numbering::kJobs);
+  if (*head) {
+    wire::Reader in(**head);
+    whole_below_ = in.u64();
+    written_ = {StoreTime{in.i64()}, in.time()};
+    if (!in.ok()) return damaged("the head of the jobs");
+  }
+  clock_ = StoreClock(written_, turn);
+  if (!*head) flush(turn);
+  if (auto read = read_lanes(snapshot, found); !read) return read;
+  return read_chapters(turn, snapshot, found);
+}
+
+Result<void> Journal::read_chapters(Turn& turn, const Snapshot& snapshot, const Found& found) {
+  const auto cursor = snapshot.cursor();
+  const auto row = [&] {
+    return cursor->valid() ? keys::parse_standings(cursor->key()) : std::nullopt;
+  };
+  cursor->seek(keys::space(keys::Space::kStandings));
+  while (const auto first = row()) {
+    Chapter chapter(*cursor, first->chapter);
+    chapter.each([&](const Standing& job, BytesView) {
+      chapters_.add(job);
+      if (!is_terminal(job.state)) found.job(job);
+    });
+    if (auto status = cursor->status(); !status) return status;
+    if (chapter.fault())
+      turn.note(chapter.fault()->message + ": those that it may tell of are left as they are");
+    chapters_.add_rows(first->chapter, chapter.serials().size() + (chapter.fault() ? 1 : 0));
+    while (row() && row()->chapter == first->chapter) cursor->next();
+  }
+  chapters_.opened();
+  return cursor->status();
+}
+
+Result<void> Journal::sweep(Turn& turn, const Snapshot& snapshot,
+                            const std::vector<std::uint64_t>& running) const {
+  const auto erase_row = [&](BytesView key, BytesView) -> Result<void> {
+    ahead(turn, 0).erase(key);
+    return {};
+  };
+  const auto erase_contents = [&](BytesView key, BytesView sealed) {
+    each_entry(body_of(sealed), [&](unsigned, BytesView entry) {
+      if (Job job; decode_contents(entry, job)) ahead(turn, 0).erase(keys::job_id(job.id));
+    });
+    return erase_row(key, sealed);
+  };
+  if (auto swept = each_row(snapshot, keys::contents(whole_below_), erase_contents); !swept)
+    return swept;
+  if (auto swept = each_row(snapshot, keys::payload(whole_below_), erase_row); !swept) return swept;
+  for (const auto job : running) {
+    const auto begun = snapshot.get(keys::result(job));
+    if (!begun) return fail(begun.error());
+    if (*begun) erase_pieces(ahead(turn, kContentsBytes), keys::result(job), limits::kResultBytes);
+  }
+  return {};
+}
+
+void Journal::add(Turn& turn, Job& job) {
+  entry_.clear();
+  encode_contents(entry_, job);
+  if (chapter_of(job.number) != chapter_of(first_) ||
+      contents_.size() + entry_.size() > kContentsBytes) {
+    put_contents(turn);
+  }
+  if (contents_.empty()) first_ = job.number;
+  HEADRACE_CHECK(job.number >= first_);
+  append_entry(contents_, job.number, entry_);
+  job.row = slot_of(first_);
+  if (job.foreign_id) put_number(ids_, keys::job_id(job.id), job.number);
+  if (job.payload_apart()) put_pieces(turn, keys::payload(job.number), job.payload);
+  put_outcome(turn, job);
+  put_standing(turn, job);
+  chapters_.add(job);
+}
+
+void Journal::change(Turn& turn, const Job& job) {
+  put_standing(turn, job);
+  cut(turn);
+}
+
+void Journal::failed(Turn& turn, Job& job) {
+  put_outcome(turn, job);
+  change(turn, job);
+}
+
+void Journal::end(Turn& turn, Job& job) {
+  job.stamp = chapters_.next_stamp(time(turn));
+  // Nothing runs it again, and its result may be kept for long.
+  if (job.state == JobState::kSucceeded && job.payload_apart()) {
+    erase_pieces(closing_, keys::payload(job.number), job.payload_bytes);
+  }
+  put_outcome(turn, job);
+  chapters_.ended(job);
+  change(turn, job);
+}
+
+void Journal::put_outcome(Turn& turn, Job& job) {
+  if (job.result_apart()) put_pieces(turn, keys::result(job.number), job.result);
+  job.erred = job.erred || !job.error.empty() || !job.errors.empty() || !job.traceback.empty();
+  if (!job.erred) return;
+  entry_.clear();
+  encode_errors(entry_, job);
+  record::put(closing_, keys::errors(job.number), kRecordVersion, entry_);
+}
+
+void Journal::put_standing(Turn& turn, const Job& job) {
+  turn.batch(job.level);
+  Bytes& row = standings_[chapter_of(job.number)];
+  const auto before = row.size();
+  if (row.empty()) {
+    wire::Writer(row).boolean(chapters_.add_rows(chapter_of(job.number), 1));
+    standing_bytes_ += kRowOverhead;
+  }
+  entry_.clear();
+  encode_standing(entry_, job, job.result_apart() ? BytesView{} : job.result);
+  append_entry(row, job.number, entry_);
+  standing_bytes_ += row.size() - before;
+}
+
+void Journal::put_contents(Turn& turn) {
+  if (contents_.empty()) return;
+  WriteBatch& batch = ahead(turn, contents_.size() + ids_.bytes());
+  record::put(batch, keys::contents(first_), kRecordVersion, contents_);
+  batch.append(ids_);
+  contents_.clear();
+  ids_.clear();
+}
+
+void Journal::put_lane(Turn& turn, LaneNumber lane, std::string_view topic, std::uint8_t priority) {
+  Bytes body;
+  wire::Writer(body).text(topic).u64(priority);
+  record::put(ahead(turn, body.size()), keys::lane(lane), kRecordVersion, body);
+}
+
+void Journal::erase_lane(Turn& turn, LaneNumber lane) { ahead(turn, 0).erase(keys::lane(lane)); }
+
+void Journal::cut(Turn& turn) {
+  if (standing_bytes_ + closing_.bytes() >= kCollectedBytes) flush(turn);
+}
+
+void Journal::flush(Turn& turn) {
+  put_contents(turn);
+  const auto serial = numbers_.take(turn, Numbering::kRows);
+  written_ = clock_.read(turn);
+  entry_.clear();
+  wire::Writer(entry_)
+      .u64(numbers_.next(Numbering::kJobs))
+      .i64(written_.time.count())
+      .time(written_.wall);
+  WriteBatch& batch = ahead(turn, standing_bytes_ + closing_.bytes() + entry_.size());
+  record::put(batch, head_key(), kRecordVersion, entry_);
+  for (const auto& [chapter, row] : standings_) {
+    record::put(batch, keys::standings({chapter, serial}), kRecordVersion, row);
+  }
+  batch.append(closing_);
+  standings_.clear();
+  standing_bytes_ = 0;
+  closing_.clear();
+}
+
+void Journal::end_turn(Turn& turn) {
+  if (!standings_.empty() || clock_.jumped_since(written_, turn)) flush(turn);
+  chapters_.fold_some(turn, time(turn));
+}
+
+}  // namespace headrace::job

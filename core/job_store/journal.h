@@ -1,0 +1,81 @@
+// Journal: writes what becomes of stored jobs, and finds it again when the store is opened.
+//
+// A standing is what makes a job, or a change of it, count. Those of a turn are collected and written
+// together by flush(). Whatever is large (contents, payloads, results) goes ahead, in earlier batches if need
+// be, and means nothing without them: so no batch is above limits::kCommitBytes, and yet an add of any size
+// is all or none. What a crash has left of such rows, sweep() erases.
+//
+// One thread; nothing blocks but open() and sweep(), and nothing is read in order to write.
+#pragma once
+
+#include <functional>
+#include <map>
+
+#include "core/job_store/chapter_index.h"
+#include "core/job_store/numbering.h"
+#include "core/store/keys.h"
+
+namespace headrace::job {
+
+class Journal final {
+ public:
+  explicit Journal(Retention retention) : chapters_(retention) {}
+
+  // Hears what the store holds: all lanes, then the unfinished jobs by their numbers.
+  struct Found {
+    std::function<void(LaneNumber, std::string_view topic, std::uint8_t priority)> lane;
+    std::function<void(const Standing&)> job;
+  };
+  // Once, first. Jobs in damaged rows are told and passed over. kStore.
+  Result<void> open(Turn& turn, const Snapshot& snapshot, const NodeId& node, const Found& found);
+  // `running`: the jobs that have a dispatch.
+  Result<void> sweep(Turn& turn, const Snapshot& snapshot,
+                     const std::vector<std::uint64_t>& running) const;
+
+  // Numbers ascend. All that is added between two calls of cut() or flush() is there together, or not at all.
+  void add(Turn& turn, Job& job);
+  // It stands otherwise, and has not ended.
+  void change(Turn& turn, const Job& job);
+  // Likewise, with new errors.
+  void failed(Turn& turn, Job& job);
+  void end(Turn& turn, Job& job);
+  // Together with the standings that are being collected.
+  void erase(BytesView key) { closing_.erase(key); }
+
+  static void put_lane(Turn& turn, LaneNumber lane, std::string_view topic, std::uint8_t priority);
+  // After the flush() of its last job's end.
+  static void erase_lane(Turn& turn, LaneNumber lane);
+
+  // Here a batch may end.
+  void cut(Turn& turn);
+  void flush(Turn& turn);
+  void end_turn(Turn& turn);
+  MonoTime next_timer(const Now& now) const { return chapters_.next_timer(now.mono, time(now)); }
+
+  StoreTime time(const Now& now) const { return clock_.at(now.mono); }
+  Numbering& numbers() { return numbers_; }
+  const Numbering& numbers() const { return numbers_; }
+  const ChapterIndex& chapters() const { return chapters_; }
+
+ private:
+  Result<void> read_chapters(Turn& turn, const Snapshot& snapshot, const Found& found);
+  void put_standing(Turn& turn, const Job& job);
+  void put_outcome(Turn& turn, Job& job);
+  void put_contents(Turn& turn);
+
+  Numbering numbers_;
+  StoreClock clock_;
+  ChapterIndex chapters_;
+  std::uint64_t whole_below_ = 0;  // rows of job numbers from here on have no standings yet
+  StoreClock::Reading written_;
+
+  std::uint64_t first_ = 0;  // job of contents_
+  Bytes contents_;
+  WriteBatch ids_;                            // of these
+  std::map<std::uint64_t, Bytes> standings_;  // by chapter
+  std::size_t standing_bytes_ = 0;
+  WriteBatch closing_;
+  Bytes entry_;
+};
+
+}  // namespace headrace::job

@@ -1,0 +1,73 @@
+#include "core/job_store/numbering.h"
+
+#include <algorithm>
+
+#include "core/job_store/record.h"
+#include "core/job_store/rows.h"
+
+namespace headrace::job {
+namespace {
+
+constexpr std::uint64_t kViews = 1 << 30;  // lists of numbers use two bits for themselves
+
+// The highest one, by the table of views and by the counter of format 1.
+Result<std::uint64_t> last_view(const Snapshot& snapshot) {
+  const auto counter = read_body(snapshot, keys::format1::job_numbers());
+  if (!counter) return fail(counter.error());
+  const std::uint64_t before = *counter ? wire::Reader(**counter).u64() >> Numbering::kBits : 0;
+  const auto cursor = snapshot.cursor();
+  cursor->seek_before(keys::view(UINT64_MAX));
+  if (auto status = cursor->status(); !status) return fail(status.error());
+  return std::max(before, cursor->valid() ? keys::parse_view(cursor->key()).value_or(0) : 0);
+}
+
+}  // namespace
+
+Result<void> Numbering::open(Turn& turn, const Snapshot& snapshot, const NodeId& node) {
+  const auto id = read_body(snapshot, keys::meta("store"));
+  if (!id) return fail(id.error());
+  if (*id && (*id)->size() != sizeof store_) return damaged("the id of the store");
+  store_ = StoreId::from_raw(*id ? **id : node.raw());
+  if (!*id)
+    record::put(turn.batch(Level::kDisk), keys::meta("store"), kRecordVersion, store_.raw());
+  const auto last = last_view(snapshot);
+  if (!last) return fail(last.error());
+  if (*last >= kViews / 2) {
+    return fail(Code::kStore, "the store has used up its numbers: it is a copy of some 500 copies");
+  }
+  view_ = *last + 1;
+  next_.fill(view_ << kBits);
+  claim(turn, view_);
+  return {};
+}
+
+void Numbering::claim(Turn& turn, std::uint64_t view) {
+  claimed_ = view;
+  put_number(turn.batch(Level::kDisk), keys::view(view), turn.commit());
+}
+
+std::uint64_t Numbering::take(Turn& turn, Of what) {
+  // Who uses up a view goes on in the next, which is on disk hours before.
+  const auto ahead = (next_[what] + (1ULL << (kBits - 1))) >> kBits;
+  if (ahead > claimed_) claim(turn, ahead);
+  return next_[what]++;
+}
+
+Result<void> renumber_copy(Store& copy) {
+  constexpr std::uint64_t kFarAhead = 1 << 20;  // more often than the original will be opened
+  const auto snapshot = copy.snapshot();
+  if (!snapshot) return fail(snapshot.error());
+  const auto last = last_view(**snapshot);
+  if (!last) return fail(last.error());
+  const auto counter = (*snapshot)->get(keys::format1::job_numbers());
+  if (!counter) return fail(counter.error());
+  WriteBatch batch;
+  if (*counter) {  // the program that wrote it may be the one to open it
+    put_number(batch, keys::format1::job_numbers(), (*last + kFarAhead) << Numbering::kBits);
+  } else {
+    put_number(batch, keys::view(*last + kFarAhead), 0);
+  }
+  return copy.write(batch, true);
+}
+
+}  // namespace headrace::job

@@ -1,0 +1,157 @@
+#include "core/job_store/record.h"
+
+#include <algorithm>
+
+#include "core/wire/codec.h"
+#include "headrace/limits.h"
+
+namespace headrace::job {
+namespace {
+
+// What a standing has: one of a job that only waits takes three numbers.
+enum Has : unsigned {
+  kForeignId = 1,
+  kDue = 2,
+  kDispatch = 4,
+  kPast = 8,
+  kConsumer = 16,
+  kEnd = 32,
+  kErrors = 64,
+  kIdOnly = 128,
+};
+
+unsigned parts_of(const Standing& job) {
+  const auto bit = [](bool set, Has has) { return set ? has : 0U; };
+  const bool past = job.attempts != 0 || job.deliveries != 0 || job.answered != wire::Token{} ||
+                    job.stamp != StoreTime{};
+  return bit(job.foreign_id, kForeignId) | bit(job.due.has_value(), kDue) |
+         bit(job.dispatch.has_value(), kDispatch) | bit(past, kPast) |
+         bit(job.consumer.has_value(), kConsumer) | bit(is_terminal(job.state), kEnd) |
+         bit(job.erred, kErrors) | bit(job.purged, kIdOnly);
+}
+
+}  // namespace
+
+std::size_t Job::memory() const {
+  auto bytes = sizeof(Job) + 64 + topic.size() + params.size() + payload.size() + result.size() +
+               error.size() + traceback.size();
+  for (const auto& text : errors) bytes += sizeof(std::string) + text.size();
+  return bytes;
+}
+
+void encode_standing(Bytes& bytes, const Standing& job, BytesView tail) {
+  wire::Writer out(bytes);
+  const auto has = parts_of(job);
+  out.u64(has).u64(job.lane).u64(job.row);
+  if (job.due) out.time(*job.due);
+  if (const auto& to = job.dispatch) {
+    out.array(7).u64(to->token.life).u64(to->token.number).id(to->consumer);
+    out.u64(to->consumer_incarnation)
+        .u64(to->consumer_number)
+        .u64(to->deliveries)
+        .time(to->started);
+  }
+  if ((has & kPast) != 0) {
+    out.u64(job.attempts).u64(job.deliveries).u64(job.answered.life).u64(job.answered.number);
+    out.i64(job.stamp.count());
+  }
+  if (job.consumer) out.id(*job.consumer).time(job.started.value_or(WallTime{}));
+  if ((has & kEnd) != 0) {
+    out.u64(static_cast<std::uint64_t>(job.state)).time(job.finished.value_or(WallTime{}));
+    out.u64(job.payload_bytes).u64(job.result_bytes).bin(tail);
+  }
+}
+
+Dispatch decode_dispatch(wire::Reader& in) {
+  if (in.array(7) != 7) in.fail();
+  return {{in.u64(), in.u64()}, in.id<NodeId>(), in.u64(), in.u32(), in.u32(), in.time()};
+}
+
+bool decode_standing(BytesView body, Standing& job, BytesView& tail) {
+  wire::Reader in(body);
+  const auto has = in.u64();
+  job.foreign_id = (has & kForeignId) != 0;
+  job.erred = (has & kErrors) != 0;
+  job.purged = (has & kIdOnly) != 0;
+  job.lane = in.u32();
+  job.row = static_cast<std::uint8_t>(in.u64(UINT8_MAX));
+  if ((has & kDue) != 0) job.due = in.time();
+  if ((has & kDispatch) != 0) job.dispatch = decode_dispatch(in);
+  if ((has & kPast) != 0) {
+    job.attempts = in.u32();
+    job.deliveries = in.u32();
+    job.answered = {in.u64(), in.u64()};
+    job.stamp = StoreTime{in.i64()};
+  }
+  if ((has & kConsumer) != 0) {
+    job.consumer = in.id<NodeId>();
+    job.started = in.time();
+  }
+  tail = {};
+  if ((has & kEnd) != 0) {
+    job.state = static_cast<JobState>(in.u64(static_cast<std::uint64_t>(kLastJobState)));
+    job.finished = in.time();
+    job.payload_bytes = in.u64(limits::kJobPayloadBytes);
+    job.result_bytes = in.u64(limits::kResultBytes);
+    tail = in.bin(kResultInStanding);
+    if (!is_terminal(job.state)) in.fail();
+  }
+  return in.ok() && (!job.purged || tail.size() == sizeof(JobId));
+}
+
+void encode_contents(Bytes& bytes, const Job& job) {
+  wire::Writer out(bytes);
+  out.id(job.id).text(job.topic).text(job.queue == kDefaultQueue ? BytesView{} : job.queue);
+  out.u64(job.priority).u64(static_cast<std::uint64_t>(job.level)).u64(job.max_attempts);
+  out.time(job.added).bin(job.params).u64(job.payload_bytes);
+  out.bin(job.payload_apart() ? BytesView{} : job.payload);
+}
+
+bool decode_contents(BytesView body, Job& job) {
+  wire::Reader in(body);
+  job.id = in.id<JobId>();
+  job.topic = in.text(limits::kTopicBytes);
+  if (const auto queue = in.text(limits::kNameBytes); !queue.empty()) job.queue = queue;
+  job.priority = static_cast<std::uint8_t>(in.u64(9));
+  job.level = static_cast<Level>(in.u64(static_cast<std::uint64_t>(Level::kOs)));
+  job.max_attempts = in.u32();
+  job.added = in.time();
+  job.params = in.bin(limits::kParamsBytes);
+  job.payload_bytes = in.u64(limits::kJobPayloadBytes);
+  job.payload = in.bin(kPayloadInRow);
+  return in.ok();
+}
+
+std::optional<std::string_view> topic_in_contents(BytesView body) {
+  wire::Reader in(body);
+  in.id<JobId>();
+  const auto topic = in.text(limits::kTopicBytes);
+  return in.ok() ? std::optional(topic) : std::nullopt;
+}
+
+void encode_errors(Bytes& bytes, const Job& job) {
+  wire::Writer out(bytes);
+  out.bin(job.error).bin(job.traceback).array(job.errors.size());
+  for (const auto& error : job.errors) out.bin(error);
+}
+
+bool decode_errors(BytesView body, Job& job) {
+  wire::Reader in(body);
+  job.error = in.bin(limits::kErrorBytes);
+  job.traceback = in.bin(wire::kTracebackBytes);
+  for (auto left = in.array(limits::kErrorsKept); left > 0 && in.ok(); --left) {
+    job.errors.emplace_back(in.bin(limits::kErrorBytes));
+  }
+  return in.ok();
+}
+
+Millis backoff(unsigned failed, double unit) {
+  constexpr Millis kFirst{1000};
+  constexpr Millis kCap{600'000};
+  Millis pause = kFirst;
+  for (unsigned i = 1; i < failed && pause < kCap; ++i) pause *= 2;
+  pause = std::min(pause, kCap);
+  return Millis{static_cast<std::int64_t>(static_cast<double>(pause.count()) * (0.75 + unit / 2))};
+}
+
+}  // namespace headrace::job

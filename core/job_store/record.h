@@ -1,0 +1,111 @@
+// A job as its owner holds it, and its parts as they are stored. docs/STORE.md lists the fields.
+//
+// What a job is, its contents, is written once. Where it stands is written whole at each change, so the
+// newest standing says all. Both share their rows with those of other jobs (chapter.h).
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "core/job_store/store_clock.h"
+#include "core/wire/job.h"
+#include "headrace/ids.h"
+#include "headrace/job.h"
+
+namespace headrace::job {
+
+// Larger ones have rows of their own: so the history keeps little of payloads, and a look at a job reads
+// little of others' results.
+inline constexpr std::size_t kPayloadInRow = 512;
+inline constexpr std::size_t kResultInStanding = 256;
+inline constexpr std::size_t kPieceBytes = 1 << 20;  // of one such row
+
+inline constexpr std::uint8_t kRecordVersion = 1;
+inline constexpr std::string_view kDefaultQueue = "default";
+
+// Stands for a topic and a priority, as long as they have unfinished jobs.
+using LaneNumber = std::uint32_t;
+
+// The dispatch of an ACTIVE job.
+struct Dispatch {
+  wire::Token token;
+  NodeId consumer;
+  Incarnation consumer_incarnation = 0;
+  std::uint32_t consumer_number = 0;  // the handler at that node
+  std::uint32_t deliveries = 1;       // of the job, this one included
+  WallTime started{};
+};
+
+struct Standing {
+  std::uint64_t number = 0;
+  LaneNumber lane = 0;                 // until it has ended
+  std::uint8_t row = 0;                // of its contents: the slot of the first job there
+  JobState state = JobState::kQueued;  // until it has ended: `dispatch` and `due` tell more
+  bool foreign_id = false;             // made by a caller: has a row under keys::job_id
+  bool erred = false;                  // has a row under keys::errors
+  bool purged = false;                 // nothing is left of it but such an id
+  std::uint32_t attempts = 0;          // that failed
+  std::uint32_t deliveries = 0;        // before the current dispatch
+  std::optional<WallTime> due;         // waits until then
+  StoreTime stamp{};  // of its end; of a retry, for which `due` is only shown; else 0
+  std::optional<Dispatch> dispatch;
+  wire::Token answered;            // of the last completion that was accepted
+  std::optional<NodeId> consumer;  // who ran it last
+  std::optional<WallTime> started;
+  std::optional<WallTime> finished;
+  std::uint64_t payload_bytes = 0;  // in the standing once it has ended
+  std::uint64_t result_bytes = 0;
+
+  bool payload_apart() const { return payload_bytes > kPayloadInRow; }
+  bool result_apart() const { return result_bytes > kResultInStanding; }
+  // Whether its time is still to come.
+  bool delayed(WallTime wall, StoreTime time) const {
+    return due && (stamp != StoreTime{} ? stamp > time : *due > wall);
+  }
+};
+
+struct Job : Standing {
+  JobId id;
+  std::string topic;
+  std::string queue{kDefaultQueue};
+  std::uint8_t priority = 4;
+  Level level = Level::kDisk;
+  std::uint32_t max_attempts = 10;
+  WallTime added{};
+  Bytes params;
+  Bytes payload;  // empty if it lies apart and has not been read
+  Bytes result;   // likewise
+  std::string error;
+  std::string traceback;  // of `error`
+  std::vector<std::string> errors;
+
+  bool stored() const { return level != Level::kMemory; }
+  std::size_t memory() const;
+  // Thousands are under way, more than a processor's cache holds, and mostly in the order of their numbers: who
+  // sees to one has that fetched which is kWarmAhead further.
+  void warm() const {
+    for (std::size_t at = 0; at < sizeof *this; at += 64)
+      __builtin_prefetch(reinterpret_cast<const char*>(this) + at);
+  }
+};
+inline constexpr std::size_t kWarmAhead = 4;
+using JobPtr = std::shared_ptr<Job>;
+
+// `tail` follows the standing: a small result, or the id of a job that was purged.
+void encode_standing(Bytes& out, const Standing& standing, BytesView tail);
+void encode_contents(Bytes& out, const Job& job);
+void encode_errors(Bytes& out, const Job& job);
+// Each fills in its part, which must be as new; false if that is malformed.
+bool decode_standing(BytesView body, Standing& standing, BytesView& tail);
+bool decode_contents(BytesView body, Job& job);
+bool decode_errors(BytesView body, Job& job);
+std::optional<std::string_view> topic_in_contents(BytesView body);
+Dispatch decode_dispatch(wire::Reader& in);
+
+// The pause before attempt `failed` + 1: 1 s doubling to 10 min, a quarter either way by `unit` in [0, 1).
+Millis backoff(unsigned failed, double unit);
+
+}  // namespace headrace::job

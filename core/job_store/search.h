@@ -1,0 +1,24 @@
+// Looking through all stored jobs, page by page: each is one read of the slow class, bounded in chapters and
+// bytes, so that searches and folds take turns and a node that closes waits for none.
+//
+// Each job is told once, as it stood at some time between the question and the answer.
+#pragma once
+
+#include <functional>
+#include <vector>
+
+#include "core/job_store/chapter_index.h"
+#include "core/job_store/info.h"
+
+namespace headrace::job {
+
+struct Search {
+  JobFilter filter;
+  std::size_t most_bytes = SIZE_MAX;  // of results and errors: kFull as soon as they are more
+  std::function<bool()> wanted;       // still
+  std::function<void(Turn&, Result<std::vector<JobInfo>>)> done;
+};
+
+void search(Turn& turn, const ChapterIndex& chapters, const Viewpoint& from, Search search);
+
+}  // namespace headrace::job

@@ -1,0 +1,115 @@
+// What waits, and in which order it comes: each part against a plain list.
+#include <algorithm>
+#include <deque>
+
+#include "tests/unit/job/owner_world.h"
+
+namespace headrace::job {
+
+TEST_CASE("A list of places gives back what it was given, whatever the steps between them") {
+  Random random(GENERATE(range(1U, 20U)));
+  PlaceList list;
+  std::deque<Place> plain;
+  std::uint64_t place = 1ULL << 58, step = 1;
+  for (int i = 0; i < 3000; ++i) {
+    if (random.chance(0.2)) step = random.below(1ULL << random.below(40));
+    if (plain.empty() || random.chance(i % 1000 < 500 ? 0.7 : 0.3)) {
+      place += step;
+      list.push(
+          plain.emplace_back(Place{place, place - (random.chance(0.1) ? random.below(place) : 0)}));
+    } else {
+      REQUIRE(list.front() == plain.front());
+      REQUIRE(list.pop() == plain.front());
+      random.chance(0.1) ? list.put_back(plain.front()) : plain.pop_front();
+    }
+    REQUIRE(list.size() == plain.size());
+  }
+}
+
+TEST_CASE("Jobs that were added in a row take no memory while they wait") {
+  PlaceList list;
+  for (std::uint64_t job = 10; job < 1'000'000; job += 10) list.push({job, job});
+  CHECK(list.packed_bytes() < 100);
+}
+
+TEST_CASE("Each feed has the jobs of its pattern by priority and age, whenever it was opened") {
+  Random random(GENERATE(range(1U, 10U)));
+  const std::vector<std::string> topics{"a", "a.b", "a.c", "a.b.c", "d.b"};
+  const std::vector<std::string> patterns{"*", "a", "a.*", "a.>", "*.b", "a.b"};
+  Queues queues({});
+  std::map<std::pair<int, std::uint64_t>, std::string> plain;
+  for (std::uint64_t job = 1; job < 600; ++job) {
+    const auto priority = static_cast<std::uint8_t>(random.below(3));
+    const auto& topic = plain[{-priority, job}] = topics[random.below(topics.size())];
+    queues.push(queues.admit(topic, priority), {job, job});
+    Feed& feed = queues.open_feed(0, *TopicPattern::parse(patterns[random.below(patterns.size())]));
+    std::vector<std::uint64_t> expected;
+    for (const auto& [order, its] : plain) {
+      if (feed.topics.matches(its)) expected.push_back(order.second);
+    }
+    REQUIRE(queues.upcoming(feed, 1000) == expected);
+    REQUIRE(feed.offered == expected.size());
+    if (!expected.empty() && random.chance(0.8)) {
+      Lane& lane = *feed.ready.begin()->second;
+      REQUIRE(queues.start(lane).job == expected.front());
+      plain.erase({-lane.priority, expected.front()});
+    }
+    if (random.chance(0.2)) queues.close_feed(feed);
+  }
+}
+
+TEST_CASE("Of parked jobs only those are looked up whose time is near") {
+  DelayedSet delayed(0);
+  for (unsigned job = 0; job < kChapterJobs; ++job)
+    delayed.park(job, std::chrono::hours{job * 37 % kChapterJobs});
+  for (unsigned hour = 0; hour < kChapterJobs; ++hour) {
+    const auto jobs = delayed.unpark(std::chrono::hours{hour});
+    REQUIRE(jobs.size() == 1);
+    REQUIRE(jobs[0] * 37 % kChapterJobs == hour);
+  }
+}
+
+namespace {
+
+class OneOfEachTopic final : public QueuePolicy {
+ public:
+  std::uint64_t may_start(const LaneView& lane) const override { return lane.running == 0 ? 1 : 0; }
+  Rank rank(const LaneView&, const Place& job) const override { return {0, job}; }
+};
+
+}  // namespace
+
+TEST_CASE("Each queue goes by its own policy, and all together keep to a consumer's mark") {
+  OwnerWorld w(
+      {},
+      {.queues = {{"single", *TopicPattern::parse("one.>"), std::make_shared<OneOfEachTopic>()}}});
+  auto& consumer = w.consumer(2, "*", {5, 4});
+  const auto single = w.add_many(std::vector(3, spec("one.a")));
+  REQUIRE(consumer.held.size() == 1);
+  CHECK(consumer.job().item.window.queue == "single");
+  CHECK(w.info(single[2])->queue == "single");
+  CHECK(w.info(w.add_many(std::vector(20, spec())).back())->queue == "default");
+  CHECK(consumer.held.size() == 5);
+  for (int i = 0; i < 23; ++i) {
+    REQUIRE(consumer.held.size() <= 5);
+    REQUIRE(std::ranges::count(consumer.held, "one.a",
+                               [](const auto& job) { return job.item.topic; }) <= 1);
+    w.finish(consumer);
+  }
+  CHECK(w.stored(JobState::kSucceeded) == 23);
+}
+
+TEST_CASE("A job that has been delayed joins the end of its lane") {
+  OwnerWorld w;
+  auto& consumer = w.consumer(2, "*", {1, 0});
+  const auto ids = w.add_many(std::vector(3, spec()));
+  w.finish(consumer, 0, JobEnd::Kind::kFail, "no", Millis{0});
+  w.advance(Millis{100});
+  const auto later = w.add(spec());
+  for (const auto& id : {ids[1], ids[2], ids[0], later}) {
+    CHECK(consumer.job().item.id == id);
+    w.finish(consumer);
+  }
+}
+
+}  // namespace headrace::job
