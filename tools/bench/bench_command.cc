@@ -6,6 +6,7 @@
 #include <nlohmann/json.hpp>
 
 #include "core/base/utf8.h"
+#include "tools/bench/backlog.h"
 #include "tools/bench/bench_report.h"
 #include "tools/bench/compare.h"
 #include "tools/bench/events.h"
@@ -16,6 +17,7 @@
 #include "tools/bench/limits.h"
 #include "tools/bench/mesh.h"
 #include "tools/bench/stall.h"
+#include "tools/bench/turns.h"
 #include "tools/cli/options.h"
 
 namespace headrace::bench {
@@ -237,6 +239,41 @@ int run_jobs(const cli::Arguments& arguments) {
   return finish(options, reader, checked(given), measure_jobs);
 }
 
+int run_backlog(const cli::Arguments& arguments) {
+  Options options("bench backlog", "[OPTION...]",
+                  "How soon a store with many waiting jobs is open, and how they are worked off.");
+  BacklogOptions given;
+  add_number(options, "size", 100, "bytes of a payload");
+  add_number(options, "count", static_cast<Number>(given.count), "jobs that wait");
+  add_number(options, "topics", given.topics, "that they have, by chance");
+  options.add()("find", "look through all of them again and again, with pauses");
+  add_directory(options);
+  if (const auto code = options.parse(arguments)) return *code;
+  Reader reader(options);
+  reader.number("size", given.size);
+  reader.number("count", given.count);
+  reader.number("topics", given.topics);
+  given.find = options.has("find");
+  given.directory = options.text("dir");
+  return finish(options, reader, checked(given), measure_backlog);
+}
+
+int run_turns(const cli::Arguments& arguments) {
+  Options options("bench turns", "[OPTION...]", "What many topics and consumers cost an owner of jobs.");
+  TurnsOptions given;
+  add_number(options, "topics", given.topics, "each with a job that waits for tomorrow");
+  add_number(options, "patterns", given.patterns, "that share the topics out");
+  add_number(options, "consumers", given.consumers, "that share the patterns out");
+  add_directory(options);
+  if (const auto code = options.parse(arguments)) return *code;
+  Reader reader(options);
+  reader.number("topics", given.topics);
+  reader.number("patterns", given.patterns);
+  reader.number("consumers", given.consumers);
+  given.directory = options.text("dir");
+  return finish(options, reader, checked(given), measure_turns);
+}
+
 int run_idle(const cli::Arguments& arguments) {
   Options options("bench idle", "[OPTION...]",
                   "What a node with a store, one peer and nothing to do takes of the machine.");
@@ -303,6 +340,8 @@ const std::vector<cli::Command>& benches() {
       {"events", "events a second", run_events},
       {"latency", "an event there and back", run_latency},
       {"jobs", "durable jobs a second, and the time to their start", run_jobs},
+      {"backlog", "what many waiting jobs cost", run_backlog},
+      {"turns", "what many topics and consumers of jobs cost", run_turns},
       {"idle", "memory and CPU of a node with nothing to do", run_idle},
       {"mesh", "what it costs that many nodes know each other", run_mesh},
       {"compare", "Headrace beside what the parts could do", run_compare}};

@@ -4,6 +4,7 @@
 #include <thread>
 
 #include "headrace/limits.h"
+#include "tools/bench/in_range.h"
 #include "tools/bench/jobs_roles.h"
 #include "tools/bench/scratch.h"
 #include "tools/bench/stats.h"
@@ -231,13 +232,6 @@ Result<void> Phases::keep_pace(Producer& producer, std::uint64_t most) {
   times_->ended_ns = now_ns();
   auto finished = pipeline.finish();
   return state ? finished : state;
-}
-
-template <typename T>
-Result<void> in_range(const char* what, T value, std::uint64_t low, std::uint64_t high) {
-  if (value >= low && value <= high) return {};
-  return fail(Code::kInvalid, std::string(what) + " " + std::to_string(value) + ": give " +
-                                  std::to_string(low) + " to " + std::to_string(high));
 }
 
 }  // namespace

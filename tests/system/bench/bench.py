@@ -150,6 +150,20 @@ def jobs_standing():
     in_scratch(check)
 
 
+def backlog():
+    def check(folder):
+        report = measure("backlog", "--count", "3000", "--topics", "500", "--dir", folder)
+        expect(report, {"count": 3000, "topics": 500}, ["adds_per_s", "open_s", "rss_mb", "runs_per_s"])
+    in_scratch(check)
+
+
+def turns():
+    def check(folder):
+        report = measure("turns", "--topics", "20", "--patterns", "2", "--consumers", "3", "--dir", folder)
+        expect(report, {"topics": 20, "consumers": 3}, ["one_job_turn_p99_us", "handed_out_us", "trip_p50_us"])
+    in_scratch(check)
+
+
 def idle():
     def check(folder):
         report = measure("idle", "--seconds", "0.5", "--dir", folder)
@@ -240,5 +254,5 @@ def bad_input():
 
 CHECKS = {check.__name__: check
           for check in (limits, events, stall, stall_in_the_background, killed, latency, jobs, jobs_by_client,
-                        jobs_standing, idle, mesh, mesh_restart, compare, table, bad_input)}
+                        jobs_standing, backlog, turns, idle, mesh, mesh_restart, compare, table, bad_input)}
 CHECKS[sys.argv[2]]()

@@ -1,0 +1,37 @@
+// What a backlog costs: jobs at random topics are laid down, then a new process opens the store, and a
+// consumer in another works them off.
+//
+// Blocks until it is over; writes only below `directory` and leaves nothing there. Call from a process that
+// has no threads (see Crew).
+#pragma once
+
+#include <cstdint>
+#include <filesystem>
+#include <nlohmann/json_fwd.hpp>
+#include <optional>
+
+#include "tools/bench/process.h"
+
+namespace headrace::bench {
+
+struct BacklogOptions {
+  std::size_t size = 100;  // bytes of a payload
+  std::uint64_t count = 1'000'000;
+  std::uint32_t topics = 10;
+  bool find = false;  // in every other slice of the time, finds look through all jobs
+  std::filesystem::path directory{"/var/tmp"};
+};
+
+struct BacklogResult {
+  double adds_per_s = 0;
+  double open_s = 0;
+  double rss_open_mb = 0, rss_mb = 0;  // of the owner: when it was open, and the most
+  double runs_per_s = 0;               // without a find
+  std::optional<double> runs_beside_find_per_s, find_s;
+};
+
+Result<BacklogOptions> checked(BacklogOptions options);
+Result<BacklogResult> measure_backlog(const BacklogOptions& options, const Progress& progress);
+nlohmann::json to_json(const BacklogOptions& options, const BacklogResult& result);
+
+}  // namespace headrace::bench
