@@ -10,3 +10,12 @@ foreach(check churn stale told full_disk damaged_log damaged_table)
   set_tests_properties(fault_${check} PROPERTIES LABELS fault TIMEOUT 180 SKIP_RETURN_CODE 77
                        ENVIRONMENT HEADRACE_BIN=${PROJECT_BINARY_DIR}/bin)
 endforeach()
+
+if(NOT HEADRACE_SANITIZE)
+  enable_language(C)
+  add_library(fault_shim MODULE shim.c)
+  add_test(NAME fault_owner COMMAND ${PROJECT_SOURCE_DIR}/tests/python/run tests/fault/test_owner.py
+           WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
+  set_tests_properties(fault_owner PROPERTIES LABELS fault TIMEOUT 600 SKIP_RETURN_CODE 77
+                       ENVIRONMENT HEADRACE_SHIM=$<TARGET_FILE:fault_shim>)
+endif()

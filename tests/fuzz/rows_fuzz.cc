@@ -1,0 +1,55 @@
+// Any bytes as the rows of jobs, in both formats, with a checksum that is right: they are read or refused.
+#include "core/base/check.h"
+#include "core/job_store/fold.h"
+#include "core/job_store/info.h"
+#include "core/job_store/rows.h"
+#include "core/job_store/upgrade.h"
+#include "core/store/memory_store.h"
+
+namespace headrace::job {
+namespace {
+
+std::vector<Bytes> read_first_chapter(Store& store) {
+  const auto snapshot = store.snapshot().value();
+  JobReader reader(*snapshot);
+  std::vector<Bytes> standings;
+  reader.chapter(0).each([&](const Standing& standing, BytesView tail) {
+    encode_standing(standings.emplace_back(), standing, tail);
+    if (const auto job = reader.job(standing.number); job && *job) to_info(**job, {});
+  });
+  return standings;
+}
+
+// The first byte says how many of the others are standings; the rest is each other kind of row.
+void try_rows(BytesView bytes) {
+  const auto split = std::min<std::size_t>(static_cast<std::uint8_t>(bytes[0]), bytes.size() - 1);
+  const auto rest = bytes.substr(1 + split);
+  MemoryStore store;
+  WriteBatch batch;
+  if (split > 0) {
+    record::put(batch, keys::standings({0, 1}), 1, bytes.substr(1, split));
+    for (const auto& key : {keys::contents(0), keys::errors(1)}) record::put(batch, key, 1, rest);
+  } else {
+    put_number(batch, keys::format1::job_numbers(), 2);
+    for (const auto space : {keys::format1::kJob, keys::format1::kActive})
+      record::put(batch, keys::Key(space).u64(1), 1, rest);
+  }
+  HEADRACE_CHECK(store.write(batch, true));
+  HEADRACE_CHECK(upgrade(store, {}, {}, [](const auto&) {}));
+  const auto before = read_first_chapter(store);
+  const auto snapshot = store.snapshot().value();
+  JobReader reader(*snapshot);
+  static_cast<void>(fold(reader, 0, kNoStamps));
+  if (const auto folded = fold(reader, 0, {StoreTime::min(), StoreTime::min(), StoreTime::min()})) {
+    HEADRACE_CHECK(store.write(folded->batch, true));
+    HEADRACE_CHECK(read_first_chapter(store) == before);
+  }
+}
+
+}  // namespace
+}  // namespace headrace::job
+
+extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
+  if (size > 0) headrace::job::try_rows({reinterpret_cast<const char*>(data), size});
+  return 0;
+}
