@@ -321,7 +321,9 @@ void JobIntake::send_next_large(Turn& turn, const NodeId& to) {
 
 void JobIntake::on_round_trip(const NodeId& node, Nanos took) {
   if (!owners_.contains(node)) return;
-  for (auto& [number, consumer] : consumers_) consumer.automatic.on_round_trip(took);
+  for (auto& [number, consumer] : consumers_) {
+    if (!consumer.window.idle()) consumer.automatic.on_round_trip(took);  // else each ping could end the rest
+  }
 }
 
 void JobIntake::on_dead(const NodeId& node) {
