@@ -172,7 +172,7 @@ def test_nodes_of_the_last_release_and_of_today_work_together(elsewhere, tmp_pat
     ]
     for name, node in {"old": old, "new": new}.items():
         node.do(f"node.consume('{name}', lambda job: len(job.payload))")
-        node.do(f"node.on('ask.{name}', lambda event: event.reply(payload=b'{name}'))")
+        node.do(f"node.register('ask.{name}', lambda event: event.reply(payload=b'{name}'))")
     sizes = [0, 600, 5000, 3_000_000]
     for node in (old, new, *guests):
         for name in ("old", "new"):
