@@ -87,8 +87,6 @@ class Membership final {
   std::vector<MemberOutput> take_outputs();
   // What this node's wall time is ahead of the time of inputs. Acks tell it from then on.
   void set_clock(Nanos ahead) { shared_.clock = ahead; }
-  // Of the newest ping that was answered, once.
-  std::optional<Prober::RoundTrip> take_round_trip() { return prober_.take_round_trip(); }
 
   // True once this node knows every member that its seeds know, with their adverts; without seeds
   // at once. Does not wait for a seed that was tried and gave no answer while another one did, nor

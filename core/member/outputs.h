@@ -1,6 +1,7 @@
 // What a Membership asks of its owner, in the order in which it came about.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <variant>
 
@@ -57,11 +58,18 @@ struct IncarnationSeen {
   Incarnation seen = 0;
 };
 
+// The newest ping was answered. Nothing in the protocol uses it.
+struct RoundTrip {
+  NodeId member;
+  Nanos took{};
+  std::optional<WallTime> clock{};  // the member's, when it answered
+};
+
 struct MemberNote {
   std::string text;
 };
 
 using MemberOutput = std::variant<SendMember, MemberChanged, MemberRestarted, MemberMoved,
-                                  AdvertChanged, IncarnationSeen, MemberNote>;
+                                  AdvertChanged, IncarnationSeen, RoundTrip, MemberNote>;
 
 }  // namespace headrace

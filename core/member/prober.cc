@@ -187,7 +187,7 @@ void Prober::succeed(std::map<std::uint64_t, Probe>::iterator at) {
 
 void Prober::answered(NodeId from, std::uint64_t seq, std::optional<WallTime> clock) {
   if (seq == newest_.seq && from == newest_.target) {
-    measured_ = RoundTrip{from, shared_.now - newest_.sent_at, clock};
+    shared_.outputs.emplace_back(RoundTrip{from, shared_.now - newest_.sent_at, clock});
   }
   const auto relayed = relays_.find(seq);
   if (relayed != relays_.end()) {

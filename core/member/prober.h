@@ -38,13 +38,6 @@ class Prober final {
   void check_indirectly(NodeId id);
 
   void answered(NodeId from, std::uint64_t seq, std::optional<WallTime> clock = {});
-  struct RoundTrip {
-    NodeId member;
-    Nanos took{};
-    std::optional<WallTime> clock{};  // the member's, when it answered
-  };
-  // Of the newest ping, once its ack came. Nothing in the protocol uses it.
-  std::optional<RoundTrip> take_round_trip() { return std::exchange(measured_, {}); }
   // A sign of life other than an ack. True if it answers a probe.
   bool heard(NodeId id);
   void nacked(std::uint64_t seq);
@@ -95,7 +88,6 @@ class Prober final {
     NodeId target;
     MonoTime sent_at{};
   } newest_;
-  std::optional<RoundTrip> measured_;
   std::map<NodeId, wire::Update> waiting_;  // checks beyond what runs at a time
   std::map<std::uint64_t, Relay> relays_;
 };

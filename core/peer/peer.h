@@ -145,7 +145,6 @@ class Peer final {
   void resume(const Now& now);
 
   // peer_members.cc
-  void take_ping_figures(const Now& now);
   Now by_clock_of(const NodeId& node, const Now& now) const;
   void follow_membership(const Now& now);
   void follow(const Now& now, SendMember& send);

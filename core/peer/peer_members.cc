@@ -9,13 +9,6 @@
 
 namespace headrace {
 
-void Peer::take_ping_figures(const Now& now) {
-  const auto trip = membership_.take_round_trip();
-  if (!trip) return;
-  pings_[trip->member].answered(now.mono, trip->took, trip->clock, now.wall);
-  intake_.on_round_trip(trip->member, trip->took);
-}
-
 // Only who has stood still must know how old the mail is.
 Now Peer::by_clock_of(const NodeId& node, const Now& now) const {
   constexpr std::chrono::seconds kCatchUp{5};
@@ -25,7 +18,6 @@ Now Peer::by_clock_of(const NodeId& node, const Now& now) const {
 }
 
 void Peer::follow_membership(const Now& now) {
-  take_ping_figures(now);
   for (auto& output : membership_.take_outputs()) {
     if (auto* mail = std::get_if<SendMember>(&output)) {
       follow(now, *mail);
@@ -42,6 +34,9 @@ void Peer::follow_membership(const Now& now) {
       follow(now, *advert);
     } else if (const auto* seen = std::get_if<IncarnationSeen>(&output)) {
       turn_.act(IncarnationNeeded{seen->seen});
+    } else if (const auto* trip = std::get_if<RoundTrip>(&output)) {
+      pings_[trip->member].answered(now.mono, trip->took, trip->clock, now.wall);
+      intake_.on_round_trip(trip->member, trip->took);
     } else if (auto* text = std::get_if<MemberNote>(&output)) {
       turn_.note(std::move(text->text));
     }
