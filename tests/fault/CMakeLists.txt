@@ -18,4 +18,7 @@ if(NOT HEADRACE_SANITIZE)
            WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
   set_tests_properties(fault_owner PROPERTIES LABELS fault TIMEOUT 600 SKIP_RETURN_CODE 77
                        ENVIRONMENT HEADRACE_SHIM=$<TARGET_FILE:fault_shim>)
+  add_test(NAME fault_workers COMMAND ${PROJECT_SOURCE_DIR}/tests/python/run tests/fault/test_workers.py
+           WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
+  set_tests_properties(fault_workers PROPERTIES LABELS fault TIMEOUT 600 SKIP_RETURN_CODE 77)
 endif()
