@@ -142,6 +142,8 @@ void Consumer::stop() {
 
 // --- Jobs
 
+Jobs::Jobs(std::weak_ptr<runtime::Runtime> runtime) : JobControl(runtime), runtime_(std::move(runtime)) {}
+
 Result<JobHandle> Jobs::add(JobSpec spec, Millis timeout) {
   const auto runtime = runtime_.lock();
   if (!runtime) return closed();
@@ -151,7 +153,7 @@ Result<JobHandle> Jobs::add(JobSpec spec, Millis timeout) {
   add.jobs.push_back(std::move(*job));
   const auto added = ask(*runtime, std::move(add), timeout);
   if (!added) return fail(added.error());
-  return JobHandle(runtime, added->ids.front(), added->level);
+  return JobHandle(runtime, added->ids.front(), added->level, added->existed(0));
 }
 
 Result<void> Jobs::add_async(JobSpec spec, std::function<void(Result<JobHandle>)> done) {
@@ -166,27 +168,14 @@ Result<void> Jobs::add_async(JobSpec spec, std::function<void(Result<JobHandle>)
 Result<std::vector<JobHandle>> Jobs::add_many(std::vector<JobSpec> specs, Millis timeout) {
   const auto runtime = runtime_.lock();
   if (!runtime) return closed();
-  if (specs.size() > limits::kAddMany) {
-    return fail(Code::kInvalid, std::to_string(specs.size()) + " jobs at once; at most " +
-                                    std::to_string(limits::kAddMany) + " are taken");
-  }
   std::vector<JobHandle> handles;
   if (specs.empty()) return handles;
-  call::AddJobs add;
-  add.jobs.reserve(specs.size());
-  for (auto& spec : specs) {
-    auto job = to_new_job(std::move(spec));
-    if (!job) {
-      return fail(job.error().code, "job " + std::to_string(add.jobs.size() + 1) +
-                                        " of the list: " + job.error().message);
-    }
-    add.repeat = add.repeat || job->id;
-    add.jobs.push_back(std::move(*job));
-  }
-  const auto added = ask(*runtime, std::move(add), timeout);
+  auto add = call::add_of(std::move(specs));
+  if (!add) return fail(add.error());
+  const auto added = ask(*runtime, std::move(*add), timeout);
   if (!added) return fail(added.error());
   handles.reserve(added->ids.size());
-  for (const auto& id : added->ids) handles.emplace_back(runtime, id, added->level);
+  for (const auto& id : added->ids) handles.emplace_back(runtime, id, added->level, added->existed(handles.size()));
   return handles;
 }
 
@@ -195,11 +184,12 @@ Result<JobInfo> Jobs::get(JobId id, Millis timeout) const {
   return runtime ? ask(*runtime, call::GetJob{id}, timeout) : closed();
 }
 
+Result<JobHandle> Jobs::handle(JobId id, Millis timeout) const {
+  return get(id, timeout).map([&](const JobInfo& job) { return JobHandle(runtime_.lock(), id, job.level); });
+}
+
 Result<std::vector<JobInfo>> Jobs::find(JobFilter filter, Millis timeout) const {
-  const auto runtime = runtime_.lock();
-  if (!runtime) return closed();
-  if (auto good = check_filter(filter); !good) return fail(good.error());
-  return ask(*runtime, call::FindJobs{std::move(filter)}, timeout);
+  return whole_list(search(filter, timeout));
 }
 
 // --- Node
@@ -350,6 +340,7 @@ std::vector<Member> Node::members() const {
   return runtime_->usable() ? runtime_->board().members() : std::vector<Member>();
 }
 Jobs& Node::jobs() { return *jobs_; }
+Queues Node::queues() const { return Queues(runtime_); }
 Settings& Node::settings() { return *settings_; }
 
 }  // namespace headrace

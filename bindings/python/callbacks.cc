@@ -55,6 +55,8 @@ JobOutcome failed(const py::object& exception, const Failure& failure) {
   if (py::isinstance(exception, outcome.attr("Cancel"))) {
     return JobOutcome::cancel(why_of(exception), failure.traceback);
   }
+  if (py::isinstance(exception, outcome.attr("GiveUp"))) return JobOutcome::give_up(why_of(exception), failure.traceback);
+  if (py::isinstance(exception, outcome.attr("HandBack"))) return JobOutcome::hand_back();
   if (py::isinstance(exception, outcome.attr("Retry"))) {
     return JobOutcome::fail(why_of(exception),
                             to_millis_or_none(exception.attr("after"), "Retry: after"),
@@ -93,13 +95,26 @@ JobOutcome succeeded(const py::object& result) {
   }
 }
 
+JobOutcome finish_with(const py::object& future, const DeferredJob& job) {
+  future.attr("add_done_callback")(py::cpp_function([job, forked = forks()](const py::object& done) {
+    if (forked != forks()) return;
+    const auto result = py::reinterpret_steal<py::object>(PyObject_CallObject(done.attr("result").ptr(), nullptr));
+    job.finish(result ? succeeded(result) : failed_now(job.job()));
+  }));
+  return JobOutcome::later();
+}
+
 JobOutcome run_job(const Kept& kept, RunningJob& job) {
   const auto function = py::reinterpret_borrow<py::object>(kept.get());
   if (!function) return JobOutcome::fail("the node is closed");
   const RunningJobObject object(job);
   const auto result =
       py::reinterpret_steal<py::object>(call_shielded(function.ptr(), object.get().ptr()));
-  return result ? succeeded(result) : failed_now(job);
+  if (!result) return failed_now(job);
+  auto outcome = succeeded(result);
+  const bool later = outcome.end().kind != JobEnd::Kind::kOk &&  // a future is no value
+                     py::isinstance(result, py::module_::import("concurrent.futures").attr("Future"));
+  return later ? finish_with(result, object.defer()) : outcome;
 }
 
 }  // namespace

@@ -50,6 +50,8 @@ void bind_handle(py::module_& module) {
           "level",
           [](const HandleObject& job) { return std::string(to_string(job.handle->level())); },
           "'disk', 'os' or 'memory': how safe it was when the add was acknowledged.")
+      .def_property_readonly("existed", [](const HandleObject& job) { return job.handle->existed(); },
+                             "It held the unique key already, and nothing was added.")
       .def("info", info_of, py::arg("timeout") = 5.0, "The job as its owner has it now.")
       .def("result", result_of, py::arg("timeout") = py::none(),
            "Waits for the job's end and returns its result. JobFailed tells the state it ended in "
@@ -62,6 +64,35 @@ void bind_handle(py::module_& module) {
         return "<headrace.JobHandle " + job.handle->id().hex() + " " +
                std::string(to_string(job.handle->level())) + ">";
       });
+}
+
+py::object shown_as(const std::string& text) { return text.empty() ? py::object(py::none()) : from_text(text); }
+py::object shown_as(const ParamSet& params) { return from_params(params); }
+py::object shown_as(WallTime time) { return from_time(time); }
+
+template <typename Tag>
+py::object shown_as(const Id128<Tag>& id) {
+  return from_text(id.hex());
+}
+
+py::object shown_as(const std::vector<std::string>& texts) {
+  py::list list;
+  for (const auto& text : texts) list.append(from_text(text));
+  return list;
+}
+
+py::object shown_as(const JobProgress& at) {
+  return reports().attr("Progress")(at.done, at.total > 0 ? py::cast(at.total) : py::none(), time_or_none(at.eta));
+}
+
+template <typename T>
+py::object shown_as(const std::optional<T>& value) {
+  return value ? shown_as(*value) : py::none();
+}
+
+template <auto kField>
+py::object field(const JobInfo& job) {
+  return shown_as(job.*kField);
 }
 
 }  // namespace
@@ -108,12 +139,26 @@ void bind_job_info(py::module_& module) {
           "result",
           [](const JobInfo& job) { return job.result ? from_value(*job.result) : py::none(); })
       .def_property_readonly("error", [](const JobInfo& job) { return from_text(job.error); })
-      .def_property_readonly("errors",
-                             [](const JobInfo& job) {
-                               py::list errors;
-                               for (const auto& error : job.errors) errors.append(from_text(error));
-                               return errors;
-                             })
+      .def_property_readonly("errors", field<&JobInfo::errors>)
+      .def_property_readonly("added_by", field<&JobInfo::added_by>)
+      .def_property_readonly("params", field<&JobInfo::params>)
+      .def_property_readonly("key", field<&JobInfo::key>)
+      .def_property_readonly("unique", field<&JobInfo::unique>)
+      .def_property_readonly("title", field<&JobInfo::title>)
+      .def_property_readonly("tags", field<&JobInfo::tags>)
+      .def_property_readonly("expires", field<&JobInfo::expires>)
+      .def_property_readonly("progress", field<&JobInfo::progress>)
+      .def_property_readonly("log", field<&JobInfo::log>)
+      .def_property_readonly("kept", field<&JobInfo::kept>)
+      .def_property_readonly("retry_of", field<&JobInfo::retry_of>)
+      .def_property_readonly("retried_as", field<&JobInfo::retried_as>)
+      .def_property_readonly("why", field<&JobInfo::why>)
+      .def_readonly("by_client", &JobInfo::by_client)
+      .def_readonly("payload_bytes", &JobInfo::payload_bytes)
+      .def_readonly("log_dropped", &JobInfo::log_dropped)
+      .def_readonly("probation", &JobInfo::probation)
+      .def_readonly("crashes", &JobInfo::crashes)
+      .def_readonly("stopping", &JobInfo::stopping)
       .def_property_readonly(
           "traceback", [](const JobInfo& job) { return from_text(job.traceback); },
           "Of the last attempt, if that failed; empty in a list.")

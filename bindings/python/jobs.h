@@ -24,5 +24,12 @@ py::object to_job_info(JobInfo info);
 py::object to_result(const JobInfo& ended);  // raises JobFailed
 
 JobId to_job_id(py::handle object);
+std::vector<std::string> one_or_many(py::handle texts, const char* what);
+JobSpec to_spec(py::handle topic, py::handle params, py::handle payload, const py::dict& options);
+JobSpec to_spec(py::handle item, std::size_t index);  // one of add_many: a dict of what add() takes
+
+void bind_job_control(py::class_<JobsObject>& jobs);
+py::module_ reports();  // headrace/_reports.py
+py::object to_tally(const JobTally& tally);
 
 }  // namespace headrace::python

@@ -10,6 +10,7 @@
 #include "bindings/python/jobs.h"
 #include "bindings/python/node.h"
 #include "bindings/python/open_node.h"
+#include "bindings/python/queues.h"
 #include "bindings/python/settings.h"
 
 namespace {
@@ -38,6 +39,7 @@ PYBIND11_MODULE(_headrace, module) {
   bind_running_job(module);
   bind_job_info(module);
   bind_jobs(module);
+  bind_queues(module);
   bind_settings(module);
   bind_node(module);
   close_classes(module);

@@ -16,6 +16,7 @@
 #include "bindings/python/convert.h"
 #include "bindings/python/errors.h"
 #include "bindings/python/jobs.h"
+#include "bindings/python/queues.h"
 #include "bindings/python/registrations.h"
 #include "bindings/python/settings.h"
 #include "headrace/limits.h"
@@ -40,7 +41,8 @@ std::vector<std::string> to_endpoints(const py::object& join) {
 NodeObject open(const py::object& name, const std::optional<std::filesystem::path>& data,
                 const py::object& listen, const py::object& join, const py::object& owner,
                 const py::object& cluster, const py::object& tags, bool insecure, bool lan,
-                bool beacon, const py::object& keep_results, const py::object& keep_results_count) {
+                bool beacon, const py::object& keep_results, const py::object& keep_results_count,
+                const py::object& parallel) {
   NodeOptions options;
   options.name = text_or_empty(name, "name");
   if (data) options.data = *data;
@@ -55,6 +57,7 @@ NodeObject open(const py::object& name, const std::optional<std::filesystem::pat
   options.keep_results = to_millis(keep_results, "keep_results");
   options.keep_results_count = static_cast<std::uint64_t>(
       to_int(keep_results_count, "keep_results_count", 0, std::numeric_limits<int>::max()));
+  if (!parallel.is_none()) options.parallel = static_cast<unsigned>(to_int(parallel, "parallel", 1, INT32_MAX));
   options.note = log_note;
   auto node = OpenNode::open(std::move(options));
   return {node, py::cast(JobsObject{node}), py::cast(SettingsObject{node})};
@@ -212,7 +215,7 @@ void bind_life(NodeClass& node) {
            py::arg("join") = py::tuple(), py::arg("owner") = py::none(),
            py::arg("cluster") = "default", py::arg("tags") = py::none(),
            py::arg("insecure") = false, py::arg("lan") = false, py::arg("beacon") = true,
-           py::arg("keep_results") = 86'400, py::arg("keep_results_count") = 250'000)
+           py::arg("keep_results") = 86'400, py::arg("keep_results_count") = 250'000, py::arg("parallel") = py::none())
       .def(
           "close",
           [](const NodeObject& self, const py::object& drain) {
@@ -241,6 +244,7 @@ void bind_life(NodeClass& node) {
       .def_property_readonly(
           "endpoint", [](const NodeObject& self) { return from_text(self.node->endpoint()); })
       .def_property_readonly("jobs", [](const NodeObject& self) { return self.jobs; })
+      .def_property_readonly("queues", [](const NodeObject& self) { return QueuesObject{self.node}; })
       .def_property_readonly("settings", [](const NodeObject& self) { return self.settings; })
       .def("members", members, "This node and those it knows of.")
       .def("__repr__", [](const NodeObject& self) {

@@ -5,6 +5,7 @@
 #include "bindings/python/callbacks.h"
 #include "bindings/python/convert.h"
 #include "bindings/python/errors.h"
+#include "bindings/python/jobs.h"
 
 namespace headrace::python {
 
@@ -12,26 +13,33 @@ namespace {
 
 struct Run {
   explicit Run(RunningJob& job)
-      : live(&job),
+      : live(job),
         hold(job.hold()),
         id(job.id()),
         topic(job.topic()),
         payload(job.payload()),
         attempt(job.attempt()),
-        deliveries(job.deliveries()) {}
+        deliveries(job.deliveries()),
+        added(job.added()),
+        key(job.key()),
+        last_error(job.last_error()) {}
 
-  RunningJob* live;  // null once the handler has returned
+  std::optional<RunningJob> live;  // until the handler has returned, unless it is deferred
+  std::optional<DeferredJob> deferred{};
+  unsigned forked = forks();
   std::shared_ptr<const void> hold;
   JobId id;
   std::string_view topic;  // in what `hold` keeps
   BytesView payload;
   unsigned attempt, deliveries;
+  WallTime added;
+  std::string_view key, last_error;
   py::object params{};  // null until somebody asks
 };
 
 py::object params_of(Run& run) {
   if (!run.params) {
-    if (run.live == nullptr) {
+    if (!run.live) {
       raise({Code::kClosed, "the handler has returned; read `params` while it runs"});
     }
     run.params = from_params(run.live->params());
@@ -51,6 +59,48 @@ py::buffer_info buffer_of(Run& run) {
           {static_cast<py::ssize_t>(run.payload.size())}, {1}, true};
 }
 
+RunningJob live_of(const Run& run) {
+  if (run.forked != forks()) raise_forked();
+  if (!run.live) raise({Code::kClosed, "the handler has returned; to go on after that, have it return a Future"});
+  return *run.live;
+}
+
+std::uint64_t to_steps(const py::object& number, const char* what) {
+  const auto steps = to_value(number, what).as_uint();
+  if (!steps) raise_invalid(std::string(what) + ": give a whole number of steps, from 0");
+  return *steps;
+}
+
+// Arguments first, here and below: while they are read another thread may run, and the handler return.
+void tell_progress(const Run& run, const py::object& done, const py::object& of) {
+  const auto steps = to_steps(done, "done"), total = of.is_none() ? 0 : to_steps(of, "of");
+  live_of(run).progress(steps, total);
+}
+
+void add_to_log(const Run& run, const py::object& line) {
+  const std::string text = py::bytes(py::str(line).attr("encode")("utf-8", "replace"));
+  live_of(run).log(text);
+}
+
+bool keep_value(const Run& run, const py::object& name, const py::object& value, const py::object& timeout) {
+  const std::string text(to_text(name, "name"));
+  auto made = to_value(value, "value");
+  const auto wait = to_millis(timeout, "timeout");
+  return waiting<GilUntilWait>([&, job = live_of(run)]() mutable -> Result<bool> {
+    const auto kept = job.keep(text, std::move(made), wait);
+    if (kept || kept.error().code == Code::kTimeout) return kept.has_value();
+    return fail(kept.error());
+  });
+}
+
+std::string add_output(const Run& run, const py::object& topic, const py::object& params, const py::object& payload,
+                       const py::kwargs& options) {
+  auto spec = to_spec(topic, params, payload, options);
+  return take(live_of(run).add(std::move(spec))).hex();
+}
+
+py::object text_or_none(std::string_view text) { return text.empty() ? py::object(py::none()) : from_text(text); }
+
 std::string repr(const Run& run) {
   return "<headrace.RunningJob " + run.id.hex() + " '" + std::string(run.topic) + "' attempt " +
          std::to_string(run.attempt) + ">";
@@ -61,7 +111,14 @@ std::string repr(const Run& run) {
 RunningJobObject::RunningJobObject(RunningJob& job)
     : object_(py::cast(std::make_unique<Run>(job))) {}
 
-RunningJobObject::~RunningJobObject() { object_.cast<Run&>().live = nullptr; }
+RunningJobObject::~RunningJobObject() {
+  if (Run& run = object_.cast<Run&>(); !run.deferred) run.live.reset();
+}
+
+DeferredJob RunningJobObject::defer() const {
+  Run& run = object_.cast<Run&>();
+  return run.deferred.emplace(live_of(run).defer());
+}
 
 void bind_running_job(py::module_& module) {
   py::class_<Run>(module, "RunningJob", py::buffer_protocol(),
@@ -77,8 +134,19 @@ void bind_running_job(py::module_& module) {
       .def_property_readonly("attempt", [](const Run& run) { return run.attempt; })
       .def_property_readonly("deliveries", [](const Run& run) { return run.deliveries; })
       .def_property_readonly(
-          "stopping", [](const Run& run) { return run.live == nullptr || run.live->stopping(); },
-          "True once its result will not count any more, or its node is closing: end soon.")
+          "stopping", [](const Run& run) { return !run.live || run.live->stopping(); },
+          "True once it is to end soon; to break off, raise headrace.HandBack.")
+      .def_property_readonly("added", [](const Run& run) { return from_time(run.added); })
+      .def_property_readonly("key", [](const Run& run) { return text_or_none(run.key); })
+      .def_property_readonly("last_error", [](const Run& run) { return text_or_none(run.last_error); })
+      .def_property_readonly("kept", [](const Run& run) { return from_params(live_of(run).kept()); },
+                             "What this attempt and earlier ones gave to keep().")
+      .def("progress", tell_progress, py::arg("done"), py::arg("of") = py::none(), "Steps that are done. Never waits.")
+      .def("log", add_to_log, py::arg("line"), "A line that is shown with the job. Never waits.")
+      .def("keep", keep_value, py::arg("name"), py::arg("value"), py::arg("timeout") = 5.0,
+           "For later attempts. Returns when the owner has it; False if it is still on its way after `timeout`.")
+      .def("add", add_output, py::arg("topic"), py::arg("params") = py::none(), py::arg("payload") = py::bytes(),
+           "A job that is added with this one's success, or not at all. Returns its id.")
       .def("__repr__", repr);
 }
 

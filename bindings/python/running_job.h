@@ -17,6 +17,7 @@ class RunningJobObject final {
   RunningJobObject(const RunningJobObject&) = delete;
   RunningJobObject& operator=(const RunningJobObject&) = delete;
   const py::object& get() const { return object_; }
+  DeferredJob defer() const;  // it is not cut off then
 
  private:
   py::object object_;

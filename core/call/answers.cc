@@ -57,39 +57,25 @@ struct SettingRow {
   }
 };
 
-template <typename Row, typename T, typename... More>
+template <typename Form, typename T, typename... More>
 Bytes list_of(const std::vector<T>& rows, const More&... more) {
   Bytes body;
   wire::Writer(body).array(rows.size());
   for (auto copy : rows) {
-    Row row{copy, more...};
+    Form row{copy, more...};
     Put::whole(body, row);
   }
   return body;
 }
 
-template <typename Row, typename T, typename... More>
+template <typename Form, typename T, typename... More>
 bool read_list(BytesView body, std::size_t most, std::vector<T>& rows, const More&... more) {
   wire::Reader in(body);
   const auto count = in.array(most);
   for (std::size_t i = 0; i < count && in.ok(); ++i) {
-    Row row{rows.emplace_back(), more...};
+    Form row{rows.emplace_back(), more...};
     Get::whole(in, row);
   }
-  return in.ok();
-}
-
-template <typename T>
-Bytes one(T answer) {
-  Bytes body;
-  Put::whole(body, answer);
-  return body;
-}
-
-template <typename T>
-bool read_one(BytesView body, T& answer) {
-  wire::Reader in(body);
-  Get::whole(in, answer);
   return in.ok();
 }
 
@@ -98,13 +84,18 @@ struct Encoder {
 
   Result<Bytes> operator()(const Nothing&) const { return Bytes{}; }
   Result<Bytes> operator()(const Bytes& body) const { return body; }
-  Result<Bytes> operator()(const Greeting& answer) const { return one(answer); }
-  Result<Bytes> operator()(const Added& answer) const { return one(answer); }
-  Result<Bytes> operator()(const SettingChanged& answer) const { return one(answer); }
+  Result<Bytes> operator()(const Greeting& answer) const { return to_bytes(answer); }
+  Result<Bytes> operator()(const Added& answer) const { return to_bytes(answer); }
+  Result<Bytes> operator()(const SettingChanged& answer) const { return to_bytes(answer); }
   Result<Bytes> operator()(const JobInfo& info) const {
     return encode_info(info, terms.result_bytes);
   }
-  Result<Bytes> operator()(const std::vector<JobInfo>& infos) const { return encode_infos(infos); }
+  Result<Bytes> operator()(const FoundJobs& found) const {
+    return encode_infos(found.jobs) +
+           (found.end == 0 ? "" : to_bytes(FoundJobs{{}, found.end, found.count, found.cut}));
+  }
+  Result<Bytes> operator()(const ChangedJobs& answer) const { return to_bytes(answer); }
+  Result<Bytes> operator()(const QueueView& answer) const { return to_body(answer); }
   Result<Bytes> operator()(const std::vector<Member>& rows) const {
     return list_of<MemberRow>(rows, terms.now);
   }
@@ -123,20 +114,24 @@ Result<Bytes> to_body(const Answer& answer, const Terms& terms) {
 }
 
 bool from_body(BytesView, const Terms&, Nothing&) { return true; }
-bool from_body(BytesView body, const Terms&, Greeting& answer) { return read_one(body, answer); }
-bool from_body(BytesView body, const Terms&, Added& answer) { return read_one(body, answer); }
+bool from_body(BytesView body, const Terms&, Greeting& answer) { return from_bytes(body, answer); }
+bool from_body(BytesView body, const Terms&, Added& answer) { return from_bytes(body, answer); }
 bool from_body(BytesView body, const Terms&, SettingChanged& answer) {
-  return read_one(body, answer);
+  return from_bytes(body, answer);
 }
-bool from_body(BytesView body, const Terms&, std::vector<JobInfo>& answer) {
-  auto infos = decode_infos(body);
-  if (infos) answer = std::move(*infos);
-  return infos.has_value();
+bool from_body(BytesView body, const Terms&, ChangedJobs& answer) {
+  return from_bytes(body, answer);
+}
+bool from_body(BytesView body, const Terms&, FoundJobs& answer) {
+  wire::Reader in(body);
+  answer.jobs = read_infos(in);
+  if (!in.at_end()) Get::whole(in, answer);
+  return in.ok();
 }
 bool from_body(BytesView body, const Terms& terms, JobInfo& answer) {
-  std::vector<JobInfo> infos;
-  if (!from_body(body, terms, infos) || infos.size() != 1) return false;
-  answer = std::move(infos.front());
+  FoundJobs found;
+  if (!from_body(body, terms, found) || found.jobs.size() != 1) return false;
+  answer = std::move(found.jobs.front());
   return true;
 }
 bool from_body(BytesView body, const Terms& terms, std::vector<Member>& answer) {
@@ -155,11 +150,11 @@ bool from_body(BytesView body, const Terms&, Bytes& answer) {
 
 Bytes to_body(const Published& published) {
   auto copy = published;
-  return one(PublishedRow{copy});
+  return to_bytes(PublishedRow{copy});
 }
 bool from_body(BytesView body, Published& published) {
   PublishedRow row{published};
-  return read_one(body, row);
+  return from_bytes(body, row);
 }
 Bytes to_body(const std::vector<RawAnswer>& answers) {
   Bytes body;

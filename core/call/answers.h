@@ -1,6 +1,7 @@
 // Answers to calls. Those of which a node has more to say than numbers are the rows that programs see.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <string>
 #include <variant>
@@ -13,6 +14,7 @@
 #include "headrace/limits.h"
 #include "headrace/member.h"
 #include "headrace/published.h"
+#include "headrace/queue.h"
 #include "headrace/registration.h"
 #include "headrace/setting.h"
 #include "headrace/time.h"
@@ -43,10 +45,54 @@ struct Greeting {
 struct Added {
   std::vector<JobId> ids{};
   Level level = Level::kDisk;
+  std::vector<std::size_t> existing{};  // of these, ascending: that held their unique keys already
 
+  bool existed(std::size_t i) const {
+    return std::binary_search(existing.begin(), existing.end(), i);
+  }
   template <typename Fields>
   void fields(Fields& f) {
     f.number(level, 2).ids(ids, limits::kAddMany);
+    bool some = !existing.empty();
+    f.later(some, false);
+    if (some) f.numbers(existing, ids.size(), ids.size() - 1);
+  }
+};
+
+struct FoundJobs {
+  std::vector<JobInfo> jobs{};
+  std::uint64_t end =
+      0;  // above the numbers of all of the owner's jobs; 0: JobQuery::Detail::kAsReleased
+  std::uint64_t count = 0;
+  bool cut = false;  // before the limit, as they are large: there may be more
+
+  template <typename Fields>
+  void fields(Fields& f) {  // behind the jobs
+    f.number(end).number(count).flag(cut);
+  }
+};
+
+// The part of it that was asked for.
+struct QueueView {
+  std::vector<QueueInfo> queues{};
+  std::vector<QueueConsumer> consumers{};
+  std::vector<OwnerInfo> owners{};
+  std::vector<std::string> suspended_nodes{};
+};
+
+struct ChangedJobs {
+  std::uint64_t count = 0;   // that now are as was asked, by this call or one before
+  std::vector<JobId> ids{};  // of their new lives
+  std::uint64_t refused = 0;
+  Error why{};  // the first of those
+
+  template <typename Fields>
+  void fields(Fields& f) {
+    f.number(count)
+        .ids(ids, limits::kChangedJobs)
+        .number(refused)
+        .number(why.code)
+        .text(why.message, limits::kErrorBytes);
   }
 };
 
@@ -77,9 +123,9 @@ struct RawAnswer {
 };
 
 // Bytes: the body of a reply that was made outside of the Peer, by the event plane or a daemon.
-using Answer =
-    std::variant<Nothing, Greeting, Added, JobInfo, std::vector<JobInfo>, std::vector<Member>,
-                 std::vector<RegistrationInfo>, SettingChanged, std::vector<Setting>, Bytes>;
+using Answer = std::variant<Nothing, Greeting, Added, JobInfo, FoundJobs, ChangedJobs, QueueView,
+                            std::vector<Member>, std::vector<RegistrationInfo>, SettingChanged,
+                            std::vector<Setting>, Bytes>;
 
 namespace call {
 
@@ -92,12 +138,15 @@ struct Terms {
 
 // The body of a reply. kFull: beyond the terms.
 Result<Bytes> to_body(const Answer& answer, const Terms& terms);
+Bytes to_body(QueueView view);
 // False: malformed.
 bool from_body(BytesView body, const Terms& terms, Nothing& answer);
 bool from_body(BytesView body, const Terms& terms, Greeting& answer);
 bool from_body(BytesView body, const Terms& terms, Added& answer);
 bool from_body(BytesView body, const Terms& terms, JobInfo& answer);
-bool from_body(BytesView body, const Terms& terms, std::vector<JobInfo>& answer);
+bool from_body(BytesView body, const Terms& terms, FoundJobs& answer);
+bool from_body(BytesView body, const Terms& terms, ChangedJobs& answer);
+bool from_body(BytesView body, const Terms& terms, QueueView& answer);
 bool from_body(BytesView body, const Terms& terms, std::vector<Member>& answer);
 bool from_body(BytesView body, const Terms& terms, std::vector<RegistrationInfo>& answer);
 bool from_body(BytesView body, const Terms& terms, SettingChanged& answer);

@@ -34,8 +34,28 @@ static_assert(each_once(), "two calls have one kind");
 
 }  // namespace
 
+Result<AddJobs> add_of(std::vector<JobSpec> specs) {
+  if (specs.size() > limits::kAddMany) {
+    return fail(Code::kInvalid, std::to_string(specs.size()) + " jobs at once; at most " +
+                                    std::to_string(limits::kAddMany) + " are taken");
+  }
+  AddJobs add;
+  add.jobs.reserve(specs.size());
+  for (auto& spec : specs) {
+    auto job = to_new_job(std::move(spec));
+    if (!job && specs.size() == 1) return fail(job.error());
+    if (!job)
+      return fail(job.error().code, "job " + std::to_string(add.jobs.size() + 1) +
+                                        " of the list: " + job.error().message);
+    add.repeat = add.repeat || job->id;
+    add.jobs.push_back(std::move(*job));
+  }
+  return add;
+}
+
 std::size_t bytes_of(const NewJob& job) {
-  return sizeof job + job.topic.size() + job.params.size() + job.payload.size();
+  return sizeof job + job.topic.size() + job.params.size() + job.payload.size() +
+         (job.extras ? job.extras->bytes() : 0);
 }
 
 std::size_t bytes_of(const Any& call) {

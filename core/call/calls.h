@@ -19,6 +19,7 @@
 
 #include "core/call/answers.h"
 #include "core/call/fields.h"
+#include "core/call/job_query.h"
 #include "core/call/new_job.h"
 #include "core/call/wanted_fields.h"
 #include "core/wire/frame.h"
@@ -49,10 +50,12 @@ struct AddJobs {  // all or none
   using Answer = Added;
   bool repeat = false;  // they may have been added before
   std::vector<NewJob> jobs{};
+  bool hears =
+      false;  // the node that asks listens to $sys.job, which its advert may not have told yet
 
   template <typename Fields>
   void fields(Fields& f) {
-    f.flag(repeat).list(jobs, limits::kAddMany);
+    f.flag(repeat).list(jobs, limits::kAddMany).later(hears, false);
   }
 };
 
@@ -60,8 +63,8 @@ struct AddJobs {  // all or none
 struct AddPart {
   static constexpr Kind kKind{106};
   static constexpr bool kChanges = true;
-  using Answer =
-      Bytes;  // a number: of its jobs that the owner has; once it says all, they are added
+  // A number: of its jobs that the owner has. Once it says all they are added, and an Added follows if some existed.
+  using Answer = Bytes;
   bool look_up = false;     // they may have been added before
   std::uint64_t first = 0;  // of these, among all
   std::uint64_t total = 0;
@@ -81,23 +84,27 @@ struct GetJob {
   using Answer = JobInfo;
   JobId id{};
   std::uint64_t result_bytes = limits::kResultBytes;  // the largest result that the caller takes
+  bool payload = false;
 
   template <typename Fields>
   void fields(Fields& f) {
-    f.id(id).later(result_bytes, std::uint64_t{limits::kResultInRow});
+    f.id(id).later(result_bytes, std::uint64_t{limits::kResultInRow}).later(payload, false);
   }
 };
 
 struct FindJobs {
   static constexpr Kind kKind{93};
-  using Answer = std::vector<JobInfo>;
+  using Answer = FoundJobs;
   JobFilter filter{};
+  JobQuery query{};
 
   template <typename Fields>
   void fields(Fields& f) {
     f.number(filter.state, static_cast<std::uint64_t>(kLastJobState))
         .text(filter.topic, limits::kTopicBytes);
     f.number(filter.limit).later(filter.newest, false);
+    f.later(query.detail, JobQuery::Detail::kAsReleased);
+    if (QueryFields rest{filter, query}; query.detail != JobQuery::Detail::kAsReleased) f.one(rest);
   }
 };
 
@@ -112,6 +119,66 @@ struct WaitJob {
   template <typename Fields>
   void fields(Fields& f) {
     f.id(id).span(patience).later(result_bytes, std::uint64_t{limits::kResultInRow});
+  }
+};
+
+// Done twice, each is as done once.
+struct ChangeJobs {
+  static constexpr Kind kKind{107};
+  static constexpr bool kChanges = true;
+  using Answer = ChangedJobs;
+  enum class How : std::uint8_t { kStop, kDrop, kDropWaiting, kErase, kRetry };
+  NodeId owner{};
+  How how = How::kStop;
+  std::vector<std::uint64_t> numbers{};
+
+  template <typename Fields>
+  void fields(Fields& f) {
+    f.id(owner)
+        .number(how, static_cast<std::uint64_t>(How::kRetry))
+        .numbers(numbers, limits::kChangedJobs, UINT64_MAX);
+  }
+};
+
+// --- Queues.
+
+struct ChangeQueue {
+  static constexpr Kind kKind{108};
+  static constexpr bool kChanges = true;
+  using Answer = Bytes;  // its options then, encoded
+  enum class How : std::uint8_t {
+    kSet,      // these options, and makes it if need be
+    kAmend,    // of one that is there
+    kDeclare,  // unless it is there
+    kReplace,  // all options, but whether it is suspended or draining
+  };
+  wire::ChangeId change{};
+  How how = How::kSet;
+  std::string name{};
+  ParamSet options{};
+
+  template <typename Fields>
+  void fields(Fields& f) {
+    f.id(change)
+        .number(how, static_cast<std::uint64_t>(How::kReplace))
+        .text(name, limits::kQueueNameBytes)
+        .params(options);
+  }
+};
+
+struct ViewQueues {
+  static constexpr Kind kKind{109};
+  using Answer = QueueView;
+  enum class Part : std::uint8_t { kOwners, kQueues, kConsumers };
+  Part part = Part::kOwners;
+  NodeId node{};       // whose; zero: of any with a store
+  std::string name{};  // of one queue, which is told in full
+
+  template <typename Fields>
+  void fields(Fields& f) {
+    f.number(part, static_cast<std::uint64_t>(Part::kConsumers))
+        .id(node)
+        .text(name, limits::kQueueNameBytes);
   }
 };
 
@@ -247,9 +314,13 @@ struct RemoveKept {
 };
 
 // All of them: who passes calls on, or answers them, sees from here what there is.
-using Any = std::variant<Hello, AddJobs, AddPart, GetJob, FindJobs, WaitJob, ListMembers,
-                         ListRegistrations, Publish, Subscribe, Unsubscribe, ChangeSetting,
-                         ReadSettings, KeepRegistration, ListKept, RemoveKept>;
+using Any =
+    std::variant<Hello, AddJobs, AddPart, GetJob, FindJobs, WaitJob, ChangeJobs, ChangeQueue,
+                 ViewQueues, ListMembers, ListRegistrations, Publish, Subscribe, Unsubscribe,
+                 ChangeSetting, ReadSettings, KeepRegistration, ListKept, RemoveKept>;
+
+// kInvalid names the job.
+Result<AddJobs> add_of(std::vector<JobSpec> specs);
 
 // What it holds, about.
 std::size_t bytes_of(const NewJob& job);

@@ -19,6 +19,7 @@
 #include <vector>
 
 #include "core/base/check.h"
+#include "core/base/words.h"
 #include "core/value/value_codec.h"
 #include "core/wire/codec.h"
 #include "core/wire/kinds.h"
@@ -32,14 +33,23 @@ using Cut = std::function<std::uint64_t(BytesView payload)>;
 // The other way; nothing if a piece was lost.
 using Join = std::function<std::optional<Bytes>(std::uint64_t blob)>;
 
+// Specialised for a public row, which knows nothing of the wire.
+template <typename T>
+struct Row {
+  template <typename Fields>
+  static void fields(Fields& f, T& of) {
+    of.fields(f);
+  }
+};
+
 // The fields of one array.
 class Put final {
  public:
-  // Without a `cut` it can have no large payload.
+  // Without a `cut` payloads of any size stand in it.
   template <typename T>
   static void whole(Bytes& out, T& value, const Cut* cut = nullptr) {
     Put fields(out, cut);
-    value.fields(fields);
+    Row<T>::fields(fields, value);
     fields.close();
   }
   // A message: its kind, the number of the call, and its fields.
@@ -47,7 +57,7 @@ class Put final {
   static void message(Bytes& out, wire::Kind kind, std::uint64_t number, T& value, const Cut* cut) {
     Put fields(out, cut);
     fields.number(kind).number(number);
-    value.fields(fields);
+    Row<T>::fields(fields, value);
     fields.close();
   }
 
@@ -82,6 +92,29 @@ class Put final {
     for (const auto& value : values) writer_.id(value);
     return wrote(writer_);
   }
+  template <typename Tag>
+  Put& id(const std::optional<Id128<Tag>>& value) {
+    return value ? id(*value) : wrote(writer_.nil());
+  }
+  template <typename T>
+  Put& numbers(const std::vector<T>& values, std::size_t, std::uint64_t) {
+    writer_.array(values.size());
+    for (const auto value : values) writer_.u64(static_cast<std::uint64_t>(value));
+    return wrote(writer_);
+  }
+  Put& texts(const std::vector<std::string>& values, std::size_t, std::size_t) {
+    writer_.array(values.size());
+    for (const auto& value : values) writer_.text(value);
+    return wrote(writer_);
+  }
+  Put& params(const ParamSet& value) { return bin(encode(value).value_or(Bytes{}), 0); }
+  Put& params(const std::optional<ParamSet>& value) {
+    return value ? params(*value) : wrote(writer_.nil());
+  }
+  // From nothing to kLongestDuration.
+  Put& millis(Millis value) {
+    return number(std::clamp(value, Millis{0}, kLongestDuration).count());
+  }
   Put& time(const std::optional<WallTime>& value) {
     return wrote(value ? writer_.time(*value) : writer_.nil());
   }
@@ -98,7 +131,7 @@ class Put final {
     return wrote(writer_);
   }
   Put& payload(const Bytes& value) {
-    const bool large = value.size() > limits::kChunkBytes;
+    const bool large = cut_ != nullptr && value.size() > limits::kChunkBytes;
     const auto blob = large ? (*cut_)(value) : 0;
     return bin(large ? Bytes{} : value, 0).number(blob);
   }
@@ -129,6 +162,10 @@ class Put final {
     }
     if (value == usual) needed_ = needed, end_ = end;  // unless one behind it is needed
     return *this;
+  }
+  template <typename T>
+  Put& maybe(std::optional<T> value) {
+    return value ? one(*value) : wrote(writer_.nil());
   }
   static constexpr bool more() { return true; }
 
@@ -163,7 +200,7 @@ class Get final {
   template <typename T>
   static bool whole(wire::Reader& in, T& value, const Join* join = nullptr) {
     Get fields(in, join, in.array(kFieldsMost));
-    value.fields(fields);
+    Row<T>::fields(fields, value);
     for (; fields.left_ > 0 && in.ok(); --fields.left_) in.skip();  // of newer programs
     return !fields.lost_;
   }
@@ -171,7 +208,7 @@ class Get final {
   template <typename T>
   static bool rest(wire::Reader& in, T& value, const Join* join) {
     Get fields(in, join, kToTheEnd);
-    value.fields(fields);
+    Row<T>::fields(fields, value);
     return !fields.lost_;
   }
 
@@ -227,6 +264,34 @@ class Get final {
       values.push_back(in_.template id<Id128<Tag>>());
     return *this;
   }
+  template <typename Tag>
+  Get& id(std::optional<Id128<Tag>>& value) {
+    if (!next().try_nil()) value = in_.template id<Id128<Tag>>();
+    return *this;
+  }
+  template <typename T>
+  Get& numbers(std::vector<T>& values, std::size_t max, std::uint64_t each) {
+    for (auto left = next().array(max); left > 0 && in_.ok(); --left)
+      values.push_back(static_cast<T>(in_.u64(each)));
+    return *this;
+  }
+  Get& texts(std::vector<std::string>& values, std::size_t max, std::size_t bytes) {
+    for (auto left = next().array(max); left > 0 && in_.ok(); --left)
+      values.emplace_back(in_.text(bytes));
+    return *this;
+  }
+  Get& params(ParamSet& value) {
+    value = read_params(next());
+    return *this;
+  }
+  Get& params(std::optional<ParamSet>& value) {
+    if (!next().try_nil()) value = read_params(in_);
+    return *this;
+  }
+  Get& millis(Millis& value) {
+    value = Millis{next().u64(kLongestDuration.count())};
+    return *this;
+  }
   Get& time(std::optional<WallTime>& value) {
     if (!next().try_nil()) value = in_.time();
     return *this;
@@ -250,7 +315,7 @@ class Get final {
   }
   Get& payload(Bytes& value) {
     std::uint64_t blob = 0;
-    bin(value, limits::kChunkBytes).number(blob);
+    bin(value, join_ != nullptr ? limits::kChunkBytes : limits::kJobPayloadBytes).number(blob);
     if (blob == 0 || !in_.ok()) return *this;
     auto whole = join_ != nullptr ? (*join_)(blob) : std::nullopt;
     if (whole)
@@ -286,6 +351,11 @@ class Get final {
       return number(value);
     }
   }
+  template <typename T>
+  Get& maybe(std::optional<T>& value) {
+    if (!next().try_nil()) lost_ |= !whole(in_, value.emplace(T{}), join_);
+    return *this;
+  }
   // False where an older program has ended.
   bool more() const { return left_ == kToTheEnd ? !in_.at_end() : left_ > 0; }
 
@@ -303,6 +373,11 @@ class Get final {
       return static_cast<std::uint64_t>(std::numeric_limits<T>::max());
     }
   }
+  static ParamSet read_params(wire::Reader& in) {
+    auto decoded = decode_params(in.bin(limits::kParamsBytes));
+    if (!decoded) in.fail();
+    return std::move(decoded).value_or(ParamSet{});
+  }
   wire::Reader& next() {
     if (left_ == 0) {
       in_.fail();
@@ -317,5 +392,19 @@ class Get final {
   std::size_t left_;
   bool lost_ = false;
 };
+
+template <typename T>
+Bytes to_bytes(T value) {
+  Bytes bytes;
+  Put::whole(bytes, value);
+  return bytes;
+}
+
+// False: malformed.
+template <typename T>
+bool from_bytes(BytesView bytes, T& value) {
+  wire::Reader in(bytes);
+  return Get::whole(in, value) && in.ok();
+}
 
 }  // namespace headrace::call

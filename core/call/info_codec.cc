@@ -1,15 +1,62 @@
 #include "core/call/info_codec.h"
 
+#include "core/call/fields.h"
 #include "core/value/value_codec.h"
 #include "core/wire/codec.h"
 #include "core/wire/job.h"
 #include "headrace/limits.h"
 
 namespace headrace::call {
+
+template <>
+struct Row<JobProgress> {
+  template <typename Fields>
+  static void fields(Fields& f, JobProgress& of) {
+    f.number(of.done).number(of.total).time(of.eta);
+  }
+};
+
 namespace {
 
 constexpr std::size_t kFields = 18;
 constexpr std::size_t kFieldsAtFirst = 17;  // of release 0.1
+
+// Two more follow those, if the owner tells of them: what the job is, and how it fares.
+template <typename Info>
+struct InfoContents {
+  Info& of;
+
+  template <typename Fields>
+  void fields(Fields& f) {
+    f.id(of.added_by)
+        .flag(of.by_client)
+        .params(of.params)
+        .bin(of.payload, limits::kJobPayloadBytes)
+        .number(of.payload_bytes);
+    f.text(of.key, limits::kJobKeyBytes)
+        .text(of.unique, limits::kJobKeyBytes)
+        .text(of.title, limits::kJobKeyBytes);
+    f.texts(of.tags, limits::kJobTags, limits::kNameBytes).time(of.expires).id(of.retry_of);
+  }
+};
+
+template <typename Info>
+struct InfoCourse {
+  Info& of;
+
+  template <typename Fields>
+  void fields(Fields& f) {
+    f.maybe(of.progress)
+        .texts(of.log, limits::kLogLines, limits::kLogLineBytes)
+        .number(of.log_dropped)
+        .params(of.kept);
+    f.flag(of.probation)
+        .number(of.crashes)
+        .flag(of.stopping)
+        .id(of.retried_as)
+        .text(of.why, limits::kErrorBytes);
+  }
+};
 
 void put(wire::Writer& out, const std::optional<WallTime>& time) {
   if (time) {
@@ -26,7 +73,7 @@ std::optional<WallTime> read_time(wire::Reader& in) {
 
 // `result`: encoded, if there is one.
 void put(wire::Writer& out, const JobInfo& info, BytesView result) {
-  out.array(kFields)
+  out.array(info.added_by ? kFields + 2 : kFields)
       .id(info.id)
       .text(info.topic)
       .text(info.queue)
@@ -59,9 +106,12 @@ void put(wire::Writer& out, const JobInfo& info, BytesView result) {
     out.bin(info.traceback);
   }
   out.u64(info.number);
+  if (!info.added_by) return;
+  out.raw(to_bytes(InfoContents<const JobInfo>{info}))
+      .raw(to_bytes(InfoCourse<const JobInfo>{info}));
 }
 
-Result<JobInfo> read(wire::Reader& in) {
+JobInfo read(wire::Reader& in) {
   JobInfo info;
   auto fields = in.array(64);
   if (fields < kFieldsAtFirst) in.fail();
@@ -91,6 +141,13 @@ Result<JobInfo> read(wire::Reader& in) {
     info.errors.emplace_back(in.bin(limits::kErrorBytes));
   if (!in.try_nil()) info.traceback = in.bin(wire::kTracebackBytes);
   if (fields > kFieldsAtFirst) info.number = in.u64();
+  if (fields >= kFields + 2) {
+    InfoContents<JobInfo> contents{info};
+    InfoCourse<JobInfo> course{info};
+    Get::whole(in, contents);
+    Get::whole(in, course);
+    fields -= 2;
+  }
   for (; fields > kFields && in.ok(); --fields) in.skip();
   return info;
 }
@@ -121,15 +178,10 @@ Result<Bytes> encode_info(const JobInfo& info, std::size_t result_bytes) {
   return bytes;
 }
 
-Result<std::vector<JobInfo>> decode_infos(BytesView body) {
-  wire::Reader in(body);
+std::vector<JobInfo> read_infos(wire::Reader& in) {
   std::vector<JobInfo> infos;
-  const auto count = in.array(limits::kFindLimit);
-  for (std::size_t i = 0; i < count && in.ok(); ++i) {
-    auto info = read(in);
-    if (info) infos.push_back(std::move(*info));
-  }
-  if (!in.ok()) return fail(Code::kProtocol, "the answer about jobs cannot be read");
+  for (auto left = in.array(limits::kFindLimit); left > 0 && in.ok(); --left)
+    infos.push_back(read(in));
   return infos;
 }
 

@@ -3,6 +3,7 @@
 
 #include <vector>
 
+#include "core/wire/codec.h"
 #include "headrace/job.h"
 
 namespace headrace::call {
@@ -10,6 +11,6 @@ namespace headrace::call {
 Bytes encode_infos(const std::vector<JobInfo>& infos);
 // A list of one, for a caller that takes results up to `result_bytes`. kFull.
 Result<Bytes> encode_info(const JobInfo& info, std::size_t result_bytes);
-Result<std::vector<JobInfo>> decode_infos(BytesView body);
+std::vector<JobInfo> read_infos(wire::Reader& in);
 
 }  // namespace headrace::call

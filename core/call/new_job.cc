@@ -3,11 +3,65 @@
 #include <algorithm>
 #include <utility>
 
+#include "core/base/utf8.h"
+#include "core/base/words.h"
+#include "core/call/job_query.h"
+#include "core/queue/queue_spec.h"
 #include "core/topic/topic.h"
 #include "core/topic/topic_pattern.h"
 #include "core/value/value_codec.h"
 
 namespace headrace {
+namespace {
+
+Result<void> check_text(const char* what, std::string_view text, std::size_t most) {
+  if (text.size() <= most && is_utf8(text)) return {};
+  return fail(Code::kInvalid, std::string(what) + " " + shown(text) + ": give UTF-8 of up to " +
+                                  std::to_string(most) + " bytes");
+}
+
+const char* fault_of(const JobExtras& of, bool not_before) {
+  for (const auto span :
+       {of.unique_for, of.delay, of.expires_in, of.time_limit, of.soft_time_limit}) {
+    if (span < Millis{0} || span > kLongestDuration)
+      return "a job's durations go from nothing to a hundred years";
+  }
+  if (not_before && of.delay != Millis{}) return "give delay or not_before, not both";
+  if (of.expires && of.expires_in != Millis{})
+    return "give expires as a time or as a duration, not both";
+  if (of.expires_in != Millis{} && of.expires_in <= of.delay)
+    return "it would expire before its delay is over: both count from the add";
+  const bool lasts = of.unique_for != Millis{}, until = of.unique_until != UniqueUntil::kDone;
+  if (of.unique.empty() && (lasts || until)) return "unique_for and unique_until need a unique key";
+  if (lasts && until) return "give unique_for or unique_until, not both";
+  if (of.time_limit != Millis{} && of.soft_time_limit > of.time_limit)
+    return "soft_time_limit lies above time_limit";
+  return nullptr;
+}
+
+Result<void> check_extras(const JobExtras& of, bool not_before) {
+  if (const char* fault = fault_of(of, not_before)) return fail(Code::kInvalid, fault);
+  if (of.tags.size() > limits::kJobTags) {
+    return fail(Code::kInvalid, std::to_string(of.tags.size()) + " tags; at most " +
+                                    std::to_string(limits::kJobTags) + " are taken");
+  }
+  auto good = of.queue.empty() ? Result<void>{} : job::check_queue_name(of.queue);
+  if (good) good = check_text("key", of.key, limits::kJobKeyBytes);
+  if (good) good = check_text("unique key", of.unique, limits::kJobKeyBytes);
+  if (good) good = check_text("title", of.title, limits::kJobKeyBytes);
+  for (const auto& tag : of.tags) {
+    if (good) good = check_text("tag", tag, limits::kNameBytes);
+  }
+  return good;
+}
+
+}  // namespace
+
+std::size_t JobExtras::bytes() const {
+  auto all = sizeof *this + queue.size() + key.size() + unique.size() + title.size();
+  for (const auto& tag : tags) all += sizeof(std::string) + tag.size();
+  return all;
+}
 
 Result<void> check_new(const NewJob& job) {
   if (auto topic = Topic::check(job.topic); !topic) return topic;
@@ -20,7 +74,8 @@ Result<void> check_new(const NewJob& job) {
     return fail(Code::kInvalid,
                 "priority " + std::to_string(job.priority) + " is not between 0 and 9");
   }
-  if (job.max_attempts < 1 || job.max_attempts > limits::kAttempts) {
+  if (job.max_attempts < 1 ||
+      (job.max_attempts > limits::kAttempts && job.max_attempts != kUnlimited)) {
     return fail(Code::kInvalid, "max_attempts " + std::to_string(job.max_attempts) +
                                     " is not between 1 and " + std::to_string(limits::kAttempts));
   }
@@ -35,10 +90,17 @@ Result<void> check_new(const NewJob& job) {
                                     " are taken: use the payload for bulk");
   }
   if (job.id && job.id->is_zero()) return fail(Code::kInvalid, "a job's id must not be zero");
+  return job.extras ? check_extras(*job.extras, job.not_before.has_value()) : Result<void>{};
+}
+
+Result<void> check_new(const std::vector<NewJob>& jobs) {
+  for (const auto& job : jobs) {
+    if (auto good = check_new(job); !good) return good;
+  }
   return {};
 }
 
-Result<NewJob> to_new_job(JobSpec spec) {
+Result<NewJob> to_new_job(JobSpec&& spec) {
   if (spec.priority < 0 || spec.priority > 9) {
     return fail(Code::kInvalid, "priority " + std::to_string(spec.priority) + ": give 0 to 9");
   }
@@ -52,6 +114,13 @@ Result<NewJob> to_new_job(JobSpec spec) {
              spec.level,
              std::move(*params),
              std::move(spec.payload)};
+  job.fixed_priority = spec.fixed_priority;
+  job.fixed_attempts = spec.fixed_attempts;
+  JobExtras extras{std::move(spec.queue), std::move(spec.key),  std::move(spec.unique),
+                   std::move(spec.title), std::move(spec.tags), spec.unique_until,
+                   spec.unique_for,       spec.delay,           spec.expires_in,
+                   spec.time_limit,       spec.soft_time_limit, spec.expires};
+  if (extras != *job.extras) job.extras.edit() = std::move(extras);
   if (auto good = check_new(job); !good) return fail(good.error());
   return job;
 }
@@ -66,9 +135,27 @@ Result<void> check_filter(const JobFilter& filter) {
   if (!filter.topic.empty()) {
     if (auto topic = TopicPattern::parse(filter.topic); !topic) return fail(topic.error());
   }
+  if (auto selector = Selector::parse(filter.where); !selector) return fail(selector.error());
+  if (auto good =
+          check_extras({.queue = filter.queue, .key = filter.key, .tags = {filter.tag}}, false);
+      !good)
+    return good;
+  if (filter.id_part.size() > 2 * sizeof(JobId) ||
+      plain_name(filter.id_part).find_first_not_of("0123456789abcdef") != std::string::npos) {
+    return fail(Code::kInvalid,
+                shown(filter.id_part) + " is no part of an id, which has 32 hex digits");
+  }
+  if (filter.states.size() > limits::kFilterStates)
+    return fail(Code::kInvalid, "name each state once");
   if (filter.limit <= limits::kFindLimit) return {};
   return fail(Code::kInvalid, "limit " + std::to_string(filter.limit) + ": at most " +
                                   std::to_string(limits::kFindLimit) + " jobs come at a time");
+}
+
+bool is_beyond_release(const JobFilter& of) {
+  return !of.states.empty() ||
+         !(of.queue + of.where + of.key + of.tag + of.id_part + of.after).empty() || of.since ||
+         of.until || of.min_attempts > 0 || of.max_attempts != kUnlimited || of.everywhere;
 }
 
 }  // namespace headrace

@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "core/base/rare.h"
 #include "headrace/bytes.h"
 #include "headrace/error.h"
 #include "headrace/ids.h"
@@ -14,6 +15,34 @@
 #include "headrace/time.h"
 
 namespace headrace {
+
+// What few jobs have, as in JobSpec. It travels and is stored in this form.
+struct JobExtras {
+  std::string queue{}, key{}, unique{}, title{};
+  std::vector<std::string> tags{};
+  UniqueUntil unique_until = UniqueUntil::kDone;
+  Millis unique_for{}, delay{}, expires_in{}, time_limit{}, soft_time_limit{};
+  std::optional<WallTime> expires{};
+  std::optional<JobId> retry_of{};
+
+  bool operator==(const JobExtras&) const = default;
+  std::size_t bytes() const;  // in memory, and more than on the wire
+  template <typename Fields>
+  void fields(Fields& f) {
+    f.text(queue, limits::kQueueNameBytes)
+        .text(key, limits::kJobKeyBytes)
+        .text(unique, limits::kJobKeyBytes);
+    f.text(title, limits::kJobKeyBytes)
+        .texts(tags, limits::kJobTags, limits::kNameBytes)
+        .number(unique_until, 1);
+    f.millis(unique_for)
+        .millis(delay)
+        .millis(expires_in)
+        .millis(time_limit)
+        .millis(soft_time_limit);
+    f.time(expires).id(retry_of);
+  }
+};
 
 struct NewJob {
   std::optional<JobId> id{};  // made by the caller's side
@@ -24,23 +53,35 @@ struct NewJob {
   Level level = Level::kDisk;
   Bytes params{};  // encoded
   Bytes payload{};
+  Rare<JobExtras> extras{};
+  bool fixed_priority = false, fixed_attempts = false;
+
+  bool has_own_priority() const { return fixed_priority || priority != 4; }
+  bool has_own_attempts() const { return fixed_attempts || max_attempts != 10; }
 
   template <typename Fields>
   void fields(Fields& f) {
     if (!id) id.emplace();
     f.id(*id).text(topic, limits::kTopicBytes).number(priority, 9).time(not_before);
-    f.number(max_attempts, limits::kAttempts).number(level, 2);
+    // Release 0.1 would pass over the extras, and run at once what is to wait. It refuses such a level.
+    constexpr unsigned kLevels = 3;
+    unsigned form = static_cast<unsigned>(level) + (extras ? kLevels : 0);
+    f.number(max_attempts).number(form, 2 * kLevels - 1);
+    level = static_cast<Level>(form % kLevels);
     f.bin(params, limits::kParamsBytes).payload(payload);
+    if (form >= kLevels) f.one(extras.edit());
+    f.later(fixed_priority, false).later(fixed_attempts, false);
   }
 };
 
 // kInvalid, naming the value and the rule.
 Result<void> check_new(const NewJob& job);
+Result<void> check_new(const std::vector<NewJob>& jobs);
 // What a program gives, checked and with its parameters encoded.
-Result<NewJob> to_new_job(JobSpec spec);
+Result<NewJob> to_new_job(JobSpec&& spec);
 // What the answer to their add can promise.
 Level weakest_level(const std::vector<NewJob>& jobs);
-// kInvalid: a topic that is none, or more jobs than one answer takes.
+// kInvalid: a topic, selector or name that is none, or more jobs than one answer takes.
 Result<void> check_filter(const JobFilter& filter);
 
 }  // namespace headrace

@@ -223,7 +223,9 @@ void EventMachine::apply(const LocalRegistrations::Changed& changed) {
   HEADRACE_CHECK(sender_.router().change_interest(self_.node, *changed).has_value());
   if (is_system_topic(changed->interest.topic)) {
     HEADRACE_CHECK(system_.change_interest(self_.node, *changed).has_value());
-    return;  // no other node needs to know
+    // Other nodes need to know only whether there are some for jobs.
+    if (!hears_of_jobs(changed->interest.topic)) return;
+    changed->held ? ++of_jobs_ : --of_jobs_;
   }
   advert_due_ = true;
 }

@@ -92,6 +92,7 @@ class EventMachine final {
   void wait(Waiting waiting) { waiting_.push_back(std::move(waiting)); }
   // Headrace's own, for this node's registrations alone. What finds no room in time is dropped.
   void publish_system(std::string_view topic, BytesView params, const Now& now);
+  bool hears_jobs() const { return of_jobs_ > 0; }
   // Nodes that an event there would go to; 0 for what is no topic.
   std::size_t match_count(std::string_view topic) const {
     return sender_.router().match_count(topic);
@@ -180,7 +181,8 @@ class EventMachine final {
   Self self_;
   std::uint64_t id_base_;  // of the ids of this node's events
   EventSender sender_;
-  EventRouter system_;  // of this node's registrations in `$sys`
+  std::size_t of_jobs_ = 0;  // interests that may hear of `$sys.job`
+  EventRouter system_;       // of this node's registrations in `$sys`
   std::uint64_t system_seq_ = 0;
   EventIntake intake_;
   OpenRequests requests_;

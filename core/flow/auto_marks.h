@@ -25,6 +25,7 @@ class AutoMarks final {
   // True if the marks are others than before.
   bool update();
   Marks marks() const { return marks_; }
+  Nanos mean_run() const { return Nanos{static_cast<Nanos::rep>(mean_run_)}; }
   // Jobs that the slots are likely to start within `time`; 0 while nothing is known.
   unsigned starts_within(Nanos time) const;
 

@@ -143,6 +143,14 @@ bool WindowReceiver::on_started(const SenderKey& from, const wire::ItemId& item)
   return true;
 }
 
+bool WindowReceiver::on_unstarted(const SenderKey& from, const wire::ItemId& item) {
+  Sender* sender = find(from);
+  Stage* stage = sender == nullptr ? nullptr : sender->items.find(item);
+  if (stage == nullptr || *stage != Stage::kStarted || !sender->account.session.exists()) return false;
+  *stage = Stage::kWaiting;
+  return true;
+}
+
 bool WindowReceiver::on_ended(const SenderKey& from, const wire::ItemId& item) {
   Sender* sender = find(from);
   Stage* stage = sender == nullptr ? nullptr : sender->items.find(item);

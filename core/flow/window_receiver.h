@@ -71,6 +71,8 @@ class WindowReceiver final {
   // What became of an item taken. Before it starts: false if it must not, because it was dropped
   // (collect() will say so).
   bool on_started(const SenderKey& from, const wire::ItemId& item);
+  // It waits again, as its run never began. False if it was taken off the list meanwhile: hand_back().
+  bool on_unstarted(const SenderKey& from, const wire::ItemId& item);
   // Its place is free at once. True: keep the completion and repeat it until acknowledged. False:
   // nobody waits for it, the sender has begun a new life.
   bool on_ended(const SenderKey& from, const wire::ItemId& item);

@@ -1,2 +1,2 @@
 file(GLOB sources CONFIGURE_DEPENDS *.cc)
-headrace_part(job SOURCES ${sources} DEPENDS base value wire rows topic flow store call turn job_store)
+headrace_part(job SOURCES ${sources} DEPENDS base value wire rows topic queue flow store call turn job_store)

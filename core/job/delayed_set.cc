@@ -14,7 +14,7 @@ std::chrono::seconds later_of(std::uint32_t parked) { return std::chrono::second
 
 void DelayedSet::add(const Entry& entry, bool stored, Micros now) {
   if (stored && timers_.size() >= most_ && entry.due > now + 2 * kLookBefore) return park(entry.job, entry.due);
-  timers_.push(entry);
+  timers_.insert(timers_.end(), entry);
 }
 
 void DelayedSet::park(std::uint64_t job, Micros due) {
@@ -28,11 +28,23 @@ void DelayedSet::park(std::uint64_t job, Micros due) {
   jobs.push_back(parked_as(second - soonest, job));
 }
 
+bool DelayedSet::remove(std::uint64_t job, Micros due) {
+  if (const auto at = timers_.lower_bound({due, job}); at != timers_.end() && at->job == job) {
+    timers_.erase(at);
+    return true;
+  }
+  const auto at = parked_.find(chapter_of(job));
+  const auto same = [&](std::uint32_t parked) { return slot_of(parked) == slot_of(job); };
+  if (at == parked_.end() || std::erase_if(at->second.jobs, same) == 0) return looked_up(job);
+  if (!at->second.jobs.empty()) return true;
+  by_time_.erase({at->second.soonest, at->first});
+  parked_.erase(at);
+  return true;
+}
+
 std::optional<DelayedSet::Entry> DelayedSet::pop_due(Micros now) {
   if (next_due() > now) return {};
-  const Entry entry = timers_.top();
-  timers_.pop();
-  return entry;
+  return timers_.extract(timers_.begin()).value();
 }
 
 Micros DelayedSet::next_unpark() const {
@@ -50,6 +62,7 @@ std::vector<std::uint64_t> DelayedSet::unpark(Micros now) {
     const Micros due = chapter.mapped().soonest + later_of(parked);
     due <= now + kLookBefore ? jobs.push_back(job) : park(job, due);
   }
+  unparked_.insert(jobs.begin(), jobs.end());
   return jobs;
 }
 

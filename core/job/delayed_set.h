@@ -6,7 +6,6 @@
 
 #include <map>
 #include <optional>
-#include <queue>
 #include <set>
 #include <vector>
 
@@ -22,6 +21,7 @@ class DelayedSet final {
     Micros due{};
     std::uint64_t job = 0;
     LaneNumber lane = 0;
+    bool pause = false;  // between two attempts
     auto operator<=>(const Entry&) const = default;
   };
 
@@ -30,12 +30,14 @@ class DelayedSet final {
   // Only a stored job can be parked, and none whose time is near.
   void add(const Entry& entry, bool stored, Micros now);
   void park(std::uint64_t job, Micros due);
+  bool remove(std::uint64_t job, Micros due);  // whether it was here
 
   std::optional<Entry> pop_due(Micros now);
   // Those of one chapter whose time is near.
   std::vector<std::uint64_t> unpark(Micros now);
+  bool looked_up(std::uint64_t job) { return unparked_.erase(job) > 0; }  // false: it was removed meanwhile
   // When one of these two has something; Micros::max() if never.
-  Micros next_due() const { return timers_.empty() ? Micros::max() : timers_.top().due; }
+  Micros next_due() const { return timers_.empty() ? Micros::max() : timers_.begin()->due; }
   Micros next_unpark() const;
   std::size_t timers() const { return timers_.size(); }
 
@@ -46,7 +48,8 @@ class DelayedSet final {
   };
 
   std::size_t most_;
-  std::priority_queue<Entry, std::vector<Entry>, std::greater<>> timers_;
+  std::set<Entry> timers_;
+  std::set<std::uint64_t> unparked_;
   std::map<std::uint64_t, Parked> parked_;  // by chapter
   std::set<std::pair<Micros, std::uint64_t>> by_time_;
 };

@@ -16,18 +16,29 @@ constexpr Millis kLeavesWithin{50};
 
 }  // namespace
 
+std::uint64_t Window::room() const {
+  // What waited there would begin all at once, whatever the rate.
+  const auto most =
+      std::min<std::uint64_t>(queue->spec.hwm, queue->spec.interval == Nanos{} ? kNoLimit : slots);
+  if (full || held() >= most || share->held >= share->most) return 0;
+  return std::min(most - held(), share->most - share->held);
+}
+
 std::uint64_t Window::credit() const {
   return open() && bytes < limits::kWindowBytes && sender.credit() > leaving
-             ? sender.credit() - leaving
+             ? std::min(sender.credit() - leaving, room())
              : 0;
 }
 
 void Dispatcher::open(Window window, const TopicPattern& topics) {
-  window.feed = &queues_.open_feed(window.key.queue, topics);
-  window.order.served = ++servings_;
-  ++takers_[window.feed->number].windows;
   const auto key = window.key;
-  changed(windows_.emplace(key, std::move(window)).first->second);
+  Window& opened = windows_.emplace(key, std::move(window)).first->second;
+  opened.feed = &queues_.open_feed(*opened.queue, topics);
+  opened.share = &share(key.node, *opened.queue);
+  opened.share->windows.push_back(&opened);
+  opened.order.served = ++servings_;
+  takers_[opened.feed->number].windows.insert(&opened);
+  changed(opened);
 }
 
 void Dispatcher::retire(Window& window) {
@@ -37,14 +48,60 @@ void Dispatcher::retire(Window& window) {
   changed(window);
   Takers& takers = takers_.at(feed.number);
   takers.idle.erase(window.key);
-  if (--takers.windows > 0) return;
+  takers.windows.erase(&window);
+  if (!takers.windows.empty()) return;
   takers_.erase(feed.number);
   queues_.close_feed(feed);
 }
 
 void Dispatcher::erase(Window& window) {
   retire(window);
+  std::erase(window.share->windows, &window);
   windows_.erase(WindowKey{window.key});
+}
+
+void Dispatcher::limit(Turn& turn, const NodeId& node, const Queue& queue, std::uint64_t most) {
+  Share& its = share(node, queue);
+  if (std::exchange(its.most, most) == most) return;
+  for (Window* window : its.windows) {
+    if (its.held > most) recall_all(turn, *window);
+    changed(*window);
+  }
+}
+
+void Dispatcher::release(Share& share) {
+  if (share.held-- != share.most) return;
+  for (Window* window : share.windows) changed(*window);
+}
+
+void Dispatcher::forget_shares() {
+  std::erase_if(shares_,
+                [](const auto& one) { return one.second.held == 0 && one.second.windows.empty(); });
+}
+
+Window* Dispatcher::idle_at(const NodeId& node, const Lane& lane) {
+  const auto at = shares_.find({node, lane.queue->number});
+  if (at == shares_.end()) return nullptr;
+  for (Window* window : at->second.windows) {
+    const bool idle = window->credit() > 0 && window->held() < window->slots &&
+                      window->crowded_until == MonoTime{};
+    if (idle && window->feed->topics.matches(lane.topic)) return window;
+  }
+  return nullptr;
+}
+
+Dispatcher::Are Dispatcher::takers(const Lane& lane, Are enough) const {
+  Are best = Are::kNone;
+  for (const Feed* feed : lane.feeds) {
+    for (const Window* window : takers_.at(feed->number).windows) {
+      if (!window->open()) continue;
+      best = std::max(best, window->share->most == 0 ? Are::kBarred
+                            : window->room() == 0    ? Are::kAtLimit
+                                                     : Are::kThere);
+      if (best >= enough) return enough;
+    }
+  }
+  return best;
 }
 
 Window* Dispatcher::find(const WindowKey& key) {
@@ -74,10 +131,13 @@ void Dispatcher::list(Window& window) {
     if (item > wire::ItemId{sender.session(), sender.passed()} && sender.flies(item)) break;
     window.bytes -= bytes;
   }
+  const QueueSpec& spec = window.queue->spec;
+  window.full = window.held() >= spec.hwm || (window.full && window.held() > spec.lwm);
   const auto credit = window.credit();
   if (credit == 0) return;
   window.order.taken =
-      1 - static_cast<double>(credit) / static_cast<double>(sender.credit() + sender.flights());
+      static_cast<double>(window.held()) / static_cast<double>(credit + window.held());
+  if (window.crowded_until != MonoTime{}) window.order.taken += 1;
   window.free = true;
   takers_.at(window.feed->number).free.emplace(window.order, &window);
 }
@@ -86,8 +146,12 @@ void Dispatcher::changed(Window& window) {
   if (!std::exchange(window.changed, true)) changed_.push_back(window.key);
 }
 
+std::uint64_t Dispatcher::offered(const Window& window) const {
+  return window.feed != nullptr ? std::min(queues_.offered(*window.feed), window.room()) : 0;
+}
+
 void Dispatcher::ask(Window& window) {
-  window.sender.set_want(window.feed != nullptr ? window.feed->offered : 0);
+  window.sender.set_want(offered(window));
   window.sender.on_alive();
   changed(window);
 }
@@ -118,9 +182,19 @@ bool Dispatcher::has_credit_to_spare(const Lane& lane) {
 
 void Dispatcher::resume() { due_.merge(std::exchange(stalled_, {})); }
 
-void Dispatcher::serve(const std::function<bool(Feed&, Lane&, Window&)>& give) {
+void Dispatcher::served(Window& window) {
+  unlist(window);
+  window.order.served = ++servings_;
+  list(window);
+  changed(window);
+  if (window.share->held < window.share->most) return;
+  for (Window* other : window.share->windows) unlist(*other);
+}
+
+void Dispatcher::serve(const std::function<Window*(Feed&, Lane&, Window&)>& give) {
   for (const auto feed : queues_.take_grown()) {
-    if (const auto at = takers_.find(feed); at != takers_.end()) ask_idle(at->second);
+    const auto at = takers_.find(feed);
+    if (at != takers_.end() && queues_.offered(*queues_.feed(feed)) > 0) ask_idle(at->second);
     due_.insert(feed);
   }
   for (const auto& key : changed_) {
@@ -131,28 +205,26 @@ void Dispatcher::serve(const std::function<bool(Feed&, Lane&, Window&)>& give) {
   using Head = std::pair<Rank, FeedNumber>;
   std::priority_queue<Head, std::vector<Head>, std::greater<>> heads;
   const auto can_serve = [&](const Feed* feed) {
-    return feed != nullptr && !feed->ready.empty() && !takers_.at(feed->number).free.empty();
+    return feed != nullptr && queues_.offered(*feed) > 0 && !takers_.at(feed->number).free.empty();
   };
   const auto line_up = [&](const Feed* feed) {
     if (can_serve(feed)) heads.emplace(feed->ready.begin()->first, feed->number);
   };
   for (const auto feed : std::exchange(due_, {})) line_up(queues_.feed(feed));
-  for (std::size_t served = 0; !heads.empty() && served < kServedAtOnce;) {
+  for (std::size_t given = 0; !heads.empty() && given < kServedAtOnce;) {
     const auto [rank, number] = heads.top();
     heads.pop();
     Feed* feed = queues_.feed(number);
     if (can_serve(feed) && feed->ready.begin()->first == rank) {  // else it went by another feed
-      Lane& lane = *feed->ready.begin()->second;
-      Window& window = *best(lane);
-      if (!give(*feed, lane, window)) {
+      Lane& lane = Queues::next(*feed);
+      Window* window = give(*feed, lane, *best(lane));
+      if (window == nullptr) {
         stalled_.insert(number);
         continue;
       }
-      ++served;
-      unlist(window);
-      window.order.served = ++servings_;
-      list(window);
-      changed(window);
+      ++given;
+      ++feed->starts;
+      served(*window);
     }
     line_up(feed);
   }
@@ -162,10 +234,10 @@ void Dispatcher::serve(const std::function<bool(Feed&, Lane&, Window&)>& give) {
 void Dispatcher::speak(Turn& turn, Window& window) {
   const bool moves =
       window.leaving == window.recorded.size() || turn.mono - window.left < kLeavesWithin;
-  const bool passed_over = std::exchange(window.passed_over, false) && window.credit() == 0;
-  const auto offered = window.feed != nullptr && moves ? window.feed->offered : 0;
-  window.sender.set_want(
-      std::max<std::uint64_t>(offered + window.recorded.size(), passed_over && moves));
+  const bool passed_over =
+      std::exchange(window.passed_over, false) && window.credit() == 0 && window.room() > 0;
+  window.sender.set_want(std::max<std::uint64_t>(
+      (moves ? offered(window) : 0) + window.recorded.size(), passed_over && moves));
   const auto credit = window.sender.credit();
   const auto outgoing = window.sender.collect(moves ? window.leaving : 0);
   if (outgoing.announce) {
@@ -177,27 +249,37 @@ void Dispatcher::speak(Turn& turn, Window& window) {
 }
 
 void Dispatcher::end_turn(Turn& turn) {
+  balance_due_ |= surplus_ && !changed_.empty() && windows_.size() > 1;
+  balance(turn);
   for (const auto& key : changed_) {
     Window* window = find(key);
     if (window == nullptr || !std::exchange(window->changed, false)) continue;
     speak(turn, *window);
     const WindowSender& sender = window->sender;
+    surplus_ |= sender.flights() > window->slots;
     if (window->needs_period()) next_period_ = std::min(next_period_, turn.mono + kWindowPeriod);
     if (sender.credit() > 0) continue;  // a retired one would be asked for it for ever
     if (window->feed != nullptr) {
       if (sender.want() == 0) takers_.at(window->feed->number).idle.insert(key);
     } else if (window->leaving == 0 && sender.flights() == 0 && !sender.period_needed()) {
-      windows_.erase(key);
+      erase(*window);
     }
   }
   changed_.clear();
 }
 
-bool Dispatcher::tick(MonoTime now) {
+bool Dispatcher::tick(Turn& turn) {
+  const auto now = turn.mono;
   if (next_period_ > now) return false;
   next_period_ = kNever;
+  balance_due_ = windows_.size() > 1;
   for (auto& [key, window] : windows_) {
+    if (window.crowded_until != MonoTime{} && window.crowded_until <= now) {
+      window.crowded_until = {};
+      changed(window);
+    }
     if (!window.needs_period()) continue;
+    if (window.repeats > 0) recall_again(turn, window);
     window.sender.on_period();
     changed(window);
   }

@@ -26,13 +26,27 @@ struct WindowKey {
   auto operator<=>(const WindowKey&) const = default;
 };
 
+struct Window;
+
+// What one node holds of one queue.
+struct Share {
+  std::uint64_t held = 0, most = kNoLimit;
+  std::vector<Window*> windows;
+};
+
 struct Window {
   WindowKey key;
   wire::WindowId id;
   Incarnation life = 0;  // of the consumer
   WindowSender sender;
+  Queue* queue = nullptr;
+  unsigned slots = 1;
+  bool takes_orders = false;  // not so one of release 0.1
+  Share* share = nullptr;
   Feed* feed = nullptr;  // null: gone from the advert; it ends what it has, and gets nothing more
   MonoTime heard{};
+  MonoTime refused = MonoTime::min();  // a connection to its node was
+  Millis lease{};                      // the longest of what it holds
   bool silent = false;  // its lease lapsed and it has said nothing since: asked, given nothing
 
   // A job is dispatched, then waits for its commit, and, if its credit went meanwhile, for another.
@@ -42,6 +56,10 @@ struct Window {
   std::size_t bytes = 0;  // of those that leave, and of large ones that have not arrived
   std::list<std::pair<wire::ItemId, std::size_t>> large{};
 
+  std::uint64_t newest = 0;  // number in a token that was sent
+  Timing runs{};
+  Nanos mean_run{};  // of the last ones
+
   // The Dispatcher's own.
   struct Order {
     double taken = 0;  // the part that is not free
@@ -49,10 +67,18 @@ struct Window {
     auto operator<=>(const Order&) const = default;
   } order{};
   bool free = false, changed = false, passed_over = false;
+  bool full = false;           // by the queue's marks
+  MonoTime crowded_until{};    // it has handed jobs back, so others are served first
+  MonoTime recall_at{};        // not before
+  std::size_t partner = 0;     // of the idle ones, for the next recall
+  std::uint64_t outdated = 0;  // `newest`, when all was recalled
+  unsigned repeats = 0;        // periods for which that is said again: it may be lost
 
   bool open() const { return feed != nullptr && !silent && !sender.away(); }
+  std::uint64_t held() const { return sender.flights() + leaving; }
+  std::uint64_t room() const;  // by the options of its queue
   std::uint64_t credit() const;
-  bool needs_period() const { return sender.period_needed() || !recorded.empty(); }
+  bool needs_period() const { return sender.period_needed() || !recorded.empty() || repeats > 0; }
 };
 
 class Dispatcher final {
@@ -69,21 +95,41 @@ class Dispatcher final {
   // Its consumer may be there again: if jobs wait, it is asked how it stands.
   void ask(Window& window);
 
-  // Calls give(feed, lane, window) for the best lane that somebody has credit for, again and again. If that
-  // says false, the feed is left alone until resume().
-  void serve(const std::function<bool(Feed&, Lane&, Window&)>& give);
+  // Lasts while it has windows or holds jobs.
+  Share& share(const NodeId& node, const Queue& queue) { return shares_[{node, queue.number}]; }
+  void limit(Turn& turn, const NodeId& node, const Queue& queue, std::uint64_t most);
+  void release(Share& share);
+  void forget_shares();
+
+  // Calls give(feed, lane, window) for the best lane that somebody has credit for, again and again. That says
+  // which window got the job; if none, the feed is left alone until resume().
+  void serve(const std::function<Window*(Feed&, Lane&, Window&)>& give);
+  Window* idle_at(const NodeId& node, const Lane& lane);  // with a free slot for it
+  // The best that can be said of one of those who consume a lane, or as much as is `enough`.
+  enum class Are : std::uint8_t { kNone, kBarred, kAtLimit, kThere };
+  Are takers(const Lane& lane, Are enough = Are::kThere) const;
+  std::uint64_t offered(
+      const Window& window) const;  // jobs that it could get now, if it gave credit
   void resume();
   // Whether somebody would take a job of `lane` at once. Those who have given no credit are asked for some.
   bool has_credit_to_spare(const Lane& lane);
   // Once a turn: says what the windows have to say, and drops retired ones that are over.
   void end_turn(Turn& turn);
   // True once a period, as long as a window needs that.
-  bool tick(MonoTime now);
-  MonoTime next_timer(MonoTime now) const { return due_.empty() ? next_period_ : now; }
+  bool tick(Turn& turn);
+  MonoTime next_timer(MonoTime now) const {
+    return due_.empty() && !queues_.has_grown()
+               ? std::min(next_period_, balance_due_ ? balance_at_ : kNever)
+               : now;
+  }
+
+  // dispatcher_recall.cc
+  static void recall_all(Turn& turn, Window& from);
+  static void handed_back(Window& window, MonoTime now);
 
  private:
   struct Takers {
-    std::size_t windows = 0;
+    std::set<const Window*> windows;
     std::map<Window::Order, Window*> free;
     std::set<WindowKey> idle;  // without credit, and not asking for any
   };
@@ -93,6 +139,10 @@ class Dispatcher final {
   void unlist(Window& window);
   void ask_idle(Takers& takers);
   void speak(Turn& turn, Window& window);
+  void served(Window& window);
+  static void recall_again(Turn& turn, Window& from);
+  void balance(Turn& turn);
+  void recall_for(Turn& turn, Window& idle, Window& from);
 
   Queues& queues_;
   std::map<WindowKey, Window> windows_;
@@ -101,6 +151,10 @@ class Dispatcher final {
   std::set<FeedNumber> due_, stalled_;
   std::uint64_t servings_ = 0;
   MonoTime next_period_ = kNever;
+  std::map<std::pair<NodeId, QueueNumber>, Share> shares_;
+  bool surplus_ = false;  // somebody may hold more than it has slots
+  bool balance_due_ = false;
+  MonoTime balance_at_{};  // not before
 };
 
 // A message of a window: its kind, which window, and `body`.

@@ -26,33 +26,53 @@ Meant meant(const Job& job) { return {job.topic, job.params, job.payload_bytes};
 
 Result<void> check_same(const NewJob& job, const Meant& known) {
   if (meant(job) == known) return {};
-  return fail(Code::kInvalid, "the id " + job.id->hex() + " belongs to a job at topic '" + std::string(known.topic) +
-                                  "' with another topic, other parameters or another payload: give each job an id of its own");
+  return fail(Code::kInvalid, "the id " + job.id->hex() + " belongs to a job at topic '" +
+                                  std::string(known.topic) +
+                                  "' with another topic, other parameters or another payload: give "
+                                  "each job an id of its own");
+}
+
+Result<void> takes_more(const Queue& queue, std::uint64_t jobs) {
+  const QueueSpec& spec = queue.spec;
+  if (spec.draining)
+    return fail(Code::kFull,
+                "queue " + spec.name + " is being drained, and takes no jobs until it is resumed");
+  if (spec.drop_oldest || queue.length() + jobs <= spec.max_length) return {};
+  return fail(Code::kFull, std::to_string(queue.length()) + " jobs wait in queue " + spec.name + ", whose max_length is " +
+                               std::to_string(spec.max_length) + ": add when some have begun");
+}
+
+void set_times(Job& job, WallTime now, StoreTime time) {
+  const JobExtras& extras = *job.extras;
+  if (extras.delay != Millis{}) {
+    job.due = now + extras.delay;
+    job.stamp = time + extras.delay;
+  }
+  if (extras.expires || extras.expires_in != Millis{})
+    job.course.edit().expires = extras.expires.value_or(now + extras.expires_in);
 }
 
 }  // namespace
 
-struct JobOwner::Add {
-  std::vector<NewJob> jobs;
-  Added added;
-  std::set<std::size_t> known{};      // which of them are there already
+struct JobOwner::Adding : Add {
+  Admitted added;
   std::vector<std::size_t> sought{};  // in the store
   std::uint64_t began = 0;            // that, by CallerIds
   Result<void> good{};
 };
 
-void JobOwner::add(Turn& turn, std::vector<NewJob> jobs, bool look, Added added) {
+void JobOwner::add(Turn& turn, std::vector<NewJob> jobs, bool look, Admitted added, Adder by) {
   HEADRACE_CHECK(!jobs.empty());
-  Add add{std::move(jobs), std::move(added)};
+  Adding add{{std::move(jobs), by}, std::move(added)};
   for (std::size_t i = 0; i < add.jobs.size(); ++i) {
     const auto& id = add.jobs[i].id;
     if (id && (look || journal_.numbers().number_in(*id) != 0 || ids_.may_be_recent(*id))) add.sought.push_back(i);
   }
-  if (add.sought.empty()) return admit(turn, add);
-  look_up(std::make_shared<Add>(std::move(add)));
+  if (add.sought.empty()) return answer_add(turn, add);
+  look_up(std::make_shared<Adding>(std::move(add)));
 }
 
-void JobOwner::look_up(const std::shared_ptr<Add>& add) {
+void JobOwner::look_up(const std::shared_ptr<Adding>& add) {
   add->began = ids_.now();
   for (const auto& job : add->jobs) {
     if (job.id) ids_.begin_lookup(*job.id);
@@ -71,20 +91,19 @@ void JobOwner::look_up(const std::shared_ptr<Add>& add) {
   }
 }
 
-void JobOwner::looked_up(Turn& turn, const std::shared_ptr<Add>& add) {
+void JobOwner::looked_up(Turn& turn, const std::shared_ptr<Adding>& add) {
   add->sought.clear();
   for (std::size_t i = 0; i < add->jobs.size(); ++i) {
     const auto& id = add->jobs[i].id;
     if (id && ids_.end_lookup(*id, add->began) && !add->known.contains(i)) add->sought.push_back(i);
   }
-  if (!add->good) return add->added(fail(add->good.error()), Level::kMemory);
-  add->sought.empty() ? admit(turn, *add) : look_up(add);
+  if (!add->good) return add->added(fail(add->good.error()));
+  add->sought.empty() ? answer_add(turn, *add) : look_up(add);
 }
 
-// What memory knows of its ids, and whether there is room for the others.
+// What memory knows of its ids.
 Result<void> JobOwner::sort_out(Add& add) const {
   std::unordered_map<JobId, const NewJob*> before;
-  std::size_t unstored = 0, bytes = 0;
   for (std::size_t i = 0; i < add.jobs.size(); ++i) {
     const NewJob& job = add.jobs[i];
     if (job.id) {
@@ -96,50 +115,108 @@ Result<void> JobOwner::sort_out(Add& add) const {
         add.known.insert(i);
       }
     }
-    if (job.level != Level::kMemory || add.known.contains(i)) continue;
-    ++unstored;
-    bytes += job.params.size() + job.payload.size();
   }
-  if (refusal_ && add.known.size() < add.jobs.size()) return fail(*refusal_);
-  return unstored_.has_room(unstored, bytes);
+  return {};
 }
 
-void JobOwner::admit(Turn& turn, Add& add) {
-  if (auto good = sort_out(add); !good) return add.added(fail(good.error()), Level::kMemory);
-  const Level level = weakest_level(add.jobs);  // a repeat is told what was asked again
-  std::vector<JobId> ids;
-  ids.reserve(add.jobs.size());
+// A job that ends leaves its key to one that it adds.
+const UniqueKeys::Holder* JobOwner::holder_of(const Now& now, const NewJob& job, const Add& add) const {
+  if (job.extras->unique.empty()) return nullptr;
+  const auto* holder = unique_.find(UniqueKeys::name_of(job.topic, job.extras->unique), now);
+  return holder != nullptr && holder->number == add.parent && holder->until == StoreTime::max() ? nullptr : holder;
+}
+
+// For those that will be new; they get the priorities of their queues.
+Result<void> JobOwner::check_room(const Now& now, Add& add) {
+  const QueueTable& table = *queues_.table();
+  std::size_t unstored = 0, bytes = 0, key_bytes = 0;
+  std::set<std::string> keys;
+  std::map<const QueueSpec*, std::uint64_t> more;
+  for (std::size_t i = 0; i < add.jobs.size(); ++i) {
+    NewJob& job = add.jobs[i];
+    const JobExtras& extras = *job.extras;
+    if (add.known.contains(i)) continue;
+    if (!extras.unique.empty()) {
+      const auto name = UniqueKeys::name_of(job.topic, extras.unique);
+      if (holder_of(now, job, add) != nullptr || !keys.insert(name).second) continue;
+      key_bytes += UniqueKeys::bytes_of(name);
+    }
+    if (refusal_ && add.parent == 0) return fail(*refusal_);
+    if (!extras.queue.empty() && table.find(extras.queue) == nullptr) return fail(no_such_queue(extras.queue));
+    if (job.level == Level::kMemory) {
+      ++unstored;
+      bytes += job.params.size() + job.payload.size();
+    }
+    if (!table.shapes_adds()) continue;
+    const QueueSpec& queue = table.of(job.topic, extras.queue);
+    if (!job.has_own_priority()) job.priority = static_cast<std::uint8_t>(queue.priority);
+    if (auto taken = takes_more(queues_.of(queue), ++more[&queue]); !taken && add.parent == 0) return taken;
+  }
+  return unique_.has_room(key_bytes).and_then([&] { return unstored_.has_room(unstored, bytes); });
+}
+
+// They are in one batch with what else is written before the journal's next cut.
+Result<Added> JobOwner::admit(Turn& turn, Add add) {
+  if (auto good = sort_out(add).and_then([&] { return check_room(turn, add); }); !good) return fail(good.error());
+  Added added{.level = weakest_level(add.jobs)};  // a repeat is told what was asked again
+  added.ids.reserve(add.jobs.size());
   for (auto& job : add.jobs) {
     if (job.level != Level::kMemory) turn.batch(job.level);  // of a repeat the first add may not be on disk yet
-    ids.push_back(add.known.contains(ids.size()) ? *job.id : make_job(turn, std::move(job)));
+    if (add.known.contains(added.ids.size())) {
+      added.ids.push_back(*job.id);
+    } else if (const auto* holder = holder_of(turn, job, add)) {
+      added.existing.push_back(added.ids.size());
+      added.ids.push_back(holder->id);
+      added.level = std::max(added.level, holder->level);
+    } else {
+      added.ids.push_back(make_job(turn, std::move(job), add.by));
+    }
   }
-  journal_.cut(turn);
-  add.added(std::move(ids), level);
+  return added;
 }
 
-JobId JobOwner::make_job(Turn& turn, NewJob spec) {
-  Lane& lane = queues_.admit(spec.topic, spec.priority);
+void JobOwner::answer_add(Turn& turn, Adding& add) {
+  const auto first = journal_.numbers().next(Numbering::kJobs);
+  auto added = admit(turn, std::move(static_cast<Add&>(add)));
+  const bool made = journal_.numbers().next(Numbering::kJobs) != first;
+  if (made && added->ids.size() == 1) single_adds_.push_back(first);
+  // With nothing to write, its answer would wait for the next sync that comes anyway.
+  if (added && !added->existing.empty()) journal_.touch();
+  journal_.cut(turn);
+  add.added(std::move(added));
+}
+
+JobId JobOwner::make_job(Turn& turn, NewJob spec, Adder by) {
   Job job;
   job.number = journal_.numbers().take(turn, Numbering::kJobs);
   job.foreign_id = spec.id.has_value();
   const JobId id = job.id = spec.id.value_or(journal_.numbers().id_of(job.number));
-  job.lane = lane.number;
   job.topic = std::move(spec.topic);
-  job.queue = queues_.name(lane.queue);
+  job.adder = by;
   job.level = spec.level;
   job.priority = spec.priority;
-  job.max_attempts = spec.max_attempts;
+  job.max_attempts = spec.has_own_attempts() ? spec.max_attempts : 0;
   job.added = turn.wall;
   if (spec.not_before && *spec.not_before > turn.wall) job.due = spec.not_before;
   job.params = std::move(spec.params);
   job.payload = std::move(spec.payload);
   job.payload_bytes = job.payload.size();
+  if (spec.extras) {
+    job.extras = std::move(spec.extras);
+    set_times(job, turn.wall, journal_.time(turn));
+    watch_expiry(turn, job, job.stored());
+    if (!job.extras->unique.empty()) unique_.hold(turn, job);
+  }
+  Lane& lane = queues_.admit(job.lane_name());
+  job.lane = lane.number;
+  notify(turn, News::kAdded, job);
   job.due ? delay(turn, job, job.stored()) : queues_.push(lane, {job.number, job.number});
   if (!job.stored()) {
     unstored_.add(std::make_shared<Job>(std::move(job)));
     return id;
   }
-  if (!std::exchange(lane.stored, true)) Journal::put_lane(turn, lane.number, lane.topic, lane.priority);
+  if (!std::exchange(lane.stored, true)) Journal::put_lane(turn, lane.number, lane.name());
+  added_in_order_ |= lane.in != nullptr;
   if (job.foreign_id) ids_.added(id);
   journal_.add(turn, job);
   if (!job.due && at_hand_.worth_keeping(lane, job)) at_hand_.keep(std::make_shared<Job>(std::move(job)));

@@ -14,75 +14,118 @@ constexpr Millis kAsidePayload{10'000};
 // A window full of smaller ones is within its bytes.
 constexpr std::size_t kLargeItem = limits::kWindowBytes / limits::kHighWaterMark;
 
-// The store has them.
-void drop_bulk(Job& job) {
-  if (!job.stored()) return;
-  Bytes().swap(job.payload);
-  Bytes().swap(job.params);
+// Nothing for most.
+Bytes terms_of(const Job& job, const Lane& lane, WallTime now) {
+  const QueueSpec& queue = lane.queue->spec;
+  const bool timed = queue.time_limit + queue.soft_time_limit != Millis{};
+  if (!job.course && !job.extras && !job.notes && job.error.empty() && !timed && queue.weight == 1 && !lane.in) {
+    return {};
+  }
+  const auto either = [](Millis own, Millis usual) { return own != Millis{} ? own : usual; };
+  Terms terms{.fenced = job.course->fenced,
+              .alone = job.course->alone,
+              .in_order = lane.strict(),
+              .lease = job.course->lease,
+              .time_limit = either(job.extras->time_limit, queue.time_limit),
+              .soft_time_limit = either(job.extras->soft_time_limit, queue.soft_time_limit),
+              .weight = queue.weight,
+              .key = job.extras->key,
+              .last_error = job.error,
+              .notes = *job.notes};
+  if (const auto& expires = job.course->expires) {
+    terms.start_within = std::chrono::ceil<Millis>(std::max(*expires, now + Micros{1}) - now);
+  }
+  return call::to_bytes(std::move(terms));
 }
 
 }  // namespace
 
-void JobOwner::set_consumers(Turn& turn, const NodeId& node, Incarnation life,
-                             const std::vector<ConsumerAdvert>& adverts) {
-  std::set<ConsumerNumber> named;
-  for (const auto& advert : adverts) named.insert(advert.number);
-  for (Window* window : dispatcher_.of(node)) {
-    if (window->life != life) {
-      drop_window(turn, *window);
-    } else if (!named.contains(window->key.consumer)) {
-      dispatcher_.retire(*window);
-    }
+Window* JobOwner::dispatch(Turn& turn, Feed& feed, Lane& lane, Window& best) {
+  if (leaving_bytes_ >= limits::kLeavingBytes) return nullptr;
+  const auto number = lane.rank.place.job;
+  auto at_hand = at_hand_.take(feed, number);
+  if (!at_hand) return nullptr;
+  JobPtr& job = *at_hand;
+  if (job == nullptr) {
+    queues_.remove(lane, number);
+    set_aside(turn, number, lane, kAsideUnread);
+  } else if (job->expired(turn.wall)) {
+    end_waiting(turn, job, JobState::kExpired, why_ended(JobState::kExpired));
+  } else {
+    Window* near = lane.queue->spec.prefer_adder ? dispatcher_.idle_at(adder_of(*job, viewpoint(turn)), lane) : nullptr;
+    Window& window = near != nullptr ? *near : best;
+    give(turn, std::move(job), queues_.start(lane), lane, window);
+    return &window;
   }
-  for (const auto& advert : adverts) {
-    if (dispatcher_.find({node, advert.number}) != nullptr) continue;
-    const auto topics = TopicPattern::parse(advert.topics);
-    for (QueueNumber queue = 0; topics && queue < queues_.size(); ++queue) {
-      dispatcher_.open({.key = {node, advert.number, queue},
-                        .id = {advert.number, window_names_[queue]},
-                        .life = life,
-                        .sender = WindowSender(config_.incarnation, forgotten_ << 32),
-                        .heard = turn.mono},
-                       *topics);
-    }
-  }
+  return &best;
 }
 
-bool JobOwner::dispatch(Turn& turn, Feed& feed, Lane& lane, Window& window) {
-  if (leaving_bytes_ >= limits::kLeavingBytes) return false;
-  auto at_hand = at_hand_.take(feed, lane.rank.place.job);
-  if (!at_hand) return false;
-  const Place place = queues_.start(lane);
-  if (*at_hand == nullptr) {
-    queues_.stop(lane);
-    set_aside(turn, place.job, lane, kAsideUnread);
-    return true;
+void JobOwner::set_course(Turn& turn, Job& job, const Lane& lane, const Window& window) {
+  const QueueSpec& queue = lane.queue->spec;
+  const bool frees_key = job.extras->unique_until == UniqueUntil::kStarted;  // so its start must be heard of
+  const bool fenced = window.takes_orders && (frees_key || (lane.strict() && window.key.node != config_.self));
+  if (fenced || job.course || queue.lease != kLease) {
+    Course& course = job.course.edit();
+    course.fenced = fenced;
+    course.alone = window.takes_orders && course.on_probation() && queue.max_crashes != kNoLimit;
+    course.granted = false;
+    course.lease = window.takes_orders ? queue.lease : std::max<Millis>(queue.lease, kLease);
   }
-  Job& job = **at_hand;
+  if (job.notes && job.notes->progress) {
+    job.notes.edit().progress.reset();
+    take_notes(turn, job, *job.notes);
+  }
+  if (frees_key && !fenced) unique_.release(job);
+}
+
+// A dispatch is on record before its job leaves: so a crash is counted, and a later life of this node knows what runs.
+// The first one of a job that was added in this life need not wait for that in two cases.
+bool JobOwner::may_leave_early(const Job& job, const Lane& lane, const Window& window) const {
+  if (!config_.options.early_dispatch) return false;
+  // One after the other, each would cost a sync. Nothing that ends this node leaves its own handlers running.
+  if (lane.in) {
+    return window.key.node == config_.self && job.deliveries == 0 && job.number < synced_below_ &&
+           journal_.numbers().of_this_view(job.number);
+  }
+  // The record shares the fate of the add, of which nobody has been told. No limit may rest on it.
+  const QueueSpec& queue = lane.queue->spec;
+  return std::binary_search(single_adds_.begin(), single_adds_.end(), job.number) && window.leaving == 1 &&
+         queue.concurrency == kNoLimit && window.share->most == kNoLimit && job.extras->unique.empty();
+}
+
+void JobOwner::give(Turn& turn, JobPtr taken, const Place& place, const Lane& lane, Window& window) {
+  Job& job = *taken;
   const wire::Token token{life_, journal_.numbers().take(turn, Numbering::kDispatches)};
   job.dispatch = {token, window.key.node, window.life, window.key.consumer, job.deliveries + 1, turn.wall};
-  job.due.reset();
+  const auto ready = std::exchange(job.due, {}).value_or(job.added);
   job.stamp = {};
+  set_course(turn, job, lane, window);
+  notify(turn, News::kStarted, job);
   ++counts_.dispatched;
-  const auto bytes = job.params.size() + job.payload_bytes;
-  Active& active = active_[job.number] = {std::move(*at_hand), place.place, Stage::kLeaving, &window, bytes};
+  ++window.share->held;
+  const auto bytes = job.params.size() + job.payload_bytes + (job.notes ? job.notes->bytes() : 0);
+  Active& active = active_[job.number] = {
+      std::move(taken), place.place, Stage::kLeaving, &window, bytes, window.share, ready};
   leaving_bytes_ += bytes;
   window.bytes += bytes;
   if (window.leaving++ == window.recorded.size()) window.left = turn.mono;
-  if (!job.stored()) {
-    leave(turn, active);
-    return true;
-  }
+  if (!job.stored()) return leave(turn, active);
   journal_.change(turn, job);
   if (job.payload.size() < job.payload_bytes) {
     load_payload(turn, job);  // the read waits for this batch, too
+  } else if (may_leave_early(job, lane, window)) {
+    active.early = lane.in != nullptr;
+    leave(turn, active);
   } else {
     leaving_[job.level].push_back({job.number, token});
   }
-  return true;
 }
 
 void JobOwner::let_leave(Turn& turn) {
+  single_adds_.clear();
+  if (const auto next = journal_.numbers().next(Numbering::kJobs); std::exchange(added_in_order_, false)) {
+    turn.when(turn.after(Level::kDisk), [this, next](Turn&) { synced_below_ = next; });
+  }
   for (auto& [level, those] : leaving_) {
     if (those.empty()) continue;
     turn.when(turn.after(level), [this, those = std::exchange(those, {})](Turn& later) {
@@ -116,9 +159,8 @@ void JobOwner::load_payload(Turn& turn, const Job& job) {
       if (read) return leave(later, *active);
       const JobPtr unread = end_dispatch(into->number, Next::kElsewhere);
       if (read.error().code == Code::kNotFound) {
-        later.note(unread->error = read.error().message);
-        unread->traceback.clear();
-        return finish(later, *unread, JobState::kError);
+        later.note(read.error().message);
+        return cancel(later, unread, JobState::kError, read.error().message);
       }
       at_hand_.tell(later, read.error());
       journal_.change(later, *unread);
@@ -132,7 +174,7 @@ void JobOwner::load_payload(Turn& turn, const Job& job) {
 void JobOwner::leave(Turn& turn, Active& active) {
   Window& window = *active.window;
   window.left = turn.mono;
-  if (!window.open()) return take_back(turn, active.job->number, Charge::kNo);
+  if (!window.open()) return take_back(turn, active.job->number);
   if (window.sender.credit() > 0) return send_item(turn, active);
   end_stage(active);
   active.stage = Stage::kRecorded;
@@ -150,8 +192,8 @@ void JobOwner::send_recorded(Turn& turn, Window& window) {
 // Gives back what it holds for the stage that it is in.
 void JobOwner::end_stage(Active& active) {
   const auto number = active.job->number;
-  if (active.stage == Stage::kRecovered) {
-    recovered_.erase({active.job->dispatch->consumer, number});
+  if (active.stage == Stage::kDetached) {
+    detached_.erase({active.job->dispatch->consumer, number});
     return;
   }
   Window& window = *active.window;
@@ -176,8 +218,13 @@ void JobOwner::send_item(Turn& turn, Active& active) {
   active.stage = Stage::kSent;
   Window& window = *active.window;
   Job& job = *active.job;
-  if (window.sender.flights() == 0) window.heard = turn.mono;  // a lease begins with its job
-  window.sender.set_want(window.feed->offered + window.recorded.size() + 1);
+  active.may_run = !job.course->asks();
+  if (window.sender.flights() == 0) {  // a lease begins with its job
+    window.heard = turn.mono;
+    window.lease = {};
+  }
+  window.lease = std::max(window.lease, job.course->lease);
+  window.sender.set_want(dispatcher_.offered(window) + window.recorded.size() + 1);
   wire::JobItem item;
   item.window = window.id;
   item.head = window.sender.take_item(job.number);
@@ -189,6 +236,9 @@ void JobOwner::send_item(Turn& turn, Active& active) {
   item.deliveries = job.dispatch->deliveries;
   item.params = job.params;
   item.result_bytes = limits::kResultBytes;
+  const auto terms = window.takes_orders ? terms_of(job, queues_.lane(job.lane), turn.wall) : Bytes{};
+  item.terms = terms;
+  item.added = job.added;
   if (job.payload.size() > limits::kChunkBytes) {
     item.payload.blob = turn.next_blob();
     wire::cut_blob(item.payload.blob, job.payload, limits::kChunkBytes,
@@ -197,6 +247,7 @@ void JobOwner::send_item(Turn& turn, Active& active) {
     item.payload.inlined = job.payload;
   }
   active.item = item.head.id();
+  window.newest = std::max(window.newest, item.token.number);
   if (active.bytes > kLargeItem) {
     window.bytes += active.bytes;
     window.large.emplace_back(active.item, active.bytes);
@@ -205,7 +256,7 @@ void JobOwner::send_item(Turn& turn, Active& active) {
   message.reserve(160 + item.topic.size() + item.params.size() + item.payload.inlined.size());
   wire::encode(message, item);
   turn.send(window.key.node, wire::Lane::kData, std::move(message));
-  drop_bulk(job);
+  job.drop_bulk();
 }
 
 }  // namespace headrace::job

@@ -1,4 +1,5 @@
 // How jobs end, and how their runners hear of it.
+#include "core/base/words.h"
 #include "core/job/job_owner.h"
 #include "headrace/limits.h"
 
@@ -8,10 +9,11 @@ void JobOwner::on_done(Turn& turn, const NodeId& from, Incarnation, const wire::
   warm(done.job_number + kWarmAhead);
   if (Active* active = current({done.job_number, done.token}); active && active->job->dispatch->consumer == from) {
     if (active->window != nullptr) heard(turn, *active->window);
+    measure(turn, *active, done);
     active->job->deliveries = active->job->dispatch->deliveries;
     active->job->started = active->job->dispatch->started;
     active->job->consumer = from;
-    return accept(turn, *end_dispatch(done.job_number, Next::kElsewhere), done);
+    return accept(turn, end_dispatch(done.job_number, Next::kElsewhere), done);
   }
   // Only the last one that was accepted gets its answer again.
   if (const auto job = unstored_.find(done.job_number)) return answer(from, done.token, job->answered == done.token, {});
@@ -27,25 +29,63 @@ JobPtr JobOwner::end_dispatch(std::uint64_t number, Next next) {
   active_.erase(number);
   end_stage(active);
   active.job->dispatch.reset();
+  dispatcher_.release(*active.share);
+  ordered_.erase(number);
+  tell_seekers(active.job);
+  if (active.early) at_hand_.wait_for_commits();
   queues_.stop(queues_.lane(active.job->lane),
                next == Next::kItsPlace ? std::optional(Place{active.place, number}) : std::nullopt);
   return std::move(active.job);
 }
 
-void JobOwner::accept(Turn& turn, Job& job, const wire::JobDone& done) {
-  job.answered = done.token;
-  answer(*job.consumer, done.token, true, turn.after(job.level));
-  const auto kind = static_cast<JobEnd::Kind>(done.end);
-  if (kind == JobEnd::Kind::kOk) {
-    job.result = done.result;
-    job.result_bytes = done.result.size();
-    job.traceback.clear();
-    return finish(turn, job, JobState::kSucceeded);
+void JobOwner::measure(const Now& now, const Active& active, const wire::JobDone& done) {
+  const auto took = done.took.value_or(now.wall - active.job->dispatch->started);
+  JobFigures& figures = Queues::figures_of(queues_.lane(active.job->lane));
+  figures.wait.add(now.wall - took - active.ready);
+  figures.run.add(took);
+  if (active.window == nullptr) return;
+  Window& window = *active.window;
+  window.runs.add(took);
+  window.mean_run += (std::max(took, Micros{1}) - window.mean_run) / (window.runs.count == 1 ? 1 : 8);
+  window.crowded_until = {};
+}
+
+void JobOwner::accept(Turn& turn, const JobPtr& job, const wire::JobDone& done) {
+  job->answered = done.token;
+  answer(*job->consumer, done.token, true, turn.after(job->level));
+  if (Notes notes; !done.notes.empty() && call::from_bytes(done.notes, notes)) take_notes(turn, *job, std::move(notes));
+  if (job->course) {
+    Course& course = job->course.edit();
+    course.silent_ends = course.crashes = 0;
+    if (course.ends_as) return cancel(turn, job, *course.ends_as, why_ended(*course.ends_as));
   }
-  ++job.attempts;
-  job.error = done.error;
-  job.traceback = done.traceback;
-  kind == JobEnd::Kind::kFail ? failed(turn, job, done) : finish(turn, job, JobState::kError);
+  const auto kind = static_cast<JobEnd::Kind>(done.end);
+  const auto added = kind == JobEnd::Kind::kOk ? succeed(turn, job, done) : Result<void>{};
+  if (is_terminal(job->state)) return;
+  ++job->attempts;
+  job->error = added ? Bytes(done.error)
+                     : fit_text("the jobs that it added were refused: " + added.error().message,
+                                limits::kErrorBytes);
+  job->traceback = done.traceback;
+  if (kind == JobEnd::Kind::kCancel) return finish(turn, job, JobState::kError);
+  job->errors.push_back(job->error);
+  if (job->errors.size() > limits::kErrorsKept) job->errors.erase(job->errors.begin());
+  kind == JobEnd::Kind::kGiveUp ? finish(turn, job, JobState::kGivenUp) : failed(turn, job, done.retry_after);
+}
+
+// With the jobs that its handler added, or not at all.
+Result<void> JobOwner::succeed(Turn& turn, const JobPtr& job, const wire::JobDone& done) {
+  const auto result = done.result.substr(0, done.result.size() - done.outputs);
+  if (done.outputs > 0) {
+    auto outputs = read_outputs(done.result.substr(result.size()));
+    if (!outputs) return fail(outputs.error());
+    if (auto added = admit(turn, {std::move(*outputs), {*job->consumer}, job->number}); !added) return fail(added.error());
+  }
+  job->result = result;
+  job->result_bytes = result.size();
+  job->traceback.clear();
+  finish(turn, job, JobState::kSucceeded);
+  return {};
 }
 
 // A word of a consumer renews the leases of all that it holds.
@@ -56,23 +96,52 @@ void JobOwner::heard(Turn& turn, Window& window) {
   dispatcher_.changed(window);
 }
 
-void JobOwner::failed(Turn& turn, Job& job, const wire::JobDone& done) {
-  job.errors.emplace_back(done.error);
-  if (job.errors.size() > limits::kErrorsKept) job.errors.erase(job.errors.begin());
-  if (job.attempts >= job.max_attempts) return finish(turn, job, JobState::kGivenUp);
-  const Millis pause = done.retry_after.value_or(backoff(job.attempts, random_.unit()));
-  job.due = turn.wall + pause;
-  job.stamp = journal_.time(turn) + pause;
-  if (job.stored()) journal_.failed(turn, job);
-  delay(turn, job, job.stored());
+void JobOwner::failed(Turn& turn, const JobPtr& job, std::optional<Millis> retry_after) {
+  Lane& lane = queues_.lane(job->lane);
+  if (job->attempts >= max_attempts_of(*job, lane.queue->spec)) return finish(turn, job, JobState::kGivenUp);
+  if (job->expired(turn.wall)) return cancel(turn, job, JobState::kExpired, why_ended(JobState::kExpired));
+  const Millis pause = retry_after.value_or(lane.queue->spec.pause(job->attempts, random_.unit()));
+  job->due = turn.wall + pause;
+  job->stamp = journal_.time(turn) + pause;
+  if (job->stored()) journal_.failed(turn, *job);
+  queues_.pause(lane);
+  delay(turn, *job, job->stored());
+  ++Queues::figures_of(lane).failed;
+  notify(turn, News::kFailed, *job);
 }
 
-void JobOwner::finish(Turn& turn, Job& job, JobState state) {
+const char* JobOwner::why_ended(JobState state) {
+  if (state == JobState::kExpired) return "its time was over before it could begin";
+  return state == JobState::kStopped ? "it was stopped" : "it was removed";
+}
+
+// For a reason that is the owner's own.
+void JobOwner::cancel(Turn& turn, const JobPtr& job, JobState state, std::string why) {
+  job->error = std::move(why);
+  job->traceback.clear();
+  finish(turn, job, state);
+}
+
+void JobOwner::finish(Turn& turn, const JobPtr& ended, JobState state) {
+  Job& job = *ended;
+  Lane& lane = queues_.lane(job.lane);
   job.state = state;
   job.finished = turn.wall;
   job.due.reset();
-  queues_.finish(queues_.lane(job.lane));
+  job.dispatch.reset();
+  if (job.course) {
+    job.course.edit().ends_as.reset();
+    if (const auto& expires = job.course->expires) expiring_.remove(job.number, expires->time_since_epoch());
+  }
+  if (lane.queue->spec.name != kDefaultQueue) job.course.edit().ended_in = lane.queue->spec.name;
+  if (job.extras && !job.extras->unique.empty() && job.extras->unique_for == Millis{}) unique_.release(job);
+  const bool well = state == JobState::kSucceeded;
+  JobFigures& figures = Queues::figures_of(lane);
+  ++(well ? figures.succeeded : figures.cancelled);
+  queues_.finish(lane);
   job.stored() ? journal_.end(turn, job) : unstored_.end(job, turn.mono);
+  tell_seekers(ended);
+  notify(turn, well ? News::kFinished : News::kCancelled, job);
   ended_(turn, job);
 }
 

@@ -19,9 +19,6 @@ constexpr unsigned kLastRepeat = 10;  // times the first
 constexpr std::size_t kControlResult = 4096;  // larger results travel on the data lane
 // A large result that is repeated while it is under way pushes itself out of a slow link.
 constexpr std::size_t kSlowLink = 4 << 20;  // a second
-// A slot is handed what it will run in that time, so that tiny jobs do not cost a turn each. What was handed over
-// counts as started, until not_started() says otherwise.
-constexpr Millis kAhead{1};
 // Periods for which a stopped consumer that holds nothing still tells owners so. They may have forgotten it, and never
 // answer; what arrives later is handed back.
 constexpr unsigned kFarewell = 50;
@@ -50,7 +47,7 @@ ConsumerNumber JobIntake::add_consumer(ConsumerConfig config) {
   const auto number = ++last_number_;
   const AutoMarks automatic(config.parallel);
   const Marks marks = config.marks.value_or(automatic.marks());
-  consumers_.emplace(number, Consumer{std::move(config), WindowReceiver(self_, marks), automatic, {}, 0, 0, false});
+  consumers_.emplace(number, Consumer{number, std::move(config), WindowReceiver(self_, marks), automatic, {}, 0, 0, false});
   return number;
 }
 
@@ -60,37 +57,20 @@ void JobIntake::stop_consumer(Turn& turn, ConsumerNumber number) {
   Consumer& consumer = at->second;
   consumer.stopped = true;
   consumer.window.stop();
-  std::vector<std::shared_ptr<HeldJob>> back;
-  for (auto& job : consumer.waiting) {
-    consumer.window.hand_back(job->from, job->item);
-    back.push_back(std::move(job));
+  return_waiting(turn, consumer, [](const HeldJob&) { return true; });
+  std::vector<RunId> asking;
+  for (const auto& [run, watched] : watched_) {
+    if (watched.asking && running_.at(run).consumer == number) asking.push_back(run);
   }
-  consumer.waiting.clear();
-  hand_back(turn, back);
+  not_started(turn, asking);
 }
 
 void JobIntake::stop_all(Turn& turn) {
   for (auto& [number, consumer] : consumers_) stop_consumer(turn, number);
 }
 
-void JobIntake::not_started(Turn& turn, const std::vector<RunId>& runs) {
-  std::vector<std::shared_ptr<HeldJob>> back;
-  for (const auto run : runs) {
-    const auto at = running_.find(run);
-    HEADRACE_CHECK(at != running_.end());
-    Running running = std::move(at->second);
-    running_.erase(at);
-    Consumer& consumer = consumers_.at(running.consumer);
-    --consumer.running;
-    consumer.window.hand_back(running.job->from, running.job->item);
-    if (!running.refused) back.push_back(std::move(running.job));
-  }
-  hand_back(turn, back);
-}
-
 // In the order of their start: a hash map's order is no order to act in.
-template <typename Fits>
-std::vector<RunId> JobIntake::runs_that(Fits&& fits) const {
+std::vector<RunId> JobIntake::runs_that(const std::function<bool(const Running&)>& fits) const {
   std::vector<RunId> runs;
   for (const auto& [run, running] : running_) {
     if (fits(running)) runs.push_back(run);
@@ -103,8 +83,11 @@ void JobIntake::give_up_runs(Turn& turn) {
   std::vector<std::shared_ptr<HeldJob>> back;
   for (const auto run : runs_that([](const Running& running) { return !running.refused; })) {
     const Running& running = running_.at(run);
-    consumers_.at(running.consumer).window.hand_back(running.job->from, running.job->item);
-    back.push_back(running.job);
+    // Else the next would begin beside it: its owner waits out the lease.
+    if (!running.job->terms->fenced || !running.job->terms->in_order) {
+      consumers_.at(running.consumer).window.hand_back(running.job->from, running.job->item);
+      back.push_back(running.job);
+    }
     refuse(turn, run);
   }
   hand_back(turn, back);
@@ -116,6 +99,18 @@ std::vector<ConsumerAdvert> JobIntake::adverts() const {
     if (!consumer.stopped) adverts.push_back({number, consumer.config.topics.text(), consumer.config.parallel});
   }
   return adverts;
+}
+
+std::vector<QueueConsumer> JobIntake::loads() const {
+  std::vector<QueueConsumer> loads;
+  for (const auto& [number, consumer] : consumers_) {
+    loads.push_back({.number = number,
+                     .hwm = consumer.window.marks().high,
+                     .lwm = consumer.window.marks().low,
+                     .held = static_cast<unsigned>(consumer.window.occupancy()),
+                     .running = std::min(consumer.running, consumer.config.parallel)});
+  }
+  return loads;
 }
 
 JobIntake::Owner& JobIntake::hear(Turn& turn, const NodeId& from, Incarnation life) {
@@ -132,13 +127,9 @@ void JobIntake::on_item(Turn& turn, const NodeId& from, Incarnation life, const 
                         Bytes payload) {
   hear(turn, from, life);
   const auto at = consumers_.find(item.window.consumer);
-  if (at == consumers_.end()) {  // of a handler that is gone
-    wire::JobHandBack back;
-    back.jobs.push_back({item.job_number, item.token});
-    Bytes message;
-    encode(message, back);
-    return turn.send(from, wire::Lane::kControl, std::move(message));
-  }
+  if (at == consumers_.end()) return hand_back(turn, from, {{{item.job_number, item.token}}});  // its handler is gone
+  Rare<Terms> terms;
+  if (!item.terms.empty() && !call::from_bytes(item.terms, terms.edit())) return;
   Consumer& consumer = at->second;
   const SenderKey sender{from, item.window.queue};
   if (consumer.window.on_item(sender, life, item.head) != Arrival::kTaken) return;
@@ -156,6 +147,12 @@ void JobIntake::on_item(Turn& turn, const NodeId& from, Incarnation life, const 
   job->params = item.params;
   job->payload = std::move(payload);
   job->result_bytes = item.result_bytes;
+  job->added = item.added;
+  job->arrived = turn.mono;
+  consumer.weighted |= terms->weight > 1;
+  if (consumer.weighted) consumer.window.set_weight(sender, std::max<std::uint64_t>(terms->weight, 1));
+  job->terms = std::move(terms);
+  if (consumer.waiting.empty() && consumer.running < consumer.config.parallel) consumer.moved = turn.mono;
   consumer.waiting.push_back(std::move(job));
 }
 
@@ -191,15 +188,10 @@ void JobIntake::on_over(Turn& turn, const NodeId& from, Incarnation life,
     return running.consumer == window.consumer && !running.refused && meant(*running.job);
   });
   for (const auto run : runs) {
-    if (consumer.window.on_over(sender, running_.at(run).job->item)) refuse(turn, run);
+    const HeldJob& job = *running_.at(run).job;
+    // One that asks may have been left to it: the answer to its next report tells.
+    if (consumer.window.on_over(sender, job.item) && !job.terms->asks()) refuse(turn, run);
   }
-}
-
-// Its end is told to nobody.
-void JobIntake::refuse(Turn& turn, RunId run) {
-  Running& running = running_.at(run);
-  running.refused = true;
-  if (!std::exchange(running.stopping, true)) turn.act(StopJob{run});
 }
 
 void JobIntake::on_done_ack(Turn& turn, const NodeId& from, Incarnation life, const wire::JobDoneAck& ack) {
@@ -215,6 +207,7 @@ void JobIntake::answered(Turn& turn, const wire::Token& token) {
   const auto consumer = consumers_.find(completion.consumer);
   if (consumer != consumers_.end()) {
     consumer->second.window.on_acknowledged(completion.job->from, completion.job->life, completion.job->item);
+    if (completion.overdue) consumer->second.window.on_over(completion.job->from, completion.job->item);
   }
   const bool large = completion.blob != 0;
   const NodeId owner = completion.job->from.node;
@@ -261,9 +254,29 @@ void JobIntake::ended(Turn& turn, RunId run, JobEnd end, Nanos took) {
   HEADRACE_CHECK(consumer != consumers_.end());
   --consumer->second.running;
   consumer->second.automatic.on_run(took);
-  consumer->second.window.on_ended(running.job->from, running.job->item);
-  if (running.refused) return;
+  consumer->second.moved = turn.mono;
+  const auto watched = watched_.find(run);
+  if (end.kind == JobEnd::Kind::kHandBack && watched != watched_.end() && watched->second.stop_at <= turn.mono) {
+    // Else it would begin again for ever.
+    const auto limit = format_duration(running.job->terms->soft_time_limit);
+    end = {JobEnd::Kind::kFail, {}, "it broke off at its soft time limit of " + limit, {}};
+  }
+  if (running.late) end = too_late(*running.job);
+  WindowReceiver& window = consumer->second.window;
+  // On the window's list stays only what an answer will take off.
+  if (running.refused ? !completions_.contains(running.job->token) : end.kind == JobEnd::Kind::kHandBack) {
+    window.hand_back(running.job->from, running.job->item);
+    if (watched != watched_.end()) report(turn, *running.job, watched->second);
+    if (!running.refused) hand_back(turn, {running.job});
+  } else {
+    window.on_ended(running.job->from, running.job->item);
+    if (!running.refused) complete(turn, run, running, std::move(end), took);
+  }
+  watched_.erase(run);
+}
 
+void JobIntake::complete(Turn& turn, RunId run, const Running& running, JobEnd end, Nanos took) {
+  if (end.kind == JobEnd::Kind::kGiveUp && !running.job->added) end.kind = JobEnd::Kind::kCancel;
   end.error.resize(std::min(end.error.size(), limits::kErrorBytes));
   end.traceback.resize(std::min(end.traceback.size(), wire::kTracebackBytes));
   if (end.retry_after) end.retry_after = std::clamp(*end.retry_after, Millis{0}, Millis{UINT32_MAX});
@@ -273,10 +286,20 @@ void JobIntake::ended(Turn& turn, RunId run, JobEnd end, Nanos took) {
                  " bytes; at most " + std::to_string(most) + " are kept" +
                  (most < limits::kResultBytes ? " by its owner, which runs an older Headrace" : ""), {}};
   }
+  end.result += end.outputs;
   wire::JobDone done{running.job->token, running.job->number, static_cast<std::uint8_t>(end.kind), end.result,
                      end.error, end.retry_after, end.traceback};
   Completion completion{running.consumer, without_contents(running.job), {}, {}, 0, kNever,
-                        first_pause(0)};
+                        first_pause(0), running.overdue};
+  const auto watched = watched_.find(run);
+  const bool news = watched != watched_.end() && watched->second.serial > watched->second.noted;
+  const auto notes = news ? call::to_bytes(watched->second.notes) : Bytes{};
+  done.took = std::chrono::floor<Micros>(took);
+  done.notes = notes;
+  done.outputs = end.outputs.size();
+  for (Lone& lone : lone_) {
+    if (lone.run == run) lone.until = turn.mono + running.job->trusted_for();
+  }
   if (end.result.size() > limits::kResultInRow) {
     done.result = {};
     done.blob = completion.blob = turn.next_blob();
@@ -328,6 +351,9 @@ void JobIntake::on_round_trip(const NodeId& node, Nanos took) {
 
 void JobIntake::on_dead(const NodeId& node) {
   for (auto& [number, consumer] : consumers_) consumer.window.on_dead(node);
+  for (auto& [run, watched] : watched_) {
+    if (watched.asking && running_.at(run).job->from.node == node) next_watch_ = watched.stop_at = MonoTime{};
+  }
 }
 
 void JobIntake::on_incarnation(const NodeId& node, Incarnation life) {
@@ -357,10 +383,14 @@ void JobIntake::forget(Turn& turn, const NodeId& node) {
 }
 
 void JobIntake::end_turn(Turn& turn) {
+  check_watched(turn);
   for (auto& [number, consumer] : consumers_) {
     collect(turn, number, consumer);
-    start_waiting(turn, number, consumer);
+    const bool ahead = consumer.running > consumer.config.parallel && !consumer.stopped;
+    if (std::exchange(consumer.withdraws, false) && ahead) turn.act(WithdrawJobs{number});
   }
+  start_waiting(turn);
+  check_watched(turn);
   for (auto& [node, owner] : owners_) {
     if (owner.claims_due && owner.claims_at <= turn.mono) send_claims(turn, node, owner);
   }
@@ -393,33 +423,25 @@ void JobIntake::set_marks(Consumer& consumer) {
   consumer.window.set_marks(marks);
 }
 
-void JobIntake::start_waiting(Turn& turn, ConsumerNumber number, Consumer& consumer) {
-  const auto places = consumer.config.parallel + consumer.automatic.starts_within(kAhead);
-  while (consumer.running < places && !consumer.waiting.empty()) {
-    auto job = std::move(consumer.waiting.front());
-    consumer.waiting.pop_front();
-    ++consumer.running;
-    consumer.window.on_started(job->from, job->item);
-    const RunId run = ++last_run_;
-    running_.emplace(run, Running{number, job, false, false});
-    turn.act(StartJob{number, run, std::move(job)});
-  }
-}
-
 void JobIntake::hand_back(Turn& turn, const std::vector<std::shared_ptr<HeldJob>>& jobs) {
   std::map<NodeId, wire::JobHandBack> by_owner;
   for (const auto& job : jobs) by_owner[job->from.node].jobs.push_back({job->number, job->token});
-  for (const auto& [node, back] : by_owner) {
-    Bytes message;
-    encode(message, back);
-    turn.send(node, wire::Lane::kControl, std::move(message));
-  }
+  for (const auto& [node, back] : by_owner) hand_back(turn, node, back);
+}
+
+void JobIntake::hand_back(Turn& turn, const NodeId& to, const wire::JobHandBack& back) {
+  Bytes message;
+  encode(message, back);
+  turn.send(to, wire::Lane::kControl, std::move(message));
 }
 
 void JobIntake::send_claims(Turn& turn, const NodeId& to, Owner& owner) {
   std::vector<wire::JobClaim> claims;
+  Millis again = 10 * kWindowPeriod;
   const auto claim = [&](const HeldJob& job) {
-    if (job.from.node == to && job.life < owner.life) claims.push_back({job.number, job.token});
+    if (job.from.node != to || job.life >= owner.life) return;
+    claims.push_back({job.number, job.token});
+    again = std::clamp<Millis>(job.terms->lease / 4, kWindowPeriod, again);
   };
   for (const auto& [run, running] : running_) {
     if (!running.refused) claim(*running.job);
@@ -430,7 +452,7 @@ void JobIntake::send_claims(Turn& turn, const NodeId& to, Owner& owner) {
     encode(message, part);
     turn.send(to, wire::Lane::kControl, std::move(message));
   }
-  owner.claims_at = turn.mono + 10 * kWindowPeriod;
+  owner.claims_at = turn.mono + again;
   next_repeat_ = std::min(next_repeat_, owner.claims_at);
 }
 
@@ -471,18 +493,15 @@ void JobIntake::watch_leases(Turn& turn) {
   const auto doubtful = [&](const Running& running) {
     if (running.stopping) return false;
     const auto owner = owners_.find(running.job->from.node);
-    return owner == owners_.end() || turn.mono - owner->second.heard >= kLease * 8 / 10;
+    return owner == owners_.end() || turn.mono - owner->second.heard >= running.job->trusted_for();
   };
-  for (const auto run : runs_that(doubtful)) {
-    running_.at(run).stopping = true;
-    turn.act(StopJob{run});
-  }
+  for (const auto run : runs_that(doubtful)) tell_to_stop(turn, run);
 }
 
 void JobIntake::held_up(Nanos duration) {
   for (auto& [node, owner] : owners_) owner.heard += duration;
 }
 
-MonoTime JobIntake::next_timer() const { return std::min(next_period_, next_repeat_); }
+MonoTime JobIntake::next_timer() const { return std::min({next_period_, next_repeat_, next_watch_}); }
 
 }  // namespace headrace::job

@@ -21,14 +21,12 @@
 #include "core/base/random.h"
 #include "core/flow/auto_marks.h"
 #include "core/flow/window_receiver.h"
+#include "core/job/messages.h"
 #include "core/topic/topic_pattern.h"
 #include "core/turn/turn.h"
 #include "core/wire/job.h"
 
 namespace headrace::job {
-
-// How long an owner waits for a word of a job it gave away.
-inline constexpr std::chrono::seconds kLease{30};
 
 // A job in the hands of a consumer.
 struct HeldJob {
@@ -44,6 +42,12 @@ struct HeldJob {
   Bytes params;
   Bytes payload;
   std::uint64_t result_bytes = 0;  // the largest result that its owner takes
+  std::optional<WallTime> added{};  // none: its owner is of release 0.1
+  MonoTime arrived{};
+  Rare<Terms> terms{};
+
+  bool expired(MonoTime now) const { return terms->start_within != Millis{} && arrived + terms->start_within <= now; }
+  Millis trusted_for() const { return terms->lease * 8 / 10; }  // without a word of its owner
 };
 
 struct ConsumerAdvert {
@@ -60,17 +64,19 @@ struct ConsumerConfig {
 
 class JobIntake final {
  public:
-  explicit JobIntake(Incarnation self) : self_(self) {}
+  // `parallel`: of all consumers together; 0: no limit.
+  explicit JobIntake(Incarnation self, unsigned parallel = 0) : self_(self), parallel_(parallel) {}
 
   ConsumerNumber add_consumer(ConsumerConfig config);
   // Takes in nothing more and hands back what has not started; what runs goes on, and is answered for.
   void stop_consumer(Turn& turn, ConsumerNumber number);
   void stop_all(Turn& turn);
-  // Runs that were handed over and will never begin: their jobs go back uncharged.
+  // Runs that were handed over and will never begin: their jobs wait again, or go back uncharged.
   void not_started(Turn& turn, const std::vector<RunId>& runs);
   // The node leaves: what still runs goes back uncharged, and how it ends is told to nobody.
   void give_up_runs(Turn& turn);
   std::vector<ConsumerAdvert> adverts() const;  // of those that take jobs
+  std::vector<QueueConsumer> loads() const;
   // True once nothing runs and every completion is answered.
   bool idle() const { return running_.empty() && completions_.empty(); }
   bool told() const { return completions_.empty(); }  // every completion is answered
@@ -86,10 +92,14 @@ class JobIntake final {
                const wire::WindowOver& over);
   void on_done_ack(Turn& turn, const NodeId& from, Incarnation life, const wire::JobDoneAck& ack);
   void on_claims_ack(Turn& turn, const NodeId& from, Incarnation life, const wire::JobClaimsAck& ack);
+  void on_order(Turn& turn, const NodeId& from, Incarnation life, const Order& order);
+  void on_recall(Turn& turn, const NodeId& from, const Recall& recall);
 
   // The handler of `run` waits for another job, or does so no longer. While it does another run has its slot, and
   // with automatic marks its place in the window.
   void set_waiting(RunId run, bool waiting);
+  // What the handler has noted since the last call. `serial` grows; JobNoted tells when the owner has it.
+  void note(Turn& turn, RunId run, Notes newer, std::uint64_t serial);
   // The handler of `run` has returned after `took`.
   void ended(Turn& turn, RunId run, JobEnd end, Nanos took);
 
@@ -112,6 +122,7 @@ class JobIntake final {
 
  private:
   struct Consumer {
+    ConsumerNumber number = 0;
     ConsumerConfig config;
     WindowReceiver window;
     AutoMarks automatic;
@@ -120,13 +131,38 @@ class JobIntake final {
     unsigned lent = 0;     // slots, by those that wait
     bool stopped = false;
     unsigned quiet = 0;  // periods since it was stopped and has held nothing
+    MonoTime moved{};    // a run began or ended, or a job came when there was none
+    RunId last_run = 0;
+    bool weighted = false;   // some of its senders are
+    bool withdraws = false;  // what was handed ahead, at the end of this turn
+
+    bool stuck(MonoTime now) const;
   };
   struct Running {
     ConsumerNumber consumer = 0;
     std::shared_ptr<HeldJob> job;
+    MonoTime since{};
     bool stopping = false;
     bool refused = false;  // the owner has said that its token is not current
     bool waits = false;    // for another job
+    bool recalled = false;  // goes back if it has not begun
+    bool late = false;      // past its time limit: its attempt fails
+    bool overdue = false;   // and that is told, though it runs on
+
+    bool bars_lone_runs(MonoTime now) const;
+  };
+  struct Watch {
+    bool asking = false;  // has not begun
+    MonoTime answered{};  // when the last report was sent that was
+    MonoTime reported = MonoTime::min(), report_at = MonoTime::min();
+    MonoTime stop_at = kNever, fail_at = kNever;
+    Notes notes;
+    std::uint64_t serial = 0, noted = 0;  // of these, and of those that the owner has
+  };
+  struct Lone {
+    RunId run = 0;
+    wire::Token token;
+    MonoTime until = kNever;  // for the answer to its completion
   };
   struct Completion {
     ConsumerNumber consumer = 0;
@@ -136,6 +172,7 @@ class JobIntake final {
     std::uint64_t blob = 0;        // its number; 0: the message has it all
     MonoTime repeat{};             // kNever: another large result is on its way to that owner
     Nanos pause{};                 // after the next time that it is sent
+    bool overdue = false;          // its handler runs on
   };
   struct TokenHash {
     std::size_t operator()(const wire::Token& token) const {
@@ -151,11 +188,10 @@ class JobIntake final {
 
   Owner& hear(Turn& turn, const NodeId& from, Incarnation life);
   static void set_marks(Consumer& consumer);
-  void start_waiting(Turn& turn, ConsumerNumber number, Consumer& consumer);
   void collect(Turn& turn, ConsumerNumber number, Consumer& consumer);
-  template <typename Fits>
-  std::vector<RunId> runs_that(Fits&& fits) const;
-  void refuse(Turn& turn, RunId run);
+  std::vector<RunId> runs_that(const std::function<bool(const Running&)>& fits) const;
+  void complete(Turn& turn, RunId run, const Running& running, JobEnd end, Nanos took);
+  static void hand_back(Turn& turn, const NodeId& to, const wire::JobHandBack& back);
   void hand_back(Turn& turn, const std::vector<std::shared_ptr<HeldJob>>& jobs);
   void send_claims(Turn& turn, const NodeId& to, Owner& owner);
   void answered(Turn& turn, const wire::Token& token);
@@ -165,7 +201,27 @@ class JobIntake final {
   void repeat_completions(Turn& turn);
   void watch_leases(Turn& turn);
 
+  // intake_start.cc
+  using Meant = std::function<bool(const HeldJob&)>;
+  bool runs_alone(MonoTime now);
+  void start_waiting(Turn& turn);
+  unsigned start_some(Turn& turn, Consumer& consumer);
+  bool start_first(Turn& turn, Consumer& consumer);
+  void begin(Turn& turn, RunId run, const Running& running);
+  void return_waiting(Turn& turn, Consumer& consumer, const Meant& meant, std::size_t most = SIZE_MAX);
+
+  // intake_watch.cc
+  Watch& watch(const Now& now, RunId run);
+  void tell_to_stop(Turn& turn, RunId run);
+  void refuse(Turn& turn, RunId run);
+  void obey(Turn& turn, RunId run, const Order& order);
+  static JobEnd too_late(const HeldJob& job);
+  void fail_overdue(Turn& turn, RunId run);
+  static void report(Turn& turn, const HeldJob& job, Watch& watched);
+  void check_watched(Turn& turn);
+
   Incarnation self_;
+  unsigned parallel_;
   ConsumerNumber last_number_ = 0;
   RunId last_run_ = 0;
   std::map<ConsumerNumber, Consumer> consumers_;
@@ -174,6 +230,9 @@ class JobIntake final {
   std::map<NodeId, Owner> owners_;
   MonoTime next_period_ = kNever;
   MonoTime next_repeat_ = kNever;
+  std::map<RunId, Watch> watched_;
+  MonoTime next_watch_ = kNever;
+  std::vector<Lone> lone_;  // several only where one waits for the next
 };
 
 }  // namespace headrace::job

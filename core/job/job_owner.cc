@@ -3,23 +3,51 @@
 #include <algorithm>
 
 namespace headrace::job {
+namespace {
+
+// A consumer that lives is met sooner: it is dialled at the start, and dials this node itself.
+constexpr std::chrono::seconds kMetWithin{5};
+
+// Both in the order of `filter`. Where one was cut, so is the whole.
+void merge_found(FoundJobs& found, FoundJobs more, const Filter& filter) {
+  const auto before = [&](const JobInfo& a, const JobInfo& b) {
+    return filter.given().newest ? a.number > b.number : a.number < b.number;
+  };
+  const auto cut = [&](FoundJobs& list, const FoundJobs& by) {
+    if (!by.cut || by.jobs.empty()) return;
+    list.jobs.erase(std::upper_bound(list.jobs.begin(), list.jobs.end(), by.jobs.back(), before), list.jobs.end());
+  };
+  const bool ends_first = found.cut && (!more.cut || before(found.jobs.back(), more.jobs.back()));
+  ends_first ? cut(more, found) : cut(found, more);
+  auto& jobs = found.jobs;
+  const auto middle = jobs.insert(jobs.end(), std::move_iterator(more.jobs.begin()), std::move_iterator(more.jobs.end()));
+  std::inplace_merge(jobs.begin(), middle, jobs.end(), before);
+  jobs.resize(std::min(jobs.size(), filter.given().limit));
+  found.count = filter.counts() ? found.count + more.count : jobs.size();
+  found.cut |= more.cut;
+}
+
+}  // namespace
 
 JobOwner::JobOwner(Random& random, OwnerConfig config, Ended ended)
     : random_(random),
       config_(std::move(config)),
       ended_(std::move(ended)),
       journal_(config_.options.retention),
-      queues_(config_.options.queues),
+      queues_(config_.queues),
       at_hand_(queues_, unstored_, config_.options.bytes_at_hand, [this] { dispatcher_.resume(); }),
       by_wall_(config_.options.timers),
-      by_store_clock_(config_.options.timers) {}
+      by_store_clock_(config_.options.timers),
+      expiring_(config_.options.timers) {
+  journal_.chapters().follow(config_.queues);
+}
 
 Result<void> JobOwner::open(Turn& turn, const Snapshot& snapshot) {
   JobReader reader(snapshot);
   bool nameless = false;
-  const Journal::Found found{[&](LaneNumber lane, std::string_view topic, std::uint8_t priority) {
-                               queues_.restore(lane, topic, priority);
-                               nameless |= topic.empty();
+  const Journal::Found found{[&](LaneNumber lane, const LaneName& name) {
+                               queues_.restore(lane, name);
+                               nameless |= name.topic.empty();
                              },
                              [&](const Standing& job) { restore(turn, reader, job); }};
   if (auto opened = journal_.open(turn, snapshot, config_.self, found); !opened) return opened;
@@ -29,16 +57,14 @@ Result<void> JobOwner::open(Turn& turn, const Snapshot& snapshot) {
               "topic, and never run; add them again, under new ids");
   }
   std::vector<std::uint64_t> running;
-  for (const auto& [whose, lease] : recovered_) running.push_back(whose.second);
+  for (const auto& [whose, lease] : detached_) running.push_back(whose.second);
   if (auto swept = journal_.sweep(turn, snapshot, running); !swept) return swept;
+  if (auto opened = unique_.open(snapshot); !opened) return opened;
 
   const StoreId& store = journal_.numbers().store();
   // The chance in it is for copies of the files, which begin the same view once more.
   life_ = (store.high() & ~0ULL << 32) | random_.next() >> 32 | 1;
-  for (QueueNumber queue = 0; queue < queues_.size(); ++queue) {
-    window_names_.push_back(queues_.name(queue) + (store.raw() == config_.self.raw() ? "" : "@" + store.hex()));
-  }
-  on_restarted(turn, config_.self, config_.incarnation);
+  on_restarted(turn, config_.self, config_.incarnation, config_.reopened);
   check_leases(turn);
   return {};
 }
@@ -52,47 +78,62 @@ void JobOwner::restore(Turn& turn, JobReader& reader, const Standing& job) {
     whole = read.value_or(nullptr);
   }
   if (lane == nullptr) {
-    lane = &queues_.restore(job.lane, whole ? whole->topic : "", whole ? whole->priority : 0);
-    if (whole) Journal::put_lane(turn, lane->number, lane->topic, lane->priority);
+    lane = &queues_.restore(job.lane, whole ? whole->lane_name() : LaneName{});
+    if (whole) Journal::put_lane(turn, lane->number, lane->name());
   }
+  if (job.course) watch_expiry(turn, job, true);
   if (job.dispatch && whole) {
     ++lane->unfinished;
     ++lane->running;
-    Bytes().swap(whole->params);
-    recovered_[{job.dispatch->consumer, job.number}] = turn.mono + kLease;
-    active_.emplace(job.number, Active{std::move(whole), job.number, Stage::kRecovered});
+    whole->drop_bulk();
+    Active& active = active_[job.number] = {whole, job.number, Stage::kDetached};
+    active.share = &dispatcher_.share(job.dispatch->consumer, *lane->queue);
+    ++active.share->held;
+    active.ready = whole->added;
+    active.may_run = !job.course->alone || job.course->granted;
+    active.heard = turn.mono;
+    detach(turn, active, turn.mono + std::min<Millis>(kMetWithin, job.course->lease));
   } else if (job.due && job.delayed(turn.wall, journal_.time(turn))) {
     ++lane->unfinished;
+    if (job.attempts > 0) ++lane->pausing;
     delay(turn, job, true);
   } else {
     queues_.restore_waiting(job.lane, job.number);
   }
 }
 
+void JobOwner::record(Turn& turn, const Job& job) {
+  if (job.stored()) journal_.change(turn, job);
+}
+
 void JobOwner::end_turn(Turn& turn) {
+  queues_.advance(turn.mono, journal_.numbers().next(Numbering::kJobs));
+  open_new_windows(turn);
   dispatcher_.serve([&](Feed& feed, Lane& lane, Window& window) { return dispatch(turn, feed, lane, window); });
   let_leave(turn);
+  shorten_queues(turn);
+  send_orders(turn);
   dispatcher_.end_turn(turn);
   flush_answers(turn);
+  unique_.forget_old(turn);
   journal_.end_turn(turn);
   queues_.forget_idle([&](const Lane& lane) {
     if (lane.stored) Journal::erase_lane(turn, lane.number);
   });
   unstored_.forget_ids(turn.mono);
   at_hand_.end_turn(turn);
-  lookups_.end_turn(turn, viewpoint(turn));
+  if (lookups_.waiting() > 0) lookups_.end_turn(turn, viewpoint(turn));
 }
 
 void JobOwner::tick(Turn& turn) {
-  if (dispatcher_.tick(turn.mono) || next_lease_ <= turn.mono) check_leases(turn);
-  wake_delayed(by_wall_, turn.wall.time_since_epoch());
-  wake_delayed(by_store_clock_, journal_.time(turn));
+  if (dispatcher_.tick(turn) || next_lease_ <= turn.mono) check_leases(turn);
+  for (DelayedSet* set : {&by_wall_, &by_store_clock_, &expiring_}) wake_delayed(turn, *set);
 }
 
 MonoTime JobOwner::next_timer(const Now& now) const {
   return std::min({next_lease_, dispatcher_.next_timer(now.mono), journal_.next_timer(now), at_hand_.next_timer(),
-                   next_wake(by_wall_, now.mono, now.wall.time_since_epoch()),
-                   next_wake(by_store_clock_, now.mono, journal_.time(now))});
+                   queues_.next_timer(), orders_at_, next_wake(by_wall_, now), next_wake(by_store_clock_, now),
+                   next_wake(expiring_, now)});
 }
 
 JobPtr JobOwner::find_unstored(const JobId& id) const {
@@ -106,41 +147,54 @@ bool JobOwner::surely_runs(const JobId& id) const {
   return at != active_.end() && at->second.job->id == id;
 }
 
-void JobOwner::look(Turn& turn, const JobId& id, Seen seen) {
-  if (const auto job = find_unstored(id)) return seen(to_info(*job, viewpoint(turn)));
-  lookups_.ask({Lookups::Depth::kInfo, journal_.numbers().number_in(id), id},
-               [id, seen = std::move(seen)](Turn&, Result<Lookups::Found> found) {
+bool JobOwner::is_shown(const Now& now, const Standing& stored) {
+  return journal_.chapters().horizon(journal_.time(now)).shows(stored);
+}
+
+void JobOwner::look(Turn& turn, const JobId& id, Seen seen, Look how) {
+  const bool payload = how == Look::kWithPayload;
+  const auto completed = [this, payload](JobInfo info, const Job& job) {
+    if (payload && job.payload.size() == job.payload_bytes) info.payload = job.payload;
+    const Lane* lane = info.state == JobState::kQueued ? queues_.find(job.lane_name()) : nullptr;
+    if (lane != nullptr) info.why = why_waits(*lane);
+    return info;
+  };
+  if (const auto job = find_unstored(id)) return seen(completed(to_info(*job, viewpoint(turn)), *job));
+  lookups_.ask({Lookups::Depth::kInfo, journal_.numbers().number_in(id), id, payload},
+               [this, id, how, completed, seen = std::move(seen)](Turn& later, Result<Lookups::Found> found) {
                  if (!found) return seen(fail(found.error()));
-                 if (found->info) return seen(std::move(*found->info));
+                 if (found->info && (how == Look::kAwaited ? !found->job->course->removed : is_shown(later, *found->job))) {
+                   return seen(completed(std::move(*found->info), *found->job));
+                 }
                  seen(fail(Code::kNotFound, "there is no job " + id.hex() +
-                                                " here: it was never added, or ended longer ago than its "
+                                                " here: it was never added, was removed, or ended longer ago than its "
                                                 "owner keeps results (keep_results; of level memory "
                                                 "the newest 10,000)"));
                });
 }
 
 void JobOwner::find(Turn& turn, Search search) {
-  search.done = [this, filter = search.filter, done = std::move(search.done)](Turn& later,
-                                                                              Result<std::vector<JobInfo>> rows) {
-    if (rows) {
-      const auto middle = static_cast<std::ptrdiff_t>(rows->size());
-      for (auto& row : find_in_memory(later, filter)) rows->push_back(std::move(row));
-      std::inplace_merge(rows->begin(), rows->begin() + middle, rows->end(), [&](const auto& a, const auto& b) {
-        return filter.newest ? a.number > b.number : a.number < b.number;
-      });
-      if (rows->size() > filter.limit) rows->resize(filter.limit);
+  const bool as_released = search.filter.query().detail == JobQuery::Detail::kAsReleased;
+  search.done = [this, filter = search.filter, end = as_released ? 0 : journal_.numbers().next(Numbering::kJobs),
+                 done = std::move(search.done)](Turn& later, Result<FoundJobs> found) {
+    if (found) {
+      merge_found(*found, unstored_.list(filter, viewpoint(later)), filter);
+      found->end = end;
+      if (filter.query().detail == JobQuery::Detail::kAll) tell_why(found->jobs);
     }
-    done(later, std::move(rows));
+    done(later, std::move(found));
   };
   job::search(turn, journal_.chapters(), viewpoint(turn), std::move(search));
 }
 
 std::vector<JobInfo> JobOwner::find_in_memory(const Now& now, const JobFilter& filter) const {
-  return unstored_.list(filter, viewpoint(now));
+  const auto made = Filter::make(filter, {});
+  return made ? unstored_.list(*made, viewpoint(now)).jobs : std::vector<JobInfo>{};
 }
 
 JobOwner::Counts JobOwner::counts() const {
   Counts counts = counts_;
+  for (const Queue& queue : queues_.all()) counts.unfinished += queue.unfinished;
   counts.active = active_.size();
   counts.waiting = queues_.waiting();
   counts.lanes = queues_.lanes();

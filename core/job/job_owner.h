@@ -6,8 +6,7 @@
 //
 // A job goes: add -> QUEUED (or ACTIVE at once if a consumer has credit: one batch) -> ACTIVE under a token ->
 // an end, or back. A completion counts only with the token of the current dispatch; the last one accepted is on
-// record, so that a repeat gets its first answer. Dispatches that end without a word count towards
-// limits::kDeliveries, what a consumer hands back unrun does not.
+// record, so that a repeat gets its first answer. What follows a dispatch that ends without a word, job_return.cc says.
 //
 // At open(), dispatches on record keep their tokens and get a fresh lease: their consumers claim them or not.
 #pragma once
@@ -31,6 +30,7 @@
 #include "core/job_store/journal.h"
 #include "core/job_store/lookup.h"
 #include "core/job_store/search.h"
+#include "core/job_store/unique_keys.h"
 #include "core/turn/turn.h"
 
 namespace headrace::job {
@@ -39,15 +39,25 @@ struct OwnerConfig {
   NodeId self;
   Incarnation incarnation = 0;
   OwnerOptions options{};
+  QueueTablePtr queues = std::make_shared<QueueTable>();
+  bool reopened = false;  // by the process of its last life
+};
+
+// Of a node that consumes.
+struct NodeFacts {
+  std::string name{};
+  std::map<std::string, std::string> tags{};
+  unsigned cores = 0;  // 0: it is of release 0.1
 };
 
 class JobOwner final {
  public:
   // Once for each job, when it has ended; to be told when this turn's batch has reached its level.
   using Ended = std::function<void(Turn& turn, const Job& job)>;
-  // The ids of an add, to be told when this turn's batch has reached `level`; an error at once.
-  using Added = std::function<void(Result<std::vector<JobId>> ids, Level level)>;
-
+  // To be told when this turn's batch has reached its level; an error at once.
+  using Admitted = std::function<void(Result<Added> added)>;
+  using Changed = std::function<void(ChangedJobs changed, const After& after)>;
+  using Viewed = std::function<void(Result<QueueView> view)>;
   using Seen = std::function<void(Result<JobInfo> info)>;
 
   JobOwner(Random& random, OwnerConfig config, Ended ended);
@@ -58,23 +68,32 @@ class JobOwner final {
   // All of `jobs` or none. `look_up`: the caller may have added
   // them before, so ids are looked up on disk too. An id that a job has already is that job, and kInvalid if its
   // topic, parameters or length of payload are others.
-  void add(Turn& turn, std::vector<NewJob> jobs, bool look_up, Added added);
+  void add(Turn& turn, std::vector<NewJob> jobs, bool look_up, Admitted added, Adder by = {});
+  void change(Turn& turn, const call::ChangeJobs& call, Adder by, Changed done);
   // What adds of new jobs are told from now on, if anything: the disk is full.
   void refuse_adds(std::optional<Error> why) { refusal_ = std::move(why); }
 
+  void set_queues(Turn& turn, const QueueTablePtr& table);
+  const QueueTable& queues() const { return *queues_.table(); }
+  void hold_dispatches(bool held) { queues_.hold(held); }
+
   // The consumers of a node, all of them, whenever its advert or incarnation changes.
-  void set_consumers(Turn& turn, const NodeId& node, Incarnation life, const std::vector<ConsumerAdvert>& consumers);
+  void set_consumers(Turn& turn, const NodeId& node, Incarnation life, const std::vector<ConsumerAdvert>& consumers,
+                     NodeFacts facts = {});
+  void set_listening(const NodeId& node, bool listens);  // to `$sys.job`; this one, too
+  void on_refused(const Now& now, const NodeId& node);   // a connection to it was: its process is gone
   void on_dead(Turn& turn, const NodeId& node);
   void forget(Turn& turn, const NodeId& node);  // it is no member any more
   void on_alive(const NodeId& node);
-  // A new incarnation: what the earlier one held is over.
-  void on_restarted(Turn& turn, const NodeId& node, Incarnation life);
+  // A new incarnation: what the earlier one held is over. `reopened`: in the same process, so nothing has crashed.
+  void on_restarted(Turn& turn, const NodeId& node, Incarnation life, bool reopened = false);
 
   void on_state(Turn& turn, const NodeId& from, Incarnation life, const wire::WindowId& window,
                 const wire::WindowState& state);
   void on_done(Turn& turn, const NodeId& from, Incarnation life, const wire::JobDone& done);
   void on_hand_back(Turn& turn, const NodeId& from, const wire::JobHandBack& back);
   void on_claims(Turn& turn, const NodeId& from, Incarnation life, const wire::JobClaims& claims);
+  void on_report(Turn& turn, const NodeId& from, Report report);
 
   // Once a turn, after its inputs: dispatches, writes what is left, answers.
   void end_turn(Turn& turn);
@@ -85,15 +104,21 @@ class JobOwner final {
   void held_up(Nanos duration);
 
   // `seen` is called once, now or in a later turn. kNotFound, kStore.
-  void look(Turn& turn, const JobId& id, Seen seen);
+  enum class Look { kPlain, kWithPayload, kAwaited };  // the last: also beyond the history, while its rows are there
+  void look(Turn& turn, const JobId& id, Seen seen, Look how = Look::kPlain);
+  bool made(const JobId& id) const { return journal_.numbers().number_in(id) != 0; }
+  // All queues, or `only` one in full. kNotFound.
+  void view(Turn& turn, const std::string& only, Viewed done);
   void find(Turn& turn, Search search);
   // True only if it runs; false may be wrong.
   bool surely_runs(const JobId& id) const;
   std::vector<JobInfo> find_in_memory(const Now& now, const JobFilter& filter) const;
-  Viewpoint viewpoint(const Now& now) const { return {config_.self, now.wall, journal_.time(now)}; }
+  Viewpoint viewpoint(const Now& now) const {
+    return {config_.self, now.wall, journal_.time(now), queues_.table()};
+  }
 
   struct Counts {
-    std::uint64_t active = 0, waiting = 0, lanes = 0, timers = 0, bytes_at_hand = 0;
+    std::uint64_t unfinished = 0, active = 0, waiting = 0, lanes = 0, timers = 0, bytes_at_hand = 0;
     std::uint64_t refused_completions = 0, dispatched = 0, taken_back = 0;
   };
   Counts counts() const;
@@ -104,38 +129,82 @@ class JobOwner final {
       kLeaving,    // waits for its commit, or its payload
       kRecorded,   // for credit
       kSent,
-      kRecovered,  // found at open: in no window
+      kDetached,   // in no window: found at open, or its consumer is out of touch and may run it still
     };
     JobPtr job;  // with its dispatch
     std::uint64_t place = 0;
     Stage stage = Stage::kLeaving;
     Window* window = nullptr;
     std::size_t bytes = 0;
+    Share* share = nullptr;
+    WallTime ready{};     // its time had come
     wire::ItemId item{};  // once it is sent
+    bool may_run = false;
+    bool purged = false;  // is dropped if it comes back
+    bool early = false;   // has left, and the store may show it as it waited
+    MonoTime heard{};     // once it is detached
+    std::uint64_t notes_serial = 0;
   };
   using Stage = Active::Stage;
   using Leaving = std::vector<wire::JobClaim>;
-  struct Add;
+  using Seized = std::function<void(Turn&, const Result<JobPtr>&)>;
+  struct Add {
+    std::vector<NewJob> jobs;
+    Adder by{};
+    std::uint64_t parent = 0;       // which adds them with its success: work that was taken is to be finished
+    std::set<std::size_t> known{};  // which of them are there already
+  };
+  struct ConsumingNode {
+    Incarnation life = 0;
+    std::vector<ConsumerAdvert> consumers;
+    NodeFacts facts;
+    bool away = false;  // until its advert is told again
+  };
+  struct Sought {
+    unsigned seekers = 0;
+    JobPtr newest;  // if it has changed since
+  };
+  struct Adding;
+  struct Viewing;
 
   // job_owner.cc
   void restore(Turn& turn, JobReader& reader, const Standing& job);
   JobPtr find_unstored(const JobId& id) const;
+  bool is_shown(const Now& now, const Standing& stored);
+  bool waits(const Standing& job) const { return !is_terminal(job.state) && !active_.contains(job.number); }
+  void record(Turn& turn, const Job& job);
+
+  // job_queues.cc
+  void open_windows(Turn& turn, const NodeId& id, const ConsumingNode& node);
+  void open_new_windows(Turn& turn);
+  void shorten_queues(Turn& turn);
 
   // job_add.cc
-  void look_up(const std::shared_ptr<Add>& add);
-  void looked_up(Turn& turn, const std::shared_ptr<Add>& add);
+  void look_up(const std::shared_ptr<Adding>& add);
+  void looked_up(Turn& turn, const std::shared_ptr<Adding>& add);
+  void answer_add(Turn& turn, Adding& add);
   Result<void> sort_out(Add& add) const;
-  void admit(Turn& turn, Add& add);
-  JobId make_job(Turn& turn, NewJob spec);
+  const UniqueKeys::Holder* holder_of(const Now& now, const NewJob& job, const Add& add) const;
+  Result<void> check_room(const Now& now, Add& add);
+  Result<Added> admit(Turn& turn, Add add);
+  JobId make_job(Turn& turn, NewJob spec, Adder by);
 
   // job_delay.cc
+  Micros time_of(const DelayedSet& set, const Now& now) const;
+  std::pair<DelayedSet&, Micros> timer_of(const Standing& job);
   void delay(const Now& now, const Standing& job, bool stored);
-  void set_aside(const Now& now, std::uint64_t job, const Lane& lane, Millis pause);
-  void wake_delayed(DelayedSet& delayed, Micros time);
-  MonoTime next_wake(const DelayedSet& delayed, MonoTime now, Micros time) const;
+  void set_aside(const Now& now, std::uint64_t job, Lane& lane, Millis pause);
+  bool undelay(const Standing& job);
+  void watch_expiry(const Now& now, const Standing& job, bool stored);
+  void wake(Turn& turn, const DelayedSet& set, const DelayedSet::Entry& due);
+  void wake_delayed(Turn& turn, DelayedSet& set);
+  MonoTime next_wake(const DelayedSet& set, const Now& now) const;
 
   // job_dispatch.cc
-  bool dispatch(Turn& turn, Feed& feed, Lane& lane, Window& window);
+  Window* dispatch(Turn& turn, Feed& feed, Lane& lane, Window& best);
+  void give(Turn& turn, JobPtr taken, const Place& place, const Lane& lane, Window& window);
+  void set_course(Turn& turn, Job& job, const Lane& lane, const Window& window);
+  bool may_leave_early(const Job& job, const Lane& lane, const Window& window) const;
   void let_leave(Turn& turn);
   void warm(std::uint64_t number) const;
   Active* current(const wire::JobClaim& dispatch);
@@ -145,24 +214,61 @@ class JobOwner final {
   void send_item(Turn& turn, Active& active);
   void end_stage(Active& active);
 
+  // job_watch.cc
+  void take_notes(Turn& turn, Job& job, Notes notes);
+  void stop_run(Turn& turn, Active& active, JobState state);
+  void keep_ordering(const Now& now, const Job& job);
+  void send_orders(Turn& turn);
+
   // job_end.cc
   enum class Next { kElsewhere, kItsPlace };
   JobPtr end_dispatch(std::uint64_t number, Next next);
-  void accept(Turn& turn, Job& job, const wire::JobDone& done);
-  void finish(Turn& turn, Job& job, JobState state);
-  void failed(Turn& turn, Job& job, const wire::JobDone& done);
+  void measure(const Now& now, const Active& active, const wire::JobDone& done);
+  void accept(Turn& turn, const JobPtr& job, const wire::JobDone& done);
+  Result<void> succeed(Turn& turn, const JobPtr& job, const wire::JobDone& done);
+  void failed(Turn& turn, const JobPtr& job, std::optional<Millis> retry_after);
+  static const char* why_ended(JobState state);
+  void cancel(Turn& turn, const JobPtr& job, JobState state, std::string why);
+  void finish(Turn& turn, const JobPtr& job, JobState state);
   void heard(Turn& turn, Window& window);
   void answer(const NodeId& to, const wire::Token& token, bool accepted, const After& after);
   void flush_answers(Turn& turn);
 
   // job_return.cc: how a dispatch ends without an outcome.
-  enum class Charge { kNo, kDelivery };
-  void take_back(Turn& turn, std::uint64_t number, Charge charge);
-  void take_back(Turn& turn, const std::vector<std::uint64_t>& numbers, Charge charge);
-  void take_back_sent(Turn& turn, Window& window);
-  std::vector<std::uint64_t> recovered_of(const NodeId& node) const;
-  void drop_window(Turn& turn, Window& window);
+  enum class Proof { kNone, kRefused, kRestarted, kReopened };  // that the life which held it has ended
+  void take_back(Turn& turn, std::uint64_t number);
+  void take_back(Turn& turn, const std::vector<std::uint64_t>& numbers);
+  void lose(Turn& turn, std::uint64_t number, Proof proof);
+  void charge(Turn& turn, const JobPtr& job);
+  void detach(const Now& now, Active& active, MonoTime until);
+  void renew(const Now& now, Active& detached);
+  void lose_sent(Turn& turn, Window& window, Proof proof);
+  std::vector<std::uint64_t> unsent(const std::function<bool(const Window*)>& of) const;
+  std::vector<std::uint64_t> detached_of(const NodeId& node) const;
+  void drop_window(Turn& turn, Window& window, Proof proof);
   void check_leases(Turn& turn);
+
+  // job_change.cc
+  // `use` gets the job as it stands then, now or in a later turn, and may change it. kNotFound, kStore.
+  void seize(Turn& turn, std::uint64_t number, bool payload, Seized use);
+  void tell_seekers(const JobPtr& changed);
+  Result<bool> change_one(Turn& turn, const JobPtr& job, call::ChangeJobs::How how, Adder by);
+  bool drop_unless_begun(Turn& turn, Active& active);
+  void end_waiting(Turn& turn, const JobPtr& job, JobState state, std::string why);
+  void erase(Turn& turn, const JobPtr& job);
+  Result<void> retry(Turn& turn, const JobPtr& job, Adder by);
+
+  // job_news.cc
+  void notify(Turn& turn, News::What what, const Job& job, const NodeId& runner = {}) {
+    if (!listeners_.empty()) send_news(turn, what, job, runner);
+  }
+  void send_news(Turn& turn, News::What what, const Job& job, const NodeId& runner);
+
+  // job_figures.cc
+  std::string why_waits(const Lane& lane);
+  void tell_why(std::vector<JobInfo>& jobs);
+  std::vector<QueueConsumer> consumers_of(const Queue& queue);
+  void find_age(Turn& turn, const std::shared_ptr<Viewing>& viewing, const Lane* lane, std::optional<Micros>& age);
 
   Random& random_;
   const OwnerConfig config_;
@@ -171,19 +277,31 @@ class JobOwner final {
   Lookups lookups_{journal_.chapters()};
   Unstored unstored_;
   CallerIds ids_;
+  UniqueKeys unique_{journal_};
   Queues queues_;
   Dispatcher dispatcher_{queues_};
   ReadAhead at_hand_;
-  DelayedSet by_wall_, by_store_clock_;
+  DelayedSet by_wall_, by_store_clock_, expiring_;
+  std::map<std::uint64_t, StoreTime> aside_;  // until then
+  ByNumber<Sought> sought_;
 
-  std::uint64_t life_ = 0;                 // of tokens
-  std::vector<std::string> window_names_;  // by queue
+  std::uint64_t life_ = 0;  // of tokens
+  std::map<std::string, QueueNumber> window_names_;
+  std::map<NodeId, ConsumingNode> nodes_;
+  std::set<NodeId> listeners_;
   std::optional<Error> refusal_;
   ByNumber<Active> active_;
-  std::map<std::pair<NodeId, std::uint64_t>, MonoTime> recovered_;  // the leases, by consumer and job
+  std::map<std::pair<NodeId, std::uint64_t>, MonoTime> detached_;   // until when, by consumer and job
   std::map<Level, Leaving> leaving_;                                // with this turn's batch
   std::size_t leaving_bytes_ = 0;
   std::uint64_t forgotten_ = 0;  // nodes, in this life
+  std::vector<std::uint64_t> single_adds_;  // of this turn, ascending
+  bool added_in_order_ = false;             // in this turn, to a group
+  std::uint64_t synced_below_ = 0;          // of such jobs: their adds are on disk
+  std::set<std::uint64_t> ordered_;         // active jobs whose consumers are told again and again
+  MonoTime orders_at_ = kNever;
+  std::size_t shortening_ = 0;  // jobs that are being read for that
+  MonoTime shorten_at_{};       // not before
 
   struct AnswerKey {
     NodeId to;

@@ -1,4 +1,9 @@
 // How a dispatch ends without an outcome: handed back, taken back, claimed or not.
+//
+// What comes back with a word leaves no trace. The second end without one puts a job on probation: from then on it
+// runs alone, and only such an end is charged as a crash. Where the consumer may be running it still, and that would
+// break an order or make the charge unjust, the job stays ACTIVE, detached from its window, until the consumer speaks,
+// its process is known to have ended, or the time is over.
 #include <algorithm>
 
 #include "core/job/job_owner.h"
@@ -8,42 +13,89 @@ namespace headrace::job {
 namespace {
 
 constexpr Millis kAskSilent{1000};
+constexpr std::chrono::seconds kDoubt{60};  // for which a lone run may be out of touch
 
 }  // namespace
 
-void JobOwner::take_back(Turn& turn, std::uint64_t number, Charge charge) {
+void JobOwner::take_back(Turn& turn, std::uint64_t number) {
   const auto at = active_.find(number);
   if (at == active_.end()) return;
   const JobPtr job = at->second.job;
+  const NodeId runner = job->dispatch->consumer;
   ++counts_.taken_back;
-  if (charge == Charge::kDelivery) {
-    job->deliveries = job->dispatch->deliveries;
-    // Failed attempts have a limit of their own.
-    if (job->deliveries - std::min(job->deliveries, job->attempts) >= limits::kDeliveries) {
-      job->consumer = job->dispatch->consumer;
-      job->started = job->dispatch->started;
-      job->error = "handed out " + std::to_string(job->deliveries) + " times without a word of how it ended";
-      job->traceback.clear();
-      return finish(turn, *end_dispatch(number, Next::kElsewhere), JobState::kGivenUp);
-    }
+  if (at->second.purged && !job->course->ends_as) job->course.edit().ends_as = JobState::kDropped;
+  if (job->course->ends_as || job->expired(turn.wall)) {
+    const auto state = job->course->ends_as.value_or(JobState::kExpired);
+    return cancel(turn, end_dispatch(number, Next::kElsewhere), state, why_ended(state));
   }
-  end_dispatch(number, Next::kItsPlace);
-  if (job->stored()) journal_.change(turn, *job);
+  record(turn, *end_dispatch(number, Next::kItsPlace));
+  notify(turn, News::kReturned, *job, runner);
 }
 
-void JobOwner::take_back(Turn& turn, const std::vector<std::uint64_t>& numbers, Charge charge) {
-  for (const auto number : numbers) take_back(turn, number, charge);
+void JobOwner::take_back(Turn& turn, const std::vector<std::uint64_t>& numbers) {
+  for (const auto number : numbers) take_back(turn, number);
+}
+
+void JobOwner::lose(Turn& turn, std::uint64_t number, Proof proof) {
+  Active& active = active_.at(number);
+  if (!active.may_run) return take_back(turn, number);
+  const JobPtr job = active.job;
+  if (active.window != nullptr) active.heard = active.window->heard;
+  if (proof == Proof::kReopened) job->course.edit().alone = false;
+  auto until = turn.mono;
+  if (job->course->alone && proof == Proof::kNone) until = active.heard + std::max<Millis>(kDoubt, job->course->lease);
+  // A refusal may be a firewall's.
+  if (proof < Proof::kRestarted && queues_.lane(job->lane).strict()) {
+    until = std::max(until, active.heard + job->course->lease * 11 / 10);
+  }
+  until > turn.mono ? detach(turn, active, until) : charge(turn, job);
+}
+
+void JobOwner::charge(Turn& turn, const JobPtr& job) {
+  Course& course = job->course.edit();
+  job->deliveries = job->dispatch->deliveries;
+  ++course.silent_ends;
+  if (course.alone) ++course.crashes;
+  const auto most = queues_.lane(job->lane).queue->spec.max_crashes;
+  // Consumers of release 0.1 run nothing alone.
+  const bool too_often = course.alone
+                             ? course.crashes >= most
+                             : most != kNoLimit && course.silent_ends >= limits::kDeliveries;
+  if (!too_often || course.ends_as) return take_back(turn, job->number);
+  ++counts_.taken_back;
+  job->consumer = job->dispatch->consumer;
+  job->started = job->dispatch->started;
+  cancel(turn, end_dispatch(job->number, Next::kElsewhere), JobState::kGivenUp,
+         course.alone ? "it crashes its worker: the process ended " + std::to_string(course.crashes) +
+                            " times while it ran this job and no other"
+                      : "handed out " + std::to_string(job->deliveries) + " times without a word of how it ended");
+}
+
+void JobOwner::detach(const Now& now, Active& active, MonoTime until) {
+  end_stage(active);
+  active.stage = Stage::kDetached;
+  active.window = nullptr;
+  const Job& job = *active.job;
+  detached_[{job.dispatch->consumer, job.number}] = until;
+  next_lease_ = std::min(next_lease_, until);
+  if (job.course->asks() || job.course->ends_as) keep_ordering(now, job);
+}
+
+void JobOwner::renew(const Now& now, Active& detached) {
+  const Job& job = *detached.job;
+  detached.heard = now.mono;
+  detached_[{job.dispatch->consumer, job.number}] = now.mono + job.course->lease;
 }
 
 void JobOwner::on_state(Turn& turn, const NodeId& from, Incarnation life, const wire::WindowId& id,
                         const wire::WindowState& state) {
-  const auto queue = std::find(window_names_.begin(), window_names_.end(), id.queue) - window_names_.begin();
-  Window* window = dispatcher_.find({from, id.consumer, static_cast<QueueNumber>(queue)});
+  const auto queue = window_names_.find(id.queue);
+  Window* window = queue == window_names_.end() ? nullptr : dispatcher_.find({from, id.consumer, queue->second});
   if (window == nullptr || window->life != life) return;
   heard(turn, *window);
   std::vector<std::uint64_t> back;
   window->sender.on_state(state, back);
-  take_back(turn, back, Charge::kNo);
+  take_back(turn, back);
   const wire::WindowOver over{state.session.receiver, window->sender.over(state)};
   if (!over.items.empty()) send_of_window(turn, *window, wire::Lane::kControl, wire::Kind::kWindowOver, over);
   send_recorded(turn, *window);
@@ -52,13 +104,15 @@ void JobOwner::on_state(Turn& turn, const NodeId& from, Incarnation life, const 
 void JobOwner::on_hand_back(Turn& turn, const NodeId& from, const wire::JobHandBack& back) {
   for (const auto& claim : back.jobs) {
     const Active* active = current(claim);
-    if (active != nullptr && active->job->dispatch->consumer == from) take_back(turn, claim.job_number, Charge::kNo);
+    if (active == nullptr || active->job->dispatch->consumer != from) continue;
+    if (active->window != nullptr) Dispatcher::handed_back(*active->window, turn.mono);
+    take_back(turn, claim.job_number);
   }
 }
 
-std::vector<std::uint64_t> JobOwner::recovered_of(const NodeId& node) const {
+std::vector<std::uint64_t> JobOwner::detached_of(const NodeId& node) const {
   std::vector<std::uint64_t> numbers;
-  for (auto at = recovered_.lower_bound({node, 0}); at != recovered_.end() && at->first.first == node; ++at) {
+  for (auto at = detached_.lower_bound({node, 0}); at != detached_.end() && at->first.first == node; ++at) {
     numbers.push_back(at->first.second);
   }
   return numbers;
@@ -74,13 +128,14 @@ void JobOwner::on_claims(Turn& turn, const NodeId& from, Incarnation life, const
       claimed.insert(claim.job_number);
     }
   }
-  for (const auto number : recovered_of(from)) {
+  for (const auto number : detached_of(from)) {
+    if (active_.at(number).job->dispatch->token.life == life_) continue;  // claims are of earlier lives
     if (claimed.contains(number)) {
-      recovered_[{from, number}] = turn.mono + kLease;
+      renew(turn, active_.at(number));
     } else if (number >= claims.first && number <= claims.last) {  // else another message speaks for it
       // A later life of the consumer can't know what became of it; the same life says that it does not run it.
       const bool same = active_.at(number).job->dispatch->consumer_incarnation == life;
-      take_back(turn, number, same ? Charge::kNo : Charge::kDelivery);
+      same ? take_back(turn, number) : lose(turn, number, Proof::kRestarted);
     }
   }
   // A completion that memory does not know may be on its way to a lookup: refusing its token here would lose
@@ -90,45 +145,68 @@ void JobOwner::on_claims(Turn& turn, const NodeId& from, Incarnation life, const
   turn.send(from, wire::Lane::kControl, std::move(message), turn.after(Level::kDisk));
 }
 
-void JobOwner::take_back_sent(Turn& turn, Window& window) {
-  std::vector<std::uint64_t> back;
-  window.sender.on_dead(back);
+void JobOwner::lose_sent(Turn& turn, Window& window, Proof proof) {
+  std::vector<std::uint64_t> lost;
+  window.sender.on_dead(lost);
   dispatcher_.changed(window);
-  take_back(turn, back, Charge::kDelivery);
+  for (const auto number : lost) lose(turn, number, proof);
 }
 
-void JobOwner::drop_window(Turn& turn, Window& window) {
-  take_back_sent(turn, window);
-  std::vector<std::uint64_t> unsent;
-  for (auto at = active_.begin(); unsent.size() < window.leaving; ++at) {
-    if (at->second.window == &window) unsent.push_back(at->first);
+std::vector<std::uint64_t> JobOwner::unsent(const std::function<bool(const Window*)>& of) const {
+  std::vector<std::uint64_t> numbers;
+  for (const auto& [number, active] : active_) {
+    if (active.stage < Stage::kSent && of(active.window)) numbers.push_back(number);
   }
-  std::sort(unsent.begin(), unsent.end());  // a hash map's order is no order to act in
-  take_back(turn, unsent, Charge::kNo);
+  std::sort(numbers.begin(), numbers.end());  // a hash map's order is no order to act in
+  return numbers;
+}
+
+void JobOwner::drop_window(Turn& turn, Window& window, Proof proof) {
+  lose_sent(turn, window, proof);
+  if (window.leaving > 0) take_back(turn, unsent([&](const Window* other) { return other == &window; }));
   dispatcher_.erase(window);
 }
 
+void JobOwner::on_refused(const Now& now, const NodeId& node) {
+  for (Window* window : dispatcher_.of(node)) window->refused = now.mono;
+}
+
 void JobOwner::on_dead(Turn& turn, const NodeId& node) {
-  for (Window* window : dispatcher_.of(node)) take_back_sent(turn, *window);
-  take_back(turn, recovered_of(node), Charge::kDelivery);
+  listeners_.erase(node);
+  if (const auto at = nodes_.find(node); at != nodes_.end()) at->second.away = true;
+  auto proof = Proof::kNone;
+  for (Window* window : dispatcher_.of(node)) {
+    proof = window->refused >= window->heard ? Proof::kRefused : Proof::kNone;
+    lose_sent(turn, *window, proof);
+  }
+  for (const auto number : detached_of(node)) lose(turn, number, proof);
 }
 
 void JobOwner::forget(Turn& turn, const NodeId& node) {
   ++forgotten_;  // it may come back in the same life, and remembers what was announced
-  for (Window* window : dispatcher_.of(node)) drop_window(turn, *window);
-  take_back(turn, recovered_of(node), Charge::kDelivery);
+  on_dead(turn, node);
+  for (Window* window : dispatcher_.of(node)) drop_window(turn, *window, Proof::kNone);
+  nodes_.erase(node);
+  dispatcher_.forget_shares();
 }
 
 void JobOwner::on_alive(const NodeId& node) {
   for (Window* window : dispatcher_.of(node)) dispatcher_.ask(*window);
+  for (const auto number : detached_of(node)) {
+    const Active& active = active_.at(number);
+    auto& until = detached_.at({node, number});
+    until = std::max(until, active.heard + active.job->course->lease);
+  }
 }
 
-void JobOwner::on_restarted(Turn& turn, const NodeId& node, Incarnation life) {
+void JobOwner::on_restarted(Turn& turn, const NodeId& node, Incarnation life, bool reopened) {
+  const auto proof = reopened ? Proof::kReopened : Proof::kRestarted;
   for (Window* window : dispatcher_.of(node)) {
-    if (window->life < life) drop_window(turn, *window);
+    if (window->life < life) drop_window(turn, *window, proof);
   }
-  for (const auto number : recovered_of(node)) {
-    if (active_.at(number).job->dispatch->consumer_incarnation < life) take_back(turn, number, Charge::kDelivery);
+  if (const auto at = nodes_.find(node); at != nodes_.end() && at->second.life < life) nodes_.erase(at);
+  for (const auto number : detached_of(node)) {
+    if (active_.at(number).job->dispatch->consumer_incarnation < life) lose(turn, number, proof);
   }
 }
 
@@ -139,30 +217,33 @@ void JobOwner::check_leases(Turn& turn) {
     send_recorded(turn, window);
     for (const auto number : std::vector(window.recorded.begin(), window.recorded.end())) {
       const Lane& lane = queues_.lane(active_.at(number).job->lane);
-      if (!window.open() || dispatcher_.has_credit_to_spare(lane)) take_back(turn, number, Charge::kNo);
+      if (!window.open() || dispatcher_.has_credit_to_spare(lane)) take_back(turn, number);
     }
-    if (window.sender.flights() > 0 && window.heard + kLease <= turn.mono) {
-      take_back_sent(turn, window);
+    if (window.sender.flights() > 0 && window.heard + window.lease <= turn.mono) {
+      lose_sent(turn, window, Proof::kNone);
       window.silent = true;
     }
     if (window.silent) {
       dispatcher_.ask(window);  // only its jobs are over: as a member it may well be alive
       next_lease_ = std::min(next_lease_, turn.mono + kAskSilent);
     } else if (window.sender.flights() > 0) {
-      next_lease_ = std::min(next_lease_, window.heard + kLease);
+      next_lease_ = std::min(next_lease_, window.heard + window.lease);
     }
   }
   std::vector<std::uint64_t> lapsed;
-  for (const auto& [whose, lease] : recovered_) {
+  for (const auto& [whose, lease] : detached_) {
     if (lease <= turn.mono) lapsed.push_back(whose.second);
     else next_lease_ = std::min(next_lease_, lease);
   }
-  take_back(turn, lapsed, Charge::kDelivery);
+  for (const auto number : lapsed) lose(turn, number, Proof::kNone);
 }
 
 void JobOwner::held_up(Nanos duration) {
   for (auto& [key, window] : dispatcher_.all()) window.heard += duration;
-  for (auto& [whose, lease] : recovered_) lease += duration;
+  for (auto& [whose, lease] : detached_) {
+    lease += duration;
+    active_.at(whose.second).heard += duration;
+  }
 }
 
 }  // namespace headrace::job

@@ -54,7 +54,7 @@ void PlaceList::push(const Place& last) {
 }
 
 void PlaceList::put_back(const Place& taken) {
-  HEADRACE_CHECK(back_.insert(taken).second);
+  HEADRACE_CHECK(odd_.edit().back.insert(taken).second);
   ++size_;
 }
 
@@ -66,9 +66,38 @@ Place PlaceList::pass(Position& at) const {
   return {at.place, at.place - run.behind};
 }
 
+Place PlaceList::Walk::next() {
+  --left_;
+  if (!list_->odd_) return list_->pass(at_);
+  for (const Odd& odd = *list_->odd_;;) {
+    const Place place = back_ != odd.back.end() ? *back_++ : list_->pass(at_);
+    if (!odd.removed.contains(place.job)) return place;
+  }
+}
+
 Place PlaceList::pop() {
   HEADRACE_CHECK(size_-- > 0);
-  if (!back_.empty()) return back_.extract(back_.begin()).value();
+  const Place first = take_first();
+  while (odd_ && !odd_->removed.empty()) {
+    Position at = front_;
+    if (odd_.edit().removed.erase((odd_->back.empty() ? pass(at) : *odd_->back.begin()).job) == 0)
+      break;
+    take_first();
+  }
+  return first;
+}
+
+void PlaceList::remove(std::uint64_t job) {
+  HEADRACE_CHECK(size_ > 0);
+  if (front().job == job) {
+    pop();
+  } else {
+    HEADRACE_CHECK(--size_ > 0 && odd_.edit().removed.insert(job).second);
+  }
+}
+
+Place PlaceList::take_first() {
+  if (odd_ && !odd_->back.empty()) return odd_.edit().back.extract(odd_->back.begin()).value();
   const Place first = pass(front_);
   if (2 * front_.run > bytes_.size()) {
     bytes_.erase(bytes_.begin(), bytes_.begin() + static_cast<std::ptrdiff_t>(front_.run));

@@ -9,6 +9,8 @@
 #include <set>
 #include <vector>
 
+#include "core/base/rare.h"
+
 namespace headrace::job {
 
 // Where a job stands among all: at its number, or, once it has been delayed, at that of the newest job then.
@@ -30,20 +32,23 @@ class PlaceList final {
   class Walk final {
    public:
     explicit Walk(const PlaceList& list)
-        : list_(&list), back_(list.back_.begin()), at_(list.front_) {}
-    bool more() const { return back_ != list_->back_.end() || at_.run < list_->bytes_.size(); }
-    Place next() { return back_ != list_->back_.end() ? *back_++ : list_->pass(at_); }
+        : list_(&list), back_(list.odd_->back.begin()), at_(list.front_), left_(list.size_) {}
+    bool more() const { return left_ > 0; }
+    Place next();
 
    private:
     const PlaceList* list_;
     std::set<Place>::const_iterator back_;
     Position at_;
+    std::uint64_t left_;
   };
 
   void push(const Place& last);  // at no lower place than the one before
   void put_back(const Place& taken);
   Place front() const { return Walk(*this).next(); }
   Place pop();
+  void remove(
+      std::uint64_t job);  // one that is in it; it takes memory until those before it have left
 
   std::uint64_t size() const { return size_; }
   bool empty() const { return size_ == 0; }
@@ -59,7 +64,13 @@ class PlaceList final {
   void write(const Run& run);
   Place pass(Position& at) const;
 
-  std::set<Place> back_;
+  Place take_first();
+
+  struct Odd {
+    std::set<Place> back;
+    std::set<std::uint64_t> removed;  // never the first
+  };
+  Rare<Odd> odd_;
   std::vector<std::uint8_t> bytes_;
   Position front_;
   std::size_t last_run_ = 0;

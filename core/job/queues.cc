@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <numeric>
-#include <queue>
 #include <utility>
 
 #include "core/base/check.h"
@@ -14,32 +13,106 @@ bool takes(const TopicPattern& topics, const Lane& lane) {
   return !lane.topic.empty() && topics.matches(lane.topic);
 }
 
-}  // namespace
-
-Queues::Queues(std::vector<QueueConfig> named) : queues_(std::move(named)) {
-  queues_.push_back(
-      {std::string(kDefaultQueue), *TopicPattern::parse("*"), std::make_shared<Unordered>()});
+std::size_t hash_of(const LaneName& name) {
+  const std::hash<std::string_view> hash;
+  return hash(name.topic) + (name.queue.empty() ? 0 : 31 * hash(name.queue)) +
+         (name.key.empty() ? 0 : 961 * hash(name.key));
 }
 
-Lane& Queues::make_lane(LaneNumber number, std::string_view topic, std::uint8_t priority) {
+std::optional<std::string_view> group_of(const Lane& lane) {
+  const auto type = lane.queue->spec.shape.type;
+  if (lane.topic.empty()) return {};
+  if (type == QueueType::kOrdered) return "";
+  if (!lane.asked->key.empty()) return lane.asked->key;
+  if (type == QueueType::kKeyed) return lane.topic;
+  return {};
+}
+
+}  // namespace
+
+bool Queues::follow(QueueTablePtr table) {
+  const auto alike = [](const auto& a, const auto& b) {
+    return a.first == b.first && a.second.shape == b.second.shape;
+  };
+  const bool reshaped = !table_ || !std::ranges::equal(table_->all(), table->all(), alike);
+  if (reshaped) each_lane([this](Lane& lane) { leave_queue(lane); });
+  table_ = std::move(table);
+  for (Queue& queue : queues_) {
+    queue.next_oldest.clear();
+    queue.used &= table_->find(queue.spec.name) != nullptr;
+  }
+  for (const auto& [name, spec] : table_->all()) {
+    Queue*& queue = by_name_[name];
+    if (queue == nullptr)
+      queue = &queues_.emplace_back(Queue{static_cast<QueueNumber>(queues_.size())});
+    if (queue->spec.aging != spec.aging) {
+      queue->ages_at = {};
+      queue->aging_below = 0;
+    }
+    queue->spec = spec;
+    if (name == kDefaultQueue) use(*queue);
+    reopen(*queue);
+  }
+  ages_at_ = {};
+  if (reshaped) each_lane([this](Lane& lane) { join_queue(lane); });
+  return reshaped;
+}
+
+void Queues::join_queue(Lane& lane) {
+  Queue& queue = *(lane.queue = &of(table_->of(lane.topic, lane.asked->queue)));
+  use(queue);
+  queue.unfinished += lane.unfinished;
+  queue.waiting += lane.waiting.size();
+  queue.running += lane.running;
+  if (const auto name = group_of(lane)) {
+    lane.in = std::make_unique<Lane::Membership>();
+    lane.in->group = &queue.groups[std::string(*name)];
+    ++lane.in->group->lanes;
+    ++queue.grouped;
+  }
+  if (!queue.feeds.empty()) {
+    by_pattern_.walk(lane.topic, [&](std::size_t, const std::vector<Feed*>& feeds) {
+      for (Feed* feed : feeds) {
+        if (feed->queue == &queue && takes(feed->topics, lane)) lane.feeds.push_back(feed);
+      }
+    });
+  }
+  changed(lane);
+}
+
+// One that has no jobs, or all of them: what it leaves in its group goes with that.
+void Queues::leave_queue(Lane& lane) {
+  Queue& queue = *lane.queue;
+  offer(lane, 0);
+  lane.feeds.clear();
+  lane.figures = nullptr;
+  queue.unfinished -= lane.unfinished;
+  queue.waiting -= lane.waiting.size();
+  queue.running -= lane.running;
+  if (const auto name = group_of(lane)) {
+    --queue.grouped;
+    if (--lane.in->group->lanes == 0) queue.groups.erase(queue.groups.find(*name));
+    lane.in.reset();
+  }
+}
+
+Lane& Queues::make_lane(LaneNumber number, const LaneName& name) {
   if (number >= lanes_.size()) lanes_.resize(std::size_t{number} + 1);
   Lane& lane = *(lanes_[number] = std::make_unique<Lane>());
   lane.number = number;
-  lane.topic = topic;
-  lane.priority = priority;
-  while (lane.queue + 1 < size() && !takes(queues_[lane.queue].topics, lane)) ++lane.queue;
-  by_topic_.emplace(lane.topic, &lane);
-  if (feeds_.empty()) return lane;
-  by_pattern_.walk(topic, [&](std::size_t, const std::vector<Feed*>& feeds) {
-    for (Feed* feed : feeds) {
-      if (feed->queue == lane.queue && takes(feed->topics, lane)) lane.feeds.push_back(feed);
-    }
-  });
+  lane.topic = name.topic;
+  lane.priority = name.priority;
+  if (lane.name() != name) {
+    lane.asked.edit() = {std::string(name.queue), std::string(name.key)};
+    ++asking_lanes_;
+  }
+  by_hash_.emplace(hash_of(name), &lane);
+  join_queue(lane);
   return lane;
 }
 
-Lane& Queues::restore(LaneNumber number, std::string_view topic, std::uint8_t priority) {
-  Lane& lane = make_lane(number, topic, priority);
+Lane& Queues::restore(LaneNumber number, const LaneName& name) {
+  Lane& lane = make_lane(number, name);
   lane.stored = true;
   return lane;
 }
@@ -80,52 +153,93 @@ void Queues::restored() {
     if (Lane* lane = find(number)) {
       waiting_ += lane->waiting.size();
       if (lane->unfinished == 0) idle_.insert(number);
-      offer(*lane);
+      lane->queue->unfinished += lane->unfinished;
+      lane->queue->waiting += lane->waiting.size();
+      lane->queue->running += lane->running;
+      changed(*lane);
     } else {
       free_.push_back(number);
     }
   }
 }
 
-Lane& Queues::admit(std::string_view topic, std::uint8_t priority) {
-  Lane* lane = nullptr;
-  for (auto [at, end] = by_topic_.equal_range(topic); at != end; ++at) {
-    if (at->second->priority == priority) lane = at->second;
+Lane* Queues::find(const LaneName& name) {
+  for (auto [at, end] = by_hash_.equal_range(hash_of(name)); at != end; ++at) {
+    if (at->second->name() == name) return at->second;
   }
+  return nullptr;
+}
+
+Lane& Queues::admit(const LaneName& name) {
+  Lane* lane = find(name);
   if (lane == nullptr) {
     if (free_.empty()) free_.push_back(static_cast<LaneNumber>(lanes_.size()));
-    lane = &make_lane(free_.back(), topic, priority);
+    lane = &make_lane(free_.back(), name);
     free_.pop_back();
   }
   if (lane->unfinished++ == 0) idle_.erase(lane->number);
+  ++lane->queue->unfinished;
   return *lane;
+}
+
+void Queues::came(Lane& lane) {
+  ++waiting_;
+  ++lane.queue->waiting;
+  changed(lane);
+}
+
+void Queues::went(Lane& lane) {
+  --waiting_;
+  --lane.queue->waiting;
+  changed(lane);
 }
 
 void Queues::push(Lane& lane, const Place& place) {
   lane.waiting.push(place);
-  ++waiting_;
-  offer(lane);
+  came(lane);
+}
+
+void Queues::remove(Lane& lane, std::uint64_t job) {
+  lane.waiting.remove(job);
+  went(lane);
 }
 
 Place Queues::start(Lane& lane) {
+  HEADRACE_CHECK(lane.offered > 0 && (!lane.strict() || lane.in->group->busy == 0));
   const Place first = lane.waiting.pop();
-  --waiting_;
   ++lane.running;
-  offer(lane);
+  HEADRACE_CHECK(++lane.queue->running <= lane.queue->spec.concurrency);
+  if (lane.queue->spec.interval != Nanos{}) pay(*lane.queue);
+  went(lane);
   return first;
 }
 
 void Queues::stop(Lane& lane, std::optional<Place> back) {
   HEADRACE_CHECK(lane.running-- > 0);
+  if (lane.queue->running-- == lane.queue->spec.concurrency) reopen(*lane.queue);
   if (back) {
     lane.waiting.put_back(*back);
-    ++waiting_;
+    came(lane);
+  } else if (lane.in) {
+    changed(lane);
   }
-  offer(lane);
+}
+
+void Queues::pause(Lane& lane) {
+  ++lane.pausing;
+  changed(lane);
+}
+
+void Queues::end_pause(Lane& lane, std::optional<Place> last) {
+  HEADRACE_CHECK(lane.pausing-- > 0);
+  if (!last) return changed(lane);
+  lane.strict() ? lane.waiting.put_back({last->job, last->job}) : lane.waiting.push(*last);
+  came(lane);
 }
 
 void Queues::finish(Lane& lane) {
-  HEADRACE_CHECK(lane.unfinished > lane.running + lane.waiting.size());
+  HEADRACE_CHECK(lane.unfinished > lane.running + lane.pausing + lane.waiting.size());
+  --lane.queue->unfinished;
   if (--lane.unfinished == 0) idle_.insert(lane.number);
 }
 
@@ -134,50 +248,45 @@ void Queues::forget_idle(const std::function<void(const Lane&)>& forgotten) {
   for (const auto number : std::exchange(idle_, {})) {
     const auto lane = std::move(lanes_[number]);
     forgotten(*lane);
-    const auto [first, end] = by_topic_.equal_range(lane->topic);
-    by_topic_.erase(
+    leave_queue(*lane);
+    const auto [first, end] = by_hash_.equal_range(hash_of(lane->name()));
+    by_hash_.erase(
         std::find_if(first, end, [&](const auto& one) { return one.second == lane.get(); }));
+    if (lane->asked) --asking_lanes_;
     free_.push_back(number);
   }
 }
 
-void Queues::offer(Lane& lane) {
-  const QueuePolicy& policy = *queues_[lane.queue].policy;
-  const auto offered = std::min(policy.may_start(lane), lane.waiting.size());
-  const Rank rank = offered > 0 ? policy.rank(lane, lane.waiting.front()) : Rank{};
-  for (Feed* feed : lane.feeds) {
-    feed->offered += offered - lane.offered;
-    if (offered > lane.offered && !std::exchange(feed->grown, true)) grown_.push_back(feed->number);
-    if (rank == lane.rank) continue;
-    auto& ready = feed->ready;
-    // The first one goes to the end, as a rule.
-    if (lane.offered > 0)
-      ready.erase(ready.begin()->second == &lane ? ready.begin() : ready.find(lane.rank));
-    if (offered > 0) ready.emplace_hint(ready.end(), rank, &lane);
+JobFigures& Queues::figures_of(Lane& lane) {
+  if (lane.figures != nullptr) return *lane.figures;
+  auto& all = lane.queue->figures;
+  const bool own = all.size() < limits::kQueueTopics || all.contains(lane.topic);
+  return *(lane.figures = &all[own ? lane.topic : std::string(kOtherTopics)]);
+}
+
+void Queues::each_lane(const std::function<void(Lane&)>& use) {
+  for (const auto& lane : lanes_) {
+    if (lane) use(*lane);
   }
-  lane.offered = offered;
-  lane.rank = rank;
 }
 
 void Queues::each_lane(const Feed& feed, const std::function<void(Lane&)>& use) {
-  const auto offer = [&](Lane* lane) {
-    if (lane != nullptr && lane->queue == feed.queue && takes(feed.topics, *lane)) use(*lane);
+  const auto offer = [&](Lane& lane) {
+    if (lane.queue == feed.queue && takes(feed.topics, lane)) use(lane);
   };
-  if (feed.topics.form() == TopicPattern::Form::kTopic) {
-    for (auto [at, end] = by_topic_.equal_range(feed.topics.text()); at != end; ++at)
-      offer(at->second);
-  } else {
-    for (const auto& lane : lanes_) offer(lane.get());
-  }
+  if (feed.topics.form() != TopicPattern::Form::kTopic || asking_lanes_ > 0)
+    return each_lane(offer);
+  for (auto [at, end] = by_hash_.equal_range(hash_of({feed.topics.text()})); at != end; ++at)
+    offer(*at->second);
 }
 
-Feed& Queues::open_feed(QueueNumber queue, const TopicPattern& topics) {
+Feed& Queues::open_feed(Queue& queue, const TopicPattern& topics) {
   auto& open = by_pattern_.at(topics);
   for (Feed* feed : open) {
-    if (feed->queue == queue) return *feed;
+    if (feed->queue == &queue) return *feed;
   }
-  ++last_feed_;
-  Feed& feed = feeds_.emplace(last_feed_, Feed{last_feed_, queue, topics}).first->second;
+  queue.feeds.insert(++last_feed_);
+  Feed& feed = feeds_.emplace(last_feed_, Feed{last_feed_, &queue, topics}).first->second;
   open.push_back(&feed);
   each_lane(feed, [&](Lane& lane) {
     lane.feeds.push_back(&feed);
@@ -191,50 +300,13 @@ void Queues::close_feed(const Feed& feed) {
   each_lane(feed, [&](Lane& lane) { std::erase(lane.feeds, &feed); });
   std::erase(by_pattern_.at(feed.topics), &feed);
   by_pattern_.prune(feed.topics);
+  feed.queue->feeds.erase(feed.number);
   feeds_.erase(FeedNumber{feed.number});
 }
 
 Feed* Queues::feed(FeedNumber number) {
   const auto at = feeds_.find(number);
   return at == feeds_.end() ? nullptr : &at->second;
-}
-
-std::vector<FeedNumber> Queues::take_grown() {
-  for (const auto number : grown_) {
-    if (Feed* open = feed(number)) open->grown = false;
-  }
-  return std::exchange(grown_, {});
-}
-
-std::vector<std::uint64_t> Queues::upcoming(const Feed& feed, std::size_t most) const {
-  struct Next {
-    Rank rank;
-    const Lane* lane;
-    PlaceList::Walk rest;
-    bool operator<(const Next& other) const { return rank > other.rank; }
-  };
-  std::priority_queue<Next> begun;
-  const auto go_on = [&](const Lane* lane, PlaceList::Walk walk) {
-    if (!walk.more()) return;
-    const Rank rank = queues_[feed.queue].policy->rank(*lane, walk.next());
-    begun.push({rank, lane, walk});
-  };
-  std::vector<std::uint64_t> jobs;
-  for (auto other = feed.ready.begin(); jobs.size() < most;) {
-    if (other != feed.ready.end() && (begun.empty() || other->first < begun.top().rank)) {
-      PlaceList::Walk walk(other->second->waiting);
-      jobs.push_back(walk.next().job);
-      go_on(other++->second, walk);
-    } else if (!begun.empty()) {
-      const Next first = begun.top();
-      begun.pop();
-      jobs.push_back(first.rank.place.job);
-      go_on(first.lane, first.rest);
-    } else {
-      break;
-    }
-  }
-  return jobs;
 }
 
 }  // namespace headrace::job

@@ -1,102 +1,120 @@
 // Queues: the jobs that wait for a consumer, and which of them is next for whom.
 //
-// A lane is a topic at one priority, in the first queue that takes the topic. A feed is what the consumers of
-// one pattern get from one queue: its lanes that have a job to start, in the policy's order. So a job costs
-// O(log lanes) for each pattern that matches it, whatever else there is; only a pattern with wildcards that is
-// new, or gone, costs a look at all lanes.
+// A job waits in a lane (lane.h), a lane belongs to the queue that takes its topic, and offers its jobs to that
+// queue's feeds, one for each pattern that is consumed. So a job costs O(log lanes) for each pattern that matches it,
+// whatever else there is. A look at all lanes is the price of a pattern that is new or gone, and of a queue that
+// changes its shape; what runs stays counted through that.
 //
 // Memory alone, one thread: the standings of the jobs build it anew at each start.
 #pragma once
 
+#include <deque>
 #include <functional>
-#include <map>
 #include <optional>
-#include <set>
 #include <unordered_map>
-#include <vector>
 
-#include "core/job/queue_policy.h"
-#include "core/job_store/record.h"
+#include "core/job/lane.h"
+#include "core/queue/queue_table.h"
 #include "core/topic/topic_tree.h"
 
 namespace headrace::job {
 
-using QueueNumber = std::uint32_t;
-using FeedNumber = std::uint64_t;  // never given again
-struct Feed;
-
-struct Lane : LaneView {
-  LaneNumber number = 0;
-  QueueNumber queue = 0;
-  bool stored = false;           // has a row
-  std::uint64_t unfinished = 0;  // delayed ones, too
-  std::uint64_t offered = 0;     // to its feeds, under `rank`
-  Rank rank;
-  std::vector<Feed*> feeds;
-};
-
-struct Feed {
-  FeedNumber number = 0;
-  QueueNumber queue = 0;
-  TopicPattern topics;
-  std::map<Rank, Lane*> ready{};
-  std::uint64_t offered = 0;  // jobs
-  bool grown = false;
-  // Kept by ReadAhead: how many of its next jobs it has seen to, and how many the last time.
-  std::size_t ahead = 0, stride = 0;
-  bool runs_short = false;
-};
-
 class Queues final {
  public:
   static constexpr std::size_t kIdleLanes = 256;  // are kept, as most topics come again
+  static constexpr std::uint64_t kOldShare = 8;  // of so many starts one is for a job that has aged
+  static constexpr std::string_view kOtherTopics = "(others)";
 
-  // Behind `named` stands the queue `default`, which takes any topic.
-  explicit Queues(std::vector<QueueConfig> named);
-  QueueNumber size() const { return static_cast<QueueNumber>(queues_.size()); }
-  const std::string& name(QueueNumber queue) const { return queues_[queue].name; }
+  explicit Queues(QueueTablePtr table) { follow(std::move(table)); }
+  // True if lanes may be in other queues or groups now.
+  bool follow(QueueTablePtr table);
+  const QueueTablePtr& table() const { return table_; }
+  std::deque<Queue>& all() { return queues_; }  // with those that are in the table no more
+  const std::deque<Queue>& all() const { return queues_; }
+  Queue& of(const QueueSpec& spec) { return *by_name_.at(spec.name); }
+  void use(Queue& queue) { newly_used_ |= !std::exchange(queue.used, true); }
+  bool take_newly_used() { return std::exchange(newly_used_, false); }
 
   // What the store holds comes first. A lane without a topic is in no feed.
-  Lane& restore(LaneNumber number, std::string_view topic, std::uint8_t priority);
+  Lane& restore(LaneNumber number, const LaneName& name);
   void restore_waiting(LaneNumber lane, std::uint64_t job);  // numbers ascend
   void restored();
   Lane* find(LaneNumber number) { return number < lanes_.size() ? lanes_[number].get() : nullptr; }
+  Lane* find(const LaneName& name);
   Lane& lane(LaneNumber number) { return *lanes_[number]; }
   std::size_t lanes() const { return lanes_.size() - free_.size(); }
+  void each_lane(const std::function<void(Lane&)>& use);
 
-  // A job's way: it is admitted, then waits and runs any number of times, and finishes.
-  Lane& admit(std::string_view topic, std::uint8_t priority);
+  // A job's way: it is admitted, then waits, runs and pauses any number of times, and finishes.
+  Lane& admit(const LaneName& name);
   void push(Lane& lane, const Place& place);
+  void remove(Lane& lane, std::uint64_t waiting);
   Place start(Lane& lane);
   // With a place it waits there again.
   void stop(Lane& lane, std::optional<Place> back = {});
+  void pause(Lane& lane);
+  // With a place it waits there, or at its own in a strict lane.
+  void end_pause(Lane& lane, std::optional<Place> last = {});
   void finish(Lane& lane);
   void forget_idle(const std::function<void(const Lane&)>& forgotten);
   std::uint64_t waiting() const { return waiting_; }
+  static JobFigures& figures_of(Lane& lane);
 
-  Feed& open_feed(QueueNumber queue, const TopicPattern& topics);  // or the one that is open
+  Feed& open_feed(Queue& queue, const TopicPattern& topics);  // or the one that is open
   void close_feed(const Feed& feed);
   Feed* feed(FeedNumber number);  // null: closed
   std::size_t feeds() const { return feeds_.size(); }
-  // Those that have been offered jobs since the last call.
+
+  // --- What is next: queues_order.cc.
+  // Once a turn, before anything starts. `next_job`: the number that the next one will get.
+  void advance(MonoTime now, std::uint64_t next_job);
+  MonoTime next_timer() const { return opens_at_; }
+  // While they are held nothing starts.
+  void hold(bool held);
+  // How many of its jobs may start now, as far as the queue as a whole is concerned.
+  std::uint64_t room(const Queue& queue) const;
+  std::uint64_t offered(const Feed& feed) const {
+    return std::min(feed.offered, room(*feed.queue));
+  }
+  // Those that have more to start since the last call.
   std::vector<FeedNumber> take_grown();
+  bool has_grown() const { return !grown_.empty(); }
+  static Lane& next(const Feed& feed);
   // The jobs that are likely to start next, in that order.
   std::vector<std::uint64_t> upcoming(const Feed& feed, std::size_t most) const;
+  // Of those that wait, or did not long ago.
+  std::vector<std::uint64_t> take_oldest(Queue& queue, std::size_t most);
 
  private:
-  Lane& make_lane(LaneNumber number, std::string_view topic, std::uint8_t priority);
+  Lane& make_lane(LaneNumber number, const LaneName& name);
+  void join_queue(Lane& lane);
+  void leave_queue(Lane& lane);
+  void came(Lane& lane);  // a job, to wait there
+  void went(Lane& lane);
   void enter_found();
-  void offer(Lane& lane);
   void each_lane(const Feed& feed, const std::function<void(Lane&)>& use);
 
-  std::vector<QueueConfig> queues_;
+  void changed(Lane& lane);
+  void offer(Lane& lane, std::uint64_t jobs);
+  void grow(Feed& feed);
+  void reopen(Queue& queue);
+  void pay(Queue& queue);
+
+  QueueTablePtr table_;
+  std::deque<Queue> queues_;
+  std::map<std::string, Queue*> by_name_;
+  bool newly_used_ = false, held_ = false;
+  MonoTime now_{}, opens_at_ = kNever, ages_at_{};
+  std::uint64_t rounds_ = 0;
+
   std::vector<std::unique_ptr<Lane>> lanes_;
   std::vector<LaneNumber> free_;
-  std::unordered_multimap<std::string_view, Lane*> by_topic_;
+  std::unordered_multimap<std::size_t, Lane*> by_hash_;  // of all in their names but the priority
+  std::size_t asking_lanes_ = 0;                         // with a queue or key in theirs
   std::set<LaneNumber> idle_;
   std::uint64_t waiting_ = 0;
-  std::vector<std::pair<LaneNumber, std::uint32_t>>
-      found_;  // not entered yet: by how far above first_found_
+  // Not entered yet: by how far above first_found_.
+  std::vector<std::pair<LaneNumber, std::uint32_t>> found_;
   std::uint64_t first_found_ = 0;
 
   std::unordered_map<FeedNumber, Feed> feeds_;

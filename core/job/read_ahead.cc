@@ -53,6 +53,11 @@ std::optional<JobPtr> ReadAhead::take(Feed& feed, std::uint64_t number) {
   return job;
 }
 
+void ReadAhead::forget(std::uint64_t ended) {
+  release(ended);
+  if (reading_) ended_.insert(ended);
+}
+
 void ReadAhead::trim(Pool& pool) {
   while (!pool.order.empty()) {
     const auto at = held_.find(pool.order.front());
@@ -111,10 +116,12 @@ void ReadAhead::end_turn(Turn& turn) {
   trim(added_);
   trim(read_);
   if (reading_ || turn.mono < read_at_) return;
+  const bool wanted = !wanted_.empty();
   auto missing = plan();
-  if (missing.empty()) return;
+  if (missing.empty()) return wanted ? arrived_() : void();  // another job may be next by now
   reading_ = true;
-  const auto sees = too_early_ || failures_ > 0 ? Turn::Sees::kAll : Turn::Sees::kWhatIsThere;
+  const auto sees = std::exchange(must_see_all_, false) || failures_ > 0 ? Turn::Sees::kAll
+                                                                         : Turn::Sees::kWhatIsThere;
   ReadTask task = [this, missing = std::move(missing),
                    sees](const Snapshot& snapshot) -> Continuation {
     auto jobs = std::make_shared<Fetched>(fetch(snapshot, missing, sees));
@@ -131,6 +138,8 @@ void ReadAhead::tell(Turn& turn, const Error& why) {
 
 void ReadAhead::fetched(Turn& turn, Fetched jobs) {
   reading_ = false;
+  std::erase_if(jobs, [this](const auto& one) { return ended_.contains(one.first); });
+  ended_.clear();
   const auto failed =
       std::find_if(jobs.begin(), jobs.end(), [](const auto& one) { return !one.second; });
   failures_ = failed == jobs.end() ? 0 : failures_ + 1;
@@ -142,8 +151,8 @@ void ReadAhead::fetched(Turn& turn, Fetched jobs) {
   for (auto& [number, job] : jobs) {
     if (job || failures_ >= kTries) hold(read_, number, std::move(job).value_or(nullptr));
   }
-  too_early_ = jobs.empty();
-  if (!too_early_) job_bytes_ = std::max(sizeof(Job), (read_.bytes - before) / jobs.size());
+  must_see_all_ |= jobs.empty();  // it came too early
+  if (!jobs.empty()) job_bytes_ = std::max(sizeof(Job), (read_.bytes - before) / jobs.size());
   arrived_();
 }
 

@@ -1,8 +1,8 @@
 // ReadAhead: the waiting jobs that are at hand in memory. Those that were just added stay for a while; others
 // are read before their turn comes. The oldest of either kind make room.
 //
-// One read is under way at a time, of limits::kReadBytes. A job that waits does not change, and none leaves
-// its lane before it is at hand. So a read need not wait for commits: if it comes too early, it finds no such
+// One read is under way at a time, of limits::kReadBytes. A job that waits can only end, and none
+// starts before it is at hand. So a read need not wait for commits: if it comes too early, it finds no such
 // job, or its last dispatch, and that one is left for a later read. One thread.
 #pragma once
 
@@ -34,6 +34,9 @@ class ReadAhead final {
   void keep(JobPtr added);
   // The next job of `feed`. Nothing: it is being fetched. Null: it could not be read, several times.
   std::optional<JobPtr> take(Feed& feed, std::uint64_t job);
+  void forget(std::uint64_t ended);
+  // A job waits again of whose dispatch the store may know nothing yet.
+  void wait_for_commits() { must_see_all_ = true; }
 
   // Of a read that failed and will be tried again; once a minute at most.
   void tell(Turn& turn, const Error& why);
@@ -71,10 +74,11 @@ class ReadAhead final {
   std::deque<FeedNumber> wanted_;
   std::size_t job_bytes_ = sizeof(Job);  // of those read last, on average
   bool reading_ = false;
-  bool too_early_ = false;  // for all that the last read asked for
-  unsigned failures_ = 0;   // of reads in a row
-  MonoTime read_at_{};      // not before
-  MonoTime tell_at_{};      // of a failure, likewise
+  std::set<std::uint64_t> ended_;  // meanwhile
+  bool must_see_all_ = false;
+  unsigned failures_ = 0;  // of reads in a row
+  MonoTime read_at_{};     // not before
+  MonoTime tell_at_{};     // of a failure, likewise
 };
 
 }  // namespace headrace::job

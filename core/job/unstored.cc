@@ -1,7 +1,6 @@
 #include "core/job/unstored.h"
 
 #include "core/job_store/retention.h"
-#include "core/topic/topic_pattern.h"
 #include "headrace/limits.h"
 
 namespace headrace::job {
@@ -9,7 +8,9 @@ namespace {
 
 constexpr std::size_t kEndedKept = 10'000;
 
-std::size_t kept_bytes(const Job& ended) { return ended.result.size() + ended.params.size(); }
+std::size_t kept_bytes(const Job& ended) {
+  return ended.result.size() + ended.params.size() + (ended.notes ? ended.notes->bytes() : 0);
+}
 
 }  // namespace
 
@@ -53,7 +54,7 @@ void Unstored::forget_ids(MonoTime now) {
 
 JobPtr Unstored::find(std::uint64_t number) const {
   const auto at = jobs_.find(number);
-  return at == jobs_.end() ? nullptr : at->second;
+  return at == jobs_.end() || at->second->course->removed ? nullptr : at->second;
 }
 
 std::uint64_t Unstored::number_of(const JobId& id) const {
@@ -61,17 +62,26 @@ std::uint64_t Unstored::number_of(const JobId& id) const {
   return at == ids_.end() ? 0 : at->second;
 }
 
-std::vector<JobInfo> Unstored::list(const JobFilter& filter, const Viewpoint& from) const {
-  std::vector<JobInfo> found;
-  const auto topics = TopicPattern::parse(filter.topic.empty() ? "*" : filter.topic);
+FoundJobs Unstored::list(const Filter& filter, const Viewpoint& from) const {
+  FoundJobs found;
+  std::size_t bytes = 0;
+  const JobQuery& query = filter.query();
   const auto walk = [&](auto at, auto end) {
-    for (; topics && at != end && found.size() < filter.limit; ++at) {
+    for (; at != end && (filter.counts() || found.count < filter.given().limit) && !found.cut;
+         ++at) {
       const Job& job = *at->second;
-      if (filter.state && state_of(job, from) != *filter.state) continue;
-      if (topics->matches(job.topic)) found.push_back(to_listed(job, from));
+      if (job.course->removed || !filter.takes_standing(job, from)) continue;
+      if (!filter.takes_topic(job.topic) || !filter.takes_contents(job, from)) continue;
+      ++found.count;
+      if (!filter.counts()) found.jobs.push_back(to_listed(job, from, query.detail));
+      found.cut = (bytes += detail_bytes(job, query.detail)) >= kDetailBytes;
     }
   };
-  filter.newest ? walk(jobs_.rbegin(), jobs_.rend()) : walk(jobs_.begin(), jobs_.end());
+  if (filter.given().newest) {
+    walk(std::reverse_iterator(jobs_.lower_bound(query.below)), jobs_.rend());
+  } else {
+    walk(jobs_.upper_bound(query.above), jobs_.end());
+  }
   return found;
 }
 

@@ -6,7 +6,8 @@
 #include <map>
 #include <unordered_map>
 
-#include "core/job_store/info.h"
+#include "core/call/answers.h"
+#include "core/job_store/filter.h"
 
 namespace headrace::job {
 
@@ -16,12 +17,13 @@ class Unstored final {
   Result<void> has_room(std::size_t jobs, std::size_t bytes) const;
   void add(const JobPtr& job);
   void end(Job& job, MonoTime now);
+  static void remove(Job& ended) { ended.course.edit().removed = true; }
   void forget_ids(MonoTime now);
 
   JobPtr find(std::uint64_t number) const;
   // Of a caller's id, up to kIdKept after its job has gone; else 0.
   std::uint64_t number_of(const JobId& id) const;
-  std::vector<JobInfo> list(const JobFilter& filter, const Viewpoint& from) const;
+  FoundJobs list(const Filter& filter, const Viewpoint& from) const;
 
  private:
   std::map<std::uint64_t, JobPtr> jobs_;

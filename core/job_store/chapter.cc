@@ -2,6 +2,7 @@
 
 #include <bitset>
 
+#include "core/call/fields.h"
 #include "core/job_store/rows.h"
 
 namespace headrace::job {
@@ -11,20 +12,20 @@ std::string part_of(const char* what, const Job& job) {
   return std::string("the ") + what + " of job " + std::to_string(job.number);
 }
 
-// Nothing if a piece is missing or damaged.
-Result<std::optional<Bytes>> read_pieces(const Snapshot& snapshot, const keys::Key& first,
-                                         std::uint64_t size) {
+Result<void> read_pieces(const Snapshot& snapshot, const keys::Key& first, std::uint64_t size,
+                         const std::string& what, Bytes& into) {
   Bytes whole;
   whole.reserve(size);
   for (unsigned piece = 0; whole.size() < size; ++piece) {
-    auto sealed = snapshot.get(keys::piece(first, piece));
-    if (!sealed || !*sealed) return sealed;
-    const auto opened = record::open(**sealed);
-    if (!opened || opened->body.empty() || opened->body.size() > size - whole.size())
-      return std::nullopt;
-    whole.append(opened->body);
+    const auto sealed = snapshot.get(keys::piece(first, piece));
+    if (!sealed) return fail(sealed.error());
+    const auto body = body_of(*sealed ? **sealed : BytesView{}).rest();
+    if (body.empty() || body.size() > size - whole.size())
+      return fail(Code::kNotFound, damaged(what).value().message);
+    whole.append(body);
   }
-  return whole;
+  into = std::move(whole);
+  return {};
 }
 
 }  // namespace
@@ -107,6 +108,7 @@ Result<JobPtr> JobReader::job(std::uint64_t number) {
   if (!job || !*job || (*job)->purged) return job;
   if (auto read = contents(**job); !read) return fail(read.error());
   if (auto read = errors(**job); !read) return fail(read.error());
+  if (auto read = notes(**job); !read) return fail(read.error());
   return job;
 }
 
@@ -161,22 +163,26 @@ Result<void> JobReader::errors(Job& job) const {
   return {};
 }
 
+Result<void> JobReader::notes(Job& job) const {
+  if (!job.course->noted) return {};
+  const auto sealed = snapshot_.get(keys::notes(job.number));
+  if (!sealed) return fail(sealed.error());
+  if (!call::from_bytes(body_of(*sealed ? **sealed : BytesView{}).rest(), job.notes.edit())) {
+    job.notes.edit() = {.log = {damaged("what its handlers noted").value().message}};
+  }
+  return {};
+}
+
 Result<void> JobReader::payload(Job& job) const {
   if (!job.payload_apart()) return {};
-  auto whole = read_pieces(snapshot_, keys::payload(job.number), job.payload_bytes);
-  if (!whole) return fail(whole.error());
-  if (!*whole) return fail(Code::kNotFound, damaged(part_of("payload", job)).value().message);
-  job.payload = std::move(**whole);
-  return {};
+  return read_pieces(snapshot_, keys::payload(job.number), job.payload_bytes,
+                     part_of("payload", job), job.payload);
 }
 
 Result<void> JobReader::result(Job& job) const {
   if (!job.result_apart()) return {};
-  auto whole = read_pieces(snapshot_, keys::result(job.number), job.result_bytes);
-  if (!whole) return fail(whole.error());
-  if (!*whole) return fail(Code::kNotFound, damaged(part_of("result", job)).value().message);
-  job.result = std::move(**whole);
-  return {};
+  return read_pieces(snapshot_, keys::result(job.number), job.result_bytes, part_of("result", job),
+                     job.result);
 }
 
 }  // namespace headrace::job

@@ -90,6 +90,7 @@ class JobReader final {
   // Each adds to a job that has its standing.
   Result<void> contents(Job& job);
   Result<void> errors(Job& job) const;
+  Result<void> notes(Job& job) const;
   // kNotFound: it is missing or damaged, and will stay so.
   Result<void> payload(Job& job) const;
   Result<void> result(Job& job) const;

@@ -11,11 +11,6 @@ constexpr std::size_t kFoldsAtOnce = 128;  // 128 KB each at most
 constexpr Millis kFoldPause{100};          // else each job that ends would cost a fold
 constexpr std::chrono::minutes kFoldAgain{1};
 
-StoreTime older_than(StoreTime now, Millis age) {
-  constexpr std::chrono::years kForGood{1000};
-  return now - std::min<Millis>(age, kForGood) + Micros{1};
-}
-
 }  // namespace
 
 ChapterIndex::Summary& ChapterIndex::summary(std::uint64_t chapter) {
@@ -34,88 +29,94 @@ void ChapterIndex::add(const Standing& job) {
   if (is_terminal(job.state)) ended(job);
 }
 
-void ChapterIndex::opened() { std::sort(succeeded_.begin(), succeeded_.end()); }
-
 void ChapterIndex::ended(const Standing& job) {
-  HEADRACE_CHECK(summary(chapter_of(job.number)).unfinished-- > 0);
-  keeps(chapter_of(job.number), kept_as(job), job.stamp);
-  if (kept_as(job) == kSucceeded) succeeded_.push_back(job.stamp);
+  const auto number = chapter_of(job.number);
+  Summary& chapter = summary(number);
+  HEADRACE_CHECK(chapter.unfinished-- > 0);
   last_stamp_ = std::max(last_stamp_, job.stamp);
+  if (job.purged) {
+    set_oldest_id(number, std::min(chapter.oldest_id, job.stamp));
+  } else if (job.course->removed) {
+    make_stale(number);
+  } else {
+    ++chapter.kept[kept_as(job.state)];
+    history_.add(job);
+  }
 }
 
-void ChapterIndex::keeps(std::uint64_t chapter, Kept kind, StoreTime stamp) {
-  auto& oldest = summary(chapter).oldest[kind];
-  if (stamp >= oldest) return;
-  by_age_[kind].erase({oldest, chapter});
-  oldest = stamp;
-  by_age_[kind].emplace(oldest, chapter);
+void ChapterIndex::remove(const Standing& job) {
+  history_.remove(job);
+  --make_stale(chapter_of(job.number)).kept[kept_as(job.state)];
+}
+
+const Horizon& ChapterIndex::horizon(StoreTime now) {
+  history_.trim(now,
+                [this](std::uint64_t job, Kept kind) { --make_stale(chapter_of(job)).kept[kind]; });
+  return history_.horizon();
+}
+
+ChapterIndex::Summary& ChapterIndex::make_stale(std::uint64_t number) {
+  Summary& chapter = summary(number);
+  if (!std::exchange(chapter.stale, true)) to_fold_.insert(number);
+  return chapter;
+}
+
+void ChapterIndex::set_oldest_id(std::uint64_t chapter, StoreTime stamp) {
+  const auto before = std::exchange(summary(chapter).oldest_id, stamp);
+  if (before == stamp) return;
+  by_oldest_id_.erase({before, chapter});
+  if (stamp != StoreTime::max()) by_oldest_id_.emplace(stamp, chapter);
 }
 
 std::vector<std::uint64_t> ChapterIndex::after(std::optional<std::uint64_t> last,
-                                               const JobFilter& filter, std::size_t most) const {
-  const auto may_have = [&](const Summary& chapter) {
-    const auto keeps = [&](Kept kind) {
-      return chapter.unsure || chapter.oldest[kind] != kNoStamps[kind];
-    };
-    if (!filter.state) return chapter.unfinished > 0 || keeps(kSucceeded) || keeps(kFailed);
-    return is_terminal(*filter.state) ? keeps(kept_as(*filter.state)) : chapter.unfinished > 0;
-  };
+                                               const Filter& filter, std::size_t most) const {
+  const auto lowest = chapter_of(filter.query().above), highest = chapter_of(filter.query().below);
   std::vector<std::uint64_t> found;
   const auto walk = [&](auto at, auto end) {
-    for (; at != end && found.size() < most; ++at) {
-      if (may_have(at->second)) found.push_back(at->first);
+    for (; at != end && found.size() < most && at->first >= lowest && at->first <= highest; ++at) {
+      const auto keeps = [&](Kept kind) {
+        return at->second.kept[kind] > 0 && filter.takes_ended(kind);
+      };
+      if ((at->second.unfinished > 0 && filter.takes_unfinished()) || keeps(kSucceeded) ||
+          keeps(kFailed))
+        found.push_back(at->first);
     }
   };
-  if (filter.newest) {
-    walk(std::reverse_iterator(chapters_.lower_bound(last.value_or(UINT64_MAX))), chapters_.rend());
+  if (filter.given().newest) {
+    walk(std::reverse_iterator(chapters_.lower_bound(last.value_or(highest + 1))),
+         chapters_.rend());
   } else {
-    walk(last ? chapters_.upper_bound(*last) : chapters_.begin(), chapters_.end());
+    walk(chapters_.lower_bound(last ? *last + 1 : lowest), chapters_.end());
   }
   return found;
 }
 
-Stamps ChapterIndex::keep_from(StoreTime now) const {
-  Stamps from{older_than(now, retention_.succeeded_age), older_than(now, retention_.other_age),
-              older_than(now, kIdKept)};
-  if (succeeded_.size() == retention_.succeeded_count) {
-    const auto by_count = succeeded_.empty() ? last_stamp_ + Micros{1} : succeeded_.front();
-    from[kSucceeded] = std::max(from[kSucceeded], by_count);
+std::vector<std::uint64_t> ChapterIndex::choose(StoreTime ids_gone) {
+  while (!by_oldest_id_.empty() && by_oldest_id_.begin()->first <= ids_gone) {
+    make_stale(by_oldest_id_.begin()->second);
+    set_oldest_id(by_oldest_id_.begin()->second, StoreTime::max());
   }
-  return from;
-}
-
-std::vector<std::uint64_t> ChapterIndex::choose(const Stamps& from) {
   std::vector<std::uint64_t> chosen;
-  const auto take = [&](std::uint64_t number) {
-    Summary& chapter = chapters_.at(number);
-    to_fold_.erase(number);
-    for (const auto kind : kAllKept) by_age_[kind].erase({chapter.oldest[kind], number});
-    chapter.oldest = kNoStamps;
-    chapter.unsure = true;
+  // From both ends: the newest gather rows while an old history goes.
+  while (!to_fold_.empty() && chosen.size() < kFoldsAtOnce) {
+    const auto number = to_fold_
+                            .extract(chosen.size() < kFoldsAtOnce / 2 ? to_fold_.begin()
+                                                                      : std::prev(to_fold_.end()))
+                            .value();
+    chapters_.at(number).stale = false;
     if (!unreadable_.contains(number)) chosen.push_back(number);
-  };
-  while (!to_fold_.empty() && chosen.size() < kFoldsAtOnce / 2) take(*to_fold_.begin());
-  for (const auto kind : {kFailed, kIds, kSucceeded}) {
-    const auto& ages = by_age_[kind];
-    while (!ages.empty() && ages.begin()->first < from[kind] && chosen.size() < kFoldsAtOnce) {
-      take(ages.begin()->second);
-    }
   }
   return chosen;
 }
 
 void ChapterIndex::fold_some(Turn& turn, StoreTime now) {
-  while (succeeded_.size() > retention_.succeeded_count ||
-         (!succeeded_.empty() && succeeded_.front() < older_than(now, retention_.succeeded_age))) {
-    succeeded_.pop_front();
-  }
+  const Horizon& from = horizon(now);
   if (folding_ || turn.mono < fold_at_) return;
   if (retry_at_ <= turn.mono) {
     retry_at_ = kNever;
     to_fold_.merge(std::exchange(unreadable_, {}));
   }
-  const auto from = keep_from(now);
-  const auto chosen = choose(from);
+  const auto chosen = choose(from.ids_gone);
   if (chosen.empty()) return;
   folding_ = true;
   if (chosen.size() < kFoldsAtOnce / 2) fold_at_ = turn.mono + kFoldPause;
@@ -140,28 +141,19 @@ void ChapterIndex::folded(Turn& turn, std::uint64_t number, const Result<Folded>
   turn.batch_with_room(Level::kOs, result->batch.bytes()).append(result->batch);
   Summary& chapter = chapters_.at(number);
   chapter.rows -= std::min(chapter.rows, result->rows_less);
-  chapter.unsure = false;
-  for (const auto kind : kAllKept) keeps(number, kind, result->oldest[kind]);
-  if (chapter.rows < kFoldRows) to_fold_.erase(number);
+  set_oldest_id(number, result->oldest_id);
+  if (chapter.rows == 0 || (chapter.rows < kFoldRows && !chapter.stale)) to_fold_.erase(number);
   if (chapter.rows > 0) return;
-  HEADRACE_CHECK(chapter.unfinished == 0);
-  for (const auto kind : kAllKept) by_age_[kind].erase({chapter.oldest[kind], number});
+  HEADRACE_CHECK(chapter.unfinished + chapter.kept[kSucceeded] + chapter.kept[kFailed] == 0);
   chapters_.erase(number);
 }
 
 MonoTime ChapterIndex::next_timer(MonoTime mono, StoreTime now) const {
   if (folding_) return kNever;
-  auto next = to_fold_.empty() ? retry_at_ : mono;
-  const auto from = keep_from(now);
-  const std::array<Millis, kAllKept.size()> ages{retention_.succeeded_age, retention_.other_age,
-                                                 kIdKept};
-  for (const auto kind : kAllKept) {
-    if (by_age_[kind].empty()) continue;
-    const auto oldest = by_age_[kind].begin()->first;
-    const auto by_age = wake_time(mono, older_than(now, ages[kind]), oldest + Micros{1});
-    next = std::min(next, oldest < from[kind] ? mono : by_age);
-  }
-  return std::max(next, fold_at_);
+  auto due = history_.next_trim();
+  if (!by_oldest_id_.empty()) due = std::min(due, by_oldest_id_.begin()->first + kIdKept);
+  const auto by_age = due == StoreTime::max() ? kNever : wake_time(mono, now, due);
+  return std::max(std::min(to_fold_.empty() ? retry_at_ : mono, by_age), fold_at_);
 }
 
 }  // namespace headrace::job

@@ -1,16 +1,15 @@
 // ChapterIndex: which chapters a store has, and when each is to be folded: once it has many rows, or a job
-// that has been kept long enough. Succeeded jobs are kept by age and count, the others by age.
+// that has been kept long enough.
 //
-// One thread; nothing blocks. Memory: some 100 bytes a chapter, and 8 for each succeeded job that is kept.
+// One thread; nothing blocks. Memory: some 100 bytes a chapter.
 #pragma once
 
-#include <deque>
 #include <map>
 #include <set>
 #include <vector>
 
+#include "core/job_store/filter.h"
 #include "core/job_store/fold.h"
-#include "core/job_store/retention.h"
 #include "core/turn/turn.h"
 
 namespace headrace::job {
@@ -19,21 +18,24 @@ class ChapterIndex final {
  public:
   static constexpr std::size_t kFoldRows = 32;  // a look at a job reads about as many at most
 
-  explicit ChapterIndex(Retention retention) : retention_(retention) {}
+  explicit ChapterIndex(Retention retention) : history_(retention) {}
+  void follow(QueueTablePtr queues) { history_.follow(std::move(queues)); }
 
   // True if they are its first.
   bool add_rows(std::uint64_t chapter, std::size_t rows);
   // A job that is new here, as it stands.
   void add(const Standing& job);
   // All that the store held has been added.
-  void opened();
+  void opened() { history_.opened(); }
   // For a job that ends at `now`: each is above all before it.
   StoreTime next_stamp(StoreTime now) const { return std::max(now, last_stamp_ + Micros{1}); }
   void ended(const Standing& job);
+  void remove(const Standing& ended);
+  const Horizon& horizon(StoreTime now);
 
   bool has(std::uint64_t chapter) const { return chapters_.contains(chapter); }
   // The next `most` that may have jobs for `filter`, in its order.
-  std::vector<std::uint64_t> after(std::optional<std::uint64_t> last, const JobFilter& filter,
+  std::vector<std::uint64_t> after(std::optional<std::uint64_t> last, const Filter& filter,
                                    std::size_t most) const;
 
   // Once a turn, when its rows are written.
@@ -42,24 +44,24 @@ class ChapterIndex final {
 
  private:
   struct Summary {
-    Stamps oldest = kNoStamps;
+    StoreTime oldest_id = StoreTime::max();
     std::size_t rows = 0;
     std::uint16_t unfinished = 0;
-    bool unsure = false;  // of `oldest`: it is being folded, or could not be
+    std::array<std::uint16_t, 2> kept{};  // by Kept
+    bool stale = false;                   // has jobs that are to go, and no fold that knows it
   };
 
   Summary& summary(std::uint64_t chapter);
-  void keeps(std::uint64_t chapter, Kept kind, StoreTime stamp);
-  Stamps keep_from(StoreTime now) const;
-  std::vector<std::uint64_t> choose(const Stamps& keep_from);
+  void set_oldest_id(std::uint64_t chapter, StoreTime stamp);
+  Summary& make_stale(std::uint64_t chapter);
+  std::vector<std::uint64_t> choose(StoreTime ids_gone);
   void folded(Turn& turn, std::uint64_t chapter, const Result<Folded>& result);
 
-  Retention retention_;
+  History history_;
   std::map<std::uint64_t, Summary> chapters_;
-  std::array<std::set<std::pair<StoreTime, std::uint64_t>>, kAllKept.size()> by_age_;
+  std::set<std::pair<StoreTime, std::uint64_t>> by_oldest_id_;
   std::set<std::uint64_t> to_fold_;
   std::set<std::uint64_t> unreadable_;
-  std::deque<StoreTime> succeeded_;  // the stamps of those that are kept, ascending
   StoreTime last_stamp_{};
   bool folding_ = false;
   MonoTime fold_at_{};  // not before

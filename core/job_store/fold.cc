@@ -10,6 +10,7 @@ namespace {
 
 void erase_own_rows(WriteBatch& batch, const Standing& job) {
   if (job.erred) batch.erase(keys::errors(job.number));
+  if (job.course->noted) batch.erase(keys::notes(job.number));
   if (job.result_apart()) erase_pieces(batch, keys::result(job.number), job.result_bytes);
   if (job.payload_apart() && job.state != JobState::kSucceeded) {
     erase_pieces(batch, keys::payload(job.number), job.payload_bytes);
@@ -18,10 +19,10 @@ void erase_own_rows(WriteBatch& batch, const Standing& job) {
 
 class Folder final {
  public:
-  Folder(JobReader& reader, const Stamps& keep_from) : reader_(reader), keep_from_(keep_from) {}
+  Folder(JobReader& reader, const Horizon& horizon) : reader_(reader), horizon_(horizon) {}
 
   void take(const Standing& job, BytesView tail) {
-    if (!is_terminal(job.state) || job.stamp >= keep_from_[kept_as(job)]) return keep(job, tail);
+    if (job.purged ? job.stamp > horizon_.ids_gone : horizon_.shows(job)) return keep(job, tail);
     if (job.purged) return folded_.batch.erase(keys::job_id(JobId::from_raw(tail)));
     erase_own_rows(folded_.batch, job);
     left_[job.row] = true;
@@ -54,9 +55,7 @@ class Folder final {
     encode_standing(entry_, job, tail);
     append_entry(row_, job.number, entry_);
     if (!job.purged) used_[job.row] = true;
-    if (!is_terminal(job.state)) return;
-    auto& oldest = folded_.oldest[kept_as(job)];
-    oldest = std::min(oldest, job.stamp);
+    if (job.purged) folded_.oldest_id = std::min(folded_.oldest_id, job.stamp);
   }
 
   // Its caller may still repeat the add.
@@ -74,7 +73,7 @@ class Folder final {
   }
 
   JobReader& reader_;
-  const Stamps& keep_from_;
+  const Horizon& horizon_;
   Result<void> read_;
   Folded folded_;
   Bytes row_, entry_;
@@ -83,8 +82,8 @@ class Folder final {
 
 }  // namespace
 
-Result<Folded> fold(JobReader& reader, std::uint64_t number, const Stamps& keep_from) {
-  Folder folder(reader, keep_from);
+Result<Folded> fold(JobReader& reader, std::uint64_t number, const Horizon& horizon) {
+  Folder folder(reader, horizon);
   Chapter& chapter = reader.chapter(number);
   chapter.each([&](const Standing& job, BytesView tail) { folder.take(job, tail); });
   return folder.finish(chapter);

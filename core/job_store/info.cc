@@ -4,6 +4,51 @@
 #include "headrace/limits.h"
 
 namespace headrace::job {
+namespace {
+
+void tell_course(JobInfo& info, const Job& job, const Viewpoint& from) {
+  info.added_by = adder_of(job, from);
+  info.by_client = job.adder.client;
+  info.payload_bytes = job.payload_bytes;
+  info.expires = job.course->expires;
+  info.crashes = job.course->crashes;
+  info.stopping = job.course->ends_as.has_value();
+  info.retry_of = job.extras->retry_of;
+  info.retried_as = job.course->retried_as;
+}
+
+void tell_params(JobInfo& info, const Job& job) {
+  if (auto params = decode_params(job.params); params && !job.params_dropped)
+    info.params = std::move(*params);
+}
+
+void tell_texts(JobInfo& info, const Job& job) {
+  if (job.params.size() <= limits::kListedParams) tell_params(info, job);
+  info.key = job.extras->key;
+  info.unique = job.extras->unique;
+  info.title = job.extras->title;
+  info.tags = job.extras->tags;
+  const Notes& notes = *job.notes;
+  info.log = notes.log;
+  info.log_dropped = notes.log_dropped;
+  if (!notes.progress) return;
+  info.progress = {notes.progress->done, notes.progress->total};
+  if (job.dispatch && notes.heard && notes.progress->left != Millis{})
+    info.progress->eta = *notes.heard + notes.progress->left;
+}
+
+}  // namespace
+
+std::string_view queue_of(const Job& job, const Viewpoint& from) {
+  if (!is_terminal(job.state)) return from.queues->of(job.topic, job.extras->queue).name;
+  return job.course->ended_in.empty() ? kDefaultQueue : job.course->ended_in;
+}
+
+std::uint32_t max_attempts_of(const Job& job, const QueueSpec& queue) {
+  return job.max_attempts != 0
+             ? job.max_attempts
+             : static_cast<std::uint32_t>(std::min<std::uint64_t>(queue.max_attempts, kUnlimited));
+}
 
 JobState state_of(const Standing& job, const Viewpoint& from) {
   if (is_terminal(job.state)) return job.state;
@@ -12,7 +57,9 @@ JobState state_of(const Standing& job, const Viewpoint& from) {
 }
 
 JobInfo to_info(const Job& job, const Viewpoint& from) {
-  JobInfo info = to_listed(job, from);
+  JobInfo info = to_listed(job, from, JobQuery::Detail::kAll);
+  if (!info.params) tell_params(info, job);
+  if (const auto& kept = job.notes->kept) info.kept = decode_params(*kept).value_or(ParamSet{});
   info.traceback = job.traceback;
   if (job.result_bytes > limits::kResultInRow) {
     info.result = decode_value(job.result, limits::kResultBytes).value_or(Value{});
@@ -20,15 +67,18 @@ JobInfo to_info(const Job& job, const Viewpoint& from) {
   return info;
 }
 
-JobInfo to_listed(const Job& job, const Viewpoint& from) {
+JobInfo to_listed(const Job& job, const Viewpoint& from, JobQuery::Detail detail) {
   JobInfo info;
   info.number = job.number;
   info.id = job.id;
   info.topic = job.topic;
-  info.queue = job.queue;
+  info.queue = queue_of(job, from);
+  const QueueSpec& queue = from.queues->of(job.topic, info.queue);
+  info.probation =
+      job.course->on_probation() && !is_terminal(job.state) && queue.max_crashes != kNoLimit;
   info.level = job.level;
   info.priority = job.priority;
-  info.max_attempts = job.max_attempts;
+  info.max_attempts = max_attempts_of(job, queue);
   info.attempt = job.attempts;
   info.deliveries = job.deliveries;
   info.owner = from.owner;
@@ -36,10 +86,13 @@ JobInfo to_listed(const Job& job, const Viewpoint& from) {
   info.added = job.added;
   info.started = job.started;
   info.finished = job.finished;
-  info.error = job.error;
-  info.errors = job.errors;
+  const bool brief = detail == JobQuery::Detail::kBrief;
+  if (!brief) info.error = job.error;
+  if (!brief) info.errors = job.errors;
+  if (detail != JobQuery::Detail::kAsReleased) tell_course(info, job, from);
+  if (detail == JobQuery::Detail::kAll) tell_texts(info, job);
   info.state = state_of(job, from);
-  if (info.state == JobState::kSucceeded && job.result_bytes <= limits::kResultInRow) {
+  if (info.state == JobState::kSucceeded && !brief && job.result_bytes <= limits::kResultInRow) {
     info.result = decode_value(job.result).value_or(Value{});
   } else if (info.state == JobState::kActive) {
     info.attempt = job.attempts + 1;
@@ -50,6 +103,12 @@ JobInfo to_listed(const Job& job, const Viewpoint& from) {
     info.not_before = job.due;
   }
   return info;
+}
+
+std::size_t detail_bytes(const Job& job, JobQuery::Detail detail) {
+  if (detail != JobQuery::Detail::kAll) return 0;
+  return std::min(job.params.size(), limits::kListedParams) +
+         (job.extras ? job.extras->bytes() : 0) + (job.notes ? job.notes->bytes() : 0);
 }
 
 }  // namespace headrace::job

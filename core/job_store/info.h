@@ -1,7 +1,8 @@
 // A job as people see it. Pure functions.
 #pragma once
 
-#include "core/job_store/record.h"
+#include "core/call/job_query.h"
+#include "core/job_store/history.h"
 
 namespace headrace::job {
 
@@ -10,11 +11,21 @@ struct Viewpoint {
   NodeId owner;
   WallTime wall{};
   StoreTime time{};
+  QueueTablePtr queues;
 };
 
 JobState state_of(const Standing& job, const Viewpoint& from);
+std::string_view queue_of(const Job& job, const Viewpoint& from);
+inline NodeId adder_of(const Job& job, const Viewpoint& from) {
+  return job.adder.node.is_zero() ? from.owner : job.adder.node;
+}
+std::uint32_t max_attempts_of(const Job& job, const QueueSpec& queue);
 JobInfo to_info(const Job& job, const Viewpoint& from);
 // As one of many: without what may be long.
-JobInfo to_listed(const Job& job, const Viewpoint& from);
+JobInfo to_listed(const Job& job, const Viewpoint& from, JobQuery::Detail detail);
+
+// What that adds to a row of release 0.1. A list is cut at kDetailBytes, and its caller asks on.
+std::size_t detail_bytes(const Job& job, JobQuery::Detail detail);
+inline constexpr std::size_t kDetailBytes = 1 << 20;
 
 }  // namespace headrace::job

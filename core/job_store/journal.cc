@@ -1,6 +1,7 @@
 #include "core/job_store/journal.h"
 
 #include "core/base/check.h"
+#include "core/call/fields.h"
 #include "core/job_store/rows.h"
 #include "headrace/limits.h"
 
@@ -27,16 +28,16 @@ void put_pieces(Turn& turn, const keys::Key& first, BytesView whole) {
 }
 
 Result<void> read_lanes(const Snapshot& snapshot, const Journal::Found& found) {
-  return each_row(snapshot, keys::space(keys::Space::kLane),
-                  [&](BytesView key, BytesView sealed) -> Result<void> {
-                    const auto number = keys::parse_lane(key);
-                    auto in = body_of(sealed);
-                    const auto topic = in.text(limits::kTopicBytes);
-                    const auto priority = static_cast<std::uint8_t>(in.u64(9));
-                    if (number && in.ok())
-                      found.lane(*number, topic, priority);  // else its jobs tell
-                    return {};
-                  });
+  const auto read = [&](BytesView key, BytesView sealed) -> Result<void> {
+    const auto number = keys::parse_lane(key);
+    auto in = body_of(sealed);
+    LaneName name{in.text(limits::kTopicBytes), static_cast<std::uint8_t>(in.u64(9))};
+    if (!in.at_end()) name.queue = in.text(limits::kQueueNameBytes);
+    if (!in.at_end()) name.key = in.text(limits::kJobKeyBytes);
+    if (number && in.ok()) found.lane(*number, name);  // else its jobs tell
+    return {};
+  };
+  return each_row(snapshot, keys::space(keys::Space::kLane), read);
 }
 
 }  // namespace
@@ -96,6 +97,7 @@ Result<void> Journal::sweep(Turn& turn, const Snapshot& snapshot,
   if (auto swept = each_row(snapshot, keys::contents(whole_below_), erase_contents); !swept)
     return swept;
   if (auto swept = each_row(snapshot, keys::payload(whole_below_), erase_row); !swept) return swept;
+  if (auto swept = each_row(snapshot, keys::unique(whole_below_), erase_row); !swept) return swept;
   for (const auto job : running) {
     const auto begun = snapshot.get(keys::result(job));
     if (!begun) return fail(begun.error());
@@ -143,6 +145,17 @@ void Journal::end(Turn& turn, Job& job) {
   change(turn, job);
 }
 
+void Journal::remove(Turn& turn, Job& job) {
+  chapters_.remove(job);
+  job.course.edit().removed = true;
+  change(turn, job);
+}
+
+void Journal::put_notes(Job& job) {
+  job.course.edit().noted = true;
+  record::put(closing_, keys::notes(job.number), kRecordVersion, call::to_bytes(*job.notes));
+}
+
 void Journal::put_outcome(Turn& turn, Job& job) {
   if (job.result_apart()) put_pieces(turn, keys::result(job.number), job.result);
   job.erred = job.erred || !job.error.empty() || !job.errors.empty() || !job.traceback.empty();
@@ -175,9 +188,10 @@ void Journal::put_contents(Turn& turn) {
   ids_.clear();
 }
 
-void Journal::put_lane(Turn& turn, LaneNumber lane, std::string_view topic, std::uint8_t priority) {
+void Journal::put_lane(Turn& turn, LaneNumber lane, const LaneName& name) {
   Bytes body;
-  wire::Writer(body).text(topic).u64(priority);
+  wire::Writer(body).text(name.topic).u64(name.priority);
+  if (!name.queue.empty() || !name.key.empty()) wire::Writer(body).text(name.queue).text(name.key);
   record::put(ahead(turn, body.size()), keys::lane(lane), kRecordVersion, body);
 }
 
@@ -208,7 +222,9 @@ void Journal::flush(Turn& turn) {
 }
 
 void Journal::end_turn(Turn& turn) {
-  if (!standings_.empty() || clock_.jumped_since(written_, turn)) flush(turn);
+  if (std::exchange(touched_, false) || !standings_.empty() || !closing_.empty() ||
+      clock_.jumped_since(written_, turn))
+    flush(turn);
   chapters_.fold_some(turn, time(turn));
 }
 

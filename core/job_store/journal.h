@@ -23,29 +23,36 @@ class Journal final {
 
   // Hears what the store holds: all lanes, then the unfinished jobs by their numbers.
   struct Found {
-    std::function<void(LaneNumber, std::string_view topic, std::uint8_t priority)> lane;
+    std::function<void(LaneNumber, const LaneName&)> lane;
     std::function<void(const Standing&)> job;
   };
   // Once, first. Jobs in damaged rows are told and passed over. kStore.
   Result<void> open(Turn& turn, const Snapshot& snapshot, const NodeId& node, const Found& found);
+  // Whether a job of that number can have been in the store then.
+  bool is_whole(std::uint64_t job) const { return job < whole_below_; }
   // `running`: the jobs that have a dispatch.
   Result<void> sweep(Turn& turn, const Snapshot& snapshot,
                      const std::vector<std::uint64_t>& running) const;
 
   // Numbers ascend. All that is added between two calls of cut() or flush() is there together, or not at all.
   void add(Turn& turn, Job& job);
-  // It stands otherwise, and has not ended.
+  // It stands otherwise, and has not ended with that.
   void change(Turn& turn, const Job& job);
   // Likewise, with new errors.
   void failed(Turn& turn, Job& job);
   void end(Turn& turn, Job& job);
+  void remove(Turn& turn, Job& ended);
+  // Before one of these: it has other notes.
+  void put_notes(Job& job);
   // Together with the standings that are being collected.
   void erase(BytesView key) { closing_.erase(key); }
 
-  static void put_lane(Turn& turn, LaneNumber lane, std::string_view topic, std::uint8_t priority);
+  static void put_lane(Turn& turn, LaneNumber lane, const LaneName& name);
   // After the flush() of its last job's end.
   static void erase_lane(Turn& turn, LaneNumber lane);
 
+  // This turn has a commit, whatever it changes.
+  void touch() { touched_ = true; }
   // Here a batch may end.
   void cut(Turn& turn);
   void flush(Turn& turn);
@@ -55,6 +62,7 @@ class Journal final {
   StoreTime time(const Now& now) const { return clock_.at(now.mono); }
   Numbering& numbers() { return numbers_; }
   const Numbering& numbers() const { return numbers_; }
+  ChapterIndex& chapters() { return chapters_; }
   const ChapterIndex& chapters() const { return chapters_; }
 
  private:
@@ -68,6 +76,7 @@ class Journal final {
   ChapterIndex chapters_;
   std::uint64_t whole_below_ = 0;  // rows of job numbers from here on have no standings yet
   StoreClock::Reading written_;
+  bool touched_ = false;
 
   std::uint64_t first_ = 0;  // job of contents_
   Bytes contents_;

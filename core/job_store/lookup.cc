@@ -28,6 +28,10 @@ Result<Lookups::Found> look(JobReader& reader, const Lookups::Question& question
   if (!job) return fail(job.error());
   Lookups::Found found{std::move(*job)};
   if (!found.job || found.job->purged) return found;
+  if (question.payload && found.job->state != JobState::kSucceeded) {
+    if (auto read = reader.payload(*found.job); !read && read.error().code != Code::kNotFound)
+      return fail(read.error());
+  }
   bytes += found.job->memory();
   if (question.depth != Lookups::Depth::kInfo) return found;
   if (auto read = reader.result(*found.job); !read) return fail(Code::kStore, read.error().message);

@@ -21,6 +21,7 @@ class Lookups final {
     Depth depth = Depth::kStanding;
     std::uint64_t number = 0;   // 0: not known
     std::optional<JobId> id{};  // from kContents on: whichever job has it
+    bool payload = false;       // likewise: that too, if it is there
   };
   struct Found {
     JobPtr job;                       // null: there is none

@@ -2,11 +2,14 @@
 
 #include <algorithm>
 
+#include "core/call/fields.h"
 #include "core/wire/codec.h"
 #include "headrace/limits.h"
 
 namespace headrace::job {
 namespace {
+
+constexpr BytesView kNoExtras = "\xa0";
 
 // What a standing has: one of a job that only waits takes three numbers.
 enum Has : unsigned {
@@ -18,6 +21,7 @@ enum Has : unsigned {
   kEnd = 32,
   kErrors = 64,
   kIdOnly = 128,
+  kCourse = 256,
 };
 
 unsigned parts_of(const Standing& job) {
@@ -27,7 +31,8 @@ unsigned parts_of(const Standing& job) {
   return bit(job.foreign_id, kForeignId) | bit(job.due.has_value(), kDue) |
          bit(job.dispatch.has_value(), kDispatch) | bit(past, kPast) |
          bit(job.consumer.has_value(), kConsumer) | bit(is_terminal(job.state), kEnd) |
-         bit(job.erred, kErrors) | bit(job.purged, kIdOnly);
+         bit(job.erred, kErrors) | bit(job.purged, kIdOnly) |
+         bit(static_cast<bool>(job.course), kCourse);
 }
 
 }  // namespace
@@ -36,7 +41,14 @@ std::size_t Job::memory() const {
   auto bytes = sizeof(Job) + 64 + topic.size() + params.size() + payload.size() + result.size() +
                error.size() + traceback.size();
   for (const auto& text : errors) bytes += sizeof(std::string) + text.size();
-  return bytes;
+  return bytes + (extras ? extras->bytes() : 0) + (notes ? notes->bytes() : 0);
+}
+
+void Job::drop_bulk() {
+  if (!stored()) return;
+  Bytes().swap(payload);
+  params_dropped |= params.size() > limits::kToldParams;
+  if (params_dropped) Bytes().swap(params);
 }
 
 void encode_standing(Bytes& bytes, const Standing& job, BytesView tail) {
@@ -60,6 +72,7 @@ void encode_standing(Bytes& bytes, const Standing& job, BytesView tail) {
     out.u64(static_cast<std::uint64_t>(job.state)).time(job.finished.value_or(WallTime{}));
     out.u64(job.payload_bytes).u64(job.result_bytes).bin(tail);
   }
+  if (job.course) out.raw(call::to_bytes(*job.course));
 }
 
 Dispatch decode_dispatch(wire::Reader& in) {
@@ -96,22 +109,30 @@ bool decode_standing(BytesView body, Standing& job, BytesView& tail) {
     tail = in.bin(kResultInStanding);
     if (!is_terminal(job.state)) in.fail();
   }
+  if ((has & kCourse) != 0) call::Get::whole(in, job.course.edit());
   return in.ok() && (!job.purged || tail.size() == sizeof(JobId));
 }
 
 void encode_contents(Bytes& bytes, const Job& job) {
   wire::Writer out(bytes);
-  out.id(job.id).text(job.topic).text(job.queue == kDefaultQueue ? BytesView{} : job.queue);
+  out.id(job.id).text(job.topic).raw(job.extras ? call::to_bytes(*job.extras) : kNoExtras);
   out.u64(job.priority).u64(static_cast<std::uint64_t>(job.level)).u64(job.max_attempts);
   out.time(job.added).bin(job.params).u64(job.payload_bytes);
   out.bin(job.payload_apart() ? BytesView{} : job.payload);
+  const bool other = !job.adder.node.is_zero();
+  if (other || job.adder.client) out.boolean(job.adder.client);
+  if (other) out.id(job.adder.node);
 }
 
 bool decode_contents(BytesView body, Job& job) {
   wire::Reader in(body);
   job.id = in.id<JobId>();
   job.topic = in.text(limits::kTopicBytes);
-  if (const auto queue = in.text(limits::kNameBytes); !queue.empty()) job.queue = queue;
+  if (in.rest().starts_with(kNoExtras)) {
+    in.text(0);
+  } else {
+    call::Get::whole(in, job.extras.edit());
+  }
   job.priority = static_cast<std::uint8_t>(in.u64(9));
   job.level = static_cast<Level>(in.u64(static_cast<std::uint64_t>(Level::kOs)));
   job.max_attempts = in.u32();
@@ -119,6 +140,8 @@ bool decode_contents(BytesView body, Job& job) {
   job.params = in.bin(limits::kParamsBytes);
   job.payload_bytes = in.u64(limits::kJobPayloadBytes);
   job.payload = in.bin(kPayloadInRow);
+  if (!in.at_end()) job.adder.client = in.boolean();
+  if (!in.at_end()) job.adder.node = in.id<NodeId>();
   return in.ok();
 }
 
@@ -143,15 +166,6 @@ bool decode_errors(BytesView body, Job& job) {
     job.errors.emplace_back(in.bin(limits::kErrorBytes));
   }
   return in.ok();
-}
-
-Millis backoff(unsigned failed, double unit) {
-  constexpr Millis kFirst{1000};
-  constexpr Millis kCap{600'000};
-  Millis pause = kFirst;
-  for (unsigned i = 1; i < failed && pause < kCap; ++i) pause *= 2;
-  pause = std::min(pause, kCap);
-  return Millis{static_cast<std::int64_t>(static_cast<double>(pause.count()) * (0.75 + unit / 2))};
 }
 
 }  // namespace headrace::job

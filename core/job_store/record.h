@@ -10,7 +10,10 @@
 #include <string>
 #include <vector>
 
+#include "core/call/new_job.h"
+#include "core/job_store/notes.h"
 #include "core/job_store/store_clock.h"
+#include "core/queue/queue_spec.h"
 #include "core/wire/job.h"
 #include "headrace/ids.h"
 #include "headrace/job.h"
@@ -24,9 +27,15 @@ inline constexpr std::size_t kResultInStanding = 256;
 inline constexpr std::size_t kPieceBytes = 1 << 20;  // of one such row
 
 inline constexpr std::uint8_t kRecordVersion = 1;
-inline constexpr std::string_view kDefaultQueue = "default";
 
-// Stands for a topic and a priority, as long as they have unfinished jobs.
+// What the jobs of one lane share.
+struct LaneName {
+  std::string_view topic{};
+  std::uint8_t priority = 0;
+  std::string_view queue{}, key{};  // that they asked for
+  bool operator==(const LaneName&) const = default;
+};
+// Stands for that, as long as it has unfinished jobs.
 using LaneNumber = std::uint32_t;
 
 // The dispatch of an ACTIVE job.
@@ -37,6 +46,46 @@ struct Dispatch {
   std::uint32_t consumer_number = 0;  // the handler at that node
   std::uint32_t deliveries = 1;       // of the job, this one included
   WallTime started{};
+};
+
+// What few standings have.
+struct Course {
+  std::optional<WallTime> expires{};
+  std::uint32_t silent_ends = 0;  // of dispatches, since the last completion
+  std::uint32_t crashes = 0;      // those of them that were lone runs
+  bool noted = false;             // has a row under keys::notes
+
+  // Of its dispatch.
+  Millis lease = kLease;
+  bool fenced = false;                // it asks before it runs: for its order, or its unique key
+  bool alone = false;                 // it is on probation, and asks likewise,
+  bool granted = false;               // and was told to go on
+  std::optional<JobState> ends_as{};  // whatever its handler says
+
+  std::string ended_in{};  // this queue; empty: the default one
+  std::optional<JobId> retried_as{};
+  bool removed = false;  // from the history
+
+  bool asks() const { return fenced || alone; }
+  bool on_probation() const { return silent_ends >= 2; }
+  template <typename Fields>
+  void fields(Fields& f) {
+    f.time(expires)
+        .number(silent_ends)
+        .number(crashes)
+        .flag(noted)
+        .millis(lease)
+        .flag(fenced)
+        .flag(alone)
+        .flag(granted);
+    f.number(ends_as, static_cast<std::uint64_t>(kLastJobState));
+    f.text(ended_in, limits::kQueueNameBytes).id(retried_as).flag(removed);
+  }
+};
+
+struct Adder {
+  NodeId node{};  // zero: the owner
+  bool client = false;
 };
 
 struct Standing {
@@ -50,7 +99,7 @@ struct Standing {
   std::uint32_t attempts = 0;          // that failed
   std::uint32_t deliveries = 0;        // before the current dispatch
   std::optional<WallTime> due;         // waits until then
-  StoreTime stamp{};  // of its end; of a retry, for which `due` is only shown; else 0
+  StoreTime stamp{};  // of its end; of a pause, for which `due` is only shown; else 0
   std::optional<Dispatch> dispatch;
   wire::Token answered;            // of the last completion that was accepted
   std::optional<NodeId> consumer;  // who ran it last
@@ -58,9 +107,13 @@ struct Standing {
   std::optional<WallTime> finished;
   std::uint64_t payload_bytes = 0;  // in the standing once it has ended
   std::uint64_t result_bytes = 0;
+  Rare<Course> course;
 
   bool payload_apart() const { return payload_bytes > kPayloadInRow; }
   bool result_apart() const { return result_bytes > kResultInStanding; }
+  bool expired(WallTime wall) const {
+    return course && course->expires.value_or(WallTime::max()) <= wall;
+  }
   // Whether its time is still to come.
   bool delayed(WallTime wall, StoreTime time) const {
     return due && (stamp != StoreTime{} ? stamp > time : *due > wall);
@@ -70,10 +123,11 @@ struct Standing {
 struct Job : Standing {
   JobId id;
   std::string topic;
-  std::string queue{kDefaultQueue};
   std::uint8_t priority = 4;
   Level level = Level::kDisk;
-  std::uint32_t max_attempts = 10;
+  Adder adder;
+  bool params_dropped = false;     // from memory, for their size
+  std::uint32_t max_attempts = 0;  // 0: as its queue says
   WallTime added{};
   Bytes params;
   Bytes payload;  // empty if it lies apart and has not been read
@@ -81,9 +135,13 @@ struct Job : Standing {
   std::string error;
   std::string traceback;  // of `error`
   std::vector<std::string> errors;
+  Rare<JobExtras> extras;
+  Rare<Notes> notes;
 
+  LaneName lane_name() const { return {topic, priority, extras->queue, extras->key}; }
   bool stored() const { return level != Level::kMemory; }
   std::size_t memory() const;
+  void drop_bulk();  // that the store has
   // Thousands are under way, more than a processor's cache holds, and mostly in the order of their numbers: who
   // sees to one has that fetched which is kWarmAhead further.
   void warm() const {
@@ -104,8 +162,5 @@ bool decode_contents(BytesView body, Job& job);
 bool decode_errors(BytesView body, Job& job);
 std::optional<std::string_view> topic_in_contents(BytesView body);
 Dispatch decode_dispatch(wire::Reader& in);
-
-// The pause before attempt `failed` + 1: 1 s doubling to 10 min, a quarter either way by `unit` in [0, 1).
-Millis backoff(unsigned failed, double unit);
 
 }  // namespace headrace::job

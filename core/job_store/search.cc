@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "core/topic/topic_pattern.h"
 #include "headrace/limits.h"
 
 namespace headrace::job {
@@ -13,9 +12,11 @@ constexpr std::size_t kPageChapters = 32;
 // Belongs to the reading thread while a page is under way.
 class Searching final : public std::enable_shared_from_this<Searching> {
  public:
-  Searching(const ChapterIndex& index, const Viewpoint& from, Search search,
-            std::optional<TopicPattern> topics)
-      : index_(index), from_(from), search_(std::move(search)), topics_(std::move(topics)) {}
+  Searching(ChapterIndex& index, const Viewpoint& from, Search search)
+      : index_(index),
+        from_(from),
+        horizon_(index.horizon(from.time)),
+        search_(std::move(search)) {}
 
   void next_page(Turn& turn, Turn::Sees sees) {
     ReadTask task = [self = shared_from_this(),
@@ -33,7 +34,7 @@ class Searching final : public std::enable_shared_from_this<Searching> {
     if (!more) return search_.done(turn, fail(more.error()));
     if (told_bytes_ > search_.most_bytes) {
       return search_.done(
-          turn, fail(Code::kFull, "the first " + std::to_string(found_.size()) + " jobs have " +
+          turn, fail(Code::kFull, "the first " + std::to_string(found_.count) + " jobs have " +
                                       std::to_string(told_bytes_) + " bytes; at most " +
                                       std::to_string(search_.most_bytes) +
                                       " come at a time: ask for fewer"));
@@ -46,11 +47,14 @@ class Searching final : public std::enable_shared_from_this<Searching> {
   Result<bool> read_page(const Snapshot& snapshot, const std::vector<std::uint64_t>& chapters) {
     JobReader reader(snapshot);
     page_bytes_ = 0;
+    const bool newest = search_.filter.given().newest;
     for (const auto chapter : chapters) {
       for (unsigned i = 0; i < kChapterJobs; ++i) {
-        const auto number = job_at(chapter, search_.filter.newest ? kChapterJobs - 1 - i : i);
-        if (seen_ && (search_.filter.newest ? number >= *seen_ : number <= *seen_)) continue;
-        if (found_.size() >= search_.filter.limit) return false;
+        const auto number = job_at(chapter, newest ? kChapterJobs - 1 - i : i);
+        if (seen_ && (newest ? number >= *seen_ : number <= *seen_)) continue;
+        if (!search_.filter.counts() && found_.count >= search_.filter.given().limit) return false;
+        found_.cut = detail_bytes_ >= kDetailBytes;
+        if (found_.cut) return false;
         if (page_bytes_ >= limits::kReadBytes || told_bytes_ > search_.most_bytes) return true;
         if (auto looked = look_at(reader, number); !looked) return fail(looked.error());
         seen_ = number;
@@ -67,47 +71,56 @@ class Searching final : public std::enable_shared_from_this<Searching> {
     const auto there =
         reader.chapter(chapter_of(number)).standing(slot_of(number), standing, result);
     if (!there) return reader.status();
-    const auto& state = search_.filter.state;
-    if (!*there || standing.purged || (state && *state != state_of(standing, from_))) return {};
-    const auto topic = reader.topic(standing);
-    if (!topic) return fail(topic.error());
-    if (!*topic || (topics_ && ((*topic)->empty() || !topics_->matches(**topic)))) return {};
-    Job job;
-    static_cast<Standing&>(job) = standing;
-    job.result = result;
-    auto read = reader.contents(job);
-    if (read) read = reader.errors(job);
-    if (read && job.result_bytes <= limits::kResultInRow) read = reader.result(job);
-    if (!read && read.error().code != Code::kNotFound) return read;
+    const Filter& filter = search_.filter;
+    if (!*there || !filter.takes_standing(standing, from_) || !horizon_.shows(standing)) return {};
+    if (filter.asks_for_contents()) {
+      const auto topic = reader.topic(standing);
+      if (!topic) return fail(topic.error());
+      if (!*topic || !filter.takes_topic(**topic)) return {};
+      Job job;
+      static_cast<Standing&>(job) = std::move(standing);
+      job.result = result;
+      if (auto read = reader.contents(job); !read) return read;
+      page_bytes_ += job.params.size();
+      if (!filter.takes_contents(job, from_)) return {};
+      if (auto told = filter.counts() ? Result<void>{} : tell(reader, job); !told) return told;
+    }
+    ++found_.count;
+    return {};
+  }
+
+  Result<void> tell(const JobReader& reader, Job& job) {
+    const auto detail = search_.filter.query().detail;
+    Result<void> read;
+    if (detail != JobQuery::Detail::kBrief) {
+      read = reader.errors(job);
+      if (read) read = reader.notes(job);
+      if (read && job.result_bytes <= limits::kResultInRow) read = reader.result(job);
+      if (!read && read.error().code != Code::kNotFound) return read;
+    }
     page_bytes_ += job.memory();
     told_bytes_ += job.result.size() + job.error.size();
     for (const auto& error : job.errors) told_bytes_ += error.size();
-    found_.push_back(to_listed(job, from_));
-    if (!read) found_.back().result.reset();
+    detail_bytes_ += detail_bytes(job, detail);
+    found_.jobs.push_back(to_listed(job, from_, detail));
+    if (!read) found_.jobs.back().result.reset();
     return {};
   }
 
   const ChapterIndex& index_;
   const Viewpoint from_;
+  const Horizon horizon_;
   const Search search_;
-  const std::optional<TopicPattern> topics_;
   std::optional<std::uint64_t> last_;  // chapter that is done
   std::optional<std::uint64_t> seen_;  // job
-  std::vector<JobInfo> found_;
-  std::size_t told_bytes_ = 0, page_bytes_ = 0;
+  FoundJobs found_;
+  std::size_t told_bytes_ = 0, page_bytes_ = 0, detail_bytes_ = 0;
 };
 
 }  // namespace
 
-void search(Turn& turn, const ChapterIndex& chapters, const Viewpoint& from, Search search) {
-  std::optional<TopicPattern> topics;
-  if (!search.filter.topic.empty()) {
-    auto pattern = TopicPattern::parse(search.filter.topic);
-    if (!pattern) return search.done(turn, fail(pattern.error()));
-    topics = std::move(*pattern);
-  }
-  std::make_shared<Searching>(chapters, from, std::move(search), std::move(topics))
-      ->next_page(turn, Turn::Sees::kAll);
+void search(Turn& turn, ChapterIndex& chapters, const Viewpoint& from, Search search) {
+  std::make_shared<Searching>(chapters, from, std::move(search))->next_page(turn, Turn::Sees::kAll);
 }
 
 }  // namespace headrace::job

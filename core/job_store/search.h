@@ -13,12 +13,12 @@
 namespace headrace::job {
 
 struct Search {
-  JobFilter filter;
+  Filter filter;
   std::size_t most_bytes = SIZE_MAX;  // of results and errors: kFull as soon as they are more
   std::function<bool()> wanted;       // still
-  std::function<void(Turn&, Result<std::vector<JobInfo>>)> done;
+  std::function<void(Turn&, Result<FoundJobs>)> done;
 };
 
-void search(Turn& turn, const ChapterIndex& chapters, const Viewpoint& from, Search search);
+void search(Turn& turn, ChapterIndex& chapters, const Viewpoint& from, Search search);
 
 }  // namespace headrace::job

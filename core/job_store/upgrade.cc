@@ -153,8 +153,7 @@ class Upgrade final {
       job.stamp = std::min(job.finished.value_or(turn_.wall), turn_.wall).time_since_epoch();
     } else {
       job.lane = topic * kPriorities + job.priority;
-      if (lanes_.insert(job.lane).second)
-        Journal::put_lane(turn_, job.lane, job.topic, job.priority);
+      if (lanes_.insert(job.lane).second) Journal::put_lane(turn_, job.lane, job.lane_name());
       if (const auto at = dispatches_.find(job.number); at != dispatches_.end())
         job.dispatch = at->second;
     }

@@ -15,7 +15,8 @@ constexpr std::size_t kPartBytes =
 constexpr std::chrono::seconds kPartSilence{30};
 
 std::size_t wire_bytes(const NewJob& job) {
-  return kFieldBytes + job.topic.size() + job.params.size() + job.payload.size();
+  return kFieldBytes + job.topic.size() + job.params.size() + job.payload.size() +
+         (job.extras ? job.extras->bytes() : 0);
 }
 
 // Behind the last job that fits into one message with its blobs; the first always does.

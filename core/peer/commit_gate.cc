@@ -51,7 +51,8 @@ Error unknown_outcome(const std::vector<JobId>& ids, const std::string& why) {
   for (std::size_t i = 0; i < ids.size() && i < 3; ++i) list += (i ? ", " : "") + ids[i].hex();
   if (ids.size() > 3) list += " and " + std::to_string(ids.size() - 3) + " more";
   return {Code::kOutcomeUnknown, why + ": whether job " + list +
-                                     " is stored is unknown; add it again with that id, and it is the same job"};
+                                     " is stored is unknown, and it may have started; add it again with that id, and it is "
+                                     "the same job"};
 }
 
 Error unknown_change(const std::string& why) {

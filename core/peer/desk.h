@@ -8,6 +8,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <unordered_map>
 #include <vector>
 
@@ -37,8 +38,12 @@ class Desk final {
     std::optional<JobId> waits{};           // for this job's end
     std::unique_ptr<call::Any> question{};  // for the node that answers it
     std::optional<std::size_t> part{};  // of an add that goes in parts: the first job of the next
-    MonoTime ask_at = kNever;           // again
-    unsigned put_off = 0;               // repeats, for a large answer that comes
+    bool last_part = false;             // of another's add, which it makes whole
+    NodeId to{};                        // the node that answers it; zero: this one's owner
+    std::optional<std::set<NodeId>>
+        searched{};            // owners that don't have the job, if it is sought at all of them
+    MonoTime ask_at = kNever;  // again
+    unsigned put_off = 0;      // repeats, for a large answer that comes
   };
 
   // Whether one more can be taken of this caller. kFull.

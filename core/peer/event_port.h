@@ -32,6 +32,8 @@ class EventPort {
   virtual void held_up(Nanos duration, MonoTime now) = 0;
   // This node's own, by id, for whoever asks.
   virtual std::vector<RegistrationInfo> registrations() const { return {}; }
+  // Whether one of them may hear of `$sys.job`. Asked often.
+  virtual bool hears_jobs() const { return false; }
 };
 
 }  // namespace headrace

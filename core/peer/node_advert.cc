@@ -8,11 +8,12 @@ namespace headrace {
 Bytes encode_advert(const NodeAdvert& advert) {
   Bytes bytes;
   wire::Writer out(bytes);
-  out.array(2).array(advert.consumers.size());
+  out.array(advert.cores == 0 ? 2 : 4).array(advert.consumers.size());
   for (const auto& consumer : advert.consumers) {
     out.array(3).u64(consumer.number).text(consumer.topics).u64(consumer.parallel);
   }
   out.bin(advert.registrations);
+  if (advert.cores != 0) out.u64(advert.cores).boolean(advert.hears_jobs);
   return bytes;
 }
 
@@ -20,7 +21,8 @@ Result<NodeAdvert> decode_advert(BytesView bytes) {
   NodeAdvert advert;
   if (bytes.empty()) return advert;
   wire::Reader in(bytes);
-  if (in.array(16) < 2) in.fail();
+  const auto parts = in.array(16);
+  if (parts < 2) in.fail();
   const auto count = in.array(limits::kConsumers);
   for (std::size_t i = 0; i < count && in.ok(); ++i) {
     auto fields = in.array(16);
@@ -32,6 +34,10 @@ Result<NodeAdvert> decode_advert(BytesView bytes) {
     advert.consumers.push_back(std::move(consumer));
   }
   advert.registrations = in.bin(bytes.size());
+  if (parts >= 4) {
+    advert.cores = in.u32();
+    advert.hears_jobs = in.boolean();
+  }
   if (!in.ok()) return fail(Code::kProtocol, "an advert cannot be read");
   return advert;
 }

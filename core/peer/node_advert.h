@@ -13,6 +13,8 @@ namespace headrace {
 struct NodeAdvert {
   std::vector<job::ConsumerAdvert> consumers;
   BytesView registrations;  // of core/event; into the bytes that were decoded
+  unsigned cores = 0;       // 0: it is of release 0.1
+  bool hears_jobs = false;  // has registrations in `$sys.job`
 };
 
 Bytes encode_advert(const NodeAdvert& advert);

@@ -36,7 +36,7 @@ Peer::Peer(PeerConfig config, EventPort& events)
       events_(events),
       random_(config_.seed),
       membership_(membership_options(config_), random_),
-      intake_(config_.incarnation) {}
+      intake_(config_.incarnation, config_.parallel) {}
 
 Peer::~Peer() = default;
 
@@ -48,10 +48,10 @@ Result<void> Peer::open(const Now& now, const Snapshot* store) {
     turn_ = Turn(now, *last);
     meta::set_format_version(turn_.batch(Level::kDisk), meta::kFormatVersion);
     gate_.hold_until_synced(turn_.commit());
-    job::OwnerConfig owner{config_.id, config_.incarnation, config_.jobs};
+    if (auto opened = open_settings(now, *store); !opened) return opened;
+    job::OwnerConfig owner{config_.id, config_.incarnation, config_.jobs, read_queues(), config_.reopened};
     owner_ = std::make_unique<job::JobOwner>(random_, owner, [this](Turn&, const job::Job& job) { ended(job); });
     if (auto opened = owner_->open(at(now), *store); !opened) return opened;
-    if (auto opened = open_settings(now, *store); !opened) return opened;
   }
   membership_.start(now.mono);
   publish_advert(now);
@@ -75,7 +75,14 @@ void Peer::on_job_ended(const Now& now, job::RunId run, JobEnd end, Nanos took) 
   intake_.ended(at(now), run, std::move(end), took);
 }
 
-void Peer::on_refused(const Now& now, const NodeId& node) { membership_.link_refused(now.mono, node); }
+void Peer::on_job_notes(const Now& now, job::RunId run, job::Notes newer, std::uint64_t serial) {
+  intake_.note(at(now), run, std::move(newer), serial);
+}
+
+void Peer::on_refused(const Now& now, const NodeId& node) {
+  membership_.link_refused(now.mono, node);
+  if (owner_) owner_->on_refused(now, node);
+}
 
 void Peer::on_heard_of(const Now& now, const NodeId& node, const std::string& endpoint) {
   membership_.heard_of(now.mono, node, endpoint);
@@ -124,6 +131,7 @@ void Peer::set_registrations(const Now&, Bytes registrations) {
 void Peer::stop_consuming(const Now& now) {
   advert_due_ = true;
   intake_.stop_all(at(now));
+  tell_backlog(now);
 }
 
 void Peer::not_started(const Now& now, const std::vector<job::RunId>& runs) {
@@ -144,13 +152,18 @@ void Peer::resume(const Now& now) {
 
 TurnOutput Peer::end_turn(const Now& now) {
   resume(now);
+  follow_listening();
   if (advert_due_) publish_advert(now);
   follow_membership(now);
   intake_.end_turn(at(now));
-  if (owner_) owner_->end_turn(at(now));
+  if (owner_) {
+    make_changes(now);
+    follow_queues(now);
+    owner_->end_turn(at(now));
+  }
   for_adds_.end_turn(turn_);
   for_results_.end_turn(turn_);
-  if (settings_) follow_settings(now);
+  if (settings_) settings_->end_turn(at(now));
 
   if (std::exchange(members_changed_, false)) turn_.act(MembersChanged{});
   if (!was_ready_ && membership_.ready()) {
@@ -181,7 +194,7 @@ MonoTime Peer::next_timer(const Now& now) const {
   auto next = std::min({membership_.next_timer(), intake_.next_timer(), desk_.next_timer(), next_client_check_});
   if (owner_) next = std::min(next, owner_->next_timer(now));
   if (settings_) next = std::min(next, settings_->next_timer());
-  if (!changes_.empty()) next = std::min(next, settings_->may_change_at());
+  if (!changes_.empty() || catching_up_) next = std::min(next, settings_->may_change_at());
   return next;
 }
 

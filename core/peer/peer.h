@@ -29,6 +29,7 @@
 #include "core/peer/desk.h"
 #include "core/peer/event_port.h"
 #include "core/peer/ping_figures.h"
+#include "core/queue/queue_table.h"
 #include "core/turn/turn.h"
 #include "core/wire/blob.h"
 #include "core/wire/call.h"
@@ -59,6 +60,8 @@ struct PeerConfig {
   bool reopened = false;                 // by this process, after a failed write
   bool daemon = false;                   // somebody answers ServeCall
   job::OwnerOptions jobs{};
+  unsigned cores = 1;
+  unsigned parallel = 0;                 // of all its consumers together; 0: no limit
 };
 
 class Peer final {
@@ -77,6 +80,7 @@ class Peer final {
   void on_commit(const Now& now, CommitNumber written, CommitNumber synced);
   void on_read(const Now& now, const Continuation& continuation);
   void on_job_ended(const Now& now, job::RunId run, JobEnd end, Nanos took);
+  void on_job_notes(const Now& now, job::RunId run, job::Notes newer, std::uint64_t serial);
   void on_job_waiting(job::RunId run, bool waiting) { intake_.set_waiting(run, waiting); }
   void on_refused(const Now& now, const NodeId& node);  // its connection was redialled and refused
   void on_heard_of(const Now& now, const NodeId& node, const std::string& endpoint);  // by its beacon
@@ -106,7 +110,7 @@ class Peer final {
   // Hands back what has not started and takes no more. Then, when idle() or in need: leave(), which hands back what
   // still runs.
   void stop_consuming(const Now& now);
-  // Of a consumer that is stopped: runs that were handed over and will never begin.
+  // Of a consumer that is stopped, or after WithdrawJobs: runs that were handed over and will never begin.
   void not_started(const Now& now, const std::vector<job::RunId>& runs);
   bool idle() const { return intake_.idle(); }
   bool told() const { return intake_.told(); }  // owners know how the jobs that it ran have ended
@@ -120,6 +124,7 @@ class Peer final {
   bool ready() const { return membership_.ready(); }
   std::size_t live_members() const { return membership_.live(); }  // this one included
   std::vector<Member> members(const Now& now) const;
+  bool queues_refuse_adds() const;  // some may, with a store
   const PeerConfig& config() const { return config_; }
   const job::JobIntake& intake() const { return intake_; }
   const job::JobOwner* owner() const { return owner_.get(); }
@@ -178,6 +183,9 @@ class Peer final {
   void serve(const Now& now, Ticket ticket, call::GetJob& call);
   void serve(const Now& now, Ticket ticket, call::FindJobs& call);
   void serve(const Now& now, Ticket ticket, call::WaitJob& call);
+  void serve(const Now& now, Ticket ticket, call::ChangeJobs& call);
+  void serve(const Now& now, Ticket ticket, call::ChangeQueue& call);
+  void serve(const Now& now, Ticket ticket, call::ViewQueues& call);
   void serve(const Now& now, Ticket ticket, call::ListMembers& call);
   void serve(const Now& now, Ticket ticket, call::ListRegistrations& call);
   void serve(const Now& now, Ticket ticket, call::Publish& call);
@@ -195,11 +203,27 @@ class Peer final {
   // peer_jobs.cc
   void add_here(const Now& now, Ticket ticket, call::AddJobs add);
   void ended(const job::Job& job);
-  void look_at(const Now& now, Ticket ticket, const JobId& id);
+  void look_at(const Now& now, Ticket ticket, const JobId& id, bool payload = false);
+  bool owns(const NodeId& owner) const { return owner_ && (owner.is_zero() || owner == config_.id); }
+  void follow_listening();
+
+  // peer_queues.cc
+  job::QueueTablePtr read_queues();
+  void follow_queues(const Now& now);
+  void look_at_backlog(const Now& now);
+  void tell_backlog(const Now& now);
+  std::vector<OwnerInfo> owners(const Now& now) const;
+  void make_change(Ticket ticket, const call::ChangeQueue& call);
 
   // peer_owner.cc
   void on_reply(const Now& now, wire::Reader& in, const Bytes& source);
-  void forward(const Now& now, Ticket ticket, call::Any question);
+  void forward(const Now& now, Ticket ticket, call::Any question, const NodeId& to = {});
+  void seek(const Now& now, Ticket ticket, call::Any question, const JobId& job);
+  void seek_on(const Now& now, Ticket ticket, const Error& not_found);
+  void is_away(const Now& now, Ticket ticket);
+  NodeId any_owner();
+  bool is_live(const NodeId& node) const;
+  bool is_as_released(const NodeId& node) const;
   void ask_owner(const Now& now, Ticket ticket);
   void part_arrived(const Now& now, Ticket ticket, BytesView body);
   void ask_again(const Now& now, Ticket ticket);
@@ -208,7 +232,7 @@ class Peer final {
 
   // peer_settings.cc
   Result<void> open_settings(const Now& now, const Snapshot& store);
-  void follow_settings(const Now& now);
+  void make_changes(const Now& now);
   void tell_settings(const Now& now, const NodeId& member);
   void make_change(Ticket ticket, const call::ChangeSetting& call);
 
@@ -219,7 +243,15 @@ class Peer final {
   job::JobIntake intake_;
   std::unique_ptr<job::JobOwner> owner_;  // with a store
   std::unique_ptr<SharedSettings> settings_;  // likewise
-  std::vector<std::pair<Ticket, call::ChangeSetting>> changes_;  // that wait until this node has heard from another
+  // That wait until this node has heard from another.
+  std::vector<std::pair<Ticket, std::variant<call::ChangeSetting, call::ChangeQueue>>> changes_;
+  bool catching_up_ = false;  // and so do its dispatches
+  struct {
+    MonoTime look_at{};
+    std::optional<std::pair<std::uint64_t, std::uint64_t>> seen;  // unfinished and dispatched then
+    std::optional<WallTime> since;
+  } backlog_;  // as the other owners are told
+  bool hears_jobs_ = false;
   CommitGate gate_;
 
   Turn turn_;

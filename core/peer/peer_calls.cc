@@ -10,6 +10,8 @@ namespace {
 
 constexpr std::chrono::seconds kRemoteWait{30};  // the most that a caller elsewhere is waited for
 constexpr std::chrono::seconds kLastLook{10};    // for the answer to whoever has waited in vain
+// What is told of jobs beside that which release 0.1 tells: no answer fails for it.
+constexpr std::size_t kDetails = 2 << 20;
 constexpr std::size_t kControlBody = 16 << 10;   // larger replies go over the data lane between nodes
 
 }  // namespace
@@ -52,6 +54,7 @@ bool Peer::on_call(const Now& now, Caller caller, wire::Kind kind, wire::Reader&
 
 void Peer::begin(const Now& now, Caller caller, call::Any call, MonoTime deadline) {
   at(now);
+  follow_listening();
   const auto ticket = desk_.open(std::move(caller), deadline);
   auto& open = desk_.at(ticket);
   open.changes = call::changes(call);
@@ -91,7 +94,7 @@ void Peer::reply(const Caller& caller, const Result<Bytes>& body, const After& a
     if (member == nullptr || member->life->incarnation != caller.life)
       return;  // whoever asked is gone
   }
-  if (body && body->size() > limits::kReplyBytes) {
+  if (body && body->size() > limits::kReplyBytes + kDetails) {
     return reply(caller, fail(Code::kFull, "the answer has " + std::to_string(body->size()) + " bytes; at most " +
                                                std::to_string(limits::kReplyBytes) +
                                                " come at a time: ask for fewer"));
@@ -142,7 +145,7 @@ void Peer::overdue(const Now& now, Ticket ticket) {
   }
   desk_.wait_no_longer(ticket);  // it is told how the job stands
   desk_.set_deadline(ticket, now.mono + kLastLook);
-  if (owner_) {
+  if (call.state == Desk::State::kHere) {
     look_at(now, ticket, job);
   } else {
     ask_owner(now, ticket);

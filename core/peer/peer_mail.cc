@@ -157,7 +157,7 @@ bool Peer::on_job_mail(const Now& now, const NodeId& from, Incarnation life, wir
         if (!result) return true;  // a piece was lost: it is repeated
         done.result = *result;
       }
-      if (done.result.size() > limits::kResultBytes) in.fail();
+      if (done.outputs > done.result.size() || done.result.size() - done.outputs > limits::kResultBytes) in.fail();
       if (!in.ok() || (for_results_.used_up() && done.result.size() > job::kResultInStanding)) return true;
       for_results_.take(done.result.size());
       for_results_.hand_on(done.result.size());
@@ -174,6 +174,18 @@ bool Peer::on_job_mail(const Now& now, const NodeId& from, Incarnation life, wir
       if (decode(in, claims) && owner_) owner_->on_claims(at(now), from, life, claims);
       return true;
     }
+    case Kind::kJobReport:
+      if (job::Report report; read_message(in, report) && owner_) owner_->on_report(at(now), from, std::move(report));
+      return true;
+    case Kind::kJobOrder:
+      if (job::Order order; read_message(in, order)) intake_.on_order(at(now), from, life, order);
+      return true;
+    case Kind::kJobRecall:
+      if (job::Recall recall; read_message(in, recall)) intake_.on_recall(at(now), from, recall);
+      return true;
+    case Kind::kJobNews:
+      if (job::News news; read_message(in, news) && news.number < job::News::kNames.size()) turn_.act(news.event());
+      return true;
     default: return false;
   }
 }

@@ -94,7 +94,7 @@ void Peer::follow(const Now& now, const MemberChanged& change) {
 void Peer::follow(const Now& now, const MemberRestarted& restart) {
   members_changed_ = true;
   intake_.on_incarnation(restart.id, restart.now);
-  if (owner_) owner_->on_restarted(at(now), restart.id, restart.now);
+  if (owner_) owner_->on_restarted(at(now), restart.id, restart.now, restart.reopened);
   events_.remove_member(restart.id);
   pings_.erase(restart.id);
   blobs_.erase(Bytes(restart.id.raw()));  // the next life numbers them anew
@@ -110,15 +110,20 @@ void Peer::follow(const Now& now, const AdvertChanged& change) {
   const auto advert = decode_advert(bytes);
   if (!advert) return turn_.note(advert.error().message + ": of node " + change.id.hex());
   const auto life = member->life->incarnation;
-  if (owner_) owner_->set_consumers(at(now), change.id, life, advert->consumers);
+  if (owner_) {
+    owner_->set_consumers(at(now), change.id, life, advert->consumers,
+                          {member->about().name, member->about().tags, advert->cores});
+    owner_->set_listening(change.id, advert->hears_jobs);
+  }
   events_.set_member(change.id, life, advert->registrations);
 }
 
 void Peer::publish_advert(const Now& now) {
   advert_due_ = false;
   const auto consumers = intake_.adverts();
-  membership_.set_advert(now.mono, encode_advert({consumers, registrations_}));
-  if (owner_) owner_->set_consumers(at(now), config_.id, config_.incarnation, consumers);
+  membership_.set_advert(now.mono, encode_advert({consumers, registrations_, config_.cores, hears_jobs_}));
+  if (!owner_) return;
+  owner_->set_consumers(at(now), config_.id, config_.incarnation, consumers, {config_.name, config_.tags, config_.cores});
 }
 
 // Whom to look for at the next start. What is lost of it with the machine is learnt again.

@@ -1,6 +1,7 @@
-// Calls of a node without a store: another one, its owner, answers them.
+// Calls that another node answers: the owner of a node without a store, or the one that has the job.
 #include <algorithm>
 
+#include "core/peer/node_advert.h"
 #include "core/peer/peer.h"
 #include "headrace/limits.h"
 
@@ -10,6 +11,19 @@ namespace {
 constexpr Millis kAskAgain{1000};
 constexpr unsigned kPutOff = 30;      // repeats of a call
 constexpr Millis kOwnerWait{20'000};  // then it is asked again
+
+const JobId& job_of(const call::Any& question) {
+  const auto* get = std::get_if<call::GetJob>(&question);
+  return get != nullptr ? get->id : std::get<call::WaitJob>(question).id;
+}
+
+// A store has the id of the node that made it, and the ids that it makes begin like that.
+bool has_made(const NodeId& owner, const JobId& job) { return owner.high() == job.high(); }
+
+bool is_new_since_release(const call::Any& call) {
+  return std::holds_alternative<call::ChangeJobs>(call) || std::holds_alternative<call::ChangeQueue>(call) ||
+         std::holds_alternative<call::ViewQueues>(call);
+}
 
 }  // namespace
 
@@ -50,27 +64,97 @@ std::optional<NodeId> Peer::choose_owner() const {
   return best;
 }
 
+bool Peer::is_live(const NodeId& node) const {
+  const auto* member = membership_.find(node);
+  return member != nullptr && member->live();
+}
+
+bool Peer::is_as_released(const NodeId& node) const {
+  const auto bytes = membership_.advert(node);
+  const auto advert = decode_advert(bytes);
+  return !bytes.empty() && advert && advert->cores == 0;
+}
+
+// For what each of them knows: zero, this node's own, unless another can answer and that can't.
+NodeId Peer::any_owner() {
+  const auto own = owner_node();
+  if (!own || (is_live(*own) && !is_as_released(*own))) return {};
+  for (const auto& member : membership_.members()) {
+    if (member.live() && member.about().has_store && !is_as_released(member.id())) return member.id();
+  }
+  return {};
+}
+
+// For a node without a store.
+void Peer::seek(const Now& now, Ticket ticket, call::Any question, const JobId& job) {
+  desk_.at(ticket).searched.emplace();
+  const auto& members = membership_.members();
+  const auto maker = std::find_if(members.begin(), members.end(), [&](const auto& one) { return has_made(one.id(), job); });
+  const bool other = maker != members.end() && maker->live() && maker->id() != owner_node();
+  forward(now, ticket, std::move(question), other ? maker->id() : NodeId{});
+}
+
+// At the next owner, first at the one that made its id.
+void Peer::seek_on(const Now& now, Ticket ticket, const Error& not_found) {
+  Desk::Entry& call = desk_.at(ticket);
+  const JobId job = job_of(*call.question);
+  auto left = owners(now);
+  const auto maker = std::find_if(left.begin(), left.end(), [&](const OwnerInfo& one) { return has_made(one.id, job); });
+  if (maker != left.end()) left = {OwnerInfo(*maker)};
+  std::string away;
+  for (const auto& owner : left) {
+    if (call.searched->contains(owner.id)) continue;
+    if (!owner.away) return forward(now, ticket, std::move(*call.question), owner.id);
+    if (has_made(owner.id, job)) {
+      return close_call(
+          ticket, fail(Code::kUnreachable,
+                       "node " + owner.name + ", the owner of job " + job.hex() + ", is away"));
+    }
+    away += (away.empty() ? "; or it is with an owner that is away: " : ", ") + owner.name;
+  }
+  close_call(ticket, fail(Code::kNotFound, fit_text(not_found.message + away, limits::kErrorBytes)));
+}
+
+// The node that a call names.
+void Peer::is_away(const Now& now, Ticket ticket) {
+  const Desk::Entry& call = desk_.at(ticket);
+  const auto* member = membership_.find(call.to);
+  const auto why = "node " + (member != nullptr ? member->about().name : call.to.hex()) + " is away";
+  if (call.searched)
+    return seek_on(
+        now, ticket,
+        {Code::kNotFound, "no owner that is there has job " + job_of(*call.question).hex()});
+  close_call(ticket, fail(call.changes && call.state == Desk::State::kAsked
+                              ? unknown_change(why)
+                              : Error{Code::kUnreachable, why}));
+}
+
 // Only clients are passed on: a node asks one that has a store.
-void Peer::forward(const Now& now, Ticket ticket, call::Any question) {
+void Peer::forward(const Now& now, Ticket ticket, call::Any question, const NodeId& to) {
   Desk::Entry& call = desk_.at(ticket);
   if (call.caller.kind == Caller::Kind::kNode) {
     return close_call(ticket, fail(Code::kNoStore, "node " + config_.name + " has no data directory: ask one that has"));
   }
-  if (config_.owner.empty() && config_.seeds.empty() && !owner_node()) {
+  if (to.is_zero() && config_.owner.empty() && config_.seeds.empty() && !owner_node()) {
     return close_call(ticket, fail(Code::kNoStore, "this node has no data directory and knows no node that has one: "
                                                    "give it `data`, or `join` a node that has"));
   }
   call.question = std::make_unique<call::Any>(std::move(question));
   call.state = Desk::State::kToAsk;
+  call.to = to;
   ask_owner(now, ticket);
 }
 
 void Peer::ask_owner(const Now& now, Ticket ticket) {
   desk_.ask_at(ticket, now.mono + kAskAgain);
-  const auto owner = owner_node();
-  const auto* member = owner ? membership_.find(*owner) : nullptr;
-  if (member == nullptr || !member->live()) return;  // not met, or away: asked again until the deadline
   Desk::Entry& call = desk_.at(ticket);
+  const auto owner = call.to.is_zero() ? owner_node() : call.to;
+  // Its own is not met, or away: asked again until the deadline.
+  if (!owner || !is_live(*owner)) return call.to.is_zero() ? void() : is_away(now, ticket);
+  if (is_new_since_release(*call.question) && is_as_released(*owner)) {
+    return close_call(ticket, fail(Code::kUnreachable, "node " + membership_.find(*owner)->about().name +
+                                                           " runs release 0.1, which has no queues and changes no jobs"));
+  }
   if (auto* wait = std::get_if<call::WaitJob>(&*call.question)) wait->patience = call.waits ? kOwnerWait : Millis{0};
   std::optional<call::Any> part;
   if (call.part) {
@@ -95,7 +179,8 @@ void Peer::ask_owner(const Now& now, Ticket ticket) {
 // of a slow link.
 void Peer::ask_again(const Now& now, Ticket ticket) {
   Desk::Entry& call = desk_.at(ticket);
-  const auto from = chosen_owner_ && !call.adds ? blobs_.find(Bytes(chosen_owner_->raw())) : blobs_.end();
+  const auto owner = call.to.is_zero() ? chosen_owner_ : call.to;
+  const auto from = owner && !call.adds ? blobs_.find(Bytes(owner->raw())) : blobs_.end();
   const bool comes = from != blobs_.end() && now.mono - from->second.piece_at < kAskAgain;
   if (!comes || call.put_off++ >= kPutOff) return ask_owner(now, ticket);
   desk_.ask_at(ticket, now.mono + kAskAgain);
@@ -108,7 +193,9 @@ void Peer::part_arrived(const Now& now, Ticket ticket, BytesView body) {
   const auto there = in.u64(jobs.size());
   if (!in.ok() || std::exchange(*call.part, there) == there) return;  // said before
   if (there < jobs.size()) return ask_owner(now, ticket);
-  close_call(ticket, Added{call.ids, weakest_level(jobs)});
+  Added added;
+  if (!call::from_bytes(in.rest(), added) || added.ids.size() != jobs.size()) added = {call.ids, weakest_level(jobs)};
+  close_call(ticket, std::move(added));
 }
 
 void Peer::on_reply(const Now& now, wire::Reader& in, const Bytes& source) {
@@ -116,6 +203,12 @@ void Peer::on_reply(const Now& now, wire::Reader& in, const Bytes& source) {
   if (!decode(in, reply)) return;
   Desk::Entry* call = desk_.find(reply.call);
   if (call == nullptr || call->question == nullptr) return;
+  const NodeId from = NodeId::from_raw(source);
+  if (from != (call->to.is_zero() ? chosen_owner_ : call->to)) return;  // of one that was asked before
+  if (call->searched && reply.code == static_cast<std::uint8_t>(Code::kNotFound)) {
+    call->searched->insert(from);
+    return seek_on(now, reply.call, {Code::kNotFound, std::string(reply.message)});
+  }
   if (reply.code != 0) {
     return close_call(reply.call, fail(static_cast<Code>(reply.code), std::string(reply.message)));
   }
@@ -129,7 +222,9 @@ void Peer::on_reply(const Now& now, wire::Reader& in, const Bytes& source) {
           if (call->changes) return;  // it may be done: asked again, till nobody knows
           return close_call(reply.call, fail(Code::kProtocol, "the owner's answer cannot be read"));
         }
-        if constexpr (std::is_same_v<decltype(answer), Added>) answer.ids = call->ids;
+        if constexpr (std::is_same_v<decltype(answer), Added>) {
+          if (answer.existing.empty() || answer.ids.size() != call->ids.size()) answer.ids = call->ids;
+        }
         if constexpr (std::is_same_v<decltype(answer), JobInfo>) {
           if (call->waits && !is_terminal(answer.state)) return ask_owner(now, reply.call);
         }

@@ -36,11 +36,13 @@ void Peer::tell_settings(const Now& now, const NodeId& member) {
   settings_->set_live(now.mono, member, live);
 }
 
-void Peer::follow_settings(const Now& now) {
+void Peer::make_changes(const Now& now) {
   if (!changes_.empty() && settings_->may_change(now.mono, membership_.ready())) {
-    for (const auto& [ticket, change] : std::exchange(changes_, {})) make_change(ticket, change);
+    for (const auto& [ticket, change] : std::exchange(changes_, {})) {
+      if (desk_.find(ticket) == nullptr) continue;  // it was told that this did not happen in time
+      std::visit([this, of = ticket](const auto& which) { make_change(of, which); }, change);
+    }
   }
-  settings_->end_turn(at(now));
 }
 
 // --- Calls.
@@ -56,7 +58,6 @@ void Peer::serve(const Now& now, Ticket ticket, call::ChangeSetting& call) {
 }
 
 void Peer::make_change(Ticket ticket, const call::ChangeSetting& call) {
-  if (desk_.find(ticket) == nullptr) return;  // it was told that this did not happen in time
   if (call.value && !room_) {
     return close_call(ticket, fail(Code::kFull, "the disk of node " + config_.name +
                                                     " is full: free some space and try again"));

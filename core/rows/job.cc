@@ -2,6 +2,9 @@
 
 #include <array>
 
+#include "core/base/utf8.h"
+#include "core/base/words.h"
+
 namespace headrace {
 namespace {
 
@@ -18,7 +21,7 @@ std::string_view to_string(JobState state) {
 
 Result<JobState> parse_job_state(std::string_view text) {
   for (std::size_t i = 1; i < kStates.size(); ++i) {
-    if (kStates[i] == text) return static_cast<JobState>(i);
+    if (plain_name(kStates[i]) == plain_name(text)) return static_cast<JobState>(i);
   }
   return fail(Code::kInvalid, "'" + std::string(text.substr(0, 80)) +
                                   "' is no job state: use QUEUED, DELAYED, ACTIVE, SUCCEEDED, STOPPED, GIVEN_UP, "
@@ -33,6 +36,12 @@ Result<Level> parse_level(std::string_view text) {
   }
   return fail(Code::kInvalid,
               "'" + std::string(text.substr(0, 80)) + "' is no level: use disk, os or memory");
+}
+
+Result<UniqueUntil> parse_unique_until(std::string_view text) {
+  if (plain_name(text) == "done") return UniqueUntil::kDone;
+  if (plain_name(text) == "started") return UniqueUntil::kStarted;
+  return fail(Code::kInvalid, "a job is unique until it is 'done' or 'started', not " + shown(text));
 }
 
 }  // namespace headrace

@@ -112,12 +112,17 @@ bool SharedSettings::may_change(MonoTime now, bool members_known) const {
          });
 }
 
+bool SharedSettings::has_company() const {
+  return std::any_of(others_.begin(), others_.end(), [](const auto& other) { return other.second.live; });
+}
+
 // --- What every new version brings about.
 
 void SharedSettings::changed(std::string_view name, const wire::SettingStamp& stamp) {
   clock_ = std::max(clock_, stamp.counter);
   for (auto& [id, other] : others_) other.equal = std::min(other.equal, stamp.counter - 1);
   if (name.starts_with(kStoreNames)) follow_keeper(name);
+  if (name.starts_with('$')) own_changed_.emplace(name);
 }
 
 void SharedSettings::follow_keeper(std::string_view name) {

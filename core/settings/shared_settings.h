@@ -27,6 +27,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -66,6 +67,10 @@ class SharedSettings final {
   // the most. `members_known`: there is nobody else to hear of.
   bool may_change(MonoTime now, bool members_known) const;
   MonoTime may_change_at() const { return opened_ + kCatchUp; }
+  bool has_company() const;  // of a member with a store
+  bool catches_up(MonoTime now) const { return !caught_up_ && now < may_change_at() && has_company(); }
+  // The names of Headrace's own that have changed since the last call.
+  std::set<std::string> take_own_changed() { return std::exchange(own_changed_, {}); }
 
   // A member with a store has come, or is gone.
   void set_live(MonoTime now, const NodeId& node, bool live);
@@ -137,6 +142,7 @@ class SharedSettings final {
   std::uint64_t floor_ = 0;
   bool unregistered_ = false;      // this node has no record among the keepers
   std::vector<std::string> news_;  // changed here in this turn
+  std::set<std::string> own_changed_;
   std::vector<std::pair<NodeId, Bytes>> mail_;
   After stored_;  // all that stands here
 

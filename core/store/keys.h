@@ -19,7 +19,9 @@ enum class Space : char {
   kErrors = 'E',      // job number
   kContents = 'J',    // number of the first job in the row
   kLane = 'L',        // lane number
+  kNotes = 'N',       // job number
   kStandings = 'S',   // chapter, serial number downwards
+  kUnique = 'U',      // job number
   kView = 'V',        // view
   kJobId = 'i',       // id
   kMeta = 'm',        // name
@@ -80,6 +82,8 @@ inline Key view(std::uint64_t number) { return Key(Space::kView).u64(number); }
 inline Key lane(std::uint32_t number) { return Key(Space::kLane).u32(number); }
 inline Key contents(std::uint64_t first) { return Key(Space::kContents).u64(first); }
 inline Key errors(std::uint64_t number) { return Key(Space::kErrors).u64(number); }
+inline Key notes(std::uint64_t number) { return Key(Space::kNotes).u64(number); }
+inline Key unique(std::uint64_t number) { return Key(Space::kUnique).u64(number); }
 inline Key payload(std::uint64_t number) { return Key(Space::kPayload).u64(number); }
 inline Key result(std::uint64_t number) { return Key(Space::kResult).u64(number); }
 inline Key piece(Key first, unsigned n) { return n == 0 ? first : first.u32(n); }

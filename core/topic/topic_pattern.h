@@ -35,6 +35,10 @@ class TopicPattern final {
   bool matches(const Topic& topic) const { return matches(std::string_view(topic.text())); }
   // `topic` must be a valid one.
   bool matches(std::string_view topic) const;
+  // Whether a topic can match both, `$sys` taken for a word like others.
+  bool overlaps(const TopicPattern& other) const;
+  // Of two that match a topic the greater is nearer to it: from the left, a word before `*` before `>`.
+  std::string specificity() const;
 
   auto operator<=>(const TopicPattern&) const = default;
 
@@ -44,5 +48,8 @@ class TopicPattern final {
   std::string text_;
   Form form_;
 };
+
+// Whether a registration at a valid pattern may get events of `$sys.job`.
+bool hears_of_jobs(std::string_view pattern);
 
 }  // namespace headrace

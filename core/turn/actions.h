@@ -93,8 +93,20 @@ struct StartJob {
   job::RunId run = 0;
   std::shared_ptr<const job::HeldJob> job;
 };
-struct StopJob {  // tell the handler that its result will not count
+struct StopJob {  // tell the handler that it is to end soon
   job::RunId run = 0;
+  bool over = false;  // nobody waits for its end any more
+};
+struct WithdrawJobs {  // those of its runs that have not begun will not: report with Peer::not_started
+  job::ConsumerNumber consumer = 0;
+};
+struct JobNoted {  // the owner has the run's notes up to these
+  job::RunId run = 0;
+  std::uint64_t serial = 0;
+};
+struct SystemEvent {  // for this node's own registrations
+  std::string topic;
+  Bytes params;
 };
 
 // The answer to a call of this node's own program.
@@ -134,8 +146,9 @@ struct Note {
   std::string text;
 };
 
-using Action = std::variant<Send, SendEndpoint, SendClient, Reach, Unreach, StartJob, StopJob, AnswerCall, ClientSubscribe,
-                            ClientUnsubscribe, ClientPublish, ServeCall, MembersChanged, ReadyNow, IncarnationNeeded, Note>;
+using Action = std::variant<Send, SendEndpoint, SendClient, Reach, Unreach, StartJob, StopJob, WithdrawJobs, JobNoted,
+                            SystemEvent, AnswerCall, ClientSubscribe, ClientUnsubscribe, ClientPublish, ServeCall,
+                            MembersChanged, ReadyNow, IncarnationNeeded, Note>;
 
 struct TurnOutput {
   std::vector<Commit> commits;

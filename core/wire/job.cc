@@ -55,13 +55,14 @@ void read_numbers(Reader& in, std::vector<std::uint64_t>& numbers) {
 
 void encode(Bytes& bytes, const JobItem& item) {
   Writer out(bytes);
-  const bool large = item.result_bytes != limits::kResultInRow;
-  out.array(large ? 14 : 13).u64(number(Kind::kJobItem));
+  const bool large = item.added || item.result_bytes != limits::kResultInRow;
+  out.array(item.added ? 16 : large ? 14 : 13).u64(number(Kind::kJobItem));
   encode(out, item.window);
   encode(out, item.head);
   out.u64(item.token.life).u64(item.token.number).u64(item.job_number).id(item.id).text(item.topic);
   out.u64(item.attempt).u64(item.deliveries).bin(item.params).bin(item.payload.inlined).u64(item.payload.blob);
   if (large) out.u64(item.result_bytes);
+  if (item.added) out.time(*item.added).bin(item.terms);
 }
 
 bool decode(Reader& in, JobItem& item) {
@@ -78,12 +79,14 @@ bool decode(Reader& in, JobItem& item) {
   item.payload.inlined = in.bin(limits::kChunkBytes);
   item.payload.blob = in.u64();
   if (!in.at_end()) item.result_bytes = in.u64();
+  if (!in.at_end()) item.added = in.time();
+  if (!in.at_end()) item.terms = in.bin(2 * kNotesBytes);
   return in.ok();
 }
 
 void encode(Bytes& bytes, const JobDone& done) {
   Writer out(bytes);
-  const std::size_t more = done.blob != 0 ? 2 : done.traceback.empty() ? 0 : 1;
+  const std::size_t more = done.took ? 5 : done.blob != 0 ? 2 : done.traceback.empty() ? 0 : 1;
   out.array(8 + more).u64(number(Kind::kJobDone));
   out.u64(done.token.life).u64(done.token.number).u64(done.job_number);
   out.u64(done.end).bin(done.result).bin(done.error);
@@ -94,18 +97,23 @@ void encode(Bytes& bytes, const JobDone& done) {
   }
   if (more > 0) out.bin(done.traceback);
   if (more > 1) out.u64(done.blob);
+  if (done.took) out.i64(done.took->count()).bin(done.notes).u64(done.outputs);
 }
 
 bool decode(Reader& in, JobDone& done) {
   done.token.life = in.u64();
   done.token.number = in.u64();
   done.job_number = in.u64();
-  done.end = static_cast<std::uint8_t>(in.u64(2));
+  done.end = static_cast<std::uint8_t>(in.u64(3));
   done.result = in.bin(limits::kResultInRow);
   done.error = in.bin(limits::kErrorBytes);
   if (!in.try_nil()) done.retry_after = Millis{in.u64(UINT32_MAX)};
   if (!in.at_end()) done.traceback = in.bin(kTracebackBytes);
   if (!in.at_end()) done.blob = in.u64();
+  if (in.at_end()) return in.ok();
+  done.took = Micros{in.u64(1ULL << 50)};
+  done.notes = in.bin(kNotesBytes);
+  done.outputs = in.u64(limits::kOutputBytes);
   return in.ok();
 }
 

@@ -28,6 +28,8 @@ struct PayloadRef {
   std::uint64_t blob = 0;  // 0: inlined
 };
 
+inline constexpr std::size_t kNotesBytes = limits::kKeptBytes + limits::kLogLines * (limits::kLogLineBytes + 8);
+
 // Dispatch: run this job.
 struct JobItem {
   WindowId window;
@@ -41,6 +43,8 @@ struct JobItem {
   BytesView params;
   PayloadRef payload;
   std::uint64_t result_bytes = limits::kResultInRow;  // the largest result that its owner takes
+  std::optional<WallTime> added{};                    // none: its owner is of release 0.1
+  BytesView terms{};                                  // job::Terms, if they are not the usual ones
 };
 void encode(Bytes& out, const JobItem& item);
 bool decode(Reader& in, JobItem& item);
@@ -58,6 +62,9 @@ struct JobDone {
   std::optional<Millis> retry_after;
   BytesView traceback{};
   std::uint64_t blob = 0;  // if set, the result: one larger than limits::kResultInRow
+  std::optional<Micros> took{};  // none: its consumer is of release 0.1
+  BytesView notes{};             // job::Notes, if the owner may not have them
+  std::uint64_t outputs = 0;     // so many bytes at the end of the result are none of it, but jobs to add
 };
 void encode(Bytes& out, const JobDone& done);
 bool decode(Reader& in, JobDone& done);

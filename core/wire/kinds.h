@@ -40,6 +40,10 @@ enum class Kind : std::uint8_t {
   kJobHandBack = 43,   // consumer to owner, control: will not run these
   kJobClaims = 44,     // consumer to owner, control: what it holds of the owner's earlier lives
   kJobClaimsAck = 45,  // owner to consumer, control
+  kJobReport = 46,     // consumer to owner, control; these four stand in core/job/messages.h
+  kJobOrder = 47,      // owner to consumer, control; data if it must not pass its job
+  kJobRecall = 48,     // owner to consumer, data
+  kJobNews = 49,       // owner to who added or runs a job, data
 
   // Events.
   kEvent = 70,      // inside kEventFrame

@@ -2,15 +2,18 @@
 
 #include <algorithm>
 #include <future>
+#include <thread>
 #include <utility>
 
 #include "core/base/answer_time.h"
 #include "core/event/registration.h"
+#include "core/peer/add_parts.h"
 #include "core/settings/settings_table.h"
 #include "core/topic/topic.h"
 #include "core/value/value_codec.h"
 #include "headrace/limits.h"
 #include "nodes/client/connection.h"
+#include "nodes/job_failure.h"
 #include "nodes/on_options.h"
 #include "nodes/reply.h"
 
@@ -23,6 +26,7 @@ using client::Request;
 using client::Steady;
 
 constexpr Millis kWaitRound{1000};   // the node answers at the latest, ended or not
+constexpr Millis kAskAgain{100};     // while the job's owner is away
 constexpr Millis kAnswerTime{5000};  // for a node to answer beyond that
 
 Error malformed() {
@@ -59,6 +63,7 @@ Result<Client> Client::connect(ClientOptions options) {
 
 const NodeId& Client::node() const { return connection_->greeting().id; }
 const std::string& Client::node_name() const { return connection_->greeting().name; }
+const std::string& Client::cluster() const { return connection_->greeting().cluster; }
 
 Result<void> Client::add_async(JobSpec spec, std::function<void(Result<JobId>)> done,
                                Millis timeout) {
@@ -82,13 +87,31 @@ Result<JobId> Client::add(JobSpec spec, Millis timeout) {
   return answer.get();
 }
 
+Result<std::vector<Client::AddedJob>> Client::add_many(std::vector<JobSpec> specs, Millis timeout) {
+  std::vector<AddedJob> rows(specs.size());
+  if (rows.empty()) return rows;
+  auto add = call::add_of(std::move(specs));
+  if (!add) return fail(add.error());
+  if (needs_parts(*add)) {
+    return fail(Code::kInvalid, "a client adds at once what fits 2 MiB, beside eight larger payloads: add fewer, or "
+                                "through a node of your own");
+  }
+  const auto added = ask(*connection_, std::move(*add), timeout);
+  if (!added) return fail(added.error());
+  if (added->ids.size() != rows.size()) return fail(malformed());
+  for (std::size_t i = 0; i < rows.size(); ++i) rows[i] = {added->ids[i], added->existed(i)};
+  return rows;
+}
+
+JobControl Client::jobs() const { return JobControl(connection_); }
+Queues Client::queues() const { return Queues(connection_); }
+
 Result<JobInfo> Client::get(JobId id, Millis timeout) {
   return ask(*connection_, call::GetJob{id}, timeout);
 }
 
 Result<std::vector<JobInfo>> Client::find(JobFilter filter, Millis timeout) {
-  if (auto good = check_filter(filter); !good) return fail(good.error());
-  return ask(*connection_, call::FindJobs{std::move(filter)}, timeout);
+  return whole_list(jobs().search(filter, timeout));
 }
 
 Result<JobInfo> Client::wait(JobId id, std::optional<Millis> timeout) {
@@ -104,10 +127,12 @@ Result<JobInfo> Client::wait(JobId id, std::optional<Millis> timeout) {
     const bool silent =
         !info && (info.error().code == Code::kTimeout || info.error().code == Code::kUnreachable);
     if (!info && !silent) return info;
+    if (silent && Steady::now() + kAskAgain < end) std::this_thread::sleep_for(kAskAgain);
     if (Steady::now() < end) continue;
     if (silent) return info;
     return fail(Code::kTimeout, "job " + id.hex() + " is " + std::string(to_string(info->state)) +
-                                    " still: it has not ended in the time given");
+                                    " still: it has not ended in the time given" +
+                                    (info->why.empty() ? "" : "; " + info->why));
   }
 }
 

@@ -102,6 +102,8 @@ void Connection::give_ids(call::Any& call) {
     }
   } else if (auto* change = std::get_if<call::ChangeSetting>(&call)) {
     change->change = wire::ChangeId::from_raw(next().raw());
+  } else if (auto* queue = std::get_if<call::ChangeQueue>(&call)) {
+    queue->change = wire::ChangeId::from_raw(next().raw());
   } else if (auto* keep = std::get_if<call::KeepRegistration>(&call)) {
     keep->request = wire::RequestId::from_raw(next().raw());
   }

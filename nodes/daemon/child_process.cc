@@ -2,6 +2,7 @@
 
 #include <fcntl.h>
 #include <poll.h>
+#include <sys/prctl.h>
 #include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -23,6 +24,8 @@ namespace {
 using Steady = std::chrono::steady_clock;
 
 constexpr Millis kLook{100};  // how long a request to stop may wait
+
+using Streams = std::array<int, 3>;  // input, output, errors
 
 class Fd final {
  public:
@@ -60,8 +63,8 @@ int wait_for(pid_t pid) {
 
 // What the new process does before it is the program. It has our memory until then, so it only makes
 // system calls.
-[[noreturn]] void become(char* const* arguments, char* const* environment, int input, int output,
-                         volatile int& error) {
+[[noreturn]] void become(char* const* arguments, char* const* environment, const Streams& streams,
+                         bool tied, volatile int& error) {
   struct sigaction usual {};
   usual.sa_handler = SIG_DFL;
   for (int signal = 1; signal < NSIG; ++signal) ::sigaction(signal, &usual, nullptr);
@@ -69,9 +72,10 @@ int wait_for(pid_t pid) {
   sigemptyset(&none);
   ::sigprocmask(SIG_SETMASK, &none, nullptr);
   ::setpgid(0, 0);
+  if (tied) ::prctl(PR_SET_PDEATHSIG, SIGKILL);
   transport::restore_file_limit();
-  if (::dup2(input, STDIN_FILENO) >= 0 && ::dup2(output, STDOUT_FILENO) >= 0 &&
-      ::dup2(output, STDERR_FILENO) >= 0) {
+  if (::dup2(streams[0], STDIN_FILENO) >= 0 && ::dup2(streams[1], STDOUT_FILENO) >= 0 &&
+      ::dup2(streams[2], STDERR_FILENO) >= 0) {
     ::close_range(STDERR_FILENO + 1, ~0U, 0);
     ::execve(arguments[0], arguments, environment);
   }
@@ -81,7 +85,7 @@ int wait_for(pid_t pid) {
 
 // Neither our descriptors, nor our signals' masks and handlers, nor our process group, nor our limit
 // of open files, which posix_spawn can't change.
-Result<pid_t> start(const ChildProcess& child, int input, int output) {
+Result<pid_t> start(const ChildProcess& child, const Streams& streams) {
   const auto arguments = pointers(child.arguments);
   const auto environment = pointers(child.environment);
   volatile int error = 0;
@@ -91,7 +95,7 @@ Result<pid_t> start(const ChildProcess& child, int input, int output) {
   sigfillset(&all);
   pthread_sigmask(SIG_SETMASK, &all, &before);
   const pid_t pid = ::vfork();  // NOLINT(clang-analyzer-security.insecureAPI.vfork)
-  if (pid == 0) become(arguments.data(), environment.data(), input, output, error);
+  if (pid == 0) become(arguments.data(), environment.data(), streams, child.stopping != nullptr, error);
   if (pid < 0) error = errno;
   pthread_sigmask(SIG_SETMASK, &before, nullptr);
   if (error == 0) return pid;
@@ -99,17 +103,26 @@ Result<pid_t> start(const ChildProcess& child, int input, int output) {
   return failed("cannot start " + child.arguments.front(), error);
 }
 
-// All there is now. False at its end.
-bool read_output(int fd, std::size_t kept, ChildEnd& end) {
+// What is there now, of one that prints without end no more than the largest pipe holds.
+void read_some(pollfd& from, const std::function<void(BytesView)>& take) {
   std::array<char, 16 << 10> bytes;
-  for (;;) {
-    const auto size = ::read(fd, bytes.data(), bytes.size());
-    if (size <= 0) return size < 0 && (errno == EAGAIN || errno == EINTR);
-    const auto got = static_cast<std::size_t>(size);
-    const auto taken = std::min(got, kept - end.output.size());
-    end.output.append(bytes.data(), taken);
-    end.output_dropped += got - taken;
+  for (int left = 64; left > 0 && from.fd >= 0; --left) {
+    const auto size = ::read(from.fd, bytes.data(), bytes.size());
+    if (size < 0 && (errno == EAGAIN || errno == EINTR)) return;
+    if (size <= 0) from.fd = -1;
+    if (size > 0) take({bytes.data(), static_cast<std::size_t>(size)});
   }
+}
+
+struct Pipe {
+  Fd ours, theirs;
+};
+
+Result<Pipe> make_pipe() {
+  std::array<int, 2> ends{};
+  if (::pipe2(ends.data(), O_CLOEXEC) != 0) return failed("no pipe for its output", errno);
+  ::fcntl(ends[0], F_SETFL, O_NONBLOCK);
+  return Pipe{Fd(ends[0]), Fd(ends[1])};
 }
 
 }  // namespace
@@ -117,25 +130,34 @@ bool read_output(int fd, std::size_t kept, ChildEnd& end) {
 Result<ChildEnd> run(const ChildProcess& child, const std::stop_token& stop) {
   const auto input = MemoryFile::with(child.input);  // no pipe: it may be read late, or never
   if (!input) return fail(input.error());
-  std::array<int, 2> ends{};
-  if (::pipe2(ends.data(), O_CLOEXEC) != 0) return failed("no pipe for its output", errno);
-  const Fd output(ends[0]);
-  Fd theirs(ends[1]);
-  ::fcntl(output.get(), F_SETFL, O_NONBLOCK);
-  const auto pid = start(child, input->fd(), theirs.get());
+  auto output = make_pipe(), errors = child.errors ? make_pipe() : Pipe{Fd(), Fd()};
+  if (!output || !errors) return fail((output ? errors : output).error());
+  const auto pid = start(child, {input->fd(), output->theirs.get(), (child.errors ? errors : output)->theirs.get()});
   if (!pid) return fail(pid.error());
-  theirs.reset();
+  output->theirs.reset();
+  errors->theirs.reset();
   // Readable when the program has ended. Without one the look at its end comes every kLook.
   const Fd ended(static_cast<int>(::syscall(SYS_pidfd_open, *pid, 0)));
-  const auto deadline = Steady::now() + child.timeout;
+  auto deadline = Steady::now() + child.timeout;
   ChildEnd end;
-  std::array<pollfd, 2> wait{pollfd{output.get(), POLLIN, 0}, pollfd{ended.get(), POLLIN, 0}};
-  for (;;) {
+  const auto keep = [&](BytesView bytes) {
+    const auto taken = bytes.substr(0, child.output_kept - end.output.size());
+    end.output += taken;
+    end.output_dropped += bytes.size() - taken.size();
+  };
+  std::array wait{pollfd{output->ours.get(), POLLIN, 0}, pollfd{errors->ours.get(), POLLIN, 0},
+                  pollfd{ended.get(), POLLIN, 0}};
+  for (bool told = false;;) {
+    if (!told && child.stopping && (told = child.stopping())) {
+      ::kill(-*pid, SIGTERM);
+      deadline = Steady::now() + child.grace;
+    }
     const auto left = std::chrono::ceil<Millis>(deadline - Steady::now());
     const bool late = left <= Millis{0};
     if (late || stop.stop_requested()) {
       ::kill(-*pid, SIGKILL);  // its leader is not waited for yet, so the group is still its own
       wait_for(*pid);
+      if (told) return fail(Code::kClosed, "it was told to stop");
       if (!late) return fail(Code::kClosed, "killed, since its registration ends");
       return fail(Code::kTimeout,
                   "killed: it took longer than " + std::to_string(child.timeout.count()) + " ms");
@@ -145,8 +167,12 @@ Result<ChildEnd> run(const ChildProcess& child, const std::stop_token& stop) {
     const bool over =
         ::waitid(P_PID, static_cast<id_t>(*pid), &info, WEXITED | WNOHANG | WNOWAIT) == 0 &&
         info.si_pid == *pid;
-    if (wait[0].fd >= 0 && !read_output(output.get(), child.output_kept, end)) wait[0].fd = -1;
-    if (!over) continue;
+    read_some(wait[0], keep);
+    read_some(wait[1], child.errors);
+    if (over) wait[2].fd = -1;
+    // What it has started has the same grace, for as long as that holds its output.
+    if (over && told && wait[0].fd < 0 && wait[1].fd < 0) deadline = Steady::now();
+    if (!over || told) continue;
     end.code = wait_for(*pid);
     return end;
   }

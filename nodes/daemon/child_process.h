@@ -6,6 +6,7 @@
 // Needs SIGCHLD not to be ignored.
 #pragma once
 
+#include <functional>
 #include <stop_token>
 #include <string>
 #include <vector>
@@ -22,6 +23,11 @@ struct ChildProcess {
   BytesView input;
   Millis timeout{60'000};
   std::size_t output_kept = 4096;  // bytes; the rest is read and dropped
+  std::function<void(BytesView)> errors{};  // takes standard error, which is no output then
+  // Asked now and then. Once it says so the group gets SIGTERM, and is killed when the program has ended, or after
+  // `grace`. With this the program is killed, too, if this process is.
+  std::function<bool()> stopping{};
+  Millis grace{};
 };
 
 struct ChildEnd {

@@ -40,15 +40,6 @@ class JobAction final : public Action {
   std::uint64_t last_ = 0;
 };
 
-// Jobs make events there, which would make jobs.
-bool hears_of_jobs(const TopicPattern& pattern) {
-  if (!is_system_topic(pattern.text())) return false;
-  Words words(pattern.text());
-  words.next();
-  const auto second = words.more() ? words.next() : "*";
-  return second == "job" || second == "*" || second == ">";
-}
-
 }  // namespace
 
 Result<std::unique_ptr<Action>> make_job(KeyValues& settings, const ActionPlace& place) {
@@ -57,7 +48,8 @@ Result<std::unique_ptr<Action>> make_job(KeyValues& settings, const ActionPlace&
   const auto priority = static_cast<int>(settings.number("priority", 4, 0, 9));
   const auto retry = take_retry_plan(settings);
   if (auto good = settings.done(); !good) return fail(good.error());
-  if (hears_of_jobs(place.topic)) {
+  // Jobs make events there, which would make jobs.
+  if (hears_of_jobs(place.topic.text())) {
     return fail(Code::kInvalid, "a job for each event at " + place.topic.text() +
                                     " would make events there, and those jobs, for ever");
   }

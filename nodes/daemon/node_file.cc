@@ -13,6 +13,7 @@
 #include <sstream>
 
 #include "core/base/utf8.h"
+#include "core/queue/queue_spec.h"
 
 namespace headrace::daemon {
 namespace {
@@ -57,7 +58,7 @@ std::vector<std::pair<const toml::key*, const toml::node*>> in_order(const toml:
   return all;
 }
 
-Result<Declared> registration(const toml::table& table, const Places& places) {
+Result<Declared> registration(const toml::table& table, const Places& places, const char* what) {
   Declared declared;
   declared.where = places.of(table.source());
   for (const auto& [key, node] : in_order(table)) {
@@ -73,7 +74,7 @@ Result<Declared> registration(const toml::table& table, const Places& places) {
     }
   }
   if (declared.topic.empty() || declared.action.empty()) {
-    return fail(Code::kInvalid, declared.where + "a registration needs a topic and an action");
+    return fail(Code::kInvalid, declared.where + what + " needs a topic and an action");
   }
   return declared;
 }
@@ -95,6 +96,37 @@ Result<FileOption> option(const toml::key& key, const toml::node& node, const Pl
   return wrong(option.where, option.name, "give a text, a number, true, false, or a list of these");
 }
 
+// Nil: what no option takes.
+Value option_value(const toml::node& node) {
+  if (const auto* list = node.as_array()) {
+    Value::Array values;
+    for (const auto& one : *list) values.push_back(option_value(one));
+    return values;
+  }
+  if (const auto* flag = node.as_boolean()) return flag->get();
+  if (const auto* number = node.as_integer()) return number->get();
+  if (const auto* number = node.as_floating_point()) return number->get();
+  return node.is_string() ? Value(node.as_string()->get()) : Value();
+}
+
+Result<void> read_queues(const toml::node& node, const Places& places, NodeFile& file) {
+  constexpr const char* kForm = "write it as [queue.NAME], a name with dots in quotes, and its options below";
+  if (!node.is_table()) return wrong(places.of(node.source()), "queue", kForm);
+  for (const auto& [name, table] : in_order(*node.as_table())) {
+    const auto where = places.of(name->source());
+    if (!table->is_table()) return wrong(where, name->str(), kForm);
+    ParamSet given;
+    for (const auto& [key, value] : in_order(*table->as_table())) {
+      if (option_value(*value).is_nil()) return wrong(places.of(key->source()), key->str(), kForm);
+      given.set(std::string(key->str()), option_value(*value));
+    }
+    auto options = job::change_options(name->str(), {}, given);
+    if (!options) return fail(Code::kInvalid, where + options.error().message);
+    file.queues.emplace(name->str(), std::move(*options));
+  }
+  return {};
+}
+
 }  // namespace
 
 Result<NodeFile> parse_node_file(std::string_view text, const std::string& name) {
@@ -106,7 +138,12 @@ Result<NodeFile> parse_node_file(std::string_view text, const std::string& name)
   }
   NodeFile file;
   for (const auto& [key, node] : in_order(parsed.table())) {
-    if (key->str() != "register") {
+    if (key->str() == "queue") {
+      if (auto read = read_queues(*node, places, file); !read) return fail(read.error());
+      continue;
+    }
+    const bool consumes = key->str() == "consume";
+    if (key->str() != "register" && !consumes) {
       auto one = option(*key, *node, places);
       if (!one) return fail(one.error());
       file.options.push_back(std::move(*one));
@@ -114,12 +151,12 @@ Result<NodeFile> parse_node_file(std::string_view text, const std::string& name)
     }
     const auto* tables = node->as_array();
     if (tables == nullptr || !tables->is_homogeneous<toml::table>()) {
-      return wrong(places.of(key->source()), "register", "write it as [[register]]");
+      return wrong(places.of(key->source()), key->str(), consumes ? "write it as [[consume]]" : "write it as [[register]]");
     }
     for (const auto& table : *tables) {
-      auto one = registration(*table.as_table(), places);
+      auto one = registration(*table.as_table(), places, consumes ? "a consumer" : "a registration");
       if (!one) return fail(one.error());
-      file.registrations.push_back(std::move(*one));
+      (consumes ? file.consumers : file.registrations).push_back(std::move(*one));
     }
   }
   return file;

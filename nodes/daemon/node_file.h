@@ -3,6 +3,8 @@
 //   name = "hall"               the options of `headrace node` by their names; true for those
 //   join = ["tcp://..."]        without a value, an array for those that may be repeated
 //   [[register]]                a registration: topic, action, and the settings of both
+//   [[consume]]                 a consumer of jobs, likewise
+//   [queue.NAME]                the options of a queue
 //
 // What the keys mean is for others to say: they refuse what they don't know, with its line.
 #pragma once
@@ -25,7 +27,8 @@ struct FileOption {
 
 struct NodeFile {
   std::vector<FileOption> options;  // in the order of the file
-  std::vector<Declared> registrations;
+  std::vector<Declared> registrations, consumers;
+  std::map<std::string, ParamSet> queues;  // valid
 };
 
 // kInvalid for what is no TOML, or of another form, with the line.

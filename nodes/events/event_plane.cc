@@ -58,6 +58,7 @@ void EventPlane::leave(Lock& lock, EventMachine::Output& output) {
   for (const auto id : output.ended) {
     if (auto at = runners_.extract(id)) hooks_.part_with(std::move(at.mapped()));
   }
+  hears_jobs_.store(machine_.hears_jobs(), std::memory_order_relaxed);
   tell_changes();
   const bool wake = must_wake();
   lock.unlock(mutex_);

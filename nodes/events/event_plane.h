@@ -130,6 +130,7 @@ class EventPlane final : public EventPort {
   Result<RegistrationId> add_registration(const Wanted& wanted, Callback callback,
                                           Evaluate evaluate = {});
   std::vector<RegistrationInfo> registrations() const override;  // by id
+  bool hears_jobs() const override { return hears_jobs_.load(std::memory_order_relaxed); }
   // True once, unless its count has run out. None of its callbacks starts afterwards; waits for one that runs, unless called
   // inside it, or inside one that it waits for itself.
   bool remove_registration(RegistrationId id);
@@ -278,6 +279,7 @@ class EventPlane final : public EventPort {
   std::size_t waiting_ HEADRACE_GUARDED_BY(mutex_) = 0;         // in `room_`
   std::uint64_t told_changes_ HEADRACE_GUARDED_BY(mutex_) = 0;  // of the machine's
   std::atomic<std::uint64_t> delivered_{0}, failed_{0};
+  std::atomic<bool> hears_jobs_{false};
 };
 
 }  // namespace headrace::runtime

@@ -42,6 +42,7 @@ Result<RegistrationId> EventPlane::add_registration(const Wanted& wanted, Callba
   if (!id) return id;
   runners_.emplace(
       *id, std::make_shared<Runner>(std::move(callback), std::move(evaluate), wanted.phase));
+  hears_jobs_.store(machine_.hears_jobs(), std::memory_order_relaxed);  // for the very next add
   leave(lock);
   return id;
 }

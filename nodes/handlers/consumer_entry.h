@@ -9,6 +9,7 @@
 
 #include "core/job/job_intake.h"
 #include "headrace/node.h"
+#include "nodes/handlers/run_desk.h"
 #include "nodes/threads/workers.h"
 
 namespace headrace::runtime {
@@ -22,17 +23,25 @@ struct ConsumerEntry {
   Handler handler;
   Workers::Reservation threads{};  // until its last run has ended, which may be after its stop
   std::shared_ptr<Slots> slots{};
+  std::function<void(std::uint64_t era, job::RunId run)> has_notes{};  // tells the loop
 };
 
 // One run. Made by the loop, used by the worker that runs it; `stopping` by both.
-struct RunningJobState {
-  std::shared_ptr<const ConsumerEntry> consumer;
+struct RunningJobState : std::enable_shared_from_this<RunningJobState> {
+  std::shared_ptr<const ConsumerEntry> consumer;  // until it has ended: the program may hold this for longer
   std::shared_ptr<const job::HeldJob> job;
   std::uint64_t era = 0;
   job::RunId run = 0;
   std::atomic<bool> stopping{false};
   std::optional<ParamSet> params{};  // decoded when first asked for
   bool unreadable = false;           // they could not be
+  MonoTime began{};
+  std::atomic<bool> disowned{false}, over{false};
+  std::atomic<RunDesk*> desk{nullptr};  // its own, once it is needed
+
+  ~RunningJobState() { delete desk.load(); }
+  RunDesk& open_desk();
+  void disown();  // nobody waits for its end
 };
 
 struct JobEnded {
@@ -42,7 +51,7 @@ struct JobEnded {
   Nanos took{0};
 };
 
-// Calls the handler, and says what came of it: what it throws is a failed attempt.
-JobEnd run_handler(RunningJobState& state);
+// Calls the handler, and says what came of it: what it throws is a failed attempt. Nothing: later.
+std::optional<JobEnd> run_handler(RunningJobState& state);
 
 }  // namespace headrace::runtime

@@ -7,6 +7,7 @@
 #include "headrace/limits.h"
 #include "headrace/node.h"
 #include "nodes/handlers/consumer_entry.h"
+#include "transport/thread.h"
 
 namespace headrace {
 
@@ -30,11 +31,26 @@ JobOutcome JobOutcome::fail(std::string why, std::optional<Millis> retry_after,
   return JobOutcome({JobEnd::Kind::kFail, {}, std::move(why), retry_after, std::move(traceback)});
 }
 
+JobOutcome JobOutcome::give_up(std::string why, std::string traceback) {
+  return JobOutcome({JobEnd::Kind::kGiveUp, {}, std::move(why), {}, std::move(traceback)});
+}
+
+JobOutcome JobOutcome::hand_back() { return JobOutcome({JobEnd::Kind::kHandBack, {}, {}, {}}); }
+
+JobOutcome JobOutcome::later() {
+  auto outcome = fail("it was finished with later(), which is no end");
+  outcome.later_ = true;
+  return outcome;
+}
+
 JobId RunningJob::id() const { return state_.job->id; }
 std::string_view RunningJob::topic() const { return state_.job->topic; }
 BytesView RunningJob::payload() const { return state_.job->payload; }
 unsigned RunningJob::attempt() const { return state_.job->attempt; }
 unsigned RunningJob::deliveries() const { return state_.job->deliveries; }
+WallTime RunningJob::added() const { return state_.job->added.value_or(WallTime{}); }
+std::string_view RunningJob::key() const { return state_.job->terms->key; }
+std::string_view RunningJob::last_error() const { return state_.job->terms->last_error; }
 std::shared_ptr<const void> RunningJob::hold() const { return state_.job; }
 bool RunningJob::stopping() const { return state_.stopping.load(std::memory_order_relaxed); }
 
@@ -47,14 +63,47 @@ const ParamSet& RunningJob::params() const {
   return *state_.params;
 }
 
+void RunningJob::progress(std::uint64_t done, std::uint64_t total) { state_.open_desk().progress(done, total); }
+void RunningJob::log(std::string_view line) { state_.open_desk().log(line); }
+ParamSet RunningJob::kept() const { return state_.open_desk().kept(); }
+Result<JobId> RunningJob::add(JobSpec spec) { return state_.open_desk().add(std::move(spec)); }
+
+Result<void> RunningJob::keep(std::string name, Value value, Millis timeout) {
+  const auto state = state_.shared_from_this();  // the handler may return meanwhile, on another thread
+  return state->open_desk().keep(std::move(name), std::move(value), timeout);
+}
+
+DeferredJob RunningJob::defer() {
+  params();  // so that any thread may ask
+  state_.open_desk().defer();
+  return DeferredJob({&state_, [held = state_.shared_from_this()](runtime::RunningJobState* state) {
+                        state->open_desk().finish(JobOutcome::fail("it was put off, and let go of unfinished").end());
+                      }});
+}
+
+void DeferredJob::finish(const JobOutcome& outcome) const { state_->open_desk().finish(outcome.end()); }
+
 namespace runtime {
 
-JobEnd run_handler(RunningJobState& state) {
-  JobEnd end;
+RunDesk& RunningJobState::open_desk() {
+  if (RunDesk* open = desk.load()) return *open;
+  auto made = std::make_unique<RunDesk>(job, began, [this] { consumer->has_notes(era, run); });
+  if (RunDesk* other = nullptr; !desk.compare_exchange_strong(other, made.get())) return *other;
+  if (disowned) made->disown();
+  return *made.release();
+}
+
+void RunningJobState::disown() {
+  stopping = disowned = true;
+  if (RunDesk* open = desk.load()) open->disown();
+}
+
+std::optional<JobEnd> run_handler(RunningJobState& state) {
+  std::optional<JobEnd> end;
   try {
     const transport::ChildEndsHere forked;
     RunningJob job(state);
-    end = state.consumer->handler(job).end();
+    if (const auto outcome = state.consumer->handler(job); !outcome.is_later()) end = outcome.end();
   } catch (const std::exception& error) {
     end = {JobEnd::Kind::kFail, {}, std::string("the handler threw: ") + error.what(), {}};
   } catch (...) {

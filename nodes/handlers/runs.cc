@@ -1,5 +1,6 @@
 #include "nodes/handlers/runs.h"
 
+#include <algorithm>
 #include <iterator>
 #include <utility>
 
@@ -51,7 +52,7 @@ std::vector<job::RunId> Runs::withdraw(Bound& bound) {
 
 void Runs::bind(const Now& now, Peer& peer, std::uint64_t era) {
   for (auto& [number, bound] : by_number_) withdraw(bound);
-  stop_all();
+  for (const auto& [run, state] : runs_) state->disown();
   runs_.clear();
   dirty_.clear();
   numbers_.clear();
@@ -82,13 +83,35 @@ void Runs::flush() {
   dirty_.clear();
 }
 
-void Runs::stop(job::RunId run) {
+void Runs::stop(const StopJob& stop) {
+  const auto found = runs_.find(stop.run);
+  if (found == runs_.end()) return;
+  found->second->stopping.store(true, std::memory_order_relaxed);
+  if (stop.over) found->second->disown();
+}
+
+void Runs::withdraw(const Now& now, Peer& peer, job::ConsumerNumber consumer) {
+  if (const auto at = by_number_.find(consumer); at != by_number_.end()) peer.not_started(now, withdraw(at->second));
+}
+
+void Runs::take_notes(const Now& now, Peer& peer, std::uint64_t era, job::RunId run) {
   const auto found = runs_.find(run);
-  if (found != runs_.end()) found->second->stopping.store(true, std::memory_order_relaxed);
+  if (era != era_ || found == runs_.end()) return;
+  auto [notes, serial] = found->second->open_desk().take_notes();
+  peer.on_job_notes(now, run, std::move(notes), serial);
+}
+
+void Runs::noted(const JobNoted& noted) {
+  if (const auto found = runs_.find(noted.run); found != runs_.end()) found->second->open_desk().noted(noted.serial);
 }
 
 void Runs::stop_all() {
   for (const auto& [run, state] : runs_) state->stopping.store(true, std::memory_order_relaxed);
+}
+
+bool Runs::in_grace(Nanos since) const {
+  return std::any_of(runs_.begin(), runs_.end(),
+                     [&](const auto& run) { return !run.second->over && since < run.second->job->terms->grace(); });
 }
 
 void Runs::waits(Peer& peer, std::uint64_t era, job::RunId run, bool waiting) {

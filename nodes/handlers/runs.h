@@ -27,7 +27,12 @@ class Runs final {
   void bind(const Now& now, Peer& peer, std::uint64_t era);
 
   void start(StartJob start);  // leaves for the workers with flush()
-  void stop(job::RunId run);
+  void stop(const StopJob& stop);
+  void withdraw(const Now& now, Peer& peer, job::ConsumerNumber consumer);
+  void take_notes(const Now& now, Peer& peer, std::uint64_t era, job::RunId run);
+  void noted(const JobNoted& noted);
+  // Whether one that keeps an order runs, and still has time to heed that it was told to stop `since`.
+  bool in_grace(Nanos since) const;
   void stop_all();
   // Of a handler, for another job. To `peer`, if it is of its era, as is the next.
   void waits(Peer& peer, std::uint64_t era, job::RunId run, bool waiting);

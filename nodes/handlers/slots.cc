@@ -62,20 +62,52 @@ std::shared_ptr<RunningJobState> Slots::next(const std::shared_ptr<RunningJobSta
   return run;
 }
 
+void Slots::report(RunningJobState& run, JobEnd end, MonoTime now, bool urgent) {
+  if (RunDesk* desk = run.desk.load()) {
+    if (auto outputs = desk->close(); end.kind == JobEnd::Kind::kOk)
+      end.outputs = std::move(outputs);
+    run.stopping = true;
+    run.consumer.reset();
+  }
+  run.over.store(true, std::memory_order_release);
+  report_({run.era, run.run, std::move(end), now - run.began}, urgent);
+}
+
+// Its end, if that has come already.
+std::optional<JobEnd> Slots::put_off(const Run& run) {
+  RunDesk& desk = run->open_desk();
+  auto end = desk.await(
+      [self = shared_from_this(), run](JobEnd later) { self->resume(run, std::move(later)); });
+  if (abandoned_) desk.abandon();
+  return end;
+}
+
+// On the thread that has finished it. The node is there still, as abandon() waits for this.
+void Slots::resume(const Run& run, JobEnd end) {
+  report(*run, std::move(end), mono_now(), true);
+  const transport::MutexLock lock(mutex_);
+  std::erase(running_, run);
+  if (!ended_) return workers_.push([self = shared_from_this()] { self->work(); });
+  --working_;
+  changed_.notify_all();
+}
+
 void Slots::work() {
-  auto started = mono_now();
-  auto reported = started;
+  auto now = mono_now();
+  auto reported = now;
   bool last = false;
-  for (std::shared_ptr<RunningJobState> run; (run = next(run, last));) {
+  for (Run run; (run = next(run, last));) {
     const auto before = std::exchange(thread_run, {this, run.get()});
     const Running here(this);
-    JobEnded ended{run->era, run->run, run_handler(*run), {}};
+    run->began = now;
+    auto end = run_handler(*run);
     thread_run = before;
-    const auto now = mono_now();
-    ended.took = now - std::exchange(started, now);
+    if (!end) end = put_off(run);
+    if (!end) return;
+    now = mono_now();
     const bool urgent = last || now - reported >= kTogether;
     if (urgent) reported = now;
-    report_(std::move(ended), urgent);
+    report(*run, std::move(*end), now, urgent);
     if (!workers_.by_program()) continue;
     {
       const transport::MutexLock lock(mutex_);
@@ -88,8 +120,27 @@ void Slots::work() {
 void Slots::end() {
   const transport::MutexLock lock(mutex_);
   ended_ = true;
-  for (const auto& run : running_) run->stopping.store(true, std::memory_order_relaxed);
+  for (const auto& run : running_) run->stopping = true;
   changed_.notify_all();
+}
+
+void Slots::abandon() {
+  std::vector<Run> runs;
+  {
+    const transport::MutexLock lock(mutex_);
+    abandoned_ = true;
+    runs = running_;
+  }
+  for (const auto& run : runs) {
+    if (RunDesk* desk = run->desk.load()) desk->abandon();
+  }
+}
+
+Millis Slots::grace() const {
+  const transport::MutexLock lock(mutex_);
+  Millis longest{};
+  for (const auto& run : running_) longest = std::max(longest, run->job->terms->grace());
+  return longest;
 }
 
 bool Slots::wait_idle(MonoTime until) {

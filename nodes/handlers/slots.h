@@ -9,6 +9,8 @@
 // A handler that waits for another job lends its slot (Absence): that job may need it. Before it
 // goes on it has a slot again, so never more than `parallel` run.
 //
+// A run that its handler puts off keeps its slot, and no thread.
+//
 // add() and withdraw() by the loop; end(), running() and wait_idle() by any thread; the rest runs on
 // workers. Shared by the consumer's entry and handle, and by the workers that run it.
 #pragma once
@@ -54,6 +56,8 @@ class Slots final : public std::enable_shared_from_this<Slots> {
 
   // No handler begins any more, those that run are told to stop, and none waits for a slot.
   void end();
+  void abandon();        // then: runs that were put off are handed back
+  Millis grace() const;  // that those which keep an order are to have in between
   // Until no handler runs; at once if one of them waits for the caller (see waits.h). False if `until`
   // came first.
   bool wait_idle(MonoTime until);
@@ -63,7 +67,11 @@ class Slots final : public std::enable_shared_from_this<Slots> {
  private:
   friend class Absence;
 
+  using Run = std::shared_ptr<RunningJobState>;
   void work();
+  std::optional<JobEnd> put_off(const Run& run);
+  void resume(const Run& run, JobEnd end);
+  void report(RunningJobState& run, JobEnd end, MonoTime now, bool urgent);
   std::shared_ptr<RunningJobState> next(const std::shared_ptr<RunningJobState>& done, bool& last);
   Result<void> lend(const RunningJobState& run);
   void take_back(const RunningJobState& run);
@@ -78,11 +86,11 @@ class Slots final : public std::enable_shared_from_this<Slots> {
   std::deque<std::shared_ptr<RunningJobState>> waiting_ HEADRACE_GUARDED_BY(mutex_);
   // Those that wait for others included.
   std::vector<std::shared_ptr<RunningJobState>> running_ HEADRACE_GUARDED_BY(mutex_);
-  // Workers inside work(), without those whose handlers wait.
+  // Workers inside work(), without those whose handlers wait; and runs that are put off.
   unsigned working_ HEADRACE_GUARDED_BY(mutex_) = 0;
   unsigned lent_ HEADRACE_GUARDED_BY(mutex_) = 0;       // by those
   unsigned returning_ HEADRACE_GUARDED_BY(mutex_) = 0;  // of which so many want a slot again
-  std::atomic<bool> ended_{false};
+  std::atomic<bool> ended_{false}, abandoned_{false};
 };
 
 // The wait of a handler for another job, on the handler's thread. On other threads it is nothing.

@@ -219,6 +219,7 @@ void Loop::take(PlainAdd& add) {
   adds_.jobs.reserve(adders_.capacity());
   adders_.push_back(std::move(add.waiter));
   adds_.jobs.push_back(std::move(add.job));
+  if (peer_->queues_refuse_adds()) begin_adds();  // one must not fail for another
 }
 
 void Loop::begin_adds() {
@@ -354,6 +355,10 @@ void Loop::leave() {
 
 void Loop::job_waits(std::uint64_t era, job::RunId run, bool waiting) {
   if (peer_) runs_.waits(*peer_, era, run, waiting);
+}
+
+void Loop::job_has_notes(std::uint64_t era, job::RunId run) {
+  if (peer_) runs_.take_notes(now_, *peer_, era, run);
 }
 
 void Loop::registrations_changed(Bytes registrations) {

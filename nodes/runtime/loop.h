@@ -68,7 +68,7 @@ class Loop final : private transport::TransportEvents {
 
   // Begins a call at the Peer. False if the loop has ended: `waiter` is not called then.
   bool call(Waiter waiter, BeginCall begin);
-  // Of a job for this node's store that has no id, and so fails only where any other would: those that come
+  // Of a job for this node's store that has no id and no extras, and so fails only where any other would: those that come
   // in a row are one call.
   bool add(Waiter waiter, NewJob job);
   bool post(Task task);
@@ -89,6 +89,7 @@ class Loop final : private transport::TransportEvents {
   void stop_consuming();  // for good
   void stop_running();    // tells the handlers
   void job_waits(std::uint64_t era, job::RunId run, bool waiting);
+  void job_has_notes(std::uint64_t era, job::RunId run);
   void shut_events() { parts_.plane.refuse_events(); }
   void leave();
   bool jobs_idle() const { return !peer_ || (runs_.idle() && peer_->idle()); }  // and answered
@@ -169,6 +170,9 @@ class Loop final : private transport::TransportEvents {
   void act(Unreach& action);
   void act(StartJob& action);
   void act(StopJob& action);
+  void act(WithdrawJobs& action);
+  void act(JobNoted& action) { runs_.noted(action); }
+  void act(SystemEvent& action) { parts_.plane.publish_system(action.topic, action.params); }
   void act(AnswerCall& action);
   void act(ClientSubscribe& action);
   void act(ClientUnsubscribe& action);
@@ -218,6 +222,7 @@ class Loop final : private transport::TransportEvents {
   std::optional<Error> life_ends_;  // why this turn is the Peer's last
   Incarnation above_ = 0;           // what the next incarnation must exceed
   Error down_;                      // while there is no Peer: why
+  MonoTime life_ended_{};
   MonoTime open_again_at_ = kNever;
   Millis open_again_pause_{0};
 

@@ -57,7 +57,12 @@ void Loop::act(Unreach& action) { links_->unreach(action.node); }
 
 void Loop::act(StartJob& action) { runs_.start(std::move(action)); }
 
-void Loop::act(StopJob& action) { runs_.stop(action.run); }
+void Loop::act(StopJob& action) { runs_.stop(action); }
+
+void Loop::act(WithdrawJobs& action) {
+  runs_.withdraw(now_, *peer_, action.consumer);
+  again_ = true;
+}
 
 void Loop::act(AnswerCall& action) { calls_.answer(std::move(action)); }
 

@@ -1,4 +1,5 @@
 // The lives of a Peer in one node: the first, and one more after each failed write.
+#include <sched.h>
 #include <sodium.h>
 #include <unistd.h>
 
@@ -17,6 +18,12 @@ namespace {
 
 constexpr Millis kOpenAgain{100};  // doubling
 constexpr Millis kOpenAgainMax{10'000};
+
+unsigned usable_cores() {
+  cpu_set_t cores;
+  if (::sched_getaffinity(0, sizeof cores, &cores) == 0) return static_cast<unsigned>(CPU_COUNT(&cores));
+  return std::max(std::thread::hardware_concurrency(), 1U);
+}
 
 }  // namespace
 
@@ -74,6 +81,8 @@ PeerConfig Loop::peer_config(Incarnation incarnation) const {
   config.jobs.retention.succeeded_age = setup.options.keep_results;
   config.jobs.retention.succeeded_count = setup.options.keep_results_count;
   config.jobs.retention.other_age = std::max(config.jobs.retention.other_age, setup.options.keep_results);
+  config.cores = usable_cores();
+  config.parallel = setup.options.parallel;
   config.reopened = era_ > 1;
   config.daemon = setup.internal.service.serve != nullptr;
   return config;
@@ -167,6 +176,11 @@ void Loop::live_on() {
     parts_.note(life_ends_->message);
     end_life(Error(*life_ends_));
     open_again_pause_ = Millis{0};
+    life_ended_ = now_.mono;
+  }
+  if (runs_.in_grace(now_.mono - life_ended_)) {  // owners take a new life for proof that nothing of the last runs
+    open_again_at_ = now_.mono + Millis{10};
+    return;
   }
   if (auto opened = open_again(); opened) {
     open_again_at_ = kNever;

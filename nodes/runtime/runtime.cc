@@ -184,6 +184,7 @@ void Runtime::shut_down(MonoTime drained_by) {
 bool Runtime::end_callbacks(MonoTime until) {
   for (const auto& slots : all_slots()) {
     slots->end();
+    slots->abandon();
     slots->withdraw();
   }
   while (own_loop_.run()) continue;  // none begins; answers of add_async are told

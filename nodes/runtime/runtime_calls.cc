@@ -70,12 +70,12 @@ Result<void> Runtime::add_async(NewJob job, std::function<void(Result<JobHandle>
   waiter.callback = [weak = weak_from_this(), done = std::move(done)](Result<Answer> answer) {
     if (!answer) return done(fail(answer.error()));
     const auto& added = std::get<Added>(*answer);
-    done(JobHandle(weak.lock(), added.ids.front(), added.level));
+    done(JobHandle(weak.lock(), added.ids.front(), added.level, added.existed(0)));
   };
   waiter.on_worker = true;
   waiter.bytes = bytes;
   waiter.adds = true;
-  if (setup_.keeps() && !job.id && job.level != Level::kMemory) {
+  if (setup_.keeps() && !job.id && !job.extras && job.level != Level::kMemory) {
     if (loop_->add(std::move(waiter), std::move(job))) return {};
   } else {
     call::AddJobs add{job.id.has_value()};
@@ -98,11 +98,10 @@ Result<JobInfo> Runtime::wait(const JobId& id, std::optional<Millis> timeout) {
     if (interrupted()) return interrupted_call(false);
     if (mono_now() >= deadline) {
       // It may have ended all the same: a time-out of 0 leaves no time for the question alone.
-      if (auto ended = headrace::ask(*this, call::GetJob{id}, Millis{0}); ended && is_terminal(ended->state)) {
-        return ended;
-      }
-      if (!info) return fail(Code::kTimeout, info.error().message);
-      return fail(Code::kTimeout, "job " + id.hex() + " has not ended in time");
+      auto last = headrace::ask(*this, call::GetJob{id}, Millis{0});
+      if (last && is_terminal(last->state)) return last;
+      const auto why = last && !last->why.empty() ? ": " + last->why : "";
+      return fail(Code::kTimeout, (info ? "job " + id.hex() + " has not ended in time" : info.error().message) + why);
     }
     if (*next > Millis{0}) board_.pause(*next);
     if (!in_handler) continue;
@@ -141,7 +140,10 @@ Result<std::shared_ptr<ConsumerHandle>> Runtime::consume(job::ConsumerConfig con
               }});
   // The loop lets go of it last.
   const std::shared_ptr<const ConsumerEntry> entry(
-      new ConsumerEntry{key, std::move(config), std::move(handler), std::move(*threads), slots},
+      new ConsumerEntry{key, std::move(config), std::move(handler), std::move(*threads), slots,
+                        [this](std::uint64_t era, job::RunId run) {
+                          loop_->post([era, run](Loop& loop) { loop.job_has_notes(era, run); });
+                        }},
       [this](const ConsumerEntry* ended) {
         part_with(std::shared_ptr<const ConsumerEntry>(ended));
       });
@@ -173,6 +175,8 @@ void ConsumerHandle::end() {
   const auto alive = runtime.lock();
   if (!alive || !alive->usable()) return;  // none runs, or it is the parent's
   slots->end();
+  slots->wait_idle(mono_now() + slots->grace());
+  slots->abandon();
   slots->wait_idle(kNever);
 }
 

@@ -37,11 +37,11 @@ std::uint64_t look_at_main() {
   return signals;
 }
 
-std::uint64_t blocked_by_main() {
+std::uint64_t blocked_by_main(std::chrono::nanoseconds fresh) {
   static constinit std::atomic<std::int64_t> looked{0};
   static constinit std::atomic<std::uint64_t> blocked{0};
   const std::chrono::nanoseconds now = std::chrono::steady_clock::now().time_since_epoch();
-  if (now - std::chrono::nanoseconds(looked.load(std::memory_order_relaxed)) >= kLookEvery) {
+  if (now - std::chrono::nanoseconds(looked.load(std::memory_order_relaxed)) >= fresh) {
     looked.store(now.count(), std::memory_order_relaxed);
     blocked.store(look_at_main(), std::memory_order_relaxed);
   }
@@ -50,8 +50,13 @@ std::uint64_t blocked_by_main() {
 
 }  // namespace
 
+SignalMask::Scope::~Scope() {
+  pthread_sigmask(SIG_SETMASK, &before_, nullptr);
+  blocked_by_main(kLookEvery * 9 / 10);  // better now than while the next event waits
+}
+
 sigset_t SignalMask::now() const {
-  const auto blocked = blocked_by_main();
+  const auto blocked = blocked_by_main(kLookEvery);
   sigset_t mask = opener_;
   for (int signal = 1; signal <= kLastSignal && blocked != 0; ++signal) {
     if ((blocked >> (signal - 1) & 1) != 0) sigaddset(&mask, signal);

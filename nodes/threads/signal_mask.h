@@ -24,7 +24,7 @@ class SignalMask final {
       const auto now = mask.now();
       pthread_sigmask(SIG_SETMASK, &now, &before_);
     }
-    ~Scope() { pthread_sigmask(SIG_SETMASK, &before_, nullptr); }
+    ~Scope();
     Scope(const Scope&) = delete;
     Scope& operator=(const Scope&) = delete;
 

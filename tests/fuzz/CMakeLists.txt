@@ -20,3 +20,4 @@ headrace_fuzz(member SOURCES ${PROJECT_SOURCE_DIR}/tests/unit/member/cluster.cc 
 headrace_fuzz(settings LIBRARIES headrace_core_settings)
 headrace_fuzz(message LIBRARIES headrace_core_peer)
 headrace_fuzz(rows LIBRARIES headrace_core_job_store)
+headrace_fuzz(queue LIBRARIES headrace_core_queue)

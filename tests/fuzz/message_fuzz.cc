@@ -8,6 +8,7 @@
 #include "core/base/check.h"
 #include "core/call/calls.h"
 #include "core/event/registration_advert.h"
+#include "core/job/messages.h"
 #include "core/peer/node_advert.h"
 #include "core/value/value_codec.h"
 #include "core/wire/beacon.h"
@@ -64,6 +65,16 @@ void part(BytesView message) {
   wire::Writer last(same);
   encode(last, again);
   HEADRACE_CHECK(same == bytes);
+}
+
+template <typename Message>
+void of_run(BytesView message) {
+  Message once, again;
+  auto in = behind_kind(message);
+  if (!job::read_message(in, once)) return;
+  const auto bytes = job::to_message(once);
+  auto second = behind_kind(bytes);
+  HEADRACE_CHECK(job::read_message(second, again) && job::to_message(again) == bytes);
 }
 
 void value(BytesView bytes) {
@@ -204,6 +215,13 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   part<wire::LaneMark>(input);
   part<wire::LaneQuery>(input);
   part<wire::LaneState>(input);
+  of_run<job::Report>(input);
+  of_run<job::Order>(input);
+  of_run<job::Recall>(input);
+  of_run<job::News>(input);
+  job::Terms terms;
+  call::from_bytes(input, terms);
+  static_cast<void>(job::read_outputs(input));
   extras(input);
   value(input);
   events(input);

@@ -12,10 +12,12 @@ namespace {
 std::vector<Bytes> read_first_chapter(Store& store) {
   const auto snapshot = store.snapshot().value();
   JobReader reader(*snapshot);
+  static const Viewpoint from{{}, {}, {}, std::make_shared<QueueTable>()};
   std::vector<Bytes> standings;
   reader.chapter(0).each([&](const Standing& standing, BytesView tail) {
+    if (standing.course->removed) return;
     encode_standing(standings.emplace_back(), standing, tail);
-    if (const auto job = reader.job(standing.number); job && *job) to_info(**job, {});
+    if (const auto job = reader.job(standing.number); job && *job) to_info(**job, from);
   });
   return standings;
 }
@@ -28,7 +30,8 @@ void try_rows(BytesView bytes) {
   WriteBatch batch;
   if (split > 0) {
     record::put(batch, keys::standings({0, 1}), 1, bytes.substr(1, split));
-    for (const auto& key : {keys::contents(0), keys::errors(1)}) record::put(batch, key, 1, rest);
+    for (const auto& key : {keys::contents(0), keys::errors(1), keys::notes(1)})
+      record::put(batch, key, 1, rest);
   } else {
     put_number(batch, keys::format1::job_numbers(), 2);
     for (const auto space : {keys::format1::kJob, keys::format1::kActive})
@@ -39,8 +42,9 @@ void try_rows(BytesView bytes) {
   const auto before = read_first_chapter(store);
   const auto snapshot = store.snapshot().value();
   JobReader reader(*snapshot);
-  static_cast<void>(fold(reader, 0, kNoStamps));
-  if (const auto folded = fold(reader, 0, {StoreTime::min(), StoreTime::min(), StoreTime::min()})) {
+  const Horizon::Ending last{StoreTime::max(), UINT64_MAX};
+  static_cast<void>(fold(reader, 0, {{{"", {last, last}}}, StoreTime::max()}));
+  if (const auto folded = fold(reader, 0, {})) {
     HEADRACE_CHECK(store.write(folded->batch, true));
     HEADRACE_CHECK(read_first_chapter(store) == before);
   }

@@ -3,6 +3,7 @@
 #include "core/wire/blob.h"
 #include "core/wire/window.h"
 #include "tests/golden/golden.h"
+#include "tests/unit/call_bytes.h"
 
 namespace headrace::wire {
 
@@ -185,7 +186,7 @@ TEST_CASE("What a reply says of jobs has the bytes of the specification") {
   info.number = 300;
   CHECK(to_hex(call::encode_infos({info})) == to_hex(golden("jobs_body")));
   for (const std::uint64_t number : {300, 0}) {
-    const auto read = call::decode_infos(golden(number == 0 ? "unnumbered_jobs_body" : "jobs_body"));
+    const auto read = test::infos_in(golden(number == 0 ? "unnumbered_jobs_body" : "jobs_body"));
     REQUIRE(read);
     REQUIRE(read->size() == 1);
     CHECK(read->front().state == JobState::kSucceeded);

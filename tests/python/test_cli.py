@@ -183,7 +183,7 @@ USAGE: List[Tuple[Sequence[str], str, str]] = [
     (("sub", "a", "--count", "-1"), "-1", "headrace sub --help"),
     (("job", "add", "a", "--priority", "10"), "10 is not between 0", "headrace job add --help"),
     (("job", "add", "a", "--priority", "x"), "'x'", "headrace job add --help"),
-    (("job", "add", "a", "--max-attempts", "0"), "0 is not between", "headrace job add --help"),
+    (("job", "add", "a", "--max-attempts", "0"), "from 1 to 1000", "headrace job add --help"),
     (("job", "add", "a", "--level", "tape"), "tape", "headrace job add --help"),
     (("job", "add", "a", "--wait=soon"), "'soon'", "headrace job add --help"),
     (("job", "add", "a", "--id", "12"), "'12'", "headrace job add --help"),

@@ -18,6 +18,7 @@ HEADERS = b"\x81\xa1k\xa1v"
 ABOUT = ["one", "c:1", "d:2", {"k": "v"}, True, False, 1, 1]
 ALIVE = [0, ONE, [1000, 0], 5, ABOUT]
 WINDOW = [1, "default"]
+EXTRAS = ["q", "k", "u", "t", ["x"], 1, 1, 2, 3, 5, 4, None, None]
 
 
 class Reader:
@@ -200,6 +201,15 @@ EXPECTED = {
     "call_read_settings": [[125, 5, "b", True, "b1"]],
     "setting_changed_body": [[7, ONE]],
     "settings_body": [[["b", 2, TWO, b"*"]]],
+    "job_report": [[46, 30, 8, 9, 77, 3, [[2, 5, 90], ["hi"], 1, PARAMS, None]]],
+    "job_order": [[47, 30, 8, 9, 1, 77, 3, False]],
+    "job_recall": [[48, 1, "q", "a.b", 100, 4]],
+    "job_news": [[49, 3, PARAMS]],
+    "job_terms_body": [[True, False, True, 100, 1, 3, 2, 4, "k", b"no", [None, [], 0, None, None]]],
+    "call_change_jobs": [[107, 5, ONE, 4, [30, 31]]],
+    "call_change_queue": [[108, 5, JOB, 1, "q", PARAMS]],
+    "call_view_queues": [[109, 5, 1, ONE, "q"]],
+    "call_add_extras": [[91, 5, False, [[JOB, "a.b", 4, None, 10, 3, b"", b"", 0, EXTRAS]]]],
     "beacon": [["HRB", 1, 0xEBADA5168620C5FE, ONE, b"\x55" * 32, "10.0.0.1", 7420]],
     "user_beacon": [["HRB", 1, 0xEBADA5168620C5FE, ONE, b"\x55" * 32, "127.0.0.1", 7420, 1000]],
 }

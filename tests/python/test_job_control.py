@@ -394,6 +394,11 @@ def test_a_filter_is_for_one_owner_or_for_all_and_an_id_reaches_any(owners):
 
 def test_an_owner_that_is_away_is_named_and_goes_on_where_its_directory_is_opened(owners, tmp_path):
     first, second = owners
+    wait_for(
+        lambda: (
+            first.settings.get(f"$owner.{second.id}") and second.settings.get(f"$owner.{first.id}")
+        )
+    )
     identity, added = second.id, ids(add(second, 3))
     second.close()
     wait_for(lambda: "left" in [member.state for member in first.members()])

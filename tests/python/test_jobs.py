@@ -174,7 +174,7 @@ def test_add_many_stores_all_or_none(node: headrace.Node) -> None:
         ({"max_attempts": 0}, "max_attempts 0"),
         ({"max_attempts": 1001}, "max_attempts 1001"),
         ({"level": "ram"}, "ram"),
-        ({"level": None}, "level"),
+        ({"level": 3}, "level"),
         ({"id": "abc"}, "abc"),
         ({"id": 5}, "id"),
         ({"not_before": datetime(2026, 1, 1)}, "not_before: the datetime is naive"),

@@ -41,10 +41,10 @@ def run_tool(*arguments: str, cwd: pathlib.Path) -> None:
     assert done.returncode == 0, done.stdout + done.stderr
 
 
-# _records is for type checkers alone. The rest is pybind11's own way: its metaclass, an __init__ that always raises, buffers in C only. And
+# _records and _jobs are for type checkers alone. The rest is pybind11's own way: its metaclass, an __init__ that always raises, buffers in C only. And
 # stubtest takes a Literal for a Union.
 PYBIND11 = r"""
-headrace\._records
+headrace\._(records|jobs)
 headrace\._headrace\.\w+
 headrace\._headrace\.(?!Node|Ext)\w+\.__init__
 headrace\._headrace\.RunningJob\.__buffer__

@@ -462,7 +462,7 @@ def test_the_documented_file_has_each_option_of_the_command() -> None:
     head = documented_file().split("[[register]]")[0]
     keys = set(re.findall(r"^([\w-]+) = ", head, re.MULTILINE))
     options = set(re.findall(r"^  (?:-\w \[ )?--([\w-]+)", run("node", "--help").stdout, re.MULTILINE))
-    assert keys == options - {"config", "json", "help", "version"}
+    assert keys == options - {"config", "json", "help", "version", "retire"}
 
 
 def test_the_command_line_goes_before_the_file(tmp_path: pathlib.Path) -> None:

@@ -52,6 +52,7 @@ struct Books {
     const Bytes params = params_of(tag);
     wire::JobItem item;
     item.token = kToken;
+    item.id = id;
     item.job_number = kNumber;
     item.params = params;
     ledger.item_sent(0, consumer, item);

@@ -56,6 +56,14 @@ TEST_CASE("a job that is handed out without end is caught") {
   REQUIRE(caught("steady", Plant::kCountsDeliveries, Check::kDeliveries));
 }
 
+TEST_CASE("jobs of a key that run side by side are caught") {
+  REQUIRE(caught("queues", Plant::kForgetsKeys, Check::kOrder));
+}
+
+TEST_CASE("a job that is charged and is no poison is caught") {
+  REQUIRE(caught("poison", Plant::kBlamesOthers, Check::kProbation));
+}
+
 TEST_CASE("talk of jobs when there are none is caught") {
   REQUIRE(caught("steady", Plant::kTalksAtRest, Check::kRest));
 }

@@ -25,4 +25,10 @@ Bytes encoded(const Numbered<Call>& numbered) {
   return encoded(numbered.call, static_cast<const Call&>(numbered));
 }
 
+inline std::optional<std::vector<JobInfo>> infos_in(BytesView body) {
+  FoundJobs found;
+  if (!call::from_body(body, {}, found)) return {};
+  return found.jobs;
+}
+
 }  // namespace headrace::test

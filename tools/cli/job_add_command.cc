@@ -1,14 +1,17 @@
-// `headrace job add`: stores a job and, if asked, waits for its end.
+// `headrace job add`: stores a job and, if asked, waits for its end, as `headrace job wait` does.
 #include <unistd.h>
 
 #include <csignal>
 #include <iostream>
 
 #include "core/base/utf8.h"
+#include "core/base/words.h"
+#include "core/queue/option_value.h"
 #include "core/topic/topic.h"
 #include "headrace/limits.h"
 #include "tools/cli/commands.h"
 #include "tools/cli/inputs.h"
+#include "tools/cli/job_filter.h"
 #include "tools/cli/json.h"
 #include "tools/cli/reach.h"
 #include "tools/cli/table.h"
@@ -23,8 +26,9 @@ void declare(Options& options) {
   options.add()("param,p", po::value<std::vector<std::string>>()->value_name("KEY=TEXT"),
                 "a parameter, as text; KEY:=JSON for any other type; may be repeated")(
       "payload", po::value<std::string>()->value_name("FILE"), "the payload; - is standard input")(
-      "priority", number_value(4), "0 to 9; 9 goes first")(
-      "max-attempts", number_value(10), "runs that may fail before it is given up")(
+      "priority", number_value(4), "0 to 9; 9 goes first; unless given, as its queue says")(
+      "max-attempts", text_value("N")->default_value("10"),
+      "runs that may fail before it is given up, or unlimited; likewise")(
       "level", po::value<std::string>()->default_value("disk")->value_name("LEVEL"),
       "where it is safe when this returns: disk, os or memory")(
       "id", po::value<std::string>()->value_name("ID"),
@@ -33,6 +37,19 @@ void declare(Options& options) {
       po::value<std::string>()->implicit_value(std::string(kForEver), "")->value_name("[SECONDS]"),
       "wait for its end: exit code 0 if it SUCCEEDED, 1 if it ended otherwise, 3 if it has not "
       "ended in that time; the id is printed in any case");
+  auto add = options.add();
+  add("queue", text_value("NAME"), "instead of the queue that takes its topic");
+  add("key", text_value("KEY"), "jobs of one key run one by one, in order");
+  add("delay", text_value("DURATION"), "begin no sooner: seconds, or as 10m, 2h");
+  add("not-before", text_value("TIME"), "likewise: 2026-11-30T12:00:00Z");
+  add("expires", text_value("DURATION|TIME"), "begin no later");
+  add("unique", text_value("KEY"), "while a job of its topic holds this key, print that one and add none");
+  add("unique-until", text_value("WHEN")->default_value("done"), "it holds the key until it is done, or started");
+  add("unique-for", text_value("DURATION"), "or for so long");
+  add("time-limit", text_value("DURATION"), "an attempt that takes longer has failed");
+  add("soft-time-limit", text_value("DURATION"), "its handler is told to stop then");
+  add("title", text_value("TEXT"), "for people");
+  add("tag", texts_value("TAG"), "to find it by; may be repeated");
   options.reaches_node();
 }
 
@@ -49,6 +66,31 @@ Arguments joined_wait(const Arguments& arguments) {
   return joined;
 }
 
+Result<void> read_extras(const Options& options, JobSpec& spec) {
+  spec.queue = options.text_or_empty("queue");
+  spec.key = options.text_or_empty("key");
+  spec.unique = options.text_or_empty("unique");
+  spec.title = options.text_or_empty("title");
+  spec.tags = options.all("tag");
+  const bool at_time = options.text_or_empty("expires").find(':') != std::string::npos;
+  for (const auto& [name, time] : {std::pair{"not-before", &spec.not_before}, {at_time ? "expires" : "", &spec.expires}}) {
+    if (!options.has(name)) continue;
+    const auto given = parse_rfc3339(options.text(name));
+    if (!given) return fail(Code::kInvalid, std::string("option --") + name + ": " + given.error().message);
+    *time = *given;
+  }
+  for (const auto& [name, span] : {std::pair{"delay", &spec.delay}, {at_time ? "" : "expires", &spec.expires_in},
+                                   {"unique-for", &spec.unique_for}, {"time-limit", &spec.time_limit},
+                                   {"soft-time-limit", &spec.soft_time_limit}}) {
+    const auto given = options.duration(name);
+    if (!given) return fail(given.error());
+    if ((*span = *given) == Millis{} && options.has(name) && span != &spec.delay) {
+      return fail(Code::kInvalid, std::string("option --") + name + ": give more than 0");
+    }
+  }
+  return parse_unique_until(options.text("unique-until")).map([&](UniqueUntil until) { spec.unique_until = until; });
+}
+
 Result<JobSpec> spec_of(const Options& options) {
   JobSpec spec;
   spec.topic = options.text("topic");
@@ -59,9 +101,13 @@ Result<JobSpec> spec_of(const Options& options) {
   const auto priority = options.number("priority", 0, 9);
   if (!priority) return fail(priority.error());
   spec.priority = static_cast<int>(*priority);
-  const auto attempts = options.number("max-attempts", 1, limits::kAttempts);
-  if (!attempts) return fail(attempts.error());
-  spec.max_attempts = static_cast<unsigned>(*attempts);
+  const Value written(options.text("max-attempts").substr(options.text("max-attempts").starts_with('+') ? 1 : 0));
+  job::OptionValue attempts(written);
+  spec.max_attempts = static_cast<unsigned>(std::min<std::uint64_t>(attempts.limit(1, limits::kAttempts), kUnlimited));
+  if (!attempts.fault().empty()) return fail(Code::kInvalid, "option --max-attempts: " + attempts.fault());
+  spec.fixed_priority = options.given("priority");
+  spec.fixed_attempts = options.given("max-attempts");
+  if (auto read = read_extras(options, spec); !read) return fail(read.error());
   const auto level = parse_level(options.text("level"));
   if (!level) return fail(level.error());
   spec.level = *level;
@@ -99,7 +145,12 @@ class SaysWhenEnded final {
 
 Result<JobInfo> wait_for(Client& client, const JobId& id, const std::optional<Millis>& time) {
   const SaysWhenEnded interrupted(SIGINT), terminated(SIGTERM);
-  return client.wait(id, time);
+  constexpr Millis kQuiet{2000};  // then it is told why nothing happens
+  if (time && *time <= 2 * kQuiet) return client.wait(id, time);
+  if (auto soon = client.wait(id, kQuiet)) return soon;
+  if (const auto job = client.get(id); job && !job->why.empty())
+    std::cerr << "headrace: waiting: " << printable(job->why) << '\n';
+  return client.wait(id, time ? std::optional(*time - kQuiet) : time);
 }
 
 int wait_for(Client& client, const Options& options, const JobId& id,
@@ -146,13 +197,33 @@ int run_job_add(const Arguments& arguments) {
   const auto level = spec->level;
   auto client = reach(options);
   if (!client) return ended(options, client.error());
-  const auto id = client->add(std::move(*spec));
-  if (!id) return ended(options, id.error());
-  stored = options.json() ? line({{"id", id->hex()}, {"level", to_string(level)}}) : id->hex();
+  const bool unique = !spec->unique.empty();
+  const auto added = client->add_many({std::move(*spec)});
+  if (!added) return ended(options, added.error());
+  const auto [id, existed] = added->front();
+  Json told{{"id", id.hex()}, {"level", to_string(level)}};
+  if (unique) told["existed"] = existed;
+  if (existed) std::cerr << "headrace: this job holds that unique key already; none was added\n";
+  stored = options.json() ? line(told) : id.hex();
   stored += '\n';
-  if (options.has("wait")) return wait_for(*client, options, *id, time);
+  if (options.has("wait")) return wait_for(*client, options, id, time);
   std::cout << stored;
   return kDone;
+}
+
+int run_job_wait(const Arguments& arguments) {
+  Options options("job wait", "ID [OPTION...]", "Waits for a job's end: exit code 0 if it SUCCEEDED, else 1.");
+  options.positional("id");
+  options.add()("timeout", text_value("DURATION"), "wait no longer: exit code 3");
+  options.reaches_node();
+  if (const auto code = options.parse(arguments)) return *code;
+  const auto timeout = check_id_part(options.text("id")).and_then([&] { return options.duration("timeout"); });
+  if (!timeout) return options.wrong(timeout.error().message);
+  auto client = reach(options);
+  if (!client) return ended(options, client.error());
+  const auto id = resolve_id(*client, options.text("id"));
+  if (!id) return ended(options, id.error());
+  return wait_for(*client, options, *id, options.has("timeout") ? std::optional(*timeout) : std::nullopt);
 }
 
 }  // namespace headrace::cli

@@ -2,9 +2,9 @@
 #include <algorithm>
 #include <iostream>
 
-#include "core/topic/topic_pattern.h"
 #include "headrace/limits.h"
 #include "tools/cli/commands.h"
+#include "tools/cli/job_filter.h"
 #include "tools/cli/json.h"
 #include "tools/cli/reach.h"
 #include "tools/cli/table.h"
@@ -29,60 +29,62 @@ Result<std::vector<JobInfo>> newest_of_all(Client& client, JobFilter filter) {
   return jobs;
 }
 
-Result<std::vector<JobInfo>> find(Client& client, const JobFilter& filter) {
-  auto jobs = client.find(filter);
-  const bool oldest = jobs && filter.newest && !jobs->empty() && jobs->front().number == 0;
-  return oldest ? newest_of_all(client, filter) : std::move(jobs);
+// With a cursor only if there are more; "?" if that can't be told.
+Result<JobPage> find(Client& client, JobFilter filter) {
+  auto page = client.jobs().search(filter);
+  if (!page || page->jobs.empty()) return page;
+  if (!page->jobs.front().added_by) {  // by release 0.1
+    const auto limit = std::exchange(filter.limit, std::min(filter.limit + 1, limits::kFindLimit));
+    auto jobs = filter.newest && page->jobs.front().number == 0 ? newest_of_all(client, filter) : client.find(filter);
+    if (!jobs) return fail(jobs.error());
+    const bool more = jobs->size() >= filter.limit;
+    jobs->resize(std::min(jobs->size(), limit));
+    return JobPage{std::move(*jobs), more ? "?" : ""};
+  }
+  if (page->cursor.empty()) return page;
+  filter.after = page->cursor;
+  filter.limit = 1;
+  if (const auto next = client.jobs().search(filter); next && next->jobs.empty()) page->cursor.clear();
+  return page;
 }
 
 }  // namespace
 
 int run_job_list(const Arguments& arguments) {
   Options options("job list", "[OPTION...]", "Lists the jobs in the node's store, oldest first.");
-  options.add()("state", po::value<std::string>()->value_name("STATE"),
-                "only QUEUED, DELAYED, ACTIVE, SUCCEEDED, STOPPED, GIVEN_UP, ERROR, DROPPED or "
-                "EXPIRED ones")("topic", po::value<std::string>()->value_name("TOPIC"),
-                                "only those of a topic or a pattern")(
-      "limit", number_value(100),
-      ("at most N, up to " + std::to_string(limits::kFindLimit)).c_str())("newest",
-                                                                          "the newest first");
+  declare_filter(options);
+  auto add = options.add();
+  add("limit", number_value(100), ("at most N, up to " + std::to_string(limits::kFindLimit)).c_str());
+  add("newest", "the newest first");
+  add("after", text_value("CURSOR"), "go on where a list has said that there are more");
   options.reaches_node();
   if (const auto code = options.parse(arguments)) return *code;
-  JobFilter filter;
-  if (options.has("state")) {
-    const auto state = parse_job_state(options.text("state"));
-    if (!state) return options.wrong(state.error().message);
-    filter.state = *state;
-  }
-  if (options.has("topic")) {
-    const auto pattern = TopicPattern::parse(options.text("topic"));
-    if (!pattern) return options.wrong(pattern.error().message);
-    filter.topic = pattern->text();
-  }
+  auto filter = filter_of(options);
+  if (!filter) return options.wrong(filter.error().message);
   const auto limit = options.number("limit", 1, limits::kFindLimit);
   if (!limit) return options.wrong(limit.error().message);
-  filter.newest = options.has("newest");
-  // One more than is shown tells of more.
-  filter.limit = std::min<std::size_t>(*limit + 1, limits::kFindLimit);
+  filter->newest = options.has("newest");
+  filter->limit = *limit;
+  filter->after = options.text_or_empty("after");
 
   auto client = reach(options);
   if (!client) return ended(options, client.error());
-  auto jobs = find(*client, filter);
-  if (!jobs) return ended(options, jobs.error());
-  if (jobs->size() > *limit || jobs->size() == limits::kFindLimit) {
-    jobs->resize(*limit);
-    std::cerr << "headrace: there " << (filter.limit > *limit ? "are" : "may be")
-              << " more than these " << *limit << ": see --limit, --newest, --state and --topic\n";
+  const auto page = find(*client, *filter);
+  if (!page) return ended(options, page.error());
+  tell_away(page->away);
+  if (!page->cursor.empty()) {
+    std::cerr << "headrace: there are more than these " << *limit << ": see --limit, --newest, --state and --topic"
+              << (page->cursor == "?" ? "" : ", or go on with --after " + page->cursor) << '\n';
   }
   if (options.json()) {
     Json rows = Json::array();
-    for (const auto& job : *jobs) rows.push_back(to_json(job));
+    for (const auto& job : page->jobs) rows.push_back(to_json(job));
     std::cout << line(rows) << '\n';
     return kDone;
   }
   std::vector<std::vector<std::string>> rows{
       {"ID", "STATE", "PRIORITY", "ATTEMPT", "ADDED", "TOPIC", "ERROR"}};
-  for (const auto& job : *jobs) {
+  for (const auto& job : page->jobs) {
     rows.push_back({job.id.hex(), std::string(to_string(job.state)), std::to_string(job.priority),
                     std::to_string(job.attempt), format_rfc3339(job.added), job.topic,
                     cell(job.error)});

@@ -3,6 +3,7 @@
 
 #include "core/base/utf8.h"
 #include "tools/cli/commands.h"
+#include "tools/cli/job_filter.h"
 #include "tools/cli/json.h"
 #include "tools/cli/reach.h"
 #include "tools/cli/table.h"
@@ -18,37 +19,71 @@ std::string block(const JobInfo& job) {
   const auto time = [&row](const char* name, const std::optional<WallTime>& at) {
     if (at) row(name, format_rfc3339(*at));
   };
+  const auto text = [&row](const char* name, const std::string& value) {
+    if (!value.empty()) row(name, printable(value));
+  };
   row("id", job.id.hex());
   row("topic", job.topic);
   row("queue", cell(job.queue));
   row("state", std::string(to_string(job.state)));
+  text("waits", job.why);
+  if (job.stopping) row("stopping", "it ends when its handler does");
+  if (job.probation) row("probation", "it runs alone; crashes so far: " + std::to_string(job.crashes));
+  text("title", job.title);
+  text("key", job.key);
+  text("unique", job.unique);
+  for (const auto& tag : job.tags) text("tag", tag);
+  if (job.params && !job.params->empty()) row("params", line(to_json(*job.params)));
+  if (job.payload_bytes > 0) row("payload", std::to_string(job.payload_bytes) + " bytes");
   row("level", std::string(to_string(job.level)));
   row("priority", std::to_string(job.priority));
-  row("attempt", std::to_string(job.attempt) + " of " + std::to_string(job.max_attempts));
+  row("attempt",
+      std::to_string(job.attempt) + " of " +
+          (job.max_attempts == kUnlimited ? "unlimited" : std::to_string(job.max_attempts)));
   row("deliveries", std::to_string(job.deliveries));
   row("owner", job.owner.hex());
   if (job.consumer) row("consumer", job.consumer->hex());
   row("added", format_rfc3339(job.added));
+  if (job.added_by) row("by", (job.by_client ? "a client of " : "") + job.added_by->hex());
+  if (job.retry_of) row("retry of", job.retry_of->hex());
+  if (job.retried_as) row("retried as", job.retried_as->hex());
+  time("expires", job.expires);
   time("not before", job.not_before);
   time("started", job.started);
   time("finished", job.finished);
+  if (const auto& at = job.progress) {
+    row("progress", std::to_string(at->done) + (at->total > 0 ? " of " + std::to_string(at->total) : ""));
+    time("eta", at->eta);
+  }
+  if (!job.kept.empty()) row("kept", line(to_json(job.kept)));
   if (job.result) row("result", line(to_json(*job.result)));
   if (!job.error.empty()) row("error", printable(job.error));
   for (const auto& error : job.errors) row("attempt failed", printable(error));
+  if (job.log_dropped > 0) row("log", "(" + std::to_string(job.log_dropped) + " earlier lines)");
+  for (const auto& said : job.log) text("log", said);
   return table(rows);
 }
 
 }  // namespace
 
 int run_job_show(const Arguments& arguments) {
-  Options options("job show", "ID [OPTION...]", "Shows one job.");
+  Options options("job show", "ID [OPTION...]",
+                  "Shows one job. Of its id a beginning or an end will do that no other has.");
   options.positional("id");
+  options.add()("payload", "print its payload instead");
   options.reaches_node();
   if (const auto code = options.parse(arguments)) return *code;
-  const auto id = JobId::parse(options.text("id"));
-  if (!id) return options.wrong(id.error().message);
+  if (const auto good = check_id_part(options.text("id")); !good) return options.wrong(good.error().message);
   auto client = reach(options);
   if (!client) return ended(options, client.error());
+  const auto id = resolve_id(*client, options.text("id"));
+  if (!id) return ended(options, id.error());
+  if (options.has("payload")) {
+    const auto payload = client->jobs().payload(*id);
+    if (!payload) return ended(options, payload.error());
+    std::cout << (options.json() ? line({{"id", id->hex()}, {"payload", base64(*payload)}}) + '\n' : *payload);
+    return kDone;
+  }
   const auto job = client->get(*id);
   if (!job) return ended(options, job.error());
   if (options.json()) {

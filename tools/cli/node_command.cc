@@ -8,6 +8,7 @@
 
 #include "core/base/utf8.h"
 #include "nodes/daemon/daemon.h"
+#include "nodes/daemon/job_consumers.h"
 #include "nodes/daemon/node_file.h"
 #include "nodes/runtime/setup.h"
 #include "tools/cli/commands.h"
@@ -15,7 +16,9 @@
 #include "tools/cli/data_option.h"
 #include "tools/cli/json.h"
 #include "tools/cli/options.h"
+#include "tools/cli/queue_report.h"
 #include "tools/cli/reach.h"
+#include "tools/cli/worker_options.h"
 #include "transport/endpoint.h"
 #include "transport/file_limit.h"
 
@@ -49,7 +52,12 @@ void declare(Options& options) {
       "sendmail", po::value<std::string>()->default_value("/usr/sbin/sendmail")->value_name("FILE"),
       "hands over mail where a registration names no server")(
       "config", po::value<std::string>()->value_name("FILE"),
-      "TOML: these options, and registrations; see docs/node.toml");
+      "TOML: these options, registrations, queues, consumers; see docs/node.toml");
+  declare_worker(options);
+  auto add = options.add();
+  add("parallel", number_value(0), "jobs that its consumers run at once, together; 0: no limit");
+  add("set", "the file's queues replace those that the cluster has by their names");
+  add("retire", "hand its jobs to others and leave for good (not there yet)");
 }
 
 Result<transport::Endpoint> listen_endpoint(const Options& options) {
@@ -83,6 +91,13 @@ Result<daemon::NodeFile> read_config(Options& options) {
 
 Result<NodeOptions> node_options(const Options& options) {
   NodeOptions node;
+  if (options.has("retire")) {
+    return fail(Code::kInvalid, "--retire is not there yet, as it needs durable streams between owners: drain its "
+                                "queues, or open its data directory on another machine (docs/JOBS.md)");
+  }
+  const auto parallel = options.number("parallel", 0, UINT32_MAX);
+  if (!parallel) return fail(parallel.error());
+  node.parallel = static_cast<unsigned>(*parallel);
   if (options.has("name")) node.name = options.text("name");
   node.cluster = options.text("cluster");
   node.join = options.all("join");
@@ -157,8 +172,28 @@ std::vector<daemon::FileOption> changed(const std::vector<daemon::FileOption>& b
   return found;
 }
 
-// Its registrations are then as the file says. All else is settled when the daemon starts.
-void read_again(const Arguments& arguments, const daemon::NodeFile& first, daemon::Daemon& daemon) {
+// What was set while it ran is not undone by a start, unless that is asked for.
+Result<void> declare_queues(const Node& node, const daemon::NodeFile& file, bool replace) {
+  for (auto [name, wanted] : file.queues) {
+    auto has = node.queues().declare(name, wanted, replace);
+    if (!has) return fail(has.error());
+    for (const auto* state : {"suspended", "draining"}) has->erase(state), wanted.erase(state);
+    if (options_text(*has) == options_text(wanted)) continue;
+    print_note("queue " + name + " stays as the cluster has it, unless --set is given:" + options_text(*has) +
+               "; the file says:" + options_text(wanted));
+  }
+  return {};
+}
+
+bool are_alike(const std::vector<daemon::Declared>& some, const std::vector<daemon::Declared>& others) {
+  const auto same_setting = [](const auto& a, const auto& b) { return a.key == b.key && a.text == b.text; };
+  return std::ranges::equal(some, others, [&](const auto& a, const auto& b) {
+    return a.topic == b.topic && a.action == b.action && std::ranges::equal(a.settings, b.settings, same_setting);
+  });
+}
+
+// Its registrations and queues are then as the file says. All else is settled when the daemon starts.
+void read_again(const Arguments& arguments, const daemon::NodeFile& first, daemon::Daemon& daemon, const Node& node) {
   Options options("node", "", "");
   declare(options);
   if (options.parse(arguments)) return;  // it was taken before
@@ -171,6 +206,10 @@ void read_again(const Arguments& arguments, const daemon::NodeFile& first, daemo
     print_note(option.where + option.name +
                " has changed: that counts when the daemon starts anew");
   }
+  if (!are_alike(first.consumers, file->consumers))
+    print_note("[[consume]] has changed: that counts when the daemon starts anew");
+  if (const auto declared = declare_queues(node, *file, options.has("set")); !declared)
+    print_note(declared.error().message);
   daemon.declare_anew(std::move(file->registrations));
 }
 
@@ -194,29 +233,38 @@ int run_node(const Arguments& arguments) {
   if (!file) return options.wrong(file.error().message);
   auto chosen = node_options(options);
   if (!chosen) return options.wrong(chosen.error().message);
+  const auto drain = read_worker(options, *chosen);
+  if (!drain) return options.wrong(drain.error().message);
   const auto checked = runtime::make_setup(*chosen, {});
   if (!checked) return options.wrong(checked.error().message);
   const auto data = checked->options.data;
   transport::raise_file_limit();  // for its peers and clients
   DaemonSignals signals;
-  const auto daemon = std::make_shared<daemon::Daemon>(
-      daemon::DaemonOptions{.logs = data / "log",
-                            .sendmail = options.text("sendmail"),
-                            .allow_exec = options.has("allow-exec"),
-                            .note = print_note});
+  const daemon::DaemonOptions of_daemon{.logs = data / "log",
+                                        .sendmail = options.text("sendmail"),
+                                        .allow_exec = options.has("allow-exec"),
+                                        .note = print_note};
+  const auto daemon = std::make_shared<daemon::Daemon>(of_daemon);
   auto node = open(std::move(*chosen), !options.has("listen"), daemon->service());
   if (!node) return failure(node.error());
-  if (const auto started = daemon->start(*node, file->registrations); !started) {
+  daemon::JobConsumers consumers(*node);
+  auto started = declare_queues(*node, *file, options.has("set"));
+  if (started) started = daemon->start(*node, file->registrations);
+  for (const auto& consumer : file->consumers) {
+    if (started) started = consumers.add(consumer, of_daemon);
+  }
+  if (!started) {
     daemon->stop(Millis{0});
     return ended(options, started.error());
   }
   print_ready(*node, data.string(), options.json());
   for (auto wish = signals.next(kLook); wish != DaemonSignals::Wish::kEnd;
        wish = signals.next(kLook)) {
-    if (wish == DaemonSignals::Wish::kReadAgain) read_again(arguments, *file, *daemon);
+    if (wish == DaemonSignals::Wish::kReadAgain) read_again(arguments, *file, *daemon, *node);
     daemon->try_again();
   }
   signals.end_at_the_next([daemon] { daemon->stop_now(kStopWithin); });
+  consumers.drain(*drain);
   const bool stopped = stop_in_time(*daemon);  // its actions use the node
   const auto closed = node->close(kDrain);
   const int code = closed ? kDone : failure(closed.error());

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "core/base/utf8.h"
+#include "core/base/words.h"
 #include "headrace/client.h"
 
 namespace headrace::cli {
@@ -129,6 +130,18 @@ Result<std::uint64_t> Options::number(const std::string& name, std::uint64_t low
                                     std::to_string(high));
   }
   return static_cast<std::uint64_t>(number);
+}
+
+Result<Millis> Options::duration(const std::string& name) const {
+  auto span = has(name) ? parse_duration(text(name)) : Millis{0};
+  if (!span) span.error().message.insert(0, "option --" + name + ": ");
+  return span;
+}
+
+po::typed_value<std::string>* text_value(const char* name) { return po::value<std::string>()->value_name(name); }
+
+po::typed_value<std::vector<std::string>>* texts_value(const char* name) {
+  return po::value<std::vector<std::string>>()->value_name(name);
 }
 
 po::typed_value<std::int64_t>* number_value(std::int64_t default_value) {

@@ -45,6 +45,8 @@ class Options final {
     return values_[name].as<T>();
   }
   std::string text(const std::string& name) const { return get<std::string>(name); }
+  std::string text_or_empty(const std::string& name) const { return has(name) ? text(name) : ""; }
+  Result<Millis> duration(const std::string& name) const;  // 0 if it is not there; kInvalid
   // All values of an option that may be repeated.
   std::vector<std::string> all(const std::string& name) const;
   // kInvalid if it is not between the two, both included.
@@ -67,6 +69,8 @@ class Options final {
   po::variables_map values_;
 };
 
+po::typed_value<std::string>* text_value(const char* name);
+po::typed_value<std::vector<std::string>>* texts_value(const char* name);  // may be repeated
 // For an option that number() reads.
 po::typed_value<std::int64_t>* number_value(std::int64_t default_value);
 

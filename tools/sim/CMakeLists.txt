@@ -9,7 +9,7 @@ add_subdirectory(members)
 add_library(headrace_sim_core STATIC
   describe.cc event_ledger.cc event_workload.cc faults.cc ledger.cc machine.cc machine_actions.cc machine_disk.cc
   machine_events.cc network.cc plan.cc plane.cc scenario.cc shadow.cc shared_records.cc workload.cc
-  workload_records.cc world.cc)
+  ledger_runs.cc workload_queues.cc workload_records.cc world.cc)
 headrace_groups(headrace_sim_core)
 target_include_directories(headrace_sim_core PUBLIC ${PROJECT_SOURCE_DIR})
 target_link_libraries(headrace_sim_core PUBLIC headrace_core_peer headrace_sim_trace PRIVATE headrace_warnings)

@@ -96,6 +96,9 @@ std::string describe(BytesView message) {
       decode(in, said);
       return claims("answers claims; refuses", said.refused);
     }
+    case Kind::kJobReport: return "reports of number " + text(in.u64());
+    case Kind::kJobOrder: return "orders of number " + text(in.u64());
+    case Kind::kJobRecall: return "recalls from consumer " + text(in.u64());
     case Kind::kLaneState: {
       wire::LaneState said;
       decode(in, said);

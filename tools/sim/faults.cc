@@ -23,6 +23,7 @@ void World::plan_faults() {
   plan(scenario_.power_cuts, [this] { end(some(0, scenario_.owners - 1), true); });
   plan(scenario_.cuts, [this] { cut(); });
   plan(scenario_.pauses, [this] { pause(); });
+  plan(scenario_.clock_jumps, [this, last] { machine(some(0, last)).set_clock(Millis{random_.between(-60'000, 60'000)}); });
   // The last one stays, so that there is somebody to take over.
   plan(scenario_.hand_backs, [this, last] { hand_back(some(scenario_.owners, last - 1)); });
   retry_adds();

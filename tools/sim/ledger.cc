@@ -34,7 +34,9 @@ const char* name_of(Check check) {
                                                               "events come once and in order",
                                                               "events come only where wanted",
                                                               "events reach whom the rules name",
-                                                              "requests end once, with their answers"};
+                                                              "requests end once, with their answers",
+                                                              "keys keep their order",
+                                                              "only who crashes is charged"};
   return kNames.at(static_cast<std::size_t>(check));
 }
 
@@ -140,7 +142,11 @@ void Ledger::item_sent(MachineNumber owner, const NodeId& to, const wire::JobIte
   const bool disk = tracked.plan.level == Level::kDisk;
   const auto& image = disk ? shadows_[owner]->synced() : shadows_[owner]->written();
   // It may have been taken back since, in the batch that was synced with this one.
-  if (!image.dispatched.contains(item.token)) {
+  if (image.dispatched.contains(item.token)) return;
+  // Only a first one may leave early: with its add, or to its owner's own handlers.
+  if (item.deliveries == 1 && (image.find(item.id) == nullptr || (to == ids_[owner] && !exact_))) {
+    tracked.early = item.token;
+  } else {
     broken(Check::kBeforeCommit, named(tag) + " leaves its owner before its dispatch is on record");
   }
 }
@@ -213,10 +219,12 @@ void Ledger::row_put(MachineNumber machine, const Shadow::Row* before, const Sha
 
 void Ledger::process_ended(MachineNumber machine, bool power) {
   out_of_touch(machine);
+  std::erase_if(runs_, [&](const auto& run) { return run.second.machine == machine; });
   for (auto& tracked : jobs_) {
     if (tracked.call == AddState::kAsked && tracked.adder == machine) tracked.call = AddState::kUnknown;
     // Of a job that was never told of, the owner may be anybody.
     if (tracked.owner && *tracked.owner != machine) continue;
+    tracked.disturbed |= tracked.early && !shadows_[machine]->synced().dispatched.contains(*tracked.early);
     const auto level = tracked.plan.level;
     if (level == Level::kMemory || (power && level == Level::kOs)) tracked.may_be_lost = true;
   }
@@ -262,6 +270,7 @@ void Ledger::final_info(Tag tag, const Result<JobInfo>& info) {
     return broken(Check::kAllDone,
                   named(tag) + " is " + std::string(to_string(info->state)) + " in the end");
   }
+  check_fate(tracked, *info);
   const bool ok = info->state == JobState::kSucceeded;
   const bool may_succeed = tracked.plan.end == JobEnd::Kind::kOk;
   if (ok && !may_succeed) broken(Check::kOneOutcome, named(tag) + " succeeded and never did");

@@ -37,8 +37,10 @@ enum class Check : unsigned {
   kEventsWanted,  // ... and none that it does not want; of a group only one does
   kEventsReach,   // once faults are over, an event reaches exactly those whom the rules name
   kRequests,      // a request ends once, with the answers of those who were called for it
+  kOrder,         // jobs of a key run one by one, in order
+  kProbation,     // a suspect runs alone, and only who crashes is charged
 };
-inline constexpr std::size_t kChecks = 18;
+inline constexpr std::size_t kChecks = 20;
 const char* name_of(Check check);
 
 class Ledger final {
@@ -55,6 +57,9 @@ class Ledger final {
     bool may_be_lost = false;  // by the level that was asked for
     bool disturbed = false;    // was in the hands of somebody who ended or was out of touch
     unsigned runs = 0;
+    unsigned lone_crashes = 0;
+    bool stopped = false;  // as its owner has answered
+    std::optional<wire::Token> early;  // left before it was on record
     std::set<wire::Token> ends;  // accepted completions that end it
     std::optional<wire::Token> in_hand;
   };
@@ -80,13 +85,17 @@ class Ledger final {
   void ack_sent(MachineNumber owner, const wire::JobDoneAck& ack);
   // What a consumer does.
   void run_started(const job::HeldJob& job);
-  void run_ended(const wire::Token& token, JobEnd::Kind kind) { ends_[token] = kind; }
+  void run_ended(const wire::Token& token, JobEnd::Kind kind);
+  void check_company(MachineNumber machine, const job::HeldJob& held);  // of one that starts
+  void run_was_late(const wire::Token& token) { ends_[token] = JobEnd::Kind::kFail; }  // whatever it returns
+  void run_disowned(const wire::Token& token);
   void holds(MachineNumber machine, std::uint64_t occupancy, std::uint64_t before, unsigned high);
   // What happens to machines.
   void row_put(MachineNumber machine, const Shadow::Row* before, const Shadow::Row& now);
   void process_ended(MachineNumber machine, bool power);
   void reopened(MachineNumber machine);
   void out_of_touch(MachineNumber machine);
+  void stands_still(MachineNumber machine);
 
   // At the end, with what the owner says of the job.
   void final_info(Tag tag, const Result<JobInfo>& info);
@@ -105,6 +114,18 @@ class Ledger final {
     Tag tag = 0;
     NodeId to;
   };
+  using KeyAt = std::pair<NodeId, std::string>;  // of an owner
+  struct Run {
+    Tag tag = 0;
+    MachineNumber machine = 0;
+    KeyAt key;
+    bool alone = false, stood_still = false, disowned = false;
+  };
+  struct Latest {
+    std::uint64_t number = 0;
+    std::optional<Incarnation> at_owner_in;
+  };
+  void check_fate(const Tracked& tracked, const JobInfo& info);
   const Shadow::Row* row_of(const JobId& id, bool synced, MachineNumber* owner) const;
   void missing(const Tracked& job, const std::string& when);
 
@@ -114,6 +135,8 @@ class Ledger final {
   std::vector<NodeId> ids_;
   std::map<wire::Token, Dispatch> dispatches_;
   std::map<wire::Token, JobEnd::Kind> ends_;  // what handlers said
+  std::map<wire::Token, Run> runs_;
+  std::map<KeyAt, Latest> latest_;  // that began
   std::array<std::vector<std::string>, kChecks> broken_;
   std::uint64_t total_runs_ = 0;
 };

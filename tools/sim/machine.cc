@@ -90,6 +90,7 @@ void Machine::start() {
   config.owner = plan_.owner;
   config.has_store = store_ != nullptr;
   config.jobs = plan_.jobs;
+  config.parallel = plan_.parallel;
   config.reopened = reopened_;
   std::unique_ptr<Snapshot> snapshot;
   if (store_) {
@@ -146,7 +147,7 @@ void Machine::lose_power() { end_process(true); }
 void Machine::pause() {
   if (!up() || paused_) return;
   world_.trace.line(world_.events.now(), named() + " stands still");
-  world_.ledger.out_of_touch(plan_.number);
+  world_.ledger.stands_still(plan_.number);
   paused_ = true;
   process_->paused_at = world_.events.now();
 }
@@ -292,6 +293,9 @@ bool Machine::idle() const {
   if (owner != nullptr && (owner->counts().active > 0 || owner->counts().waiting > 0)) {
     return false;
   }
+  for (const auto& load : process.peer->intake().loads()) {
+    if (load.held > 0) return false;  // its window is not whole again
+  }
   return process.peer->idle() && process.runs.empty() && process.calls.empty() &&
          process.pending.empty() && !process.committing;
 }
@@ -306,30 +310,29 @@ void Machine::add(const std::vector<Tag>& tags, Nanos patience, bool look_up, An
   input([this, call, tags, patience, look_up](Peer& peer, const Now& at) {
     call::AddJobs add{look_up};
     for (const auto tag : tags) add.jobs.push_back(new_job(world_.ledger.job(tag).plan, at.wall));
+    if (world_.plant == Plant::kForgetsKeys) add.jobs.front().extras = {};
     const auto deadline = patience == Nanos::max() ? kNever : at.mono + patience;
     peer.ask(at, call, std::move(add), deadline);
   });
 }
 
-void Machine::get(const JobId& id, Answered answered) {
+void Machine::request(call::Any question, Answered answered, Nanos patience) {
   const auto call = ++last_call_;
   process_->calls.emplace(call, std::move(answered));
-  input([call, id](Peer& peer, const Now& at) {
-    peer.ask(at, call, call::GetJob{id}, at.mono + std::chrono::seconds{30});
+  input([call, question = std::move(question), patience](Peer& peer, const Now& at) {
+    peer.ask(at, call, question, at.mono + patience);
   });
 }
+
+void Machine::get(const JobId& id, Answered answered) { request(call::GetJob{id}, std::move(answered)); }
 
 void Machine::change(const std::string& name, const Bytes& value, Nanos patience,
                      Answered answered) {
   if (world_.plant == Plant::kForgetsChanges && world_.random.chance(0.1)) {
     return answered(Answer(SettingChanged{1'000'000 + ++last_call_, id_}));
   }
-  const auto call = ++last_call_;
-  process_->calls.emplace(call, std::move(answered));
-  const auto given = value.empty() ? std::nullopt : std::optional(value);
-  input([call, name, given, patience](Peer& peer, const Now& at) {
-    peer.ask(at, call, call::ChangeSetting{{}, name, given}, at.mono + patience);
-  });
+  request(call::ChangeSetting{{}, name, value.empty() ? std::nullopt : std::optional(value)},
+          std::move(answered), patience);
 }
 
 SettingsTable Machine::records() const {
@@ -339,11 +342,7 @@ SettingsTable Machine::records() const {
 }
 
 void Machine::wait(const JobId& id, Nanos patience, Answered answered) {
-  const auto call = ++last_call_;
-  process_->calls.emplace(call, std::move(answered));
-  input([call, id, patience](Peer& peer, const Now& at) {
-    peer.ask(at, call, call::WaitJob{id}, at.mono + patience);
-  });
+  request(call::WaitJob{id}, std::move(answered), patience);
 }
 
 }  // namespace headrace::sim

@@ -50,6 +50,8 @@ enum class Plant : std::uint8_t {
   kForgetsOverflow,   // all registrations lose the newest events
   kWaitsForTheSlow,   // publishers let slow registrations set their pace
   kLosesUncounted,    // slow registrations miss events that nobody counts
+  kForgetsKeys,       // jobs are added without theirs
+  kBlamesOthers,      // a job on probation ends its process, whichever it is
 };
 
 struct Disk {
@@ -74,6 +76,8 @@ struct MachinePlan {
   std::string owner;
   Micros clock_offset{0};
   job::OwnerOptions jobs{};
+  unsigned parallel = 0;
+  std::function<void()> crash{};  // its process, by a job
 };
 
 std::string control_endpoint(MachineNumber machine);
@@ -106,6 +110,7 @@ class Machine final {
   void lose_power();  // what was synced stays
   void pause();
   void resume(bool told);  // whether the loop notices how long it stood still
+  void set_clock(Micros by) { plan_.clock_offset += by; }
   void stop_consuming();   // for good: it hands back what has not started
   void leave();            // then it ends, once that is said
   void inherit(const std::vector<Tag>& tags);  // before its first start: in a store of format 1
@@ -120,6 +125,7 @@ class Machine final {
 
   // --- A program's calls; `answered` is not called if the process ends first.
   void add(const std::vector<Tag>& tags, Nanos patience, bool look_up, Answered answered);
+  void request(call::Any question, Answered answered, Nanos patience = std::chrono::seconds{30});
   void get(const JobId& id, Answered answered);
   void wait(const JobId& id, Nanos patience, Answered answered);
 
@@ -169,6 +175,9 @@ class Machine final {
   void act(Unreach& action);
   void act(StartJob& action);
   void act(StopJob& action);
+  void act(WithdrawJobs& action);
+  void act(JobNoted&) {}
+  void act(SystemEvent&) {}
   void act(AnswerCall& action);
   void act(ClientSubscribe&) {}
   void act(ClientUnsubscribe&) {}

@@ -13,7 +13,7 @@ wire::Kind kind_of(wire::Reader& in) {
 }
 
 bool is_of_jobs(wire::Kind kind) {
-  return kind >= wire::Kind::kAnnounce && kind <= wire::Kind::kJobClaimsAck;
+  return kind >= wire::Kind::kAnnounce && kind <= wire::Kind::kJobNews;
 }
 
 bool is_of_records(wire::Kind kind) {
@@ -61,6 +61,9 @@ void Machine::watch(const NodeId& to, BytesView message) {
     if (!decode(in, item)) return;
     if (world_.plant == Plant::kCountsDeliveries) item.deliveries += limits::kDeliveries;
     world_.ledger.item_sent(plan_.number, to, item);
+  } else if (kind == wire::Kind::kJobDone) {
+    wire::JobDone done;
+    if (decode(in, done) && done.error.starts_with("it ran longer")) world_.ledger.run_was_late(done.token);
   } else if (kind == wire::Kind::kJobDoneAck) {
     wire::JobDoneAck ack;
     if (decode(in, ack)) world_.ledger.ack_sent(plan_.number, ack);
@@ -175,7 +178,16 @@ void Machine::begin_run(const StartJob& action) {
     world_.trace.detail(world_.events.now(), named() + " runs job " + std::to_string(tag));
   }
   if (tag == 0 || tag > world_.ledger.jobs().size()) return;
+  world_.ledger.check_company(plan_.number, *action.job);
   const auto& tracked = world_.ledger.job(tag);
+  if (tracked.plan.notes) {
+    input([run = action.run](Peer& peer, const Now& at) { peer.on_job_notes(at, run, {.log = {"begun"}}, 1); });
+  }
+  if (tracked.plan.poison || (world_.plant == Plant::kBlamesOthers && action.job->terms->alone)) {
+    return world_.events.after(tracked.plan.run_time, [this, life = life_, run = action.run] {
+      if (life == life_ && up() && process_->runs.contains(run)) plan_.crash();
+    });
+  }
   if (tracked.plan.hangs && tracked.runs == 1 && !world_.calm) {
     process.runs[action.run].hangs = true;
     return;
@@ -190,9 +202,17 @@ void Machine::act(StopJob& action) {
   const auto run = process_->runs.find(action.run);
   if (run == process_->runs.end()) return;
   run->second.stopping = true;
+  if (action.over) world_.ledger.run_disowned(run->second.job->token);
   world_.events.after(Millis{world_.random.between(1, 50)}, [this, life = life_, n = action.run] {
     if (life == life_ && up()) end_run(n);
   });
+}
+
+void Machine::act(WithdrawJobs& action) {
+  std::vector<job::RunId> runs;
+  for (const auto& start : std::exchange(process_->consumers[action.consumer].handed, {})) runs.push_back(start.run);
+  process_->peer->not_started(now(), runs);
+  wake();
 }
 
 void Machine::let_hanging_end() {
@@ -227,7 +247,7 @@ JobEnd Machine::end_of(const job::HeldJob& job, bool stopped) const {
   const auto& plan = world_.ledger.job(tag_of(job.params)).plan;
   JobEnd end;
   if (stopped) {
-    end.kind = JobEnd::Kind::kFail;
+    end.kind = plan.key.empty() ? JobEnd::Kind::kFail : JobEnd::Kind::kHandBack;
     end.error = "told to stop";
   } else if (job.attempt <= plan.fails) {
     end.kind = JobEnd::Kind::kFail;

@@ -30,6 +30,7 @@ NewJob new_job(const JobPlan& plan, WallTime now) {
   job.max_attempts = plan.max_attempts;
   job.level = plan.level;
   if (plan.not_before > Millis{0}) job.not_before = now + plan.not_before;
+  if (!plan.key.empty() || plan.expires > Millis{0}) job.extras.edit() = {.key = plan.key, .expires_in = plan.expires};
   job.params = params_of(plan.tag);
   job.payload = payload_of(plan);
   return job;

@@ -21,10 +21,14 @@ struct JobPlan {
   std::size_t payload_bytes = 0;
   unsigned max_attempts = 10;
   Millis not_before{0};  // after it was added
+  Millis expires{0};     // likewise
+  std::string key{};
   // The handler: so many attempts fail, then it ends so.
   unsigned fails = 0;
   JobEnd::Kind end = JobEnd::Kind::kOk;
   Nanos run_time{Millis{1}};
+  bool poison = false;  // it ends its process
+  bool notes = false;
   bool hangs = false;  // its first run ends only when it is told to stop, or the faults are over
 };
 

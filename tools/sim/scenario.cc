@@ -231,13 +231,39 @@ Scenario chaos() {
   return s;
 }
 
+Scenario poison() {
+  Scenario s = steady();
+  s.name = "poison";
+  s.line = "some jobs end the process that runs them: these are given up, and no other is charged";
+  s.jobs = 80;
+  s.poison = 0.04;
+  s.slow = 0.1;
+  return s;
+}
+
+Scenario queues() {
+  Scenario s = chaos();
+  s.name = "queues";
+  s.line = "keys keep their order while queues change, jobs are stopped or expire, clocks jump and machines fail";
+  s.jobs = 100;
+  s.os = s.memory = s.huge = 0;
+  s.keyed = 0.7;
+  s.expiring = s.slow = 0.1;
+  s.hanging = 0.03;
+  s.poison = 0.005;
+  s.operations = 30;
+  s.clock_jumps = 3;
+  return s;
+}
+
 }  // namespace
 
 const std::vector<Scenario>& scenarios() {
   static const std::vector<Scenario> all = {
       steady(),    lossy(),  consumer_crash(), owner_crash(), power_loss(), late_joiner(),
       partition(), stalls(), retries(),        hand_back(),   levels(),     storeless_producer(),
-      settings(),  events(), upgrade(),      slow_disk(),   chaos()};
+      settings(),  events(), upgrade(),      slow_disk(),   chaos(),      poison(),
+      queues()};
   return all;
 }
 

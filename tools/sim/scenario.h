@@ -31,6 +31,8 @@ struct Scenario {
   double own_ids = 0.3, delayed = 0.1;
   double failing = 0.1, hopeless = 0, cancelled = 0.02;
   double slow = 0.05, hanging = 0;  // a slow one takes seconds
+  double keyed = 0, poison = 0, expiring = 0;
+  unsigned operations = 0;  // queues that are changed, jobs that are stopped
 
   // What programs do with events: registrations that come and go, and events, so many together.
   unsigned events = 0;
@@ -38,7 +40,7 @@ struct Scenario {
   // The faults, how often each happens to some machine.
   unsigned late = 0;  // machines that start later
   unsigned consumer_kills = 0, owner_kills = 0, power_cuts = 0;
-  unsigned cuts = 0, pauses = 0, hand_backs = 0;
+  unsigned cuts = 0, pauses = 0, hand_backs = 0, clock_jumps = 0;
 };
 
 const std::vector<Scenario>& scenarios();

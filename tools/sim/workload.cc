@@ -44,6 +44,13 @@ JobPlan World::plan_job() {
     plan.run_time = Millis{random_.between(1, 50)};
   else
     plan.run_time = Micros{random_.between(20, 1000)};
+  plan.notes = random_.chance(0.1);
+  plan.poison = random_.chance(scenario_.poison);
+  if (random_.chance(scenario_.keyed)) {
+    plan.key = plan.topic + std::to_string(random_.below(2));  // whichever queue takes the topic
+    plan.not_before = {};
+  }
+  if (random_.chance(scenario_.expiring)) plan.expires = Millis{random_.between(1, 20'000)};
   return plan;
 }
 
@@ -147,7 +154,7 @@ void World::wait_for(Tag tag, MachineNumber waiter) {
         const auto name = "job " + std::to_string(tag);
         if (!answer) {
           const auto code = answer.error().code;
-          const bool lost = code == Code::kNotFound && tracked.may_be_lost;
+          const bool lost = (code == Code::kNotFound || code == Code::kUnreachable) && tracked.may_be_lost;
           if (lost || code == Code::kStore) return;
           return ledger_.broken(Check::kAnswers,
                                 "waiting for " + name + " ends with: " + answer.error().message);

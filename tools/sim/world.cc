@@ -61,9 +61,8 @@ MachinePlan World::plan_machine(MachineNumber number) {
     plan.jobs.bytes_at_hand = random_.below(20'000);
     plan.jobs.timers = random_.below(4);
   }
-  if (plan.has_store && random_.chance(0.3)) {
-    plan.jobs.queues.push_back({"second", *TopicPattern::parse("work.b"), std::make_shared<job::Unordered>()});
-  }
+  if (random_.chance(0.2)) plan.parallel = 1 + static_cast<unsigned>(random_.below(4));
+  plan.crash = [this, number] { end(number, false); };
   plan.seeds = {control_endpoint(0)};
   if (scenario_.owners > 1) plan.seeds.push_back(control_endpoint(1));
   if (!plan.has_store && random_.chance(0.5)) {
@@ -104,6 +103,7 @@ Report World::run() {
   plan_inherited();
   plan_adds();
   plan_changes();
+  plan_operations();
   plan_faults();
   plan_events();
   events_.run_until(begin + scenario_.span);
@@ -150,7 +150,7 @@ bool World::settled() {
     if (tracked.call == Ledger::AddState::kUnknown && tracked.plan.id) return false;
   }
   for (const auto& one : machines_) {
-    if (!one->idle()) return false;
+    if (!one->idle() || (!one->up() && !gone_[one->plan().number])) return false;
     const auto& rows = one->shadow().written().jobs;
     if (std::any_of(rows.begin(), rows.end(),
                     [](const auto& row) { return !is_terminal(row.second.state); })) {
@@ -194,7 +194,7 @@ void World::finish() {
       ledger_.final_info(tag, std::get<JobInfo>(*answer));
     });
   }
-  events_.run_until(events_.now() + kRest);
+  events_.run_until(events_.now() + kRest + 10 * scenario_.disk.sync);
   for (const auto& one : machines_) {
     if (!one->idle()) ledger_.broken(Check::kAnswers, "a look at a job was never answered");
   }

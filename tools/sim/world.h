@@ -59,6 +59,12 @@ class World final {
   void wait_for(Tag tag, MachineNumber waiter);
   void add_again();
 
+  // workload_queues.cc
+  ParamSet plan_options();
+  void set_queue(ParamSet options);
+  void stop_some_job();
+  void plan_operations();
+
   // workload_records.cc
   void plan_changes();
   void make_change(const SharedRecords::Change& change);

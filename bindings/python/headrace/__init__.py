@@ -36,6 +36,8 @@ from ._headrace import (
     OutcomeUnknown,
     Protocol,
     Published,
+    Queue,
+    Queues,
     Registration,
     RegistrationInfo,
     Reply,
@@ -48,8 +50,20 @@ from ._headrace import (
     Unreachable,
     __version__,
 )
-from ._outcome import Cancel, Retry
-from ._types import JobSpec
+from ._outcome import Cancel, GiveUp, HandBack, Retry
+from ._reports import (
+    JobFigures,
+    JobList,
+    OwnerInfo,
+    Progress,
+    QueueConsumer,
+    QueueInfo,
+    QueuePart,
+    QueueReport,
+    Tally,
+    Timing,
+)
+from ._types import JobFilter, JobOptions, JobSpec
 
 __all__ = [
     "Cancel",
@@ -60,12 +74,18 @@ __all__ = [
     "Ext",
     "Forbidden",
     "Full",
+    "GiveUp",
+    "HandBack",
     "InUse",
     "Internal",
     "Invalid",
     "JobFailed",
+    "JobFigures",
+    "JobFilter",
     "JobHandle",
     "JobInfo",
+    "JobList",
+    "JobOptions",
     "JobSpec",
     "Jobs",
     "Member",
@@ -73,8 +93,16 @@ __all__ = [
     "Node",
     "NotFound",
     "OutcomeUnknown",
+    "OwnerInfo",
+    "Progress",
     "Protocol",
     "Published",
+    "Queue",
+    "QueueConsumer",
+    "QueueInfo",
+    "QueuePart",
+    "QueueReport",
+    "Queues",
     "Registration",
     "RegistrationInfo",
     "Reply",
@@ -84,7 +112,9 @@ __all__ = [
     "Settings",
     "Store",
     "Subscription",
+    "Tally",
     "Timeout",
+    "Timing",
     "Unreachable",
     "__version__",
 ]

@@ -7,7 +7,7 @@ import os
 import sysconfig
 import traceback
 
-from ._outcome import Cancel, Retry
+from ._outcome import Cancel, GiveUp, HandBack, Retry
 
 _log = logging.getLogger("headrace")
 _LIBRARIES = (sysconfig.get_path("stdlib") + os.sep, "<frozen ")
@@ -34,7 +34,7 @@ def describe(exception: BaseException, most: int) -> tuple[str, str]:
 
 def log(exception: BaseException, job: str, topic: str, attempt: int) -> None:
     """What the handler asked for itself is no news; all else is a warning."""
-    asked = isinstance(exception, (Cancel, Retry))
+    asked = isinstance(exception, (Cancel, GiveUp, HandBack, Retry))
     _log.log(
         logging.INFO if asked else logging.WARNING,
         "job %s at %s failed, attempt %d: %s",

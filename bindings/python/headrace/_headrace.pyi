@@ -1,17 +1,21 @@
 import os
 from collections.abc import Callable, Iterable, Iterator
-from concurrent.futures import Future
 from datetime import datetime
 from types import TracebackType
 from typing import Any, TypeVar, final, overload
 
 from typing_extensions import Buffer, Self
 
+from ._jobs import JobHandle as JobHandle
+from ._jobs import Jobs as Jobs
+from ._jobs import Queue as Queue
+from ._jobs import Queues as Queues
+from ._jobs import RunningJob as RunningJob
 from ._records import JobInfo as JobInfo
 from ._records import Member as Member
 from ._records import Published as Published
 from ._records import RegistrationInfo as RegistrationInfo
-from ._types import JobSpec, JobState, Level, Overflow, Params, Seconds
+from ._types import JobState, Overflow, Params, Seconds
 
 __version__: str
 
@@ -162,122 +166,6 @@ class Consumer:
     def stop(self) -> None:
         """Takes no more jobs and hands back what has not started; what runs goes on."""
 
-class RunningJob:
-    """What a handler gets: one attempt at a job. Its fields may be read after the handler has
-    returned (`params` if they were read before)."""
-
-    @property
-    def id(self) -> str: ...
-    @property
-    def topic(self) -> str: ...
-    @property
-    def params(self) -> dict[str, Any]: ...
-    @property
-    def payload(self) -> memoryview:
-        """Read-only, over the bytes as they came: no copy, and they stay as long as the view."""
-
-    @property
-    def attempt(self) -> int:
-        """1 the first time."""
-
-    @property
-    def deliveries(self) -> int: ...
-    @property
-    def stopping(self) -> bool:
-        """True once its result will not count any more, or its node is closing: end soon. Of a node
-        that is closing what is returned in time counts: raise Retry to have the job run again."""
-
-    def __buffer__(self, flags: int, /) -> memoryview: ...
-
-class JobHandle:
-    """A job that was added."""
-
-    @property
-    def id(self) -> str: ...
-    @property
-    def level(self) -> Level:
-        """How safe it was when the add was acknowledged."""
-
-    def info(self, timeout: Seconds = 5.0) -> JobInfo:
-        """The job as its owner has it now. NotFound, Timeout, Unreachable."""
-
-    def result(self, timeout: Seconds | None = None) -> Any:
-        """Waits for the job's end and returns its result. JobFailed names the state it ended in
-        and the reason; Timeout; NotFound if it ended longer ago than its owner keeps results
-        (keep_results of Node). None: waits for ever.
-
-        In a handler it lends the slot to another job meanwhile, since that may be the one it waits
-        for, and returns when there is a slot again, if need be after `timeout`. Full, in a handler:
-        the job would need this slot, and too many handlers wait already, or as many as `hwm`
-        allows."""
-
-    def future(self) -> Future[Any]:
-        """Of the result, or of what result() raises. It has no thread of its own: cancel it to give
-        up waiting, and the job goes on. Closed if the node closes first. For asyncio:
-        `await asyncio.wrap_future(job.future())`.
-
-        Its done callbacks run one after the other, for all futures of the node: wait for no other
-        future in one. In a handler use result(), which lends the slot: a handler that waits for a
-        future keeps the slot that the job may need. Full: 65,536 are open, among them those that
-        were cancelled in the last ten seconds."""
-
-class Jobs:
-    """The durable jobs of a node. Calls from any thread."""
-
-    def add(
-        self,
-        topic: str,
-        params: Params | None = None,
-        payload: Buffer = b"",
-        *,
-        priority: int = 4,
-        not_before: datetime | None = None,
-        max_attempts: int = 10,
-        level: Level = "disk",
-        id: str | None = None,
-        timeout: Seconds = 30.0,
-    ) -> JobHandle:
-        """Stores a job at its owner and returns when it is as safe as `level` says.
-
-        priority: 0 to 9, 9 first. not_before: not dispatched earlier, by the owner's clock.
-        id: made by the caller (32 hex digits); added again, it is the same job, and Invalid with
-        another topic, other parameters or a payload of another length. Invalid; NoStore;
-        Timeout: nothing was stored; OutcomeUnknown: nobody knows, add it again with the error's id.
-        """
-
-    def submit(
-        self,
-        topic: str,
-        params: Params | None = None,
-        payload: Buffer = b"",
-        *,
-        priority: int = 4,
-        not_before: datetime | None = None,
-        max_attempts: int = 10,
-        level: Level = "disk",
-        id: str | None = None,
-    ) -> Future[JobHandle]:
-        """As add, but returns at once, so that many adds share one sync. Waits only while too many
-        are pending. Not inside a callback."""
-
-    def add_many(self, jobs: Iterable[JobSpec], timeout: Seconds = 30.0) -> list[JobHandle]:
-        """Stores all or none, in one commit. Each is a dict of what add() takes."""
-
-    def get(self, id: str, timeout: Seconds = 5.0) -> JobInfo:
-        """NotFound if there is none."""
-
-    def find(
-        self,
-        state: JobState | None = None,
-        topic: str | None = None,
-        limit: int = 100,
-        timeout: Seconds = 5.0,
-        *,
-        newest: bool = False,
-    ) -> list[JobInfo]:
-        """Jobs of the node's own store, else of its owner's: the oldest `limit` of them, or the
-        `newest`, those first. `topic` may be a pattern."""
-
 class Settings:
     """Settings that all nodes share, as a mapping of names to values. Calls from any thread.
 
@@ -321,7 +209,8 @@ class Node:
     insecure: needed to listen off loopback. lan: listens on all interfaces. beacon: finds and is
     found by its user's nodes on this machine, with `lan` on the network. keep_results,
     keep_results_count: for so long, and of so many, the store keeps jobs that succeeded, with their
-    results; others it keeps for a week at least.
+    results; others it keeps for a week at least. parallel: handlers of jobs that run at once, of all
+    its consumers together.
     Invalid, InUse, Store, Forbidden.
     """
 
@@ -340,6 +229,7 @@ class Node:
         beacon: bool = True,
         keep_results: Seconds = 86400,
         keep_results_count: int = 250_000,
+        parallel: int | None = None,
     ) -> None: ...
     def __enter__(self) -> Self: ...
     def __exit__(
@@ -372,6 +262,8 @@ class Node:
     def endpoint(self) -> str: ...
     @property
     def jobs(self) -> Jobs: ...
+    @property
+    def queues(self) -> Queues: ...
     @property
     def settings(self) -> Settings: ...
     def members(self) -> list[Member]:

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from datetime import timedelta
 
+_AGAIN = "its handler asked for another attempt"
+
 
 class Cancel(Exception):
     """The job can never succeed: it ends in ERROR, without a further attempt.
@@ -15,13 +17,32 @@ class Cancel(Exception):
         super().__init__(why)
 
 
+class GiveUp(Exception):
+    """The attempt failed, and no further one is to be made: the job ends GIVEN_UP."""
+
+    def __init__(self, why: str = "its handler gave up") -> None:
+        super().__init__(why)
+
+
+class HandBack(Exception):
+    """The handler breaks off because of `job.stopping`: the job waits again, and this was no attempt.
+
+    At a soft time limit it was one, and has failed.
+    """
+
+
 class Retry(Exception):
     """The attempt failed; the job is tried again `after` seconds (or a timedelta) from now.
 
     None: after the usual backoff. It counts as an attempt like every failure. `why` is shown with
-    the job.
+    the job, and may be left out: Retry(30).
     """
 
-    def __init__(self, why: str, after: float | timedelta | None = None) -> None:
+    def __init__(
+        self, why: str | float | timedelta = _AGAIN, after: float | timedelta | None = None
+    ) -> None:
+        if after is None and isinstance(why, (int, float, timedelta)):
+            after = why
+            why = _AGAIN
         super().__init__(why)
         self.after = after

@@ -3,6 +3,7 @@
 from datetime import datetime
 from typing import Any, final
 
+from ._reports import Progress
 from ._types import JobState, Level, MemberState, Overflow
 
 @final
@@ -39,7 +40,9 @@ class JobInfo:
         """Runs that have failed, and the one that runs."""
 
     @property
-    def max_attempts(self) -> int: ...
+    def max_attempts(self) -> int:
+        """2**32 - 1: unlimited."""
+
     @property
     def deliveries(self) -> int:
         """Dispatches, those handed back unrun not counted."""
@@ -77,6 +80,58 @@ class JobInfo:
     @property
     def traceback(self) -> str:
         """Of the last attempt, if that failed; empty in a list."""
+
+    @property
+    def params(self) -> dict[str, Any] | None:
+        """find() leaves out those above 16 KiB."""
+
+    @property
+    def payload_bytes(self) -> int: ...
+    @property
+    def added_by(self) -> str | None:
+        """The node whose program or handler added it; with `by_client`, whose client."""
+
+    @property
+    def by_client(self) -> bool: ...
+    @property
+    def key(self) -> str | None: ...
+    @property
+    def unique(self) -> str | None: ...
+    @property
+    def title(self) -> str | None: ...
+    @property
+    def tags(self) -> list[str]: ...
+    @property
+    def expires(self) -> datetime | None: ...
+    @property
+    def progress(self) -> Progress | None: ...
+    @property
+    def log(self) -> list[str]:
+        """The newest lines of all attempts; `log_dropped` came before."""
+
+    @property
+    def log_dropped(self) -> int: ...
+    @property
+    def kept(self) -> dict[str, Any]:
+        """By its handler; empty in a list."""
+
+    @property
+    def probation(self) -> bool:
+        """Twice it ended without a word: it runs alone now, and `crashes` counts."""
+
+    @property
+    def crashes(self) -> int: ...
+    @property
+    def stopping(self) -> bool:
+        """It was stopped or removed, and ends when its handler does."""
+
+    @property
+    def retry_of(self) -> str | None: ...
+    @property
+    def retried_as(self) -> str | None: ...
+    @property
+    def why(self) -> str | None:
+        """It is QUEUED still, in a sentence; None in a list."""
 
 class Member:
     """A node of the cluster, as this node believes it to be."""

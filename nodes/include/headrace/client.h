@@ -78,12 +78,21 @@ class Client {
   // The node, as it said at connect.
   const NodeId& node() const;
   const std::string& node_name() const;
+  const std::string& cluster() const;
 
   // Returns when the job is stored at spec.level.
   Result<JobId> add(JobSpec spec, Millis timeout = Millis{30000});
   // Returns as soon as the add is on its way; `done` runs when it is stored, or has failed.
   Result<void> add_async(JobSpec spec, std::function<void(Result<JobId>)> done,
                          Millis timeout = Millis{30000});
+  // All or none, as far as they fit one message: 2 MiB, beside eight payloads above 256 KiB.
+  struct AddedJob {
+    JobId id;
+    bool existed = false;  // as JobHandle::existed()
+  };
+  Result<std::vector<AddedJob>> add_many(std::vector<JobSpec> specs, Millis timeout = Millis{30000});
+  JobControl jobs() const;  // these two live as long as the client
+  Queues queues() const;
   Result<JobInfo> get(JobId id, Millis timeout = Millis{5000});
   // Oldest first.
   Result<std::vector<JobInfo>> find(JobFilter filter = {}, Millis timeout = Millis{5000});

@@ -15,6 +15,7 @@
 #include "headrace/error.h"
 #include "headrace/ids.h"
 #include "headrace/job.h"
+#include "headrace/job_control.h"
 #include "headrace/params.h"
 #include "headrace/time.h"
 #include "headrace/value.h"
@@ -40,14 +41,23 @@ class JobOutcome {
   static JobOutcome cancel(std::string why, std::string traceback = {});
   static JobOutcome fail(std::string why, std::optional<Millis> retry_after = {},
                          std::string traceback = {});
+  // It has failed, and no further attempt is to be made: GIVEN_UP.
+  static JobOutcome give_up(std::string why, std::string traceback = {});
+  // Of a handler that breaks off because it is told to: the job waits again, and this was no attempt.
+  static JobOutcome hand_back();
+  static JobOutcome later();  // after RunningJob::defer()
+  bool is_later() const { return later_; }
   const JobEnd& end() const { return end_; }
 
  private:
   explicit JobOutcome(JobEnd end) : end_(std::move(end)) {}
   JobEnd end_;
+  bool later_ = false;
 };
 
-// What a handler gets; ends when the handler returns.
+class DeferredJob;
+
+// What a handler gets; ends when the handler returns. Any thread, but the first call of params().
 class RunningJob {
  public:
   explicit RunningJob(runtime::RunningJobState& state) : state_(state) {}
@@ -57,23 +67,54 @@ class RunningJob {
   BytesView payload() const;
   unsigned attempt() const;  // 1 the first time
   unsigned deliveries() const;
-  // It should end soon: its result will not count any more, its node closes, or its Consumer is being
-  // destroyed. In the last two cases what it returns still counts, if it is in time: a handler that
-  // breaks off returns JobOutcome::fail.
+  WallTime added() const;
+  std::string_view key() const;
+  std::string_view last_error() const;  // of the attempt before
+  // It should end soon: it was stopped, has passed a time limit, its owner is out of touch, its node closes, or its
+  // Consumer is being destroyed. What it returns may still count: a handler that breaks off returns
+  // JobOutcome::hand_back or fail.
   bool stopping() const;
   // Keeps what topic() and payload() show after the handler has returned.
   [[nodiscard]] std::shared_ptr<const void> hold() const;
+
+  // These two never wait; the owner hears of them four times a second at most. Of the log the newest
+  // limits::kLogLines stay, each cut to limits::kLogLineBytes.
+  void progress(std::uint64_t done, std::uint64_t total = 0);
+  void log(std::string_view line);
+  // For later attempts; returns when it is as safe as the job. kTimeout: it is still on its way. kClosed: this attempt
+  // counts no more. kInvalid: all of it would be above limits::kKeptBytes.
+  Result<void> keep(std::string name, Value value, Millis timeout = Millis{5000});
+  ParamSet kept() const;
+  // Added with this job's success, at its owner, or not at all; until then there is no such job. Nor ever, if another
+  // holds its unique key. kFull: limits::kOutputJobs, kOutputBytes.
+  Result<JobId> add(JobSpec spec);
+  // The run goes on, and keeps its slot, when the handler returns JobOutcome::later(). Once.
+  [[nodiscard]] DeferredJob defer();
 
  private:
   runtime::RunningJobState& state_;
 };
 
+// A run that is ended from any thread. If the last copy goes before that, the attempt has failed; if the consumer
+// ends before, the job is handed back.
+class DeferredJob {
+ public:
+  explicit DeferredJob(std::shared_ptr<runtime::RunningJobState> state)
+      : state_(std::move(state)) {}
+  RunningJob job() const { return RunningJob(*state_); }
+  void finish(const JobOutcome& outcome) const;  // the first counts
+
+ private:
+  std::shared_ptr<runtime::RunningJobState> state_;
+};
+
 class [[nodiscard]] JobHandle {
  public:
-  JobHandle(std::shared_ptr<runtime::Runtime> runtime, JobId id, Level level)
-      : runtime_(std::move(runtime)), id_(id), level_(level) {}
+  JobHandle(std::shared_ptr<runtime::Runtime> runtime, JobId id, Level level, bool existed = false)
+      : runtime_(std::move(runtime)), id_(id), level_(level), existed_(existed) {}
   JobId id() const { return id_; }
-  Level level() const { return level_; }  // as acknowledged
+  Level level() const { return level_; }     // as acknowledged
+  bool existed() const { return existed_; }  // it held the unique key, and nothing was added
   Result<JobInfo> info(Millis timeout = Millis{5000}) const;
   // Waits for its end; no timeout: for ever. kTimeout; kJobFailed names the state and the reason.
   // kNotFound: it ended longer ago than its owner keeps results (NodeOptions::keep_results).
@@ -96,6 +137,7 @@ class [[nodiscard]] JobHandle {
   std::shared_ptr<runtime::Runtime> runtime_;
   JobId id_;
   Level level_;
+  bool existed_;
 };
 
 class [[nodiscard]] Consumer {
@@ -113,9 +155,9 @@ class [[nodiscard]] Consumer {
   std::shared_ptr<runtime::ConsumerHandle> handle_;
 };
 
-class Jobs {
+class Jobs : public JobControl {
  public:
-  explicit Jobs(std::weak_ptr<runtime::Runtime> runtime) : runtime_(std::move(runtime)) {}
+  explicit Jobs(std::weak_ptr<runtime::Runtime> runtime);
   // Returns when the job is stored at spec.level.
   Result<JobHandle> add(JobSpec spec, Millis timeout = Millis{30000});
   // Waits for a place among the pending, not for the store. `done` runs on a thread of the node, one at a
@@ -125,6 +167,7 @@ class Jobs {
   Result<std::vector<JobHandle>> add_many(std::vector<JobSpec> specs,
                                           Millis timeout = Millis{30000});
   Result<JobInfo> get(JobId id, Millis timeout = Millis{5000}) const;
+  Result<JobHandle> handle(JobId id, Millis timeout = Millis{5000}) const;
   // The node's own store, else its owner's. Oldest first.
   Result<std::vector<JobInfo>> find(JobFilter filter, Millis timeout = Millis{5000}) const;
 

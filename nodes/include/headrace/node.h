@@ -25,6 +25,7 @@
 #include "headrace/event.h"
 #include "headrace/jobs.h"
 #include "headrace/member.h"
+#include "headrace/queues.h"
 #include "headrace/settings.h"
 #include "headrace/subscription.h"
 #include "headrace/version.h"
@@ -81,6 +82,8 @@ struct NodeOptions {
   // error, and so does everything if this is empty: of kInformation only with HEADRACE_LOG in the
   // environment. In a forked child it is never called.
   std::function<void(const NodeNote&)> note{};
+  unsigned parallel =
+      0;  // handlers of jobs that run at once, of all its consumers together; 0: no limit
 };
 
 class Node {
@@ -151,6 +154,7 @@ class Node {
   std::vector<RegistrationInfo> registrations() const;  // this node's, by id
   std::vector<Member> members() const;
   Jobs& jobs();
+  Queues queues() const;
   Settings& settings();
 
  private:

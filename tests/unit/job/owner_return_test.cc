@@ -281,13 +281,13 @@ TEST_CASE("Recorded dispatches come back when their node shows in a new life, or
   CHECK(w.info(id)->deliveries == 1);
 }
 
-TEST_CASE("Recorded dispatches that nobody claims come back after a whole lease from the open") {
+TEST_CASE("Recorded dispatches whose consumer is not met come back five seconds after the open") {
   OwnerWorld w;
   w.consumer(2);
   const auto id = w.add(spec());
   w.advance(20s);
   w.reopen();
-  w.advance(kLease - 1s);
+  w.advance(4s);
   CHECK(w.state(id) == JobState::kActive);
   w.advance(2s);
   CHECK(w.state(id) == JobState::kQueued);

@@ -32,6 +32,7 @@ struct BadSnapshot final : Snapshot {
 OwnerWorld::OwnerWorld(Retention retention, OwnerOptions options, const std::function<void(OwnerWorld&)>& before)
     : options_(std::move(options)) {
   options_.retention = retention;
+  options_.early_dispatch = false;  // tests/unit/peer has that
   if (before) before(*this);
   open();
 }
@@ -93,8 +94,9 @@ std::vector<JobId> OwnerWorld::add_many(std::vector<NewJob> jobs, bool look_up) 
 }
 
 void OwnerWorld::begin_add(std::uint64_t number, std::vector<NewJob> jobs, bool look_up) {
-  owner->add(now, std::move(jobs), look_up, [this, number](auto ids, Level level) {
-    REQUIRE(answers.emplace(number, AddAnswer{std::move(ids), level}).second);  // once each
+  owner->add(now, std::move(jobs), look_up, [this, number](const Result<Added>& added) {
+    const AddAnswer answer{added.map([](const Added& all) { return all.ids; }), added ? added->level : Level::kMemory};
+    REQUIRE(answers.emplace(number, answer).second);  // once each
   });
 }
 
@@ -114,20 +116,22 @@ bool OwnerWorld::turn() {
   return !later.empty();
 }
 
+void OwnerWorld::read_early() {
+  if (log().reads.empty()) return;
+  auto snapshot = store.snapshot();
+  REQUIRE(snapshot);
+  for (auto& task : std::exchange(log_.reads, {})) {
+    read_.push_back(read_fails && read_fails() ? task(BadSnapshot()) : task(**snapshot));
+  }
+}
+
 void OwnerWorld::settle() {
   for (int rounds = 0;; ++rounds) {
     REQUIRE(rounds < 10'000);
     bool moved = turn();
-    if (!log().reads.empty()) {
-      moved = true;
-      auto snapshot = store.snapshot();
-      REQUIRE(snapshot);
-      std::vector<Continuation> results;
-      for (auto& task : std::exchange(log_.reads, {})) {
-        results.push_back(read_fails && read_fails() ? task(BadSnapshot()) : task(**snapshot));
-      }
-      for (auto& result : results) result(now);
-    }
+    read_early();
+    moved |= !read_.empty();
+    for (auto& result : std::exchange(read_, {})) result(now);
     moved |= deliver();
     moved |= collect();
     if (!moved && log().pending.empty()) return;
@@ -179,7 +183,7 @@ void OwnerWorld::receive(TestConsumer& consumer, const TurnLog::Sent& sent) {
     REQUIRE(decode(in, ack));
     ++consumer.claims_answered;
     for (const auto& claim : ack.refused) consumer.claims_refused.push_back(claim);
-  } else {
+  } else if (kind != wire::Kind::kJobOrder) {  // which it does not know, as release 0.1
     REQUIRE(kind == wire::Kind::kBlob);
     wire::BlobPiece piece;
     REQUIRE(decode(in, piece));
@@ -266,7 +270,10 @@ std::optional<JobInfo> OwnerWorld::info(const JobId& id) {
 
 Result<std::vector<JobInfo>> OwnerWorld::find(const JobFilter& filter, std::size_t most_bytes) {
   Result<std::vector<JobInfo>> found = fail(Code::kTimeout, "no answer");
-  owner->find(now, {filter, most_bytes, [] { return true; }, [&](Turn&, auto rows) { found = std::move(rows); }});
+  const auto made = Filter::make(filter, {});
+  if (!made) return fail(made.error());
+  owner->find(now, {*made, most_bytes, [] { return true; },
+                    [&](Turn&, const auto& rows) { found = rows.map([](const FoundJobs& all) { return all.jobs; }); }});
   settle();
   return found;
 }

@@ -75,6 +75,7 @@ class OwnerWorld {
 
   // One turn and its commit; mail stays where it is. True if something had waited for that.
   bool turn();
+  void read_early();  // what was asked for; the owner hears of it with the next settle()
   void settle();  // until nothing moves
   void advance(Nanos duration);
   void skip(Micros duration);  // in one step
@@ -116,6 +117,7 @@ class OwnerWorld {
   void receive(TestConsumer& consumer, const TurnLog::Sent& sent);
 
   TurnLog log_;
+  std::vector<Continuation> read_;
   OwnerOptions options_;
 };
 

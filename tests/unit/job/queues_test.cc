@@ -36,13 +36,14 @@ TEST_CASE("Each feed has the jobs of its pattern by priority and age, whenever i
   Random random(GENERATE(range(1U, 10U)));
   const std::vector<std::string> topics{"a", "a.b", "a.c", "a.b.c", "d.b"};
   const std::vector<std::string> patterns{"*", "a", "a.*", "a.>", "*.b", "a.b"};
-  Queues queues({});
+  Queues queues(std::make_shared<QueueTable>());
   std::map<std::pair<int, std::uint64_t>, std::string> plain;
   for (std::uint64_t job = 1; job < 600; ++job) {
     const auto priority = static_cast<std::uint8_t>(random.below(3));
     const auto& topic = plain[{-priority, job}] = topics[random.below(topics.size())];
-    queues.push(queues.admit(topic, priority), {job, job});
-    Feed& feed = queues.open_feed(0, *TopicPattern::parse(patterns[random.below(patterns.size())]));
+    queues.push(queues.admit({topic, priority}), {job, job});
+    Feed& feed = queues.open_feed(queues.all().front(),
+                                  *TopicPattern::parse(patterns[random.below(patterns.size())]));
     std::vector<std::uint64_t> expected;
     for (const auto& [order, its] : plain) {
       if (feed.topics.matches(its)) expected.push_back(order.second);
@@ -69,20 +70,11 @@ TEST_CASE("Of parked jobs only those are looked up whose time is near") {
   }
 }
 
-namespace {
-
-class OneOfEachTopic final : public QueuePolicy {
- public:
-  std::uint64_t may_start(const LaneView& lane) const override { return lane.running == 0 ? 1 : 0; }
-  Rank rank(const LaneView&, const Place& job) const override { return {0, job}; }
-};
-
-}  // namespace
-
-TEST_CASE("Each queue goes by its own policy, and all together keep to a consumer's mark") {
-  OwnerWorld w(
-      {},
-      {.queues = {{"single", *TopicPattern::parse("one.>"), std::make_shared<OneOfEachTopic>()}}});
+TEST_CASE("Each queue goes by its own type, and all together keep to a consumer's mark") {
+  OwnerWorld w;
+  QueueSpec keyed{"single"};
+  REQUIRE(read_options(keyed, {{"topics", "one.>"}, {"type", "keyed"}}));
+  w.owner->set_queues(w.now, std::make_shared<QueueTable>(std::vector{keyed}));
   auto& consumer = w.consumer(2, "*", {5, 4});
   const auto single = w.add_many(std::vector(3, spec("one.a")));
   REQUIRE(consumer.held.size() == 1);

@@ -7,6 +7,7 @@
 #include "core/call/new_job.h"
 #include "core/job_store/info.h"
 #include "headrace/limits.h"
+#include "tests/unit/call_bytes.h"
 
 namespace headrace::job {
 namespace {
@@ -19,7 +20,7 @@ Job full_job() {
   job.id = JobId::from_halves(1, 2);
   job.foreign_id = true;
   job.topic = "a.b";
-  job.queue = "some";
+  job.extras.edit().queue = "some";
   job.lane = 300;
   job.row = 200;
   job.stamp = Micros{5};
@@ -96,7 +97,7 @@ TEST_CASE("A job's record gives back every field that is stored") {
   REQUIRE(back);
   CHECK(back->id == job.id);
   CHECK(back->foreign_id);
-  CHECK(back->queue == "some");
+  CHECK(back->extras->queue == "some");
   CHECK(back->topic == "a.b");
   CHECK((back->lane == 300 && back->row == 200 && back->stamp == Micros{5}));
   CHECK(back->priority == 9);
@@ -128,7 +129,7 @@ TEST_CASE("A caller that takes no result as large as a job's is told so") {
   REQUIRE_FALSE(refused);
   CHECK(refused.error().code == Code::kFull);
   CHECK(refused.error().message.find("1048576") != std::string::npos);
-  const auto back = call::decode_infos(call::encode_info(info, limits::kResultBytes).value()).value();
+  const auto back = test::infos_in(call::encode_info(info, limits::kResultBytes).value()).value();
   CHECK((back.at(0).result == info.result));
 }
 
@@ -201,7 +202,7 @@ TEST_CASE("What a reply says of jobs comes back as it was") {
   const JobInfo info = full_info();
   JobInfo bare;
   bare.topic = "x";
-  const auto back = call::decode_infos(call::encode_infos({info, bare}));
+  const auto back = test::infos_in(call::encode_infos({info, bare}));
   REQUIRE(back);
   REQUIRE(back->size() == 2);
   const JobInfo& one = back->front();
@@ -231,7 +232,7 @@ TEST_CASE("What a reply says of jobs comes back as it was") {
 TEST_CASE("A reply about jobs that is cut short is an error") {
   const Bytes whole = call::encode_infos({full_info()});
   for (std::size_t size = 0; size < whole.size(); ++size) {
-    REQUIRE_FALSE(call::decode_infos(BytesView(whole).substr(0, size)));
+    REQUIRE_FALSE(test::infos_in(BytesView(whole).substr(0, size)));
   }
 }
 
@@ -242,10 +243,10 @@ TEST_CASE("The pause before a retry doubles from a second to ten minutes, a quar
       {7, 64}, {8, 128}, {9, 256}, {10, 512}, {11, 600}, {1000, 600}};
   for (const auto& [failed, seconds] : table) {
     INFO("after " << failed);
-    CHECK(backoff(failed, 0.5) == Millis{seconds * 1000});
-    CHECK(backoff(failed, 0.0) == Millis{seconds * 750});
-    CHECK(backoff(failed, 0.999999) < Millis{seconds * 1250});
-    CHECK(backoff(failed, 0.999999) >= Millis{seconds * 1249});
+    CHECK(QueueSpec{}.pause(failed, 0.5) == Millis{seconds * 1000});
+    CHECK(QueueSpec{}.pause(failed, 0.0) == Millis{seconds * 750});
+    CHECK(QueueSpec{}.pause(failed, 0.999999) < Millis{seconds * 1250});
+    CHECK(QueueSpec{}.pause(failed, 0.999999) >= Millis{seconds * 1249});
   }
 }
 
@@ -309,7 +310,7 @@ TEST_CASE("A job's state is what is stored, its dispatch, and its time") {
   Job job;
   const auto show = [&](const Dispatch* dispatch) {
     if (dispatch != nullptr) job.dispatch = *dispatch;
-    return to_info(job, {{}, kWhen});
+    return to_info(job, {{}, kWhen, {}, std::make_shared<QueueTable>()});
   };
   CHECK(show(nullptr).state == JobState::kQueued);
   job.due = kWhen + Micros{1};
@@ -334,7 +335,7 @@ TEST_CASE("Job states and levels have one text each") {
     CHECK(parse_job_state(to_string(state)) == state);
   }
   CHECK_FALSE(parse_job_state("UNKNOWN"));
-  CHECK_FALSE(parse_job_state("queued"));
+  CHECK_FALSE(parse_job_state("queue"));
   for (const auto level : {Level::kDisk, Level::kOs, Level::kMemory})
     CHECK(parse_level(to_string(level)) == level);
   CHECK_FALSE(parse_level("DISK"));

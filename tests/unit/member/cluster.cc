@@ -63,7 +63,7 @@ void Cluster::drain(std::size_t place) {
     auto* send = std::get_if<SendMember>(&output);
     if (send == nullptr) {
       if (const auto* seen = std::get_if<IncarnationSeen>(&output)) node.above = seen->seen;
-      node.events.push_back(std::move(output));
+      if (!std::holds_alternative<RoundTrip>(output)) node.events.push_back(std::move(output));
       continue;
     }
     wire::Reader in(send->message);

@@ -224,7 +224,7 @@ TEST_CASE("what a handler returns or throws is the end of its run") {
     auto job = std::make_shared<job::HeldJob>();
     job->topic = "t";
     state.job = std::move(job);
-    return run_handler(state);
+    return run_handler(state).value();
   };
   CHECK(run([](RunningJob&) { return JobOutcome::ok(); }).kind == JobEnd::Kind::kOk);
   const auto threw = run([](RunningJob&) -> JobOutcome { throw std::runtime_error("no luck"); });
@@ -247,7 +247,7 @@ TEST_CASE("a job whose parameters cannot be read is cancelled when its handler a
   auto job = std::make_shared<job::HeldJob>();
   job->params = "\xc1";
   state.job = std::move(job);
-  CHECK(run_handler(state).kind == JobEnd::Kind::kCancel);
+  CHECK(run_handler(state).value().kind == JobEnd::Kind::kCancel);
 }
 
 TEST_CASE("a result that is too large to keep ends its job") {

@@ -125,7 +125,7 @@ TEST_CASE("A client adds jobs, all or none, and is told level and ids once they 
   CHECK(refused.code == static_cast<std::uint8_t>(Code::kInvalid));
   CHECK(refused.message.find("not..a.topic") != std::string::npos);
   const auto found =
-      call::decode_infos(read_reply(w.ask(node, encoded(5, call::FindJobs{{{}, "", 100}}))).body);
+      test::infos_in(read_reply(w.ask(node, encoded(5, call::FindJobs{{{}, "", 100}}))).body);
   REQUIRE(found);
   CHECK(found->size() == 2);
 }
@@ -142,7 +142,7 @@ TEST_CASE("A client's repeated add is the same job") {
     add.repeat = true;
     add.call += 1;
   }
-  CHECK(call::decode_infos(read_reply(w.ask(node, encoded(9, call::FindJobs{{{}, "", 100}}))).body)
+  CHECK(test::infos_in(read_reply(w.ask(node, encoded(9, call::FindJobs{{{}, "", 100}}))).body)
             ->size() == 1);
 }
 
@@ -159,10 +159,10 @@ TEST_CASE("A node without a store passes what clients ask on to its owner") {
   CHECK(added.call == 4);
   const auto id = JobId::from_halves(777, 1);
   const auto got =
-      call::decode_infos(read_reply(w.ask(bare, encoded(5, call::GetJob{id}))).body);
+      test::infos_in(read_reply(w.ask(bare, encoded(5, call::GetJob{id}))).body);
   REQUIRE(got);
   CHECK(got->front().owner == owner.id());
-  CHECK(call::decode_infos(read_reply(w.ask(bare, encoded(6, call::FindJobs{{{}, "", 9}}))).body)
+  CHECK(test::infos_in(read_reply(w.ask(bare, encoded(6, call::FindJobs{{{}, "", 9}}))).body)
             ->size() == 1);
 
   CHECK(w.ask(bare, encoded(7, call::WaitJob{id, 20s})).empty());
@@ -171,7 +171,7 @@ TEST_CASE("A node without a store passes what clients ask on to its owner") {
   bare.to_clients.clear();
   w.finish(bare, 0);
   w.until([&] { return !bare.to_clients["client"].empty(); });
-  const auto ended = call::decode_infos(read_reply(bare.to_clients["client"]).body);
+  const auto ended = test::infos_in(read_reply(bare.to_clients["client"]).body);
   REQUIRE(ended);
   CHECK(ended->front().state == JobState::kSucceeded);
 }
@@ -189,7 +189,7 @@ TEST_CASE(
   CHECK(w.ask(bare, encoded(7, call::WaitJob{id, 2s})).empty());
   bare.to_clients.clear();
   w.advance(3s);
-  const auto infos = call::decode_infos(read_reply(bare.to_clients["client"]).body);
+  const auto infos = test::infos_in(read_reply(bare.to_clients["client"]).body);
   REQUIRE(infos);
   CHECK(infos->front().state == JobState::kQueued);
 }
@@ -265,13 +265,13 @@ TEST_CASE("A client gets a job, finds jobs, and waits for one, with one answer e
   const auto id = JobId::from_halves(777, 1);
 
   const auto got =
-      call::decode_infos(read_reply(w.ask(node, encoded(5, call::GetJob{id}))).body);
+      test::infos_in(read_reply(w.ask(node, encoded(5, call::GetJob{id}))).body);
   REQUIRE(got);
   CHECK(got->at(0).state == JobState::kActive);
   CHECK(read_reply(w.ask(node, encoded(6, call::GetJob{JobId::from_halves(1, 1)}))).code ==
         static_cast<std::uint8_t>(Code::kNotFound));
 
-  const auto found = call::decode_infos(
+  const auto found = test::infos_in(
       read_reply(w.ask(node, encoded(7, call::FindJobs{{JobState::kQueued, "idle", 5}}))).body);
   REQUIRE(found);
   REQUIRE(found->size() == 1);
@@ -283,7 +283,7 @@ TEST_CASE("A client gets a job, finds jobs, and waits for one, with one answer e
   w.advance(1900ms);
   CHECK(node.to_clients["client"].empty());
   w.advance(200ms);  // its patience is over: as it stands
-  CHECK(call::decode_infos(read_reply(node.to_clients["client"]).body)->at(0).state ==
+  CHECK(test::infos_in(read_reply(node.to_clients["client"]).body)->at(0).state ==
         JobState::kActive);
   CHECK(w.ask(node, encoded(10, call::WaitJob{id, Millis{20'000}})).empty());
   w.advance(1s);
@@ -291,7 +291,7 @@ TEST_CASE("A client gets a job, finds jobs, and waits for one, with one answer e
   w.settle();
   const auto ended = read_reply(node.to_clients["client"]);
   CHECK(ended.call == 10);
-  CHECK(call::decode_infos(ended.body)->at(0).state == JobState::kSucceeded);
+  CHECK(test::infos_in(ended.body)->at(0).state == JobState::kSucceeded);
 }
 
 TEST_CASE("A large answer comes in pieces, and one beyond the limit is an error that says so") {
@@ -310,7 +310,7 @@ TEST_CASE("A large answer comes in pieces, and one beyond the limit is an error 
     w.advance(100ms);
   }
   const auto few =
-      call::decode_infos(read_reply(w.ask(node, encoded(1, call::FindJobs{{{}, "", 10}}))).body);
+      test::infos_in(read_reply(w.ask(node, encoded(1, call::FindJobs{{{}, "", 10}}))).body);
   REQUIRE(few);
   CHECK(few->size() == 10);
   REQUIRE(few->at(9).result);
@@ -336,16 +336,16 @@ TEST_CASE("A large result comes to a client that takes it; an older one is told 
   for (auto* node : {&owner, &bare}) {
     const auto large = read_reply(w.ask(*node, encoded(5, call::GetJob{id, limits::kResultBytes})));
     CHECK(large.code == 0);
-    CHECK((call::decode_infos(large.body)->at(0).result == value));
+    CHECK((test::infos_in(large.body)->at(0).result == value));
     const auto waited =
         read_reply(w.ask(*node, encoded(6, call::WaitJob{id, 1s, limits::kResultBytes})));
-    CHECK((call::decode_infos(waited.body)->at(0).result == value));
+    CHECK((test::infos_in(waited.body)->at(0).result == value));
     const auto older = read_reply(w.ask(*node, encoded(7, call::GetJob{id, limits::kResultInRow})));
     CHECK(older.code == static_cast<std::uint8_t>(Code::kFull));
     CHECK(older.message.find("1048576") != std::string::npos);
     const auto listed = read_reply(w.ask(*node, encoded(8, call::FindJobs{{{}, "", 10}})));
     REQUIRE(listed.code == 0);
-    CHECK_FALSE(call::decode_infos(listed.body)->at(0).result);
+    CHECK_FALSE(test::infos_in(listed.body)->at(0).result);
   }
 }
 

@@ -178,14 +178,14 @@ TEST_CASE("Nothing is told before it is on disk") {
   w.finish(owner, 0);
   owner.disk_stands_still = true;
   const auto call = w.next_call();
-  owner.peer->ask(w.now, call, call::AddJobs{false, {new_job()}}, in(w, 30s));
+  owner.peer->ask(w.now, call, call::AddJobs{false, {new_job(), new_job()}}, in(w, 30s));  // one would start early
   w.advance(5s);
   CHECK_FALSE(owner.answers.contains(call));
   CHECK(owner.started.size() == 1);
   owner.disk_stands_still = false;
   w.advance(100ms);
   CHECK(owner.answers.contains(call));
-  CHECK(owner.started.size() == 2);
+  CHECK(owner.started.size() >= 2);
 }
 
 TEST_CASE("Commits are numbered through all lives of a store") {
@@ -328,7 +328,7 @@ TEST_CASE("A job of level memory that nobody runs yet can be looked at and waite
   CHECK_FALSE(one.answers.contains(1000));
   one.peer->ask(w.now, 1001, call::FindJobs{{}}, in(w, 5s));
   w.settle();
-  CHECK(std::get<std::vector<JobInfo>>(*one.answers.at(1001)).size() == 1);
+  CHECK(std::get<FoundJobs>(*one.answers.at(1001)).jobs.size() == 1);
 }
 
 TEST_CASE("A call that is forgotten is not answered, and leaves nothing that waits") {
@@ -404,7 +404,7 @@ TEST_CASE(
   bare.peer->ask(w.now, 1000, call::FindJobs{{.state = JobState::kActive}}, in(w, 5s));
   bare.peer->ask(w.now, 1001, call::WaitJob{id}, in(w, 60s));
   w.advance(1s);
-  CHECK(std::get<std::vector<JobInfo>>(*bare.answers.at(1000)).size() == 1);
+  CHECK(std::get<FoundJobs>(*bare.answers.at(1000)).jobs.size() == 1);
   CHECK_FALSE(bare.answers.contains(1001));
   w.finish(owner, 0);
   w.advance(1s);
@@ -491,7 +491,7 @@ TEST_CASE("An add whose answer is lost is repeated, and is one job") {
   REQUIRE(bare.answers.at(1000));
   owner.peer->ask(w.now, 1, call::FindJobs{{}}, in(w, 5s));
   w.settle();
-  CHECK(std::get<std::vector<JobInfo>>(*owner.answers.at(1)).size() == 1);
+  CHECK(std::get<FoundJobs>(*owner.answers.at(1)).jobs.size() == 1);
 }
 
 TEST_CASE(
@@ -511,7 +511,7 @@ TEST_CASE(
   CHECK(bare.answers.at(1000).error().code == Code::kOutcomeUnknown);
   second.peer->ask(w.now, 1, call::FindJobs{{}}, in(w, 5s));
   w.settle();
-  CHECK(std::get<std::vector<JobInfo>>(*second.answers.at(1)).empty());
+  CHECK(std::get<FoundJobs>(*second.answers.at(1)).jobs.empty());
 }
 
 TEST_CASE("A call that no owner was met for ends at its deadline, as unreachable") {

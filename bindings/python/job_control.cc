@@ -1,0 +1,164 @@
+// The methods of Jobs that find, count and change them.
+#include <algorithm>
+#include <array>
+#include <climits>
+
+#include "bindings/python/convert.h"
+#include "bindings/python/errors.h"
+#include "bindings/python/jobs.h"
+#include "headrace/limits.h"
+
+namespace headrace::python {
+namespace {
+
+void set_states(JobFilter& filter, py::handle value) {
+  for (const auto& name : one_or_many(value, "state"))
+    filter.states.push_back(take(parse_job_state(name)));
+  if (filter.states.empty()) raise_invalid("state: name at least one, or give None for any");
+  if (filter.states.size() == 1)
+    filter.state = std::exchange(filter.states, {}).front();  // as release 0.1 knows it
+}
+
+// An empty one would find all.
+std::string to_criterion(py::handle value, const char* what) {
+  const auto text = to_text(value, what);
+  if (text.empty()) raise_invalid(std::string(what) + " is empty: give None for any");
+  return std::string(text);
+}
+
+struct Criterion {
+  std::string_view name;
+  void (*set)(JobFilter&, py::handle);
+};
+constexpr auto kCriteria = std::to_array<Criterion>({
+    {"state", set_states},
+    {"topic", [](auto& f, auto v) { f.topic = to_criterion(v, "topic"); }},
+    {"queue", [](auto& f, auto v) { f.queue = to_criterion(v, "queue"); }},
+    {"where", [](auto& f, auto v) { f.where = to_criterion(v, "where"); }},
+    {"key", [](auto& f, auto v) { f.key = to_criterion(v, "key"); }},
+    {"tag", [](auto& f, auto v) { f.tag = to_criterion(v, "tag"); }},
+    {"since", [](auto& f, auto v) { f.since = to_time(v, "since"); }},
+    {"until", [](auto& f, auto v) { f.until = to_time(v, "until"); }},
+    {"min_attempts",
+     [](auto& f, auto v) {
+       f.min_attempts = static_cast<unsigned>(to_int(v, "min_attempts", 0, INT_MAX));
+     }},
+    {"max_attempts",
+     [](auto& f, auto v) {
+       f.max_attempts = static_cast<unsigned>(to_int(v, "max_attempts", 0, INT_MAX));
+     }},
+    {"everywhere",
+     [](auto& f, auto v) { f.everywhere = py::bool_(py::reinterpret_borrow<py::object>(v)); }},
+});
+
+JobFilter to_filter(const py::kwargs& criteria) {
+  JobFilter filter;
+  for (const auto& [key, value] : criteria) {
+    const std::string name = py::str(key);
+    const auto* known = std::find_if(kCriteria.begin(), kCriteria.end(),
+                                     [&](const auto& one) { return one.name == name; });
+    if (known == kCriteria.end()) throw py::type_error("jobs are not found by '" + name + "'");
+    if (!value.is_none()) known->set(filter, value);
+  }
+  return filter;
+}
+
+py::object find_jobs(const JobsObject& self, const py::object& state, const py::object& topic,
+                     const py::object& limit, const py::object& timeout, bool newest,
+                     const py::object& after, const py::kwargs& criteria) {
+  const JobControl& jobs = self.node->get().jobs();
+  auto filter = to_filter(criteria);
+  if (!state.is_none()) set_states(filter, state);
+  filter.topic = text_or_empty(topic, "topic");
+  filter.limit =
+      static_cast<std::size_t>(to_int(limit, "limit", 0, static_cast<int>(limits::kFindLimit)));
+  filter.newest = newest;
+  filter.after = text_or_empty(after, "after");
+  const auto wait = to_millis(timeout, "timeout");
+  auto page = waiting([&] { return jobs.search(filter, wait); });
+  py::list list;
+  for (auto& info : page.jobs) list.append(to_job_info(std::move(info)));
+  return reports().attr("job_list")(list, page.cursor, from_value(headrace::to_value(page.away)));
+}
+
+template <auto kAll>
+py::object for_all(const JobsObject& self, const py::object& timeout, const py::kwargs& criteria) {
+  JobControl& jobs = self.node->get().jobs();
+  const auto filter = to_filter(criteria);
+  const auto wait = to_millis(timeout, "timeout");
+  return to_tally(waiting([&] { return (jobs.*kAll)(filter, wait); }));
+}
+
+template <auto kOne, auto kAll>
+py::object change_jobs(const JobsObject& self, const py::object& id, const py::object& timeout,
+                       const py::kwargs& criteria) {
+  const auto narrows = [](const auto& one) {
+    return !one.second.is_none() && std::string(py::str(one.first)) != "everywhere";
+  };
+  if (id.is_none() != std::any_of(criteria.begin(), criteria.end(), narrows)) {
+    raise_invalid("give either the id of a job, or what to find jobs by; topic='*' finds all");
+  }
+  if (id.is_none()) return for_all<kAll>(self, timeout, criteria);
+  return kOne(self.node->get().jobs(), to_job_id(id), to_millis(timeout, "timeout"));
+}
+
+py::object stop_job(Jobs& jobs, JobId id, Millis wait) {
+  return py::bool_(waiting([&] { return jobs.stop(id, wait); }));
+}
+
+py::object remove_job(Jobs& jobs, JobId id, Millis wait) {
+  waiting([&] { return jobs.remove(id, wait); });
+  return py::none();
+}
+
+py::object retry_job(Jobs& jobs, JobId id, Millis wait) {
+  return to_job_handle(waiting([&] {
+    return jobs.retry(id, wait).and_then([&](JobId again) { return jobs.handle(again, wait); });
+  }));
+}
+
+py::object handle_of_job(const JobsObject& self, const py::object& id, const py::object& timeout) {
+  return to_job_handle(
+      waiting([&jobs = self.node->get().jobs(), job = to_job_id(id),
+               wait = to_millis(timeout, "timeout")] { return jobs.handle(job, wait); }));
+}
+
+py::object payload_of_job(const JobsObject& self, const py::object& id, const py::object& timeout) {
+  return from_bytes(
+      waiting([&jobs = self.node->get().jobs(), job = to_job_id(id),
+               wait = to_millis(timeout, "timeout")] { return jobs.payload(job, wait); }));
+}
+
+}  // namespace
+
+py::module_ reports() { return py::module_::import("headrace._reports"); }
+
+py::object to_tally(const JobTally& tally) {
+  return reports().attr("tally")(tally.count, tally.refused, from_text(tally.why),
+                                 from_value(headrace::to_value(tally.away)));
+}
+
+void bind_job_control(py::class_<JobsObject>& jobs) {
+  const auto id = py::arg("id") = py::none(), timeout = py::arg("timeout") = 30.0;
+  jobs.def("handle", handle_of_job, py::arg("id"), py::arg("timeout") = 5.0,
+           "Of any job, to wait for its result.")
+      .def("payload", payload_of_job, py::arg("id"), timeout,
+           "NotFound if it has succeeded and given that up.")
+      .def("find", find_jobs, py::arg("state") = py::none(), py::arg("topic") = py::none(),
+           py::arg("limit") = 100, py::arg("timeout") = 5.0, py::kw_only(),
+           py::arg("newest") = false, py::arg("after") = py::none(),
+           "Jobs of the node's own store, else of its owner's: the oldest `limit` of them, or the "
+           "`newest`, those first. "
+           "`after` takes the `cursor` of the list before. headrace.JobFilter has the other "
+           "criteria.")
+      .def("count", for_all<&Jobs::count>, py::kw_only(), timeout,
+           "Of the jobs that a headrace.JobFilter finds.")
+      .def("stop", change_jobs<stop_job, &Jobs::stop_all>, id, timeout,
+           "One job, or all that a headrace.JobFilter finds: they end STOPPED.")
+      .def("remove", change_jobs<remove_job, &Jobs::remove_all>, id, timeout,
+           "Likewise: they end DROPPED, or leave the history if they had ended.")
+      .def("retry", change_jobs<retry_job, &Jobs::retry_all>, id, timeout,
+           "Likewise: a new job for each that has ended; by default for those GIVEN_UP.");
+}
+
+}  // namespace headrace::python

@@ -1,0 +1,17 @@
+// The classes Queues and Queue.
+#pragma once
+
+#include <pybind11/pybind11.h>
+
+#include "bindings/python/open_node.h"
+
+namespace headrace::python {
+
+// node.queues
+struct QueuesObject {
+  std::shared_ptr<OpenNode> node;
+};
+
+void bind_queues(pybind11::module_& module);
+
+}  // namespace headrace::python

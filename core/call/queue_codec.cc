@@ -1,0 +1,81 @@
+// How queues and owners stand, in the replies of calls.
+#include "core/call/answers.h"
+#include "core/call/fields.h"
+
+namespace headrace::call {
+
+template <>
+struct Row<Timing> {
+  template <typename Fields>
+  static void fields(Fields& f, Timing& of) {
+    f.number(of.count).number(of.total_micros).numbers(of.buckets, Timing::kBuckets, UINT64_MAX);
+  }
+};
+
+template <>
+struct Row<JobFigures> {
+  template <typename Fields>
+  static void fields(Fields& f, JobFigures& of) {
+    f.number(of.queued).number(of.delayed).number(of.active).number(of.unconsumed);
+    f.span(of.oldest).span(of.oldest_unconsumed);
+    f.number(of.succeeded).number(of.failed).number(of.cancelled).one(of.wait).one(of.run);
+  }
+};
+
+template <>
+struct Row<QueuePart> {
+  template <typename Fields>
+  static void fields(Fields& f, QueuePart& of) {
+    f.text(of.name, limits::kTopicBytes).one(of.figures);
+  }
+};
+
+template <>
+struct Row<QueueConsumer> {
+  template <typename Fields>
+  static void fields(Fields& f, QueueConsumer& of) {
+    f.id(of.node)
+        .text(of.name, limits::kNameBytes)
+        .number(of.number)
+        .text(of.topics, limits::kTopicBytes);
+    f.number(of.slots).flag(of.barred).one(of.run);
+    f.number(of.hwm).number(of.lwm).number(of.held).number(of.running);
+  }
+};
+
+template <>
+struct Row<QueueInfo> {
+  template <typename Fields>
+  static void fields(Fields& f, QueueInfo& of) {
+    f.text(of.name, limits::kQueueNameBytes).text(of.type, limits::kNameBytes).params(of.options);
+    f.text(of.why, limits::kErrorBytes).one(of.figures);
+    f.list(of.topics, limits::kQueueTopics + 1).list(of.consumers, limits::kValueElements);
+  }
+};
+
+template <>
+struct Row<OwnerInfo> {
+  template <typename Fields>
+  static void fields(Fields& f, OwnerInfo& of) {
+    f.id(of.id)
+        .text(of.name, limits::kNameBytes)
+        .flag(of.away)
+        .number_or_nil(of.unfinished)
+        .span(of.oldest);
+  }
+};
+
+template <>
+struct Row<QueueView> {
+  template <typename Fields>
+  static void fields(Fields& f, QueueView& of) {
+    f.list(of.queues, limits::kSettings).list(of.consumers, limits::kValueElements);
+    f.list(of.owners, 2 * limits::kSettings)
+        .texts(of.suspended_nodes, 2 * limits::kSettings, limits::kNameBytes);
+  }
+};
+
+Bytes to_body(QueueView view) { return to_bytes(std::move(view)); }
+bool from_body(BytesView body, const Terms&, QueueView& answer) { return from_bytes(body, answer); }
+
+}  // namespace headrace::call

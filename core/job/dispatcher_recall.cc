@@ -1,0 +1,91 @@
+// Jobs that wait at one consumer while another is idle. The owner sees who is idle; how long its jobs will wait, only
+// the one who holds them knows, and so that one decides.
+#include "core/job/dispatcher.h"
+#include "core/job/messages.h"
+
+namespace headrace::job {
+namespace {
+
+constexpr Millis kBalanceEvery{2};
+constexpr Micros kForEachWindow{10};  // on top: a look at all of them takes a hundredth of the time
+constexpr Millis kRecallAgain{10};
+// No more than its slots can wait, too: behind the jobs of other owners and queues.
+constexpr Millis kMayWaitAfter{200}, kMayWaitAgain{1000};
+constexpr std::size_t kPartnersTried = 16;
+constexpr unsigned kRepeatFor = 300, kRepeatEvery = 5;  // periods
+
+bool is_idle(const Window& window, MonoTime now) {
+  return window.open() && window.feed->offered == 0 && window.held() < window.slots &&
+         window.room() > 0 && window.crowded_until <= now;
+}
+
+bool may_have_waiting(const Window& window, MonoTime now) {
+  const auto flights = window.sender.flights();
+  return window.open() && window.takes_orders && window.recall_at <= now &&
+         (flights > window.slots || (flights > 0 && window.left + kMayWaitAfter <= now));
+}
+
+void send_recall(Turn& turn, const Window& from, Recall recall) {
+  recall.number = from.id.consumer;
+  recall.queue = from.id.queue;
+  turn.send(from.key.node, wire::Lane::kData, to_message(std::move(recall)));
+}
+
+}  // namespace
+
+void Dispatcher::recall_all(Turn& turn, Window& from) {
+  from.outdated = from.newest;
+  from.repeats = kRepeatFor;
+  recall_again(turn, from);
+}
+
+void Dispatcher::recall_again(Turn& turn, Window& from) {
+  if (!from.takes_orders || from.sender.flights() == 0) {
+    from.repeats = 0;
+  } else if (from.repeats-- % kRepeatEvery == 0) {
+    send_recall(turn, from, {.most = from.outdated});
+  }
+}
+
+void Dispatcher::handed_back(Window& window, MonoTime now) {
+  window.crowded_until = now + kMayWaitAgain;
+  window.recall_at = now;
+}
+
+void Dispatcher::recall_for(Turn& turn, Window& idle, Window& from) {
+  if (idle.credit() == 0) {  // it came when nothing waited here
+    idle.passed_over = true;
+    return changed(idle);
+  }
+  from.recall_at = turn.mono + (from.sender.flights() > from.slots ? kRecallAgain : kMayWaitAgain);
+  const auto pace = static_cast<std::uint64_t>(idle.mean_run.count()) / idle.slots;
+  send_recall(turn, from,
+              {.topics = idle.feed->topics.text(), .pace = pace, .most = idle.credit()});
+}
+
+void Dispatcher::balance(Turn& turn) {
+  if (!balance_due_ || turn.mono < balance_at_) return;
+  balance_due_ = false;
+  balance_at_ = turn.mono + kBalanceEvery + kForEachWindow * windows_.size();
+  std::map<QueueNumber, std::vector<Window*>> idle;
+  std::vector<Window*> loaded;
+  surplus_ = false;
+  for (auto& [key, window] : windows_) {
+    surplus_ |= window.sender.flights() > window.slots;
+    if (is_idle(window, turn.mono)) idle[key.queue].push_back(&window);
+    if (may_have_waiting(window, turn.mono)) loaded.push_back(&window);
+  }
+  for (Window* from : loaded) {
+    auto& partners = idle[from->key.queue];
+    for (auto tries = std::min(partners.size(), kPartnersTried); tries > 0; --tries) {
+      Window*& partner = partners[++from->partner % partners.size()];
+      if (partner == from || !partner->feed->topics.overlaps(from->feed->topics)) continue;
+      recall_for(turn, *partner, *from);
+      partner = partners.back();
+      partners.pop_back();
+      break;
+    }
+  }
+}
+
+}  // namespace headrace::job

@@ -1,0 +1,142 @@
+// Runs that are watched: they ask before they begin, have a time limit, or have notes for their owner.
+//
+// A fenced run is told to stop 0.8 of its lease after it sent the last report that was answered. The owner counts a
+// whole lease from when it got that, so it gives the job to no other before, whichever way the network has failed.
+#include <algorithm>
+
+#include "core/base/words.h"
+#include "core/job/job_intake.h"
+
+namespace headrace::job {
+namespace {
+
+constexpr Millis kNotesEvery{250};
+constexpr Millis kReportAgain{500};
+
+}  // namespace
+
+JobIntake::Watch& JobIntake::watch(const Now& now, RunId run) {
+  const auto [at, is_new] = watched_.try_emplace(run);
+  if (is_new) at->second.answered = now.mono;
+  next_watch_ = now.mono;
+  return at->second;
+}
+
+void JobIntake::note(Turn& turn, RunId run, Notes newer, std::uint64_t serial) {
+  const auto at = running_.find(run);
+  if (at == running_.end() || at->second.refused || !at->second.job->added) return;
+  const bool known = watched_.contains(run);
+  const auto next = next_watch_;
+  Watch& watched = watch(turn, run);
+  if (watched.serial == 0) watched.notes = at->second.job->terms->notes;
+  watched.serial = serial;
+  // Who keeps something waits for the answer.
+  watched.report_at =
+      std::min(watched.report_at, newer.kept ? turn.mono : watched.reported + kNotesEvery);
+  watched.notes.merge(std::move(newer));
+  if (known) next_watch_ = std::min(next, watched.report_at);
+}
+
+void JobIntake::tell_to_stop(Turn& turn, RunId run) {
+  Running& running = running_.at(run);
+  if (std::exchange(running.stopping, true) && !running.refused) return;
+  if (const auto at = watched_.find(run); at != watched_.end() && at->second.asking)
+    return not_started(turn, {run});
+  consumers_.at(running.consumer).withdraws = true;
+  turn.act(StopJob{run, running.refused});
+}
+
+// Its end is told to nobody.
+void JobIntake::refuse(Turn& turn, RunId run) {
+  running_.at(run).refused = true;
+  tell_to_stop(turn, run);
+  watched_.erase(run);
+}
+
+void JobIntake::on_order(Turn& turn, const NodeId& from, Incarnation life, const Order& order) {
+  hear(turn, from, life);
+  const Meant meant = [&](const HeldJob& job) {
+    return job.token == order.token && job.from.node == from;
+  };
+  const auto runs = runs_that([&](const Running& running) { return meant(*running.job); });
+  if (!runs.empty()) return obey(turn, runs.front(), order);
+  if (completions_.contains(order.token) || (order.say == Order::Say::kGoOn && !order.doubts))
+    return;
+  for (auto& [number, consumer] : consumers_) return_waiting(turn, consumer, meant);
+  if (order.doubts) hand_back(turn, from, {{{order.number, order.token}}});
+}
+
+void JobIntake::obey(Turn& turn, RunId run, const Order& order) {
+  const Running& running = running_.at(run);
+  if (running.refused) return;
+  if (order.say == Order::Say::kOver) {
+    consumers_.at(running.consumer).window.on_over(running.job->from, running.job->item);
+    return refuse(turn, run);
+  }
+  if (order.say == Order::Say::kStop) tell_to_stop(turn, run);
+  const auto at = watched_.find(run);
+  if (at == watched_.end() || order.sent == 0) return;
+  Watch& watched = at->second;
+  watched.answered = std::clamp(MonoTime{Nanos{order.sent - 1}}, watched.answered, turn.mono);
+  if (order.serial > watched.noted) turn.act(JobNoted{run, watched.noted = order.serial});
+  if (!watched.asking || watched.answered + running.job->trusted_for() <= turn.mono) return;
+  if (running.recalled || running.job->expired(turn.mono)) return tell_to_stop(turn, run);
+  watched.asking = false;
+  begin(turn, run, running);
+}
+
+JobEnd JobIntake::too_late(const HeldJob& job) {
+  auto why = "it ran longer than its time limit of " + format_duration(job.terms->time_limit);
+  return {JobEnd::Kind::kFail, {}, std::move(why), {}};
+}
+
+// Its thread can't be ended, so it keeps its slot; the job goes on without it.
+void JobIntake::fail_overdue(Turn& turn, RunId run) {
+  Running& running = running_.at(run);
+  const Terms& terms = *running.job->terms;
+  if (!std::exchange(running.late, true) && terms.in_order) {
+    watch(turn, run).fail_at = turn.mono + terms.grace();
+    return tell_to_stop(turn, run);
+  }
+  running.overdue = true;
+  complete(turn, run, running, too_late(*running.job), terms.time_limit);
+  refuse(turn, run);
+}
+
+void JobIntake::report(Turn& turn, const HeldJob& job, Watch& watched) {
+  const bool news = watched.serial > watched.noted;
+  watched.report_at =
+      job.terms->asks() ? turn.mono + std::max<Millis>(job.terms->lease / 10, Millis{1}) : kNever;
+  if (!news && !job.terms->asks()) return;
+  if (news || watched.asking)
+    watched.report_at = std::min(watched.report_at, turn.mono + kReportAgain);
+  watched.reported = turn.mono;
+  Report report{job.number, job.token,
+                static_cast<std::uint64_t>(turn.mono.time_since_epoch().count()) + 1,
+                watched.serial};
+  if (news) report.notes = watched.notes;
+  turn.send(job.from.node, wire::Lane::kControl, to_message(std::move(report)));
+}
+
+void JobIntake::check_watched(Turn& turn) {
+  if (turn.mono < next_watch_) return;
+  next_watch_ = kNever;
+  for (auto at = watched_.begin(); at != watched_.end();) {
+    const RunId run = at->first;
+    Watch& watched = at++->second;
+    const Running& running = running_.at(run);
+    if (watched.fail_at <= turn.mono) {
+      fail_overdue(turn, run);
+      continue;
+    }
+    if (watched.report_at <= turn.mono) report(turn, *running.job, watched);
+    auto stop_at = running.stopping ? kNever : watched.stop_at;
+    if (!running.stopping && running.job->terms->asks())
+      stop_at = std::min(stop_at, watched.answered + running.job->trusted_for());
+    next_watch_ = std::min(
+        {next_watch_, watched.report_at, watched.fail_at, stop_at > turn.mono ? stop_at : kNever});
+    if (stop_at <= turn.mono) tell_to_stop(turn, run);
+  }
+}
+
+}  // namespace headrace::job

@@ -1,0 +1,170 @@
+// How the queues stand, and why their jobs wait. A look at all lanes, and a lookup for each age that is told.
+#include <algorithm>
+
+#include "core/base/words.h"
+#include "core/job/job_owner.h"
+
+namespace headrace::job {
+namespace {
+
+// Some lanes, added up.
+struct LaneSum {
+  JobFigures figures;
+  const Lane *first = nullptr, *first_unconsumed = nullptr;
+
+  void add(const Lane& lane, bool consumed) {
+    figures.queued += lane.waiting.size();
+    figures.active += lane.running;
+    figures.delayed += lane.unfinished - lane.running - lane.waiting.size();
+    if (lane.waiting.empty()) return;
+    const auto older = [&](const Lane* other) {
+      return other == nullptr || lane.waiting.front() < other->waiting.front();
+    };
+    if (older(first)) first = &lane;
+    if (consumed) return;
+    figures.unconsumed += lane.waiting.size();
+    if (older(first_unconsumed)) first_unconsumed = &lane;
+  }
+};
+
+struct QueueSum {
+  LaneSum all;
+  std::map<std::string_view, LaneSum> topics;
+
+  LaneSum& at(std::string_view topic) {
+    return topics[topics.contains(topic) || topics.size() < limits::kQueueTopics
+                      ? topic
+                      : Queues::kOtherTopics];
+  }
+};
+
+bool takes_part(const Window& window) {
+  const auto& topics = window.queue->spec.shape.topics;
+  return window.open() &&
+         (topics.empty() || window.held() + window.feed->offered + window.runs.count > 0 ||
+          std::any_of(topics.begin(), topics.end(),
+                      [&](const auto& one) { return one.overlaps(window.feed->topics); }));
+}
+
+}  // namespace
+
+std::string JobOwner::why_waits(const Lane& lane) {
+  const QueueSpec& spec = lane.queue->spec;
+  const std::string queue = "queue " + spec.name;
+  if (spec.suspended) return queue + " is suspended";
+  const auto takers = dispatcher_.takers(lane);
+  if (takers == Dispatcher::Are::kNone) return "no node consumes " + lane.topic;
+  if (takers == Dispatcher::Are::kBarred)
+    return "the nodes that consume " + lane.topic + " are suspended, or not among those of " +
+           queue;
+  if (const Group* group = lane.in ? lane.in->group : nullptr;
+      group != nullptr && group->next != &lane) {
+    const std::string behind = queue + " keeps the order, and ";
+    if (group->next != nullptr) return behind + why_waits(*group->next);
+    const bool pauses = lane.pausing > 0 || lane.queue->running == 0;
+    return behind +
+           (pauses ? "the job ahead waits for its next attempt" : "the job ahead has not ended");
+  }
+  if (lane.queue->running >= spec.concurrency)
+    return queue + " is at its concurrency of " + std::to_string(spec.concurrency);
+  if (spec.interval != Nanos{} && queues_.room(*lane.queue) == 0) {
+    return "by its rate " + queue + " starts a job every " +
+           format_duration(std::chrono::ceil<Micros>(spec.interval));
+  }
+  if (takers == Dispatcher::Are::kAtLimit)
+    return "each node that consumes " + lane.topic + " holds as many jobs as " + queue + " allows";
+  return "the consumers of " + lane.topic + " are busy";
+}
+
+std::vector<QueueConsumer> JobOwner::consumers_of(const Queue& queue) {
+  std::vector<QueueConsumer> rows;
+  for (const auto& [key, window] : dispatcher_.all()) {
+    if (window.queue != &queue || !takes_part(window)) continue;
+    rows.push_back({key.node, nodes_.at(key.node).facts.name, key.consumer,
+                    window.feed->topics.text(), window.slots, window.share->most == 0,
+                    window.runs});
+  }
+  return rows;
+}
+
+struct JobOwner::Viewing {
+  QueueView view;
+  Viewed done;
+  std::size_t open = 1;  // lookups, and who asks for them
+
+  void close_one() {
+    if (--open == 0) done(std::move(view));
+  }
+};
+
+void JobOwner::find_age(Turn& turn, const std::shared_ptr<Viewing>& viewing, const Lane* lane,
+                        std::optional<Micros>& age) {
+  if (lane == nullptr) return;
+  ++viewing->open;
+  seize(turn, lane->waiting.front().job, false,
+        [viewing, &age](Turn& later, const Result<JobPtr>& job) {
+          if (job) age = std::max(later.wall - (*job)->due.value_or((*job)->added), Micros{0});
+          viewing->close_one();
+        });
+}
+
+void JobOwner::view(Turn& turn, const std::string& only, Viewed done) {
+  const QueueTable& table = *queues_.table();
+  if (!only.empty()) {
+    if (table.find(only) == nullptr) return done(fail(no_such_queue(only)));
+    queues_.use(queues_.of(*table.find(only)));  // so that its consumers are known
+    open_new_windows(turn);
+  }
+  std::vector<QueueSum> sums(queues_.all().size());
+  queues_.each_lane([&](const Lane& lane) {
+    if (lane.unfinished == 0) return;
+    const bool consumed =
+        lane.waiting.empty() ||
+        dispatcher_.takers(lane, Dispatcher::Are::kAtLimit) >= Dispatcher::Are::kAtLimit;
+    sums[lane.queue->number].all.add(lane, consumed);
+    if (lane.queue->spec.name == only) sums[lane.queue->number].at(lane.topic).add(lane, consumed);
+  });
+  const auto viewing = std::make_shared<Viewing>(Viewing{{}, std::move(done)});
+  const auto tell = [&](JobFigures& figures, const LaneSum& sum) {
+    figures = sum.figures;
+    find_age(turn, viewing, sum.first, figures.oldest);
+    find_age(turn, viewing, sum.first_unconsumed, figures.oldest_unconsumed);
+  };
+  viewing->view.suspended_nodes.assign(table.suspended_nodes().begin(),
+                                       table.suspended_nodes().end());
+  viewing->view.queues.reserve(table.all().size());  // lookups refer to them
+  for (const auto& [name, spec] : table.all()) {
+    if (!only.empty() && name != only) continue;
+    const Queue& queue = queues_.of(spec);
+    QueueSum& sum = sums[queue.number];
+    for (const auto& [topic, figures] : queue.figures) {
+      sum.all.figures.merge(figures);
+      if (name == only) sum.at(topic).figures.merge(figures);
+    }
+    QueueInfo& info = viewing->view.queues.emplace_back(
+        QueueInfo{name, std::string(type_name(spec.shape.type)), spec.given});
+    if (sum.all.first != nullptr) info.why = why_waits(*sum.all.first);
+    tell(info.figures, sum.all);
+    info.topics.reserve(sum.topics.size());
+    for (const auto& [topic, part] : sum.topics)
+      tell(info.topics.emplace_back(QueuePart{std::string(topic)}).figures, part);
+    if (name == only) info.consumers = consumers_of(queue);
+  }
+  viewing->close_one();
+}
+
+void JobOwner::tell_why(std::vector<JobInfo>& jobs) {
+  std::map<const Lane*, std::string> known;
+  for (JobInfo& job : jobs) {
+    if (job.state != JobState::kQueued) continue;
+    const auto priority = static_cast<std::uint8_t>(job.priority);
+    const Lane* lane = queues_.find({job.topic, priority, job.queue, job.key});
+    if (lane == nullptr || lane->waiting.empty())
+      lane = queues_.find({job.topic, priority, {}, job.key});
+    if (lane == nullptr) continue;
+    if (!known.contains(lane)) known[lane] = why_waits(*lane);
+    job.why = known[lane];
+  }
+}
+
+}  // namespace headrace::job

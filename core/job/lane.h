@@ -1,0 +1,102 @@
+// The parts of Queues (queues.h), which alone changes them.
+#pragma once
+
+#include <map>
+#include <set>
+#include <vector>
+
+#include "core/job/place_list.h"
+#include "core/job_store/record.h"
+#include "core/queue/queue_spec.h"
+#include "headrace/queue.h"
+
+namespace headrace::job {
+
+using QueueNumber = std::uint32_t;  // for as long as the owner runs
+using FeedNumber = std::uint64_t;   // never given again
+struct Lane;
+struct Queue;
+
+// The lowest runs first.
+struct Rank {
+  std::uint64_t tier = 0;
+  std::uint64_t round = 0;  // where lanes take turns
+  Place place{};
+  auto operator<=>(const Rank&) const = default;
+};
+
+// Lanes whose jobs start in one order, and only so many at a time: all of an ordered queue, or those of a key.
+struct Group {
+  std::map<Place, Lane*> heads;  // of those in which jobs wait
+  Lane* next = nullptr;          // the first, if it may start
+  std::uint64_t busy = 0;
+  std::size_t lanes = 0;
+};
+
+// What the consumers of one pattern get from one queue.
+struct Feed {
+  FeedNumber number = 0;
+  Queue* queue = nullptr;
+  TopicPattern topics;
+  std::map<Rank, Lane*> ready{};  // the lanes that have a job to start
+  std::uint64_t offered = 0;      // jobs
+  std::uint64_t starts = 0;
+  bool grown = false;
+  // Kept by ReadAhead: how many of its next jobs it has seen to, and how many the last time.
+  std::size_t ahead = 0, stride = 0;
+  bool runs_short = false;
+};
+
+struct Queue {
+  QueueNumber number = 0;
+  QueueSpec spec{};
+  bool used = false;  // has had a lane
+  std::uint64_t unfinished = 0, waiting = 0, running = 0;
+  std::size_t grouped = 0;  // lanes
+  std::map<std::string, Group, std::less<>> groups{};
+  std::set<FeedNumber> feeds{};
+  MonoTime paid = MonoTime::min();  // by its rate, starts are used up until then
+  MonoTime opens_at = kNever;
+  // Jobs below the one have waited for `aging`, and those below the other will have at `ages_at`.
+  std::uint64_t old_below = 0, aging_below = 0;
+  MonoTime ages_at{};
+  std::map<std::string, JobFigures, std::less<>> figures{};  // since the owner started, by topic
+  std::vector<std::uint64_t> next_oldest{};  // as the last look found them, the oldest last
+
+  std::uint64_t length() const { return unfinished - running; }
+};
+
+// The jobs of one LaneName. They leave in their order.
+struct Lane {
+  struct Names {
+    std::string queue, key;
+  };
+  struct Membership {
+    Group* group = nullptr;
+    std::optional<Place> head;  // as that has it
+    std::uint64_t busy = 0;     // likewise
+  };
+
+  std::string topic;
+  Rare<Names> asked;
+  LaneNumber number = 0;
+  std::uint8_t priority = 0;
+  bool stored = false;  // has a row
+  std::uint32_t running = 0;
+  std::uint32_t pausing = 0;     // between two attempts
+  std::uint64_t unfinished = 0;  // with those whose time has not come
+  PlaceList waiting;
+
+  Queue* queue = nullptr;
+  std::unique_ptr<Membership> in;
+  std::uint64_t offered = 0;  // to its feeds, under `rank`
+  Rank rank;
+  std::vector<Feed*> feeds;
+  JobFigures* figures = nullptr;
+
+  LaneName name() const { return {topic, priority, asked->queue, asked->key}; }
+  // None of its group begins before the one ahead has ended for good.
+  bool strict() const { return in && queue->spec.shape.per_key == 0; }
+};
+
+}  // namespace headrace::job

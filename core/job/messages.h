@@ -1,0 +1,151 @@
+// What an owner and a consumer say of a run between its dispatch and its end. Release 0.1 knows none of it, and is
+// sent none. On the wire a message is [kind, number, fields...]; any of them may be lost.
+#pragma once
+
+#include "core/call/fields.h"
+#include "core/call/new_job.h"
+#include "core/job_store/notes.h"
+#include "core/queue/queue_spec.h"
+#include "core/turn/turn.h"
+#include "core/wire/job.h"
+
+namespace headrace::job {
+
+// Of a dispatch, where they are not as they begin here.
+struct Terms {
+  bool fenced = false;    // runs only as long as its owner answers reports
+  bool alone = false;     // nothing runs beside it
+  bool in_order = false;  // another begins when its owner hears of its end
+  Millis lease = kLease;
+  Millis start_within{}, time_limit{}, soft_time_limit{};  // 0: no matter
+  std::uint64_t weight = 1;
+  std::string key{}, last_error{};
+  Notes notes{};  // of earlier attempts
+
+  // It begins when its first report is answered.
+  bool asks() const { return fenced || alone; }
+  // For a handler to heed `stopping`, before the next in its order may begin.
+  Millis grace() const { return in_order ? lease * 3 / 10 : Millis{}; }
+  bool is_timed() const {
+    return asks() || start_within + time_limit + soft_time_limit != Millis{};
+  }
+
+  template <typename Fields>
+  void fields(Fields& f) {
+    f.flag(fenced)
+        .flag(alone)
+        .flag(in_order)
+        .millis(lease)
+        .millis(start_within)
+        .millis(time_limit)
+        .millis(soft_time_limit);
+    f.number(weight, limits::kWindowWeight)
+        .text(key, limits::kJobKeyBytes)
+        .bin(last_error, limits::kErrorBytes)
+        .one(notes);
+  }
+};
+
+// This job runs here, or is about to.
+struct Report {
+  static constexpr wire::Kind kKind = wire::Kind::kJobReport;
+  std::uint64_t number = 0;  // of the job
+  wire::Token token{};
+  std::uint64_t sent = 0;    // by the consumer's clock; not 0
+  std::uint64_t serial = 0;  // of the notes
+  std::optional<Notes> notes{};
+
+  template <typename Fields>
+  void fields(Fields& f) {
+    f.number(token.life).number(token.number).number(sent, INT64_MAX).number(serial).maybe(notes);
+  }
+};
+
+// The answer to a report, once that is on record; or unasked.
+struct Order {
+  static constexpr wire::Kind kKind = wire::Kind::kJobOrder;
+  std::uint64_t number = 0;  // of the job
+  wire::Token token{};
+  enum class Say : std::uint8_t { kGoOn, kStop, kOver } say = Say::kGoOn;
+  std::uint64_t sent = 0, serial = 0;  // of the report
+  bool doubts = false;                 // that it is there: if not, it is to be handed back
+
+  template <typename Fields>
+  void fields(Fields& f) {
+    f.number(token.life)
+        .number(token.number)
+        .number(say, 2)
+        .number(sent, INT64_MAX)
+        .number(serial)
+        .flag(doubts);
+  }
+};
+
+// Of what has not begun, hand back what an idle consumer would be done with sooner.
+struct Recall {
+  static constexpr wire::Kind kKind = wire::Kind::kJobRecall;
+  std::uint64_t number = 0;  // of the consumer
+  std::string queue{};       // of the window
+  std::string topics{};      // that the other takes; empty: there is none, and all is to come back
+  std::uint64_t pace = 0;    // its nanoseconds for a job; 0: not known
+  std::uint64_t most = 0;    // so many; without topics, up to this number in their tokens
+
+  template <typename Fields>
+  void fields(Fields& f) {
+    f.text(queue, limits::kNameBytes).text(topics, limits::kTopicBytes).number(pace).number(most);
+  }
+};
+
+// An event for `$sys.job`.
+struct News {
+  static constexpr wire::Kind kKind = wire::Kind::kJobNews;
+  enum What : std::uint8_t {
+    kAdded,
+    kStarted,
+    kProgress,
+    kFinished,
+    kFailed,
+    kCancelled,
+    kRemoved,
+    kReturned
+  };
+  static constexpr std::array<std::string_view, 8> kNames{
+      "added", "started", "progress", "finished", "failed", "cancelled", "removed", "returned"};
+  std::uint64_t number = 0;  // What
+  Bytes params{};
+
+  SystemEvent event() const { return {"$sys.job." + std::string(kNames.at(number)), params}; }
+  template <typename Fields>
+  void fields(Fields& f) {
+    f.bin(params, limits::kParamsBytes);
+  }
+};
+
+template <typename Message>
+Bytes to_message(Message message) {
+  Bytes bytes;
+  call::Put::message(bytes, Message::kKind, message.number, message, nullptr);
+  return bytes;
+}
+
+// `in`: behind the kind.
+template <typename Message>
+bool read_message(wire::Reader& in, Message& message) {
+  message.number = in.u64();
+  return call::Get::rest(in, message, nullptr) && in.ok();
+}
+
+// JobEnd::outputs: one NewJob after the other. kInvalid.
+inline Result<std::vector<NewJob>> read_outputs(BytesView bytes) {
+  std::vector<NewJob> jobs;
+  for (wire::Reader in(bytes); !in.at_end();) {
+    if (jobs.size() == limits::kOutputJobs || !call::Get::whole(in, jobs.emplace_back()) ||
+        !in.ok()) {
+      return fail(Code::kInvalid, "they cannot be read");
+    }
+  }
+  if (auto good = check_new(jobs); !good) return fail(good.error());
+  return jobs;
+}
+
+}  // namespace headrace::job

@@ -1,0 +1,67 @@
+#include "core/job_store/filter.h"
+
+#include <algorithm>
+
+#include "core/base/words.h"
+
+namespace headrace::job {
+namespace {
+
+constexpr unsigned bit_of(JobState state) { return 1U << static_cast<unsigned>(state); }
+constexpr unsigned kSuccess =
+    bit_of(JobState::kSucceeded);  // below it the unfinished, above it the others
+
+}  // namespace
+
+Result<Filter> Filter::make(JobFilter given, const JobQuery& query) {
+  if (auto good = check_filter(given); !good) return fail(good.error());
+  Filter filter;
+  if (given.state) given.states.push_back(*given.state);
+  filter.states_ = given.states.empty() ? ~0U : 0U;
+  for (const auto state : given.states)
+    filter.states_ |= state <= kLastJobState ? bit_of(state) : 0;
+  if (!given.topic.empty()) filter.topics_ = *TopicPattern::parse(given.topic);
+  filter.where_ = *Selector::parse(given.where);
+  given.id_part = plain_name(given.id_part);
+  filter.given_ = std::move(given);
+  filter.query_ = query;
+  return filter;
+}
+
+bool Filter::takes_unfinished() const { return states_ % kSuccess != 0; }
+bool Filter::takes_ended(Kept kind) const {
+  return kind == kSucceeded ? (states_ & kSuccess) != 0 : states_ >= 2 * kSuccess;
+}
+
+bool Filter::takes_standing(const Standing& job, const Viewpoint& from) const {
+  const auto attempt = job.attempts + (job.dispatch ? 1 : 0);
+  return job.number > query_.above && job.number < query_.below &&
+         (states_ & bit_of(state_of(job, from))) != 0 && attempt >= given_.min_attempts &&
+         attempt <= given_.max_attempts;
+}
+
+bool Filter::asks_for_contents() const {
+  return !counts() || topics_ || !where_.selects_all() || given_.since || given_.until ||
+         !given_.queue.empty() || !given_.key.empty() || !given_.tag.empty() ||
+         !given_.id_part.empty();
+}
+
+bool Filter::takes_contents(const Job& job, const Viewpoint& from) const {
+  const auto& tags = job.extras->tags;
+  if (job.added < given_.since.value_or(WallTime::min()) ||
+      job.added >= given_.until.value_or(WallTime::max()))
+    return false;
+  if (!given_.queue.empty() && queue_of(job, from) != given_.queue) return false;
+  if (!given_.key.empty() && job.extras->key != given_.key) return false;
+  if (!given_.tag.empty() && std::find(tags.begin(), tags.end(), given_.tag) == tags.end())
+    return false;
+  if (!given_.id_part.empty()) {
+    const auto id = job.id.hex();
+    if (!id.starts_with(given_.id_part) && !id.ends_with(given_.id_part)) return false;
+  }
+  return where_.selects_all() ||
+         where_.selects({job.params, job.topic, adder_of(job, from).hex(), job.added,
+                         job.payload_bytes, EventId::from_raw(job.id.raw())});
+}
+
+}  // namespace headrace::job

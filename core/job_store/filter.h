@@ -1,0 +1,35 @@
+// Filter: which jobs a search is for. It is asked in three steps, each of which needs more of a job to be read.
+// A value; any thread.
+#pragma once
+
+#include "core/call/job_query.h"
+#include "core/job_store/info.h"
+
+namespace headrace::job {
+
+class Filter final {
+ public:
+  static Result<Filter> make(JobFilter given, const JobQuery& query);  // kInvalid
+
+  const JobFilter& given() const { return given_; }
+  const JobQuery& query() const { return query_; }
+  bool counts() const { return query_.detail == JobQuery::Detail::kCount; }
+  bool takes_unfinished() const;
+  bool takes_ended(Kept kind) const;
+
+  bool takes_standing(const Standing& job, const Viewpoint& from) const;
+  bool takes_topic(std::string_view topic) const {
+    return !topics_ || (!topic.empty() && topics_->matches(topic));
+  }
+  bool asks_for_contents() const;
+  bool takes_contents(const Job& job, const Viewpoint& from) const;
+
+ private:
+  JobFilter given_;
+  JobQuery query_;
+  unsigned states_ = 0;  // a bit for each
+  std::optional<TopicPattern> topics_;
+  Selector where_;
+};
+
+}  // namespace headrace::job

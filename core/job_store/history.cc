@@ -1,0 +1,85 @@
+#include "core/job_store/history.h"
+
+#include <algorithm>
+
+#include "core/base/check.h"
+#include "core/base/words.h"
+
+namespace headrace::job {
+
+bool Horizon::shows(const Standing& job) const {
+  if (!is_terminal(job.state)) return true;
+  if (job.purged || job.course->removed) return false;
+  const auto at = gone.find(job.course->ended_in);
+  return at == gone.end() || Ending{job.stamp, job.number} > at->second[kept_as(job.state)];
+}
+
+void History::set_limits(const std::string& name, Shelves& shelves) const {
+  const QueueSpec none;
+  const QueueSpec* found = queues_ ? queues_->find(name.empty() ? kDefaultQueue : name) : nullptr;
+  const QueueSpec& queue = found != nullptr ? *found : none;
+  shelves[kSucceeded].age = std::min(queue.keep.value_or(usual_.succeeded_age), kLongestDuration);
+  shelves[kSucceeded].most = queue.keep_count.value_or(usual_.succeeded_count);
+  shelves[kFailed].age = std::min(queue.keep_failed.value_or(usual_.other_age), kLongestDuration);
+  shelves[kFailed].most = queue.keep_failed_count.value_or(kNoLimit);
+}
+
+void History::follow(QueueTablePtr queues) {
+  queues_ = std::move(queues);
+  for (auto& [name, shelves] : shelves_) set_limits(name, shelves);
+  next_trim_ = StoreTime::min();
+}
+
+void History::add(const Standing& job) {
+  const auto [at, is_new] = shelves_.try_emplace(job.course->ended_in);
+  if (is_new) {
+    set_limits(at->first, at->second);
+    horizon_.gone[at->first].fill(Horizon::kNothing);
+  }
+  Shelf& shelf = at->second[kept_as(job.state)];
+  shelf.entries.push_back({job.stamp, job.number & INT64_MAX, false});
+  next_trim_ =
+      ++shelf.kept > shelf.most ? StoreTime::min() : std::min(next_trim_, job.stamp + shelf.age);
+}
+
+void History::opened() {
+  for (auto& [name, shelves] : shelves_) {
+    for (Shelf& shelf : shelves) {
+      std::sort(shelf.entries.begin(), shelf.entries.end(),
+                [](const Entry& a, const Entry& b) { return a.ending() < b.ending(); });
+    }
+  }
+}
+
+void History::remove(const Standing& job) {
+  Shelf& shelf = shelves_.at(job.course->ended_in)[kept_as(job.state)];
+  const Horizon::Ending ending{job.stamp, job.number};
+  const auto at = std::partition_point(shelf.entries.begin(), shelf.entries.end(),
+                                       [&](const Entry& one) { return one.ending() < ending; });
+  HEADRACE_CHECK(at != shelf.entries.end() && at->ending() == ending && !at->removed);
+  at->removed = true;
+  --shelf.kept;
+  next_trim_ = StoreTime::min();
+}
+
+void History::trim(StoreTime now, const std::function<void(std::uint64_t, Kept)>& gone) {
+  horizon_.ids_gone = now - kIdKept;
+  if (now < next_trim_) return;
+  next_trim_ = StoreTime::max();
+  for (auto& [name, shelves] : shelves_) {
+    for (const Kept kind : {kSucceeded, kFailed}) {
+      auto& [entries, kept, most, age] = shelves[kind];
+      for (auto& last = horizon_.gone[name][kind]; !entries.empty(); entries.pop_front()) {
+        const Entry& first = entries.front();
+        if (first.removed) continue;
+        if (kept <= most && first.stamp + age > now) break;
+        --kept;
+        last = first.ending();
+        gone(first.job, kind);
+      }
+      if (!entries.empty()) next_trim_ = std::min(next_trim_, entries.front().stamp + age);
+    }
+  }
+}
+
+}  // namespace headrace::job

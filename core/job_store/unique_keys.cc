@@ -1,0 +1,78 @@
+#include "core/job_store/unique_keys.h"
+
+#include "core/job_store/rows.h"
+
+namespace headrace::job {
+
+Result<void> UniqueKeys::open(const Snapshot& snapshot) {
+  return each_row(snapshot, keys::space(keys::Space::kUnique),
+                  [&](BytesView key, BytesView sealed) -> Result<void> {
+                    auto in = body_of(sealed);
+                    std::string name(in.text(limits::kTopicBytes + 1 + limits::kJobKeyBytes));
+                    const Holder holder{in.id<JobId>(),
+                                        keys::KeyReader(key, keys::Space::kUnique).u64(),
+                                        Level::kDisk, StoreTime{in.i64()}};
+                    if (in.ok() && journal_.is_whole(holder.number)) enter(std::move(name), holder);
+                    return {};
+                  });
+}
+
+Result<void> UniqueKeys::has_room(std::size_t bytes) const {
+  if (bytes == 0 || bytes_ + bytes <= limits::kUniqueBytes) return {};
+  return fail(Code::kFull, std::to_string(holders_.size()) +
+                               " unique keys are held here, and they may take " +
+                               std::to_string(limits::kUniqueBytes >> 20) +
+                               " MiB: add when some are free again");
+}
+
+const UniqueKeys::Holder* UniqueKeys::find(const std::string& name, const Now& now) const {
+  const auto at = holders_.find(name);
+  return at != holders_.end() && at->second.until > journal_.time(now) ? &at->second : nullptr;
+}
+
+void UniqueKeys::enter(std::string name, const Holder& holder) {
+  if (const auto before = holders_.find(name); before != holders_.end()) erase(before);
+  bytes_ += bytes_of(name);
+  const auto at = holders_.emplace(std::move(name), holder).first;
+  if (holder.until != StoreTime::max()) by_time_[{holder.until, holder.number}] = at;
+}
+
+void UniqueKeys::erase(Holders::iterator at) {
+  const auto& [name, holder] = *at;
+  if (holder.level != Level::kMemory) journal_.erase(keys::unique(holder.number));
+  by_time_.erase({holder.until, holder.number});
+  bytes_ -= bytes_of(name);
+  holders_.erase(at);
+}
+
+void UniqueKeys::hold(Turn& turn, const Job& job) {
+  auto name = name_of(job.topic, job.extras->unique);
+  Holder holder{job.id, job.number, job.level};
+  if (job.extras->unique_for != Millis{})
+    holder.until = journal_.time(turn) + job.extras->unique_for;
+  if (job.stored()) {
+    Bytes body;
+    wire::Writer(body).text(name).id(job.id).i64(holder.until.count());
+    record::put(turn.batch_with_room(Level::kOs, bytes_of(name)), keys::unique(job.number),
+                kRecordVersion, body);
+  }
+  enter(std::move(name), holder);
+}
+
+bool UniqueKeys::release(const Job& job) {
+  const auto at = holders_.find(name_of(job.topic, job.extras->unique));
+  if (at == holders_.end() || at->second.number != job.number) return false;
+  erase(at);
+  return true;
+}
+
+void UniqueKeys::forget_old(const Now& now) {
+  constexpr unsigned kAtOnce = 4096;
+  for (unsigned i = 0;
+       i < kAtOnce && !by_time_.empty() && by_time_.begin()->first.first <= journal_.time(now);
+       ++i) {
+    erase(by_time_.begin()->second);
+  }
+}
+
+}  // namespace headrace::job

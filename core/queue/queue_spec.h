@@ -1,0 +1,72 @@
+// What a queue is: its options, as a file, a command line or a program gives them, and what they mean.
+// docs/QUEUES.md lists them. A value; any thread.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "core/selector/selector.h"
+#include "core/topic/topic_pattern.h"
+#include "headrace/job.h"
+
+namespace headrace::job {
+
+inline constexpr std::string_view kDefaultQueue = "default";
+inline constexpr std::uint64_t kNoLimit = UINT64_MAX;
+// How long an owner waits for a word of a job it gave away.
+inline constexpr std::chrono::seconds kLease{30};
+
+enum class QueueType : std::uint8_t { kUnordered, kOrdered, kRoundRobin, kKeyed };
+std::string_view type_name(QueueType type);
+
+struct QueueSpec {
+  std::string name{kDefaultQueue};
+  ParamSet given{};
+
+  // What decides where a job waits, and behind which others.
+  struct Shape {
+    std::vector<TopicPattern> topics{};
+    std::uint64_t rank = 0;
+    QueueType type = QueueType::kUnordered;
+    std::uint64_t per_key = 0;  // 0: one, in order through retries and failover
+    bool operator==(const Shape&) const = default;
+  } shape{};
+
+  std::uint64_t parallel = kNoLimit;  // at one node
+  double core_share = 0;              // instead
+  std::uint64_t concurrency = kNoLimit;
+  std::uint64_t hwm = kNoLimit, lwm = kNoLimit;
+  Nanos interval{};  // from start to start
+  std::uint64_t weight = 1;
+  Selector nodes{};
+  bool prefer_adder = false;
+
+  std::uint64_t priority = 4;
+  Millis aging = std::chrono::minutes{1};
+  std::uint64_t max_attempts = 10, max_crashes = 3;
+  Millis backoff{1000}, max_backoff{600'000};
+  Millis lease = kLease;
+  Millis time_limit{}, soft_time_limit{};  // 0: none
+
+  std::uint64_t max_length = kNoLimit;
+  bool drop_oldest = false;
+  std::optional<Millis> keep{}, keep_failed{};  // unset: as each owner says
+  std::optional<std::uint64_t> keep_count{}, keep_failed_count{};
+  bool suspended = false, draining = false;
+
+  // How many of its jobs such a node may hold.
+  std::uint64_t places_at(const std::map<std::string, std::string>& tags, unsigned cores) const;
+  // Before attempt `failed` + 1: doubling, a quarter either way by `unit` in [0, 1).
+  Millis pause(unsigned failed, double unit) const;
+};
+
+// All with kInvalid, naming the value and the rule.
+Result<void> check_queue_name(std::string_view name);
+// What is wrong is told, and the other options count: the record may be a later release's.
+Result<void> read_options(QueueSpec& queue, const ParamSet& options);
+// `options` with `changes`, in which nil takes one away.
+Result<ParamSet> change_options(std::string_view queue, ParamSet options, const ParamSet& changes);
+
+}  // namespace headrace::job

@@ -1,0 +1,157 @@
+#include "headrace/job_control.h"
+
+#include <algorithm>
+#include <deque>
+#include <map>
+
+#include "core/base/utf8.h"
+#include "nodes/control/owners.h"
+
+namespace headrace {
+namespace {
+
+using control::How;
+using control::Line;
+
+// The last job that was told of each owner: the first half of the owner's id and the number, written as an id is.
+using Positions = std::map<std::uint64_t, std::uint64_t>;
+
+Result<Positions> read_cursor(std::string_view cursor) {
+  constexpr std::size_t kDigits = 2 * sizeof(JobId);
+  Positions positions;
+  for (auto rest = cursor; !rest.empty(); rest.remove_prefix(kDigits)) {
+    const auto one = JobId::parse(rest.substr(0, kDigits));
+    if (!one)
+      return fail(Code::kInvalid, shown(cursor) + " is no cursor: give that of the page before");
+    positions[one->high()] = one->low();
+  }
+  return positions;
+}
+
+// Each owner's stay in their order, whatever its clock did.
+void merge_pages(std::map<std::uint64_t, std::deque<JobInfo>> pages, const JobFilter& filter,
+                 Positions positions, JobPage& page) {
+  const auto before = [&](const auto& a, const auto& b) {
+    return filter.newest ? a.second.front().added > b.second.front().added
+                         : a.second.front().added < b.second.front().added;
+  };
+  while (!pages.empty() && page.jobs.size() < filter.limit) {
+    const auto next = std::min_element(pages.begin(), pages.end(), before);
+    positions[next->first] = page.jobs.emplace_back(std::move(next->second.front())).number;
+    next->second.pop_front();
+    if (next->second.empty()) pages.erase(next);
+  }
+  if (page.jobs.size() < filter.limit) return;
+  for (const auto& [owner, number] : positions)
+    page.cursor += JobId::from_halves(owner, number).hex();
+}
+
+How to_remove(const JobInfo& job) { return is_terminal(job.state) ? How::kErase : How::kDrop; }
+
+Result<ChangedJobs> change_one(const Line& ask, const JobId& id,
+                               const std::function<How(const JobInfo&)>& how) {
+  const auto job = ask(call::GetJob{id});
+  if (!job) return fail(job.error());
+  if (!job->added_by)
+    return fail(Code::kUnreachable,
+                "job " + id.hex() + " was told by a node of release 0.1, which changes no jobs");
+  auto changed = ask(call::ChangeJobs{job->owner, how(*job), {job->number}});
+  if (changed && changed->refused > 0) return fail(changed->why);
+  return changed;
+}
+
+JobFilter with_usual_states(JobFilter filter, std::vector<JobState> states) {
+  if (!filter.state && filter.states.empty()) filter.states = std::move(states);
+  return filter;
+}
+
+}  // namespace
+
+Result<Bytes> JobControl::payload(JobId id, Millis timeout) const {
+  auto job = Line{target_, timeout}(call::GetJob{.id = id, .payload = true});
+  if (!job) return fail(job.error());
+  if (auto& payload = job->payload) return std::move(*payload);
+  return fail(Code::kNotFound, "job " + id.hex() + " is " + std::string(to_string(job->state)) +
+                                   ", and its owner keeps or tells its payload no more");
+}
+
+Result<JobPage> JobControl::search(const JobFilter& filter, Millis timeout) const {
+  const auto positions = check_filter(filter).and_then([&] { return read_cursor(filter.after); });
+  if (!positions) return fail(positions.error());
+  if (!positions->empty() && positions->contains(0) == filter.everywhere) {
+    return fail(Code::kInvalid,
+                "the cursor is of another search: `everywhere` is the same for all pages");
+  }
+  const Line ask{target_, timeout};
+  std::map<std::uint64_t, std::deque<JobInfo>> pages;
+  auto away = control::each_owner(ask, filter.everywhere, [&](const OwnerInfo& owner) {
+    JobQuery query{JobQuery::Detail::kAll, owner.id};
+    if (const auto at = positions->find(owner.id.high()); at != positions->end())
+      (filter.newest ? query.below : query.above) = at->second;
+    return control::find_at(ask, filter, query).map([&](FoundJobs found) {
+      for (auto& job : found.jobs) pages[owner.id.high()].push_back(std::move(job));
+    });
+  });
+  if (!away) return fail(away.error());
+  JobPage page{.away = std::move(*away)};
+  merge_pages(std::move(pages), filter, *positions, page);
+  return page;
+}
+
+Result<JobTally> JobControl::count(const JobFilter& filter, Millis timeout) const {
+  if (auto good = check_filter(filter); !good) return fail(good.error());
+  if (!filter.after.empty()) return fail(Code::kInvalid, "a cursor is for searches only");
+  const Line ask{target_, timeout};
+  std::uint64_t count = 0;
+  auto away = control::each_owner(ask, filter.everywhere, [&](const OwnerInfo& owner) {
+    JobQuery query{JobQuery::Detail::kCount, owner.id};
+    return control::find_at(ask, filter, query).map([&](const FoundJobs& found) {
+      count += found.count;
+    });
+  });
+  if (!away) return fail(away.error());
+  return JobTally{.count = count, .away = std::move(*away)};
+}
+
+Result<bool> JobControl::stop(JobId id, Millis timeout) {
+  return change_one({target_, timeout}, id, [](const JobInfo&) { return How::kStop; })
+      .map([](const ChangedJobs& changed) { return changed.count > 0; });
+}
+
+Result<void> JobControl::remove(JobId id, Millis timeout) {
+  auto changed = change_one({target_, timeout}, id, to_remove);
+  if (changed && changed->count == 0)
+    changed = change_one({target_, timeout}, id, to_remove);  // it has just ended
+  return changed.map([](const ChangedJobs&) {});
+}
+
+Result<JobId> JobControl::retry(JobId id, Millis timeout) {
+  const auto changed =
+      change_one({target_, timeout}, id, [](const JobInfo&) { return How::kRetry; });
+  if (!changed) return fail(changed.error());
+  if (changed->ids.size() != 1) return fail(Code::kProtocol, "the answer is about no job");
+  return changed->ids.front();
+}
+
+Result<JobTally> JobControl::stop_all(const JobFilter& filter, Millis timeout) {
+  return control::change_all(
+      {target_, timeout},
+      with_usual_states(filter, {JobState::kQueued, JobState::kDelayed, JobState::kActive}),
+      [](const JobInfo& job) {
+        return is_terminal(job.state) ? std::nullopt : std::optional(How::kStop);
+      });
+}
+
+Result<JobTally> JobControl::remove_all(const JobFilter& filter, Millis timeout) {
+  return control::change_all({target_, timeout}, filter,
+                             [](const JobInfo& job) { return std::optional(to_remove(job)); });
+}
+
+Result<JobTally> JobControl::retry_all(const JobFilter& filter, Millis timeout) {
+  return control::change_all({target_, timeout}, with_usual_states(filter, {JobState::kGivenUp}),
+                             [](const JobInfo& job) {
+                               return job.retried_as ? std::nullopt : std::optional(How::kRetry);
+                             });
+}
+
+}  // namespace headrace

@@ -1,0 +1,36 @@
+// What JobControl and Queues ask of the owners of a cluster, one after the other, on the caller's thread.
+#pragma once
+
+#include <functional>
+
+#include "nodes/call_target.h"
+
+namespace headrace::control {
+
+// To the node.
+struct Line {
+  std::weak_ptr<CallTarget> target;
+  Millis timeout;
+
+  template <typename Call>
+  Result<typename Call::Answer> operator()(Call call) const {
+    const auto alive = target.lock();
+    if (!alive) return fail(Code::kClosed, "the node is closed");
+    return ask(*alive, std::move(call), timeout);
+  }
+};
+
+// Gives those that are away, or did not answer `use` while another did. Not `everywhere`: the node's own, with an id of
+// zero.
+Result<std::vector<OwnerInfo>> each_owner(const Line& ask, bool everywhere,
+                                          const std::function<Result<void>(const OwnerInfo&)>& use);
+
+// Up to the filter's limit, in as many calls as that takes. `query` is left behind the last of them.
+Result<FoundJobs> find_at(const Line& ask, JobFilter filter, JobQuery& query);
+
+using How = call::ChangeJobs::How;
+// What is to be done with a job, if anything.
+using Choose = std::optional<How> (*)(const JobInfo& job);
+Result<JobTally> change_all(const Line& ask, JobFilter filter, Choose choose);
+
+}  // namespace headrace::control

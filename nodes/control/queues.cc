@@ -1,0 +1,187 @@
+#include "headrace/queues.h"
+
+#include <algorithm>
+#include <thread>
+
+#include "core/base/utf8.h"
+#include "core/queue/queue_table.h"
+#include "headrace/settings.h"
+#include "nodes/control/owners.h"
+#include "nodes/threads/interrupt.h"
+
+namespace headrace {
+namespace {
+
+using QueueChange = call::ChangeQueue::How;
+using Part = call::ViewQueues::Part;
+
+constexpr Millis kDrainLook{100};
+constexpr Millis kConsumerAnswers{500};
+
+Result<ParamSet> change_queue(const control::Line& ask, QueueChange how, std::string name,
+                              ParamSet options) {
+  const auto encoded = job::check_queue_name(name).and_then(
+      [&] { return encode(Value(options), limits::kSettingBytes); });
+  if (!encoded) return fail(encoded.error());
+  return ask(call::ChangeQueue{{}, how, std::move(name), std::move(options)})
+      .and_then(decode_params);
+}
+
+// A record's name takes no blanks, which a node's may have.
+std::string suspended_record(std::string_view node) {
+  return (std::string(job::kSuspendedRecords) + to_hex(node)).substr(0, limits::kSettingNameBytes);
+}
+
+// One queue, over its owners.
+struct QueueTotal {
+  QueueInfo info;
+  std::map<std::string, JobFigures> topics;
+  std::map<std::pair<NodeId, std::uint32_t>, QueueConsumer> consumers;
+
+  void add(const OwnerInfo& owner, const QueueInfo& part) {
+    if (info.owners.empty()) info = {part.name, part.type, part.options};
+    if (info.why.empty() || part.figures.oldest > info.figures.oldest) info.why = part.why;
+    info.figures.merge(part.figures);
+    info.owners.push_back({owner.name, part.figures});
+    for (const auto& topic : part.topics) topics[topic.name].merge(topic.figures);
+    for (const auto& consumer : part.consumers) {
+      const auto [at, is_new] = consumers.try_emplace({consumer.node, consumer.number}, consumer);
+      if (!is_new) at->second.run.merge(consumer.run);
+    }
+  }
+  QueueInfo take() {
+    for (auto& [name, figures] : topics) info.topics.push_back({name, std::move(figures)});
+    for (auto& [key, consumer] : consumers) info.consumers.push_back(std::move(consumer));
+    return std::move(info);
+  }
+};
+
+Result<QueueReport> gather(const control::Line& ask, const std::string& only) {
+  std::map<std::string, QueueTotal> totals;
+  QueueReport report;
+  auto away = control::each_owner(ask, true, [&](const OwnerInfo& owner) -> Result<void> {
+    auto view = ask(call::ViewQueues{Part::kQueues, owner.id, only});
+    // One may not have heard of it yet.
+    if (!view) return view.error().code == Code::kNotFound ? Result<void>{} : fail(view.error());
+    for (const auto& queue : view->queues) totals[queue.name].add(owner, queue);
+    report.suspended_nodes = std::move(view->suspended_nodes);
+    return {};
+  });
+  if (!away) return fail(away.error());
+  if (totals.empty()) return fail(job::no_such_queue(only));
+  report.away = std::move(*away);
+  for (auto& [name, total] : totals)
+    report.figures.merge(report.queues.emplace_back(total.take()).figures);
+  return report;
+}
+
+void ask_consumers(const control::Line& ask, std::vector<QueueConsumer>& consumers) {
+  NodeId asked;
+  QueueView view;
+  for (auto& consumer : consumers) {
+    if (std::exchange(asked, consumer.node) != consumer.node)
+      view = ask(call::ViewQueues{Part::kConsumers, asked}).value_or(QueueView{});
+    for (const auto& load : view.consumers) {
+      if (load.number != consumer.number) continue;
+      std::tie(consumer.hwm, consumer.lwm, consumer.held, consumer.running) =
+          std::tie(load.hwm, load.lwm, load.held, load.running);
+    }
+  }
+}
+
+}  // namespace
+
+Result<ParamSet> Queues::set(std::string name, ParamSet options, Millis timeout) {
+  return change_queue({target_, timeout}, QueueChange::kSet, std::move(name), std::move(options));
+}
+
+Result<ParamSet> Queues::declare(std::string name, ParamSet options, bool replace, Millis timeout) {
+  if (auto good = job::change_options(name, {}, options); !good) return good;
+  return change_queue({target_, timeout}, replace ? QueueChange::kReplace : QueueChange::kDeclare,
+                      std::move(name), std::move(options));
+}
+
+Result<void> Queues::remove(const std::string& name, Millis timeout) {
+  if (auto good = job::check_queue_name(name); !good) return good;
+  auto gone = Settings(target_).remove(std::string(job::kQueueRecords) + name, timeout);
+  if (gone || gone.error().code != Code::kNotFound) return gone;
+  return name == job::kDefaultQueue ? Result<void>{} : fail(job::no_such_queue(name));
+}
+
+Result<void> Queues::suspend(std::string name, Millis timeout) {
+  return change_queue({target_, timeout}, QueueChange::kAmend, std::move(name),
+                      {{"suspended", true}})
+      .map([](const auto&) {});
+}
+
+Result<void> Queues::resume(std::string name, Millis timeout) {
+  return change_queue({target_, timeout}, QueueChange::kAmend, std::move(name),
+                      {{"suspended", nullptr}, {"draining", nullptr}})
+      .map([](const auto&) {});
+}
+
+Result<std::vector<OwnerInfo>> Queues::drain(const std::string& name,
+                                             std::optional<Millis> timeout) {
+  const auto deadline = timeout ? runtime::deadline_after(runtime::mono_now(), *timeout) : kNever;
+  const control::Line ask{target_, Millis{30000}};
+  if (auto set = change_queue(ask, QueueChange::kAmend, name, {{"draining", true}}); !set)
+    return fail(set.error());
+  for (;;) {
+    std::this_thread::sleep_for(
+        kDrainLook);  // before the first look, too: the other owners hear of it meanwhile
+    auto report = gather(ask, name);
+    if (!report) return fail(report.error());
+    const auto left = report->figures.queued + report->figures.delayed + report->figures.active;
+    if (left == 0) return std::move(report->away);
+    if (runtime::mono_now() < deadline && !runtime::interrupted()) continue;
+    const auto& why = report->queues.front().why;
+    return fail(Code::kTimeout, "queue " + name + " takes no more jobs, and has " +
+                                    std::to_string(left) + " left" +
+                                    (why.empty() ? "" : ": " + why));
+  }
+}
+
+Result<JobTally> Queues::purge(const std::string& name, Millis timeout) {
+  const control::Line ask{target_, timeout};
+  const auto there = job::check_queue_name(name).and_then([&] {
+    return ask(call::ViewQueues{Part::kQueues, {}, name});
+  });
+  if (!there) return fail(there.error());
+  return control::change_all(
+      ask,
+      {.states = {JobState::kQueued, JobState::kDelayed, JobState::kActive},
+       .queue = name,
+       .everywhere = true},
+      [](const JobInfo&) { return std::optional(control::How::kDropWaiting); });
+}
+
+Result<void> Queues::suspend_node(const std::string& node, Millis timeout) {
+  const auto members = control::Line{target_, timeout}(call::ListMembers{});
+  if (!members) return fail(members.error());
+  if (std::none_of(members->begin(), members->end(),
+                   [&](const Member& one) { return one.name == node || one.id.hex() == node; })) {
+    return fail(Code::kNotFound, "no node has the name or id " + shown(node) +
+                                     ": `headrace members` shows those there are");
+  }
+  return Settings(target_).set(suspended_record(node), node, timeout);
+}
+
+Result<void> Queues::resume_node(const std::string& node, Millis timeout) {
+  auto gone = Settings(target_).remove(suspended_record(node), timeout);
+  if (gone || gone.error().code != Code::kNotFound) return gone;
+  return fail(Code::kNotFound, "no node is suspended as " + shown(node) +
+                                   ": `headrace queue list` shows those that are");
+}
+
+Result<QueueReport> Queues::list(Millis timeout) const { return gather({target_, timeout}, {}); }
+
+Result<QueueReport> Queues::show(const std::string& name, Millis timeout) const {
+  auto report = job::check_queue_name(name).and_then([&] {
+    return gather({target_, timeout}, name);
+  });
+  if (report)
+    ask_consumers({target_, std::min(timeout, kConsumerAnswers)}, report->queues.front().consumers);
+  return report;
+}
+
+}  // namespace headrace

@@ -1,0 +1,154 @@
+#include "nodes/handlers/run_desk.h"
+
+#include <sodium.h>
+
+#include "core/base/utf8.h"
+#include "core/base/words.h"
+#include "nodes/threads/interrupt.h"
+
+namespace headrace::runtime {
+
+RunDesk::RunDesk(std::shared_ptr<const job::HeldJob> job, MonoTime began,
+                 std::function<void()> call_loop)
+    : job_(std::move(job)),
+      call_loop_(std::move(call_loop)),
+      kept_(decode_params(job_->terms->notes.kept.value_or(Bytes{})).value_or(ParamSet{})) {
+  if (job_->deliveries == 1 && kept_.empty()) first_step_ = {began, 0};
+}
+
+Result<void> RunDesk::usable() const {
+  if (!job_->added)
+    return fail(Code::kInvalid, "the job's owner runs release 0.1, which takes only its result");
+  if (!call_loop_) return fail(Code::kClosed, "this attempt at job " + job_->id.hex() + " is over");
+  return {};
+}
+
+std::uint64_t RunDesk::changed() {
+  if (serial_++ == taken_ && call_loop_) call_loop_();
+  return serial_;
+}
+
+void RunDesk::progress(std::uint64_t done, std::uint64_t total) {
+  const auto now = mono_now();
+  if (total > 0) done = std::min(done, total);
+  const transport::MutexLock lock(mutex_);
+  if (!first_step_ || done <= first_step_->second) first_step_ = {now, done};
+  const auto [since, from] = *first_step_;
+  std::chrono::duration<double> left{};
+  if (done > from && total > done)
+    left = (now - since) * (static_cast<double>(total - done) / static_cast<double>(done - from));
+  fresh_.progress = {done, total,
+                     left < kLongestDuration ? std::chrono::ceil<Millis>(left) : Millis{}};
+  changed();
+}
+
+void RunDesk::log(std::string_view line) {
+  auto fitted = fit_text(line, limits::kLogLineBytes);
+  const transport::MutexLock lock(mutex_);
+  fresh_.add_line(std::move(fitted));
+  changed();
+}
+
+Result<void> RunDesk::keep(std::string name, Value value, Millis timeout) {
+  transport::MutexLock lock(mutex_);
+  if (auto good = usable(); !good) return good;
+  auto all = kept_;
+  auto encoded = encode(all.set(std::move(name), std::move(value)));
+  if (!encoded) return fail(encoded.error());
+  if (encoded->size() > limits::kKeptBytes) {
+    return fail(Code::kInvalid, "the job would keep " + std::to_string(encoded->size()) +
+                                    " bytes; at most " + std::to_string(limits::kKeptBytes) +
+                                    " are taken: store it elsewhere and keep where it is");
+  }
+  kept_ = std::move(all);
+  fresh_.kept = std::move(*encoded);
+  const auto serial = changed();
+  wait_until(answered_, lock.native(), deadline_after(mono_now(), timeout),
+             [&]() HEADRACE_REQUIRES(mutex_) { return noted_ >= serial || !call_loop_; });
+  if (noted_ >= serial) return {};
+  return call_loop_ ? fail(Code::kTimeout,
+                           "the job's owner has not answered; it is told as soon as it does")
+                    : usable();
+}
+
+ParamSet RunDesk::kept() {
+  const transport::MutexLock lock(mutex_);
+  return kept_;
+}
+
+Result<JobId> RunDesk::add(JobSpec spec) {
+  if (spec.id)
+    return fail(
+        Code::kInvalid,
+        "what a job adds is added once, and takes no id: use `unique`, if others add it too");
+  JobId id;
+  randombytes_buf(id.bytes.data(), id.bytes.size());
+  spec.id = id;
+  const auto encoded = to_new_job(std::move(spec)).map(call::to_bytes<NewJob>);
+  if (!encoded) return fail(encoded.error());
+  const transport::MutexLock lock(mutex_);
+  if (auto good = usable(); !good) return fail(good.error());
+  if (output_jobs_ == limits::kOutputJobs ||
+      outputs_.size() + encoded->size() > limits::kOutputBytes) {
+    return fail(Code::kFull, "a job adds at most " + std::to_string(limits::kOutputJobs) +
+                                 " others, of " + std::to_string(limits::kOutputBytes >> 20) +
+                                 " MiB together: let one of them add the rest");
+  }
+  ++output_jobs_;
+  outputs_ += *encoded;
+  return id;
+}
+
+std::pair<job::Notes, std::uint64_t> RunDesk::take_notes() {
+  const transport::MutexLock lock(mutex_);
+  return {std::exchange(fresh_, {}), taken_ = serial_};
+}
+
+void RunDesk::noted(std::uint64_t serial) {
+  const transport::MutexLock lock(mutex_);
+  noted_ = serial;
+  answered_.notify_all();
+}
+
+void RunDesk::disown() {
+  const transport::MutexLock lock(mutex_);
+  call_loop_ = nullptr;
+  answered_.notify_all();
+}
+
+void RunDesk::defer() {
+  const transport::MutexLock lock(ending_);
+  if (stage_ == Stage::kPlain) stage_ = Stage::kDeferred;
+}
+
+void RunDesk::finish(JobEnd end) {
+  const transport::MutexLock lock(ending_);
+  if (stage_ != Stage::kDeferred) return;
+  stage_ = Stage::kFinished;
+  if (resume_) {
+    std::exchange(resume_, nullptr)(std::move(end));
+  } else {
+    end_ = std::move(end);
+  }
+}
+
+std::optional<JobEnd> RunDesk::await(std::function<void(JobEnd)> resume) {
+  const transport::MutexLock lock(ending_);
+  if (stage_ == Stage::kPlain)
+    return JobEnd{JobEnd::Kind::kFail, {}, "the handler returned later() without defer()", {}};
+  if (!end_) resume_ = std::move(resume);
+  return std::move(end_);
+}
+
+void RunDesk::abandon() {
+  const transport::MutexLock lock(ending_);
+  if (resume_) std::exchange(resume_, nullptr)(JobOutcome::hand_back().end());
+}
+
+Bytes RunDesk::close() {
+  disown();
+  const transport::MutexLock lock(mutex_);
+  return std::move(outputs_);
+}
+
+}  // namespace headrace::runtime

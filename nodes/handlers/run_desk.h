@@ -1,0 +1,71 @@
+// RunDesk: what a handler leaves for the loop while it runs, and the end of a run that its handler has put off.
+//
+// One for each run that needs it; any thread. The program may hold it beyond the life of the node: once it is closed it
+// touches nothing else.
+#pragma once
+
+#include <condition_variable>
+#include <functional>
+#include <memory>
+
+#include "core/job/job_intake.h"
+#include "headrace/jobs.h"
+#include "transport/mutex.h"
+
+namespace headrace::runtime {
+
+class RunDesk final {
+ public:
+  // `call_loop`: is to come for take_notes().
+  RunDesk(std::shared_ptr<const job::HeldJob> job, MonoTime began, std::function<void()> call_loop);
+
+  // As RunningJob's.
+  void progress(std::uint64_t done, std::uint64_t total);
+  void log(std::string_view line);
+  Result<void> keep(std::string name, Value value, Millis timeout);
+  ParamSet kept();
+  Result<JobId> add(JobSpec spec);
+
+  // The loop's.
+  std::pair<job::Notes, std::uint64_t> take_notes();
+  void noted(std::uint64_t serial);
+  void disown();  // its owner takes nothing more
+
+  void defer();
+  void finish(JobEnd end);  // the first counts
+  // The handler has said "later". Nothing: `resume` is called when it is finished.
+  std::optional<JobEnd> await(std::function<void(JobEnd)> resume);
+  // One that is awaited is handed back. Returns when no `resume` is under way.
+  void abandon();
+  // The jobs that were added.
+  Bytes close();
+
+ private:
+  Result<void> usable() const HEADRACE_REQUIRES(mutex_);
+  std::uint64_t changed() HEADRACE_REQUIRES(mutex_);
+
+  const std::shared_ptr<const job::HeldJob> job_;
+  transport::Mutex mutex_;
+  std::condition_variable answered_;
+  std::function<void()> call_loop_ HEADRACE_GUARDED_BY(mutex_);  // empty: disowned
+  job::Notes fresh_ HEADRACE_GUARDED_BY(mutex_);
+  ParamSet kept_ HEADRACE_GUARDED_BY(mutex_);
+  std::uint64_t serial_ HEADRACE_GUARDED_BY(mutex_) = 0;
+  std::uint64_t taken_ HEADRACE_GUARDED_BY(mutex_) = 0;
+  std::uint64_t noted_ HEADRACE_GUARDED_BY(mutex_) = 0;
+  // From where the pace is measured: a later attempt may begin at step 400.
+  std::optional<std::pair<MonoTime, std::uint64_t>> first_step_ HEADRACE_GUARDED_BY(mutex_);
+  Bytes outputs_ HEADRACE_GUARDED_BY(mutex_);
+  std::size_t output_jobs_ HEADRACE_GUARDED_BY(mutex_) = 0;
+
+  transport::Mutex ending_;  // taken before the other, and held through `resume_`
+  enum class Stage {
+    kPlain,
+    kDeferred,
+    kFinished
+  } stage_ HEADRACE_GUARDED_BY(ending_) = Stage::kPlain;
+  std::optional<JobEnd> end_ HEADRACE_GUARDED_BY(ending_);
+  std::function<void(JobEnd)> resume_ HEADRACE_GUARDED_BY(ending_);
+};
+
+}  // namespace headrace::runtime

@@ -1,0 +1,25 @@
+// How commands name jobs: by an id or a part of it, or by the options of a filter; and how they tell of many.
+#pragma once
+
+#include "tools/cli/reach.h"
+
+namespace headrace::cli {
+
+void declare_filter(Options& options);
+bool narrows(const Options& options);  // some of these were given
+Result<JobFilter> filter_of(const Options& options);
+
+// Before a node is reached. kInvalid.
+Result<void> check_id_part(const std::string& text);
+// kNotFound; kInvalid if several jobs begin or end so.
+Result<JobId> resolve_id(const Client& client, const std::string& text);
+
+// On a terminal it asks, elsewhere it wants --yes. Nothing: go on; else the exit code.
+std::optional<int> confirm(const Options& options, const std::string& deed);
+
+// On standard error.
+void tell_away(const std::vector<OwnerInfo>& away);
+// `done`: "stopped"; empty for a count. The exit code, which is a failure if some were refused or out of reach.
+int tell_tally(const Options& options, const Result<JobTally>& tally, std::string_view done);
+
+}  // namespace headrace::cli

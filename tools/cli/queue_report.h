@@ -1,0 +1,12 @@
+// How queues stand, for people.
+#pragma once
+
+#include "headrace/queue.h"
+
+namespace headrace::cli {
+
+std::string options_text(const ParamSet& options);
+std::string list_text(const QueueReport& report);
+std::string show_text(const QueueInfo& queue);
+
+}  // namespace headrace::cli
