@@ -1,4 +1,4 @@
-"""`headrace bench events --python` at a tiny size: that it measures, not how fast."""
+"""`headrace bench events|jobs --python` at a tiny size: that it measures, not how fast."""
 
 from __future__ import annotations
 
@@ -14,9 +14,9 @@ BIN = os.environ.get("HEADRACE_BIN")
 pytestmark = pytest.mark.skipif(BIN is None, reason="HEADRACE_BIN names no folder of programs")
 
 
-def bench(*arguments: str, **environment: str) -> subprocess.CompletedProcess[str]:
+def bench(*arguments: str, what: str = "events", **environment: str) -> subprocess.CompletedProcess[str]:
     return subprocess.run(
-        [Path(BIN or ".") / "headrace", "bench", "events", *arguments],
+        [Path(BIN or ".") / "headrace", "bench", what, *arguments],
         capture_output=True, text=True, timeout=60, check=False, env=os.environ | environment,
     )  # fmt: skip
 
@@ -49,3 +49,11 @@ def test_an_interpreter_that_is_none_is_named() -> None:
 def test_options_that_mean_nothing_there_are_refused() -> None:
     done = bench("--python", "--topics", "2")
     assert done.returncode == 2 and "--size, --count and --pin only" in done.stderr
+
+
+def test_a_python_worker_runs_jobs() -> None:
+    done = bench(f"--python={sys.executable}", "--count", "1500", "--json", what="jobs")
+    assert done.returncode == 0, done.stderr
+    figures = json.loads(done.stdout)
+    assert figures["runs_per_s"] > 0 and figures["repeated"] == 0
+    assert "does not go with" in bench("--python", "--client", what="jobs").stderr

@@ -6,11 +6,13 @@ set(command_sources ${sources})
 list(FILTER command_sources INCLUDE REGEX "/bench_[a-z]+\\.cc$")
 list(REMOVE_ITEM sources ${command_sources})
 
-# The Python program of `bench events --python` is part of the binary, as a C++ string.
-file(READ events_python.py program)
-file(CONFIGURE OUTPUT generated/tools/bench/events_python_program.h @ONLY CONTENT
-     "inline constexpr char kPythonEventsProgram[] = R\"python(@program@)python\";\n")
-set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS events_python.py)
+# The programs of `--python` are part of the binary, as C++ strings.
+foreach(name events_python jobs_python)
+  file(READ ${name}.py program)
+  file(CONFIGURE OUTPUT generated/tools/bench/${name}_program.h @ONLY CONTENT
+       "namespace @name@ {\ninline constexpr const char* kProgram = R\"python(@program@)python\";\n}\n")
+  set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${name}.py)
+endforeach()
 
 add_library(headrace_bench STATIC ${sources})
 target_include_directories(headrace_bench

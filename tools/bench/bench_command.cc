@@ -13,6 +13,7 @@
 #include "tools/bench/events_python.h"
 #include "tools/bench/idle.h"
 #include "tools/bench/jobs.h"
+#include "tools/bench/jobs_python.h"
 #include "tools/bench/latency.h"
 #include "tools/bench/limits.h"
 #include "tools/bench/mesh.h"
@@ -211,6 +212,9 @@ void add_jobs_options(Options& options) {
   add_number(options, "standing", 0, "unless 0, only: first lay this many, then add and run");
   add_seconds(options, "standing-seconds", "10", "for how long then");
   options.add()("client", "add through a client in a process of its own");
+  options.add()("python",
+                po::value<std::string>()->implicit_value("", "python3")->value_name("PROGRAM"),
+                "only: runs of a handler that does nothing, in one Python process");
   add_directory(options);
   add_pin(options);
 }
@@ -236,7 +240,11 @@ int run_jobs(const cli::Arguments& arguments) {
   given.client = options.has("client");
   given.directory = options.text("dir");
   given.pin = options.has("pin");
-  return finish(options, reader, checked(given), measure_jobs);
+  if (!options.has("python")) return finish(options, reader, checked(given), measure_jobs);
+  for (const std::string name : {"workers", "window", "starts", "standing", "standing-seconds", "client"}) {
+    if (options.given(name)) return options.wrong("--" + name + " does not go with --python");
+  }
+  return finish(options, reader, checked(PythonJobsOptions{given, options.text("python")}), measure_python_jobs);
 }
 
 int run_backlog(const cli::Arguments& arguments) {

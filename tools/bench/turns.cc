@@ -41,7 +41,7 @@ class PlayedOwner final {
                       .not_before = turn_.wall + delay,
                       .payload = Bytes(100, 'x')});
     }
-    owner_.add(turn_, std::move(jobs), false, [](const auto& ids, Level) { HEADRACE_CHECK(ids); });
+    owner_.add(turn_, std::move(jobs), false, [](const auto& ids) { HEADRACE_CHECK(ids); });
   }
   void give_credit() {
     wire::WindowState state;

@@ -1,0 +1,109 @@
+#include "tools/bench/python_pair.h"
+
+#include <fcntl.h>
+#include <sys/mman.h>
+#include <unistd.h>
+
+#include <array>
+#include <cerrno>
+#include <cstring>
+#include <filesystem>
+#include <nlohmann/json.hpp>
+
+#include "core/base/check.h"
+#include "tools/bench/meeting.h"
+
+namespace headrace::bench {
+namespace {
+
+// What the processes write there, in memory.
+class Output final {
+ public:
+  Output() : fd_(::memfd_create("headrace-bench", MFD_CLOEXEC)) { HEADRACE_CHECK(fd_ >= 0); }
+  ~Output() { ::close(fd_); }
+  Output(const Output&) = delete;
+  Output& operator=(const Output&) = delete;
+
+  int fd() const { return fd_; }
+  std::string last_line() const {
+    std::string text(static_cast<std::size_t>(::lseek(fd_, 0, SEEK_END)), '\0');
+    const auto size = ::pread(fd_, text.data(), text.size(), 0);
+    text.resize(size < 0 ? 0 : static_cast<std::size_t>(size));
+    text.resize(text.find_last_of('\n') == std::string::npos ? 0 : text.find_last_of('\n'));
+    return text.substr(text.find_last_of('\n') + 1);
+  }
+
+ private:
+  int fd_;
+};
+
+// From the first to the second.
+class Pipe final {
+ public:
+  Pipe() { HEADRACE_CHECK(::pipe2(ends_.data(), O_CLOEXEC) == 0); }
+  ~Pipe() {
+    for (const int end : ends_) ::close(end);
+  }
+  Pipe(const Pipe&) = delete;
+  Pipe& operator=(const Pipe&) = delete;
+
+  int out() const { return ends_[0]; }
+  int in() const { return ends_[1]; }
+
+ private:
+  std::array<int, 2> ends_{};
+};
+
+// The calling process becomes the interpreter, and its role goes on there. Returns if it cannot.
+Result<void> become(const PythonPair& pair, const char* role, int input, int output, int errors) {
+  ::dup2(input, STDIN_FILENO);
+  ::dup2(output, STDOUT_FILENO);
+  ::dup2(errors, STDERR_FILENO);
+  std::vector<const char*> words{pair.interpreter.c_str(), "-c", pair.program, role};
+  for (const auto& argument : pair.arguments) words.push_back(argument.c_str());
+  words.push_back(nullptr);
+  ::execvp(words.front(), const_cast<char* const*>(words.data()));
+  return fail(Code::kInternal, "cannot start " + pair.interpreter + ": " + std::strerror(errno));
+}
+
+}  // namespace
+
+std::string usual_interpreter() {
+  std::error_code none;
+  const auto build = std::filesystem::read_symlink("/proc/self/exe", none) / "../../../venv";
+  const auto python = build.lexically_normal() / "bin/python";
+  return std::filesystem::exists(python, none) ? python.string() : "python3";
+}
+
+Result<nlohmann::json> run_pair(const PythonPair& pair, const Progress& progress) {
+  const auto cpu = [&](unsigned role) { return pair.pin ? cpu_for(role) : std::nullopt; };
+  const Pipe pipe;
+  const Output figures, errors;
+  Crew crew;
+  auto started = crew.start(pair.roles[0], cpu(0), [&] {
+    return become(pair, pair.roles[0], STDIN_FILENO, pipe.in(), errors.fd());
+  });
+  if (started) {
+    started = crew.start(pair.roles[1], cpu(1), [&] {
+      return become(pair, pair.roles[1], pipe.out(), figures.fd(), errors.fd());
+    });
+  }
+  if (!started) return fail(started.error());
+  const auto tick = [&] {
+    if (!progress) return;
+    const auto seen = nlohmann::json::parse(figures.last_line(), nullptr, false);
+    const auto count = static_cast<double>(pair.count);
+    progress(pair.what, seen.is_number() ? seen.get<double>() / count : 0);
+  };
+  if (const auto ended = crew.wait(kCase, tick); !ended) {
+    // A role that has become Python says why on its standard error.
+    return fail(ended.error().code, ended.error().message + errors.last_line());
+  }
+  auto report = nlohmann::json::parse(figures.last_line(), nullptr, false);
+  if (!report.is_object()) {
+    return fail(Code::kInternal, pair.interpreter + " told no figures; is it a Python?");
+  }
+  return report;
+}
+
+}  // namespace headrace::bench
