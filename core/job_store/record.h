@@ -147,6 +147,7 @@ struct Job : Standing {
   void warm() const {
     for (std::size_t at = 0; at < sizeof *this; at += 64)
       __builtin_prefetch(reinterpret_cast<const char*>(this) + at);
+    asm volatile("");  // else g++ takes its callers for functions without effect, and drops them
   }
 };
 inline constexpr std::size_t kWarmAhead = 4;

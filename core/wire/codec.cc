@@ -4,11 +4,15 @@
 
 namespace headrace::wire {
 
-void Writer::head(unsigned char tag, std::uint64_t value, unsigned bytes) {
-  char text[9];
-  store_big_endian(text + 1, value << (64 - 8 * bytes));
-  text[0] = static_cast<char>(tag);
-  out_.append(text, bytes + 1);
+[[gnu::flatten]] void Writer::head(unsigned char tag, std::uint64_t value, unsigned bytes) {
+  out_.push_back(static_cast<char>(tag));
+  if (bytes <= 2) {
+    if (bytes == 2) out_.push_back(static_cast<char>(value >> 8));
+    return out_.push_back(static_cast<char>(value));
+  }
+  char text[8];  // without the tag: a read that spans two stores waits for both to reach the cache
+  store_big_endian(text, value << (64 - 8 * bytes));
+  out_.append(text, bytes);
 }
 
 Writer& Writer::nil() {
@@ -21,7 +25,7 @@ Writer& Writer::boolean(bool value) {
   return *this;
 }
 
-Writer& Writer::u64(std::uint64_t value) {
+[[gnu::flatten]] Writer& Writer::u64(std::uint64_t value) {
   if (value < 128) {
     out_.push_back(static_cast<char>(value));
   } else if (value <= UINT8_MAX) {
@@ -226,7 +230,6 @@ BytesView Reader::raw() {
 
 // Passes over one value, whatever it is. The depth is bounded, and so is the stack.
 void Reader::pass(unsigned depth) {
-  if (depth > limits::kValueDepth) return fail();
   const auto t = tag();
   std::uint64_t bytes = 0;
   std::uint64_t values = 0;
@@ -262,7 +265,17 @@ void Reader::pass(unsigned depth) {
     }
   }
   take(bytes);
-  for (; values > 0 && ok_; --values) pass(depth + 1);
+  if (values > 0 && depth == limits::kValueDepth) return fail();
+  for (; values > 0 && ok_; --values) {
+    const unsigned next = at_ != end_ ? static_cast<unsigned char>(*at_) : 0xc1U;
+    if (next < 0x80) {  // most are numbers, and worth no call
+      ++at_;
+    } else if (next >= 0xcc && next <= 0xcf) {
+      take(1 + (1U << (next - 0xcc)));
+    } else {
+      pass(depth + 1);
+    }
+  }
 }
 
 }  // namespace headrace::wire

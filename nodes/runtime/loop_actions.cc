@@ -12,15 +12,22 @@ constexpr Millis kShowMembersEvery{1000};
 }  // namespace
 
 void Loop::carry_out(TurnOutput output) {
+  const auto act_all = [&] {
+    for (auto& action : output.actions) std::visit([this](auto& what) { act(what); }, action);
+    output.actions.clear();
+  };
   if (!output.commits.empty()) {
+    // A single job is on its way before the thread that writes takes a processor.
+    if (constexpr std::size_t kFew = 4; output.actions.size() <= kFew) {
+      act_all();
+      links_->flush(gone_clients_);
+    }
     submitted_ = output.commits.back().number;
     storage_->commits().submit(std::move(output.commits));
   }
   for (auto& read : output.reads) waiting_reads_.push_back(std::move(read));
   submit_reads();
-  for (auto& action : output.actions) {
-    std::visit([this](auto& what) { act(what); }, action);
-  }
+  act_all();
   show_members();
 }
 
