@@ -388,8 +388,8 @@ Turn Transport::Impl::poll(Nanos at_most, TransportEvents& events) {
   for (auto at = kFirstWatched; at < fixed; ++at) {
     if (is_ready(at)) events.on_readable(items_[at].fd);
   }
-  if (is_ready(1) || untold_[0]) turn.more = untold_[0] = drain(Lane::kControl, events);
-  if (data_ready || untold_[1]) turn.more |= untold_[1] = drain(Lane::kData, events);
+  if (is_ready(1) || untold_[0]) turn.more = drain(Lane::kControl, events);
+  if (data_ready || untold_[1]) turn.more |= drain(Lane::kData, events);
   if (!full_.empty()) tell_room(events);
   return turn;
 }
@@ -429,13 +429,15 @@ void Transport::Impl::tell_room(TransportEvents& events) {
 
 // True if the lane's share of the turn is used up.
 bool Transport::Impl::drain(Lane lane, TransportEvents& events) {
+  bool& untold = untold_[index(lane)];
+  const bool was_empty = !std::exchange(untold, true);
   auto& router = routers_[index(lane)];
   std::size_t bytes = 0;
   zmq::message_t id;
   zmq::message_t rest;
   for (std::size_t frames = 0; frames < limits::kTurnFrames && bytes < limits::kTurnBytes;
        ++frames) {
-    if (!take_part(router, id)) return false;
+    if (!take_part(router, id)) return untold = false;
     zmq::message_t body;
     const bool has_body = id.more() && take_part(router, body);
     const bool one_part = has_body && !body.more();
@@ -453,6 +455,7 @@ bool Transport::Impl::drain(Lane lane, TransportEvents& events) {
     traffic_->received_frames.fetch_add(1, std::memory_order_relaxed);
     traffic_->received_bytes.fetch_add(body.size(), std::memory_order_relaxed);
     events.on_frame(lane, *from, Frame(std::move(body)));
+    if (frames == 0 && was_empty && lane == Lane::kData && events.in_a_hurry()) return false;
   }
   return true;
 }

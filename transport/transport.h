@@ -89,6 +89,8 @@ class TransportEvents {
   // may be called elsewhere; after one that was kFull, wake() must be called.
   virtual void on_wait() {}
   virtual void on_waited() {}
+  // After the first frame of data: whether more have come, which takes system calls, is left to the next turn.
+  virtual bool in_a_hurry() { return false; }
 };
 
 struct Turn {

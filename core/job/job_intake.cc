@@ -383,6 +383,7 @@ void JobIntake::forget(Turn& turn, const NodeId& node) {
 }
 
 void JobIntake::end_turn(Turn& turn) {
+  if (last_number_ == 0 && owners_.empty()) return;
   check_watched(turn);
   for (auto& [number, consumer] : consumers_) {
     collect(turn, number, consumer);

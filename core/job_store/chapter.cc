@@ -119,9 +119,10 @@ Result<std::uint64_t> JobReader::number_of(const JobId& id) const {
 }
 
 // By a cursor: LevelDB takes each get() that has to look into several tables for a reason to compact them.
-Result<std::optional<Bytes>> JobReader::seek_row(BytesView key) {
+Result<std::optional<Bytes>> JobReader::seek_row(BytesView key, bool follows) {
   if (!rows_) rows_ = snapshot_.cursor();
-  rows_->seek(key);
+  if (follows && rows_->valid()) rows_->next();  // a seek looks into a table of each level
+  if (!rows_->valid() || rows_->key() != key) rows_->seek(key);
   if (rows_->valid() && rows_->key() == key && rows_->status()) return Bytes(rows_->value());
   return snapshot_.get(key);
 }
@@ -130,7 +131,9 @@ Result<std::optional<Bytes>> JobReader::seek_row(BytesView key) {
 Result<BytesView> JobReader::entry_of(const Standing& job) {
   const auto first = job_at(chapter_of(job.number), job.row);
   if (row_ != first) {
-    auto sealed = seek_row(keys::contents(first));
+    const bool follows = row_ && chapter_of(*row_) == chapter_of(first - 1) &&
+                         !contents_[slot_of(first - 1)].empty();
+    auto sealed = seek_row(keys::contents(first), follows);
     if (!sealed) return fail(sealed.error());
     row_ = first;
     row_bytes_ = std::move(*sealed).value_or(Bytes{});

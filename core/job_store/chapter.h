@@ -96,7 +96,7 @@ class JobReader final {
   Result<void> result(Job& job) const;
 
  private:
-  Result<std::optional<Bytes>> seek_row(BytesView key);
+  Result<std::optional<Bytes>> seek_row(BytesView key, bool follows);
   Result<BytesView> entry_of(const Standing& job);
 
   const Snapshot& snapshot_;

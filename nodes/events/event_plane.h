@@ -159,6 +159,7 @@ class EventPlane final : public EventPort {
   // A registration that the last receive() gave a single event, and whose callbacks are quick: the
   // loop may run() it itself, or must schedule it. The next receive() does the latter.
   std::optional<RegistrationId> take_lone() { return std::exchange(lone_, {}); }
+  bool has_lone() const { return lone_.has_value(); }
   // The node goes on under another incarnation and meets its members anew. What was under way is
   // dropped; registrations, and what waits for their callbacks, stay.
   void restart(Incarnation incarnation);

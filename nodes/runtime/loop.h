@@ -159,6 +159,7 @@ class Loop final : private transport::TransportEvents {
   void on_readable(int) override { discovery_.ready(); }
   void on_wait() override { turn_.unlock(); }
   void on_waited() override { turn_.lock(); }
+  bool in_a_hurry() override { return parts_.plane.has_lone(); }
 
   // loop_actions.cc: what a turn asks for.
   void carry_out(TurnOutput output);

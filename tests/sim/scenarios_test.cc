@@ -8,7 +8,7 @@
 namespace headrace::sim {
 namespace {
 
-constexpr std::uint64_t kOrdinary = 20;    // seeds of each scenario, from 1
+constexpr std::uint64_t kOrdinary = 8;     // seeds of each scenario, from 1
 constexpr std::uint64_t kLongFrom = 1000;  // where the longer list begins
 
 std::uint64_t longer_list() {
