@@ -34,11 +34,12 @@ struct Greeting {
   std::string cluster{};
   std::string data_endpoint{};  // for calls that carry payloads
   bool has_store = false;
+  bool has_queues = false;  // not so release 0.1
 
   template <typename Fields>
   void fields(Fields& f) {
     f.id(id).number(incarnation).text(name, limits::kNameBytes).text(cluster, limits::kNameBytes);
-    f.text(data_endpoint, limits::kEndpointBytes).flag(has_store);
+    f.text(data_endpoint, limits::kEndpointBytes).flag(has_store).later(has_queues, false);
   }
 };
 

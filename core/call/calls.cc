@@ -107,4 +107,22 @@ std::optional<Any> decode(wire::Reader& in, Kind kind, const Join& join) {
   return {};
 }
 
+bool needs_queues(const Any& call) {
+  if (const auto* add = std::get_if<AddJobs>(&call)) {
+    return std::any_of(add->jobs.begin(), add->jobs.end(), [](const NewJob& job) {
+      return job.extras || job.max_attempts == kUnlimited;
+    });
+  }
+  return std::holds_alternative<ChangeJobs>(call) || std::holds_alternative<ChangeQueue>(call) ||
+         std::holds_alternative<ViewQueues>(call);
+}
+
+Error has_no_queues(const std::string& node, const Any& call) {
+  const auto runs = "node " + node + " runs release 0.1, which ";
+  if (std::holds_alternative<AddJobs>(call))
+    return {Code::kInvalid,
+            runs + "knows only a job's priority, not_before, level, id and a number of attempts"};
+  return {Code::kUnreachable, runs + "has no queues, changes no jobs, and finds them by whole ids"};
+}
+
 }  // namespace headrace::call

@@ -319,6 +319,10 @@ using Any =
                  ViewQueues, ListMembers, ListRegistrations, Publish, Subscribe, Unsubscribe,
                  ChangeSetting, ReadSettings, KeepRegistration, ListKept, RemoveKept>;
 
+// A node of release 0.1 would leave it without an answer; and what its caller is told instead.
+bool needs_queues(const Any& call);
+Error has_no_queues(const std::string& node, const Any& call);
+
 // kInvalid names the job.
 Result<AddJobs> add_of(std::vector<JobSpec> specs);
 

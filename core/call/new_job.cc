@@ -135,6 +135,8 @@ Result<void> check_filter(const JobFilter& filter) {
   if (!filter.topic.empty()) {
     if (auto topic = TopicPattern::parse(filter.topic); !topic) return fail(topic.error());
   }
+  if (!filter.where.empty() && filter.where.find_first_not_of(" \t\n\r\f\v") == std::string::npos)
+    return fail(Code::kInvalid, "`where` is blank: leave it out to find all");
   if (auto selector = Selector::parse(filter.where); !selector) return fail(selector.error());
   if (auto good =
           check_extras({.queue = filter.queue, .key = filter.key, .tags = {filter.tag}}, false);

@@ -13,6 +13,8 @@ namespace {
 constexpr std::size_t kServedAtOnce = 4096;  // so that no turn grows long
 // For a disk that takes longer no other owner is to wait: then places that are asked back go.
 constexpr Millis kLeavesWithin{50};
+// A consumer that has stopped answers for a while only, and all of that may be lost.
+constexpr Millis kGoneAfter{10'000};
 
 }  // namespace
 
@@ -254,6 +256,11 @@ void Dispatcher::end_turn(Turn& turn) {
   for (const auto& key : changed_) {
     Window* window = find(key);
     if (window == nullptr || !std::exchange(window->changed, false)) continue;
+    if (window->feed == nullptr && window->held() == 0 && turn.mono - window->heard >= kGoneAfter &&
+        window->sender.period_needed()) {
+      erase(*window);
+      continue;
+    }
     speak(turn, *window);
     const WindowSender& sender = window->sender;
     surplus_ |= sender.flights() > window->slots;

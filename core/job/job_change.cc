@@ -6,6 +6,8 @@ namespace {
 
 using How = call::ChangeJobs::How;
 
+constexpr Millis kRecalledWithin{2000};  // what comes back later had begun
+
 NewJob new_life_of(const Job& job) {
   NewJob again{.topic = job.topic,
                .priority = job.priority,
@@ -106,7 +108,7 @@ Result<bool> JobOwner::change_one(Turn& turn, const JobPtr& job, How how, Adder 
 
 // False: only its consumer knows.
 bool JobOwner::drop_unless_begun(Turn& turn, Active& active) {
-  active.purged = true;
+  active.purged_until = turn.mono + kRecalledWithin;
   if (!active.may_run) {
     take_back(turn, active.job->number);
     return true;
@@ -141,15 +143,16 @@ Result<void> JobOwner::retry(Turn& turn, const JobPtr& job, Adder by) {
         "the payload of job " + job->id.hex() +
             " is kept no more, as of any that succeeded or is of level memory: add it anew");
   }
+  const auto* holder = unique_.find(UniqueKeys::name_of(job->topic, job->extras->unique), turn);
+  if (holder != nullptr && holder->number != job->number) {
+    return fail(Code::kInvalid, "job " + holder->id.hex() + " holds the unique key of job " +
+                                    job->id.hex() + " now");
+  }
   std::vector<NewJob> again{new_life_of(*job)};
   if (queues_.table()->find(job->extras->queue) == nullptr)
     again.front().extras.edit().queue.clear();
   const auto added = check_new(again).and_then([&] { return admit(turn, {std::move(again), by}); });
   if (!added) return fail(added.error());
-  if (!added->existing.empty()) {
-    return fail(Code::kInvalid, "job " + added->ids.front().hex() +
-                                    " holds the unique key of job " + job->id.hex() + " now");
-  }
   job->course.edit().retried_as = added->ids.front();
   record(turn, *job);
   tell_seekers(job);

@@ -140,10 +140,10 @@ class JobOwner final {
     WallTime ready{};     // its time had come
     wire::ItemId item{};  // once it is sent
     bool may_run = false;
-    bool purged = false;  // is dropped if it comes back
     bool early = false;   // has left, and the store may show it as it waited
     MonoTime heard{};     // once it is detached
     std::uint64_t notes_serial = 0;
+    MonoTime purged_until{};  // is dropped if it is handed back before
   };
   using Stage = Active::Stage;
   using Leaving = std::vector<wire::JobClaim>;

@@ -23,7 +23,7 @@ void JobOwner::take_back(Turn& turn, std::uint64_t number) {
   const JobPtr job = at->second.job;
   const NodeId runner = job->dispatch->consumer;
   ++counts_.taken_back;
-  if (at->second.purged && !job->course->ends_as) job->course.edit().ends_as = JobState::kDropped;
+  if (turn.mono < at->second.purged_until && !job->course->ends_as) job->course.edit().ends_as = JobState::kDropped;
   if (job->course->ends_as || job->expired(turn.wall)) {
     const auto state = job->course->ends_as.value_or(JobState::kExpired);
     return cancel(turn, end_dispatch(number, Next::kElsewhere), state, why_ended(state));
@@ -40,6 +40,7 @@ void JobOwner::lose(Turn& turn, std::uint64_t number, Proof proof) {
   Active& active = active_.at(number);
   if (!active.may_run) return take_back(turn, number);
   const JobPtr job = active.job;
+  active.purged_until = {};
   if (active.window != nullptr) active.heard = active.window->heard;
   if (proof == Proof::kReopened) job->course.edit().alone = false;
   auto until = turn.mono;

@@ -22,6 +22,7 @@ void JobOwner::on_report(Turn& turn, const NodeId& from, Report report) {
   Job& job = *active->job;
   active->window != nullptr ? heard(turn, *active->window) : renew(turn, *active);
   active->may_run = true;
+  active->purged_until = {};
   const bool news = report.notes && report.serial > active->notes_serial;
   if (news) {
     active->notes_serial = report.serial;

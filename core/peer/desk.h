@@ -43,6 +43,7 @@ class Desk final {
     std::optional<std::set<NodeId>>
         searched{};            // owners that don't have the job, if it is sought at all of them
     MonoTime ask_at = kNever;  // again
+    unsigned asked = 0;        // times, of `to`
     unsigned put_off = 0;      // repeats, for a large answer that comes
   };
 

@@ -10,6 +10,7 @@ namespace {
 
 constexpr Millis kAskAgain{1000};
 constexpr unsigned kPutOff = 30;      // repeats of a call
+constexpr unsigned kAskInSearch = 2;  // then an owner that is silent is passed over
 constexpr Millis kOwnerWait{20'000};  // then it is asked again
 
 const JobId& job_of(const call::Any& question) {
@@ -19,11 +20,6 @@ const JobId& job_of(const call::Any& question) {
 
 // A store has the id of the node that made it, and the ids that it makes begin like that.
 bool has_made(const NodeId& owner, const JobId& job) { return owner.high() == job.high(); }
-
-bool is_new_since_release(const call::Any& call) {
-  return std::holds_alternative<call::ChangeJobs>(call) || std::holds_alternative<call::ChangeQueue>(call) ||
-         std::holds_alternative<call::ViewQueues>(call);
-}
 
 }  // namespace
 
@@ -90,7 +86,8 @@ void Peer::seek(const Now& now, Ticket ticket, call::Any question, const JobId& 
   desk_.at(ticket).searched.emplace();
   const auto& members = membership_.members();
   const auto maker = std::find_if(members.begin(), members.end(), [&](const auto& one) { return has_made(one.id(), job); });
-  const bool other = maker != members.end() && maker->live() && maker->id() != owner_node();
+  const auto own = owner_node();  // comes first: a caller may have given it any id
+  const bool other = maker != members.end() && maker->live() && maker->about().has_store && own && !is_live(*own);
   forward(now, ticket, std::move(question), other ? maker->id() : NodeId{});
 }
 
@@ -120,6 +117,7 @@ void Peer::is_away(const Now& now, Ticket ticket) {
   const Desk::Entry& call = desk_.at(ticket);
   const auto* member = membership_.find(call.to);
   const auto why = "node " + (member != nullptr ? member->about().name : call.to.hex()) + " is away";
+  if (call.waits && call.state == Desk::State::kAsked) return;  // it has not denied the job, and may come back
   if (call.searched)
     return seek_on(
         now, ticket,
@@ -142,6 +140,7 @@ void Peer::forward(const Now& now, Ticket ticket, call::Any question, const Node
   call.question = std::make_unique<call::Any>(std::move(question));
   call.state = Desk::State::kToAsk;
   call.to = to;
+  call.asked = 0;
   ask_owner(now, ticket);
 }
 
@@ -151,9 +150,8 @@ void Peer::ask_owner(const Now& now, Ticket ticket) {
   const auto owner = call.to.is_zero() ? owner_node() : call.to;
   // Its own is not met, or away: asked again until the deadline.
   if (!owner || !is_live(*owner)) return call.to.is_zero() ? void() : is_away(now, ticket);
-  if (is_new_since_release(*call.question) && is_as_released(*owner)) {
-    return close_call(ticket, fail(Code::kUnreachable, "node " + membership_.find(*owner)->about().name +
-                                                           " runs release 0.1, which has no queues and changes no jobs"));
+  if (call::needs_queues(*call.question) && is_as_released(*owner)) {
+    return close_call(ticket, fail(call::has_no_queues(membership_.find(*owner)->about().name, *call.question)));
   }
   if (auto* wait = std::get_if<call::WaitJob>(&*call.question)) wait->patience = call.waits ? kOwnerWait : Millis{0};
   std::optional<call::Any> part;
@@ -182,6 +180,12 @@ void Peer::ask_again(const Now& now, Ticket ticket) {
   const auto owner = call.to.is_zero() ? chosen_owner_ : call.to;
   const auto from = owner && !call.adds ? blobs_.find(Bytes(owner->raw())) : blobs_.end();
   const bool comes = from != blobs_.end() && now.mono - from->second.piece_at < kAskAgain;
+  const bool guessed = call.searched && !call.waits && !call.to.is_zero() && !has_made(call.to, job_of(*call.question));
+  if (guessed && !comes && ++call.asked >= kAskInSearch) {
+    call.searched->insert(call.to);
+    return seek_on(now, ticket, {Code::kNotFound, "no owner that answers has job " + job_of(*call.question).hex() +
+                                                      "; node " + call.to.hex() + " is silent"});
+  }
   if (!comes || call.put_off++ >= kPutOff) return ask_owner(now, ticket);
   desk_.ask_at(ticket, now.mono + kAskAgain);
 }

@@ -16,7 +16,7 @@ constexpr std::chrono::seconds kClientSilence{10};
 
 void Peer::serve(const Now&, Ticket ticket, call::Hello&) {
   close_call(ticket, Greeting{config_.id, config_.incarnation, config_.name, config_.cluster,
-                              config_.data_endpoint, config_.has_store});
+                              config_.data_endpoint, config_.has_store, true});
 }
 
 void Peer::serve(const Now& now, Ticket ticket, call::ListMembers&) { close_call(ticket, members(now)); }

@@ -128,6 +128,9 @@ Result<void> Connection::call(Request request) {
                                    " calls in the time given: try again later");
     }
     if (closing_) return fail(Code::kClosed, "the client is closed");
+    if (online_ && !hello_.has_queues && call::needs_queues(request.call)) {
+      return fail(call::has_no_queues(hello_.name, request.call));
+    }
     const auto number = ++last_call_;
     pending_bytes_ += bytes;
     due_.emplace(std::min(request.deadline, Steady::now() + kRepeat + request.patience), number);

@@ -93,6 +93,8 @@ Result<JobPage> JobControl::search(const JobFilter& filter, Millis timeout) cons
     });
   });
   if (!away) return fail(away.error());
+  if (auto there = control::check_queue(ask, filter, !pages.empty()); !there)
+    return fail(there.error());
   JobPage page{.away = std::move(*away)};
   merge_pages(std::move(pages), filter, *positions, page);
   return page;
@@ -110,6 +112,7 @@ Result<JobTally> JobControl::count(const JobFilter& filter, Millis timeout) cons
     });
   });
   if (!away) return fail(away.error());
+  if (auto there = control::check_queue(ask, filter, count > 0); !there) return fail(there.error());
   return JobTally{.count = count, .away = std::move(*away)};
 }
 

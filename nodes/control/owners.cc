@@ -86,8 +86,16 @@ Result<JobTally> change_all(const Line& ask, JobFilter filter, Choose choose) {
   if (!away)
     return fail(Code::kOutcomeUnknown,
                 "after " + std::to_string(tally.count) + " jobs: " + away.error().message);
+  if (auto there = check_queue(ask, filter, tally.count + tally.refused > 0); !there)
+    return fail(there.error());
   tally.away = std::move(*away);
   return tally;
+}
+
+Result<void> check_queue(const Line& ask, const JobFilter& filter, bool found) {
+  if (found || filter.queue.empty() || !filter.after.empty()) return {};
+  return ask(call::ViewQueues{call::ViewQueues::Part::kQueues, {}, filter.queue})
+      .map([](const QueueView&) {});
 }
 
 }  // namespace headrace::control

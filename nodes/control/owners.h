@@ -33,4 +33,7 @@ using How = call::ChangeJobs::How;
 using Choose = std::optional<How> (*)(const JobInfo& job);
 Result<JobTally> change_all(const Line& ask, JobFilter filter, Choose choose);
 
+// kNotFound if nothing was `found` in a queue that is not there; one that was removed may have a history.
+Result<void> check_queue(const Line& ask, const JobFilter& filter, bool found);
+
 }  // namespace headrace::control

@@ -179,6 +179,8 @@ def test_nodes_of_the_last_release_and_of_today_work_together(elsewhere, tmp_pat
             jobs = f"node.jobs.add_many([dict(topic='{name}', payload=b'x' * n) for n in {sizes}])"
             assert node.ask(f"[job.result(30) for job in {jobs}]") == sizes
             assert node.ask(f"bytes(node.request('ask.{name}').payload)") == name.encode()
+    with joined(old) as guest, pytest.raises(headrace.Invalid, match="runs release 0.1"):
+        guest.jobs.add("old", key="k")
 
     # The old owner is replaced while one of its jobs runs elsewhere: that run counts.
     with joined(new) as worker:

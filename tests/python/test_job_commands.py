@@ -213,6 +213,15 @@ def test_a_stop_ends_a_command_and_what_it_started(node, trap):
         wait_for(lambda: not any(runs(int(pid)) for pid in pids))
 
 
+def test_what_a_command_started_has_time_to_clean_up(node, tmp_path):
+    script = "(trap 'sleep 0.3; touch clean; exit' TERM; echo began >&2; sleep 100 & wait); true"
+    with worker(node, script, cwd=tmp_path):
+        job = node.jobs.add("work.a")
+        logged(job)
+        node.jobs.stop(job.id)
+        assert ending(job) == "STOPPED" and (tmp_path / "clean").exists()
+
+
 def test_a_command_dies_with_its_worker(node):
     with worker(node, "echo $$ >&2; exec sleep 100") as program:
         pid = int(logged(node.jobs.add("work.a")))

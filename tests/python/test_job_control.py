@@ -40,7 +40,7 @@ def pages(node, **criteria):
 
 
 def later(job):
-    raise headrace.Retry(HOUR)
+    raise headrace.Retry(after=HOUR)
 
 
 def listen(node):
@@ -230,9 +230,17 @@ def test_jobs_are_found_and_counted_by_each_criterion(pair):
 def test_a_wrong_filter_is_an_error_and_changes_no_job(node):
     job = node.jobs.add("a")
     for call in (node.jobs.find, node.jobs.count, node.jobs.stop, node.jobs.remove):
-        for wrong in ({"where": "n >"}, {"state": "LOST"}, {"topic": "a..b"}, {"tags": "x"}):
+        for wrong in (
+            {"where": "n >"},
+            {"where": " "},
+            {"state": "LOST"},
+            {"topic": "a..b"},
+            {"tags": "x"},
+        ):
             with pytest.raises((headrace.Invalid, TypeError)):
                 call(**wrong)
+        with pytest.raises(headrace.NotFound, match="typo"):
+            call(queue="typo")
     with pytest.raises(headrace.Invalid):
         node.jobs.find(after="nonsense")
     assert job.info().state == "QUEUED"
@@ -417,6 +425,32 @@ def test_an_owner_that_is_away_is_named_and_goes_on_where_its_directory_is_opene
         assert moved.id == identity
         wait_for(lambda: not first.queues.info().away)
         assert results(map(first.jobs.handle, added)) == [0, 1, 2]
+
+
+def test_a_node_without_a_store_finds_what_it_added_under_another_owners_id(owners):
+    first, second = owners
+    with joined(first) as bare:
+        wait_for(lambda: len(bare.members()) == 3)
+        for taken in (second.jobs.add("theirs").id, bare.id):
+            assert bare.jobs.add("ours", id=taken).info().topic == "ours"
+
+
+def test_a_wait_goes_on_when_the_other_owner_of_its_job_leaves(owners):
+    first, second = owners
+    result = first.jobs.handle(second.jobs.add("a", id="12" * 16).id).future()
+    first.jobs.get("12" * 16)
+    second.close()
+    with pytest.raises(TimeoutError):
+        result.result(1.5)
+
+
+@pytest.mark.parametrize("window", [None, 0.05])
+def test_a_retry_is_refused_while_another_job_holds_its_unique_key(node, window):
+    old = node.jobs.add("a", unique="k", unique_for=window)
+    node.jobs.stop(old.id)
+    wait_for(lambda: not node.jobs.add("a", unique="k").existed)
+    with pytest.raises(headrace.Invalid, match="unique key"):
+        node.jobs.retry(old.id)
 
 
 def test_an_owner_that_is_gone_for_good_can_be_struck_off(owners):

@@ -105,7 +105,7 @@ def test_the_log_has_the_newest_hundred_lines_of_all_attempts(worker, lines):
     def handler(job):
         for n in range(60) if job.attempt == 1 else range(60, lines):
             job.log(n)
-        raise headrace.Retry(0)
+        raise headrace.Retry(after=0)
 
     info = ran(worker, handler, max_attempts=2)
     assert (info.log, info.log_dropped) == ([str(n) for n in range(lines)][-100:], lines - 100)
@@ -135,7 +135,7 @@ def test_notes_and_the_time_of_the_next_attempt_outlast_a_restart(tmp_path):
     def handler(job):
         job.keep("page", 400)
         job.log("jam")
-        raise headrace.Retry(3600)
+        raise headrace.Retry(after=3600)
 
     with headrace.Node(data=tmp_path) as node:
         node.consume("a", handler)
@@ -158,7 +158,7 @@ def test_a_job_whose_attempt_is_over_keeps_and_adds_nothing(worker):
 
 
 def test_only_what_the_successful_attempt_added_is_there(worker):
-    ends = [headrace.Retry(0), headrace.HandBack()]
+    ends = [headrace.Retry(after=0), headrace.HandBack()]
 
     def handler(job):
         child = job.add("child", {"left": len(ends)}, b"load", tags=["t"], delay=3600)

@@ -193,7 +193,7 @@ def test_a_job_that_waits_for_its_next_attempt_holds_up_its_key_and_no_other(nod
     @node.consumer("work.>", parallel=4)
     def _(job):
         if job.id == stuck[0].id:
-            raise headrace.Retry(3600)
+            raise headrace.Retry(after=3600)
         ran.append(job.id)
 
     results(free)

@@ -1,5 +1,6 @@
 // A node whose disk fails under it.
 #include <set>
+#include <thread>
 
 #include "core/store/env.h"
 #include "nodes/runtime/setup.h"
@@ -69,6 +70,27 @@ TEST_CASE("after a failed write an add ends unknown, and the node goes on by its
   REQUIRE(eventually([&] { return node.match_count("event") == 1; }));
   must(node.publish("event"));
   CHECK(heard.wait([](int count) { return count == 1; }));
+}
+
+TEST_CASE("after a failed write a job in an order begins again only when its handler has stopped") {
+  Fixture fixture;
+  auto node = fixture.open();
+  must(node.queues().set("default", {{"type", "ordered"}}));
+  std::atomic<int> begun{0}, stopped{0};
+  const auto handler = [&](RunningJob& job) {
+    if (++begun > 1) return JobOutcome::ok(stopped.load());
+    while (!job.stopping()) std::this_thread::sleep_for(Millis{5});
+    std::this_thread::sleep_for(Millis{500});
+    ++stopped;
+    return JobOutcome::hand_back();
+  };
+  const auto consumer = must(node.consume("t", handler, {.parallel = 2}));
+  const auto job = must(node.jobs().add(spec("t")));
+  REQUIRE(eventually([&] { return begun == 1; }));
+  fixture.env.fail_next_sync();
+  static_cast<void>(node.jobs().add(spec("other")));
+  REQUIRE(eventually([&] { return begun == 2; }));
+  CHECK(must(job.result(kLong)) == Value(1));
 }
 
 TEST_CASE("adds that fail together are told an id each, and the others get theirs in order") {

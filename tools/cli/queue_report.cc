@@ -51,8 +51,8 @@ std::string remarks(const QueueInfo& queue) {
   if (!queue.why.empty() || is("suspended")) say(queue.why.empty() ? "it is suspended" : queue.why);
   if (is("draining")) say("it is draining, and takes no jobs");
   if (const auto& age = queue.figures.oldest_unconsumed) {
-    say(std::to_string(queue.figures.unconsumed) + " jobs that nobody consumes, the oldest since " +
-        format_duration(*age));
+    say("nobody consumes " + std::to_string(queue.figures.unconsumed) +
+        " of its jobs; the oldest has waited " + format_duration(*age));
   }
   return text;
 }

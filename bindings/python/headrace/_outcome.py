@@ -35,14 +35,9 @@ class Retry(Exception):
     """The attempt failed; the job is tried again `after` seconds (or a timedelta) from now.
 
     None: after the usual backoff. It counts as an attempt like every failure. `why` is shown with
-    the job, and may be left out: Retry(30).
+    the job, and may be left out: Retry(after=30).
     """
 
-    def __init__(
-        self, why: str | float | timedelta = _AGAIN, after: float | timedelta | None = None
-    ) -> None:
-        if after is None and isinstance(why, (int, float, timedelta)):
-            after = why
-            why = _AGAIN
+    def __init__(self, why: str = _AGAIN, after: float | timedelta | None = None) -> None:
         super().__init__(why)
         self.after = after

@@ -156,6 +156,26 @@ TEST_CASE("A suspension reaches what a consumer holds, though its first word is 
   CHECK(w.count(JobState::kQueued) == 4);
 }
 
+TEST_CASE("A job that ran on through a purge is not dropped when it comes back") {
+  JobWorld w;
+  auto& worker = w.worker();
+  const auto id = w.add_jobs(1).front();
+  w.request(call::ChangeJobs{{}, call::ChangeJobs::How::kDropWaiting, {w.info(id).number}}).value();
+  w.advance(3s);
+  w.finish(worker, 0, {JobEnd::Kind::kHandBack, {}, {}, {}});
+  CHECK(w.until([&] { return worker.started.size() == 2; }));
+}
+
+TEST_CASE("An id that nobody has is not found, though another owner is silent") {
+  JobWorld w;
+  w.add(2, true);
+  w.meet();
+  w.loses = [](BytesView message) { return kind_of(message) == call::GetJob::kKind; };
+  const auto missing = w.request(call::GetJob{JobId::from_halves(77, 7)}).error();
+  CHECK(missing.code == Code::kNotFound);
+  CHECK_THAT(missing.message, Catch::Contains("is silent"));
+}
+
 TEST_CASE("A lone run holds up the others for ten minutes at most") {
   JobWorld w;
   const auto id = w.add_jobs(1).front();
