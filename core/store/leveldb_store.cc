@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "core/base/check.h"
+#include "core/store/compaction_env.h"
 #include "core/store/env.h"
 #include "core/store/file_check.h"
 #include "core/store/foreign_file.h"
@@ -22,6 +23,8 @@ namespace {
 
 // A batch with a large payload in it is no reason to keep that much memory for good.
 constexpr std::size_t kStagingKept = 4 << 20;
+// In write buffers: twelve tables of level 0, and what lies below them.
+constexpr std::uint64_t kLargestCompaction = 32;
 
 leveldb::Slice slice(BytesView bytes) { return {bytes.data(), bytes.size()}; }
 
@@ -45,11 +48,17 @@ LevelDbStore::LevelDbStore(std::filesystem::path directory, LevelDbOptions optio
       hold_(std::move(hold)),
       space_(directory_, options_.reserve, options_.ballast, options_.space),
       own_env_(options_.env == nullptr ? std::make_unique<PreadEnv>() : nullptr),
-      env_(std::make_unique<LogEnv>(options_.env == nullptr ? own_env_.get() : options_.env)),
+      compactions_(std::make_unique<CompactionEnv>(
+          options_.env == nullptr ? own_env_.get() : options_.env,
+          [this] { static_cast<void>(space_.look()); })),  // which gives the ballast up in time
+      env_(std::make_unique<LogEnv>(compactions_.get())),
       cache_(leveldb::NewLRUCache(options_.block_cache)),
       staging_(std::make_unique<leveldb::WriteBatch>()) {}
 
-LevelDbStore::~LevelDbStore() { HEADRACE_CHECK(snapshots_ == 0); }
+LevelDbStore::~LevelDbStore() {
+  HEADRACE_CHECK(snapshots_ == 0);
+  compactions_->go_on();
+}
 
 Result<std::unique_ptr<LevelDbStore>> LevelDbStore::open(const std::filesystem::path& directory,
                                                          LevelDbOptions options) {
@@ -124,6 +133,9 @@ Result<void> LevelDbStore::check_format() {
 Result<void> LevelDbStore::write(const WriteBatch& batch, bool sync) {
   if (auto ok = alive(); !ok) return ok;
   stage(batch, *staging_);
+  // Before the buffer is full, in which small rows take several times their size.
+  written_ += staging_->ApproximateSize();
+  if (written_ > options_.write_buffer / 4) compactions_->go_on();
   leveldb::WriteOptions how;
   how.sync = sync;
   const auto status = db_->Write(how, staging_.get());
@@ -132,7 +144,8 @@ Result<void> LevelDbStore::write(const WriteBatch& batch, bool sync) {
   }
   if (!status.ok()) return die(status);
   // An unknown amount of free space is no reason to stop: the write itself was fine.
-  static_cast<void>(space_.look());
+  const auto space = space_.look();
+  if (!space || space->free > kLargestCompaction * options_.write_buffer) compactions_->go_on();
   return {};
 }
 

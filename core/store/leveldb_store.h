@@ -36,6 +36,8 @@ class WriteBatch;
 
 namespace headrace {
 
+class CompactionEnv;
+
 struct LevelDbOptions {
   std::size_t write_buffer =
       8 << 20;  // two of them at most; also the longest log read back at open
@@ -78,7 +80,9 @@ class LevelDbStore final : public Store {
   const DirectoryHold hold_;
   SpaceGuard space_;
   std::unique_ptr<leveldb::Env> own_env_;
-  std::unique_ptr<leveldb::Env> env_;  // over that one, or the one of the options
+  std::unique_ptr<CompactionEnv> compactions_;  // over that one, or the one of the options
+  std::unique_ptr<leveldb::Env> env_;           // over that
+  std::uint64_t written_ = 0;                   // bytes, since it was opened
   std::unique_ptr<leveldb::Cache> cache_;
   std::unique_ptr<leveldb::DB> db_;               // ends before cache and env
   std::unique_ptr<leveldb::WriteBatch> staging_;  // of write(), kept for its memory

@@ -245,10 +245,17 @@ def occupy(filler, megabytes):
         os.posix_fallocate(file.fileno(), 0, megabytes << 20)
 
 
+def at_rest(disk):
+    before = shutil.disk_usage(disk).free
+    time.sleep(0.5)
+    return shutil.disk_usage(disk).free == before
+
+
 def jobs_end_on_a_full_disk(node, filler, worker):
     """Jobs begin when there is room, and end when there is none."""
     os.truncate(filler, 10 << 20)  # beside what is new there must be place for the ballast
     wait_for("room again, without a restart", lambda: not refused(node), 30)
+    wait_for("no compaction is under way", lambda: at_rest(filler.parent), 30)
     running = [node.jobs.add("fault.job") for _ in range(4)]
     wait_for("the jobs run", lambda: len(worker.events.get("begin", [])) == 4, 20)
     free = shutil.disk_usage(filler.parent).free
