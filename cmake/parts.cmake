@@ -1,9 +1,9 @@
-# headrace_groups(TARGET [APART files...]): compiles the sources of a library a dozen at a time, which
-# takes half the time of each by itself, since most of it goes into headers. Names in the anonymous
-# namespaces of one group must differ; APART is a group of its own, for files whose names don't.
-option(HEADRACE_GROUPS "Compile the libraries' sources in groups; off: each by itself" ON)
+# headrace_groups(TARGET [APART files...] [ALONE files...]): compiles the sources of a target two dozen at
+# a time, since most of the time goes into headers. Names in the anonymous namespaces of one group must
+# differ. For files whose names don't, APART is a group of its own, and those that are ALONE are in none.
+option(HEADRACE_GROUPS "Compile sources in groups; off: each by itself" ON)
 function(headrace_groups target)
-  cmake_parse_arguments(GROUP "" "" "APART" ${ARGN})
+  cmake_parse_arguments(GROUP "" "" "APART;ALONE" ${ARGN})
   if(NOT HEADRACE_GROUPS)
     return()
   endif()
@@ -14,10 +14,12 @@ function(headrace_groups target)
   set(place 0)
   foreach(source IN LISTS sources)
     cmake_path(GET source FILENAME name)
-    if(name IN_LIST GROUP_APART)
+    if(name IN_LIST GROUP_ALONE)
+      continue()
+    elseif(name IN_LIST GROUP_APART)
       set(group apart)
     else()
-      math(EXPR group "${place} / 12")
+      math(EXPR group "${place} / 24")
       math(EXPR place "${place} + 1")
     endif()
     set_source_files_properties(${source} PROPERTIES UNITY_GROUP ${group})
@@ -43,10 +45,11 @@ function(headrace_part name)
   set_property(GLOBAL APPEND PROPERTY HEADRACE_CORE_PARTS ${target})
 endfunction()
 
-# headrace_test(NAME [LABELS ...] SOURCES ... LIBRARIES ...): one Catch2 program; each file is noted as registered.
+# headrace_test(NAME [LABELS ...] SOURCES ... [ALONE ...] LIBRARIES ...): one Catch2 program; each file is noted as registered.
 function(headrace_test name)
-  cmake_parse_arguments(TEST "" "TIMEOUT" "SOURCES;LIBRARIES;LABELS" ${ARGN})
+  cmake_parse_arguments(TEST "" "TIMEOUT" "SOURCES;ALONE;LIBRARIES;LABELS" ${ARGN})
   add_executable(test_${name} ${TEST_SOURCES})
+  headrace_groups(test_${name} ALONE ${TEST_ALONE})
   target_link_libraries(test_${name} PRIVATE headrace_test_main headrace_warnings ${TEST_LIBRARIES})
   # Optimized further, the tests' own code takes a fifth longer to compile.
   target_compile_options(test_${name} PRIVATE $<$<CONFIG:Release>:-O1>)

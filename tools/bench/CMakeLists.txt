@@ -15,6 +15,8 @@ foreach(name events_python jobs_python)
 endforeach()
 
 add_library(headrace_bench STATIC ${sources})
+headrace_groups(headrace_bench APART meeting.cc mesh.cc python_pair.cc restart.cc
+  ALONE idle.cc jobs.cc jobs_roles.cc latency.cc limits.cc limits_zmq.cc process.cc spread.cc stall.cc)
 target_include_directories(headrace_bench
   PUBLIC ${PROJECT_SOURCE_DIR} PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/generated)
 target_link_libraries(headrace_bench
@@ -22,5 +24,6 @@ target_link_libraries(headrace_bench
   PRIVATE headrace_warnings PkgConfig::libzmq leveldb::leveldb Threads::Threads)
 
 add_library(headrace_bench_command STATIC ${command_sources})
+headrace_groups(headrace_bench_command)
 target_link_libraries(headrace_bench_command
   PUBLIC headrace_bench headrace_cli_parts PRIVATE headrace_warnings)

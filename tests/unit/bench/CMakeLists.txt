@@ -1,4 +1,5 @@
 if(TARGET headrace_bench)
   headrace_test(unit_bench SOURCES ledger_test.cc limits_test.cc process_test.cc stall_test.cc stats_test.cc
-                LIBRARIES headrace_bench)
+                ALONE stall_test.cc
+  LIBRARIES headrace_bench)
 endif()

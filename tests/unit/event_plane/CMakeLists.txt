@@ -5,7 +5,8 @@ if(NOT HEADRACE_SANITIZE MATCHES "thread")
   # One thread and many bytes: four minutes that could find nothing.
   list(APPEND sources payload_property_test.cc payload_test.cc)
 endif()
-headrace_test(unit_event_plane SOURCES ${sources} LIBRARIES headrace_core_event headrace_core_value)
+headrace_test(unit_event_plane SOURCES ${sources} ALONE payload_test.cc room_test.cc slow_test.cc
+  LIBRARIES headrace_core_event headrace_core_value)
 # The plane alone, without the sockets and threads of a node.
 target_sources(test_unit_event_plane
                PRIVATE ${PROJECT_SOURCE_DIR}/nodes/events/event_plane.cc

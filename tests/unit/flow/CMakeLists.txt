@@ -1,6 +1,7 @@
 # The simulated world, shared by the property test and by the planted mistakes.
 set(world window_world.cc window_nodes.cc window_faults.cc window_runs.cc)
 add_library(flow_world OBJECT ${world})
+headrace_groups(flow_world)
 target_link_libraries(flow_world PUBLIC headrace_core_flow PRIVATE headrace_warnings)
 
 headrace_test(unit_flow SOURCES auto_marks_test.cc byte_window_test.cc item_list_test.cc
@@ -41,6 +42,7 @@ function(flow_plant name)
       endif()
     endforeach()
     target_include_directories(flow_plant_${name} BEFORE PRIVATE ${out})
+    headrace_groups(flow_plant_${name})
   else()
     target_sources(flow_plant_${name} PRIVATE $<TARGET_OBJECTS:flow_plant_main>
                                               $<TARGET_OBJECTS:flow_world>)
