@@ -2,6 +2,7 @@
 // programs may ask for is written once on top of it, for both.
 #pragma once
 
+#include <atomic>
 #include <utility>
 #include <variant>
 
@@ -11,9 +12,19 @@ namespace headrace {
 
 class CallTarget {
  public:
+  CallTarget();
   virtual ~CallTarget() = default;
   // The answer that belongs to the call, or why there is none. Any thread.
   virtual Result<Answer> ask(call::Any call, Millis timeout) = 0;
+  // Its own, or a new one. They count up, so that a node remembers them at little cost.
+  EventId id_of(const DurableEvent& event) {
+    return event.id ? *event.id
+                    : EventId::from_halves(first_event_.high(), first_event_.low() + events_++);
+  }
+
+ private:
+  EventId first_event_;
+  std::atomic<std::uint64_t> events_{0};
 };
 
 template <typename Call>

@@ -41,7 +41,7 @@ void EventQueue::push(const Event& event) {
   for (const auto& [name, value] : event.headers) bytes += name.size() + value.size();
   if (!event.params.empty()) bytes += encode(event.params).value_or(Bytes()).size();
   push({std::string(event.topic), event.params, Bytes(event.payload), event.node, event.id,
-        event.time, event.seq, event.headers},
+        event.time, event.seq, event.headers, event.durable},
        bytes);
 }
 

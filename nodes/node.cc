@@ -7,6 +7,7 @@
 #include "core/topic/topic_pattern.h"
 #include "core/value/value_codec.h"
 #include "headrace/limits.h"
+#include "nodes/control/transaction.h"
 #include "nodes/job_failure.h"
 #include "nodes/on_options.h"
 #include "nodes/runtime/clock.h"
@@ -46,15 +47,22 @@ Result<Value> to_result(Result<JobInfo> info) {
   return fail(failure_of(*info));
 }
 
+Result<Bytes> local_headers(const PublishOptions& options) {
+  if (options.retain) return fail(Code::kInvalid, "a `local` event can't be retained, since others would get it");
+  auto headers = options.headers;
+  headers[kLocalHeader];
+  return encode_headers(headers);
+}
+
 // Calls publish(parameters, other options) with what is to be encoded of an event: nothing, for most.
 template <typename Publish>
 Result<Published> encoded(const ParamSet& params, const PublishOptions& options, Publish&& publish) {
-  if (params.empty() && options.headers.empty()) return publish({}, {{}, options.retain});
+  if (params.empty() && options.headers.empty() && !options.local) return publish({}, {{}, options.retain});
   const auto encoded_params = encode(params);
   if (!encoded_params) return fail(encoded_params.error());
-  const auto headers = encode_headers(options.headers);
+  const auto headers = options.local ? local_headers(options) : encode_headers(options.headers);
   if (!headers) return fail(headers.error());
-  return publish(*encoded_params, {*headers, options.retain});
+  return publish(*encoded_params, {*headers, options.retain, options.local});
 }
 
 }  // namespace
@@ -114,7 +122,9 @@ void Registration::keep() {
 
 bool Registration::unregister() {
   const auto runtime = handle_ ? handle_->runtime.lock() : nullptr;
-  return runtime && runtime->usable() && runtime->plane().remove_registration(handle_->id);
+  if (!runtime || !runtime->usable()) return false;
+  if (const auto durable = handle_->durable.lock()) return runtime->remove_durable(*durable);
+  return runtime->plane().remove_registration(handle_->id);
 }
 
 // --- Consumer
@@ -250,29 +260,38 @@ Result<void> Node::wait_ready(Millis timeout) {
 
 Result<Registration> Node::on(std::string topic, std::function<void(const Event&)> callback,
                               OnOptions options) {
-  return add(to_wanted(std::move(topic), options), std::move(callback), std::move(options.evaluate));
+  const auto wanted = to_wanted(std::move(topic), options);
+  return add(wanted, std::move(callback), std::move(options));
 }
 
 Result<Registration> Node::subscribe(std::string topic, std::function<void(const Event&)> callback,
                                      OnOptions options) {
-  return add(to_subscription(std::move(topic), options), std::move(callback),
-             std::move(options.evaluate));
+  const auto wanted = to_subscription(std::move(topic), options);
+  return add(wanted, std::move(callback), std::move(options));
 }
 
 Result<Registration> Node::add(const Result<Wanted>& wanted,
                                std::function<void(const Event&)> callback,
-                               std::function<bool(const Event&)> evaluate) {
+                               OnOptions options) {
   if (auto ours = runtime_->usable(); !ours) return fail(ours.error());
   if (!callback) return no_function("the callback");
   if (!wanted) return fail(wanted.error());
+  if (!options.durable.empty()) {
+    if (options.evaluate) return fail(Code::kInvalid, "a durable registration takes no `evaluate`: use `where`, or decide in its callback");
+    auto handle = runtime_->add_durable(options.durable, {*wanted, options.durability}, std::move(callback));
+    if (!handle) return fail(handle.error());
+    return Registration(std::move(*handle));
+  }
+  if (options.durability != DurableOptions{}) return fail(Code::kInvalid, "`durability` needs a name in `durable`");
   const auto id =
-      runtime_->plane().add_registration(*wanted, std::move(callback), std::move(evaluate));
+      runtime_->plane().add_registration(*wanted, std::move(callback), std::move(options.evaluate));
   if (!id) return fail(id.error());
   return Registration(std::make_shared<runtime::RegistrationHandle>(
       runtime::RegistrationHandle{runtime_, *id, false}));
 }
 
 Result<Subscription> Node::subscribe(std::string topic, OnOptions options) {
+  if (!options.durable.empty()) return fail(Code::kInvalid, "a durable subscription needs a callback, whose end says that an event is handled");
   const auto queue = std::make_shared<EventQueue>(options.overflow, options.queue.value_or(0));
   // Goes with the registration, whatever ends that: its count, the node, or the Subscription.
   const std::shared_ptr<const void> last(nullptr, [queue](const void*) { queue->close(); });
@@ -310,6 +329,17 @@ Result<Published> Node::try_publish(std::string_view topic, const ParamSet& para
   });
 }
 
+Result<Stored> Node::publish_durable(const DurableEvent& event, Millis timeout) {
+  return control::publish_durable(*runtime_, event, timeout);
+}
+
+Result<void> Node::publish_durable_async(const DurableEvent& event, std::function<void(Result<Stored>)> done) {
+  if (!done) return no_function("`done`");
+  return runtime_->publish_async(event, std::move(done));
+}
+
+Result<Transaction> Node::transaction() { return Transaction::begin(runtime_); }
+
 Result<Reply> Node::request(std::string_view topic, const ParamSet& params, BytesView payload,
                             Millis timeout, const PublishOptions& options) {
   auto replies = runtime_->request(topic, params, payload, timeout, false, options);
@@ -341,6 +371,7 @@ std::vector<Member> Node::members() const {
 }
 Jobs& Node::jobs() { return *jobs_; }
 Queues Node::queues() const { return Queues(runtime_); }
+Outbox Node::outbox() const { return Outbox(runtime_); }
 Settings& Node::settings() { return *settings_; }
 
 }  // namespace headrace

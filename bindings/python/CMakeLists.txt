@@ -10,6 +10,8 @@ headrace_groups(_headrace APART publish.cc settings.cc)
 set_target_properties(_headrace PROPERTIES CXX_VISIBILITY_PRESET hidden)
 target_compile_definitions(_headrace PRIVATE HEADRACE_VERSION="${PROJECT_VERSION}")
 target_link_libraries(_headrace PRIVATE headrace_warnings headrace::node)
+# g++ 12 takes what an empty std::optional does not hold for uninitialized (GilUntilWait).
+target_compile_options(_headrace PRIVATE $<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>)
 # Calls of these functions go by way of shields.cc.
 file(STRINGS shields.cc shields REGEX "^SHIELD")
 list(TRANSFORM shields REPLACE "^SHIELD\\([^,]*, ([A-Za-z_]+),.*" "LINKER:--wrap=\\1")

@@ -24,6 +24,8 @@ struct EventObject {
   EventId id;
   WallTime time;
   std::uint64_t seq;
+  unsigned attempt;
+  bool durable;
   std::shared_ptr<Replier>* replier;  // null: the event is no request
 };
 
@@ -126,7 +128,9 @@ PyObject* published_repr(PyObject* self) {
                               value.id.hex().c_str(), value.destinations, value.dropped);
 }
 
-std::array<PyMemberDef, 3> event_members{{
+std::array<PyMemberDef, 5> event_members{{
+    {"attempt", T_UINT, offsetof(EventObject, attempt), READONLY, "at a durable registration, from 1"},
+    {"durable", T_BOOL, offsetof(EventObject, durable), READONLY, "it was published so"},
     {"topic", T_OBJECT_EX, offsetof(EventObject, topic), READONLY, nullptr},
     {"payload", T_OBJECT_EX, offsetof(EventObject, payload), READONLY, nullptr},
     {},
@@ -221,6 +225,8 @@ py::object to_event(const Event& event) {
   object.id = event.id;
   object.time = event.time;
   object.seq = event.seq;
+  object.attempt = event.attempt;
+  object.durable = event.durable;
   if (event.is_request()) object.replier = new std::shared_ptr<Replier>(*event.replier);
   return made;
 }

@@ -14,6 +14,7 @@
 
 #include "bindings/python/callbacks.h"
 #include "bindings/python/convert.h"
+#include "bindings/python/durable.h"
 #include "bindings/python/errors.h"
 #include "bindings/python/jobs.h"
 #include "bindings/python/queues.h"
@@ -42,8 +43,9 @@ NodeObject open(const py::object& name, const std::optional<std::filesystem::pat
                 const py::object& listen, const py::object& join, const py::object& owner,
                 const py::object& cluster, const py::object& tags, bool insecure, bool lan,
                 bool beacon, const py::object& keep_results, const py::object& keep_results_count,
-                const py::object& parallel) {
+                const py::object& parallel, bool moved) {
   NodeOptions options;
+  options.moved = moved;
   options.name = text_or_empty(name, "name");
   if (data) options.data = *data;
   options.listen = text_or_empty(listen, "listen");
@@ -215,7 +217,8 @@ void bind_life(NodeClass& node) {
            py::arg("join") = py::tuple(), py::arg("owner") = py::none(),
            py::arg("cluster") = "default", py::arg("tags") = py::none(),
            py::arg("insecure") = false, py::arg("lan") = false, py::arg("beacon") = true,
-           py::arg("keep_results") = 86'400, py::arg("keep_results_count") = 250'000, py::arg("parallel") = py::none())
+           py::arg("keep_results") = 86'400, py::arg("keep_results_count") = 250'000, py::arg("parallel") = py::none(),
+           py::arg("moved") = false)
       .def(
           "close",
           [](const NodeObject& self, const py::object& drain) {
@@ -305,6 +308,7 @@ void bind_node(py::module_& module) {
   bind_events(node);
   bind_registrations(module, node);
   bind_publish(node);
+  bind_durable(module, node);
   bind_consumers(node);
 }
 

@@ -3,6 +3,7 @@
 
 #include "bindings/python/arguments.h"
 #include "bindings/python/convert.h"
+#include "bindings/python/durable.h"
 #include "bindings/python/errors.h"
 #include "bindings/python/event.h"
 #include "bindings/python/node.h"
@@ -13,8 +14,8 @@ namespace headrace::python {
 namespace {
 
 // Made by bind_publish: a static of these functions would be locked while it is made.
-const Signature<6>* publish_signature = nullptr;
-const Signature<5>* try_publish_signature = nullptr;
+const Signature<11>* publish_signature = nullptr;
+const Signature<6>* try_publish_signature = nullptr;
 
 const ParamSet& none() {
   static const auto* const empty = new ParamSet;
@@ -22,6 +23,12 @@ const ParamSet& none() {
 }
 
 bool is_given(PyObject* object) { return object != nullptr && object != Py_None; }
+
+bool is_true(PyObject* object) {
+  const int truth = object == nullptr ? 0 : PyObject_IsTrue(object);
+  if (truth < 0) throw py::error_already_set();
+  return truth == 1;
+}
 
 Millis to_timeout(PyObject* timeout) {
   if (timeout == nullptr) return kPublishTimeout;
@@ -32,14 +39,13 @@ Millis to_timeout(PyObject* timeout) {
 class Outgoing {
  public:
   Outgoing(PyObject* topic, PyObject* params, PyObject* payload, PyObject* headers,
-           PyObject* retain)
+           PyObject* retain, PyObject* local)
       : topic_(to_text(topic, "topic")) {
     if (is_given(params)) params_ = to_params(params);
     if (payload != nullptr) payload_.emplace(payload);
     if (is_given(headers)) options_.headers = to_texts(headers, "headers");
-    const int keeps = retain == nullptr ? 0 : PyObject_IsTrue(retain);
-    if (keeps < 0) throw py::error_already_set();
-    options_.retain = keeps == 1;
+    options_.retain = is_true(retain);
+    options_.local = is_true(local);
   }
 
   std::string_view topic() const { return topic_; }
@@ -58,10 +64,22 @@ Node& node_of(PyObject* self) { return py::handle(self).cast<NodeObject&>().node
 
 PyObject* publish(PyObject* self, PyObject* const* given, Py_ssize_t count, PyObject* keywords) {
   return returned([&] {
-    const auto [topic, params, payload, timeout, headers, retain] =
+    const auto [topic, params, payload, timeout, headers, retain, local, durable, require, level, id] =
         publish_signature->read(given, count, keywords);
     auto& node = node_of(self);
-    const Outgoing event(topic, params, payload, headers, retain);
+    if (is_true(durable)) {
+      py::dict options;
+      for (const auto& [name, value] : {std::pair("headers", headers), {"retain", retain}, {"local", local},
+                                        {"require", require}, {"level", level}, {"id", id}}) {
+        if (is_given(value)) options[name] = py::handle(value);
+      }
+      const py::bytes nothing;
+      const auto event = to_durable(topic, is_given(params) ? params : Py_None, payload != nullptr ? payload : nothing.ptr(), options);
+      const auto wait = timeout == nullptr ? Millis{30'000} : to_timeout(timeout);
+      return to_stored(waiting([&] { return node.publish_durable(event, wait); }));
+    }
+    if (is_true(require) || is_given(level) || is_given(id)) raise_invalid("`require`, `level` and `id` need durable=True");
+    const Outgoing event(topic, params, payload, headers, retain, local);
     const auto wait = to_timeout(timeout);
     const auto call = [&] {
       return node.publish(event.topic(), event.params(), event.payload(), wait, event.options());
@@ -76,10 +94,10 @@ PyObject* publish(PyObject* self, PyObject* const* given, Py_ssize_t count, PyOb
 PyObject* try_publish(PyObject* self, PyObject* const* given, Py_ssize_t count,
                       PyObject* keywords) {
   return returned([&] {
-    const auto [topic, params, payload, headers, retain] =
+    const auto [topic, params, payload, headers, retain, local] =
         try_publish_signature->read(given, count, keywords);
     auto& node = node_of(self);
-    const Outgoing event(topic, params, payload, headers, retain);
+    const Outgoing event(topic, params, payload, headers, retain, local);
     return to_published(
         take(node.try_publish(event.topic(), event.params(), event.payload(), event.options())));
   });
@@ -87,12 +105,14 @@ PyObject* try_publish(PyObject* self, PyObject* const* given, Py_ssize_t count,
 
 // The first lines are what inspect.signature() reads.
 constexpr const char* kPublishDoc =
-    "publish($self, topic, params=None, payload=b'', timeout=1.0, headers=None, retain=False)\n"
+    "publish($self, topic, params=None, payload=b'', timeout=1.0, headers=None, retain=False, "
+    "local=False, durable=False, require=0, level=None, id=None)\n"
     "--\n\n"
     "Waits up to `timeout` seconds for destinations without room that can be expected to have some "
-    "by then; one that can't is dropped and counted. None: nothing is dropped.";
+    "by then; one that can't is dropped and counted. None: nothing is dropped. durable: returns when it "
+    "is stored for the durable registrations, for which it has 30 seconds unless told otherwise.";
 constexpr const char* kTryPublishDoc =
-    "try_publish($self, topic, params=None, payload=b'', headers=None, retain=False)\n"
+    "try_publish($self, topic, params=None, payload=b'', headers=None, retain=False, local=False)\n"
     "--\n\n"
     "As publish, but never waits.";
 
@@ -104,10 +124,10 @@ PyCFunction as_method(Function* function) {
 }  // namespace
 
 void bind_publish(const NodeClass& node) {
-  publish_signature = new Signature<6>(
-      "publish", {"topic", "params", "payload", "timeout", "headers", "retain"});
+  publish_signature = new Signature<11>(
+      "publish", {"topic", "params", "payload", "timeout", "headers", "retain", "local", "durable", "require", "level", "id"});
   try_publish_signature =
-      new Signature<5>("try_publish", {"topic", "params", "payload", "headers", "retain"});
+      new Signature<6>("try_publish", {"topic", "params", "payload", "headers", "retain", "local"});
   static std::array<PyMethodDef, 2> methods{{
       {"publish", as_method(publish), METH_FASTCALL | METH_KEYWORDS, kPublishDoc},
       {"try_publish", as_method(try_publish), METH_FASTCALL | METH_KEYWORDS, kTryPublishDoc},

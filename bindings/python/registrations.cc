@@ -9,6 +9,7 @@
 
 #include "bindings/python/callbacks.h"
 #include "bindings/python/convert.h"
+#include "bindings/python/durable.h"
 #include "bindings/python/errors.h"
 #include "bindings/python/event.h"
 
@@ -35,7 +36,7 @@ struct Wishes {
   bool phase;
   py::object count, group;
   bool latest;
-  py::object overflow, queue;
+  py::object overflow, queue, durable;
 };
 
 OnOptions to_options(const NodeObject& self, const Wishes& given) {
@@ -56,6 +57,7 @@ OnOptions to_options(const NodeObject& self, const Wishes& given) {
   };
   options.count = number(given.count, "count");
   options.queue = number(given.queue, "queue");
+  set_durable(options, given.durable);
   return options;
 }
 
@@ -63,8 +65,10 @@ RegistrationObject add_registration(const NodeObject& self, const py::object& to
                                     const py::object& function, const Wishes& wishes) {
   auto& node = self.node->get();
   auto callback = event_callback(self.node->keep(to_function(function, "fn")));
-  auto handle = take(
-      node.on(std::string(to_text(topic, "topic")), std::move(callback), to_options(self, wishes)));
+  std::string text(to_text(topic, "topic"));
+  auto options = to_options(self, wishes);
+  auto handle = waiting<GilUntilWait>(
+      [&] { return node.on(std::move(text), std::move(callback), std::move(options)); });
   handle.keep();
   return {self.node, std::move(handle)};
 }
@@ -74,21 +78,22 @@ RegistrationObject register_function(const NodeObject& self, const py::object& t
                                      const py::object& every, const py::object& evaluate,
                                      bool phase, const py::object& count, const py::object& group,
                                      bool latest, const py::object& overflow,
-                                     const py::object& queue) {
+                                     const py::object& queue, const py::object& durable) {
   return add_registration(
       self, topic, function,
-      {sink, where, every, evaluate, phase, count, group, latest, overflow, queue});
+      {sink, where, every, evaluate, phase, count, group, latest, overflow, queue, durable});
 }
 
 py::cpp_function on(const py::object& self, const py::object& topic, bool sink,
                     const py::object& where, const py::object& every, const py::object& evaluate,
                     bool phase, const py::object& count, const py::object& group, bool latest,
-                    const py::object& overflow, const py::object& queue) {
+                    const py::object& overflow, const py::object& queue,
+                    const py::object& durable) {
   to_text(topic, "topic");  // `@node.on` alone would take the function for it, and register nothing
   return py::cpp_function(
       [self, topic,
-       wishes = Wishes{sink, where, every, evaluate, phase, count, group, latest, overflow, queue}](
-          const py::object& function) {
+       wishes = Wishes{sink, where, every, evaluate, phase, count, group, latest, overflow, queue,
+                       durable}](const py::object& function) {
         add_registration(self.cast<NodeObject&>(), topic, function, wishes);
         return function;
       },
@@ -113,17 +118,19 @@ py::list registrations(const NodeObject& self) {
 py::object subscribe(const NodeObject& self, const py::object& topic, const py::object& function,
                      const py::object& where, const py::object& every, const py::object& evaluate,
                      bool phase, const py::object& count, const py::object& group, bool latest,
-                     const py::object& overflow, const py::object& queue) {
+                     const py::object& overflow, const py::object& queue,
+                     const py::object& durable) {
   auto& node = self.node->get();
   std::string text(to_text(topic, "topic"));
   auto options = to_options(
-      self, {false, where, every, evaluate, phase, count, group, latest, overflow, queue});
+      self, {false, where, every, evaluate, phase, count, group, latest, overflow, queue, durable});
   if (function.is_none()) {
     return py::cast(
         SubscriptionObject{self.node, take(node.subscribe(std::move(text), std::move(options)))});
   }
   auto callback = event_callback(self.node->keep(to_function(function, "fn")));
-  auto handle = take(node.subscribe(std::move(text), std::move(callback), std::move(options)));
+  auto handle = waiting<GilUntilWait>(
+      [&] { return node.subscribe(std::move(text), std::move(callback), std::move(options)); });
   handle.keep();
   return py::cast(RegistrationObject{self.node, std::move(handle)});
 }
@@ -142,7 +149,7 @@ Result<std::optional<ReceivedEvent>> take_event(const SubscriptionObject& self, 
 
 py::object from_received(const ReceivedEvent& event) {
   return to_event(Event{event.topic, event.params, event.payload, event.node, event.id, event.time,
-                        event.seq, event.headers});
+                        event.seq, event.headers, nullptr, event.durable});
 }
 
 py::object next_event(const SubscriptionObject& self, const py::object& timeout) {
@@ -223,6 +230,7 @@ void bind_registrations(py::module_& module, NodeClass& node) {
            py::arg("where") = py::none(), py::arg("every") = 0, py::arg("evaluate") = py::none(),
            py::arg("phase") = true, py::arg("count") = py::none(), py::arg("group") = py::none(),
            py::arg("latest") = false, py::arg("overflow") = "newest", py::arg("queue") = py::none(),
+           py::arg("durable") = py::none(),
            "Calls fn(event) for every event at `topic` or below that no more specific topic took; "
            "a sink gets those too. One at a time and in order, on a thread of Headrace's. What it "
            "raises goes to sys.unraisablehook.")
@@ -230,11 +238,12 @@ void bind_registrations(py::module_& module, NodeClass& node) {
            py::arg("every") = 0, py::arg("evaluate") = py::none(), py::arg("phase") = true,
            py::arg("count") = py::none(), py::arg("group") = py::none(), py::arg("latest") = false,
            py::arg("overflow") = "newest", py::arg("queue") = py::none(),
-           "Decorator: register(), for as long as the node lasts.")
+           py::arg("durable") = py::none(), "Decorator: register(), for as long as the node lasts.")
       .def("subscribe", subscribe, py::arg("topic"), py::arg("fn") = py::none(),
            py::arg("where") = py::none(), py::arg("every") = 0, py::arg("evaluate") = py::none(),
            py::arg("phase") = true, py::arg("count") = py::none(), py::arg("group") = py::none(),
            py::arg("latest") = false, py::arg("overflow") = "newest", py::arg("queue") = py::none(),
+           py::arg("durable") = py::none(),
            "Every event at `topic` and below, whoever else gets it; nothing is taken from anybody. "
            "Calls fn(event) as register() does, or gives a Subscription to take them from.")
       .def("registrations", registrations, "This node's own, with what became of their events.");

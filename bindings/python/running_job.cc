@@ -4,6 +4,7 @@
 
 #include "bindings/python/callbacks.h"
 #include "bindings/python/convert.h"
+#include "bindings/python/durable.h"
 #include "bindings/python/errors.h"
 #include "bindings/python/jobs.h"
 
@@ -99,6 +100,12 @@ std::string add_output(const Run& run, const py::object& topic, const py::object
   return take(live_of(run).add(std::move(spec))).hex();
 }
 
+std::string publish_output(const Run& run, const py::object& topic, const py::object& params, const py::object& payload,
+                           const py::kwargs& options) {
+  const auto event = to_durable(topic, params, payload, options);
+  return take(live_of(run).publish(event)).hex();
+}
+
 py::object text_or_none(std::string_view text) { return text.empty() ? py::object(py::none()) : from_text(text); }
 
 std::string repr(const Run& run) {
@@ -147,6 +154,8 @@ void bind_running_job(py::module_& module) {
            "For later attempts. Returns when the owner has it; False if it is still on its way after `timeout`.")
       .def("add", add_output, py::arg("topic"), py::arg("params") = py::none(), py::arg("payload") = py::bytes(),
            "A job that is added with this one's success, or not at all. Returns its id.")
+      .def("publish", publish_output, py::arg("topic"), py::arg("params") = py::none(), py::arg("payload") = py::bytes(),
+           "A durable event that is published with this job's success, or not at all. Returns its id.")
       .def("__repr__", repr);
 }
 

@@ -23,4 +23,9 @@ std::string shown(std::string_view text);
 // The same without quotes, for a line of a log: cut, with `...`, after about `most` bytes.
 std::string printable(std::string_view text, std::size_t most = 2000);
 
+inline bool is_blank_or_control(char32_t c) {
+  return c <= 0x20 || (c >= 0x7f && c <= 0xa0) || c == 0x1680 || (c >= 0x2000 && c <= 0x200a) ||
+         c == 0x2028 || c == 0x2029 || c == 0x202f || c == 0x205f || c == 0x3000;
+}
+
 }  // namespace headrace

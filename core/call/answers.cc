@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "core/call/durable_codec.h"
 #include "core/call/fields.h"
 #include "core/call/info_codec.h"
 #include "core/call/wanted_fields.h"
@@ -96,6 +97,7 @@ struct Encoder {
   }
   Result<Bytes> operator()(const ChangedJobs& answer) const { return to_bytes(answer); }
   Result<Bytes> operator()(const QueueView& answer) const { return to_body(answer); }
+  Result<Bytes> operator()(const Committed& answer) const { return to_body(answer); }
   Result<Bytes> operator()(const std::vector<Member>& rows) const {
     return list_of<MemberRow>(rows, terms.now);
   }
@@ -143,6 +145,7 @@ bool from_body(BytesView body, const Terms&, std::vector<RegistrationInfo>& answ
 bool from_body(BytesView body, const Terms&, std::vector<Setting>& answer) {
   return read_list<SettingRow>(body, limits::kSettings, answer);
 }
+bool from_body(BytesView body, const Terms&, Committed& answer) { return from_body(body, answer); }
 bool from_body(BytesView body, const Terms&, Bytes& answer) {
   answer = Bytes(body);
   return true;

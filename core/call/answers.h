@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "headrace/bytes.h"
+#include "headrace/durable.h"
 #include "headrace/error.h"
 #include "headrace/ids.h"
 #include "headrace/job.h"
@@ -126,7 +127,7 @@ struct RawAnswer {
 // Bytes: the body of a reply that was made outside of the Peer, by the event plane or a daemon.
 using Answer = std::variant<Nothing, Greeting, Added, JobInfo, FoundJobs, ChangedJobs, QueueView,
                             std::vector<Member>, std::vector<RegistrationInfo>, SettingChanged,
-                            std::vector<Setting>, Bytes>;
+                            std::vector<Setting>, Committed, Bytes>;
 
 namespace call {
 
@@ -152,6 +153,7 @@ bool from_body(BytesView body, const Terms& terms, std::vector<Member>& answer);
 bool from_body(BytesView body, const Terms& terms, std::vector<RegistrationInfo>& answer);
 bool from_body(BytesView body, const Terms& terms, SettingChanged& answer);
 bool from_body(BytesView body, const Terms& terms, std::vector<Setting>& answer);
+bool from_body(BytesView body, const Terms& terms, Committed& answer);
 bool from_body(BytesView body, const Terms& terms, Bytes& answer);
 
 // Of the calls that the event plane answers.

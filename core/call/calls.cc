@@ -32,6 +32,11 @@ constexpr bool each_once() {
 }
 static_assert(each_once(), "two calls have one kind");
 
+bool is_of_outbox(const Any& call) {
+  return std::holds_alternative<Transact>(call) || std::holds_alternative<ViewOutbox>(call) ||
+         std::holds_alternative<ChangeOutbox>(call);
+}
+
 }  // namespace
 
 Result<AddJobs> add_of(std::vector<JobSpec> specs) {
@@ -64,6 +69,8 @@ std::size_t bytes_of(const Any& call) {
     for (const auto& job : add->jobs) bytes += bytes_of(job);
   } else if (const auto* event = std::get_if<Publish>(&call)) {
     bytes = event->params.size() + event->payload.size();
+  } else if (const auto* transaction = std::get_if<Transact>(&call)) {
+    bytes = transaction->items.size();
   } else if (const auto* change = std::get_if<ChangeSetting>(&call)) {
     bytes = change->name.size() + (change->value ? change->value->size() : 0);
   }
@@ -75,7 +82,8 @@ bool changes(const Any& call) {
 }
 
 bool adds(const Any& call) {
-  return std::holds_alternative<AddJobs>(call) || std::holds_alternative<AddPart>(call);
+  return std::holds_alternative<AddJobs>(call) || std::holds_alternative<AddPart>(call) ||
+         std::holds_alternative<Transact>(call);
 }
 
 wire::Lane lane_of(const Any& call, BytesView message) {
@@ -114,11 +122,12 @@ bool needs_queues(const Any& call) {
     });
   }
   return std::holds_alternative<ChangeJobs>(call) || std::holds_alternative<ChangeQueue>(call) ||
-         std::holds_alternative<ViewQueues>(call);
+         std::holds_alternative<ViewQueues>(call) || is_of_outbox(call);
 }
 
 Error has_no_queues(const std::string& node, const Any& call) {
   const auto runs = "node " + node + " runs release 0.1, which ";
+  if (is_of_outbox(call)) return {Code::kUnreachable, runs + "has no durable events"};
   if (std::holds_alternative<AddJobs>(call))
     return {Code::kInvalid,
             runs + "knows only a job's priority, not_before, level, id and a number of attempts"};

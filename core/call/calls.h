@@ -18,6 +18,7 @@
 #include <vector>
 
 #include "core/call/answers.h"
+#include "core/call/durable_codec.h"
 #include "core/call/fields.h"
 #include "core/call/job_query.h"
 #include "core/call/new_job.h"
@@ -182,6 +183,74 @@ struct ViewQueues {
   }
 };
 
+// --- Durable events.
+
+struct Transact {  // all or none
+  static constexpr Kind kKind{110};
+  static constexpr bool kChanges = true;
+  using Answer = Committed;
+  bool repeat = false;         // its jobs may have been added before
+  Level level = Level::kDisk;  // or, without jobs, kOs
+  Bytes items{};               // see event_row.h
+
+  void fields(auto& f) {
+    f.flag(repeat).number(level, static_cast<std::uint64_t>(Level::kOs)).payload(items);
+  }
+};
+
+// A durable registration. Only a node's own program asks for it.
+struct Declare {
+  static constexpr Kind kKind{111};
+  static constexpr bool kChanges = true;
+  using Answer = Nothing;
+  std::string name{};
+  DurableRecord record{};
+
+  void fields(auto&) {}
+};
+
+struct ViewOutbox {
+  static constexpr Kind kKind{112};
+  using Answer = Bytes;  // an OutboxInfo; with a limit, a RowPage
+  std::string destination{};
+  RowState state = RowState::kDead;
+  std::optional<EventId> id{};
+  std::uint64_t after = 0, limit = 0;
+
+  void fields(auto& f) {
+    f.text(destination, limits::kTopicBytes).number(state, 2).id(id);
+    f.number(after).number(limit, limits::kFindLimit);
+  }
+};
+
+struct ChangeOutbox {
+  static constexpr Kind kKind{113};
+  static constexpr bool kChanges = true;
+  using Answer = Bytes;  // a number
+  enum class How : std::uint8_t {
+    kNudge,
+    kStart,
+    kStop,
+    kRelayOnce,
+    kPurgeOnce,
+    kRetry,
+    kDiscard,
+    kPause,
+    kResume,
+    kDrop,
+    kRemove
+  };
+  bool repeat = false;
+  How how = How::kNudge;
+  std::string destination{};
+  std::optional<EventId> id{};
+
+  void fields(auto& f) {
+    f.flag(repeat).number(how, static_cast<std::uint64_t>(How::kRemove));
+    f.text(destination, limits::kTopicBytes).id(id);
+  }
+};
+
 // --- What a node sees and has.
 
 struct ListMembers {
@@ -314,10 +383,10 @@ struct RemoveKept {
 };
 
 // All of them: who passes calls on, or answers them, sees from here what there is.
-using Any =
-    std::variant<Hello, AddJobs, AddPart, GetJob, FindJobs, WaitJob, ChangeJobs, ChangeQueue,
-                 ViewQueues, ListMembers, ListRegistrations, Publish, Subscribe, Unsubscribe,
-                 ChangeSetting, ReadSettings, KeepRegistration, ListKept, RemoveKept>;
+using Any = std::variant<Hello, AddJobs, AddPart, GetJob, FindJobs, WaitJob, ChangeJobs,
+                         ChangeQueue, ViewQueues, ListMembers, ListRegistrations, Publish,
+                         Subscribe, Unsubscribe, ChangeSetting, ReadSettings, KeepRegistration,
+                         ListKept, RemoveKept, Transact, Declare, ViewOutbox, ChangeOutbox>;
 
 // A node of release 0.1 would leave it without an answer; and what its caller is told instead.
 bool needs_queues(const Any& call);
@@ -330,7 +399,7 @@ Result<AddJobs> add_of(std::vector<JobSpec> specs);
 std::size_t bytes_of(const NewJob& job);
 std::size_t bytes_of(const Any& call);
 bool changes(const Any& call);
-bool adds(const Any& call);  // jobs
+bool adds(const Any& call);  // jobs or durable events
 
 // Appends the message. `repeat`: it was asked before.
 void encode(Bytes& out, std::uint64_t number, Any& call, bool repeat, const Cut& cut);

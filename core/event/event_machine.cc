@@ -149,6 +149,24 @@ void EventMachine::publish_system(std::string_view topic, BytesView params, cons
   place_local(parcel, now.mono);
 }
 
+void EventMachine::on_stored(const EventRow& row, std::optional<unsigned> depth, MonoTime now) {
+  const bool local = row.has(EventRow::kLocal);
+  wire::Reader given(row.headers);
+  Bytes headers;
+  wire::Writer out(headers);
+  out.map(given.map(limits::kHeaders) + (local ? 2 : 1));
+  out.text(kDurableHeader).text(row.id.hex()).raw(given.rest());
+  if (local) out.text(kLocalHeader).text("");
+  const auto extras = wire::encode_extras({{}, headers});
+  wire::EventMessage event{0, row.time, row.topic, 0, row.params, row.payload, 0, extras};
+  if (!depth) return sender_.restore(event);
+  const auto offered = offer(event, Millis{0}, {*depth, local});
+  if (!offered) return;
+  if (row.has(EventRow::kRetain)) retain(event, {});
+  if ((*offered)->local || !(*offered)->without_room.empty())
+    place(event, **offered, {}, Millis{0}, now);
+}
+
 // --- Requests
 
 Result<void> EventMachine::ask(std::uint64_t number, wire::EventMessage event, const Copy& payload,

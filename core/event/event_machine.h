@@ -21,6 +21,7 @@
 #include <utility>
 #include <vector>
 
+#include "core/call/event_row.h"
 #include "core/event/event_intake.h"
 #include "core/event/event_router.h"
 #include "core/event/event_sender.h"
@@ -72,8 +73,8 @@ class EventMachine final {
   // Numbers the event, whose time, topic, parameters, payload and extras are given, and sends it to
   // all nodes that have room. The answer stands until the next offer. kInvalid, kForbidden: `$sys`.
   // `timeout` as in place().
-  Result<const Offered*> offer(wire::EventMessage& event, Millis timeout) {
-    return is_system_topic(event.topic) ? forbidden() : sender_.offer(event, timeout);
+  Result<const Offered*> offer(wire::EventMessage& event, Millis timeout, Scope scope = {}) {
+    return is_system_topic(event.topic) ? forbidden() : sender_.offer(event, timeout, scope);
   }
   // Keeps the event that was offered last as the last one of its topic.
   void retain(const wire::EventMessage& event, Copy payload) {
@@ -92,6 +93,8 @@ class EventMachine final {
   void wait(Waiting waiting) { waiting_.push_back(std::move(waiting)); }
   // Headrace's own, for this node's registrations alone. What finds no room in time is dropped.
   void publish_system(std::string_view topic, BytesView params, const Now& now);
+  // See EventPort::on_stored(). Waits for nobody.
+  void on_stored(const EventRow& row, std::optional<unsigned> depth, MonoTime now);
   bool hears_jobs() const { return of_jobs_ > 0; }
   // Nodes that an event there would go to; 0 for what is no topic.
   std::size_t match_count(std::string_view topic) const {

@@ -132,26 +132,23 @@ void EventRouter::gone(NodeId node, std::string_view topic, unsigned depth, std:
   }
 }
 
-bool EventRouter::Standing::counts() const {
-  return std::any_of(holders.begin(), holders.end(),
-                     [](const Holder& holder) { return !holder.terms->aside; });
-}
-
 // The delivered depth; 0 also if nothing counts.
-std::size_t EventRouter::delivered(std::string_view topic) const {
-  std::size_t delivered = 0;
+std::size_t EventRouter::delivered(std::string_view topic, Scope scope) const {
+  std::size_t delivered = scope.delivered;
+  const auto counts = [&](const Holder& holder) { return !holder.terms->aside && (!scope.local || holder.node == self_); };
   tree_.walk(topic, [&](std::size_t level, const Standing& standing) {
-    if (level > delivered && standing.counts()) delivered = level;
+    if (level > delivered && std::ranges::any_of(standing.holders, counts)) delivered = level;
   });
   return delivered;
 }
 
-Result<Route> EventRouter::route(std::string_view topic) const {
+Result<Route> EventRouter::route(std::string_view topic, Scope scope) const {
   if (auto valid = Topic::check(topic); !valid) return fail(std::move(valid.error()));
-  const auto depth = delivered(topic);
+  const auto depth = delivered(topic, scope);
   RouteBuilder route(self_, static_cast<unsigned>(depth));
   tree_.walk(topic, [&](std::size_t level, const Standing& standing) {
     for (const auto& [node, terms] : standing.holders) {
+      if (scope.local && node != self_) continue;
       if (level == depth || terms->sink) route.add(node, terms->condition, terms->group);
     }
   });

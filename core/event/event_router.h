@@ -47,7 +47,7 @@ class EventRouter final {
 
   // kInvalid if `topic` is not a valid topic: this is where a publish is checked. No destinations
   // is no error. Costs a walk through the tree: keep the answer as long as changes() is the same.
-  Result<Route> route(std::string_view topic) const;
+  Result<Route> route(std::string_view topic, Scope scope = {}) const;
   // Whether a registration with that interest, which the router knows, is offered the events there.
   // `topic` must be valid.
   bool offers(const Interest& interest, std::string_view topic) const;
@@ -73,7 +73,6 @@ class EventRouter final {
     std::string topic;
     std::vector<Holder> holders;  // by node
 
-    bool counts() const;  // as delivered
     bool empty() const { return holders.empty(); }
   };
   struct Known {
@@ -81,7 +80,7 @@ class EventRouter final {
     std::set<Interest> interests;
   };
 
-  std::size_t delivered(std::string_view topic) const;
+  std::size_t delivered(std::string_view topic, Scope scope = {}) const;
   std::shared_ptr<const Terms> terms_of(const Interest& interest);
   void add(NodeId node, Known& known, const TopicPattern& pattern, const Interest& interest);
   void remove(NodeId node, const Interest& interest);

@@ -96,8 +96,14 @@ const EventSender::Aim* EventSender::known_aim(std::string_view topic) {
   return aims_.find(topic);
 }
 
-[[gnu::noinline]] Result<const EventSender::Aim*> EventSender::new_aim(std::string_view topic) {
-  auto route = router_.route(topic);
+[[gnu::noinline]] Result<const EventSender::Aim*> EventSender::new_aim(std::string_view topic, Scope scope) {
+  if (auto valid = Topic::check(topic); !valid) return fail(std::move(valid.error()));
+  std::string key(topic);
+  if (scope.local || scope.delivered > 0) {  // under a name that no topic has
+    key += {' ', static_cast<char>(scope.local), static_cast<char>(scope.delivered)};
+    if (const Aim* known = known_aim(key)) return known;
+  }
+  auto route = router_.route(topic, scope);
   if (!route) return fail(route.error());
   Aim aim{route->depth, route->local, {}, nullptr};
   for (const auto& node : route->remotes) {
@@ -109,7 +115,7 @@ const EventSender::Aim* EventSender::known_aim(std::string_view topic) {
     bytes += route->reach(self_.node) * sizeof(Route::Wisher) + sizeof(Route);
     aim.selective = std::make_unique<const Route>(std::move(*route));
   }
-  return &aims_.put(topic, std::move(aim), bytes);
+  return &aims_.put(key, std::move(aim), bytes);
 }
 
 // What a member of a group has to do. Less than half its window says nothing: even who keeps up tells
@@ -173,14 +179,14 @@ void EventSender::send(const wire::EventMessage& event, const std::vector<EventL
 }
 
 [[gnu::flatten]] Result<const EventSender::Offered*> EventSender::offer(wire::EventMessage& event,
-                                                                        Millis timeout) {
+                                                                        Millis timeout, Scope scope) {
   if (event.params.size() > limits::kParamsBytes)
     return too_large("parameters", event.params.size(), limits::kParamsBytes);
   if (event.payload.size() > limits::kEventPayloadBytes)
     return too_large("payload", event.payload.size(), limits::kEventPayloadBytes);
-  last_aim_ = known_aim(event.topic);
+  last_aim_ = scope.local || scope.delivered > 0 ? nullptr : known_aim(event.topic);
   if (last_aim_ == nullptr) {
-    const auto made = new_aim(event.topic);
+    const auto made = new_aim(event.topic, scope);
     if (!made) return fail(made.error());
     last_aim_ = *made;
   }

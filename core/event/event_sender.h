@@ -74,7 +74,12 @@ class EventSender final {
   // Numbers the event, whose topic, time, parameters, payload and extras are given, and sends it to
   // all that have room. kInvalid: the topic, or something is too large; then nothing was done. The
   // answer stands until the next offer, of any kind. `timeout`: for how long its publisher waits for room.
-  Result<const Offered*> offer(wire::EventMessage& event, Millis timeout = kPublishTimeout);
+  Result<const Offered*> offer(wire::EventMessage& event, Millis timeout = kPublishTimeout, Scope scope = {});
+  // Keeps one of an earlier life.
+  void restore(wire::EventMessage event) {
+    event.seq = ++seq_;
+    retained_.put(event);
+  }
   // Keeps an event that was offered, as the last one of its topic.
   void retain(const wire::EventMessage& event, std::shared_ptr<const Bytes> payload) {
     retained_.put(event, std::move(payload));
@@ -141,7 +146,7 @@ class EventSender final {
   };
 
   const Aim* known_aim(std::string_view topic);
-  Result<const Aim*> new_aim(std::string_view topic);
+  Result<const Aim*> new_aim(std::string_view topic, Scope scope);
   void send(const wire::EventMessage& event, const std::vector<EventLane*>& lanes);
   void send_selected(wire::EventMessage& event, const Route& route);
   std::size_t load(const NodeId& node);

@@ -23,6 +23,12 @@ struct Condition {
   bool operator==(const Condition&) const = default;
 };
 
+// What narrows the route of a few events.
+struct Scope {
+  unsigned delivered = 0;  // at this depth, to a durable registration
+  bool local = false;      // as if there were no other node
+};
+
 struct Route {
   // A node that wants an event if any of its conditions holds; without conditions, each event.
   struct Wisher {

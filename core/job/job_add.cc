@@ -61,9 +61,9 @@ struct JobOwner::Adding : Add {
   Result<void> good{};
 };
 
-void JobOwner::add(Turn& turn, std::vector<NewJob> jobs, bool look, Admitted added, Adder by) {
+void JobOwner::add(Turn& turn, std::vector<NewJob> jobs, bool look, Admitted added, Adder by, Beside beside) {
   HEADRACE_CHECK(!jobs.empty());
-  Adding add{{std::move(jobs), by}, std::move(added)};
+  Adding add{{std::move(jobs), by, 0, std::move(beside)}, std::move(added)};
   for (std::size_t i = 0; i < add.jobs.size(); ++i) {
     const auto& id = add.jobs[i].id;
     if (id && (look || journal_.numbers().number_in(*id) != 0 || ids_.may_be_recent(*id))) add.sought.push_back(i);
@@ -158,6 +158,11 @@ Result<void> JobOwner::check_room(const Now& now, Add& add) {
 // They are in one batch with what else is written before the journal's next cut.
 Result<Added> JobOwner::admit(Turn& turn, Add add) {
   if (auto good = sort_out(add).and_then([&] { return check_room(turn, add); }); !good) return fail(good.error());
+  if (add.beside) {
+    const auto rows = add.beside(turn);
+    if (!rows) return fail(rows.error());
+    journal_.attach(*rows);
+  }
   Added added{.level = weakest_level(add.jobs)};  // a repeat is told what was asked again
   added.ids.reserve(add.jobs.size());
   for (auto& job : add.jobs) {
@@ -177,9 +182,10 @@ Result<Added> JobOwner::admit(Turn& turn, Add add) {
 
 void JobOwner::answer_add(Turn& turn, Adding& add) {
   const auto first = journal_.numbers().next(Numbering::kJobs);
+  const bool alone = !add.beside;
   auto added = admit(turn, std::move(static_cast<Add&>(add)));
   const bool made = journal_.numbers().next(Numbering::kJobs) != first;
-  if (made && added->ids.size() == 1) single_adds_.push_back(first);
+  if (made && alone && added->ids.size() == 1) single_adds_.push_back(first);
   // With nothing to write, its answer would wait for the next sync that comes anyway.
   if (added && !added->existing.empty()) journal_.touch();
   journal_.cut(turn);

@@ -1,5 +1,6 @@
 // How jobs end, and how their runners hear of it.
 #include "core/base/words.h"
+#include "core/call/event_row.h"
 #include "core/job/job_owner.h"
 #include "headrace/limits.h"
 
@@ -64,7 +65,7 @@ void JobOwner::accept(Turn& turn, const JobPtr& job, const wire::JobDone& done) 
   if (is_terminal(job->state)) return;
   ++job->attempts;
   job->error = added ? Bytes(done.error)
-                     : fit_text("the jobs that it added were refused: " + added.error().message,
+                     : fit_text("what it added or published was refused: " + added.error().message,
                                 limits::kErrorBytes);
   job->traceback = done.traceback;
   if (kind == JobEnd::Kind::kCancel) return finish(turn, job, JobState::kError);
@@ -73,13 +74,15 @@ void JobOwner::accept(Turn& turn, const JobPtr& job, const wire::JobDone& done) 
   kind == JobEnd::Kind::kGiveUp ? finish(turn, job, JobState::kGivenUp) : failed(turn, job, done.retry_after);
 }
 
-// With the jobs that its handler added, or not at all.
+// With what its handler added and published, or not at all.
 Result<void> JobOwner::succeed(Turn& turn, const JobPtr& job, const wire::JobDone& done) {
   const auto result = done.result.substr(0, done.result.size() - done.outputs);
   if (done.outputs > 0) {
-    auto outputs = read_outputs(done.result.substr(result.size()));
+    auto outputs = read_items(done.result.substr(result.size()), limits::kOutputJobs);
     if (!outputs) return fail(outputs.error());
-    if (auto added = admit(turn, {std::move(*outputs), {*job->consumer}, job->number}); !added) return fail(added.error());
+    Add add{std::move(outputs->jobs), {*job->consumer}, job->number};
+    if (!outputs->events.empty()) add.beside = [&](Turn& now) { return publish_(now, outputs->events); };
+    if (auto added = admit(turn, std::move(add)); !added) return fail(added.error());
   }
   job->result = result;
   job->result_bytes = result.size();

@@ -59,6 +59,9 @@ class JobOwner final {
   using Changed = std::function<void(ChangedJobs changed, const After& after)>;
   using Viewed = std::function<void(Result<QueueView> view)>;
   using Seen = std::function<void(Result<JobInfo> info)>;
+  // Called when jobs are sure to be taken: gives rows that are written together with them, or refuses all.
+  using Beside = std::function<Result<WriteBatch>(Turn& turn)>;
+  using Publish = std::function<Result<WriteBatch>(Turn& turn, const std::vector<BytesView>& events)>;
 
   JobOwner(Random& random, OwnerConfig config, Ended ended);
 
@@ -68,7 +71,9 @@ class JobOwner final {
   // All of `jobs` or none. `look_up`: the caller may have added
   // them before, so ids are looked up on disk too. An id that a job has already is that job, and kInvalid if its
   // topic, parameters or length of payload are others.
-  void add(Turn& turn, std::vector<NewJob> jobs, bool look_up, Admitted added, Adder by = {});
+  void add(Turn& turn, std::vector<NewJob> jobs, bool look_up, Admitted added, Adder by = {}, Beside beside = {});
+  // Likewise, for what handlers publish with their success.
+  void publish_by(Publish publish) { publish_ = std::move(publish); }
   void change(Turn& turn, const call::ChangeJobs& call, Adder by, Changed done);
   // What adds of new jobs are told from now on, if anything: the disk is full.
   void refuse_adds(std::optional<Error> why) { refusal_ = std::move(why); }
@@ -113,6 +118,7 @@ class JobOwner final {
   // True only if it runs; false may be wrong.
   bool surely_runs(const JobId& id) const;
   std::vector<JobInfo> find_in_memory(const Now& now, const JobFilter& filter) const;
+  StoreTime time(const Now& now) const { return journal_.time(now); }
   Viewpoint viewpoint(const Now& now) const {
     return {config_.self, now.wall, journal_.time(now), queues_.table()};
   }
@@ -152,6 +158,7 @@ class JobOwner final {
     std::vector<NewJob> jobs;
     Adder by{};
     std::uint64_t parent = 0;       // which adds them with its success: work that was taken is to be finished
+    Beside beside{};
     std::set<std::size_t> known{};  // which of them are there already
   };
   struct ConsumingNode {
@@ -273,6 +280,7 @@ class JobOwner final {
   Random& random_;
   const OwnerConfig config_;
   const Ended ended_;
+  Publish publish_;
   Journal journal_;
   Lookups lookups_{journal_.chapters()};
   Unstored unstored_;

@@ -135,17 +135,4 @@ bool read_message(wire::Reader& in, Message& message) {
   return call::Get::rest(in, message, nullptr) && in.ok();
 }
 
-// JobEnd::outputs: one NewJob after the other. kInvalid.
-inline Result<std::vector<NewJob>> read_outputs(BytesView bytes) {
-  std::vector<NewJob> jobs;
-  for (wire::Reader in(bytes); !in.at_end();) {
-    if (jobs.size() == limits::kOutputJobs || !call::Get::whole(in, jobs.emplace_back()) ||
-        !in.ok()) {
-      return fail(Code::kInvalid, "they cannot be read");
-    }
-  }
-  if (auto good = check_new(jobs); !good) return fail(good.error());
-  return jobs;
-}
-
 }  // namespace headrace::job

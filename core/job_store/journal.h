@@ -46,6 +46,7 @@ class Journal final {
   void put_notes(Job& job);
   // Together with the standings that are being collected.
   void erase(BytesView key) { closing_.erase(key); }
+  void attach(const WriteBatch& rows) { closing_.append(rows); }
 
   static void put_lane(Turn& turn, LaneNumber lane, const LaneName& name);
   // After the flush() of its last job's end.

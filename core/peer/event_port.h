@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "core/call/event_row.h"
 #include "core/turn/turn.h"
 #include "headrace/bytes.h"
 #include "headrace/ids.h"
@@ -30,6 +31,9 @@ class EventPort {
                        const std::shared_ptr<const void>& frame) = 0;
   // The process stood still for so long, so what comes in next may have waited.
   virtual void held_up(Nanos duration, MonoTime now) = 0;
+  // A durable event is on disk: for plain registrations, as delivered at `depth`. Without one it was retained in an
+  // earlier life, and is only to be kept.
+  virtual void on_stored(const EventRow&, std::optional<unsigned> /*depth*/) {}
   // This node's own, by id, for whoever asks.
   virtual std::vector<RegistrationInfo> registrations() const { return {}; }
   // Whether one of them may hear of `$sys.job`. Asked often.

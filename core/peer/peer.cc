@@ -4,6 +4,7 @@
 
 #include "core/base/check.h"
 #include "core/job/job_owner.h"
+#include "core/outbox/relay.h"
 #include "core/settings/shared_settings.h"
 #include "core/store/meta.h"
 #include "headrace/limits.h"
@@ -52,6 +53,7 @@ Result<void> Peer::open(const Now& now, const Snapshot* store) {
     job::OwnerConfig owner{config_.id, config_.incarnation, config_.jobs, read_queues(), config_.reopened};
     owner_ = std::make_unique<job::JobOwner>(random_, owner, [this](Turn&, const job::Job& job) { ended(job); });
     if (auto opened = owner_->open(at(now), *store); !opened) return opened;
+    if (auto opened = open_relay(now, *store); !opened) return opened;
   }
   membership_.start(now.mono);
   publish_advert(now);
@@ -140,6 +142,7 @@ void Peer::not_started(const Now& now, const std::vector<job::RunId>& runs) {
 
 void Peer::leave(const Now& now) {
   intake_.give_up_runs(at(now));
+  if (relay_) relay_->leave(turn_);
   membership_.leave(now.mono);
 }
 
@@ -158,8 +161,11 @@ TurnOutput Peer::end_turn(const Now& now) {
   intake_.end_turn(at(now));
   if (owner_) {
     make_changes(now);
+    follow_records(now);
+    follow_relay(now);
     follow_queues(now);
     owner_->end_turn(at(now));
+    relay_->end_turn(turn_);  // behind what it has handed to the owner to write
   }
   for_adds_.end_turn(turn_);
   for_results_.end_turn(turn_);
@@ -192,7 +198,7 @@ TurnOutput Peer::end_turn(const Now& now) {
 MonoTime Peer::next_timer(const Now& now) const {
   if (resumes_) return now.mono;
   auto next = std::min({membership_.next_timer(), intake_.next_timer(), desk_.next_timer(), next_client_check_});
-  if (owner_) next = std::min(next, owner_->next_timer(now));
+  if (owner_) next = std::min({next, owner_->next_timer(now), std::max(relay_->next_timer(), now.mono), conditions_at_});
   if (settings_) next = std::min(next, settings_->next_timer());
   if (!changes_.empty() || catching_up_) next = std::min(next, settings_->may_change_at());
   return next;

@@ -41,6 +41,9 @@ namespace job {
 class JobOwner;
 struct Job;
 }  // namespace job
+namespace outbox {
+class Relay;
+}
 
 struct PeerConfig {
   NodeId id;
@@ -62,6 +65,9 @@ struct PeerConfig {
   job::OwnerOptions jobs{};
   unsigned cores = 1;
   unsigned parallel = 0;                 // of all its consumers together; 0: no limit
+  std::uint64_t disk_bytes = 0;          // of the file system under its store; 0: not known
+  Bytes place{};                         // of the store: at another than before it may be a copy
+  bool moved = false;                    // ... but is none
 };
 
 class Peer final {
@@ -100,6 +106,12 @@ class Peer final {
   // What this node's event plane holds registered, as an advert's part.
   void set_registrations(const Now& now, Bytes registrations);
 
+  // Durable registrations of this node, which has a store: whether one has its callback, and what came of HandleRows.
+  void attend(const std::string& name, bool there);
+  void on_rows_handled(const std::string& name, std::uint64_t count, std::optional<std::string> error);
+  // A plain event for one of them, as an EventRow. Answered by AnswerCall when it is written.
+  void hear_plain(const Now& now, CallNumber number, const std::string& name, BytesView row);
+
   void client_event(std::uint64_t subscription, const wire::ClientEventMessage& event);
   // What became of a ClientPublish or a ServeCall. `rows` go to the store with this turn; the client hears of it once
   // they are on disk.
@@ -112,7 +124,8 @@ class Peer final {
   void stop_consuming(const Now& now);
   // Of a consumer that is stopped, or after WithdrawJobs: runs that were handed over and will never begin.
   void not_started(const Now& now, const std::vector<job::RunId>& runs);
-  bool idle() const { return intake_.idle(); }
+  bool idle() const;
+  bool relayed(const Now& now) const;  // durable events are at all destinations that take them
   bool told() const { return intake_.told(); }  // owners know how the jobs that it ran have ended
   void leave(const Now& now);
 
@@ -129,6 +142,7 @@ class Peer final {
   const job::JobIntake& intake() const { return intake_; }
   const job::JobOwner* owner() const { return owner_.get(); }
   const SharedSettings* settings() const { return settings_.get(); }
+  const outbox::Relay* relay() const { return relay_.get(); }
   std::uint64_t bad_frames() const { return bad_frames_; }
   std::uint64_t unknown_kinds() const { return unknown_kinds_; }
   std::uint64_t strange_mail() const { return strange_mail_; }
@@ -196,6 +210,20 @@ class Peer final {
   void serve(const Now& now, Ticket ticket, call::KeepRegistration& call);
   void serve(const Now& now, Ticket ticket, call::ListKept& call);
   void serve(const Now& now, Ticket ticket, call::RemoveKept& call);
+  void serve(const Now& now, Ticket ticket, call::Transact& call);
+  void serve(const Now& now, Ticket ticket, call::Declare& call);
+  void serve(const Now& now, Ticket ticket, call::ViewOutbox& call);
+  void serve(const Now& now, Ticket ticket, call::ChangeOutbox& call);
+
+  // peer_durable.cc
+  Result<void> open_relay(const Now& now, const Snapshot& store);
+  void follow_durables(std::string_view prefix);
+  void follow_durable(const std::string& name);
+  bool has_view(const Now& now) const;
+  void follow_conditions(const Now& now);
+  void follow_relay(const Now& now);
+  void make_change(Ticket ticket, const call::Declare& call);
+  void make_change(Ticket ticket, const call::ChangeOutbox& call);
 
   // peer_served.cc
   void drop_silent_clients(const Now& now);
@@ -209,6 +237,7 @@ class Peer final {
 
   // peer_queues.cc
   job::QueueTablePtr read_queues();
+  void follow_records(const Now& now);
   void follow_queues(const Now& now);
   void look_at_backlog(const Now& now);
   void tell_backlog(const Now& now);
@@ -243,8 +272,12 @@ class Peer final {
   job::JobIntake intake_;
   std::unique_ptr<job::JobOwner> owner_;  // with a store
   std::unique_ptr<SharedSettings> settings_;  // likewise
+  std::unique_ptr<outbox::Relay> relay_;      // likewise
+  std::vector<std::pair<Ticket, call::Transact>> for_view_;  // one that requires destinations, and all behind it
+  MonoTime opened_{}, conditions_at_ = kNever;
+  std::optional<MonoTime> held_until_;
   // That wait until this node has heard from another.
-  std::vector<std::pair<Ticket, std::variant<call::ChangeSetting, call::ChangeQueue>>> changes_;
+  std::vector<std::pair<Ticket, std::variant<call::ChangeSetting, call::ChangeQueue, call::Declare, call::ChangeOutbox>>> changes_;
   bool catching_up_ = false;  // and so do its dispatches
   struct {
     MonoTime look_at{};

@@ -47,7 +47,7 @@ bool Peer::on_call(const Now& now, Caller caller, wire::Kind kind, wire::Reader&
     }
   }
   // The store knows in the end, and so does the event plane.
-  const bool certain = (owner_ && call::adds(*call)) || std::holds_alternative<call::Publish>(*call);
+  const bool certain = (owner_ && call::adds(*call) && kind != call::Transact::kKind) || kind == call::Publish::kKind;
   begin(now, std::move(caller), std::move(*call), certain ? kNever : deadline);
   return true;
 }
@@ -68,6 +68,9 @@ Result<void> Peer::admit(Caller::Kind caller, const call::Any& call) const {
   const bool client = caller == Caller::Kind::kClient;
   if (!client && is.operator()<call::Publish, call::Subscribe, call::Unsubscribe>()) {
     return fail(Code::kInvalid, "only clients publish and subscribe through a node");
+  }
+  if (caller != Caller::Kind::kProgram && is.operator()<call::Declare>()) {
+    return fail(Code::kForbidden, "only a node's own program makes durable registrations there");
   }
   if (is.operator()<call::AddPart>() && !owner_) {
     return fail(Code::kNoStore, "node " + config_.name + " has no data directory: ask one that has");

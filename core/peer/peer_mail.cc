@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "core/job/job_owner.h"
+#include "core/outbox/relay.h"
 #include "core/peer/peer.h"
 #include "core/settings/shared_settings.h"
 #include "core/wire/kinds.h"
@@ -22,6 +23,7 @@ wire::Kind kind_of(wire::Reader& in) {
 }
 
 bool is_member_kind(wire::Kind kind) { return kind >= wire::Kind::kHello && kind <= wire::Kind::kAdvertEdits; }
+bool is_stream_kind(wire::Kind kind) { return kind >= wire::Kind::kStreamOpen && kind < wire::Kind::kEvent; }
 bool is_event_kind(wire::Kind kind) { return kind >= wire::Kind::kEvent && kind < wire::Kind::kAnswer; }
 bool is_call_kind(wire::Kind kind) { return kind >= wire::Kind::kAnswer; }
 bool is_setting_kind(wire::Kind kind) {
@@ -87,6 +89,9 @@ void Peer::on_node_mail(const Now& now, const NodeId& from, Incarnation life, By
     on_reply(now, in, source);
   } else if (is_setting_kind(kind)) {
     if (settings_) known = settings_->receive(now.mono, from, kind, in);
+  } else if (is_stream_kind(kind)) {
+    const auto join = [&](std::uint64_t blob) { return payload_of(source, {{}, blob}); };
+    if (relay_) known = relay_->receive(at(now), from, kind, in, join);
   } else if (is_call_kind(kind)) {
     known = on_call(now, {Caller::Kind::kNode, 0, from, {}, life}, kind, in, source);
   } else {

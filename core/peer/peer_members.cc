@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "core/job/job_owner.h"
+#include "core/outbox/relay.h"
 #include "core/peer/node_advert.h"
 #include "core/peer/peer.h"
 #include "core/store/meta.h"
@@ -74,6 +75,7 @@ void Peer::follow(const Now& now, const MemberChanged& change) {
   }
   const bool was = change.what != MemberChanged::What::kJoined && change.before <= MemberState::kSuspect;
   const bool is = change.after <= MemberState::kSuspect;
+  if (relay_ && is != was) relay_->meet(change.id, is);
   if (is && !was) {
     reach(change.id);
     remember_peers();
@@ -97,6 +99,7 @@ void Peer::follow(const Now& now, const MemberRestarted& restart) {
   if (owner_) owner_->on_restarted(at(now), restart.id, restart.now, restart.reopened);
   events_.remove_member(restart.id);
   pings_.erase(restart.id);
+  if (relay_) relay_->meet(restart.id, is_live(restart.id));
   blobs_.erase(Bytes(restart.id.raw()));  // the next life numbers them anew
   const auto* member = membership_.find(restart.id);
   if (member != nullptr && member->live()) reach(restart.id);

@@ -50,14 +50,19 @@ job::QueueTablePtr Peer::read_queues() {
 
 bool Peer::queues_refuse_adds() const { return owner_->queues().shapes_adds(); }
 
-void Peer::follow_queues(const Now& now) {
+void Peer::follow_records(const Now& now) {
   const auto names = settings_->take_own_changed();
   const auto counts = [](const std::string& name) {
     return name.starts_with(job::kQueueRecords) || name.starts_with(job::kSuspendedRecords);
   };
   if (std::any_of(names.begin(), names.end(), counts)) owner_->set_queues(at(now), read_queues());
+  for (const auto& name : names) follow_durable(name);
+}
+
+void Peer::follow_queues(const Now& now) {
   // It may have missed that a queue was suspended, or keeps an order now.
-  owner_->hold_dispatches(catching_up_ = settings_->catches_up(now.mono));
+  catching_up_ = settings_->catches_up(now.mono);
+  owner_->hold_dispatches(catching_up_ || held_until_);
   if (now.mono >= backlog_.look_at) look_at_backlog(now);
 }
 

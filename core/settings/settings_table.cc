@@ -14,11 +14,6 @@ namespace {
 
 constexpr std::uint8_t kRecordVersion = 1;
 
-bool is_blank_or_control(char32_t c) {
-  return c <= 0x20 || (c >= 0x7f && c <= 0xa0) || c == 0x1680 || (c >= 0x2000 && c <= 0x200a) ||
-         c == 0x2028 || c == 0x2029 || c == 0x202f || c == 0x205f || c == 0x3000;
-}
-
 std::optional<BytesView> view(const std::optional<Bytes>& value) {
   return value ? std::optional<BytesView>(*value) : std::nullopt;
 }

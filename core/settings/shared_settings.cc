@@ -107,9 +107,11 @@ std::vector<wire::SettingRecord> SharedSettings::page(std::string_view prefix,
 
 bool SharedSettings::may_change(MonoTime now, bool members_known) const {
   if (caught_up_ || now >= may_change_at()) return true;
-  return members_known && std::none_of(others_.begin(), others_.end(), [](const auto& other) {
-           return other.second.live || other.second.keeper == Keeper::kKeeps;
-         });
+  return members_known && !has_company() && !knows_keepers();
+}
+
+bool SharedSettings::knows_keepers() const {
+  return std::any_of(others_.begin(), others_.end(), [](const auto& other) { return other.second.keeper == Keeper::kKeeps; });
 }
 
 bool SharedSettings::has_company() const {

@@ -68,6 +68,8 @@ class SharedSettings final {
   bool may_change(MonoTime now, bool members_known) const;
   MonoTime may_change_at() const { return opened_ + kCatchUp; }
   bool has_company() const;  // of a member with a store
+  bool knows_keepers() const;  // others, there or not
+  bool caught_up() const { return caught_up_; }  // has been equal with one since its start
   bool catches_up(MonoTime now) const { return !caught_up_ && now < may_change_at() && has_company(); }
   // The names of Headrace's own that have changed since the last call.
   std::set<std::string> take_own_changed() { return std::exchange(own_changed_, {}); }

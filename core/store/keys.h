@@ -17,9 +17,13 @@ namespace headrace::keys {
 
 enum class Space : char {
   kErrors = 'E',      // job number
+  kEventIds = 'I',    // the first of a run
   kContents = 'J',    // number of the first job in the row
+  kRetained = 'K',    // topic
   kLane = 'L',        // lane number
+  kMark = 'M',        // see core/outbox/marks.cc
   kNotes = 'N',       // job number
+  kLine = 'O',        // see core/outbox/line_rows.h
   kStandings = 'S',   // chapter, serial number downwards
   kUnique = 'U',      // job number
   kView = 'V',        // view

@@ -14,6 +14,7 @@ constexpr std::string_view kIncarnation = "incarnation";
 constexpr std::string_view kCommits = "commits";
 constexpr std::string_view kIdentity = "identity";
 constexpr std::string_view kPeers = "peers";
+constexpr std::string_view kPlace = "place";
 constexpr std::string_view kSettingsForgotten = "settings-forgotten";
 
 constexpr std::uint8_t kRecordVersion = 1;
@@ -92,6 +93,8 @@ Result<Bytes> identity(const Snapshot& snapshot) { return get_or_empty(snapshot,
 void set_identity(WriteBatch& batch, BytesView identity) { put(batch, kIdentity, identity); }
 Result<Bytes> peers(const Snapshot& snapshot) { return get_or_empty(snapshot, kPeers); }
 void set_peers(WriteBatch& batch, BytesView peers) { put(batch, kPeers, peers); }
+Result<Bytes> place(const Snapshot& snapshot) { return get_or_empty(snapshot, kPlace); }
+void set_place(WriteBatch& batch, BytesView place) { put(batch, kPlace, place); }
 
 Result<std::uint64_t> settings_forgotten(const Snapshot& snapshot) {
   const auto number = get_number(snapshot, kSettingsForgotten);

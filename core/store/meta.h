@@ -37,6 +37,9 @@ Result<Bytes> identity(const Snapshot& snapshot);
 void set_identity(WriteBatch& batch, BytesView identity);
 Result<Bytes> peers(const Snapshot& snapshot);
 void set_peers(WriteBatch& batch, BytesView peers);
+// Likewise: where its directory lay.
+Result<Bytes> place(const Snapshot& snapshot);
+void set_place(WriteBatch& batch, BytesView place);
 
 // The highest counter of a shared record that was removed and has been forgotten; 0 if none was.
 Result<std::uint64_t> settings_forgotten(const Snapshot& snapshot);

@@ -109,6 +109,16 @@ struct SystemEvent {  // for this node's own registrations
   Bytes params;
 };
 
+// For the callback of a durable registration; report with Peer::on_rows_handled.
+struct HandleRows {
+  std::string name;
+  Bytes rows;                // an EventRow in each bin
+  std::uint64_t failed = 0;  // attempts at the first
+};
+struct DurableEnded {  // removed, or its count has run out
+  std::string name;
+};
+
 // The answer to a call of this node's own program.
 using CallNumber = std::uint64_t;
 struct AnswerCall {
@@ -147,7 +157,8 @@ struct Note {
 };
 
 using Action = std::variant<Send, SendEndpoint, SendClient, Reach, Unreach, StartJob, StopJob, WithdrawJobs, JobNoted,
-                            SystemEvent, AnswerCall, ClientSubscribe, ClientUnsubscribe, ClientPublish, ServeCall,
+                            SystemEvent, HandleRows, DurableEnded, AnswerCall,
+                            ClientSubscribe, ClientUnsubscribe, ClientPublish, ServeCall,
                             MembersChanged, ReadyNow, IncarnationNeeded, Note>;
 
 struct TurnOutput {

@@ -45,6 +45,11 @@ enum class Kind : std::uint8_t {
   kJobRecall = 48,     // owner to consumer, data
   kJobNews = 49,       // owner to who added or runs a job, data
 
+  // Streams; these stand in core/outbox/messages.h.
+  kStreamOpen = 60,  // data
+  kStreamRows = 61,  // data
+  kStreamAck = 62,   // control
+
   // Events.
   kEvent = 70,      // inside kEventFrame
   kEventGone = 71,  // control: no such registration here any more

@@ -13,6 +13,7 @@
 #include "core/value/value_codec.h"
 #include "headrace/limits.h"
 #include "nodes/client/connection.h"
+#include "nodes/control/transaction.h"
 #include "nodes/job_failure.h"
 #include "nodes/on_options.h"
 #include "nodes/reply.h"
@@ -105,6 +106,12 @@ Result<std::vector<Client::AddedJob>> Client::add_many(std::vector<JobSpec> spec
 
 JobControl Client::jobs() const { return JobControl(connection_); }
 Queues Client::queues() const { return Queues(connection_); }
+Outbox Client::outbox() const { return Outbox(connection_); }
+Result<Transaction> Client::transaction() { return Transaction::begin(connection_); }
+
+Result<Stored> Client::publish_durable(const DurableEvent& event, Millis timeout) {
+  return control::publish_durable(*connection_, event, timeout);
+}
 
 Result<JobInfo> Client::get(JobId id, Millis timeout) {
   return ask(*connection_, call::GetJob{id}, timeout);
@@ -144,6 +151,7 @@ using Answers = call::Publish::Answers;
 template <typename Told>
 Result<Told> send_event(client::Connection& connection, std::string_view topic, const ParamSet& params,
                         BytesView payload, Millis timeout, const PublishOptions& options, Answers answers) {
+  if (options.local) return fail(Code::kInvalid, "a client's events go through its node, so none is `local`");
   if (auto good = Topic::check(topic); !good) return fail(good.error());
   if (payload.size() > limits::kEventPayloadBytes) {
     return fail(Code::kInvalid, "the payload has " + std::to_string(payload.size()) +
@@ -201,6 +209,7 @@ Result<ClientSubscription> Client::hear(Result<Wanted> wanted, const OnOptions& 
                                         Millis timeout) {
   if (!wanted) return fail(wanted.error());
   if (auto valid = to_registration(*wanted); !valid) return fail(valid.error());
+  if (!options.durable.empty()) return fail(Code::kNoStore, "a durable registration needs a node with a data directory");
   if (options.evaluate) {
     return fail(Code::kInvalid, "a client can't `evaluate` events with code: use `where`, or look at "
                                 "what next() returns");

@@ -74,7 +74,7 @@ Clients::~Clients() {
 
 Result<void> Clients::subscribe(const ClientSubscribe& wanted) {
   const auto deliver = [inner = inner_, subscription = wanted.subscription](const Event& event) {
-    if (inner->under_way.load() > limits::kLinkBytes) return;
+    if (event.local || inner->under_way.load() > limits::kLinkBytes) return;
     auto shared = std::make_shared<Copy>(copy(subscription, event));
     inner->under_way += shared->bytes();
     inner->post([inner, shared] {

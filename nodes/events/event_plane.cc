@@ -78,9 +78,9 @@ void EventPlane::leave_sent(Lock& lock) {
 }
 
 Result<const EventPlane::Offered*> EventPlane::offer(wire::EventMessage& event, Millis timeout,
-                                                     const Copy* retained) {
+                                                     const Copy* retained, bool local) {
   event.time = hooks_.wall();
-  auto offered = is_shut() ? closed() : machine_.offer(event, timeout);
+  auto offered = is_shut() ? closed() : machine_.offer(event, timeout, {0, local});
   if (retained != nullptr && offered) machine_.retain(event, *retained);
   return offered;
 }
@@ -101,7 +101,7 @@ Result<Published> EventPlane::publish(std::string_view topic, BytesView params, 
                                       Millis timeout, const EventOptions& options) {
   const auto send = [&](BytesView extras, const Copy& copy) {
     wire::EventMessage event{0, {}, topic, 0, params, payload, 0, extras};
-    return publish(event, copy, timeout, options.retain);
+    return publish(event, copy, timeout, options);
   };
   if (options.headers.empty() && payload.size() <= limits::kChunkBytes) return send({}, {});
   const auto [extras, copy] = prepare(topic, payload, options);
@@ -110,9 +110,10 @@ Result<Published> EventPlane::publish(std::string_view topic, BytesView params, 
 
 // In one piece, but for what is rare.
 [[gnu::flatten]] Result<Published> EventPlane::publish(wire::EventMessage& event, const Copy& copy,
-                                                       Millis timeout, bool retain) {
+                                                       Millis timeout,
+                                                       const EventOptions& options) {
   Lock lock(mutex_);
-  const auto found = offer(event, timeout, retain ? &copy : nullptr);
+  const auto found = offer(event, timeout, options.retain ? &copy : nullptr, options.local);
   if (!found) return fail(found.error());
   const auto& offered = **found;
   auto result = machine_.published(event, offered);
@@ -180,6 +181,13 @@ void EventPlane::publish_system(std::string_view topic, BytesView params) {
   Lock lock(mutex_);
   if (closed_) return;
   machine_.publish_system(topic, params, {hooks_.mono(), hooks_.wall()});
+  leave(lock);
+}
+
+void EventPlane::on_stored(const EventRow& event, std::optional<unsigned> depth) {
+  Lock lock(mutex_);
+  if (closed_) return;
+  machine_.on_stored(event, depth, hooks_.mono());
   leave(lock);
 }
 

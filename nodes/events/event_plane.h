@@ -69,6 +69,7 @@ struct EventPlaneHooks {
 struct EventOptions {
   BytesView headers{};  // encoded
   bool retain = false;
+  bool local = false;
 };
 
 // Counted since the start; events, unless the name says bytes.
@@ -155,6 +156,7 @@ class EventPlane final : public EventPort {
   void receive(const Now& now, const NodeId& from, Incarnation life, BytesView message,
                const std::shared_ptr<const void>& frame) override;
   void held_up(Nanos duration, MonoTime now) override;
+  void on_stored(const EventRow& event, std::optional<unsigned> depth) override;
   void refuse_events();  // of others, from now on
   // A registration that the last receive() gave a single event, and whose callbacks are quick: the
   // loop may run() it itself, or must schedule it. The next receive() does the latter.
@@ -224,9 +226,9 @@ class EventPlane final : public EventPort {
   };
 
   Result<Published> publish(wire::EventMessage& event, const Copy& copy, Millis timeout,
-                            bool retain);
+                            const EventOptions& options);
   // `retained`: null unless it is to be kept; then a copy of its payload, if there is one.
-  Result<const Offered*> offer(wire::EventMessage& event, Millis timeout, const Copy* retained)
+  Result<const Offered*> offer(wire::EventMessage& event, Millis timeout, const Copy* retained, bool local = false)
       HEADRACE_REQUIRES(mutex_);
   Prepared prepare(std::string_view topic, BytesView payload, const EventOptions& options);
   Result<std::uint32_t> deliver(Lock& lock, const wire::EventMessage& event, const Offered& offered,

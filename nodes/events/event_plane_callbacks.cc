@@ -254,9 +254,16 @@ std::optional<EventPlane::Failure> EventPlane::invoke(Runner& runner, const Even
     if (!params) return Failure{params.error().message};
     wire::EventExtras extras;
     if (!sent.extras.empty()) decode_extras(sent.extras, extras);
-    const auto headers = decode_headers(extras.headers);
-    act(runner, {event.topic, *params, event.payload, event.node, event.id, event.time, event.seq,
-                 headers, replier ? &replier : nullptr});
+    auto headers = decode_headers(extras.headers);
+    Event whole{event.topic, *params, event.payload, event.node, event.id, event.time, event.seq,
+                headers, replier ? &replier : nullptr};
+    if (!headers.empty()) {
+      const auto id = headers.extract(kDurableHeader);
+      whole.durable = !id.empty();
+      if (id) whole.id = EventId::parse(id.mapped()).value_or(event.id);
+      whole.local = headers.erase(kLocalHeader) > 0;
+    }
+    act(runner, whole);
     return {};
   } catch (...) {
     return Failure::caught();

@@ -4,6 +4,7 @@
 
 #include "core/base/utf8.h"
 #include "core/base/words.h"
+#include "core/call/event_row.h"
 #include "nodes/threads/interrupt.h"
 
 namespace headrace::runtime {
@@ -86,17 +87,34 @@ Result<JobId> RunDesk::add(JobSpec spec) {
   spec.id = id;
   const auto encoded = to_new_job(std::move(spec)).map(call::to_bytes<NewJob>);
   if (!encoded) return fail(encoded.error());
+  return add_output(*encoded).map([&] { return id; });
+}
+
+Result<EventId> RunDesk::publish(const DurableEvent& event) {
+  if (event.id || event.local)
+    return fail(
+        Code::kInvalid,
+        "what a job publishes is published once, by its owner: it takes neither `id` nor `local`");
+  EventId id;
+  randombytes_buf(id.bytes.data(), id.bytes.size());
+  Bytes item;
+  return append_item(item, event, id).and_then([&] { return add_output(item); }).map([&] {
+    return id;
+  });
+}
+
+Result<void> RunDesk::add_output(BytesView item) {
   const transport::MutexLock lock(mutex_);
   if (auto good = usable(); !good) return fail(good.error());
-  if (output_jobs_ == limits::kOutputJobs ||
-      outputs_.size() + encoded->size() > limits::kOutputBytes) {
+  if (output_jobs_ == limits::kOutputJobs || outputs_.size() + item.size() > limits::kOutputBytes) {
     return fail(Code::kFull, "a job adds at most " + std::to_string(limits::kOutputJobs) +
-                                 " others, of " + std::to_string(limits::kOutputBytes >> 20) +
+                                 " others and events, of " +
+                                 std::to_string(limits::kOutputBytes >> 20) +
                                  " MiB together: let one of them add the rest");
   }
   ++output_jobs_;
-  outputs_ += *encoded;
-  return id;
+  outputs_ += item;
+  return {};
 }
 
 std::pair<job::Notes, std::uint64_t> RunDesk::take_notes() {

@@ -25,6 +25,7 @@ class RunDesk final {
   Result<void> keep(std::string name, Value value, Millis timeout);
   ParamSet kept();
   Result<JobId> add(JobSpec spec);
+  Result<EventId> publish(const DurableEvent& event);
 
   // The loop's.
   std::pair<job::Notes, std::uint64_t> take_notes();
@@ -37,10 +38,11 @@ class RunDesk final {
   std::optional<JobEnd> await(std::function<void(JobEnd)> resume);
   // One that is awaited is handed back. Returns when no `resume` is under way.
   void abandon();
-  // The jobs that were added.
+  // What was added and published.
   Bytes close();
 
  private:
+  Result<void> add_output(BytesView item);
   Result<void> usable() const HEADRACE_REQUIRES(mutex_);
   std::uint64_t changed() HEADRACE_REQUIRES(mutex_);
 

@@ -67,6 +67,7 @@ void RunningJob::progress(std::uint64_t done, std::uint64_t total) { state_.open
 void RunningJob::log(std::string_view line) { state_.open_desk().log(line); }
 ParamSet RunningJob::kept() const { return state_.open_desk().kept(); }
 Result<JobId> RunningJob::add(JobSpec spec) { return state_.open_desk().add(std::move(spec)); }
+Result<EventId> RunningJob::publish(const DurableEvent& event) { return state_.open_desk().publish(event); }
 
 Result<void> RunningJob::keep(std::string name, Value value, Millis timeout) {
   const auto state = state_.shared_from_this();  // the handler may return meanwhile, on another thread

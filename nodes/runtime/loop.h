@@ -26,6 +26,7 @@
 
 #include "core/peer/peer.h"
 #include "nodes/events/clients.h"
+#include "nodes/events/durable_callbacks.h"
 #include "nodes/events/event_plane.h"
 #include "nodes/handlers/runs.h"
 #include "nodes/runtime/board.h"
@@ -52,6 +53,8 @@ struct LoopParts {
   // Run the callbacks of a registration: on a worker, or on this thread.
   std::function<void(RegistrationId)> schedule;
   std::function<void(RegistrationId)> run_here;
+  DurableCallbacks& durables;
+  Workers& callbacks;
 };
 
 class Loop final : private transport::TransportEvents {
@@ -90,9 +93,11 @@ class Loop final : private transport::TransportEvents {
   void stop_running();    // tells the handlers
   void job_waits(std::uint64_t era, job::RunId run, bool waiting);
   void job_has_notes(std::uint64_t era, job::RunId run);
+  void follow_durable(const std::string& name);  // whether it has a callback
   void shut_events() { parts_.plane.refuse_events(); }
   void leave();
   bool jobs_idle() const { return !peer_ || (runs_.idle() && peer_->idle()); }  // and answered
+  bool relayed() const { return !peer_ || peer_->relayed(now_); }
   bool ends_told() const { return !peer_ || peer_->told(); }
   bool adds_idle() const { return !peer_ || calls_.adds() == 0; }
   bool commits_idle() const { return !storage_ || submitted_ == through_; }
@@ -174,6 +179,8 @@ class Loop final : private transport::TransportEvents {
   void act(WithdrawJobs& action);
   void act(JobNoted& action) { runs_.noted(action); }
   void act(SystemEvent& action) { parts_.plane.publish_system(action.topic, action.params); }
+  void act(HandleRows& action);
+  void act(DurableEnded& action);
   void act(AnswerCall& action);
   void act(ClientSubscribe& action);
   void act(ClientUnsubscribe& action);

@@ -71,6 +71,23 @@ void Loop::act(WithdrawJobs& action) {
   again_ = true;
 }
 
+void Loop::act(HandleRows& action) {
+  parts_.callbacks.push([this, era = era_, rows = std::move(action)] {
+    post([era, name = rows.name, outcome = parts_.durables.run(rows)](Loop& loop) {
+      if (loop.peer_ && loop.era_ == era) loop.peer_->on_rows_handled(name, outcome.handled, outcome.error);
+      loop.follow_durable(name);
+    });
+  });
+}
+
+void Loop::act(DurableEnded& action) {
+  parts_.callbacks.push([this, id = parts_.durables.end(action.name)] { parts_.plane.remove_registration(id); });
+}
+
+void Loop::follow_durable(const std::string& name) {
+  if (peer_ && storage_) peer_->attend(name, parts_.durables.has(name));
+}
+
 void Loop::act(AnswerCall& action) { calls_.answer(std::move(action)); }
 
 void Loop::act(ClientSubscribe& action) {

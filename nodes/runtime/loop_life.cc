@@ -10,6 +10,7 @@
 #include "nodes/runtime/clock.h"
 #include "nodes/runtime/loop.h"
 #include "nodes/storage/incarnation.h"
+#include "nodes/storage/place.h"
 #include "nodes/storage/remembered.h"
 
 namespace headrace::runtime {
@@ -83,6 +84,11 @@ PeerConfig Loop::peer_config(Incarnation incarnation) const {
   config.jobs.retention.other_age = std::max(config.jobs.retention.other_age, setup.options.keep_results);
   config.cores = usable_cores();
   config.parallel = setup.options.parallel;
+  if (storage_) {
+    config.disk_bytes = setup.internal.store.space(setup.options.data).value_or(DiskSpace{}).total;
+    config.place = place_of_store(setup.options.data);
+  }
+  config.moved = setup.options.moved;
   config.reopened = era_ > 1;
   config.daemon = setup.internal.service.serve != nullptr;
   return config;
@@ -145,6 +151,7 @@ Result<void> Loop::begin_life(Incarnation incarnation) {
     if (auto started = storage_->start(reports()); !started) return started;
   }
   runs_.bind(now_, *peer_, era_);
+  for (const auto& name : parts_.durables.names()) follow_durable(name);
   if (!registrations_.empty()) peer_->set_registrations(now_, registrations_);
   if (!consuming_) peer_->stop_consuming(now_);
   members_changed_ = true;

@@ -120,7 +120,8 @@ Result<void> Runtime::start_threads(std::unique_ptr<Storage> storage, Incarnatio
       [this](RegistrationId id) {
         if (callbacks_.by_program()) return schedule(id);
         callbacks_.run_here([this, id] { plane_->run(id); });
-      }});
+      },
+      durables_, callbacks_});
   if (auto opened = loop_->open(std::move(storage), incarnation); !opened) return opened;
   return loop_->start();
 }
@@ -176,6 +177,7 @@ void Runtime::shut_down(MonoTime drained_by) {
   stop();
   board_.set_closed();
   places_.close();
+  for_plain_.close();
   if (plane_) plane_->close();
   if (open) loop_->join(kLinger);
 }
@@ -204,6 +206,7 @@ std::vector<std::shared_ptr<Slots>> Runtime::all_slots() {
 
 std::vector<std::string> Runtime::running() {
   auto all = plane_ ? plane_->running() : std::vector<std::string>();
+  for (const auto& name : durables_.running()) all.push_back("an event for " + name);
   for (const auto& slots : all_slots()) {
     for (auto& job : slots->running()) all.push_back(std::move(job));
   }
@@ -212,6 +215,7 @@ std::vector<std::string> Runtime::running() {
 
 // In this order: what began may end, then nothing begins, then what was done is written and said.
 void Runtime::wind_down(MonoTime drained_by) {
+  durables_.close();
   loop_->post([](Loop& loop) {
     loop.stop_consuming();
     loop.stop_running();
@@ -225,7 +229,7 @@ void Runtime::wind_down(MonoTime drained_by) {
       drained_by);
   plane_->close();
   loop_->wait_until([](Loop& loop) { return loop.ends_told(); }, mono_now() + kLinger);
-  loop_->wait_until([this](Loop&) { return plane_->all_arrived(); }, mono_now() + kFlushWithin);
+  loop_->wait_until([this](Loop& loop) { return plane_->all_arrived() && loop.relayed(); }, mono_now() + kFlushWithin);
   loop_->wait_until([](Loop& loop) { return loop.commits_idle(); }, mono_now() + kFlushWithin);
   loop_->post([](Loop& loop) { loop.leave(); });
   loop_->wait_until([](Loop& loop) { return loop.links_idle(); }, mono_now() + kLinger);

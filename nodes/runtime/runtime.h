@@ -82,6 +82,11 @@ class Runtime final : public CallTarget, public std::enable_shared_from_this<Run
   Result<std::shared_ptr<ConsumerHandle>> consume(job::ConsumerConfig config, Handler handler);
   void stop_consumer(std::uint64_t key);
 
+  Result<void> publish_async(const DurableEvent& event, std::function<void(Result<Stored>)> done);
+  Result<std::shared_ptr<RegistrationHandle>> add_durable(const std::string& name, DurableRecord record,
+                                                          EventPlane::Callback callback);
+  bool remove_durable(DurableCallbacks::Entry& entry);
+
   // Whether the calling thread runs a callback of this node.
   bool in_callback() const { return callbacks_.on_worker() || jobs_.on_worker(); }
 
@@ -102,6 +107,8 @@ class Runtime final : public CallTarget, public std::enable_shared_from_this<Run
   std::vector<std::string> running();
   std::vector<std::shared_ptr<Slots>> all_slots();
   Result<Answer> ask_until(call::Any call, MonoTime deadline);
+  Result<void> ask_async(call::Any call, std::function<void(Result<Answer>)> done);
+  void hear_plain(const std::string& name, const Event& event);
   Result<void> step_aside(Absence& absence, const JobId& id, bool first);
   struct OpenResult;
   bool wait_round(std::shared_ptr<const OpenResult> open, MonoTime begin);
@@ -110,6 +117,8 @@ class Runtime final : public CallTarget, public std::enable_shared_from_this<Run
   const unsigned forks_ = transport::forks();
   Board board_;
   Places places_;
+  Places for_plain_{limits::kClientCalls, limits::kClientCallBytes};  // events on their way into an inbox
+  DurableCallbacks durables_;
   OwnLoop own_loop_;
   Workers callbacks_;
   Workers::Reservation callback_threads_;
@@ -146,6 +155,7 @@ struct RegistrationHandle {
   std::weak_ptr<Runtime> runtime;
   RegistrationId id = 0;
   bool kept = false;
+  std::weak_ptr<DurableCallbacks::Entry> durable{};
 };
 
 }  // namespace headrace::runtime

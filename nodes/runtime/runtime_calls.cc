@@ -86,6 +86,17 @@ Result<void> Runtime::add_async(NewJob job, std::function<void(Result<JobHandle>
   return closed();
 }
 
+Result<void> Runtime::ask_async(call::Any call, std::function<void(Result<Answer>)> done) {
+  if (auto ours = usable(); !ours) return ours;
+  if (in_callback()) return fail(Code::kInvalid, "this may wait for other callbacks to end, so no callback may call it");
+  const auto bytes = call::bytes_of(call);
+  if (auto place = places_.take(bytes, kNever); !place) return place;
+  const auto deadline = setup_.keeps() ? kNever : mono_now() + kAsyncTimeout;
+  if (loop_->call({std::move(done), true, bytes, true}, begin(std::move(call), deadline))) return {};
+  places_.give_back(1, bytes);
+  return closed();
+}
+
 Result<JobInfo> Runtime::wait(const JobId& id, std::optional<Millis> timeout) {
   const auto deadline = timeout ? deadline_after(mono_now(), *timeout) : kNever;
   Absence absence;

@@ -12,6 +12,7 @@ Result<std::vector<Reply>> Runtime::request(std::string_view topic, const ParamS
                                             BytesView payload, Millis timeout, bool all,
                                             const PublishOptions& options) {
   if (auto ours = usable(); !ours) return fail(ours.error());
+  if (options.local) return fail(Code::kInvalid, "a request can't be `local`");
   const auto encoded = encode(params);
   if (!encoded) return fail(encoded.error());
   const auto headers = encode_headers(options.headers);

@@ -7,6 +7,7 @@
 
 #include "core/base/check.h"
 #include "core/call/calls.h"
+#include "core/call/event_row.h"
 #include "core/event/registration_advert.h"
 #include "core/job/messages.h"
 #include "core/peer/node_advert.h"
@@ -221,7 +222,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   of_run<job::News>(input);
   job::Terms terms;
   call::from_bytes(input, terms);
-  static_cast<void>(job::read_outputs(input));
+  static_cast<void>(read_items(input, limits::kOutputJobs));
   extras(input);
   value(input);
   events(input);

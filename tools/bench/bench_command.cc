@@ -17,6 +17,7 @@
 #include "tools/bench/latency.h"
 #include "tools/bench/limits.h"
 #include "tools/bench/mesh.h"
+#include "tools/bench/outbox.h"
 #include "tools/bench/stall.h"
 #include "tools/bench/turns.h"
 #include "tools/cli/options.h"
@@ -266,6 +267,23 @@ int run_backlog(const cli::Arguments& arguments) {
   return finish(options, reader, checked(given), measure_backlog);
 }
 
+int run_outbox(const cli::Arguments& arguments) {
+  Options options("bench outbox", "[OPTION...]",
+                  "Durable events: published while they must wait, sent after a restart, then all at once.");
+  OutboxOptions given;
+  add_number(options, "size", 100, "bytes of a payload");
+  add_number(options, "count", static_cast<Number>(given.count), "events of a phase");
+  add_number(options, "destinations", given.destinations, "each a process with a store");
+  add_directory(options);
+  if (const auto code = options.parse(arguments)) return *code;
+  Reader reader(options);
+  reader.number("size", given.size);
+  reader.number("count", given.count);
+  reader.number("destinations", given.destinations);
+  given.directory = options.text("dir");
+  return finish(options, reader, checked(given), measure_outbox);
+}
+
 int run_turns(const cli::Arguments& arguments) {
   Options options("bench turns", "[OPTION...]", "What many topics and consumers cost an owner of jobs.");
   TurnsOptions given;
@@ -325,7 +343,7 @@ int run_mesh(const cli::Arguments& arguments) {
 
 int run_compare(const cli::Arguments& arguments) {
   Options options("bench compare", "WHAT [OPTION...]",
-                  "Measures events, fanout, latency or jobs and what the parts could do, in turn.");
+                  "Measures events, fanout, latency, jobs or outbox, and what the parts could do, in turn.");
   options.positional("what");
   add_number(options, "rounds", 5, "of both; the figures are medians");
   add_number(options, "size", 100, "bytes of a payload");
@@ -350,6 +368,7 @@ const std::vector<cli::Command>& benches() {
       {"jobs", "durable jobs a second, and the time to their start", run_jobs},
       {"backlog", "what many waiting jobs cost", run_backlog},
       {"turns", "what many topics and consumers of jobs cost", run_turns},
+      {"outbox", "durable events a second: published, stored, handled", run_outbox},
       {"idle", "memory and CPU of a node with nothing to do", run_idle},
       {"mesh", "what it costs that many nodes know each other", run_mesh},
       {"compare", "Headrace beside what the parts could do", run_compare}};

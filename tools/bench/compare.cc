@@ -8,6 +8,7 @@
 #include "tools/bench/jobs.h"
 #include "tools/bench/latency.h"
 #include "tools/bench/limits.h"
+#include "tools/bench/outbox.h"
 #include "tools/bench/scratch.h"
 #include "tools/bench/stats.h"
 
@@ -83,6 +84,14 @@ Result<Measured> adds_of(const CompareOptions& options, const Progress& progress
   return rate(measure_adds(jobs, progress));
 }
 
+Result<Measured> publishes_of(const CompareOptions& options, const Progress& progress) {
+  OutboxOptions outbox{.size = options.size, .directory = options.directory};
+  if (options.count > 0) outbox.count = options.count;
+  return checked(outbox)
+      .and_then([&](const OutboxOptions& good) { return measure_outbox(good, progress); })
+      .map([](const OutboxResult& result) { return Measured{result.publishes_per_s}; });
+}
+
 // The puts are of 200 bytes and for a time, whatever the size and count of jobs.
 Result<Measured> puts_of(const CompareOptions& options, const Progress& progress) {
   LimitsOptions limits;
@@ -109,6 +118,7 @@ const std::vector<Sides>& all_sides() {
        }},
       {"latency", "p50_us", "zmq_rtt_p50_us", latency_of, round_trip_of},
       {"jobs", "adds_per_s", "leveldb_sync_1000_per_s", adds_of, puts_of},
+      {"outbox", "publishes_per_s", "leveldb_sync_1000_per_s", publishes_of, puts_of},
   };
   return kAll;
 }
@@ -148,7 +158,7 @@ CompareRound medians_of(const std::vector<CompareRound>& rounds) {
 Result<CompareOptions> checked(CompareOptions options) {
   if (find_sides(options.what) == nullptr) {
     return fail(Code::kInvalid,
-                "cannot compare " + shown(options.what) + ": give events, fanout, latency or jobs");
+                "cannot compare " + shown(options.what) + ": give events, fanout, latency, jobs or outbox");
   }
   if (options.rounds < 1 || options.rounds > kMaxRounds) {
     return fail(Code::kInvalid, "rounds " + std::to_string(options.rounds) + ": give 1 to 100");

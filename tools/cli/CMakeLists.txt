@@ -6,6 +6,8 @@ file(GLOB sources CONFIGURE_DEPENDS *.cc)
 list(REMOVE_ITEM sources ${CMAKE_CURRENT_SOURCE_DIR}/main.cc)
 add_library(headrace_cli_parts STATIC ${sources})
 headrace_groups(headrace_cli_parts APART job_add_command.cc members_command.cc register_command.cc settings_command.cc)
+# It reads options and prints; optimized further, it only takes longer to compile.
+target_compile_options(headrace_cli_parts PRIVATE $<$<CONFIG:Release>:-Og>)
 target_compile_definitions(headrace_cli_parts PRIVATE HEADRACE_VERSION="${PROJECT_VERSION}")
 target_include_directories(headrace_cli_parts PUBLIC ${PROJECT_SOURCE_DIR})
 target_link_libraries(headrace_cli_parts

@@ -2,6 +2,7 @@
 // they end.
 #pragma once
 
+#include <functional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -22,7 +23,7 @@ using Arguments = std::vector<std::string>;
 struct Command {
   std::string_view name;
   std::string_view summary;                // one line of `headrace --help`
-  int (*run)(const Arguments& arguments);  // what follows the name; the exit code
+  std::function<int(const Arguments&)> run;  // what follows the name; the exit code
 };
 
 // One line on stderr. For usage it also names the help to look at: `command` is empty or the words

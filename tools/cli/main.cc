@@ -16,9 +16,10 @@ int main(int argc, char** argv) {
        {"topics", "list what a node holds registered", run_topics},
        {"job", "add durable jobs, run them, and look after them", run_job},
        {"queue", "say how jobs run, and see how they stand", run_queue},
+       {"outbox", "see and steer the durable events that a node keeps", run_outbox},
        {"register", "let a daemon act on events", run_register},
        {"settings", "read and change what all nodes share", run_settings},
-       {"store", "back up what a node keeps", run_store},
+       {"store", "back up, check or repair what a node keeps", run_store},
        {"bench", "measure this machine", headrace::bench::run_bench}},
       {argv + 1, argv + argc});
   if (std::cout.flush() || code != kDone) return code;

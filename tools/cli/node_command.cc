@@ -48,6 +48,7 @@ void declare(Options& options) {
       "for so long the results of jobs are kept")("keep-results-count", number_value(250'000),
                                                   "of so many jobs results are kept")(
       "insecure", "allow others than this machine to connect, without any security")(
+      "moved", "--data was moved or restored, and no copy of it runs")(
       "allow-exec", "clients may register commands, and files anywhere")(
       "sendmail", po::value<std::string>()->default_value("/usr/sbin/sendmail")->value_name("FILE"),
       "hands over mail where a registration names no server")(
@@ -102,6 +103,7 @@ Result<NodeOptions> node_options(const Options& options) {
   node.cluster = options.text("cluster");
   node.join = options.all("join");
   node.insecure = options.has("insecure");
+  node.moved = options.has("moved");
   node.lan = options.has("lan");
   node.beacon = !options.has("no-beacon");
   const auto port = options.number("beacon-port", 0, UINT16_MAX);

@@ -7,6 +7,30 @@
 #include "tools/cli/reach.h"
 
 namespace headrace::cli {
+namespace {
+
+int pub_durable(const Options& options, DurableEvent event) {
+  const auto require = options.number("require", 0, UINT32_MAX);
+  if (!require) return options.wrong(require.error().message);
+  event.require = static_cast<unsigned>(*require);
+  event.retain = options.has("retain");
+  if (options.has("id")) {
+    const auto id = EventId::parse(options.text("id"));
+    if (!id) return options.wrong(id.error().message);
+    event.id = *id;
+  }
+  const auto stored = reach(options).and_then([&](Client client) { return client.publish_durable(event); });
+  if (!stored) return ended(options, stored.error());
+  if (options.json()) {
+    std::cout << line(cli::to_json(to_value(*stored))) << '\n';
+  } else {
+    std::cout << "stored " << stored->id.hex() << " on disk for " << stored->destinations << " durable registration"
+              << (stored->destinations == 1 ? "" : "s") << (stored->routed ? "\n" : " known so far\n");
+  }
+  return kDone;
+}
+
+}  // namespace
 
 int run_pub(const Arguments& arguments) {
   Options options("pub", "TOPIC [OPTION...]",
@@ -14,6 +38,9 @@ int run_pub(const Arguments& arguments) {
   options.positional("topic");
   declare_event(options);
   options.add()("retain", "the node keeps it for who subscribes with --latest; an empty one ends that");
+  options.add()("durable", "the node stores it for durable registrations, there or not");
+  options.add()("require", number_value(0), "... and refuses it if there are fewer");
+  options.add()("id", text_value("ID"), "... once, however often it comes with these 32 hex digits");
   options.reaches_node();
   if (const auto code = options.parse(arguments)) return *code;
 
@@ -21,6 +48,8 @@ int run_pub(const Arguments& arguments) {
   if (!event) return options.wrong(event.error().message);
   const auto payload = event_payload(options);
   if (!payload) return failure(payload.error());
+  if (options.has("durable")) return pub_durable(options, {options.text("topic"), event->params, *payload, event->headers});
+  if (options.given("require") || options.has("id")) return options.wrong("--require and --id need --durable");
 
   auto client = reach(options);
   if (!client) return ended(options, client.error());

@@ -14,6 +14,15 @@ Durations are seconds or a timedelta; times are aware datetimes; ids are str of 
 Whatever fails raises a subclass of Error.
 """
 
+from ._durable import (
+    Committed,
+    DestinationInfo,
+    Durable,
+    OutboxInfo,
+    OutboxRow,
+    Stored,
+    Transaction,
+)
 from ._headrace import (
     Closed,
     Consumer,
@@ -33,6 +42,7 @@ from ._headrace import (
     Node,
     NoStore,
     NotFound,
+    Outbox,
     OutcomeUnknown,
     Protocol,
     Published,
@@ -68,7 +78,10 @@ from ._types import JobFilter, JobOptions, JobSpec
 __all__ = [
     "Cancel",
     "Closed",
+    "Committed",
     "Consumer",
+    "DestinationInfo",
+    "Durable",
     "Error",
     "Event",
     "Ext",
@@ -92,6 +105,9 @@ __all__ = [
     "NoStore",
     "Node",
     "NotFound",
+    "Outbox",
+    "OutboxInfo",
+    "OutboxRow",
     "OutcomeUnknown",
     "OwnerInfo",
     "Progress",
@@ -111,10 +127,12 @@ __all__ = [
     "RunningJob",
     "Settings",
     "Store",
+    "Stored",
     "Subscription",
     "Tally",
     "Timeout",
     "Timing",
+    "Transaction",
     "Unreachable",
     "__version__",
 ]

@@ -2,15 +2,17 @@ import os
 from collections.abc import Callable, Iterable, Iterator
 from datetime import datetime
 from types import TracebackType
-from typing import Any, TypeVar, final, overload
+from typing import Any, Literal, TypeVar, final, overload
 
 from typing_extensions import Buffer, Self
 
+from ._durable import Durable, Stored, Transaction
 from ._jobs import JobHandle as JobHandle
 from ._jobs import Jobs as Jobs
 from ._jobs import Queue as Queue
 from ._jobs import Queues as Queues
 from ._jobs import RunningJob as RunningJob
+from ._outbox import Outbox as Outbox
 from ._records import JobInfo as JobInfo
 from ._records import Member as Member
 from ._records import Published as Published
@@ -96,6 +98,12 @@ class Event:
     @property
     def seq(self) -> int:
         """Counts the publisher's events."""
+
+    @property
+    def durable(self) -> bool: ...
+    @property
+    def attempt(self) -> int:
+        """At a durable registration, from 1."""
 
     @property
     def is_request(self) -> bool:
@@ -230,6 +238,7 @@ class Node:
         keep_results: Seconds = 86400,
         keep_results_count: int = 250_000,
         parallel: int | None = None,
+        moved: bool = False,
     ) -> None: ...
     def __enter__(self) -> Self: ...
     def __exit__(
@@ -286,10 +295,12 @@ class Node:
         latest: bool = False,
         overflow: Overflow = "newest",
         queue: int | None = None,
+        durable: str | Durable | None = None,
     ) -> Registration:
         """Calls fn(event) for every event at `topic` or below that no more specific topic took; a
         sink gets those too. One at a time and in order, on a thread of Headrace's. What it raises
-        goes to sys.unraisablehook.
+        goes to sys.unraisablehook. durable: a name under which durable events are kept for it, also
+        while this node is away; if fn raises, it gets the event again.
 
         Each event is evaluated first. where: a condition, as "celsius > 40 AND room = 'attic'"; what
         it does not select is not even sent. every: seconds between two events that pass. evaluate:
@@ -315,6 +326,7 @@ class Node:
         latest: bool = False,
         overflow: Overflow = "newest",
         queue: int | None = None,
+        durable: str | Durable | None = None,
     ) -> Callable[[_OnEvent], _OnEvent]:
         """Decorator: register(), for as long as the node lasts."""
 
@@ -332,6 +344,7 @@ class Node:
         latest: bool = False,
         overflow: Overflow = "newest",
         queue: int | None = None,
+        durable: str | Durable | None = None,
     ) -> Subscription: ...
     @overload
     def subscribe(
@@ -347,6 +360,7 @@ class Node:
         latest: bool = False,
         overflow: Overflow = "newest",
         queue: int | None = None,
+        durable: str | Durable | None = None,
     ) -> Registration:
         """Every event at `topic` and below, whoever else gets it; nothing is taken from anybody:
         what register() divides up, this only looks at. Without `fn` the events are taken from the
@@ -371,6 +385,7 @@ class Node:
     ) -> Callable[[_OnJob], _OnJob]:
         """Decorator: consume(), for as long as the node lasts."""
 
+    @overload
     def publish(
         self,
         topic: str,
@@ -379,6 +394,11 @@ class Node:
         timeout: Seconds | None = 1.0,
         headers: dict[str, str] | None = None,
         retain: bool = False,
+        local: bool = False,
+        durable: Literal[False] = False,
+        require: Literal[0] = 0,
+        level: None = None,
+        id: None = None,
     ) -> Published:
         """Waits up to `timeout` for destinations without room that can be expected to have some by
         then; one that can't is dropped and counted. None: drops nothing, however slow a member is,
@@ -386,9 +406,34 @@ class Node:
         callbacks, nor for one that asks back. The payload has at most 64 MiB. Events of one topic
         keep their order; others may pass one of more than 256 KiB. retain: keeps the event in memory
         as the last one of its topic, for who registers with `latest`; one with neither params nor
-        payload takes that away.
+        payload takes that away. local: for this program's registrations alone.
         Invalid, Forbidden, Closed."""
 
+    @overload
+    def publish(
+        self,
+        topic: str,
+        params: Params | None = None,
+        payload: Buffer = b"",
+        timeout: Seconds | None = ...,
+        headers: dict[str, str] | None = None,
+        retain: bool = False,
+        local: bool = False,
+        *,
+        durable: Literal[True],
+        require: int = 0,
+        level: Literal["disk", "os"] | None = None,
+        id: str | None = None,
+    ) -> Stored:
+        """Returns when the event is stored for each durable registration that it is for; `timeout`
+        is 30 s then. NotFound: they are fewer than `require`. OutcomeUnknown: publish it again with
+        the error's `id`, and it is the same event. Full, NoStore."""
+
+    def transaction(self) -> Transaction:
+        """For `with`: durable events and jobs, all or none. Invalid inside another."""
+
+    @property
+    def outbox(self) -> Outbox: ...
     def try_publish(
         self,
         topic: str,
@@ -396,6 +441,7 @@ class Node:
         payload: Buffer = b"",
         headers: dict[str, str] | None = None,
         retain: bool = False,
+        local: bool = False,
     ) -> Published:
         """As publish, but never waits."""
 

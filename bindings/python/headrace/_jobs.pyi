@@ -7,6 +7,7 @@ from typing import Any, overload
 
 from typing_extensions import Buffer, Unpack
 
+from ._durable import EventOptions
 from ._records import JobInfo
 from ._reports import JobList, OwnerInfo, QueueInfo, QueueReport, Tally
 from ._types import Criteria, JobFilter, JobOptions, JobSpec, JobState, Level, Params, Seconds
@@ -55,6 +56,15 @@ class RunningJob:
     def keep(self, name: str, value: Any, timeout: Seconds = 5.0) -> bool:
         """For later attempts, 64 KiB in all. Returns when it is as safe as the job; False if it is
         still on its way after `timeout`. Closed: this attempt counts no more."""
+
+    def publish(
+        self,
+        topic: str,
+        params: Params | None = None,
+        payload: Buffer = b"",
+        **options: Unpack[EventOptions],
+    ) -> str:
+        """A durable event that is published with this job's success, or not at all; its id."""
 
     def add(
         self,

@@ -91,8 +91,9 @@ class Client {
     bool existed = false;  // as JobHandle::existed()
   };
   Result<std::vector<AddedJob>> add_many(std::vector<JobSpec> specs, Millis timeout = Millis{30000});
-  JobControl jobs() const;  // these two live as long as the client
+  JobControl jobs() const;  // these three live as long as the client
   Queues queues() const;
+  Outbox outbox() const;
   Result<JobInfo> get(JobId id, Millis timeout = Millis{5000});
   // Oldest first.
   Result<std::vector<JobInfo>> find(JobFilter filter = {}, Millis timeout = Millis{5000});
@@ -104,6 +105,9 @@ class Client {
   Result<Published> publish(std::string_view topic, const ParamSet& params = {},
                             BytesView payload = {}, Millis timeout = Millis{1000},
                             const PublishOptions& options = {});
+  // As those of Node; the node stores them.
+  Result<Stored> publish_durable(const DurableEvent& event, Millis timeout = Millis{30000});
+  Result<Transaction> transaction();
   // As Node::request and request_all do.
   Result<Reply> request(std::string_view topic, const ParamSet& params = {}, BytesView payload = {},
                         Millis timeout = Millis{5000}, const PublishOptions& options = {});

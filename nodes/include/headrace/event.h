@@ -11,6 +11,7 @@
 #include <string_view>
 
 #include "headrace/bytes.h"
+#include "headrace/durable.h"
 #include "headrace/error.h"
 #include "headrace/headers.h"
 #include "headrace/ids.h"
@@ -47,6 +48,8 @@ struct Event {
   std::uint64_t seq;  // counts the publisher's events
   const Headers& headers;
   const std::shared_ptr<Replier>* replier = nullptr;  // of a request
+  bool durable = false, local = false;                // it was published so
+  unsigned attempt = 1;                               // at a durable registration
 
   // Somebody waits for reply(). A callback that throws instead answers with its error.
   bool is_request() const { return replier != nullptr; }
@@ -79,6 +82,7 @@ struct PublishOptions {
   // `latest`. One with neither parameters nor payload takes that away. At most
   // limits::kRetainedTopics and kRetainedBytes: what was published longest ago goes first.
   bool retain = false;
+  bool local = false;  // for the registrations of this program alone, as if there were no others
 };
 
 // A registration is offered the events of its topic; its evaluator says yes or no to each: `where`
@@ -101,6 +105,11 @@ struct OnOptions {
   Overflow overflow = Overflow::kDropNewest;
   // Events that may wait for the callback; unset: 8 MiB of them.
   std::optional<std::uint64_t> queue{};
+  // A name, of this node, which has a store: durable events are kept for it, also while it has no callback or the node is
+  // away, until Outbox::remove(). A callback that throws gets its event again. Takes `sink`, `where`, `phase`, `every`
+  // and `count` beside it.
+  std::string durable{};
+  DurableOptions durability{};
 };
 
 class [[nodiscard]] Registration {

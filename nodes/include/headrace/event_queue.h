@@ -33,6 +33,7 @@ struct ReceivedEvent {
   WallTime time;          // the publisher's clock
   std::uint64_t seq = 0;  // counts the publisher's events
   Headers headers{};
+  bool durable = false;  // it was published so; a client is not told
 };
 using ClientEvent = ReceivedEvent;
 

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "headrace/bytes.h"
+#include "headrace/durable.h"
 #include "headrace/error.h"
 #include "headrace/ids.h"
 #include "headrace/job.h"
@@ -88,6 +89,8 @@ class RunningJob {
   // Added with this job's success, at its owner, or not at all; until then there is no such job. Nor ever, if another
   // holds its unique key. kFull: limits::kOutputJobs, kOutputBytes.
   Result<JobId> add(JobSpec spec);
+  // Likewise, and within the same limits.
+  Result<EventId> publish(const DurableEvent& event);
   // The run goes on, and keeps its slot, when the handler returns JobOutcome::later(). Once.
   [[nodiscard]] DeferredJob defer();
 

@@ -25,6 +25,7 @@
 #include "headrace/event.h"
 #include "headrace/jobs.h"
 #include "headrace/member.h"
+#include "headrace/outbox.h"
 #include "headrace/queues.h"
 #include "headrace/settings.h"
 #include "headrace/subscription.h"
@@ -84,6 +85,7 @@ struct NodeOptions {
   std::function<void(const NodeNote&)> note{};
   unsigned parallel =
       0;  // handlers of jobs that run at once, of all its consumers together; 0: no limit
+  bool moved = false;  // `data` was moved or restored, and no copy of it runs: it need not be held
 };
 
 class Node {
@@ -138,6 +140,12 @@ class Node {
                             const PublishOptions& options = {});
   Result<Published> try_publish(std::string_view topic, const ParamSet& params = {},
                                 BytesView payload = {}, const PublishOptions& options = {});
+  // Returns when it is stored for each durable registration that it is for. Plain ones get it then, as by try_publish().
+  Result<Stored> publish_durable(const DurableEvent& event, Millis timeout = Millis{30000});
+  // As Jobs::add_async(). At a node with a store they keep the order of the calls. [no callback]
+  Result<void> publish_durable_async(const DurableEvent& event,
+                                     std::function<void(Result<Stored>)> done);
+  Result<Transaction> transaction();
   // Publishes an event, and waits for the first answer that a callback gives with Event::reply().
   // kNotFound, at once: nobody is registered there, or nobody replies. kRequestFailed: those who
   // got it failed. kTimeout; kFull: limits::kOpenRequests are open, or nobody has room. From a
@@ -155,6 +163,7 @@ class Node {
   std::vector<Member> members() const;
   Jobs& jobs();
   Queues queues() const;
+  Outbox outbox() const;
   Settings& settings();
 
  private:
@@ -162,7 +171,7 @@ class Node {
   friend bool runtime::in_callback(const Node& node);
   explicit Node(std::shared_ptr<runtime::Runtime> runtime);
   Result<Registration> add(const Result<Wanted>& wanted, std::function<void(const Event&)> callback,
-                           std::function<bool(const Event&)> evaluate);
+                           OnOptions options);
   std::shared_ptr<runtime::Runtime> runtime_;
   std::unique_ptr<Jobs> jobs_;
   std::unique_ptr<Settings> settings_;

@@ -1,0 +1,17 @@
+// The classes Transaction and Outbox, and durable events as Python gives them.
+#pragma once
+
+#include "bindings/python/node.h"
+
+namespace headrace::python {
+
+void bind_durable(py::module_& module, NodeClass& node);
+
+// `options`: headers, retain, local, require, level, id; and durable, if it is true.
+DurableEvent to_durable(py::handle topic, py::handle params, py::handle payload,
+                        const py::dict& options);
+py::object to_stored(const Stored& stored);
+// None, a name, or a headrace.Durable.
+void set_durable(OnOptions& options, const py::object& durable);
+
+}  // namespace headrace::python

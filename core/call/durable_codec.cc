@@ -1,0 +1,90 @@
+#include "core/call/durable_codec.h"
+
+#include "core/call/fields.h"
+#include "core/call/wanted_fields.h"
+
+namespace headrace::call {
+
+template <>
+struct Row<DurableRecord> {
+  static void fields(auto& f, DurableRecord& of) {
+    WantedFields wanted{of.wanted};
+    DurableOptions& options = of.options;
+    f.one(wanted).text(of.node_name, limits::kNameBytes).millis(options.expires);
+    f.number(options.disk_percent, 100).number(options.max_attempts).millis(options.backoff);
+    f.millis(options.max_backoff).flag(options.freeze).millis(options.keep_sent);
+  }
+};
+
+template <>
+struct Row<Stored> {
+  static void fields(auto& f, Stored& of) {
+    f.id(of.id).number(of.level, 2).number(of.destinations).flag(of.routed);
+  }
+};
+
+template <>
+struct Row<Committed> {
+  static void fields(auto& f, Committed& of) {
+    f.list(of.events, limits::kTransactionItems).ids(of.jobs, limits::kTransactionItems);
+  }
+};
+
+namespace {
+
+struct DestinationCounts {
+  DestinationInfo& of;
+  void fields(auto& f) {
+    f.number(of.pending).number(of.pending_bytes).number(of.attempts).number(of.dead);
+    f.number(of.sent).number(of.dropped).number(of.unreadable).number(of.skipped);
+    f.number(of.diverged).number(of.lost);
+  }
+};
+
+}  // namespace
+
+template <>
+struct Row<DestinationInfo> {
+  static void fields(auto& f, DestinationInfo& of) {
+    DestinationCounts counts{of};
+    f.text(of.name, limits::kDurableNameBytes).id(of.node).text(of.node_name, limits::kNameBytes);
+    f.flag(of.inbox).text(of.topic, limits::kTopicBytes).flag(of.paused);
+    f.text(of.why, 2 * limits::kErrorBytes).span(of.oldest).one(counts);
+  }
+};
+
+template <>
+struct Row<OutboxInfo> {
+  static void fields(auto& f, OutboxInfo& of) {
+    f.flag(of.running).flag(of.held).number(of.unrouted);
+    f.list(of.destinations, limits::kValueElements);
+  }
+};
+
+template <>
+struct Row<OutboxRow> {
+  static void fields(auto& f, OutboxRow& of) {
+    std::optional time = of.time;
+    f.number(of.number).number(of.state, 2).number(of.attempts).text(of.error, limits::kErrorBytes);
+    f.id(of.id).text(of.topic, limits::kTopicBytes).time(time).params(of.params);
+    f.map(of.headers, limits::kHeadersBytes, limits::kHeadersBytes).number(of.payload_bytes);
+    f.bin(of.payload, limits::kDurablePayloadBytes);
+    of.time = time.value_or(WallTime{});
+  }
+};
+
+template <>
+struct Row<RowPage> {
+  static void fields(auto& f, RowPage& of) { f.list(of.rows, limits::kFindLimit).number(of.next); }
+};
+
+Bytes to_body(DurableRecord record) { return to_bytes(std::move(record)); }
+Bytes to_body(Committed committed) { return to_bytes(std::move(committed)); }
+Bytes to_body(OutboxInfo info) { return to_bytes(std::move(info)); }
+Bytes to_body(RowPage page) { return to_bytes(std::move(page)); }
+bool from_body(BytesView body, DurableRecord& record) { return from_bytes(body, record); }
+bool from_body(BytesView body, Committed& committed) { return from_bytes(body, committed); }
+bool from_body(BytesView body, OutboxInfo& info) { return from_bytes(body, info); }
+bool from_body(BytesView body, RowPage& page) { return from_bytes(body, page); }
+
+}  // namespace headrace::call

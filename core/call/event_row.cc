@@ -1,0 +1,102 @@
+#include "core/call/event_row.h"
+
+#include "core/call/fields.h"
+#include "core/topic/topic.h"
+#include "headrace/endian.h"
+
+namespace headrace {
+namespace {
+
+constexpr std::size_t kFlagsAt = 16, kNodeAt = 17, kTimeAt = 33, kSeqAt = 41;
+
+Result<void> check_published(const EventRow& event) {
+  if (is_system_topic(event.topic))
+    return fail(Code::kForbidden, "only Headrace publishes to $sys and below; use another topic");
+  if (event.has(EventRow::kLocal) && event.has(EventRow::kRetain))
+    return fail(Code::kInvalid, "a `local` event can't be retained, since others would get it");
+  if (event.payload.size() <= limits::kDurablePayloadBytes) return {};
+  return fail(Code::kInvalid, "the payload of a durable event has " +
+                                  std::to_string(event.payload.size()) + " bytes; at most " +
+                                  std::to_string(limits::kDurablePayloadBytes) + " are taken");
+}
+
+}  // namespace
+
+Bytes EventRow::bytes() const {
+  Bytes row;
+  row.reserve(2 * kFixedBytes + topic.size() + params.size() + headers.size() + payload.size());
+  row.append(id.raw()).resize(kFixedBytes);
+  row[kFlagsAt] = static_cast<char>(flags);
+  set_origin(row, node, time, seq);
+  wire::Writer(row).u64(require).text(topic).bin(params).bin(headers).bin(payload);
+  return row;
+}
+
+void EventRow::set_origin(Bytes& row, const NodeId& node, WallTime time, std::uint64_t seq) {
+  node.raw().copy(&row[kNodeAt], kTimeAt - kNodeAt);
+  store_big_endian(&row[kTimeAt], static_cast<std::uint64_t>(time.time_since_epoch().count()));
+  store_big_endian(&row[kSeqAt], seq);
+}
+
+std::optional<EventRow> EventRow::read(BytesView bytes) {
+  if (bytes.size() < kFixedBytes) return {};
+  wire::Reader in(bytes.substr(kFixedBytes));
+  const EventRow row{id_of(bytes),
+                     static_cast<std::uint8_t>(bytes[kFlagsAt]),
+                     NodeId::from_raw(bytes.substr(kNodeAt, kTimeAt - kNodeAt)),
+                     WallTime{Micros{load_big_endian<std::uint64_t>(&bytes[kTimeAt])}},
+                     load_big_endian<std::uint64_t>(&bytes[kSeqAt]),
+                     in.u32(),
+                     in.text(limits::kTopicBytes),
+                     in.bin(limits::kParamsBytes),
+                     in.bin(limits::kHeadersBytes),
+                     in.bin(limits::kDurablePayloadBytes)};
+  if (!in.ok() || !Topic::check(row.topic)) return {};
+  return row;
+}
+
+Result<void> append_item(Bytes& items, const DurableEvent& event, const EventId& id) {
+  if (event.level == Level::kMemory)
+    return fail(Code::kInvalid, "an event of level memory is not durable: publish a plain one");
+  if (auto good = Topic::check(event.topic); !good) return good;
+  const auto params = event.params.empty() ? Bytes{} : encode(event.params);
+  if (!params) return fail(params.error());
+  const auto headers = encode_headers(event.headers);
+  if (!headers) return fail(headers.error());
+  if (!event.headers.empty()) {
+    auto marked = event.headers;
+    marked[kDurableHeader] = marked[kLocalHeader] = id.hex();
+    if (const auto room = encode_headers(marked); !room)
+      return fail(Code::kInvalid, "with two of Headrace's own: " + room.error().message);
+  }
+  const EventRow row{.id = id,
+                     .flags = static_cast<std::uint8_t>((event.retain ? EventRow::kRetain : 0) |
+                                                        (event.local ? EventRow::kLocal : 0)),
+                     .require = event.require,
+                     .topic = event.topic,
+                     .params = *params,
+                     .headers = *headers,
+                     .payload = event.payload};
+  return check_published(row).map([&] { wire::Writer(items).bin(row.bytes()); });
+}
+
+Result<Items> read_items(BytesView bytes, std::size_t most) {
+  Items items;
+  for (wire::Reader in(bytes); !in.at_end();) {
+    wire::Reader as_event = in;
+    const auto row = as_event.bin(limits::kDurableRowBytes);
+    if (const auto event = EventRow::read(row)) {
+      if (auto good = check_published(*event); !good) return fail(good.error());
+      items.events.push_back(row);
+      in = as_event;
+    } else if (!call::Get::whole(in, items.jobs.emplace_back())) {
+      in.fail();
+    }
+    if (!in.ok() || items.jobs.size() + items.events.size() > most)
+      return fail(Code::kInvalid, "they cannot be read, or are too many");
+  }
+  if (auto good = check_new(items.jobs); !good) return fail(good.error());
+  return items;
+}
+
+}  // namespace headrace

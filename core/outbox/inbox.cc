@@ -1,0 +1,90 @@
+#include "core/outbox/inbox.h"
+
+namespace headrace::outbox {
+namespace {
+
+constexpr std::uint64_t kMostAtOnce = 2'048;
+
+}  // namespace
+
+void Inbox::take_back(Turn& turn, bool crashed) {
+  if (head().inbox.running_to <= head().done) return;
+  Head& mine = change(turn);
+  const Number last = std::exchange(mine.inbox.running_to, 0);
+  if (!crashed) return;
+  mine.inbox.alone_to = std::max(mine.inbox.alone_to, last);
+  if (last == mine.done + 1 && ++mine.front.crashes >= limits::kDurableCrashes)
+    charge(turn,
+           "its program ended " + std::to_string(mine.front.crashes) + " times in its callback",
+           true);
+}
+
+void Inbox::offer(Turn& turn, const Registered& registration, const EventRow& event,
+                  BytesView row) {
+  const Wanted& wanted = registration.record.wanted;
+  bool yes = registration.selects(event);
+  // By the events' times, since those that have waited come all at once.
+  if (yes && wanted.every > Micros{0}) {
+    const auto time = std::max(event.time, WallTime{});
+    const auto& last = head().inbox.last_yes;
+    yes = !last || std::chrono::abs(time - *last) >= wanted.every;
+    if (yes) change(turn).inbox.last_yes = time;
+  }
+  if (wanted.count) {
+    Head::OfInbox& mine = change(turn).inbox;
+    mine.spent = ++mine.evaluated >= *wanted.count;
+  }
+  if (yes == wanted.phase) append(turn, row);
+}
+
+void Inbox::count_anew(Turn& turn) {
+  Head::OfInbox& mine = change(turn).inbox;
+  mine.evaluated = 0;
+  mine.spent = false;
+}
+
+void Inbox::handled(std::uint64_t count, std::optional<std::string> error) {
+  HEADRACE_CHECK(busy());
+  handled_ = count;
+  error_ = std::move(error);
+  at_once_ = std::clamp<std::uint64_t>(std::max(2 * count, at_once_ / 2), 1, kMostAtOnce);
+  wake();
+}
+
+// False: not yet. Some may have been dropped meanwhile.
+bool Inbox::record_outcome(Turn& turn) {
+  if (!handled_) return false;
+  const Number next = first_ + *handled_;
+  while (head().done + 1 < next) {
+    if (row(head().done + 1).empty()) return false;
+    pass(turn, RowState::kSent);
+  }
+  if (error_ && head().done + 1 == next) charge(turn, *error_, false);
+  change(turn).inbox.running_to = first_ = 0;
+  handled_.reset();
+  return true;
+}
+
+void Inbox::move(Turn& turn) {
+  if (busy() && !record_outcome(turn)) return;
+  if (head().front.doomed) {
+    if (row(head().done + 1).empty()) return;
+    pass(turn, RowState::kDead);
+  }
+  const Number first = head().done + 1;
+  const Number last = std::min(last_free(turn.mono),
+                               first <= head().inbox.alone_to ? first : head().done + at_once_);
+  Bytes rows;
+  Number next = first;
+  for (; next <= last && rows.size() < limits::kChunkBytes; ++next) {
+    const auto one = row(next);
+    if (one.empty()) break;
+    wire::Writer(rows).bin(one);
+  }
+  if (rows.empty()) return;
+  first_ = first;
+  change(turn).inbox.running_to = next - 1;
+  turn.act(HandleRows{name().name, std::move(rows), head().front.attempts}, turn.after(Level::kOs));
+}
+
+}  // namespace headrace::outbox

@@ -1,0 +1,314 @@
+#include "core/outbox/line.h"
+
+#include <cmath>
+
+#include "core/store/quarantine.h"
+
+namespace headrace::outbox {
+namespace {
+
+constexpr std::size_t kHandBytes = 2 * limits::kStreamWindowBytes;
+constexpr std::size_t kHandsBytes = 64 << 20;  // of all lines; beyond it each has one chunk
+constexpr std::size_t kReadAtOnce = 1 << 20;
+constexpr Millis kReadAgain{10'000}, kTellEvery{10'000};
+// In which a node that has started meets the others, and its program registers.
+constexpr Millis kLeastGrace{2'000}, kGrace{60'000};
+constexpr std::string_view kBecameDead = "became DEAD";
+
+std::size_t weight(const Chunk& chunk) { return sizeof chunk + chunk.data.size(); }
+
+}  // namespace
+
+Line::Line(Lines& lines, const FoundLine& found)
+    : lines_(lines),
+      name_(found.name),
+      head_(found.head),
+      label_(name_.name),
+      written_(head_.tail),
+      sealed_(head_.tail),
+      synced_(head_.tail) {  // nothing leaves a node before its opening is synced
+  wake();
+  if (found.rebuilt) {
+    changed_ = true;
+    lines_.changed_.push_back(this);
+  }
+}
+
+void Line::wake() {
+  if (!std::exchange(woken_, true)) lines_.woken_.push_back(this);
+}
+
+void Line::wake_at(MonoTime when) {
+  if (timer_ && (*timer_)->first <= when) return;
+  if (timer_) lines_.timers_.erase(*timer_);
+  timer_ = lines_.timers_.emplace(when, this);
+}
+
+void Line::step(Turn& turn) {
+  woken_ = false;
+  shed(turn);
+  move(turn);
+  read_ahead(turn);
+  purge_in_time(turn);
+  tell(turn);
+}
+
+// --- Writing.
+
+Head& Line::change(Turn& turn, Level level) {
+  turn.batch(level);
+  if (!std::exchange(changed_, true)) lines_.changed_.push_back(this);
+  return head_;
+}
+
+void Line::append(Turn& turn, BytesView row) {
+  // So rows without a head are damage, and never what a crash has left.
+  if (head_.tail == 0) put_row(turn.batch(Level::kDisk), name_.key(LineName::Part::kHead), head_);
+  if (open_.data.size() + row.size() > limits::kBatchBytes) put_chunk(turn);
+  open_.starts.push_back(static_cast<std::uint32_t>(open_.data.size()));
+  wire::Writer(open_.data).bin(row);
+  ++change(turn, Level::kDisk).tail;
+  head_.bytes += row.size();
+}
+
+void Line::put_chunk(Turn& turn) {
+  if (!open_.readable()) return;
+  Chunk chunk = std::exchange(open_, {});
+  chunk.first = written_ + 1;
+  chunk.last = written_ = head_.tail;
+  chunk.stamp = lines_.time(turn.mono);
+  chunk.put(turn.batch_with_room(Level::kDisk, chunk.data.size()), name_);
+  const bool next = (hand_.empty() ? head_.done : hand_.back().last) + 1 == chunk.first;
+  if (next && (hand_.empty() || wants(0))) keep(std::move(chunk));
+}
+
+void Line::seal(Turn& turn) {
+  changed_ = false;
+  put_chunk(turn);
+  put_row(lines_.closing_, name_.key(LineName::Part::kHead), head_);
+  if (std::exchange(sealed_, written_) == written_) return;
+  turn.when(turn.after(Level::kDisk), [this, last = written_](Turn&) {
+    synced_ = last;
+    wake();
+  });
+}
+
+// --- What is at hand.
+
+bool Line::wants(std::size_t bytes) const {
+  return (present_ || shedding_) && hand_bytes_ + bytes < kHandBytes &&
+         lines_.at_hand_ < kHandsBytes;
+}
+
+void Line::keep(Chunk chunk) {
+  hand_bytes_ += weight(chunk);
+  lines_.at_hand_ += weight(chunk);
+  hand_.push_back(std::move(chunk));
+}
+
+void Line::forget(const Chunk& chunk) {
+  hand_bytes_ -= weight(chunk);
+  lines_.at_hand_ -= weight(chunk);
+}
+
+void Line::read_ahead(Turn& turn) {
+  if (reading_) return;
+  for (; !present_ && !shedding_ && hand_.size() > 1; hand_.pop_back()) forget(hand_.back());
+  const Number first = (hand_.empty() ? head_.done : hand_.back().last) + 1;
+  const std::size_t bytes = wants(kReadAtOnce) ? kReadAtOnce : 0;
+  if (first > written_ || (bytes == 0 && !hand_.empty())) return;
+  if (turn.mono < read_at_) return wake_at(read_at_);
+  reading_ = true;
+  lines_.at_hand_ += bytes;
+  turn.read([this, name = name_, first, last = written_, bytes](const Snapshot& store) {
+    auto read =
+        std::make_shared<Result<std::vector<Chunk>>>(read_chunks(store, name, first, last, bytes));
+    return [this, read, bytes](Turn& later) {
+      reading_ = false;
+      lines_.at_hand_ -= bytes;
+      wake();
+      if (*read) {
+        for (Chunk& chunk : **read) keep(std::move(chunk));
+        return unread_.clear();
+      }
+      read_at_ = later.mono + kReadAgain;
+      const auto why =
+          fit_text("its rows cannot be read: " + read->error().message, limits::kErrorBytes);
+      if (std::exchange(unread_, why) != why) later.note(label_ + ": " + why);
+    };
+  });
+}
+
+BytesView Line::row(Number number) const {
+  auto at = hand_.begin();
+  if (at != hand_.end() && at->last < number)
+    at = std::ranges::lower_bound(hand_, number, {}, &Chunk::last);
+  return at != hand_.end() && at->readable() ? at->row(number) : BytesView{};
+}
+
+// --- Leaving.
+
+Number Line::last_free(MonoTime now) {
+  if (now < retry_at_) wake_at(retry_at_);
+  if (now < retry_at_ || !present_ || head_.paused || head_.drop_to > head_.done) return 0;
+  return std::min({synced_, bound_, head_.front.attempts > 0 ? head_.done + 1 : kLastNumber});
+}
+
+// Within the first chunk.
+void Line::advance(Turn& turn, Number done) {
+  change(turn).bytes -= std::min(head_.bytes, row(done).size());
+  head_.done = done;
+  if (done == head_.tail) head_.bytes = 0;  // of damaged rows they are not known
+  if (head_.front.attempts + head_.front.crashes > 0) head_.front = {};
+  retry_at_ = {};
+  if (done < hand_.front().last) return;
+  lines_.closing_.erase(name_.key(LineName::Part::kChunk, done));
+  forget(hand_.front());
+  hand_.pop_front();
+  if (!hand_.empty() && !hand_.front().readable()) wake();
+}
+
+void Line::pass(Turn& turn, RowState as) {
+  if (as == RowState::kDead || options_.keep_sent > Millis{0})
+    shelve(turn, as, row(head_.done + 1));
+  if (as == RowState::kDead) {
+    ++untold_[kBecameDead];
+    last_error_ = head_.front.error;
+    head_.paused |= options_.freeze;
+  } else {
+    ++head_.counts.sent;
+  }
+  advance(turn, head_.done + 1);
+}
+
+void Line::charge(Turn& turn, std::string_view error, bool for_good) {
+  Head::Front& front = change(turn).front;
+  front.error = fit_text(error, limits::kErrorBytes);
+  front.doomed = ++front.attempts >= options_.max_attempts || for_good;
+  if (front.doomed) return;
+  using Exact = std::chrono::duration<double>;
+  const Exact doubled =
+      options_.backoff * std::exp2(std::min<std::uint64_t>(front.attempts - 1, 64));
+  const auto pause =
+      std::min<Exact>(doubled, options_.max_backoff) * (0.75 + lines_.random_.unit() / 2);
+  retry_at_ = turn.mono + std::chrono::ceil<Micros>(pause);
+}
+
+// Of the first row.
+const char* Line::why_expired(MonoTime now) {
+  if (present_) return nullptr;
+  const bool heavy =
+      lines_.disk_bytes_ > 0 && head_.bytes > lines_.disk_bytes_ / 100 * options_.disk_percent;
+  const auto age = std::clamp<Micros>(lines_.time(now) - hand_.front().stamp, {}, options_.expires);
+  const auto due =
+      std::max<MonoTime>(*absent_since_ + std::clamp(options_.expires, kLeastGrace, kGrace),
+                         heavy ? now : now + (options_.expires - age));
+  if (now >= due) {
+    return heavy ? "dropped, as nobody took them and they exceeded `disk_percent`"
+                 : "dropped, as nobody took them within `expires`";
+  }
+  wake_at(due);
+  return nullptr;
+}
+
+void Line::shed(Turn& turn) {
+  if (!present_ && !absent_since_) absent_since_ = turn.mono;
+  while (!hand_.empty()) {
+    const Chunk& chunk = hand_.front();
+    const char* why = !chunk.readable() ? "lost to damage in the store"
+                      : head_.done < head_.drop_to
+                          ? "dropped by an operator, or with their registration"
+                          : why_expired(turn.mono);
+    shedding_ = why != nullptr;
+    if (!shedding_) return;
+    const auto count = chunk.readable() ? 1 : chunk.last - head_.done;
+    if (!chunk.readable()) head_.counts.unreadable += count;
+    if (!chunk.damaged.empty()) {
+      quarantine(lines_.closing_, name_.key(LineName::Part::kChunk, chunk.last), chunk.damaged,
+                 "rows of " + label_ + " are damaged");
+    }
+    head_.counts.dropped += count;
+    untold_[why] += count;
+    advance(turn, head_.done + count);
+  }
+}
+
+void Line::tell(Turn& turn) {
+  if (untold_.empty() || (shedding_ && reading_)) return;
+  if (turn.mono < tell_at_) return wake_at(tell_at_);
+  tell_at_ = turn.mono + kTellEvery;
+  for (const auto& [what, count] : std::exchange(untold_, {})) {
+    turn.note(label_ + ": " + std::to_string(count) + (count == 1 ? " event " : " events ") +
+              std::string(what) + (what == kBecameDead ? ": " + last_error_ : ""));
+  }
+}
+
+// --- Operating.
+
+void Line::set_options(std::string label, const DurableOptions& options) {
+  label_ = std::move(label);
+  options_ = options;
+  purge_at_ = {};
+  wake();
+}
+
+void Line::set_present(bool present) {
+  if (std::exchange(present_, present) != present) absent_since_.reset();
+  wake();
+}
+
+void Line::set_bound(Number last, const char* why) {
+  bound_ = last;
+  bound_for_ = why;
+  wake();
+}
+
+void Line::pause(Turn& turn, bool paused) {
+  change(turn, Level::kDisk).paused = paused;
+  wake();
+}
+
+void Line::nudge() {
+  retry_at_ = read_at_ = {};
+  wake();
+}
+
+std::uint64_t Line::drop(Turn& turn) {
+  const auto count = pending();
+  if (count > 0) change(turn, Level::kDisk).drop_to = head_.tail;
+  wake();
+  return count;
+}
+
+std::string Line::why() const {
+  if (head_.paused)
+    return options_.freeze && head_.counts.dead > 0 ? "frozen behind a DEAD row" : "paused";
+  if (bound_ <= head_.done) return bound_for_;
+  if (!present_)
+    return name_.kind == LineName::Kind::kInbox ? "no callback is registered" : "its node is away";
+  return head_.front.attempts > 0 ? "failing: " + head_.front.error : unread_;
+}
+
+DestinationInfo Line::info(MonoTime now) const {
+  const Head::Counts& counts = head_.counts;
+  DestinationInfo info{.name = name_.name,
+                       .node = name_.node,
+                       .inbox = name_.kind == LineName::Kind::kInbox,
+                       .paused = head_.paused,
+                       .why = why(),
+                       .pending = pending(),
+                       .pending_bytes = head_.bytes,
+                       .attempts = head_.front.attempts,
+                       .dead = counts.dead,
+                       .sent = counts.sent,
+                       .dropped = counts.dropped + (head_.tail - head_.done - pending()),
+                       .unreadable = counts.unreadable,
+                       .skipped = counts.skipped,
+                       .diverged = counts.diverged,
+                       .lost = counts.lost};
+  if (pending() > 0 && !hand_.empty())
+    info.oldest = std::max(lines_.time(now) - hand_.front().stamp, Micros{0});
+  return info;
+}
+
+}  // namespace headrace::outbox

@@ -1,0 +1,126 @@
+// Line: rows that wait in the store, and leave in their order as SENT, DEAD or dropped. Who takes them
+// says a subclass: another node's store (Stream), a callback (Inbox), or the router.
+//
+// Only its front is in memory, and only the first row can have failed. One thread; nothing blocks.
+#pragma once
+
+#include <deque>
+#include <functional>
+
+#include "core/outbox/lines.h"
+
+namespace headrace::outbox {
+
+class Line {
+ public:
+  // To be told when this turn's batch is synced.
+  using Counted = std::function<void(Turn&, Result<std::uint64_t>)>;
+
+  Line(Lines& lines, const FoundLine& found);
+  virtual ~Line() = default;
+  Line(const Line&) = delete;
+  Line& operator=(const Line&) = delete;
+
+  virtual void append(Turn& turn, BytesView row);
+
+  // `label`: what notes call it.
+  void set_options(std::string label, const DurableOptions& options);
+  // Whether its taker is there. Rows expire only while not.
+  void set_present(bool present);
+  // No row behind this one is handed on, for the reason `why`; kLastNumber lets all.
+  void set_bound(Number last, const char* why = "");
+  void pause(Turn& turn, bool paused);
+  virtual void nudge();            // what waits for its time is tried now
+  std::uint64_t drop(Turn& turn);  // all that wait
+
+  // Of the DEAD rows all, or that of one event. One that is retried joins the end.
+  void retry(Turn& turn, const std::optional<EventId>& only, Counted done);
+  void discard(Turn& turn, const std::optional<EventId>& only, Counted done);
+  void purge(Turn& turn, Counted done);  // SENT rows that were kept long enough
+  void look(Turn& turn, RowState state, Number after,
+            std::function<void(Turn&, Result<Page>)> seen);
+
+  const LineName& name() const { return name_; }
+  const Head& head() const { return head_; }
+  std::uint64_t pending() const { return head_.tail - std::max(head_.done, head_.drop_to); }
+  // Why nothing moves; empty if it would.
+  virtual std::string why() const;
+  DestinationInfo info(MonoTime now) const;
+
+ protected:
+  // Hands on what it can. Called at the end of a turn after wake().
+  virtual void move(Turn& turn) = 0;
+  void wake();
+  void wake_at(MonoTime when);
+
+  Head& change(Turn& turn, Level level = Level::kOs);
+  // The last one that may be handed on now: synced, and none behind one that has failed.
+  Number last_free(MonoTime now);
+  // Empty if it is not at hand, or damaged; then the line is woken when that changes.
+  BytesView row(Number number) const;
+  // Both of the first row; the first needs it at hand.
+  void pass(Turn& turn, RowState as);
+  void charge(Turn& turn, std::string_view error, bool for_good);
+
+  Lines& lines() const { return lines_; }
+  const std::string& label() const { return label_; }
+  bool present() const { return present_; }
+
+ private:
+  friend Lines;
+  struct Sweep {
+    enum class How { kRetry, kDiscard, kPurge } how;
+    std::optional<EventId> only;
+    Counted done;
+    Number after, last;
+    std::uint64_t count = 0;
+  };
+
+  // line.cc
+  void step(Turn& turn);
+  void seal(Turn& turn);
+  void put_chunk(Turn& turn);
+  bool wants(std::size_t bytes) const;
+  void keep(Chunk chunk);
+  void forget(const Chunk& chunk);
+  void read_ahead(Turn& turn);
+  void advance(Turn& turn, Number done);
+  const char* why_expired(MonoTime now);
+  void shed(Turn& turn);
+  void tell(Turn& turn);
+  // line_shelves.cc
+  void shelve(Turn& turn, RowState as, BytesView row);
+  void begin(Turn& turn, Sweep sweep);
+  void sweep_on(Turn& turn);
+  bool sweep_one(Turn& turn, Sweep& sweep, Shelved& row);
+  void purge_in_time(Turn& turn);
+
+  Lines& lines_;
+  const LineName name_;
+  Head head_;
+  std::string label_;
+  DurableOptions options_;
+  bool present_ = false;
+  std::optional<MonoTime> absent_since_;
+  Number bound_ = kLastNumber;
+  const char* bound_for_ = "";
+  MonoTime retry_at_{};
+
+  Chunk open_;  // of this turn
+  Number written_, sealed_, synced_;
+  std::deque<Chunk> hand_;  // from the first row on
+  std::size_t hand_bytes_ = 0;
+  bool reading_ = false, shedding_ = false;
+  MonoTime read_at_{};  // after a failure
+  std::string unread_;  // ... which
+
+  bool changed_ = false, woken_ = false;
+  std::optional<std::multimap<MonoTime, Line*>::iterator> timer_;
+  std::map<std::string_view, std::uint64_t> untold_;  // rows, by what became of them
+  std::string last_error_;
+  MonoTime tell_at_{};
+  std::deque<Sweep> sweeps_;  // one at a time, so that no row is retried twice
+  MonoTime purge_at_{};
+};
+
+}  // namespace headrace::outbox

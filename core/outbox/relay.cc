@@ -1,0 +1,231 @@
+#include "core/outbox/relay.h"
+
+namespace headrace::outbox {
+namespace {
+
+constexpr const char* kHeld = "held: the data directory may be a copy";
+
+}  // namespace
+
+// Events that were published before the node knew the registrations, and all behind them.
+class Relay::Unrouted final : public Line {
+ public:
+  Unrouted(Relay& relay, const FoundLine& found) : Line(relay.lines_, found), relay_(relay) {
+    set_options("unrouted", {});
+    set_present(true);
+  }
+
+ private:
+  void move(Turn& turn) override {
+    std::size_t bytes = 0;
+    while (!writing_ && head().done < last_free(turn.mono)) {
+      const auto first = row(head().done + 1);
+      if (first.empty()) return;
+      if (const auto event = EventRow::read(first)) {
+        for (const Registered* to : relay_.registrations_.route(*event).to) {
+          to->stream->append(turn, first);
+          bytes += first.size();
+        }
+      }
+      pass(turn, RowState::kSent);
+      writing_ = bytes >= limits::kJoinedBytes;
+      if (!writing_) continue;
+      turn.when(turn.after(Level::kOs), [this](Turn&) {
+        writing_ = false;
+        wake();
+      });
+    }
+  }
+
+  Relay& relay_;
+  bool writing_ = false;  // so much that it waits for the disk
+};
+
+Relay::Relay(MonoTime now, Config config)
+    : config_(std::move(config)),
+      lines_(config_.seed, now, config_.time, config_.disk_bytes),
+      there_{config_.self} {}
+
+Relay::~Relay() = default;
+
+Result<void> Relay::open(Turn& turn, const Snapshot& store) {
+  const auto lines = find_lines(store, turn.batch(Level::kDisk));
+  if (!lines) return fail(lines.error());
+  FoundLine unrouted;
+  for (const FoundLine& found : *lines) {
+    if (found.rebuilt) {
+      turn.note("where the durable events for '" + found.name.name +
+                "' stood was lost to damage: its counts begin anew, and some may come twice");
+    }
+    if (found.name.kind == LineName::Kind::kStream) add_stream(found);
+    if (found.name == LineName{LineName::Kind::kInbox, {}, found.name.name})
+      add_inbox(found).take_back(turn, !config_.reopened);
+    if (found.name == unrouted.name) unrouted = found;
+  }
+  unrouted_ = std::make_unique<Unrouted>(*this, unrouted);
+  set_conditions({});
+  return marks_.open(turn, store)
+      .and_then([&] { return ids_.open(turn.mono, store); })
+      .and_then([&] { return open_retained(turn, store); });
+}
+
+Stream& Relay::add_stream(const FoundLine& found) {
+  auto& stream = streams_[{found.name.node, found.name.name}];
+  if (stream) return *stream;
+  stream = std::make_unique<Stream>(lines_, found);
+  stream->meet(there_.contains(found.name.node), conditions_.held);
+  bound(*stream);
+  return *stream;
+}
+
+Inbox& Relay::add_inbox(const FoundLine& found) {
+  auto& inbox = inboxes_[found.name.name] = std::make_unique<Inbox>(lines_, found);
+  bound(*inbox);
+  return *inbox;
+}
+
+Inbox& Relay::inbox(const std::string& name) {
+  const auto at = inboxes_.find(name);
+  return at != inboxes_.end() ? *at->second : add_inbox({{LineName::Kind::kInbox, {}, name}});
+}
+
+void Relay::bound(Line& line) const {
+  const bool stopped = !running_ && line.name().kind == LineName::Kind::kStream;
+  line.set_bound(conditions_.held || stopped ? 0 : kLastNumber,
+                 conditions_.held ? kHeld : "the relay is stopped");
+}
+
+void Relay::set_conditions(const Conditions& conditions) {
+  if (std::exchange(conditions_, conditions).held != conditions.held) {
+    for (Line* line : named({})) bound(*line);
+    for (const auto& [to, stream] : streams_)
+      stream->meet(there_.contains(to.first), conditions.held);
+  }
+  unrouted_->set_bound(conditions.view ? kLastNumber : 0);
+  marks_.set_closed(conditions.held   ? std::string("its node is ") + kHeld
+                    : conditions.room ? ""
+                                      : "its disk is full");
+}
+
+void Relay::meet(const NodeId& node, bool there) {
+  there ? void(there_.insert(node)) : void(there_.erase(node));
+  for (auto at = streams_.lower_bound({node, {}}); at != streams_.end() && at->first.first == node;
+       ++at)
+    at->second->meet(there, conditions_.held);
+}
+
+void Relay::set_registration(Turn& turn, const NodeId& node, const std::string& name,
+                             std::optional<DurableRecord> record) {
+  const bool own = node == config_.self;
+  if (!record) {
+    if (!registrations_.remove(node, name)) return;
+    streams_.at({node, name})->drop(turn);
+    if (!own) return;
+    turn.act(DurableEnded{name});
+    if (inbox(name).head().inbox.spent) return;
+    inbox(name).drop(turn);
+    return turn.note("the durable registration " + name + " was removed by an operator");
+  }
+  auto made = Registered::make(node, name, std::move(*record));
+  if (!made) return turn.note(made.error().message + "; that is passed over");
+  made->stream = &add_stream({{LineName::Kind::kStream, node, name}});
+  made->stream->set_options(name + "@" + made->record.node_name, made->record.options);
+  if (own) {
+    inbox(name).set_options(name + "/inbox", made->record.options);
+    if (inbox(name).head().inbox.spent) spent_.push_back(name);
+  }
+  registrations_.set(name, std::move(*made));
+}
+
+// --- What comes in.
+
+bool Relay::receive(Turn& turn, const NodeId& from, wire::Kind kind, wire::Reader& in,
+                    const call::Join& join) {
+  if (kind == Open::kKind) {
+    if (Open open; read_message(in, open)) marks_.on_open(turn, from, open);
+  } else if (kind == Rows::kKind) {
+    if (Rows rows; read_message(in, rows, &join)) marks_.on_rows(turn, from, rows);
+  } else if (kind != Ack::kKind) {
+    return false;
+  } else if (Ack ack; read_message(in, ack)) {
+    if (const auto at = streams_.find({from, ack.name}); at != streams_.end())
+      at->second->on_ack(turn, std::move(ack));
+  }
+  return true;
+}
+
+std::optional<Refusal> Relay::take(Turn& turn, const std::string& name, BytesView row) {
+  const auto at = inboxes_.find(name);
+  const bool known = at != inboxes_.end();
+  if (known && at->second->head().inbox.spent) return {};
+  const Registered* registration = registrations_.find(config_.self, name);
+  // A store that was restored from before the registration hears of it from the others.
+  if (registration == nullptr)
+    return Refusal{known && conditions_.view, "node " + config_.name + " has no such registration"};
+  const auto event = EventRow::read(row);
+  if (!event) return Refusal{true, "it cannot be read"};
+  at->second->offer(turn, *registration, *event, row);
+  if (at->second->head().inbox.spent) spent_.push_back(name);
+  return {};
+}
+
+void Relay::hear_plain(Turn& turn, const std::string& name, BytesView row) {
+  if (!conditions_.room || take(turn, name, row)) ++inbox(name).counts(turn).dropped;
+}
+
+void Relay::skipped(Turn& turn, const NodeId& from, const std::string& name, std::uint64_t rows) {
+  if (registrations_.find(config_.self, name) == nullptr) return;
+  inbox(name).counts(turn).skipped += rows;
+  if (turn.mono < tell_skips_at_) return;
+  tell_skips_at_ = turn.mono + std::chrono::seconds{1};
+  turn.note(name + "/inbox: events of node " + from.hex() +
+            " will not come, as they were dropped there or are DEAD: " +
+            std::to_string(inbox(name).head().counts.skipped) + " so far");
+}
+
+void Relay::diverged(Turn& turn, const NodeId& from, const std::string& name, std::uint64_t lost) {
+  if (inboxes_.contains(name)) {
+    ++inbox(name).counts(turn).diverged;
+    inbox(name).counts(turn).lost += lost;
+  }
+  turn.note(name + "/inbox has diverged from node " + from.hex() + ": " +
+            (lost > 0 ? "this store was restored from an older copy, and lacks " +
+                            std::to_string(lost) + " of its events"
+                      : "that was restored from an older copy"));
+}
+
+// --- Turns.
+
+void Relay::leave(Turn& turn) {
+  for (const auto& [name, inbox] : inboxes_) {
+    inbox->set_present(false);
+    inbox->take_back(turn, false);
+  }
+}
+
+bool Relay::callbacks_idle() const {
+  return std::ranges::none_of(inboxes_, [](const auto& one) { return one.second->busy(); });
+}
+
+bool Relay::streams_idle() const {
+  return std::ranges::all_of(streams_, [](const auto& one) {
+    return one.second->pending() == 0 || !one.second->why().empty();
+  });
+}
+
+WriteBatch Relay::seal(Turn& turn) {
+  if (ids_.changed()) ids_.write(lines_.closing(turn, Level::kDisk));
+  return lines_.seal(turn);
+}
+
+void Relay::end_turn(Turn& turn) {
+  if (ids_.changed()) ids_.write(lines_.closing(turn, Level::kDisk));
+  lines_.end_turn(turn);
+  marks_.end_turn(turn);
+  if (!stored_.empty()) tell_stored(turn);
+  if (!passes_.empty()) end_passes(turn);
+}
+
+MonoTime Relay::next_timer() const { return lines_.next_timer(); }
+
+}  // namespace headrace::outbox

@@ -1,0 +1,126 @@
+// Relay: the durable events of one node with a store. It routes what is published here into a Stream
+// for each registration, and puts what streams bring into the Inboxes of this node's own.
+//
+// Owned by the Peer, which tells it of members and shared records; one thread; nothing blocks but open().
+#pragma once
+
+#include <memory>
+
+#include "core/outbox/inbox.h"
+#include "core/outbox/marks.h"
+#include "core/outbox/recent_ids.h"
+#include "core/outbox/stream.h"
+
+namespace headrace::outbox {
+
+class Relay final : private Marks::Taker {
+ public:
+  struct Config {
+    NodeId self;
+    std::string name;
+    std::uint64_t seed = 0;
+    Micros time{};  // by the store's clock
+    std::uint64_t disk_bytes = 0;
+    bool reopened = false;  // by the process of its last life
+    // For plain registrations, once it is on disk. No depth: it was retained in an earlier life.
+    std::function<void(const EventRow&, std::optional<unsigned> depth)> stored;
+  };
+  struct Conditions {
+    bool view = false;  // it knows the registrations, as well as can be
+    bool room = true;
+    bool held = false;
+    bool operator==(const Conditions&) const = default;
+  };
+
+  Relay(MonoTime now, Config config);
+  ~Relay() override;
+  // Once, first. kStore.
+  Result<void> open(Turn& turn, const Snapshot& store);
+
+  void set_conditions(const Conditions& conditions);
+  const Conditions& conditions() const { return conditions_; }
+  // A member has come, started anew, or gone.
+  void meet(const NodeId& node, bool there);
+  // With none it is removed, and what waits for it is dropped.
+  void set_registration(Turn& turn, const NodeId& node, const std::string& name,
+                        std::optional<DurableRecord> record);
+  const Registrations& registrations() const { return registrations_; }
+  // Of this node's: whose `count` has run out.
+  std::vector<std::string> take_spent() { return std::exchange(spent_, {}); }
+
+  // All of them or none: kNotFound, kFull. `of_job`: they come once, and are taken on a full disk, too.
+  Result<std::vector<Stored>> publish(Turn& turn, const std::vector<BytesView>& rows,
+                                      bool of_job = false);
+  // For a batch of the caller's in this turn: makes all that was done so far count.
+  WriteBatch seal(Turn& turn);
+  // False if the kind is unknown; `in` fails if the message is bad.
+  bool receive(Turn& turn, const NodeId& from, wire::Kind kind, wire::Reader& in,
+               const call::Join& join);
+
+  Inbox& inbox(const std::string& name);
+  void hear_plain(Turn& turn, const std::string& name, BytesView row);
+  void leave(Turn& turn);  // callbacks that still run have not crashed
+  std::uint64_t unrouted() const { return unrouted_->pending(); }
+  bool callbacks_idle() const;
+  bool streams_idle() const;  // or stand still
+
+  // relay_operations.cc
+  OutboxInfo info(MonoTime now, const std::string& only = {}) const;
+  void look(Turn& turn, const call::ViewOutbox& call, std::function<void(Result<Bytes>)> seen);
+  void change(Turn& turn, const call::ChangeOutbox& call, Line::Counted done);  // but kRemove
+
+  void end_turn(Turn& turn);
+  MonoTime next_timer() const;
+
+ private:
+  class Unrouted;
+  struct Pass {  // of relay_once
+    std::vector<std::pair<Stream*, Number>> until;
+    std::uint64_t sent_before = 0;
+    Line::Counted done;
+  };
+
+  Stream& add_stream(const FoundLine& found);
+  Inbox& add_inbox(const FoundLine& found);
+  void bound(Line& line) const;
+  std::optional<Refusal> take(Turn& turn, const std::string& name, BytesView row) override;
+  void skipped(Turn& turn, const NodeId& from, const std::string& name,
+               std::uint64_t rows) override;
+  void diverged(Turn& turn, const NodeId& from, const std::string& name,
+                std::uint64_t lost) override;
+
+  // relay_publish.cc
+  Result<void> open_retained(Turn& turn, const Snapshot& store);
+  Result<void> check(const Now& now, const std::vector<BytesView>& rows, bool of_job);
+  void retain(Turn& turn, const EventRow& event, BytesView row);
+  void tell_stored(Turn& turn);
+
+  // relay_operations.cc
+  DestinationInfo info_of(const Line& line, MonoTime now) const;
+  std::vector<Line*> named(const std::string& destination) const;
+  void begin_pass(Line::Counted done);
+  void end_passes(Turn& turn);
+
+  const Config config_;
+  Lines lines_;
+  Marks marks_{lines_, *this};
+  Registrations registrations_;
+  RecentIds ids_;
+  std::map<std::pair<NodeId, std::string>, std::unique_ptr<Stream>> streams_;
+  std::map<std::string, std::unique_ptr<Inbox>> inboxes_;
+  std::unique_ptr<Line> unrouted_;
+  std::set<NodeId> there_;
+  Conditions conditions_;
+  bool running_ = true;
+  std::vector<Pass> passes_;
+  std::vector<std::string> spent_;
+  MonoTime tell_skips_at_{};
+
+  std::uint64_t seq_ = 0;
+  Bytes row_;     // kept for its memory
+  Bytes stored_;  // in this turn: the depth and the row of each
+  std::map<std::string, std::size_t, std::less<>> retained_;  // bytes, by topic
+  std::size_t retained_bytes_ = 0;
+};
+
+}  // namespace headrace::outbox

@@ -1,0 +1,143 @@
+// Relay: what operators ask of it.
+#include "core/base/utf8.h"
+#include "core/outbox/relay.h"
+
+namespace headrace::outbox {
+namespace {
+
+Error no_such_destination(const std::string& destination, const std::string& node) {
+  return {Code::kNotFound, "node " + node + " knows no durable registration " + shown(destination)};
+}
+
+RowPage to_shown(const Page& page, const call::ViewOutbox& call, const Head& head) {
+  RowPage shown{{}, page.next};
+  for (const Shelved& one : page.rows) {
+    const auto event = one.damaged ? std::nullopt : EventRow::read(one.row);
+    if (!event || (call.id && event->id != call.id)) continue;
+    const bool front = call.state == RowState::kPending && one.number == head.done + 1;
+    shown.rows.push_back(
+        {one.number, call.state, front ? head.front.attempts : one.attempts,
+         front ? head.front.error : one.error, event->id, std::string(event->topic), event->time,
+         decode_params(event->params).value_or(ParamSet{}), decode_headers(event->headers),
+         event->payload.size(), Bytes(call.id ? event->payload : BytesView{})});
+    if (shown.rows.size() < call.limit) continue;
+    shown.next = one.number;
+    break;
+  }
+  return shown;
+}
+
+// For so many lines: tells the sum of theirs when the last is done.
+Line::Counted sum_of(std::size_t lines, Line::Counted done) {
+  auto state = std::make_shared<std::pair<std::size_t, Result<std::uint64_t>>>(lines, 0);
+  return [state, done = std::move(done)](Turn& turn, const Result<std::uint64_t>& count) {
+    auto& [left, sum] = *state;
+    if (sum) sum = count ? *sum + *count : count;
+    if (--left == 0) done(turn, sum);
+  };
+}
+
+}  // namespace
+
+DestinationInfo Relay::info_of(const Line& line, MonoTime now) const {
+  auto info = line.info(now);
+  if (info.inbox) info.node = config_.self;
+  const Registered* registration = registrations_.find(info.node, info.name);
+  info.node_name = registration != nullptr ? registration->record.node_name : info.node.hex();
+  if (registration != nullptr) info.topic = registration->record.wanted.topic;
+  return info;
+}
+
+// NAME, NAME@NODE or NAME/inbox; empty for all.
+std::vector<Line*> Relay::named(const std::string& destination) const {
+  const auto name = destination.substr(0, destination.find_first_of("@/"));
+  std::vector<Line*> lines;
+  const auto look_at = [&](Line& line) {
+    if (destination.empty()) return lines.push_back(&line);
+    if (line.name().name != name) return;
+    const auto info = info_of(line, {});
+    if (destination == name || destination == info.label() ||
+        destination == name + "@" + line.name().node.hex())
+      lines.push_back(&line);
+  };
+  for (const auto& [to, stream] : streams_) look_at(*stream);
+  for (const auto& [of, inbox] : inboxes_) look_at(*inbox);
+  return lines;
+}
+
+OutboxInfo Relay::info(MonoTime now, const std::string& only) const {
+  OutboxInfo all{running_, conditions_.held, unrouted_->pending()};
+  for (const Line* line : named(only)) {
+    auto info = info_of(*line, now);
+    if (!info.topic.empty() || info.pending + info.dead > 0)
+      all.destinations.push_back(std::move(info));
+  }
+  std::ranges::stable_sort(all.destinations, {}, &DestinationInfo::name);
+  return all;
+}
+
+void Relay::look(Turn& turn, const call::ViewOutbox& call,
+                 std::function<void(Result<Bytes>)> seen) {
+  const auto lines = named(call.destination);
+  if (lines.empty() && (call.limit > 0 || !call.destination.empty()))
+    return seen(fail(no_such_destination(call.destination, config_.name)));
+  if (call.limit == 0) return seen(call::to_body(info(turn.mono, call.destination)));
+  Line& line = *lines.front();
+  line.look(turn, call.state, call.after,
+            [&line, call, seen = std::move(seen)](Turn&, const Result<Page>& page) {
+              seen(page.map([&](const Page& rows) {
+                return call::to_body(to_shown(rows, call, line.head()));
+              }));
+            });
+}
+
+void Relay::change(Turn& turn, const call::ChangeOutbox& call, Line::Counted done) {
+  using How = call::ChangeOutbox::How;
+  if (call.how == How::kRelayOnce) return begin_pass(std::move(done));
+  const auto lines = named(call.destination);
+  if (lines.empty() && !call.destination.empty())
+    return done(turn, fail(no_such_destination(call.destination, config_.name)));
+  if (call.how == How::kStart || call.how == How::kStop) running_ = call.how == How::kStart;
+  const auto counted = sum_of(lines.size() + 1, std::move(done));
+  for (Line* line : lines) {
+    switch (call.how) {
+      case How::kRetry: line->retry(turn, call.id, counted); continue;
+      case How::kDiscard: line->discard(turn, call.id, counted); continue;
+      case How::kPurgeOnce: line->purge(turn, counted); continue;
+      case How::kDrop: counted(turn, line->drop(turn)); continue;
+      case How::kPause: line->pause(turn, true); break;
+      case How::kResume: line->pause(turn, false); break;
+      case How::kNudge: line->nudge(); break;
+      default: bound(*line);
+    }
+    counted(turn, 1);
+  }
+  counted(turn, 0);
+}
+
+void Relay::begin_pass(Line::Counted done) {
+  Pass& pass = passes_.emplace_back(Pass{{}, 0, std::move(done)});
+  for (const auto& [to, stream] : streams_) {
+    if (stream->pending() == 0 || conditions_.held) continue;
+    pass.until.emplace_back(stream.get(), stream->head().tail);
+    pass.sent_before += stream->head().counts.sent;
+    if (!running_) stream->set_bound(stream->head().tail, "the relay is stopped");
+  }
+}
+
+// When each of its streams has sent what waited, or stands still.
+void Relay::end_passes(Turn& turn) {
+  std::erase_if(passes_, [&](const Pass& pass) {
+    std::uint64_t sent = 0;
+    for (const auto& [stream, last] : pass.until) {
+      if (stream->head().done < last && stream->why().empty()) return false;
+      sent += stream->head().counts.sent;
+    }
+    pass.done(turn, sent - pass.sent_before);
+    return true;
+  });
+  if (!passes_.empty()) return;
+  for (const auto& [to, stream] : streams_) bound(*stream);
+}
+
+}  // namespace headrace::outbox

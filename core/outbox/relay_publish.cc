@@ -1,0 +1,125 @@
+// Relay: events that are published at this node.
+#include "core/base/utf8.h"
+#include "core/outbox/relay.h"
+#include "core/store/keys.h"
+#include "core/store/quarantine.h"
+
+namespace headrace::outbox {
+namespace {
+
+Bytes retained_key(std::string_view topic) {
+  return Bytes(keys::space(keys::Space::kRetained).view()).append(topic);
+}
+
+bool clears(const EventRow& event) { return event.params.empty() && event.payload.empty(); }
+
+}  // namespace
+
+Result<void> Relay::check(const Now& now, const std::vector<BytesView>& rows, bool of_job) {
+  std::size_t bytes = 0, topics = retained_.size(), kept = retained_bytes_;
+  std::map<std::string_view, std::size_t> retains;
+  for (const auto row : rows) {
+    if (ids_.has(EventRow::id_of(row))) continue;
+    if (!conditions_.room && !of_job) {
+      return fail(
+          Code::kFull,
+          "the disk of node " + config_.name +
+              " is full: free some space and publish again; nothing that was stored is lost");
+    }
+    auto event = *EventRow::read(row);
+    event.node = config_.self;
+    event.time = now.wall;
+    const auto found = registrations_.route(event).to.size();
+    if (found < event.require) {
+      return fail(Code::kNotFound, "the event at " + shown(event.topic) + " requires " +
+                                       std::to_string(event.require) +
+                                       " durable destinations and has " + std::to_string(found) +
+                                       "; nothing was stored");
+    }
+    bytes += found * row.size();
+    if (event.has(EventRow::kRetain)) retains[event.topic] = clears(event) ? 0 : row.size();
+  }
+  if (bytes > limits::kFannedOutBytes) {
+    return fail(Code::kFull, "with a copy for each destination these are " +
+                                 std::to_string(bytes >> 20) + " MiB; at most " +
+                                 std::to_string(limits::kFannedOutBytes >> 20) +
+                                 " commit together");
+  }
+  for (const auto& [topic, size] : retains) {
+    if (const auto old = retained_.find(topic); old != retained_.end()) {
+      --topics;
+      kept -= old->second;
+    }
+    topics += size > 0 ? 1 : 0;
+    kept += size;
+  }
+  if (retains.empty() || (topics <= limits::kRetainedTopics && kept <= limits::kRetainedBytes))
+    return {};
+  return fail(Code::kFull, "a node retains at most " + std::to_string(limits::kRetainedTopics) +
+                               " topics and " + std::to_string(limits::kRetainedBytes >> 20) +
+                               " MiB: clear some by an empty event");
+}
+
+Result<std::vector<Stored>> Relay::publish(Turn& turn, const std::vector<BytesView>& rows,
+                                           bool of_job) {
+  if (auto good = check(turn, rows, of_job); !good) return fail(good.error());
+  std::vector<Stored> stored;
+  stored.reserve(rows.size());
+  for (const auto row : rows) {
+    EventRow::set_origin(row_.assign(row), config_.self, turn.wall, seq_ + 1);
+    const auto event = *EventRow::read(row_);
+    const auto& route = registrations_.route(event);
+    stored.push_back(
+        {event.id, Level::kDisk, static_cast<std::uint32_t>(route.to.size()), conditions_.view});
+    if (!of_job && ids_.has(event.id)) continue;
+    if (!of_job) ids_.add(turn.mono, event.id);
+    ++seq_;
+    turn.batch(Level::kDisk);
+    if (!conditions_.view || unrouted_->pending() > 0) {
+      unrouted_->append(turn, row_);
+    } else {
+      for (const Registered* to : route.to) to->stream->append(turn, row_);
+    }
+    if (event.has(EventRow::kRetain)) retain(turn, event, row_);
+    wire::Writer(stored_).u64(route.depth).bin(row_);
+  }
+  if (row_.capacity() > limits::kChunkBytes) Bytes().swap(row_);
+  return stored;
+}
+
+void Relay::tell_stored(Turn& turn) {
+  turn.when(turn.after(Level::kDisk), [this, stored = std::exchange(stored_, {})](Turn&) {
+    for (wire::Reader in(stored); !in.at_end();) {
+      const auto depth = in.u32();
+      config_.stored(*EventRow::read(in.bin(stored.size())), depth);
+    }
+  });
+}
+
+void Relay::retain(Turn& turn, const EventRow& event, BytesView row) {
+  WriteBatch& batch = lines_.closing(turn, Level::kDisk);
+  if (const auto old = retained_.find(event.topic); old != retained_.end()) {
+    retained_bytes_ -= old->second;
+    retained_.erase(old);
+  }
+  if (clears(event)) return batch.erase(retained_key(event.topic));
+  retained_bytes_ += retained_.emplace(event.topic, row.size()).first->second;
+  record::put(batch, retained_key(event.topic), kRowVersion, row);
+}
+
+Result<void> Relay::open_retained(Turn& turn, const Snapshot& store) {
+  return walk(store, retained_key({}), retained_key({}), [&](BytesView topic, BytesView value) {
+    const auto row = unsealed(value);
+    if (const auto event = EventRow::read(row)) {
+      retained_bytes_ += retained_.emplace(topic, row.size()).first->second;
+      config_.stored(*event, {});
+    } else {
+      const auto why = "the retained event of " + shown(topic) + " is damaged";
+      quarantine(turn.batch(Level::kDisk), retained_key(topic), value, why);
+      turn.note(why);
+    }
+    return true;
+  });
+}
+
+}  // namespace headrace::outbox

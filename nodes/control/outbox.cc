@@ -1,0 +1,103 @@
+#include "headrace/outbox.h"
+
+#include "nodes/control/owners.h"
+
+namespace headrace {
+namespace {
+
+using OutboxChange = call::ChangeOutbox::How;
+
+template <typename Shown>
+Result<Shown> view_outbox(const control::Line& ask, call::ViewOutbox call) {
+  call.destination = fit_text(call.destination, limits::kTopicBytes);
+  return ask(std::move(call)).and_then([](const Bytes& body) -> Result<Shown> {
+    if (Shown shown; call::from_body(body, shown)) return shown;
+    return fail(Code::kProtocol, "the node's answer cannot be read");
+  });
+}
+
+Result<std::uint64_t> change_outbox(const control::Line& ask, OutboxChange how,
+                                    const std::string& destination = {},
+                                    std::optional<EventId> id = {}) {
+  return ask(call::ChangeOutbox{false, how, fit_text(destination, limits::kTopicBytes), id})
+      .map([](const Bytes& body) { return wire::Reader(body).u64(); });
+}
+
+// A name that is empty by mistake must not mean all.
+Result<std::uint64_t> change_named(const control::Line& ask, OutboxChange how,
+                                   const std::string& destination) {
+  if (destination.empty())
+    return fail(Code::kInvalid, "name a destination: NAME, NAME@NODE or NAME/inbox");
+  return change_outbox(ask, how, destination);
+}
+
+void uncounted(std::uint64_t) {}
+
+}  // namespace
+
+Result<OutboxInfo> Outbox::info(const std::string& destination) const {
+  return view_outbox<OutboxInfo>({target_, timeout_}, {destination});
+}
+
+Result<std::vector<OutboxRow>> Outbox::rows(const RowFilter& filter) const {
+  if (filter.limit > limits::kFindLimit) {
+    return fail(Code::kInvalid, "at most " + std::to_string(limits::kFindLimit) +
+                                    " rows come at a time: go on with `after`");
+  }
+  const auto all = info(filter.destination);
+  if (!all) return fail(all.error());
+  std::vector<OutboxRow> rows;
+  for (const DestinationInfo& one : all->destinations) {
+    call::ViewOutbox call{one.inbox ? one.label() : one.name + "@" + one.node.hex(), filter.state,
+                          filter.id, filter.after};
+    while ((call.limit = filter.limit - rows.size()) > 0) {
+      auto page = view_outbox<RowPage>({target_, timeout_}, call);
+      if (!page) return fail(page.error());
+      for (OutboxRow& row : page->rows) rows.emplace_back(std::move(row)).destination = one.label();
+      call.after = page->next;
+      if (call.after == 0 || (filter.id && !page->rows.empty())) break;
+    }
+  }
+  return rows;
+}
+
+Result<std::uint64_t> Outbox::retry(const std::string& destination,
+                                    std::optional<EventId> id) const {
+  return change_outbox({target_, timeout_}, OutboxChange::kRetry, destination, id);
+}
+Result<std::uint64_t> Outbox::discard(const std::string& destination,
+                                      std::optional<EventId> id) const {
+  return change_outbox({target_, timeout_}, OutboxChange::kDiscard, destination, id);
+}
+Result<std::uint64_t> Outbox::drop(const std::string& destination) const {
+  return change_named({target_, timeout_}, OutboxChange::kDrop, destination);
+}
+Result<std::uint64_t> Outbox::purge_once() const {
+  return change_outbox({target_, timeout_}, OutboxChange::kPurgeOnce);
+}
+Result<std::uint64_t> Outbox::relay_once() const {
+  return change_outbox({target_, timeout_}, OutboxChange::kRelayOnce);
+}
+Result<void> Outbox::pause(const std::string& destination) const {
+  return change_named({target_, timeout_}, OutboxChange::kPause, destination).map(uncounted);
+}
+Result<void> Outbox::resume(const std::string& destination) const {
+  return change_named({target_, timeout_}, OutboxChange::kResume, destination).map(uncounted);
+}
+Result<void> Outbox::remove(const std::string& destination) const {
+  return change_named({target_, timeout_}, OutboxChange::kRemove, destination).map(uncounted);
+}
+Result<void> Outbox::nudge() const {
+  return change_outbox({target_, timeout_}, OutboxChange::kNudge).map(uncounted);
+}
+Result<void> Outbox::stop() const {
+  return change_outbox({target_, timeout_}, OutboxChange::kStop).map(uncounted);
+}
+Result<void> Outbox::start() const {
+  return change_outbox({target_, timeout_}, OutboxChange::kStart).map(uncounted);
+}
+Result<bool> Outbox::is_running() const {
+  return info().map([](const OutboxInfo& all) { return all.running; });
+}
+
+}  // namespace headrace

@@ -1,0 +1,108 @@
+#include "nodes/control/transaction.h"
+
+#include <sodium.h>
+
+#include "core/call/event_row.h"
+#include "headrace/outbox.h"
+#include "nodes/control/owners.h"
+
+namespace headrace {
+
+CallTarget::CallTarget() {
+  HEADRACE_CHECK(sodium_init() >= 0);
+  randombytes_buf(&first_event_, sizeof first_event_);
+}
+
+namespace control {
+
+Result<call::Transact> to_call(const DurableEvent& event, const EventId& id) {
+  call::Transact call{.level = event.level};
+  return append_item(call.items, event, id).map([&] { return std::move(call); });
+}
+
+Result<Stored> to_stored(const Result<Answer>& answer, const EventId& id) {
+  if (answer) {
+    const auto& events = std::get<Committed>(*answer).events;
+    if (events.size() == 1) return events.front();
+    return fail(Code::kProtocol, "the node's answer is to another question");
+  }
+  if (answer.error().code != Code::kOutcomeUnknown) return fail(answer.error());
+  return fail(Code::kOutcomeUnknown,
+              "event " + id.hex() +
+                  " may be stored or not; published again with that id, it is the same event (" +
+                  answer.error().message + ")");
+}
+
+Result<Stored> publish_durable(CallTarget& target, const DurableEvent& event, Millis timeout) {
+  const EventId id = target.id_of(event);
+  return to_call(event, id).and_then(
+      [&](call::Transact call) { return to_stored(target.ask(std::move(call), timeout), id); });
+}
+
+}  // namespace control
+
+Result<Transaction> Transaction::begin(std::weak_ptr<CallTarget> target) {
+  thread_local std::weak_ptr<const void> open;
+  if (!open.expired()) {
+    return fail(Code::kInvalid,
+                "a transaction is open already, and one inside it would commit by itself: pass "
+                "that one on");
+  }
+  Transaction begun(std::move(target));
+  open = begun.open_ = std::make_shared<char>();
+  return begun;
+}
+
+Result<std::shared_ptr<CallTarget>> Transaction::next_item() {
+  auto target = target_.lock();
+  if (ended_ || !target)
+    return fail(Code::kClosed, ended_ ? "the transaction has ended" : "the node is closed");
+  return good_.map([&] { return std::move(target); });
+}
+
+Result<void> Transaction::took(Result<void> item) {
+  if (item && (++count_ > limits::kTransactionItems || items_.size() > limits::kTransactionBytes)) {
+    item =
+        fail(Code::kFull, "a transaction has at most " + std::to_string(limits::kTransactionItems) +
+                              " events and jobs, of " +
+                              std::to_string(limits::kTransactionBytes >> 20) + " MiB together");
+  }
+  return good_ = std::move(item);
+}
+
+Result<EventId> Transaction::publish(const DurableEvent& event) {
+  const auto target = next_item();
+  if (!target) return fail(target.error());
+  const EventId id = (*target)->id_of(event);
+  return took(append_item(items_, event, id)).map([&] { return id; });
+}
+
+Result<JobId> Transaction::add(JobSpec spec) {
+  if (const auto target = next_item(); !target) return fail(target.error());
+  repeat_ |= spec.id.has_value();
+  if (!spec.id) randombytes_buf(&spec.id.emplace(), sizeof(JobId));
+  const JobId id = *spec.id;
+  auto job = to_new_job(std::move(spec));
+  if (job && job->level == Level::kMemory)
+    job = fail(Code::kInvalid,
+               "a job of level memory is never stored, so it can't be part of a transaction");
+  return took(job.map([&](NewJob& good) { call::Put::whole(items_, good); })).map([&] {
+    return id;
+  });
+}
+
+Result<Committed> Transaction::commit(Millis timeout) {
+  ended_ = true;
+  detach();
+  if (!good_) return fail(good_.error());
+  if (committed_ || items_.empty()) return committed_.value_or(Committed{});
+  auto done = control::Line{
+      target_, timeout}(call::Transact{std::exchange(repeat_, true), Level::kDisk, items_});
+  if (done) {
+    committed_ = *done;
+    Bytes().swap(items_);
+  }
+  return done;
+}
+
+}  // namespace headrace

@@ -1,0 +1,127 @@
+#include "nodes/events/durable_callbacks.h"
+
+#include "core/call/event_row.h"
+#include "nodes/events/waits.h"
+#include "nodes/threads/host_lock.h"
+#include "nodes/threads/interrupt.h"
+#include "transport/thread.h"
+
+namespace headrace::runtime {
+namespace {
+
+// What is handled within it comes again after a crash.
+constexpr Millis kDurableTurn{10};
+
+// Why it failed.
+std::optional<std::string> call_with(const DurableCallbacks::Entry& entry, BytesView bytes,
+                                     std::uint64_t failed) {
+  const auto row = EventRow::read(bytes);
+  if (!row) return "it cannot be read";
+  const auto params = decode_params(row->params);
+  if (!params) return params.error().message;
+  try {
+    const transport::ChildEndsHere forked;
+    entry.callback({row->topic, *params, row->payload, row->node, row->id, row->time, row->seq,
+                    decode_headers(row->headers), nullptr, !row->has(EventRow::kPlain),
+                    row->has(EventRow::kLocal), static_cast<unsigned>(failed + 1)});
+    return {};
+  } catch (const std::exception& error) {
+    return error.what();
+  } catch (...) {
+    return "an exception that is no std::exception";
+  }
+}
+
+}  // namespace
+
+Result<void> DurableCallbacks::add(const std::shared_ptr<Entry>& entry) {
+  std::shared_ptr<Entry> before;  // ends after the lock, as what it holds may call the node
+  const transport::MutexLock lock(mutex_);
+  if (closed_) return fail(Code::kClosed, "the node is closed");
+  auto& place = entries_[entry->name];
+  if (place && !place->ended)
+    return fail(Code::kInUse,
+                "the durable registration " + entry->name + " has a callback in this node already");
+  before = std::exchange(place, entry);
+  if (before) before->removed = true;
+  return {};
+}
+
+bool DurableCallbacks::remove(Entry& entry) {
+  transport::MutexLock lock(mutex_);
+  const bool first = !entry.removed.exchange(true);
+  if (first) entries_.erase(entry.name);
+  const auto over = [&]() HEADRACE_REQUIRES(mutex_) {
+    const auto at = running_.find(entry.name);
+    return at == running_.end() || at->second != &entry;
+  };
+  if (const Waiting waiting(&entry); waiting.possible())
+    wait_until(left_, lock.native(), kNever, over);
+  return first;
+}
+
+bool DurableCallbacks::has(const std::string& name) const {
+  const transport::MutexLock lock(mutex_);
+  const auto at = entries_.find(name);
+  return at != entries_.end() && at->second->plain != 0;
+}
+
+std::uint64_t DurableCallbacks::end(const std::string& name) {
+  const transport::MutexLock lock(mutex_);
+  const auto at = entries_.find(name);
+  if (at == entries_.end() || at->second->plain == 0) return 0;  // it is being made anew
+  at->second->ended = true;
+  return at->second->plain;
+}
+
+std::vector<std::string> DurableCallbacks::names() const {
+  const transport::MutexLock lock(mutex_);
+  std::vector<std::string> names;
+  for (const auto& [name, entry] : entries_) names.push_back(name);
+  return names;
+}
+
+std::set<std::string> DurableCallbacks::running() const {
+  const transport::MutexLock lock(mutex_);
+  std::set<std::string> names;
+  for (const auto& [name, entry] : running_) names.insert(name);
+  return names;
+}
+
+void DurableCallbacks::close() {
+  std::map<std::string, std::shared_ptr<Entry>> over;
+  const transport::MutexLock lock(mutex_);
+  closed_ = true;
+  over.swap(entries_);
+  for (const auto& [name, entry] : over) entry->removed = true;
+}
+
+DurableCallbacks::Outcome DurableCallbacks::run(const HandleRows& rows) {
+  std::shared_ptr<Entry> entry;
+  transport::MutexLock lock(mutex_);
+  // For one that began before the store was opened anew.
+  left_.wait(lock.native(),
+             [&]() HEADRACE_REQUIRES(mutex_) { return !running_.contains(rows.name); });
+  const auto at = entries_.find(rows.name);
+  if (at == entries_.end()) return {};
+  entry = at->second;
+  running_[rows.name] = entry.get();
+  lock.unlock();
+  Outcome outcome;
+  const Running here(entry.get());
+  const auto until = mono_now() + kDurableTurn;
+  for (wire::Reader in(rows.rows); !in.at_end() && !entry->removed;) {
+    outcome.error =
+        call_with(*entry, in.bin(rows.rows.size()), outcome.handled == 0 ? rows.failed : 0);
+    if (outcome.error) break;
+    ++outcome.handled;
+    if (mono_now() >= until) break;
+  }
+  let_go();
+  lock.lock();
+  running_.erase(rows.name);
+  left_.notify_all();
+  return outcome;
+}
+
+}  // namespace headrace::runtime
