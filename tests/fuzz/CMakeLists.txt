@@ -1,5 +1,8 @@
 option(HEADRACE_FUZZ "Build the fuzzers as such (preset fuzz: clang and its libFuzzer)" OFF)
 
+add_library(fuzz_replay OBJECT EXCLUDE_FROM_ALL replay_main.cc)
+target_link_libraries(fuzz_replay PRIVATE headrace_warnings)
+
 # headrace_fuzz(NAME [SOURCES ...] LIBRARIES ...): fuzz_NAME from NAME_fuzz.cc. With HEADRACE_FUZZ a fuzzer; else a test that
 # replays what lies in corpus/NAME.
 function(headrace_fuzz name)
@@ -9,7 +12,8 @@ function(headrace_fuzz name)
   if(HEADRACE_FUZZ)
     target_link_options(fuzz_${name} PRIVATE -fsanitize=fuzzer)
   else()
-    target_sources(fuzz_${name} PRIVATE replay_main.cc)
+    target_link_libraries(fuzz_${name} PRIVATE fuzz_replay)
+    target_compile_options(fuzz_${name} PRIVATE -Og)
     add_test(NAME fuzz_${name} COMMAND fuzz_${name} ${CMAKE_CURRENT_SOURCE_DIR}/corpus/${name})
     set_tests_properties(fuzz_${name} PROPERTIES TIMEOUT 60)
   endif()
@@ -21,3 +25,4 @@ headrace_fuzz(settings LIBRARIES headrace_core_settings)
 headrace_fuzz(message LIBRARIES headrace_core_peer)
 headrace_fuzz(rows LIBRARIES headrace_core_job_store)
 headrace_fuzz(queue LIBRARIES headrace_core_queue)
+headrace_fuzz(outbox LIBRARIES headrace_core_outbox)

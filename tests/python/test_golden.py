@@ -17,6 +17,7 @@ PARAMS = b"\x81\xa1k\x01"
 HEADERS = b"\x81\xa1k\xa1v"
 ABOUT = ["one", "c:1", "d:2", {"k": "v"}, True, False, 1, 1]
 ALIVE = [0, ONE, [1000, 0], 5, ABOUT]
+ROW = EVENT + b"\2" + ONE + bytes(7) + b"\5" + bytes(7) + b"\6\1\xa1a\xc4\4" + PARAMS + b"\xc4\0\xc4\1x"
 WINDOW = [1, "default"]
 EXTRAS = ["q", "k", "u", "t", ["x"], 1, 1, 2, 3, 5, 4, None, None]
 
@@ -209,6 +210,13 @@ EXPECTED = {
     "call_change_jobs": [[107, 5, ONE, 4, [30, 31]]],
     "call_change_queue": [[108, 5, JOB, 1, "q", PARAMS]],
     "call_view_queues": [[109, 5, 1, ONE, "q"]],
+    "stream_open": [[60, 7, "b", 1, 4, [8, [7, 2], [7, 4], 2, [[7, 4, 3]]]]],
+    "stream_rows": [[61, 7, "b", 8, 2, 3, [7, 4], 7, 0, b"\xc4\x3f" + ROW, 0]],
+    "stream_ack": [[62, 7, "b", 8, 1, 9, [7, 4], 100, "", [[7, 4]], [[7, 4, 3]], [True, "no", 2]]],
+    "call_transact": [[110, 5, False, 1, b"x", 0]],
+    "call_declare": [[111, 5]],
+    "call_view_outbox": [[112, 5, "b", 2, None, 3, 9]],
+    "call_change_outbox": [[113, 5, False, 5, "b", EVENT]],
     "call_add_extras": [[91, 5, False, [[JOB, "a.b", 4, None, 10, 3, b"", b"", 0, EXTRAS]]]],
     "beacon": [["HRB", 1, 0xEBADA5168620C5FE, ONE, b"\x55" * 32, "10.0.0.1", 7420]],
     "user_beacon": [["HRB", 1, 0xEBADA5168620C5FE, ONE, b"\x55" * 32, "127.0.0.1", 7420, 1000]],

@@ -164,6 +164,14 @@ def turns():
     in_scratch(check)
 
 
+def outbox():
+    def check(folder):
+        report = measure("outbox", "--count", "50", "--destinations", "2", "--dir", folder)
+        expect(report, {"count": 50, "destinations": 2, "lost": 0, "repeated": 0, "out_of_order": 0},
+               ["publishes_per_s", "publish_p50_us", "stored_per_s", "handled_per_s"])
+    in_scratch(check)
+
+
 def idle():
     def check(folder):
         report = measure("idle", "--seconds", "0.5", "--dir", folder)
@@ -254,5 +262,5 @@ def bad_input():
 
 CHECKS = {check.__name__: check
           for check in (limits, events, stall, stall_in_the_background, killed, latency, jobs, jobs_by_client,
-                        jobs_standing, backlog, turns, idle, mesh, mesh_restart, compare, table, bad_input)}
+                        jobs_standing, backlog, turns, outbox, idle, mesh, mesh_restart, compare, table, bad_input)}
 CHECKS[sys.argv[2]]()

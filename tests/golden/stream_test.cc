@@ -1,0 +1,38 @@
+// The bytes of streams, and of the calls about durable events.
+#include "core/call/event_row.h"
+#include "core/outbox/messages.h"
+#include "tests/golden/golden.h"
+#include "tests/unit/call_bytes.h"
+
+namespace headrace::wire {
+
+TEST_CASE("Streams have the bytes of the specification") {
+  const auto same = []<typename Message>(const char* name, const Message& message) {
+    CHECK(to_hex(outbox::to_message(message)) == to_hex(golden(name)));
+    auto in = behind(name);
+    Message read;
+    REQUIRE(outbox::read_message(in, read));
+    CHECK(outbox::to_message(read) == golden(name));
+  };
+  same("stream_open", outbox::Open{7, "b", 1, 4, {{8, {7, 2}, {7, 4}, 2, {{7, 3, 4}}}}});
+  same("stream_ack",
+       outbox::Ack{7, "b", 8, 1, 9, {7, 4}, 100, "", {{7, 4}}, {{7, 3, 4}}, {{true, "no", 2}}});
+  Bytes rows;
+  Writer(rows).bin(
+      EventRow{kEvent, EventRow::kRetain, kOne, WallTime{Micros{5}}, 6, 1, "a", kParams, {}, "x"}
+          .bytes());
+  same("stream_rows", outbox::Rows{7, "b", 8, 2, 3, {7, 4}, 7, 0, rows});
+}
+
+TEST_CASE("Calls about durable events have the bytes of the specification") {
+  const auto same = [](const char* name, const auto& call) {
+    CHECK(to_hex(test::encoded(5, call)) == to_hex(golden(name)));
+  };
+  same("call_transact", call::Transact{false, Level::kOs, "x"});
+  same("call_declare", call::Declare{"b"});
+  same("call_view_outbox", call::ViewOutbox{"b", RowState::kDead, {}, 3, 9});
+  same("call_change_outbox",
+       call::ChangeOutbox{false, call::ChangeOutbox::How::kRetry, "b", kEvent});
+}
+
+}  // namespace headrace::wire
