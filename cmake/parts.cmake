@@ -2,6 +2,7 @@
 # a time, since most of the time goes into headers. Names in the anonymous namespaces of one group must
 # differ. For files whose names don't, APART is a group of its own, and those that are ALONE are in none.
 option(HEADRACE_GROUPS "Compile sources in groups; off: each by itself" ON)
+option(HEADRACE_QUICK "Read the standard headers once for all groups, which ccache can't follow" OFF)
 function(headrace_groups target)
   cmake_parse_arguments(GROUP "" "" "APART;ALONE" ${ARGN})
   if(NOT HEADRACE_GROUPS)
@@ -10,6 +11,12 @@ function(headrace_groups target)
   set_target_properties(${target} PROPERTIES UNITY_BUILD ON UNITY_BUILD_MODE GROUP)
   # g++ takes a source that another one includes for a header, where this would be a fault.
   target_compile_options(${target} PRIVATE $<$<CXX_COMPILER_ID:GNU>:-Wno-subobject-linkage>)
+  if(HEADRACE_QUICK AND target STREQUAL headrace_core_base)
+    target_precompile_headers(${target} PRIVATE <algorithm> <chrono> <deque> <filesystem> <functional> <future> <map>
+                              <optional> <set> <unordered_map> <variant> <tl/expected.hpp>)
+  elseif(HEADRACE_QUICK AND NOT target STREQUAL _headrace)  # Python.h must come first
+    target_precompile_headers(${target} REUSE_FROM headrace_core_base)
+  endif()
   get_target_property(sources ${target} SOURCES)
   set(place 0)
   foreach(source IN LISTS sources)
@@ -33,7 +40,7 @@ function(headrace_part name)
   cmake_parse_arguments(PART "SINGLY" "" "SOURCES;APART;DEPENDS;LIBRARIES;PRIVATE_LIBRARIES" ${ARGN})
   set(target headrace_core_${name})
   add_library(${target} STATIC ${PART_SOURCES})
-  if(NOT PART_SINGLY)
+  if(HEADRACE_QUICK OR NOT PART_SINGLY)
     headrace_groups(${target} APART ${PART_APART})
   endif()
   target_compile_features(${target} PUBLIC cxx_std_20)
