@@ -21,4 +21,7 @@ if(NOT HEADRACE_SANITIZE)
   add_test(NAME fault_workers COMMAND ${PROJECT_SOURCE_DIR}/tests/python/run tests/fault/test_workers.py
            WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
   set_tests_properties(fault_workers PROPERTIES LABELS fault TIMEOUT 600 SKIP_RETURN_CODE 77)
+  add_test(NAME fault_durable COMMAND ${PROJECT_SOURCE_DIR}/tests/python/run tests/fault/test_durable.py
+           WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
+  set_tests_properties(fault_durable PROPERTIES LABELS fault TIMEOUT 600 SKIP_RETURN_CODE 77)
 endif()

@@ -1,0 +1,333 @@
+"""Durable events between processes that are killed and stopped, and on disks that are full.
+
+What was published and handled is noted in plain files, of which Headrace knows nothing.
+HEADRACE_ROUNDS: how many kills. HEADRACE_SEED: which, and when.
+"""
+
+import ast
+import contextlib
+import errno
+import os
+import random
+import shutil
+import signal
+import subprocess
+import sys
+import time
+
+import pytest
+from fault import at_rest, occupy
+from harness import LIBC, Process, wait_for
+
+CLONE_NEWNS = 0x20000
+
+# Says where it is, then does what it is told, line by line.
+NODE = """
+import itertools, os, sys, threading, time, headrace
+folder, options = sys.argv[1], eval(sys.argv[2])
+node = headrace.Node(**options)
+box, ending = node.outbox, threading.Event()
+
+def ledger(name):
+    file = os.open(f"{folder}/{name}", os.O_WRONLY | os.O_APPEND | os.O_CREAT)
+    return lambda n: os.write(file, b"%15d\\n" % n)  # never across two pages
+
+def listen(name, fatal=None, **options):
+    note = ledger(name)
+    def callback(event):
+        n = event.params["n"]
+        note(n)
+        if n == fatal:
+            os.kill(os.getpid(), 9)
+    return node.register("order.>", callback, durable=headrace.Durable(name, **options))
+
+def send(*numbers, size=0, job=False):
+    with node.transaction() as tx:
+        for n in numbers:
+            tx.publish("order.paid", {"n": n}, os.urandom(size), require=1)
+        if job:
+            tx.jobs.add("invoice", {"n": numbers[0]})
+
+def flow(first):
+    note = ledger("acked")
+    def run():
+        for n in itertools.count(first, 3):
+            send(n, n + 1, n + 2, size=300_000 if n % 200 == 9 else 100, job=n % 10 == 0)
+            note(n)
+            if ending.wait(0.002):
+                return
+    global flowing
+    flowing = threading.Thread(target=run)
+    flowing.start()
+
+def taken(n, size=0):
+    try:
+        send(n, size=size)
+    except headrace.Full:
+        return False
+    return True
+
+print(repr(node.endpoint), flush=True)
+for line in sys.stdin:
+    try:
+        print(repr(eval(line)), flush=True)
+    except headrace.Error as error:
+        print("!", repr(error), flush=True)
+"""
+
+
+class Refused(Exception):
+    """An error of Headrace's in the other process."""
+
+
+class Program(Process):
+    def __init__(self, folder, name, options):
+        super().__init__(name, [sys.executable, "-c", NODE, str(folder), repr(options)], folder)
+        self.endpoint = ast.literal_eval(self.line())
+
+    def tell(self, expression):
+        print(expression, file=self.process.stdin, flush=True)
+
+    def ask(self, expression):
+        self.tell(expression)
+        line = self.line(60)
+        if line.startswith("!"):
+            raise Refused(line)
+        return ast.literal_eval(line)
+
+    def do(self, expression):
+        self.ask(f"({expression}) is None")
+
+    def lines_kept(self):
+        return self.ask("[vars(one) for one in box.info().destinations]")
+
+    def until(self, expression, timeout=30):
+        def holds():
+            with contextlib.suppress(Refused):  # as while its store is opened anew
+                return self.ask(f"bool({expression})")
+
+        wait_for(lambda: f"{expression}: {self.lines_kept()}", holds, timeout)
+
+    def settle(self, timeout=30):
+        self.until(
+            "not ((i := box.info()).unrouted or any(d.pending for d in i.destinations))", timeout
+        )
+
+    def kill(self):
+        super().kill()
+        self.process.stdout.close()
+        with contextlib.suppress(BrokenPipeError):
+            self.process.stdin.close()
+
+
+class Site(contextlib.ExitStack):
+    def __init__(self, folder):
+        super().__init__()
+        self.folder, self.disks = folder, {}
+
+    def start(self, name, *others):
+        data = str(self.disks.get(name, self.folder) / name)
+        options = {"name": name, "data": data, "join": [o.endpoint for o in others if o.alive()]}
+        program = Program(self.folder, name, options)
+        self.callback(program.kill)
+        return program
+
+    def two(self, *names):
+        """A publisher, and a node whose registrations have no callbacks yet."""
+        shop = self.start("shop")
+        bank = self.start("bank", shop)
+        for name in names:
+            bank.do(f"listen({name!r}).unregister()")
+        shop.until(f"len(box.info().destinations) == {len(names)}")
+        return shop, bank
+
+    def noted(self, name):
+        return [int(word) for word in (self.folder / name).read_text().split()]
+
+    def grows(self, name):
+        size = (self.folder / name).stat().st_size
+        wait_for(f"{name} goes on", lambda: (self.folder / name).stat().st_size > size, 30)
+
+    def small_disk(self, *names):
+        """For these nodes. Only this thread and its children see it, and it ends with them."""
+
+        def works(*words):
+            return shutil.which(words[0]) and subprocess.run(words, check=False).returncode == 0
+
+        if LIBC.unshare(CLONE_NEWNS) != 0 or not works("mount", "--make-rprivate", "/"):
+            pytest.skip("a small disk of its own needs root")
+        disk, image = self.folder / "disk", self.folder / "image"
+        disk.mkdir()
+        image.touch()
+        os.truncate(image, 160 << 20)
+        looped = works("mkfs.ext4", "-q", "-m0", image) and works("mount", "-oloop", image, disk)
+        image.unlink()
+        if not looped and not works("mount", "-t", "tmpfs", "-osize=160m", "headrace-test", disk):
+            pytest.skip("no file system can be mounted")
+        self.callback(works, "umount", "--lazy", disk)
+        self.disks = dict.fromkeys(names, disk)
+        return disk
+
+
+@pytest.fixture
+def site(tmp_path):
+    with Site(tmp_path) as opened:
+        yield opened
+    for log in tmp_path.glob("*.log"):
+        print(log.name, *log.read_text().splitlines()[-10:], sep="\n")
+
+
+def check_ledgers(site, shop, bank, crashes):
+    """`audit` gets its callback only now, and so shows what was stored; `bill` was handled live."""
+    assert shop.ask("flowing.is_alive()")
+    shop.do("ending.set(), flowing.join()")
+    bank.do("listen('audit')")
+    shop.settle()
+    bank.settle()
+    stored, handled, acked = map(site.noted, ("audit", "bill", "acked"))
+    firsts = stored[::3]
+    assert stored == sorted(set(stored)), "stored twice, or out of order"
+    assert stored == [n + i for n in firsts for i in range(3)], "a part of a transaction"
+    assert acked and not set(acked) - set(firsts), "lost"
+    jobs = shop.ask("[job.params['n'] for job in node.jobs.find(topic='invoice', limit=10_000)]")
+    assert sorted(jobs) == [n for n in firsts if n % 10 == 0], "jobs and events have parted"
+    assert list(dict.fromkeys(handled)) == stored
+    assert sum(b <= a for a, b in zip(handled, handled[1:], strict=False)) <= crashes
+    assert [line["sent"] for line in shop.lines_kept()] == [len(stored)] * 2
+    for line in shop.lines_kept() + bank.lines_kept():
+        assert not any(line[n] for n in ("dead", "dropped", "skipped", "diverged", "lost")), line
+    print(f"{3 * len(acked)} acknowledged, {len(stored)} stored, {len(handled)} handled")
+
+
+def test_kills_at_either_end_lose_nothing_and_store_nothing_twice(site):
+    seed = int(os.environ.get("HEADRACE_SEED", random.randrange(1 << 32)))
+    print(f"HEADRACE_SEED={seed}")
+    dice, crashes = random.Random(seed), 0
+    shop, bank = site.two("bill", "audit")
+    bank.do("listen('bill')")
+    shop.do("flow(0)")
+    for round in range(1, int(os.environ.get("HEADRACE_ROUNDS", "8")) + 1):
+        if dice.random() < 0.7:  # else while they are still finding each other
+            site.grows("bill")
+        time.sleep(dice.uniform(0, 0.15))
+        for victim in dice.choice([[shop], [bank], [shop, bank], [bank, shop]]):
+            assert victim.alive()
+            victim.kill()
+        if not shop.alive():
+            shop = site.start("shop", bank)
+            shop.do(f"flow({round * 3_000_000})")
+        if not bank.alive():
+            bank, crashes = site.start("bank", shop), crashes + 1
+            bank.do("listen('bill')")
+    site.grows("acked")
+    check_ledgers(site, shop, bank, crashes)
+
+
+def test_an_end_that_stands_still_costs_no_attempt_and_repeats_nothing(site):
+    shop, bank = site.two("bill", "audit")
+    bank.do("listen('bill', max_attempts=1)")
+    shop.do("flow(0)")
+    site.grows("bill")
+    bank.signal(signal.SIGSTOP)
+    shop.until("box.info('bill').destinations[0].why")
+    site.grows("acked")
+    shop.signal(signal.SIGSTOP)
+    bank.signal(signal.SIGCONT)
+    time.sleep(1)
+    shop.signal(signal.SIGCONT)
+    check_ledgers(site, shop, bank, crashes=0)
+
+
+def test_an_event_that_kills_its_program_is_dead_and_its_neighbours_are_not(site):
+    shop, bank = site.two("bill")
+    shop.do("send(*range(40))")
+    shop.settle()
+    for _ in range(7):
+        bank.tell("listen('bill', fatal=20) is None")
+        wait_for("an end", lambda bank=bank: not bank.alive() or 39 in site.noted("bill"), 30)
+        if bank.alive():
+            break
+        bank = site.start("bank", shop)
+    bank.line()
+    assert bank.ask("[row.params['n'] for row in box.rows()]") == [20]
+    assert list(dict.fromkeys(site.noted("bill"))) == list(range(40))
+    assert site.noted("bill").count(20) in (5, 6)  # the first end is among others, and nobody's
+
+
+def fill_up(disk):
+    """To the last byte."""
+    with (disk / "filler").open("ab", buffering=0) as file:
+        for size in (1 << 20, 1024, 1):
+            with pytest.raises(OSError) as full:
+                while True:
+                    os.posix_fallocate(file.fileno(), os.fstat(file.fileno()).st_size, size)
+            assert full.value.errno == errno.ENOSPC
+    return disk / "filler"
+
+
+@pytest.mark.parametrize("restart", [False, True])
+def test_a_publisher_on_a_full_disk_opens_sends_and_drops(site, restart):
+    disk = site.small_disk("shop")
+    shop, bank = site.two("bill", "audit")
+    bank.do("listen('bill')")
+    shop.do("box.pause('bill'), box.pause('audit'), send(*range(100), size=10_000)")
+    if restart:
+        shop.kill()
+    filler = fill_up(disk)
+    if restart:
+        shop = site.start("shop", bank)
+    shop.until("box.resume('bill') is None")
+    assert shop.ask("box.drop('audit')") == 100
+    shop.settle()
+    assert not shop.ask("taken(-1)")
+    filler.unlink()
+    shop.until("taken(100)")
+    wait_for("the last one", lambda: 100 in site.noted("bill"), 30)
+    assert site.noted("bill") == list(range(101))
+
+
+@pytest.mark.parametrize("restart", [False, True])
+def test_a_destination_on_a_full_disk_opens_handles_and_drops(site, restart):
+    disk = site.small_disk("bank")
+    shop, bank = site.two("bill", "audit")
+    shop.do("send(*range(100), size=10_000)")
+    shop.settle()
+    if restart:
+        bank.kill()
+    filler = fill_up(disk)
+    if restart:
+        bank = site.start("bank", shop)
+    bank.until("box.drop('audit') >= 0")
+    bank.do("listen('bill')")
+    bank.settle()
+    shop.do("send(100)")
+    shop.until("'full' in box.info('bill').destinations[0].why")
+    assert [(line["pending"], line["attempts"]) for line in shop.lines_kept()] == [(1, 0)] * 2
+    filler.unlink()
+    wait_for("the last one", lambda: 100 in site.noted("bill"), 30)
+    assert site.noted("bill") == list(range(101))
+
+
+def filled_by_rows(site):
+    """A full node that would have room without its rows for itself, and how many they are."""
+    disk = site.small_disk("shop")
+    shop = site.start("shop")
+    shop.do("listen('bill'), box.stop()")
+    shop.do("[send(n, size=500_000) for n in range(40)]")
+    wait_for("no compaction is under way", lambda: at_rest(disk), 30)
+    occupy(disk / "filler", (shutil.disk_usage(disk).free >> 20) - 10)  # of a reserve of some 15
+    count = shop.ask("next(n for n in range(40, 9999) if not taken(n))")
+    return shop, count
+
+
+def test_dropping_the_rows_that_filled_a_disk_makes_room(site):
+    shop, count = filled_by_rows(site)
+    assert shop.ask("box.drop('bill')") == count
+    shop.until("taken(0)", 10)
+
+
+def test_rows_that_filled_a_disk_reach_a_callback_of_their_own_node(site):
+    shop, count = filled_by_rows(site)
+    shop.do("box.start()")
+    shop.settle(10)
+    assert site.noted("bill") == list(range(count))
