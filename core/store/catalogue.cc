@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "core/store/coding.h"
 #include "core/store/files.h"
 #include "core/store/log_records.h"
 
@@ -20,40 +21,11 @@ enum Tag : std::uint64_t {
   kPreviousLog = 9,
 };
 
-class EditReader final {
- public:
-  explicit EditReader(BytesView left) : left_(left) {}
-
-  std::uint64_t number() {
-    std::uint64_t value = 0;
-    for (unsigned shift = 0; shift < 64 && !left_.empty(); shift += 7) {
-      const auto byte = static_cast<unsigned char>(left_.front());
-      left_.remove_prefix(1);
-      value |= static_cast<std::uint64_t>(byte & 0x7F) << shift;
-      if (byte < 0x80) return value;
-    }
-    ok_ = false;
-    return 0;
-  }
-  void skip_text() {
-    const auto size = number();
-    if (size > left_.size()) ok_ = false;
-    left_.remove_prefix(ok_ ? static_cast<std::size_t>(size) : left_.size());
-  }
-  void fail() { ok_ = false; }
-  bool more() const { return ok_ && !left_.empty(); }
-  bool ok() const { return ok_; }
-
- private:
-  BytesView left_;
-  bool ok_ = true;
-};
-
 // The state that the edits lead to. A table may move between levels, so it is there by both.
 class Edits final {
  public:
   void apply(BytesView record) {
-    EditReader in(record);
+    coding::Reader in(record);
     while (in.more()) take(in.number(), in);
     good_ = good_ && in.ok();
   }
@@ -67,7 +39,7 @@ class Edits final {
   }
 
  private:
-  void take(std::uint64_t tag, EditReader& in) {
+  void take(std::uint64_t tag, coding::Reader& in) {
     if (tag <= kPreviousLog) seen_ |= 1U << tag;
     switch (tag) {
       case kComparator: return in.skip_text();

@@ -22,7 +22,11 @@ void CompactionEnv::Schedule(void (*function)(void*), void* argument) {
 
 leveldb::Status CompactionEnv::NewWritableFile(const std::string& name,
                                                leveldb::WritableFile** file) {
-  if (name.ends_with(".ldb")) before_table_();
+  if (name.ends_with(".ldb")) {
+    *file = nullptr;
+    if (broken_off_) return leveldb::Status::IOError(name, "the store is being closed");
+    before_table_();
+  }
   return target()->NewWritableFile(name, file);
 }
 

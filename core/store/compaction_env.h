@@ -7,6 +7,7 @@
 
 #include <leveldb/env.h>
 
+#include <atomic>
 #include <functional>
 #include <future>
 #include <mutex>
@@ -24,12 +25,15 @@ class CompactionEnv final : public leveldb::EnvWrapper {
   // Until this is called, for a minute at most, LevelDB does nothing in the background: it can't
   // write a full buffer to a table either, nor close.
   void go_on();
+  // Before closing: a compaction fails at its next table.
+  void break_off() { broken_off_ = true; }
 
   void Schedule(void (*function)(void*), void* argument) override;
   leveldb::Status NewWritableFile(const std::string& name, leveldb::WritableFile** file) override;
 
  private:
   const std::function<void()> before_table_;
+  std::atomic<bool> broken_off_{false};
   std::once_flag once_;
   std::promise<void> go_;
   const std::future<void> going_ = go_.get_future();

@@ -82,11 +82,19 @@ class LogFile final : public leveldb::WritableFile {
   leveldb::Status Close() override { return below_->Close(); }
   leveldb::Status Flush() override { return below_->Flush(); }
   leveldb::Status Sync() override {
-    auto status = below_->Sync();
+    if (env_.failed_) return leveldb::Status::OK();
+    const auto status = below_->Sync();
     synced_ = status.ok();
-    return status;
+    if (!synced_) {
+      env_.failure_ = status;
+      env_.failed_ = true;
+    }
+    return leveldb::Status::OK();
   }
-  leveldb::Status settle() { return synced_ ? leveldb::Status::OK() : Sync(); }
+  leveldb::Status settle() {
+    if (!synced_) Sync();
+    return env_.status();
+  }
 
  private:
   LogEnv& env_;

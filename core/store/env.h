@@ -59,9 +59,13 @@ class LogEnv final : public leveldb::EnvWrapper {
   explicit LogEnv(leveldb::Env* below) : EnvWrapper(below) {}
 
   leveldb::Status NewWritableFile(const std::string& name, leveldb::WritableFile** file) override;
+  // The first sync of a log that failed. Ask after each write: LevelDB is not told (reclaimer.h).
+  leveldb::Status status() const { return failed_ ? failure_ : leveldb::Status::OK(); }
 
  private:
   friend class LogFile;
+  leveldb::Status failure_;  // set once, before failed_
+  std::atomic<bool> failed_{false};
   std::atomic<LogFile*> newest_{nullptr};  // while it is open
 };
 

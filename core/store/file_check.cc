@@ -5,13 +5,13 @@
 #include <leveldb/options.h>
 #include <leveldb/table.h>
 
-#include <charconv>
 #include <fstream>
 #include <map>
 #include <memory>
 #include <vector>
 
 #include "core/store/catalogue.h"
+#include "core/store/coding.h"
 #include "core/store/files.h"
 #include "core/store/log_records.h"
 
@@ -21,29 +21,8 @@ namespace {
 
 namespace fs = std::filesystem;
 
-struct File {
-  fs::path path;
-  std::uint64_t size = 0;
-};
-struct Files {
-  std::map<std::uint64_t, File> logs, tables;  // by number
-};
-
-Files list_files(const fs::path& database) {
-  Files files;
-  std::error_code ignored;
-  for (const auto& entry : fs::directory_iterator(database, ignored)) {
-    const auto name = entry.path().filename().string();
-    std::uint64_t number = 0;
-    const auto [end, error] = std::from_chars(name.data(), name.data() + name.size(), number);
-    if (error != std::errc{}) continue;
-    const std::string kind(end, name.data() + name.size());
-    const File file{entry.path(), entry.file_size(ignored)};
-    if (kind == ".log") files.logs[number] = file;
-    if (kind == ".ldb" || kind == ".sst") files.tables[number] = file;
-  }
-  return files;
-}
+using File = DatabaseFile;
+using Files = DatabaseFiles;
 
 tl::unexpected<Error> lost(const std::string& what) {
   return fail(Code::kStore,
@@ -81,12 +60,6 @@ Result<void> cut_lost_tail(const File& file, const std::function<void(const std:
   return {};
 }
 
-std::uint64_t little_endian(const char* bytes, unsigned count) {
-  std::uint64_t number = 0;
-  while (count-- > 0) number = number << 8 | static_cast<unsigned char>(bytes[count]);
-  return number;
-}
-
 // Each row has a number. Which ones opening the database brings back: those of the logs, and all
 // before them, which are in tables.
 class Rows final {
@@ -98,9 +71,9 @@ class Rows final {
       std::uint64_t first = 0, end = 0;
       read_log(*bytes, [&](BytesView batch) {  // number of its first row u64, rows u32, the rows
         if (batch.size() < 12) return;
-        const auto number = little_endian(batch.data(), 8);
+        const auto number = coding::little_endian(batch.substr(0, 8));
         if (end == 0) first = number;
-        end = number + little_endian(batch.data() + 8, 4);
+        end = number + coding::little_endian(batch.substr(8, 4));
       });
       if (end == 0) continue;
       if (at->first == catalogue.log) tables_end_ = first;
@@ -133,7 +106,8 @@ bool has_more(const File& file, leveldb::Env& env, const Rows& rows) {
   const std::unique_ptr<leveldb::Iterator> at(table->NewIterator({}));
   for (at->SeekToFirst(); at->Valid(); at->Next()) {
     const auto key = at->key();  // ends with 8 bytes: the kind of the row, and its number
-    if (key.size() >= 8 && !rows.has(little_endian(key.data() + key.size() - 7, 7))) return true;
+    if (key.size() < 8) continue;
+    if (!rows.has(coding::little_endian({key.data() + key.size() - 7, 7}))) return true;
   }
   return false;
 }

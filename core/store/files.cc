@@ -3,10 +3,29 @@
 #include <fcntl.h>
 #include <unistd.h>
 
+#include <charconv>
 #include <fstream>
 #include <iterator>
 
 namespace headrace {
+
+DatabaseFiles list_files(const std::filesystem::path& database) {
+  DatabaseFiles files;
+  std::error_code ignored, gone;
+  for (std::filesystem::directory_iterator at(database, ignored), last; at != last;
+       at.increment(ignored)) {
+    const auto name = at->path().filename().string();
+    std::uint64_t number = 0;
+    const auto [end, error] = std::from_chars(name.data(), name.data() + name.size(), number);
+    if (error != std::errc{}) continue;
+    const std::string kind(end, name.data() + name.size());
+    const DatabaseFile file{at->path(), at->file_size(gone)};
+    if (gone) continue;
+    if (kind == ".log") files.logs[number] = file;
+    if (kind == ".ldb" || kind == ".sst") files.tables[number] = file;
+  }
+  return files;
+}
 
 std::optional<Bytes> read_file(const std::filesystem::path& file) {
   std::ifstream in(file, std::ios::binary | std::ios::ate);

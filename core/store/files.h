@@ -2,11 +2,21 @@
 #pragma once
 
 #include <filesystem>
+#include <map>
 #include <optional>
 
 #include "headrace/bytes.h"
 
 namespace headrace {
+
+struct DatabaseFile {
+  std::filesystem::path path;
+  std::uint64_t size = 0;
+};
+struct DatabaseFiles {
+  std::map<std::uint64_t, DatabaseFile> logs, tables;  // by number
+};
+DatabaseFiles list_files(const std::filesystem::path& database);  // also of one that is open
 
 std::optional<Bytes> read_file(const std::filesystem::path& file);  // nothing: it cannot be read
 

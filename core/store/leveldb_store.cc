@@ -16,6 +16,7 @@
 #include "core/store/foreign_file.h"
 #include "core/store/leveldb_snapshot.h"
 #include "core/store/meta.h"
+#include "core/store/reclaimer.h"
 
 namespace headrace {
 
@@ -28,10 +29,16 @@ constexpr std::uint64_t kLargestCompaction = 32;
 
 leveldb::Slice slice(BytesView bytes) { return {bytes.data(), bytes.size()}; }
 
-void stage(const WriteBatch& batch, leveldb::WriteBatch& staging) {
+// True if it erases something.
+bool stage(const WriteBatch& batch, leveldb::WriteBatch& staging) {
   staging.Clear();
+  bool erases = false;
   batch.each([&](BytesView key, BytesView value) { staging.Put(slice(key), slice(value)); },
-             [&](BytesView key) { staging.Delete(slice(key)); });
+             [&](BytesView key) {
+               staging.Delete(slice(key));
+               erases = true;
+             });
+  return erases;
 }
 
 tl::unexpected<Error> cannot_open(const std::filesystem::path& directory, const std::string& why) {
@@ -93,11 +100,14 @@ Result<void> LevelDbStore::open_database() {
   options.write_buffer_size = options_.write_buffer;
   options.block_cache = cache_.get();
   options.max_open_files = options_.open_files;
-  options.compression = options_.compress ? leveldb::kSnappyCompression : leveldb::kNoCompression;
+  options.compression = leveldb::kNoCompression;  // table_file.h reads no other
   leveldb::DB* db = nullptr;
   const auto status = leveldb::DB::Open(options, database_.string(), &db);
   db_.reset(db);
-  if (status.ok()) return {};
+  if (status.ok()) {
+    reclaimer_ = std::make_unique<Reclaimer>(*db_, database_, options_, space_, *compactions_);
+    return {};
+  }
   if (const auto foreign = foreign_file(directory_)) return fail(*foreign);
   if (status.IsIOError()) return cannot_open(directory_, status.ToString());
   return cannot_open(directory_, "it is damaged: " + status.ToString() +
@@ -132,13 +142,12 @@ Result<void> LevelDbStore::check_format() {
 
 Result<void> LevelDbStore::write(const WriteBatch& batch, bool sync) {
   if (auto ok = alive(); !ok) return ok;
-  stage(batch, *staging_);
+  const bool erases = stage(batch, *staging_);
   // Before the buffer is full, in which small rows take several times their size.
   written_ += staging_->ApproximateSize();
   if (written_ > options_.write_buffer / 4) compactions_->go_on();
-  leveldb::WriteOptions how;
-  how.sync = sync;
-  const auto status = db_->Write(how, staging_.get());
+  auto status = reclaimer_->write(*staging_, batch.count(), sync);
+  if (status.ok()) status = env_->status();
   if (staging_->ApproximateSize() > kStagingKept) {
     staging_ = std::make_unique<leveldb::WriteBatch>();
   }
@@ -146,6 +155,7 @@ Result<void> LevelDbStore::write(const WriteBatch& batch, bool sync) {
   // An unknown amount of free space is no reason to stop: the write itself was fine.
   const auto space = space_.look();
   if (!space || space->free > kLargestCompaction * options_.write_buffer) compactions_->go_on();
+  if (std::exchange(had_room_, room()) != room() || erases) reclaimer_->look_soon();
   return {};
 }
 

@@ -13,6 +13,7 @@
 #pragma once
 
 #include <atomic>
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <filesystem>
@@ -37,13 +38,15 @@ class WriteBatch;
 namespace headrace {
 
 class CompactionEnv;
+class LogEnv;
+class Reclaimer;
 
 struct LevelDbOptions {
   std::size_t write_buffer =
       8 << 20;  // two of them at most; also the longest log read back at open
   std::size_t block_cache = 8 << 20;
   int open_files = 500;  // at least 74
-  bool compress = false;
+  std::chrono::milliseconds reclaim_pause{1000};  // between two looks for erased rows, at least
   std::uint64_t reserve = 64 << 20;  // free space below which new work is refused
   std::uint64_t ballast = 24 << 20;  // at least three write buffers
   SpaceProbe space = disk_space;
@@ -81,10 +84,12 @@ class LevelDbStore final : public Store {
   SpaceGuard space_;
   std::unique_ptr<leveldb::Env> own_env_;
   std::unique_ptr<CompactionEnv> compactions_;  // over that one, or the one of the options
-  std::unique_ptr<leveldb::Env> env_;           // over that
+  std::unique_ptr<LogEnv> env_;                 // over that
   std::uint64_t written_ = 0;                   // bytes, since it was opened
   std::unique_ptr<leveldb::Cache> cache_;
   std::unique_ptr<leveldb::DB> db_;               // ends before cache and env
+  std::unique_ptr<Reclaimer> reclaimer_;          // ends before that
+  bool had_room_ = true;                          // after the last write
   std::unique_ptr<leveldb::WriteBatch> staging_;  // of write(), kept for its memory
   std::atomic<std::size_t> snapshots_{0};
   mutable std::mutex mutex_;

@@ -1,0 +1,175 @@
+#include "core/store/reclaimer.h"
+
+#include <leveldb/write_batch.h>
+#include <pthread.h>
+
+#include <algorithm>
+#include <fstream>
+
+#include "core/base/program_signals.h"
+#include "core/store/table_file.h"
+
+namespace headrace {
+namespace {
+
+constexpr std::uint64_t kSamplesToDecide = 32, kSamplesToCompact = 8192;
+// Samples, each of a quarter of a write buffer: what a step drops, and what it may copy for that.
+constexpr std::size_t kGoneInStep = 32, kLiveInStep = 4;
+constexpr std::size_t kRowInBuffer = 48;  // bytes beside key and value
+// Its time is that of the last step that failed, which cost the node a new opening.
+constexpr const char* kFailedFile = "RECLAIM-FAILED";
+
+}  // namespace
+
+Reclaimer::Reclaimer(leveldb::DB& db, const std::filesystem::path& database,
+                     const LevelDbOptions& options, SpaceGuard& space, CompactionEnv& compactions)
+    : db_(db), database_(database), options_(options), space_(space), compactions_(compactions) {
+  const ProgramSignals kept_out;
+  try {
+    thread_ = std::thread([this] { run(); });
+    pthread_setname_np(thread_.native_handle(), "hr-reclaim");
+  } catch (const std::system_error& error) {
+    status_ = leveldb::Status::IOError("no thread can be started", error.what());
+  }
+}
+
+Reclaimer::~Reclaimer() {
+  ending_ = true;
+  {
+    const std::lock_guard lock(mutex_);
+    if (step_from_) compactions_.break_off();
+  }
+  changed_.notify_all();
+  if (thread_.joinable()) thread_.join();
+}
+
+leveldb::Status Reclaimer::write(leveldb::WriteBatch& batch, std::size_t rows, bool sync) {
+  std::unique_lock lock(mutex_);
+  // Half: a buffer wastes up to a quarter of its memory.
+  changed_.wait(
+      lock, [this] { return !step_from_ || written_ - *step_from_ < options_.write_buffer / 2; });
+  written_ += batch.ApproximateSize() + rows * kRowInBuffer;
+  leveldb::WriteOptions how;
+  how.sync = sync;
+  if (status_.ok()) status_ = db_.Write(how, &batch);
+  return status_;
+}
+
+void Reclaimer::look_soon() {
+  const std::lock_guard lock(mutex_);
+  if (!std::exchange(due_, true)) changed_.notify_all();
+}
+
+void Reclaimer::run() {
+  using Steady = std::chrono::steady_clock;
+  const Steady::duration shortest = options_.reclaim_pause;
+  auto pause = shortest;
+  std::unique_lock lock(mutex_);
+  while (status_.ok()) {
+    changed_.wait(lock, [this] { return due_ || ending_; });
+    const auto before = written_;
+    if (changed_.wait_for(lock, pause, [this] { return ending_.load(); })) return;
+    const bool busy = written_ - before > options_.write_buffer / 4;
+    due_ = busy;
+    lock.unlock();
+    const auto begun = Steady::now();
+    const auto samples = look(busy);
+    pause = std::clamp(20 * (Steady::now() - begun), shortest, 10 * shortest);
+    compact(samples);
+    lock.lock();
+    due_ = due_ || !samples.empty();
+  }
+}
+
+// None if the tables have less than `least_bytes`.
+std::vector<Reclaimer::Sample> Reclaimer::sample(std::uint64_t most, std::uint64_t least_bytes) {
+  const auto tables = list_files(database_).tables;
+  std::uint64_t all = 0;
+  for (const auto& [number, table] : tables) all += table.size;
+  if (all < least_bytes) return {};
+  const auto stride = std::max<std::uint64_t>(all / most, options_.write_buffer / 4);
+  std::vector<Sample> samples;
+  auto at = random_.below(stride);
+  for (const auto& [number, table] : tables) {
+    for (; at < table.size && !ending_; at += stride) {
+      const auto key = key_near(table, at);
+      if (!key) continue;
+      const bool again = !samples.empty() && samples.back().key == *key;
+      samples.push_back({*key, table.path, stride, again ? samples.back().gone : is_gone(*key)});
+    }
+    at -= table.size;
+  }
+  return samples;
+}
+
+// By key; none unless a compaction is worth it.
+std::vector<Reclaimer::Sample> Reclaimer::look(bool busy) {
+  const bool room = space_.room();
+  // While much is written, that much is on its way out in LevelDB's upper levels.
+  const auto least = room ? (busy ? 32 : 2) * options_.write_buffer : options_.write_buffer / 2;
+  auto samples = sample(room ? kSamplesToDecide : kSamplesToCompact, least);
+  std::uint64_t gone = 0, live = 0;
+  for (const auto& one : samples) (one.gone ? gone : live) += one.bytes;
+  if (gone < least || (room && gone < (busy ? 2 * live : live / 2))) return {};
+  if (room) samples = sample(kSamplesToCompact, least);
+  std::ranges::sort(samples, {}, &Sample::key);
+  return samples;
+}
+
+bool Reclaimer::is_gone(const Bytes& key) const {
+  leveldb::ReadOptions how;
+  how.verify_checksums = true;
+  how.fill_cache = false;
+  Bytes value;
+  const auto status = db_.Get(how, key, &value);
+  return status.ToString() == leveldb::Status::NotFound({}).ToString();  // not: a file is missing
+}
+
+bool Reclaimer::may_compact() {
+  std::error_code never;
+  const auto failed = std::filesystem::last_write_time(database_ / kFailedFile, never);
+  const auto now = std::filesystem::file_time_type::clock::now();
+  if (!never && std::chrono::abs(now - failed) < 60 * options_.reclaim_pause) return false;
+  const auto space = space_.look();
+  return !ending_ && space && space->free >= options_.write_buffer;
+}
+
+void Reclaimer::compact(const std::vector<Sample>& samples) {
+  std::error_code ignored;
+  for (auto at = samples.begin(); at != samples.end() && may_compact();) {
+    std::vector<Bytes> keys;
+    for (std::size_t live = 0;
+         at != samples.end() && keys.size() < kGoneInStep && live < kLiveInStep; ++at) {
+      if (at->gone && std::filesystem::exists(at->table, ignored)) keys.push_back(at->key);
+      if (!at->gone && !keys.empty()) ++live;
+    }
+    if (!keys.empty()) step(keys);
+  }
+}
+
+void Reclaimer::step(const std::vector<Bytes>& keys) {
+  compactions_.go_on();
+  std::unique_lock lock(mutex_);
+  if (ending_ || !status_.ok()) return;
+  // Erased once more: a table of the lowest level is compacted only with what comes from above.
+  leveldb::WriteBatch again, nothing;
+  for (const auto& key : keys) {
+    if (is_gone(key)) again.Delete(key);
+  }
+  status_ = db_.Write({}, &again);
+  if (status_.ok()) status_ = db_.Write({}, nullptr);  // begins a new buffer
+  if (status_.ok()) {
+    step_from_ = written_;
+    lock.unlock();
+    const leveldb::Slice first(keys.front()), last(keys.back());
+    db_.CompactRange(&first, &last);
+    lock.lock();
+    step_from_.reset();
+    changed_.notify_all();
+  }
+  if (ending_) return;
+  if (status_.ok()) status_ = db_.Write({}, &nothing);  // tells how it went
+  if (!status_.ok()) std::ofstream(database_ / kFailedFile).close();
+}
+
+}  // namespace headrace
