@@ -2,6 +2,7 @@
 
 #include "core/base/check.h"
 #include "core/call/fields.h"
+#include "core/job_store/mend.h"
 #include "core/job_store/rows.h"
 #include "headrace/limits.h"
 
@@ -68,14 +69,22 @@ Result<void> Journal::read_chapters(Turn& turn, const Snapshot& snapshot, const 
   cursor->seek(keys::space(keys::Space::kStandings));
   while (const auto first = row()) {
     Chapter chapter(*cursor, first->chapter);
+    std::size_t jobs = 0;
     chapter.each([&](const Standing& job, BytesView) {
+      ++jobs;
       chapters_.add(job);
       if (!is_terminal(job.state)) found.job(job);
     });
     if (auto status = cursor->status(); !status) return status;
-    if (chapter.fault())
-      turn.note(chapter.fault()->message + ": those that it may tell of are left as they are");
-    chapters_.add_rows(first->chapter, chapter.serials().size() + (chapter.fault() ? 1 : 0));
+    if (chapter.fault()) {
+      const auto rows = mend_chapter(turn, snapshot, first->chapter);
+      if (!rows) return fail(rows.error());
+      turn.note(chapter.fault()->message + ": " + std::to_string(jobs) + " of them stay, " +
+                std::to_string(*rows) + " rows go to quarantine; `headrace store dump` shows them");
+      if (jobs > 0) chapters_.add_rows(first->chapter, 1);
+    } else {
+      chapters_.add_rows(first->chapter, chapter.serials().size());
+    }
     while (row() && row()->chapter == first->chapter) cursor->next();
   }
   chapters_.opened();

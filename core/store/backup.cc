@@ -158,14 +158,17 @@ Result<void> write(BytesView bytes, const fs::path& to) {
   return done;
 }
 
-Result<void> write_copy(const fs::path& data, const Moment& moment, const fs::path& to) {
+Result<void> write_copy(const Moment& moment, const fs::path& to) {
   const auto database = to / "db";
   if (auto made = make_directory(database); !made) return made;
   for (const auto& [name, size] : moment.sizes) {
     if (auto good = copy(moment.files.at(name), size, database / name); !good) return good;
   }
   if (auto good = write(moment.manifest, database / moment.manifest_name); !good) return good;
-  if (auto good = write(moment.manifest_name + "\n", database / "CURRENT"); !good) return good;
+  return write(moment.manifest_name + "\n", database / "CURRENT");
+}
+
+Result<void> copy_identity(const fs::path& data, const fs::path& to) {
   const OpenFile identity(data / "identity.key");
   if (identity.fd() < 0 && errno == ENOENT) return {};  // a store that no node has used
   if (identity.fd() < 0) return failed(data / "identity.key", "read");
@@ -216,6 +219,23 @@ Result<BackupInfo> back_up(const fs::path& data, const fs::path& wanted,
   if (!fs::exists(data / "db" / "CURRENT", ignored)) {
     return fail(Code::kInvalid, "there is no store in " + data.string());
   }
+  BackupInfo info;
+  const auto made = make_copy(data, wanted, true, [&](const fs::path& to) -> Result<void> {
+    const auto moment = take(data / "db");
+    if (!moment) return fail(moment.error());
+    if (auto written = write_copy(*moment, to); !written) return written;
+    const auto read = settle_and_read(to, settle);
+    if (!read) return fail(read.error());
+    info = *read;
+    return {};
+  });
+  if (!made) return fail(made.error());
+  return info;
+}
+
+Result<void> make_copy(const fs::path& data, const fs::path& wanted, bool with_identity,
+                       const std::function<Result<void>(const fs::path&)>& fill) {
+  std::error_code ignored;
   auto target = fs::absolute(wanted, ignored).lexically_normal();
   if (!target.has_filename()) target = target.parent_path();  // "copy/"
   auto unfinished = target;
@@ -225,13 +245,9 @@ Result<BackupInfo> back_up(const fs::path& data, const fs::path& wanted,
     return fail(Code::kInvalid,
                 path.string() + " is there already: remove it, or name a new directory");
   }
-  const auto moment = take(data / "db");
-  if (!moment) return fail(moment.error());
   if (auto made = make_directory(unfinished); !made) return fail(made.error());
-  Result<BackupInfo> info;
-  auto done = write_copy(data, *moment, unfinished);
-  if (done) info = settle_and_read(unfinished, settle);
-  if (done && !info) done = fail(info.error());
+  auto done = fill(unfinished);
+  if (done && with_identity) done = copy_identity(data, unfinished);
   if (done) done = finish(data, unfinished);
   if (done && ::rename(unfinished.c_str(), target.c_str()) != 0) done = failed(target, "made");
   if (!done) {
@@ -239,7 +255,7 @@ Result<BackupInfo> back_up(const fs::path& data, const fs::path& wanted,
     return fail(done.error());
   }
   sync_path(target.parent_path());
-  return info;
+  return {};
 }
 
 }  // namespace headrace

@@ -28,4 +28,9 @@ struct BackupInfo {
 Result<BackupInfo> back_up(const std::filesystem::path& data, const std::filesystem::path& target,
                            const std::function<Result<void>(Store& copy)>& settle);
 
+// The part of that which is not about rows: `fill` puts these into the directory that it is given.
+Result<void> make_copy(const std::filesystem::path& data, const std::filesystem::path& target,
+                       bool with_identity,
+                       const std::function<Result<void>(const std::filesystem::path&)>& fill);
+
 }  // namespace headrace

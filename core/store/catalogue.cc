@@ -76,6 +76,7 @@ class Edits final {
 std::optional<std::string> manifest_name(const std::filesystem::path& database) {
   const auto current = read_file(database / "CURRENT");
   if (!current || !current->starts_with("MANIFEST-") || !current->ends_with('\n')) return {};
+  if (current->find_first_not_of("0123456789", 9) != current->size() - 1) return {};
   return current->substr(0, current->size() - 1);
 }
 

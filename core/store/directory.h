@@ -20,6 +20,8 @@ class DirectoryHold final {
  public:
   // kInUse naming the holder's process, kInvalid if the directory cannot be written.
   static Result<DirectoryHold> take(const std::filesystem::path& directory);
+  // For those who only read, beside each other; writes nothing. kInUse.
+  static Result<DirectoryHold> share(const std::filesystem::path& directory);
 
   DirectoryHold(DirectoryHold&& other) noexcept;
   DirectoryHold& operator=(DirectoryHold&&) = delete;

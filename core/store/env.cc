@@ -63,6 +63,23 @@ class HeldFile final : public leveldb::FileLock {
   int fd_;
 };
 
+// LevelDB may append behind a record that failed half-way, and then never open the file again.
+class ManifestFile final : public leveldb::WritableFile {
+ public:
+  explicit ManifestFile(leveldb::WritableFile* below) : below_(below) {}
+
+  leveldb::Status Append(const leveldb::Slice& data) override {
+    return status_.ok() ? status_ = below_->Append(data) : status_;
+  }
+  leveldb::Status Flush() override { return status_.ok() ? status_ = below_->Flush() : status_; }
+  leveldb::Status Sync() override { return status_.ok() ? status_ = below_->Sync() : status_; }
+  leveldb::Status Close() override { return below_->Close(); }
+
+ private:
+  const std::unique_ptr<leveldb::WritableFile> below_;
+  leveldb::Status status_;
+};
+
 }  // namespace
 
 class LogFile final : public leveldb::WritableFile {
@@ -110,6 +127,7 @@ leveldb::Status LogEnv::NewWritableFile(const std::string& name, leveldb::Writab
   }
   leveldb::WritableFile* below = nullptr;
   if (auto status = target()->NewWritableFile(name, &below); !status.ok()) return status;
+  if (name.compare(name.rfind('/') + 1, 9, "MANIFEST-") == 0) below = new ManifestFile(below);
   *file = log ? new LogFile(*this, below) : below;
   return leveldb::Status::OK();
 }

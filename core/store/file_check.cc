@@ -28,8 +28,8 @@ tl::unexpected<Error> lost(const std::string& what) {
   return fail(Code::kStore,
               what +
                   ". The directory is not whole: a file was lost, or it was copied while a node "
-                  "used it. Nothing was deleted; restore it from a backup, as `headrace store "
-                  "backup` makes them");
+                  "used it" +
+                  kAfterDamage);
 }
 
 std::string shown(const fs::path& file) {
@@ -112,34 +112,53 @@ bool has_more(const File& file, leveldb::Env& env, const Rows& rows) {
   return false;
 }
 
-Result<void> check_named(const Files& files, const Catalogue& catalogue) {
+Result<void> check_length(const File& file) {
+  Bytes block(file.size % kLogBlock, '\0');
+  const auto size = static_cast<std::streamsize>(block.size());
+  std::ifstream(file.path, std::ios::binary).seekg(-size, std::ios::end).read(block.data(), size);
+  if (!has_wrong_length(block)) return {};
+  return fail(Code::kStore, "a record in " + shown(file.path) + " has a wrong length" + kAfterDamage);
+}
+
+}  // namespace
+
+std::vector<std::string> misfits_of(const Files& files, const Catalogue& catalogue,
+                                    leveldb::Env& env) {
+  std::vector<std::string> found;
   for (const auto& [number, size] : catalogue.tables) {
     const auto at = files.tables.find(number);
     if (at == files.tables.end()) {
-      return lost("table " + std::to_string(number) + " is missing in db");
-    }
-    if (at->second.size < size) {
-      return lost(shown(at->second.path) + " has " + std::to_string(at->second.size) + " of its " +
-                  std::to_string(size) + " bytes");
+      found.push_back("table " + std::to_string(number) + " is missing in db");
+    } else if (at->second.size < size) {
+      found.push_back(shown(at->second.path) + " has " + std::to_string(at->second.size) +
+                      " of its " + std::to_string(size) + " bytes");
     }
   }
-  if (catalogue.log == 0 || files.logs.contains(catalogue.log)) return {};
-  return lost("log " + std::to_string(catalogue.log) + " is missing in db");
-}
-
-Result<void> check_others(const Files& files, const Catalogue& catalogue, leveldb::Env& env) {
+  if (catalogue.log != 0 && !files.logs.contains(catalogue.log)) {
+    found.push_back("log " + std::to_string(catalogue.log) + " is missing in db");
+  }
   std::unique_ptr<Rows> rows;
   for (const auto& [number, file] : files.tables) {
     if (catalogue.tables.contains(number)) continue;
     if (!rows) rows = std::make_unique<Rows>(files, catalogue);
     if (has_more(file, env, *rows)) {
-      return lost(shown(file.path) + " has data that the catalogue of db does not know of");
+      found.push_back(shown(file.path) + " has data that the catalogue of db does not know of");
     }
   }
-  return {};
+  return found;
 }
 
-}  // namespace
+void remove_leftovers(const fs::path& database) {
+  const auto name = manifest_name(database);
+  const auto bytes = name ? read_file(database / *name) : std::nullopt;
+  const auto catalogue = bytes ? read_catalogue(*bytes) : std::nullopt;
+  // Its last record may have given up tables, and never been synced.
+  if (!catalogue || !sync_path(database) || !sync_path(database / *name)) return;
+  std::error_code ignored;
+  for (const auto& [number, file] : list_files(database).tables) {
+    if (!catalogue->tables.contains(number)) fs::remove(file.path, ignored);
+  }
+}
 
 Result<void> check_files(const fs::path& database, leveldb::Env& env,
                          const std::function<void(const std::string&)>& note) {
@@ -152,18 +171,23 @@ Result<void> check_files(const fs::path& database, leveldb::Env& env,
   std::error_code missing;
   const File manifest{database / *name, fs::file_size(database / *name, missing)};
   if (missing) return lost(shown(manifest.path) + " is missing, which db/CURRENT names");
+  if (auto right = check_length(manifest); !right) return right;
   if (auto cut = cut_lost_tail(manifest, note); !cut) return cut;
   const auto bytes = read_file(manifest.path);
   const auto catalogue = bytes ? read_catalogue(*bytes) : std::nullopt;
-  if (!catalogue) return {};  // LevelDB opens none of these, and says why
-  if (auto whole = check_named(files, *catalogue); !whole) return whole;
+  if (!bytes) return {};  // LevelDB says why
+  if (!catalogue) return fail(Code::kStore, shown(manifest.path) + " cannot be read" + kAfterDamage);
+  if (const auto wrong = misfits_of(files, *catalogue, env); !wrong.empty()) return lost(wrong[0]);
+  for (auto log = files.logs.lower_bound(catalogue->log); log != files.logs.end(); ++log) {
+    if (auto right = check_length(log->second); !right) return right;
+  }
   // Only the newest log was being written.
   for (auto log = files.logs.rbegin(); log != files.logs.rend(); ++log) {
     if (log->second.size == 0) continue;
     if (auto cut = cut_lost_tail(log->second, note); !cut) return cut;
     break;
   }
-  return check_others(files, *catalogue, env);
+  return {};
 }
 
 }  // namespace headrace

@@ -9,7 +9,10 @@
 #include <filesystem>
 #include <functional>
 #include <string>
+#include <vector>
 
+#include "core/store/catalogue.h"
+#include "core/store/files.h"
 #include "headrace/error.h"
 
 namespace leveldb {
@@ -24,5 +27,18 @@ namespace headrace {
 // logs and tables only where they look wrong.
 Result<void> check_files(const std::filesystem::path& database, leveldb::Env& env,
                          const std::function<void(const std::string&)>& note);
+
+// After check_files(): removes the tables of a compaction that did not end. LevelDB does so only
+// when it has opened, for which it may need their space.
+void remove_leftovers(const std::filesystem::path& database);
+
+// Each file that is missing, too short, or has rows that the catalogue knows nothing of. Only reads.
+std::vector<std::string> misfits_of(const DatabaseFiles& files, const Catalogue& catalogue,
+                                    leveldb::Env& env);
+
+// The end of each message that tells of damage.
+inline constexpr const char* kAfterDamage =
+    ". Nothing was deleted; restore the directory from a backup, or let `headrace store repair` "
+    "save what is left into a new one";
 
 }  // namespace headrace

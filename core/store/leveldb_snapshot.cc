@@ -4,6 +4,8 @@
 
 #include <utility>
 
+#include "core/store/file_check.h"
+
 namespace headrace {
 
 namespace {
@@ -12,7 +14,8 @@ leveldb::Slice slice(BytesView bytes) { return {bytes.data(), bytes.size()}; }
 BytesView view(const leveldb::Slice& slice) { return {slice.data(), slice.size()}; }
 
 tl::unexpected<Error> unreadable(const leveldb::Status& status) {
-  return fail(Code::kStore, "the store could not be read: " + status.ToString());
+  return fail(Code::kStore, "the store could not be read: " + status.ToString() +
+                                (status.IsCorruption() ? kAfterDamage : ""));
 }
 
 class LevelDbCursor final : public Cursor {

@@ -102,7 +102,12 @@ Result<void> LevelDbStore::open_database() {
   options.max_open_files = options_.open_files;
   options.compression = leveldb::kNoCompression;  // table_file.h reads no other
   leveldb::DB* db = nullptr;
-  const auto status = leveldb::DB::Open(options, database_.string(), &db);
+  auto status = leveldb::DB::Open(options, database_.string(), &db);
+  if (const auto space = options_.space(directory_);
+      status.IsIOError() && space && space->free < kLargestCompaction * options_.write_buffer) {
+    remove_leftovers(database_);
+    status = leveldb::DB::Open(options, database_.string(), &db);
+  }
   db_.reset(db);
   if (status.ok()) {
     reclaimer_ = std::make_unique<Reclaimer>(*db_, database_, options_, space_, *compactions_);
@@ -110,8 +115,7 @@ Result<void> LevelDbStore::open_database() {
   }
   if (const auto foreign = foreign_file(directory_)) return fail(*foreign);
   if (status.IsIOError()) return cannot_open(directory_, status.ToString());
-  return cannot_open(directory_, "it is damaged: " + status.ToString() +
-                                     ". Nothing was deleted; restore the directory from a backup");
+  return cannot_open(directory_, "it is damaged: " + status.ToString() + kAfterDamage);
 }
 
 Result<void> LevelDbStore::check_format() {
@@ -191,6 +195,7 @@ tl::unexpected<Error> LevelDbStore::die(const leveldb::Status& status) {
   dead_ = Error{Code::kStore, "the store in " + directory_.string() +
                                   " could not be written: " + status.ToString() +
                                   "; nothing more is written until it is opened again"};
+  if (status.IsCorruption()) dead_->message += kAfterDamage;
   return fail(*dead_);
 }
 

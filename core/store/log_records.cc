@@ -8,11 +8,24 @@ namespace headrace {
 
 namespace {
 
-constexpr std::size_t kBlock = 32'768;
+constexpr std::size_t kBlock = kLogBlock;
 constexpr std::size_t kHead = 7;  // checksum u32, length u16, both little-endian; type u8
 constexpr std::size_t kSector = 512;
 
 enum Type : std::uint8_t { kZero = 0, kFull = 1, kFirst = 2, kMiddle = 3, kLast = 4 };
+
+// Of the fragment that `block` begins with: as its head says, and as its checksum does if one byte
+// of that may be wrong.
+std::size_t told_length(BytesView block) { return coding::little_endian(block.substr(4, 2)); }
+std::optional<std::size_t> true_length(BytesView block) {
+  coding::Checksum sum;
+  for (std::size_t length = 0; kHead + length <= block.size(); ++length) {
+    sum.add(block[kHead - 1 + length]);
+    const auto wrong = length ^ told_length(block);
+    if ((wrong < 256 || wrong % 256 == 0) && sum.heads(block)) return length;
+  }
+  return {};
+}
 
 }  // namespace
 
@@ -63,6 +76,43 @@ std::optional<std::uint64_t> lost_tail(BytesView file) {
   const auto sector = (written + kSector - 1) / kSector * kSector;
   if (sector >= std::min<std::uint64_t>(end.damage->end, file.size())) return {};
   return end.whole;
+}
+
+bool has_wrong_length(BytesView file) {
+  auto block = file.substr(file.size() - file.size() % kBlock);
+  while (block.size() >= kHead && kHead + told_length(block) <= block.size()) {
+    block.remove_prefix(kHead + told_length(block));
+  }
+  return true_length(block).has_value();
+}
+
+// From head to head, and never by searching for one: a payload may hold what looks like a record.
+std::uint64_t read_log_behind(BytesView file, std::uint64_t from,
+                              const std::function<void(BytesView record)>& take) {
+  std::uint64_t skipped = file.size() - from, begin = 0;
+  Bytes joined;
+  bool open = false;
+  for (auto at = from; at < file.size();) {
+    const auto block = file.substr(at, kBlock - at % kBlock);
+    if (block.size() < kHead) {
+      at += block.size();
+      continue;
+    }
+    const auto length = block[6] == kZero ? std::nullopt : true_length(block);
+    const bool starts = block[6] == kFull || block[6] == kFirst;
+    open = length && (open || starts);
+    if (starts) {
+      joined.clear();
+      begin = at;
+    }
+    if (open) joined.append(block.substr(kHead, *length));
+    at += std::min(block.size(), kHead + length.value_or(told_length(block)));
+    if (!open || (block[6] != kFull && block[6] != kLast)) continue;
+    take(joined);
+    skipped -= at - begin;
+    open = false;
+  }
+  return skipped;
 }
 
 }  // namespace headrace

@@ -12,6 +12,8 @@
 
 namespace headrace {
 
+inline constexpr std::size_t kLogBlock = 32'768;
+
 struct LogEnd {
   std::uint64_t whole = 0;  // where the last whole record before it ends
   // The fragment that LevelDB would call damaged, from its head to where that says it ends. Nothing
@@ -32,5 +34,14 @@ LogEnd read_log(BytesView file, const std::function<void(BytesView record)>& tak
 // whole, or damaged in another way. A record that truly ends in zeros and has another fault looks
 // the same.
 std::optional<std::uint64_t> lost_tail(BytesView file);
+
+// Whether a file that seems to end in the middle of a record has all of it, under a damaged length.
+// LevelDB would drop it without a word, and all behind it. The last block is enough.
+bool has_wrong_length(BytesView file);
+
+// Calls `take` with each whole record from `from` on, whatever lies between them. Tells how many
+// bytes that was.
+std::uint64_t read_log_behind(BytesView file, std::uint64_t from,
+                              const std::function<void(BytesView record)>& take);
 
 }  // namespace headrace

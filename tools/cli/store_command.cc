@@ -8,6 +8,7 @@
 #include "tools/cli/data_option.h"
 #include "tools/cli/json.h"
 #include "tools/cli/reach.h"
+#include "tools/cli/store_offline.h"
 #include "transport/file_limit.h"
 
 namespace headrace::cli {
@@ -40,7 +41,11 @@ int run_store_backup(const Arguments& arguments) {
 
 int run_store(const Arguments& arguments) {
   return dispatch("store", "What a node keeps on its disk.",
-                  {{"backup", "copy it, also while the node runs", run_store_backup}}, arguments);
+                  {{"backup", "copy it, also while the node runs", run_store_backup},
+                   {"check", "read all of it, and tell what is damaged", run_store_check},
+                   {"dump", "print its rows", run_store_dump},
+                   {"repair", "save what can be read into a new directory", run_store_repair}},
+                  arguments);
 }
 
 }  // namespace headrace::cli

@@ -177,9 +177,12 @@ TEST_CASE("a log is begun when all of the one before is synced, or not at all") 
   const auto first = open("1.log");
   REQUIRE(first->Append("row").ok());
   REQUIRE(first->Flush().ok());
+  const auto second = open("2.log");
+  REQUIRE(second);
+  REQUIRE(second->Append("row").ok());
   disk.fail_next_sync();
-  CHECK_FALSE(open("2.log"));
-  CHECK(open("2.log"));
+  CHECK_FALSE(open("3.log"));
+  CHECK_FALSE(open("3.log"));  // a second sync would say nothing of what the first has lost
   Random random(1);
   disk.power_loss(random);
   CHECK(test::read_file(name("1.log")) == "row");
