@@ -36,7 +36,14 @@ const char* name_of(Check check) {
                                                               "events reach whom the rules name",
                                                               "requests end once, with their answers",
                                                               "keys keep their order",
-                                                              "only who crashes is charged"};
+                                                              "only who crashes is charged",
+                                                              "durable events are accounted for",
+                                                              "rows are stored once and in order",
+                                                              "rows are handled, again only with cause",
+                                                              "transactions are all or none",
+                                                              "streams diverge only by a restore",
+                                                              "attempts are charged where due",
+                                                              "outboxes and inboxes drain"};
   return kNames.at(static_cast<std::size_t>(check));
 }
 

@@ -39,8 +39,15 @@ enum class Check : unsigned {
   kRequests,      // a request ends once, with the answers of those who were called for it
   kOrder,         // jobs of a key run one by one, in order
   kProbation,     // a suspect runs alone, and only who crashes is charged
+  kRowsKept,      // a durable event reaches each destination, or is DEAD, dropped or lost, with a reason
+  kRowsOnce,      // ... once, whole, and in the order of its publisher
+  kRowsHandled,   // ... and its callback; again only after a crash or a failure
+  kAllOrNone,     // of a transaction, or of a job's success and its outputs
+  kMarks,         // only after a restore do marks go back and streams diverge; a copy is held
+  kAttempts,      // a row is charged for what failed or was refused, and for nothing else
+  kDrains,        // all lines become empty once faults are over
 };
-inline constexpr std::size_t kChecks = 20;
+inline constexpr std::size_t kChecks = 27;
 const char* name_of(Check check);
 
 class Ledger final {
@@ -88,6 +95,7 @@ class Ledger final {
   void run_ended(const wire::Token& token, JobEnd::Kind kind);
   void check_company(MachineNumber machine, const job::HeldJob& held);  // of one that starts
   void run_was_late(const wire::Token& token) { ends_[token] = JobEnd::Kind::kFail; }  // whatever it returns
+  void outputs_refused(const wire::Token& token) { ends_[token] = JobEnd::Kind::kFail; }  // likewise
   void run_disowned(const wire::Token& token);
   void holds(MachineNumber machine, std::uint64_t occupancy, std::uint64_t before, unsigned high);
   // What happens to machines.

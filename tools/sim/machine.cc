@@ -92,6 +92,8 @@ void Machine::start() {
   config.jobs = plan_.jobs;
   config.parallel = plan_.parallel;
   config.reopened = reopened_;
+  config.place = std::to_string(place_);
+  config.moved = moved_;
   std::unique_ptr<Snapshot> snapshot;
   if (store_) {
     snapshot = std::move(*store_->snapshot());
@@ -119,6 +121,8 @@ void Machine::start() {
       process_->consumers[number].slots = consumer.parallel;
     }
   }
+  if (store_ && !store_->room()) process_->peer->set_room(false);
+  if (program_ != nullptr) program_->started(plan_.number);
   wake();
 }
 
@@ -131,14 +135,14 @@ void Machine::end_process(bool power) {
   ++life_;
   process_.reset();
   paused_ = false;
-  if (!store_) return;
-  if (power) {
+  if (store_ && power) {
     store_->crash(world_.random);
     shadow_.rebuild(*store_->snapshot().value());
-  } else {
+  } else if (store_) {
     store_->reopen();
   }
-  world_.ledger.reopened(plan_.number);
+  if (store_) world_.ledger.reopened(plan_.number);
+  if (program_ != nullptr) program_->ended(plan_.number, power);
 }
 
 void Machine::kill() { end_process(false); }

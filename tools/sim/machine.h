@@ -21,6 +21,7 @@
 #include "tools/sim/ledger.h"
 #include "tools/sim/network.h"
 #include "tools/sim/plane.h"
+#include "tools/sim/program.h"
 #include "tools/sim/shadow.h"
 #include "tools/sim/trace.h"
 
@@ -52,6 +53,14 @@ enum class Plant : std::uint8_t {
   kLosesUncounted,    // slow registrations miss events that nobody counts
   kForgetsKeys,       // jobs are added without theirs
   kBlamesOthers,      // a job on probation ends its process, whichever it is
+  kSwapsRows,         // durable events are published in another order
+  kSplitsBundles,     // a transaction lacks one of its events
+  kHidesSkips,        // acks of streams do not tell what was skipped
+  kForgetsMarks,      // ... or tell a mark of zero
+  kSkipsCallbacks,    // rows are reported as handled that were not
+  kRepeatsCallbacks,  // ... or not reported, and were
+  kInventsFailures,   // ... or reported as failed, and have not
+  kHangsCallbacks,    // ... or never heard of again
 };
 
 struct Disk {
@@ -140,6 +149,14 @@ class Machine final {
   void ask(EventLedger::EventNumber number, Nanos patience);
   Plane* plane() const;
 
+  // --- Durable events: machine_durable.cc
+  void set_program(Program& program) { program_ = &program; }  // before its first start
+  void attend(const std::string& name, bool there);
+  void rows_handled(Nanos took, const std::string& name, std::uint64_t count, const std::optional<std::string>& error);
+  void set_room(bool room);
+  std::unique_ptr<Snapshot> snapshot() const;        // null right after a failed write
+  void restore(const WriteBatch& rows, bool moved);  // ends the process; its store has these alone
+
   const MachinePlan& plan() const { return plan_; }
   NodeId id() const { return id_; }
   Incarnation incarnation() const { return incarnation_; }
@@ -177,6 +194,8 @@ class Machine final {
   void act(StopJob& action);
   void act(WithdrawJobs& action);
   void act(JobNoted&) {}
+  void act(HandleRows& action) { program_->handle(plan_.number, action); }
+  void act(DurableEnded& action) { program_->removed(plan_.number, action.name); }
   void act(SystemEvent&) {}
   void act(AnswerCall& action);
   void act(ClientSubscribe&) {}
@@ -221,6 +240,9 @@ class Machine final {
   Incarnation incarnation_ = 0;
   bool consumes_ = true;
   bool reopened_ = false;
+  Program* program_ = nullptr;
+  unsigned place_ = 0;  // of its store
+  bool moved_ = false;
   std::uint64_t last_call_ = 0;
 
   std::uint64_t life_ = 0;  // counts processes

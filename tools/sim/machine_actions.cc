@@ -71,6 +71,7 @@ void Machine::watch(const NodeId& to, BytesView message) {
 }
 
 void Machine::act(Send& action) {
+  if (program_ != nullptr && !program_->sends(plan_.number, action)) return;
   wire::Reader in(action.message);
   const auto kind = kind_of(in);
   if (world_.plant == Plant::kSwallowsEnds && kind == wire::Kind::kJobDone) return;
@@ -234,7 +235,8 @@ void Machine::end_run(job::RunId number) {
   const auto run = std::move(at->second);
   process_->runs.erase(at);
   --process_->consumers[run.consumer].running;
-  const auto end = end_of(*run.job, run.stopping);
+  auto end = end_of(*run.job, run.stopping);
+  if (program_ != nullptr) end.outputs = program_->outputs(*run.job, end.kind == JobEnd::Kind::kOk);
   world_.ledger.run_ended(run.job->token, end.kind);
   const Nanos took = world_.events.now() - run.began;
   input([number, end, took](Peer& peer, const Now& now) {

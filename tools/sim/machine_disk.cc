@@ -43,6 +43,7 @@ void Machine::inherit(const std::vector<Tag>& tags) {
 
 void Machine::submit(Commit commit) {
   process_->submitted = commit.number;
+  if (program_ != nullptr) program_->submitted(plan_.number, commit);
   if (world_.plant == Plant::kCommitsTooSoon) {
     input([n = commit.number](Peer& peer, const Now& at) { peer.on_commit(at, n, n); });
   }
@@ -86,6 +87,7 @@ void Machine::write_early() {
   shadow_.write(batch);
   process.in_file = true;
   process.written = process.under_way.back().number;
+  if (program_ != nullptr) program_->wrote(plan_.number, process.synced);
   input([written = process.written, synced = process.synced](Peer& peer, const Now& at) {
     peer.on_commit(at, written, synced);
   });
@@ -119,6 +121,7 @@ void Machine::finish_commit() {
   if (world_.plant == Plant::kRewritesOutcomes) rewrite_outcome();
   process.written = process.through = number;
   if (sync) process.synced = number;
+  if (program_ != nullptr) program_->wrote(plan_.number, process.synced);
   if (process.synced < number && !process.sync_waits) {
     process.sync_waits = true;
     world_.events.after(kSyncWithin, [this, life = life_] {
@@ -150,6 +153,7 @@ void Machine::sync_late() {
   if (!store_->write({}, true)) return;
   shadow_.sync();
   process.synced = process.written;
+  if (program_ != nullptr) program_->wrote(plan_.number, process.synced);
   input([number = process.synced](Peer& peer, const Now& at) {
     peer.on_commit(at, number, number);
   });

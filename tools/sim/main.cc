@@ -60,6 +60,7 @@ void print_figures(const Figures& figures) {
             << ", dispatches " << figures.dispatches << ", runs " << figures.runs
             << ", callbacks of events " << figures.callbacks << ", "
             << std::fixed << std::setprecision(1) << figures.seconds << " s of virtual time\n";
+  for (const auto& [what, count] : figures.durable) std::cout << "  " << what << ' ' << count << '\n';
 }
 
 void add_to(Figures& sum, const Figures& one) {
@@ -72,6 +73,7 @@ void add_to(Figures& sum, const Figures& one) {
   sum.runs += one.runs;
   sum.callbacks += one.callbacks;
   sum.seconds += one.seconds;
+  for (const auto& [what, count] : one.durable) sum.durable[what] += count;
 }
 
 void print_verdicts(const Report& report) {
@@ -100,6 +102,7 @@ void print_json(const Request& request, const Report& report, const Figures& sum
                     {"jobs", sum.jobs},     {"dispatches", sum.dispatches},
                     {"runs", sum.runs},     {"callbacks", sum.callbacks},
                     {"virtual_seconds", sum.seconds}};
+  if (!sum.durable.empty()) out["figures"]["durable"] = sum.durable;
   out["trace_hash"] = hex(report.hash);
   std::cout << out.dump(2) << '\n';
 }

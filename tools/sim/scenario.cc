@@ -256,6 +256,34 @@ Scenario queues() {
   return s;
 }
 
+Scenario durable() {
+  Scenario s;
+  s.name = "durable";
+  s.line = "durable events and transactions while both ends crash, disks fail or fill, and callbacks raise";
+  s.owners = 3;
+  s.owners_consume = true;
+  s.span = std::chrono::seconds{30};
+  s.weather = kStorm;
+  s.disk.stall = 0.01;
+  s.disk.failure = 0.0005;
+  s.jobs = 7;
+  s.publishes = 40;
+  s.outbox_operations = 18;
+  s.commit_crashes = 0.005;
+  s.consumer_kills = s.owner_kills = s.power_cuts = s.pauses = 1;
+  s.cuts = s.full_disks = 2;
+  return s;
+}
+
+Scenario durable_restore() {
+  Scenario s = durable();
+  s.name = "durable-restore";
+  s.line = "either end of a stream is restored from an older copy; rows are dropped and expire";
+  s.restores = 5;
+  s.commit_crashes = 0.002;
+  return s;
+}
+
 }  // namespace
 
 const std::vector<Scenario>& scenarios() {
@@ -263,7 +291,7 @@ const std::vector<Scenario>& scenarios() {
       steady(),    lossy(),  consumer_crash(), owner_crash(), power_loss(), late_joiner(),
       partition(), stalls(), retries(),        hand_back(),   levels(),     storeless_producer(),
       settings(),  events(), upgrade(),      slow_disk(),   chaos(),      poison(),
-      queues()};
+      queues(),    durable(), durable_restore()};
   return all;
 }
 

@@ -37,6 +37,11 @@ struct Scenario {
   // What programs do with events: registrations that come and go, and events, so many together.
   unsigned events = 0;
 
+  // Durable events. With these, `jobs` counts the transactions that have jobs.
+  unsigned publishes = 0, outbox_operations = 0, full_disks = 0;
+  unsigned restores = 0;      // at most; with them rows are dropped and expire, too
+  double commit_crashes = 0;  // chance of each beginning and end of a commit
+
   // The faults, how often each happens to some machine.
   unsigned late = 0;  // machines that start later
   unsigned consumer_kills = 0, owner_kills = 0, power_cuts = 0;

@@ -4,6 +4,7 @@
 
 #include "core/job/job_owner.h"
 #include "headrace/limits.h"
+#include "tools/sim/durable_programs.h"
 
 namespace headrace::sim {
 namespace {
@@ -48,6 +49,8 @@ World::World(const Scenario& scenario, std::uint64_t seed, Plant plant, std::ost
     machines_.push_back(std::make_unique<Machine>(around, plan_machine(i)));
   }
   gone_.resize(machines_.size());
+  if (scenario_.publishes == 0) return;
+  durable_ = std::make_unique<DurablePrograms>(around, scenario_, machines_, [this] { return plan_job(); });
 }
 
 World::~World() = default;
@@ -65,7 +68,7 @@ MachinePlan World::plan_machine(MachineNumber number) {
   plan.crash = [this, number] { end(number, false); };
   plan.seeds = {control_endpoint(0)};
   if (scenario_.owners > 1) plan.seeds.push_back(control_endpoint(1));
-  if (!plan.has_store && random_.chance(0.5)) {
+  if (!plan.has_store && (scenario_.publishes > 0 || random_.chance(0.5))) {
     plan.owner = control_endpoint(some(0, scenario_.owners - 1));
   }
   if (plan.has_store && !scenario_.owners_consume) return plan;
@@ -100,18 +103,22 @@ Report World::run() {
       if (!machine(i).up()) machine(i).start();
     });
   }
+  if (durable_) durable_->prepare();
   plan_inherited();
-  plan_adds();
+  durable_ ? durable_->plan() : plan_adds();
   plan_changes();
   plan_operations();
   plan_faults();
   plan_events();
-  events_.run_until(begin + scenario_.span);
+  events_.run_until(events_.now() + scenario_.span);
   calm();
+  if (durable_) durable_->drain();
   settle();
+  if (durable_) durable_->drain();  // what the last jobs have published
   settle_records();
   check_events();
   finish();
+  if (durable_) durable_->finish();
   return report();
 }
 
@@ -196,6 +203,8 @@ void World::finish() {
   }
   events_.run_until(events_.now() + kRest + 10 * scenario_.disk.sync);
   for (const auto& one : machines_) {
+    // SENT rows are purged each minute, and that commit may be under way.
+    if (durable_ && !one->idle()) events_.run_until(events_.now() + 2 * scenario_.disk.stalled);
     if (!one->idle()) ledger_.broken(Check::kAnswers, "a look at a job was never answered");
   }
   const auto silent_from = events_.now();
@@ -230,6 +239,7 @@ Report World::report() const {
   figures.dispatches = ledger_.dispatches();
   figures.runs = ledger_.total_runs();
   figures.callbacks = event_ledger_.deliveries();
+  if (durable_) figures.durable = durable_->seen();
   figures.seconds = static_cast<double>((events_.now() - EventQueue{}.now()).count()) / 1e9;
   report.hash = trace_.hash();
   return report;

@@ -13,11 +13,14 @@
 
 namespace headrace::sim {
 
+class DurablePrograms;
+
 struct Figures {
   std::uint64_t events = 0, turns = 0, frames = 0, frames_lost = 0;
   std::uint64_t jobs = 0, dispatches = 0, runs = 0;
   std::uint64_t callbacks = 0;  // of events of programs
   double seconds = 0;  // virtual
+  std::map<std::string, std::uint64_t> durable;  // what became of durable events, how often
 };
 
 struct Report {
@@ -104,6 +107,7 @@ class World final {
   EventLedger event_ledger_;
   bool calm_ = false;
   std::vector<std::unique_ptr<Machine>> machines_;
+  std::unique_ptr<DurablePrograms> durable_;  // if the scenario has any
   std::vector<bool> gone_;  // left for good
   unsigned adds_waiting_ = 0;
 };
