@@ -49,9 +49,9 @@ Result<Value> to_result(Result<JobInfo> info) {
 
 Result<Bytes> local_headers(const PublishOptions& options) {
   if (options.retain) return fail(Code::kInvalid, "a `local` event can't be retained, since others would get it");
-  auto headers = options.headers;
-  headers[kLocalHeader];
-  return encode_headers(headers);
+  return encode_headers(options.headers).and_then([&](const Bytes& given) {
+    return check_room_for_own(options.headers, given).map([&] { return with_header(given, kLocalHeader); });
+  });
 }
 
 // Calls publish(parameters, other options) with what is to be encoded of an event: nothing, for most.

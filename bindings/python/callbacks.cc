@@ -153,7 +153,7 @@ bool call_with_event(Kept& function, const Event& event, bool as_truth) {
 
 std::function<void(const Event&)> event_callback(std::shared_ptr<Kept> function) {
   return [function = std::move(function)](const Event& event) {
-    call_with_event(*function, event, false);
+    if (!call_with_event(*function, event, false) && event.durable) throw runtime::ToldAlready("its program was ending");
   };
 }
 

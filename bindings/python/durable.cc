@@ -43,7 +43,8 @@ py::tuple commit_items(ItemsObject& self, py::handle timeout) {
       waiting([&, wait = to_millis(timeout, "timeout")] { return self.items.commit(wait); });
   py::list events, jobs;
   for (const Stored& event : done.events)
-    events.append(py::make_tuple(event.id.hex(), "disk", event.destinations, event.routed));
+    events.append(
+        py::make_tuple(event.id.hex(), "disk", event.destinations, event.routed, event.repeated));
   for (const JobId& job : done.jobs) jobs.append(job.hex());
   return py::make_tuple(events, jobs);
 }
@@ -125,7 +126,7 @@ DurableEvent to_durable(py::handle topic, py::handle params, py::handle payload,
 
 py::object to_stored(const Stored& stored) {
   return durable_types().attr("Stored")(stored.id.hex(), to_string(stored.level),
-                                        stored.destinations, stored.routed);
+                                        stored.destinations, stored.routed, stored.repeated);
 }
 
 void set_durable(OnOptions& options, const py::object& durable) {

@@ -61,10 +61,18 @@ OnOptions to_options(const NodeObject& self, const Wishes& given) {
   return options;
 }
 
+std::function<void(const Event&)> to_callback(const NodeObject& self, py::object function,
+                                              const py::object& durable) {
+  to_function(function, "fn");
+  if (!durable.is_none())
+    function = py::module_::import("headrace._durable").attr("to_its_end")(function);
+  return event_callback(self.node->keep(function.ptr()));
+}
+
 RegistrationObject add_registration(const NodeObject& self, const py::object& topic,
                                     const py::object& function, const Wishes& wishes) {
   auto& node = self.node->get();
-  auto callback = event_callback(self.node->keep(to_function(function, "fn")));
+  auto callback = to_callback(self, function, wishes.durable);
   std::string text(to_text(topic, "topic"));
   auto options = to_options(self, wishes);
   auto handle = waiting<GilUntilWait>(
@@ -128,7 +136,7 @@ py::object subscribe(const NodeObject& self, const py::object& topic, const py::
     return py::cast(
         SubscriptionObject{self.node, take(node.subscribe(std::move(text), std::move(options)))});
   }
-  auto callback = event_callback(self.node->keep(to_function(function, "fn")));
+  auto callback = to_callback(self, function, durable);
   auto handle = waiting<GilUntilWait>(
       [&] { return node.subscribe(std::move(text), std::move(callback), std::move(options)); });
   handle.keep();

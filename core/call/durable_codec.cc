@@ -12,14 +12,17 @@ struct Row<DurableRecord> {
     DurableOptions& options = of.options;
     f.one(wanted).text(of.node_name, limits::kNameBytes).millis(options.expires);
     f.number(options.disk_percent, 100).number(options.max_attempts).millis(options.backoff);
-    f.millis(options.max_backoff).flag(options.freeze).millis(options.keep_sent);
+    f.millis(options.max_backoff)
+        .flag(options.freeze)
+        .millis(options.keep_sent)
+        .number(of.generation);
   }
 };
 
 template <>
 struct Row<Stored> {
   static void fields(auto& f, Stored& of) {
-    f.id(of.id).number(of.level, 2).number(of.destinations).flag(of.routed);
+    f.id(of.id).number(of.level, 2).number(of.destinations).flag(of.routed).flag(of.repeated);
   }
 };
 

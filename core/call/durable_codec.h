@@ -11,6 +11,8 @@ struct DurableRecord {
   Wanted wanted{};
   DurableOptions options{};
   std::string node_name{};
+  std::uint64_t generation =
+      1;  // one more after each removal, which a node that is away may never see
 };
 
 struct RowPage {

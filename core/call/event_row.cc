@@ -22,6 +22,21 @@ Result<void> check_published(const EventRow& event) {
 
 }  // namespace
 
+Bytes with_header(BytesView encoded, std::string_view name, std::string_view text) {
+  wire::Reader given(encoded);
+  const auto count = given.map(limits::kHeaders);
+  Bytes headers;
+  wire::Writer(headers).map(count + 1).text(name).text(text).raw(given.rest());
+  return headers;
+}
+
+Result<void> check_room_for_own(const Headers& headers, BytesView encoded) {
+  constexpr std::size_t kMost = limits::kHeaders - 2, kMostBytes = limits::kHeadersBytes - 128;
+  if (headers.size() <= kMost && encoded.size() <= kMostBytes) return {};
+  return fail(Code::kInvalid, "a durable or local event has at most " + std::to_string(kMost) +
+                                  " headers, of " + std::to_string(kMostBytes) + " bytes");
+}
+
 Bytes EventRow::bytes() const {
   Bytes row;
   row.reserve(2 * kFixedBytes + topic.size() + params.size() + headers.size() + payload.size());
@@ -63,12 +78,7 @@ Result<void> append_item(Bytes& items, const DurableEvent& event, const EventId&
   if (!params) return fail(params.error());
   const auto headers = encode_headers(event.headers);
   if (!headers) return fail(headers.error());
-  if (!event.headers.empty()) {
-    auto marked = event.headers;
-    marked[kDurableHeader] = marked[kLocalHeader] = id.hex();
-    if (const auto room = encode_headers(marked); !room)
-      return fail(Code::kInvalid, "with two of Headrace's own: " + room.error().message);
-  }
+  if (auto room = check_room_for_own(event.headers, *headers); !room) return room;
   const EventRow row{.id = id,
                      .flags = static_cast<std::uint8_t>((event.retain ? EventRow::kRetain : 0) |
                                                         (event.local ? EventRow::kLocal : 0)),

@@ -17,6 +17,9 @@ namespace headrace {
 // durable event, and has its id.
 inline constexpr const char* kDurableHeader = "headrace_durable";
 inline constexpr const char* kLocalHeader = "headrace_local";
+Bytes with_header(BytesView encoded, std::string_view name, std::string_view text = {});
+// kInvalid unless there is room for both.
+Result<void> check_room_for_own(const Headers& headers, BytesView encoded);
 
 // Looks into its bytes.
 struct EventRow {
@@ -24,7 +27,8 @@ struct EventRow {
     kAgain = 1,  // was DEAD
     kRetain = 2,
     kLocal = 4,
-    kPlain = 8,  // was not published as durable
+    kPlain = 8,    // was not published as durable
+    kChosen = 16,  // by the `where` of its destination, whatever that says by now
   };
   static constexpr std::size_t kFixedBytes = 49;
 
@@ -44,7 +48,9 @@ struct EventRow {
   // Of bytes that have kFixedBytes at least.
   static EventId id_of(BytesView row) { return EventId::from_raw(row.substr(0, 16)); }
   static bool is_again(BytesView row) { return (row[16] & kAgain) != 0; }
-  static void set_again(Bytes& row) { row[16] |= kAgain; }
+  static void set(Bytes& row, Flag flag, bool on = true) {
+    row[16] = static_cast<char>(on ? row[16] | flag : row[16] & ~flag);
+  }
   static void set_origin(Bytes& row, const NodeId& node, WallTime time, std::uint64_t seq);
 };
 

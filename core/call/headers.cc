@@ -1,6 +1,7 @@
 #include "headrace/headers.h"
 
 #include "core/base/utf8.h"
+#include "core/call/event_row.h"
 #include "core/wire/codec.h"
 #include "headrace/limits.h"
 
@@ -28,6 +29,7 @@ Result<Bytes> encode_headers(const Headers& headers) {
                                std::to_string(limits::kParamNameBytes) + " bytes long");
     }
     if (!is_utf8(name) || !is_utf8(text)) return invalid(name, "is not UTF-8");
+    if (name == kDurableHeader || name == kLocalHeader) return invalid(name, "is Headrace's own");
     out.text(name).text(text);
     if (bytes.size() > limits::kHeadersBytes) {
       return invalid(name, "is too much: all headers together take at most " +

@@ -151,12 +151,8 @@ void EventMachine::publish_system(std::string_view topic, BytesView params, cons
 
 void EventMachine::on_stored(const EventRow& row, std::optional<unsigned> depth, MonoTime now) {
   const bool local = row.has(EventRow::kLocal);
-  wire::Reader given(row.headers);
-  Bytes headers;
-  wire::Writer out(headers);
-  out.map(given.map(limits::kHeaders) + (local ? 2 : 1));
-  out.text(kDurableHeader).text(row.id.hex()).raw(given.rest());
-  if (local) out.text(kLocalHeader).text("");
+  auto headers = with_header(row.headers, kDurableHeader, row.id.hex());
+  if (local) headers = with_header(headers, kLocalHeader);
   const auto extras = wire::encode_extras({{}, headers});
   wire::EventMessage event{0, row.time, row.topic, 0, row.params, row.payload, 0, extras};
   if (!depth) return sender_.restore(event);

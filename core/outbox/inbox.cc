@@ -4,6 +4,7 @@ namespace headrace::outbox {
 namespace {
 
 constexpr std::uint64_t kMostAtOnce = 2'048;
+constexpr Millis kBehindSuspect{50};
 
 }  // namespace
 
@@ -22,7 +23,7 @@ void Inbox::take_back(Turn& turn, bool crashed) {
 void Inbox::offer(Turn& turn, const Registered& registration, const EventRow& event,
                   BytesView row) {
   const Wanted& wanted = registration.record.wanted;
-  bool yes = registration.selects(event);
+  bool yes = event.has(EventRow::kChosen) ? wanted.phase : registration.selects(event);
   // By the events' times, since those that have waited come all at once.
   if (yes && wanted.every > Micros{0}) {
     const auto time = std::max(event.time, WallTime{});
@@ -41,6 +42,7 @@ void Inbox::count_anew(Turn& turn) {
   Head::OfInbox& mine = change(turn).inbox;
   mine.evaluated = 0;
   mine.spent = false;
+  mine.last_yes.reset();
 }
 
 void Inbox::handled(std::uint64_t count, std::optional<std::string> error) {
@@ -62,6 +64,7 @@ bool Inbox::record_outcome(Turn& turn) {
   if (error_ && head().done + 1 == next) charge(turn, *error_, false);
   change(turn).inbox.running_to = first_ = 0;
   handled_.reset();
+  if (lines().suspect == this) lines().suspect = nullptr;
   return true;
 }
 
@@ -82,6 +85,10 @@ void Inbox::move(Turn& turn) {
     wire::Writer(rows).bin(one);
   }
   if (rows.empty()) return;
+  if (head().front.crashes > 0) {
+    if (lines().suspect != nullptr) return wake_at(turn.mono + kBehindSuspect);
+    lines().suspect = this;
+  }
   first_ = first;
   change(turn).inbox.running_to = next - 1;
   turn.act(HandleRows{name().name, std::move(rows), head().front.attempts}, turn.after(Level::kOs));

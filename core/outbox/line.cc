@@ -16,6 +16,7 @@ constexpr Millis kLeastGrace{2'000}, kGrace{60'000};
 constexpr std::string_view kBecameDead = "became DEAD";
 
 std::size_t weight(const Chunk& chunk) { return sizeof chunk + chunk.data.size(); }
+bool is_large(const Chunk& chunk) { return chunk.data.size() > 2 * limits::kBatchBytes; }
 
 }  // namespace
 
@@ -95,9 +96,12 @@ void Line::seal(Turn& turn) {
 
 // --- What is at hand.
 
+bool Line::stands_still() const {
+  return !shedding_ && !missed_ && (!present_ || head_.paused || bound_ <= head_.done);
+}
+
 bool Line::wants(std::size_t bytes) const {
-  return (present_ || shedding_) && hand_bytes_ + bytes < kHandBytes &&
-         lines_.at_hand_ < kHandsBytes;
+  return !stands_still() && hand_bytes_ + bytes < kHandBytes && lines_.at_hand_ < kHandsBytes;
 }
 
 void Line::keep(Chunk chunk) {
@@ -113,17 +117,29 @@ void Line::forget(const Chunk& chunk) {
 
 void Line::read_ahead(Turn& turn) {
   if (reading_) return;
-  for (; !present_ && !shedding_ && hand_.size() > 1; hand_.pop_back()) forget(hand_.back());
+  const bool still = stands_still();
+  while (still && !hand_.empty() && (hand_.size() > 1 || is_large(hand_.front()))) {
+    stamp_ = hand_.front().stamp;
+    forget(hand_.back());
+    hand_.pop_back();
+  }
+  if (still && stamp_) return;
   const Number first = (hand_.empty() ? head_.done : hand_.back().last) + 1;
   const std::size_t bytes = wants(kReadAtOnce) ? kReadAtOnce : 0;
   if (first > written_ || (bytes == 0 && !hand_.empty())) return;
   if (turn.mono < read_at_) return wake_at(read_at_);
   reading_ = true;
   lines_.at_hand_ += bytes;
-  turn.read([this, name = name_, first, last = written_, bytes](const Snapshot& store) {
+  turn.read([this, name = name_, first, last = written_, bytes, still](const Snapshot& store) {
     auto read =
         std::make_shared<Result<std::vector<Chunk>>>(read_chunks(store, name, first, last, bytes));
-    return [this, read, bytes](Turn& later) {
+    std::optional<Micros> stamp;
+    if (still && *read && is_large((*read)->front())) {
+      stamp = (*read)->front().stamp;
+      (*read)->clear();
+    }
+    return [this, read, bytes, stamp](Turn& later) {
+      stamp_ = stamp;
       reading_ = false;
       lines_.at_hand_ -= bytes;
       wake();
@@ -143,6 +159,7 @@ BytesView Line::row(Number number) const {
   auto at = hand_.begin();
   if (at != hand_.end() && at->last < number)
     at = std::ranges::lower_bound(hand_, number, {}, &Chunk::last);
+  missed_ |= at == hand_.end();
   return at != hand_.end() && at->readable() ? at->row(number) : BytesView{};
 }
 
@@ -158,6 +175,8 @@ Number Line::last_free(MonoTime now) {
 void Line::advance(Turn& turn, Number done) {
   change(turn).bytes -= std::min(head_.bytes, row(done).size());
   head_.done = done;
+  stamp_.reset();
+  missed_ = false;
   if (done == head_.tail) head_.bytes = 0;  // of damaged rows they are not known
   if (head_.front.attempts + head_.front.crashes > 0) head_.front = {};
   retry_at_ = {};
@@ -199,7 +218,7 @@ const char* Line::why_expired(MonoTime now) {
   if (present_) return nullptr;
   const bool heavy =
       lines_.disk_bytes_ > 0 && head_.bytes > lines_.disk_bytes_ / 100 * options_.disk_percent;
-  const auto age = std::clamp<Micros>(lines_.time(now) - hand_.front().stamp, {}, options_.expires);
+  const auto age = std::clamp<Micros>(lines_.time(now) - front_stamp(), {}, options_.expires);
   const auto due =
       std::max<MonoTime>(*absent_since_ + std::clamp(options_.expires, kLeastGrace, kGrace),
                          heavy ? now : now + (options_.expires - age));
@@ -213,6 +232,7 @@ const char* Line::why_expired(MonoTime now) {
 
 void Line::shed(Turn& turn) {
   if (!present_ && !absent_since_) absent_since_ = turn.mono;
+  if (stamp_) shedding_ = head_.done < head_.drop_to || why_expired(turn.mono) != nullptr;
   while (!hand_.empty()) {
     const Chunk& chunk = hand_.front();
     const char* why = !chunk.readable() ? "lost to damage in the store"
@@ -254,6 +274,7 @@ void Line::set_options(std::string label, const DurableOptions& options) {
 
 void Line::set_present(bool present) {
   if (std::exchange(present_, present) != present) absent_since_.reset();
+  missed_ = false;
   wake();
 }
 
@@ -278,6 +299,15 @@ std::uint64_t Line::drop(Turn& turn) {
   if (count > 0) change(turn, Level::kDisk).drop_to = head_.tail;
   wake();
   return count;
+}
+
+void Line::set_generation(Turn& turn, std::uint64_t generation) {
+  if (head_.generation == generation) return;
+  const auto before = std::exchange(change(turn).generation, generation);
+  if (before == 0 || before > generation)
+    return;  // lost with a store, here or there: nobody has removed it
+  drop(turn);
+  head_.paused = false;
 }
 
 std::string Line::why() const {
@@ -306,8 +336,8 @@ DestinationInfo Line::info(MonoTime now) const {
                        .skipped = counts.skipped,
                        .diverged = counts.diverged,
                        .lost = counts.lost};
-  if (pending() > 0 && !hand_.empty())
-    info.oldest = std::max(lines_.time(now) - hand_.front().stamp, Micros{0});
+  if (pending() > 0 && (stamp_ || !hand_.empty()))
+    info.oldest = std::max(lines_.time(now) - front_stamp(), Micros{0});
   return info;
 }
 

@@ -33,6 +33,9 @@ class Line {
   virtual void nudge();            // what waits for its time is tried now
   std::uint64_t drop(Turn& turn);  // all that wait
 
+  // Of its registration. What is of an earlier one is dropped, and its pause is over.
+  void set_generation(Turn& turn, std::uint64_t generation);
+
   // Of the DEAD rows all, or that of one event. One that is retried joins the end.
   void retry(Turn& turn, const std::optional<EventId>& only, Counted done);
   void discard(Turn& turn, const std::optional<EventId>& only, Counted done);
@@ -80,6 +83,8 @@ class Line {
   void step(Turn& turn);
   void seal(Turn& turn);
   void put_chunk(Turn& turn);
+  bool stands_still() const;
+  Micros front_stamp() const { return hand_.empty() ? *stamp_ : hand_.front().stamp; }
   bool wants(std::size_t bytes) const;
   void keep(Chunk chunk);
   void forget(const Chunk& chunk);
@@ -110,6 +115,8 @@ class Line {
   Number written_, sealed_, synced_;
   std::deque<Chunk> hand_;  // from the first row on
   std::size_t hand_bytes_ = 0;
+  std::optional<Micros> stamp_;  // of the first row, where that is too large to wait at hand
+  mutable bool missed_ = false;  // a row was asked for in vain
   bool reading_ = false, shedding_ = false;
   MonoTime read_at_{};  // after a failure
   std::string unread_;  // ... which

@@ -40,6 +40,7 @@ struct Head {
   Number purged = 0;        // ... are not kept as SENT any more
   std::uint64_t bytes = 0;  // of those that wait
   bool paused = false;
+  std::uint64_t generation = 0;  // see DurableRecord; 0: not known
   struct Front {
     std::uint64_t attempts = 0, crashes = 0;
     bool doomed = false;  // it is tried no more
@@ -74,7 +75,7 @@ struct Head {
 
   void fields(auto& f) {
     f.number(tail, kLastNumber).number(done, tail).number(drop_to, tail).number(purged, done);
-    f.number(bytes).flag(paused).one(front).one(counts).one(stream).one(inbox);
+    f.number(bytes).flag(paused).one(front).one(counts).one(stream).one(inbox).number(generation);
   }
 };
 

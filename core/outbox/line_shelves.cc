@@ -89,7 +89,7 @@ bool Line::sweep_one(Turn& turn, Sweep& sweep, Shelved& row) {
   lines_.closing_.erase(key);
   ++sweep.count;
   if (sweep.how == Sweep::How::kRetry) {
-    EventRow::set_again(row.row);
+    EventRow::set(row.row, EventRow::kAgain);
     append(turn, row.row);
   }
   return true;

@@ -38,6 +38,9 @@ class Lines final {
   void end_turn(Turn& turn);
   MonoTime next_timer() const;
 
+  // Of the inboxes over whose first rows the process has ended, one runs at a time: so one is to blame.
+  const Line* suspect = nullptr;
+
  private:
   friend Line;
 

@@ -75,9 +75,7 @@ void Marks::answer(Ends::iterator end) {
   if (!std::exchange(end->second.due, true)) due_.push_back(end);
 }
 
-void Marks::set_closed(std::string why) {
-  if (closed_ == why) return;
-  closed_ = std::move(why);
+void Marks::tell_all() {
   for (auto end = ends_.begin(); end != ends_.end(); ++end) {
     if (end->second.sender != 0) answer(end);
   }
@@ -89,6 +87,7 @@ void Marks::on_open(Turn& turn, const NodeId& from, const Open& open) {
   End& end = at->second;
   end.sender = open.sender;
   end.nonce = open.nonce;
+  end.generation = open.generation;
   end.settled = open.settled;
   end.refusal.reset();
   answer(at);
@@ -107,7 +106,9 @@ void Marks::on_rows(Turn& turn, const NodeId& from, const Rows& rows) {
   End& end = at->second;
   answer(at);
   end.settled = std::max(end.settled, rows.settled);
-  if (!closed_.empty() || unsynced_ >= limits::kUnwrittenBytes) return;
+  if (!taker_.closed(from, rows.name, end.generation).empty() ||
+      unsynced_ >= limits::kUnwrittenBytes)
+    return;
   if (rows.before != end.mark) return;
   // A late copy meets its predecessor again where a rejoin went back.
   if (rows.before.number < end.past.passed_in(rows.epoch)) return;
@@ -156,14 +157,15 @@ void Marks::end_turn(Turn& turn) {
   for (const auto at : due_) {
     End& end = at->second;
     end.due = false;
+    const auto closed = taker_.closed(at->first.first, at->first.second, end.generation);
     Ack ack{end.sender,
             at->first.second,
             lines_.life(),
             std::exchange(end.nonce, 0),
             ++acks_,
             end.mark,
-            closed_.empty() ? limits::kStreamWindowBytes : 0,
-            closed_};
+            closed.empty() ? limits::kStreamWindowBytes : 0,
+            std::string(closed)};
     if (ack.nonce != 0) ack.passed = end.past.passed;
     std::ranges::copy_if(end.past.skipped, std::back_inserter(ack.skipped),
                          [&](const Range& range) { return range.last > end.settled; });

@@ -15,6 +15,9 @@ class Marks final {
   class Taker {
    public:
     virtual ~Taker() = default;
+    // Why it takes no rows of that stream now; empty: it does.
+    virtual std::string_view closed(const NodeId& from, const std::string& name,
+                                    std::uint64_t generation) const = 0;
     // Appends it to a line, passes it over, or refuses it.
     virtual std::optional<Refusal> take(Turn& turn, const std::string& name, BytesView row) = 0;
     virtual void skipped(Turn& turn, const NodeId& from, const std::string& name,
@@ -25,8 +28,7 @@ class Marks final {
 
   Marks(Lines& lines, Taker& taker) : lines_(lines), taker_(taker) {}
   Result<void> open(Turn& turn, const Snapshot& store);
-  // Why no rows are taken; empty: they are.
-  void set_closed(std::string why);
+  void tell_all();  // windows have opened or closed
   void on_open(Turn& turn, const NodeId& from, const Open& open);
   void on_rows(Turn& turn, const NodeId& from, const Rows& rows);
   void end_turn(Turn& turn);
@@ -49,7 +51,7 @@ class Marks final {
     Position mark{};
     Past past{};
     Epoch sender = 0;  // that opened last
-    std::uint64_t nonce = 0;
+    std::uint64_t nonce = 0, generation = 0;
     Number settled = 0;
     std::optional<Refusal> refusal{};
     bool due = false;  // an ack
@@ -64,7 +66,6 @@ class Marks final {
   Taker& taker_;
   Ends ends_;
   std::vector<Ends::iterator> due_;
-  std::string closed_;
   std::uint64_t acks_ = 0;
   bool wrote_ = false;                    // in this turn
   std::size_t unsynced_ = 0, taken_ = 0;  // bytes; of those in this turn

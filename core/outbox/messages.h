@@ -42,9 +42,14 @@ struct Open {
   std::uint64_t nonce = 0;
   Number settled = 0;  // up to here the sender knows what was skipped
   std::optional<Rejoin> rejoin{};
+  std::uint64_t generation = 0;  // of the registration, as the sender knows it
 
   void fields(auto& f) {
-    f.text(name, limits::kDurableNameBytes).number(nonce).number(settled).maybe(rejoin);
+    f.text(name, limits::kDurableNameBytes)
+        .number(nonce)
+        .number(settled)
+        .maybe(rejoin)
+        .number(generation);
   }
 };
 

@@ -5,6 +5,12 @@ namespace {
 
 constexpr const char* kHeld = "held: the data directory may be a copy";
 
+bool all_idle(const auto& lines) {
+  return std::ranges::all_of(lines, [](const auto& one) {
+    return one.second->pending() == 0 || !one.second->why().empty();
+  });
+}
+
 }  // namespace
 
 // Events that were published before the node knew the registrations, and all behind them.
@@ -22,10 +28,10 @@ class Relay::Unrouted final : public Line {
       const auto first = row(head().done + 1);
       if (first.empty()) return;
       if (const auto event = EventRow::read(first)) {
-        for (const Registered* to : relay_.registrations_.route(*event).to) {
-          to->stream->append(turn, first);
-          bytes += first.size();
-        }
+        const auto& route = relay_.registrations_.route(*event);
+        Bytes copy(first);
+        fan_out(turn, route, copy);
+        bytes += route.to.size() * first.size();
       }
       pass(turn, RowState::kSent);
       writing_ = bytes >= limits::kJoinedBytes;
@@ -102,9 +108,7 @@ void Relay::set_conditions(const Conditions& conditions) {
       stream->meet(there_.contains(to.first), conditions.held);
   }
   unrouted_->set_bound(conditions.view ? kLastNumber : 0);
-  marks_.set_closed(conditions.held   ? std::string("its node is ") + kHeld
-                    : conditions.room ? ""
-                                      : "its disk is full");
+  marks_.tell_all();
 }
 
 void Relay::meet(const NodeId& node, bool there) {
@@ -123,14 +127,19 @@ void Relay::set_registration(Turn& turn, const NodeId& node, const std::string& 
     if (!own) return;
     turn.act(DurableEnded{name});
     if (inbox(name).head().inbox.spent) return;
-    inbox(name).drop(turn);
+    inbox(name).set_generation(turn, inbox(name).head().generation + 1);
     return turn.note("the durable registration " + name + " was removed by an operator");
   }
   auto made = Registered::make(node, name, std::move(*record));
   if (!made) return turn.note(made.error().message + "; that is passed over");
   made->stream = &add_stream({{LineName::Kind::kStream, node, name}});
   made->stream->set_options(name + "@" + made->record.node_name, made->record.options);
+  if (made->stream->head().generation != made->record.generation) {
+    made->stream->set_generation(turn, made->record.generation);
+    made->stream->meet(there_.contains(node), conditions_.held);
+  }
   if (own) {
+    inbox(name).set_generation(turn, made->record.generation);
     inbox(name).set_options(name + "/inbox", made->record.options);
     if (inbox(name).head().inbox.spent) spent_.push_back(name);
   }
@@ -154,14 +163,31 @@ bool Relay::receive(Turn& turn, const NodeId& from, wire::Kind kind, wire::Reade
   return true;
 }
 
+std::string_view Relay::closed(const NodeId& from, const std::string& name,
+                               std::uint64_t generation) const {
+  if (conditions_.held) return "its node is held: the data directory may be a copy";
+  const Registered* registration = registrations_.find(config_.self, name);
+  if (registration != nullptr && generation != 0 && generation < registration->record.generation)
+    return "it was removed, and registered anew";
+  if (conditions_.room) return {};
+  // This node's own rows give their space back only by way of the callback.
+  const Inbox* inbox =
+      from == config_.self && registration != nullptr ? inboxes_.at(name).get() : nullptr;
+  const bool drains =
+      inbox != nullptr && inbox->why().empty() && inbox->head().bytes < limits::kStreamWindowBytes;
+  return drains ? "" : "its disk is full";
+}
+
 std::optional<Refusal> Relay::take(Turn& turn, const std::string& name, BytesView row) {
   const auto at = inboxes_.find(name);
   const bool known = at != inboxes_.end();
   if (known && at->second->head().inbox.spent) return {};
   const Registered* registration = registrations_.find(config_.self, name);
   // A store that was restored from before the registration hears of it from the others.
-  if (registration == nullptr)
-    return Refusal{known && conditions_.view, "node " + config_.name + " has no such registration"};
+  if (registration == nullptr) {
+    const bool had = known && at->second->head().generation > 0;
+    return Refusal{had && conditions_.view, "node " + config_.name + " has no such registration"};
+  }
   const auto event = EventRow::read(row);
   if (!event) return Refusal{true, "it cannot be read"};
   at->second->offer(turn, *registration, *event, row);
@@ -184,7 +210,8 @@ void Relay::skipped(Turn& turn, const NodeId& from, const std::string& name, std
 }
 
 void Relay::diverged(Turn& turn, const NodeId& from, const std::string& name, std::uint64_t lost) {
-  if (inboxes_.contains(name)) {
+  // The copy may be older than the registration.
+  if (inboxes_.contains(name) || (lost > 0 && name.find('\0') == std::string::npos)) {
     ++inbox(name).counts(turn).diverged;
     inbox(name).counts(turn).lost += lost;
   }
@@ -207,11 +234,8 @@ bool Relay::callbacks_idle() const {
   return std::ranges::none_of(inboxes_, [](const auto& one) { return one.second->busy(); });
 }
 
-bool Relay::streams_idle() const {
-  return std::ranges::all_of(streams_, [](const auto& one) {
-    return one.second->pending() == 0 || !one.second->why().empty();
-  });
-}
+bool Relay::streams_idle() const { return all_idle(streams_); }
+bool Relay::inboxes_idle() const { return all_idle(inboxes_); }
 
 WriteBatch Relay::seal(Turn& turn) {
   if (ids_.changed()) ids_.write(lines_.closing(turn, Level::kDisk));

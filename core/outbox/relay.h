@@ -63,6 +63,7 @@ class Relay final : private Marks::Taker {
   std::uint64_t unrouted() const { return unrouted_->pending(); }
   bool callbacks_idle() const;
   bool streams_idle() const;  // or stand still
+  bool inboxes_idle() const;  // likewise
 
   // relay_operations.cc
   OutboxInfo info(MonoTime now, const std::string& only = {}) const;
@@ -83,6 +84,8 @@ class Relay final : private Marks::Taker {
   Stream& add_stream(const FoundLine& found);
   Inbox& add_inbox(const FoundLine& found);
   void bound(Line& line) const;
+  std::string_view closed(const NodeId& from, const std::string& name,
+                          std::uint64_t generation) const override;
   std::optional<Refusal> take(Turn& turn, const std::string& name, BytesView row) override;
   void skipped(Turn& turn, const NodeId& from, const std::string& name,
                std::uint64_t rows) override;
@@ -92,6 +95,7 @@ class Relay final : private Marks::Taker {
   // relay_publish.cc
   Result<void> open_retained(Turn& turn, const Snapshot& store);
   Result<void> check(const Now& now, const std::vector<BytesView>& rows, bool of_job);
+  static void fan_out(Turn& turn, const Registrations::Route& route, Bytes& row);
   void retain(Turn& turn, const EventRow& event, BytesView row);
   void tell_stored(Turn& turn);
 

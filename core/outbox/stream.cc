@@ -99,10 +99,10 @@ void Stream::open(Turn& turn, std::optional<Rejoin> rejoin) {
   if (std::exchange(phase_, Phase::kOpening) != Phase::kOpening) ++nonce_;
   asked_ = turn.mono;
   const auto after = rejoin ? turn.after(Level::kDisk) : After{};
-  turn.send(
-      name().node, wire::Lane::kData,
-      to_message(Open{lines().life(), name().name, nonce_, head().stream.acked, std::move(rejoin)}),
-      after);
+  turn.send(name().node, wire::Lane::kData,
+            to_message(Open{lines().life(), name().name, nonce_, head().stream.acked,
+                            std::move(rejoin), head().generation}),
+            after);
 }
 
 void Stream::move(Turn& turn) {

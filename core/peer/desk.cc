@@ -26,6 +26,19 @@ std::optional<Ticket> Desk::repeated(const Caller& caller) const {
   return at == open->second.end() ? std::nullopt : std::optional(at->second);
 }
 
+void Desk::refuse(const Caller& caller, const Error& why) {
+  const auto [at, fresh] = refused_.try_emplace({caller.source(), caller.call}, why);
+  if (fresh) refusals_.push_back(at);
+  if (refusals_.size() <= limits::kClientCalls) return;
+  refused_.erase(refusals_.front());
+  refusals_.pop_front();
+}
+
+const Error* Desk::refused(const Caller& caller) const {
+  const auto at = refused_.empty() ? refused_.end() : refused_.find({caller.source(), caller.call});
+  return at == refused_.end() ? nullptr : &at->second;
+}
+
 Ticket Desk::open(Caller caller, MonoTime deadline) {
   const auto ticket = ++last_;
   if (caller.kind != Caller::Kind::kProgram) open_[caller.source()].emplace(caller.call, ticket);

@@ -5,6 +5,7 @@
 #pragma once
 
 #include <cstdint>
+#include <deque>
 #include <map>
 #include <memory>
 #include <optional>
@@ -51,6 +52,9 @@ class Desk final {
   Result<void> has_room(const Caller& caller) const;
   // The answer is on its way to the same question, asked before.
   std::optional<Ticket> repeated(const Caller& caller) const;
+  // A change that was refused stays so: a repeat that is under way must not do what its caller is told was not done.
+  void refuse(const Caller& caller, const Error& why);
+  const Error* refused(const Caller& caller) const;
 
   Ticket open(Caller caller, MonoTime deadline);
   Entry* find(Ticket ticket);  // null: it is over
@@ -79,6 +83,9 @@ class Desk final {
   std::unordered_map<Ticket, Entry> calls_;
   std::map<Bytes, std::unordered_map<std::uint64_t, Ticket>>
       open_;  // of others, by source and their number
+  using Refused = std::map<std::pair<Bytes, std::uint64_t>, Error>;
+  Refused refused_;
+  std::deque<Refused::iterator> refusals_;  // the newest limits::kClientCalls
   Times deadlines_;
   Times asks_;
   std::unordered_map<JobId, std::vector<Ticket>> waiters_;

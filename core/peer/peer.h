@@ -126,6 +126,7 @@ class Peer final {
   void not_started(const Now& now, const std::vector<job::RunId>& runs);
   bool idle() const;
   bool relayed(const Now& now) const;  // durable events are at all destinations that take them
+  bool inboxes_empty(const Now& now) const;  // ... and handled here, as far as can be
   bool told() const { return intake_.told(); }  // owners know how the jobs that it ran have ended
   void leave(const Now& now);
 

@@ -28,6 +28,10 @@ bool Peer::on_call(const Now& now, Caller caller, wire::Kind kind, wire::Reader&
   if (!in.ok()) return true;
   const auto asked = desk_.repeated(caller);
   if (asked && kind != call::WaitJob::kKind) return true;
+  if (const Error* why = desk_.refused(caller)) {
+    reply(caller, fail(*why));
+    return true;
+  }
   if (!asked) {
     if (auto room = desk_.has_room(caller); !room) {
       reply(caller, fail(room.error()));
@@ -87,6 +91,7 @@ void Peer::close_call(Ticket ticket, Result<Answer> answer, const After& after) 
   if (!call) return;
   const Caller& caller = call->caller;
   if (caller.kind == Caller::Kind::kProgram) return turn_.act(AnswerCall{caller.call, std::move(answer), call->changes}, after);
+  if (!answer && call->changes && answer.error().code != Code::kInvalid) desk_.refuse(caller, answer.error());
   if (!answer) return reply(caller, fail(answer.error()), after);
   reply(caller, call::to_body(*answer, {caller.result_bytes, turn_.wall}), after);
 }

@@ -142,6 +142,10 @@ void Peer::hear_plain(const Now& now, CallNumber number, const std::string& name
 
 bool Peer::idle() const { return intake_.idle() && (!relay_ || relay_->callbacks_idle()); }
 
+bool Peer::inboxes_empty(const Now& now) const {
+  return !relay_ || (relayed(now) && relay_->inboxes_idle());
+}
+
 bool Peer::relayed(const Now& now) const {
   if (!relay_) return true;
   const bool will_route = relay_->conditions().view || now.mono - opened_ < kViewAllAway;
@@ -219,7 +223,9 @@ void Peer::make_change(Ticket ticket, const call::Declare& call) {
         ticket, fail(Code::kFull, "there are " + std::to_string(limits::kDurableRegistrations) +
                                       " durable registrations already: remove some"));
   }
-  const DurableRecord record{call.record.wanted, call.record.options, config_.name};
+  const DurableRecord record{
+      call.record.wanted, call.record.options, config_.name,
+      std::max<std::uint64_t>(relay_->inbox(call.name).head().generation, 1)};
   if (before == nullptr || call::to_body(before->record) != call::to_body(record)) {
     const auto made = settings_->change(durable_record(config_.id, call.name),
                                         call::to_body(record), random_id<wire::ChangeId>(random_));
@@ -253,17 +259,17 @@ void Peer::make_change(Ticket ticket, const call::ChangeOutbox& call) {
   std::map<std::string, std::string> found;  // records, and what people call them
   for (const auto& one : relay_->info(turn_.mono, call.destination).destinations) {
     if (!one.topic.empty() && !call.destination.empty())
-      found[durable_record(one.node, one.name)] = one.name + "@" + one.node_name;
+      found[durable_record(one.node, one.name)] =
+          one.name + "@" + one.node_name + " (@" + one.node.hex() + ")";
   }
   if (found.empty() && call.repeat) return close_call(ticket, counted(0), settings_->stored(turn_));
   if (found.empty())
     return close_call(ticket, fail(Code::kNotFound,
                                    "there is no durable registration " + shown(call.destination)));
   if (found.size() > 1) {
-    return close_call(ticket,
-                      fail(Code::kInvalid, shown(call.destination) +
-                                               " stands at several nodes: name one, as in " +
-                                               found.begin()->second + ", or by its id"));
+    auto why = shown(call.destination) + " stands at several nodes; name one:";
+    for (const auto& [record, label] : found) why.append(" ").append(label);
+    return close_call(ticket, fail(Code::kInvalid, fit_text(why, limits::kErrorBytes)));
   }
   const auto made = settings_->change(found.begin()->first, {}, random_id<wire::ChangeId>(random_));
   close_call(ticket, made.map([](const auto&) { return counted(1); }), settings_->stored(turn_));

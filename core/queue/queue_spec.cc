@@ -35,7 +35,7 @@ void read_topics(QueueSpec& queue, OptionValue& value) {
 void read_scope(QueueSpec&, OptionValue& value) {
   if (value.choice(kScopes) == 0) return;
   value.refuse(
-      "'cluster' is not there yet, as it needs durable streams between owners; order, limits and "
+      "'cluster' is not there yet, as streams do not carry jobs between owners; order, limits and "
       "unique keys "
       "count one owner's jobs, so add these through one node");
 }

@@ -21,7 +21,8 @@ Value to_value(const Stored& stored) {
   return {{"id", stored.id.hex()},
           {"level", to_string(stored.level)},
           {"destinations", stored.destinations},
-          {"routed", stored.routed}};
+          {"routed", stored.routed},
+          {"repeated", stored.repeated}};
 }
 
 Value to_value(const OutboxInfo& info) {

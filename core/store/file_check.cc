@@ -117,7 +117,8 @@ Result<void> check_length(const File& file) {
   const auto size = static_cast<std::streamsize>(block.size());
   std::ifstream(file.path, std::ios::binary).seekg(-size, std::ios::end).read(block.data(), size);
   if (!has_wrong_length(block)) return {};
-  return fail(Code::kStore, "a record in " + shown(file.path) + " has a wrong length" + kAfterDamage);
+  return fail(Code::kStore,
+              "a record in " + shown(file.path) + " has a wrong length" + kAfterDamage);
 }
 
 }  // namespace
@@ -176,7 +177,8 @@ Result<void> check_files(const fs::path& database, leveldb::Env& env,
   const auto bytes = read_file(manifest.path);
   const auto catalogue = bytes ? read_catalogue(*bytes) : std::nullopt;
   if (!bytes) return {};  // LevelDB says why
-  if (!catalogue) return fail(Code::kStore, shown(manifest.path) + " cannot be read" + kAfterDamage);
+  if (!catalogue)
+    return fail(Code::kStore, shown(manifest.path) + " cannot be read" + kAfterDamage);
   if (const auto wrong = misfits_of(files, *catalogue, env); !wrong.empty()) return lost(wrong[0]);
   for (auto log = files.logs.lower_bound(catalogue->log); log != files.logs.end(); ++log) {
     if (auto right = check_length(log->second); !right) return right;

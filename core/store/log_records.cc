@@ -52,8 +52,8 @@ LogEnd read_log(BytesView file, const std::function<void(BytesView record)>& tak
       continue;
     }
     const bool starts = type == kFull || type == kFirst;
-    if (!coding::Checksum(file.substr(at + 6, 1 + length)).heads(head) ||
-        type < kFull || type > kLast || starts == open) {
+    if (!coding::Checksum(file.substr(at + 6, 1 + length)).heads(head) || type < kFull ||
+        type > kLast || starts == open) {
       end.damage = here;
       return end;
     }

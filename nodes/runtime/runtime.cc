@@ -23,6 +23,7 @@ namespace {
 
 constexpr Millis kLinger{200};         // for what was said last
 constexpr Millis kReturnWithin{300};   // of callbacks whose calls end with the node
+constexpr Millis kInboxesWithin{1'000};  // what is left in them is kept
 constexpr Millis kFlushWithin{5'000};  // of a disk, or of subscribers, that answer at all
 
 }  // namespace
@@ -215,11 +216,14 @@ std::vector<std::string> Runtime::running() {
 
 // In this order: what began may end, then nothing begins, then what was done is written and said.
 void Runtime::wind_down(MonoTime drained_by) {
-  durables_.close();
   loop_->post([](Loop& loop) {
     loop.stop_consuming();
     loop.stop_running();
   });
+  if (!durables_.names().empty()) {
+    loop_->wait_until([](Loop& loop) { return loop.inboxes_empty(); }, std::min(drained_by, mono_now() + kInboxesWithin));
+  }
+  durables_.close();
   loop_->wait_until([](Loop& loop) { return loop.jobs_idle(); }, drained_by);
   places_.shut();
   plane_->shut();

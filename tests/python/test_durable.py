@@ -49,7 +49,7 @@ def test_the_example_of_the_docs_prints_both_events(tmp_path):
 def test_an_event_arrives_as_it_was_published(site, level):
     shop, _, heard = site.billing()
     (stored,) = send(shop, 1, payload=b"\0\xff", headers={"by": "Zoë"}, level=level, require=1)
-    assert stored[1:] == (level, 1, True)
+    assert stored[1:] == (level, 1, True, False)
     heard.expect(1)
     (event,) = heard
     assert (event.id, event.node, event.topic) == (stored.id, shop.id, "order.paid")
@@ -127,16 +127,15 @@ def test_neighbouring_ids_are_told_apart(site):
     heard.expect(*range(8), 99)
 
 
-def test_a_repeated_id_is_not_told_of_destinations_that_never_get_it(site):
+def test_a_repeated_id_is_told_so_and_goes_to_no_newer_destination(site):
     shop, bank = site.two()
     wait_for(lambda: send(shop, 0)[0].routed)
     (first,) = send(shop, 1)
     settle(shop)
     heard = listen(bank, shop)
-    with contextlib.suppress(headrace.NotFound):
-        (again,) = send(shop, 1, id=first.id, require=1)
-        settle(shop, bank)
-        assert len(heard) == again.destinations
+    (again,) = send(shop, 1, id=first.id)
+    settle(shop, bank)
+    assert (first.repeated, again.repeated, len(heard)) == (False, True, 0)
 
 
 def test_events_stay_unrouted_until_a_node_to_join_has_answered(empty):
@@ -145,7 +144,7 @@ def test_events_stay_unrouted_until_a_node_to_join_has_answered(empty):
     with socket.socket() as silent:
         silent.bind(("127.0.0.1", 0))
         shop = empty.open("shop", join=f"tcp://127.0.0.1:{silent.getsockname()[1]}")
-        assert [one[2:] for one in send(shop, 1, 2)] == [(0, False)] * 2
+        assert [one[2:4] for one in send(shop, 1, 2)] == [(0, False)] * 2
         with pytest.raises((headrace.Timeout, headrace.OutcomeUnknown)):
             send(shop, -1, require=1, timeout=0.7)
         send(shop, 3)
@@ -164,6 +163,39 @@ def test_the_largest_payload_keeps_its_place(site):
     send(till, 2)
     heard.expect(1, 2)
     assert heard[0].payload == large
+
+
+def test_large_events_that_wait_outside_of_memory_have_an_age_and_can_be_dropped(site):
+    shop, bank, heard = site.billing()
+    shop.outbox.pause("bill")
+    send(shop, 1, 2, payload=bytes(1 << 20))
+    shop.close()
+    shop = site.open("shop", bank)
+    wait_for(lambda: shop.outbox.info("bill").destinations[0].oldest)
+    assert shop.outbox.drop("bill") == 2
+    wait_for(lambda: shop.outbox.info("bill").destinations[0].pending_bytes == 0)
+    send(shop, 3, payload=bytes(1 << 20))
+    shop.outbox.resume("bill")
+    heard.expect(3)
+
+
+def test_a_callback_that_ends_its_program_makes_no_other_event_dead(tmp_path):
+    script = """
+        import os, sys, time, headrace
+        node = headrace.Node(data=sys.argv[1])
+        new = not node.outbox.info().destinations
+        node.register("a", lambda _: (time.sleep(0.1), os._exit(9)), durable="killer")
+        node.register("a", lambda _: time.sleep(0.3), durable="slow")
+        if new:
+            node.publish("a", durable=True)
+        ends = []
+        while sum(map(sum, ends)) < 2:
+            time.sleep(0.02)
+            ends = [(one.sent, one.dead) for one in node.outbox.info().destinations if one.inbox]
+        print(ends)
+    """
+    said = [run_script(script, tmp_path).stdout for _ in range(6)]
+    assert said == [""] * 5 + ["[(0, 1), (1, 0)]\n"]
 
 
 # --- Who hears.

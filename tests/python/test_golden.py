@@ -210,7 +210,7 @@ EXPECTED = {
     "call_change_jobs": [[107, 5, ONE, 4, [30, 31]]],
     "call_change_queue": [[108, 5, JOB, 1, "q", PARAMS]],
     "call_view_queues": [[109, 5, 1, ONE, "q"]],
-    "stream_open": [[60, 7, "b", 1, 4, [8, [7, 2], [7, 4], 2, [[7, 4, 3]]]]],
+    "stream_open": [[60, 7, "b", 1, 4, [8, [7, 2], [7, 4], 2, [[7, 4, 3]]], 0]],
     "stream_rows": [[61, 7, "b", 8, 2, 3, [7, 4], 7, 0, b"\xc4\x3f" + ROW, 0]],
     "stream_ack": [[62, 7, "b", 8, 1, 9, [7, 4], 100, "", [[7, 4]], [[7, 4, 3]], [True, "no", 2]]],
     "call_transact": [[110, 5, False, 1, b"x", 0]],

@@ -93,7 +93,7 @@ Result<daemon::NodeFile> read_config(Options& options) {
 Result<NodeOptions> node_options(const Options& options) {
   NodeOptions node;
   if (options.has("retire")) {
-    return fail(Code::kInvalid, "--retire is not there yet, as it needs durable streams between owners: drain its "
+    return fail(Code::kInvalid, "--retire is not there yet, as streams do not carry jobs between owners: drain its "
                                 "queues, or open its data directory on another machine (docs/JOBS.md)");
   }
   const auto parallel = options.number("parallel", 0, UINT32_MAX);

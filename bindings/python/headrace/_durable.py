@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import threading
-from collections.abc import Callable
+from collections.abc import Awaitable, Callable
+from concurrent.futures import Future
 from contextvars import ContextVar
 from dataclasses import KW_ONLY, dataclass
 from datetime import datetime
@@ -49,6 +50,7 @@ class Stored(NamedTuple):
     level: str
     destinations: int
     routed: bool
+    repeated: bool  # its id was known: nothing was done, and `destinations` are those of now
 
 
 class Committed(NamedTuple):
@@ -114,6 +116,19 @@ class OutboxRow:
 def outbox_info(row: dict[str, Any]) -> OutboxInfo:
     destinations = [DestinationInfo(**one) for one in row.pop("destinations")]
     return OutboxInfo(**row, destinations=destinations)
+
+
+def to_its_end(fn: Callable[[Any], object]) -> Callable[[Any], None]:
+    """A durable callback. Work that it has only begun must not count as done."""
+
+    def callback(event: Any) -> None:
+        begun = fn(event)
+        if isinstance(begun, Future):
+            begun.result()
+        elif begun is not None and isinstance(begun, Awaitable):
+            raise Invalid("nobody awaits what it returns: use asyncio.run_coroutine_threadsafe")
+
+    return callback
 
 
 _entered: ContextVar[Transaction | None] = ContextVar("transaction", default=None)

@@ -30,6 +30,7 @@ struct Stored {
   std::uint32_t destinations = 0;  // durable registrations
   // False: the node has just started, and may not know them all. It keeps the event until it does.
   bool routed = true;
+  bool repeated = false;  // its id was known: nothing was done, and `destinations` are those of now
 };
 
 // Of a transaction, each in the order in which they were given.

@@ -83,10 +83,10 @@ TEST_CASE("silence and a closed window cost no attempt") {
   world.run(1h);
   CHECK(world.stream->why() == "its node does not answer");
   world.cut = false;
-  world.marks->set_closed("its disk is full");
+  world.close("its disk is full");
   world.run(10min);
   CHECK(world.stream->why() == "its disk is full");
-  world.marks->set_closed({});
+  world.close({});
   world.run();
   CHECK(world.stored == Ids{1, 2});
 }

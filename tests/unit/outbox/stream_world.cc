@@ -104,6 +104,10 @@ void StreamWorld::publish(std::uint64_t count) {
   end_turn(sender);
 }
 
+void StreamWorld::close(std::string_view why) {
+  if (std::exchange(closed_, why) != why) marks->tell_all();
+}
+
 void StreamWorld::retry() {
   stream->retry(sender.turn, {}, [](Turn&, const Result<std::uint64_t>& count) { count.value(); });
 }
@@ -238,7 +242,7 @@ void StreamWorld::fault(std::uint64_t kind, End& end) {
   if (kind == 7)
     refusing[last_id_ + 1] =
         random_.chance(0.2) ? kUnlimited : static_cast<unsigned>(random_.between(1, 3));
-  if (kind == 8) marks->set_closed(random_.chance(0.3) ? "full" : "");
+  if (kind == 8) close(random_.chance(0.3) ? "full" : "");
 }
 
 void StreamWorld::shake() {
@@ -264,7 +268,7 @@ void StreamWorld::shake() {
     }
     if (random_.chance(0.8)) end_turn(end);
   }
-  marks->set_closed({});
+  close({});
   for (const Id id : std::set(unanswered_)) call(id);
   refusing.erase(last_id_ + 1);
   publish();

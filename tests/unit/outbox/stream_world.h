@@ -43,6 +43,7 @@ class StreamWorld final : private Marks::Taker {
   void end_turn(End& end);
   void restart(End& end, std::size_t unsynced_kept = 0);
   void restore(End& end);
+  void close(std::string_view why);  // the window; empty opens it
   void retry();
   // Faults by the seed; then all must come to rest.
   void shake();
@@ -59,6 +60,9 @@ class StreamWorld final : private Marks::Taker {
   std::uint64_t told_skipped = 0, told_lost = 0, told_diverged = 0;  // at the receiver
 
  private:
+  std::string_view closed(const NodeId&, const std::string&, std::uint64_t) const override {
+    return closed_;
+  }
   std::optional<Refusal> take(Turn& turn, const std::string& name, BytesView row) override;
   void skipped(Turn&, const NodeId&, const std::string&, std::uint64_t rows) override {
     told_skipped += rows;
@@ -73,6 +77,7 @@ class StreamWorld final : private Marks::Taker {
 
   DurableOptions options_;
   std::uint64_t disk_bytes_;
+  std::string_view closed_;
   Random random_;
   std::unique_ptr<RecentIds> ids_;
   std::unique_ptr<Line> inbox_;
