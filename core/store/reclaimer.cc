@@ -15,7 +15,8 @@ namespace {
 constexpr std::uint64_t kSamplesToDecide = 32, kSamplesToCompact = 8192;
 // Samples, each of a quarter of a write buffer: what a step drops, and what it may copy for that.
 constexpr std::size_t kGoneInStep = 32, kLiveInStep = 4;
-constexpr std::size_t kRowInBuffer = 48;  // bytes beside key and value
+constexpr std::size_t kRowInBuffer = 48;   // bytes beside key and value
+constexpr int kTablesThatStopWrites = 12;  // in level 0
 // Its time is that of the last step that failed, which cost the node a new opening.
 constexpr const char* kFailedFile = "RECLAIM-FAILED";
 
@@ -148,7 +149,10 @@ void Reclaimer::compact(const std::vector<Sample>& samples) {
 }
 
 void Reclaimer::step(const std::vector<Bytes>& keys) {
-  compactions_.go_on();
+  // A compaction that was put off must find the erases in a table, or it copies what is gone.
+  std::string tables;
+  db_.GetProperty("leveldb.num-files-at-level0", &tables);
+  if (std::stoi(tables) >= kTablesThatStopWrites) compactions_.go_on();
   std::unique_lock lock(mutex_);
   if (ending_ || !status_.ok()) return;
   // Erased once more: a table of the lowest level is compacted only with what comes from above.
@@ -158,6 +162,7 @@ void Reclaimer::step(const std::vector<Bytes>& keys) {
   }
   status_ = db_.Write({}, &again);
   if (status_.ok()) status_ = db_.Write({}, nullptr);  // begins a new buffer
+  compactions_.go_on();
   if (status_.ok()) {
     step_from_ = written_;
     lock.unlock();
