@@ -86,7 +86,7 @@ def test_what_a_repair_counts_is_there_and_runs(data, kind, cut, seed):
         assert (jobs["unfinished"], jobs["ended"], jobs["lost"]) == (150, 150, 0)
     count = jobs["unfinished"] + jobs["ended"]
     assert count >= 200
-    with headrace.Node(data=told["dir"]) as node:
+    with headrace.Node(data=told["dir"], moved=True) as node:
         right = []
         for topic in ("now", "later"):
             node.consume(
@@ -118,7 +118,7 @@ def test_without_its_key_a_repaired_store_keeps_its_jobs(data):
     (data / "identity.key").write_text("damaged")
     told = repair(data)
     assert "new node" in told["before"]["damage"][0]
-    with headrace.Node(data=told["dir"]) as node:
+    with headrace.Node(data=told["dir"], moved=True) as node:
         assert len(node.jobs.find(limit=999)) == 300
 
 
@@ -133,6 +133,6 @@ def test_a_released_store_is_dumped_without_secrets_and_repaired(tmp_path):
     assert (data / "identity.key").read_bytes().split()[-1] not in bodies + dump.encode()
     found = []
     for directory in (repair(data)["dir"], data):
-        with headrace.Node(data=directory) as node:
+        with headrace.Node(data=directory, moved=True) as node:
             found.append([job.id for job in node.jobs.find()])
     assert found[0] == found[1] != []
