@@ -50,6 +50,8 @@ void CommitThread::run() {
     if (sync_due) put(WriteBatch{}, true, done_.written, done_.written);
     // Looks at the disk again, so that freed space is seen though nothing is written.
     if (!store_.room() && !done_.failed) static_cast<void>(store_.stats());
+    // Only a write hears of a compaction that has failed, and keeps its space.
+    if (!store_.room() && !done_.failed && !store_.write({}, false)) put({}, false, done_.written, done_.through);
   }
 }
 

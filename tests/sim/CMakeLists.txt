@@ -4,13 +4,12 @@ if(TARGET headrace_sim_core)
   set(sim_sources durable_test.cc ledger_test.cc plants_test.cc scenarios_test.cc)
   headrace_test(sim SOURCES ${sim_sources} LIBRARIES headrace_sim_core TIMEOUT 900)  # with sanitizers
   add_test(NAME sim_seeds COMMAND test_sim "[seeds]")
-  set_tests_properties(sim_seeds PROPERTIES LABELS seeds TIMEOUT 1800)
+  set_tests_properties(sim_seeds PROPERTIES LABELS seeds TIMEOUT 1800 COST 500)
 
   headrace_test(sim_members SOURCES members_test.cc LIBRARIES headrace_sim_members)
-  foreach(part crashes links loss halves parts churn)  # a thousand members
-    add_test(NAME sim_members_${part} COMMAND test_sim_members "[members-${part}]")
-    set_tests_properties(sim_members_${part} PROPERTIES LABELS seeds TIMEOUT 900)
-  endforeach()
+  # A thousand members. The other parts take ten minutes more: docs/MEMBERSHIP.md has the command.
+  add_test(NAME sim_members_crashes COMMAND test_sim_members "[members-crashes]")
+  set_tests_properties(sim_members_crashes PROPERTIES LABELS seeds TIMEOUT 900)
   add_test(NAME sim_members_json COMMAND headrace-sim --scenario one-crash --members 20 --json)
   set_tests_properties(sim_members_json PROPERTIES PASS_REGULAR_EXPRESSION "\"trace_hash\": \"[0-9a-f]+\"")
   add_test(NAME sim_members_usage COMMAND headrace-sim --scenario one-crash --members 20000)

@@ -80,7 +80,7 @@ TEST_CASE("a trace says who believes what") {
   CHECK(trace.str().find(" dead\n") != std::string::npos);
 }
 
-// In six programs of ctest, so that two cores share them.
+// In six parts, so that cores can share them.
 const std::vector<std::vector<std::string_view>> kThousand = {
     {"idle", "one-crash", "mass-crash", "stalled-members", "many-stalled", "mass-leave",
      "large-advert"},

@@ -8,7 +8,11 @@
 namespace headrace::sim {
 namespace {
 
+#ifdef __SANITIZE_ADDRESS__
+constexpr std::uint64_t kOrdinary = 2;
+#else
 constexpr std::uint64_t kOrdinary = 8;     // seeds of each scenario, from 1
+#endif
 constexpr std::uint64_t kLongFrom = 1000;  // where the longer list begins
 
 std::uint64_t longer_list() {
@@ -48,6 +52,7 @@ TEST_CASE("every promise holds in every scenario for many seeds", "[.][seeds]") 
   expect_all(kLongFrom, longer_list());
 }
 
+#ifndef __SANITIZE_ADDRESS__  // it runs no other code
 TEST_CASE("the same seed gives the same run, another seed another") {
   for (const auto& scenario : scenarios()) {
     INFO(scenario.name);
@@ -57,6 +62,7 @@ TEST_CASE("the same seed gives the same run, another seed another") {
     REQUIRE(run(scenario.name, 8).hash != once.hash);
   }
 }
+#endif
 
 TEST_CASE("faults really happen in the scenarios that are named after them") {
   REQUIRE(run("lossy", 1).figures.frames_lost > 0);

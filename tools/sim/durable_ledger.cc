@@ -49,6 +49,14 @@ std::optional<Serial> DurableLedger::recognise(const Place& place, BytesView row
 
 void DurableLedger::submitted(MachineNumber at, const Commit& commit) {
   stores_[at].story.unsure.push_back(commit);
+  // A restored publisher may route an event twice: callbacks begin behind the rows that have left.
+  for (const auto& [name, change] : Changes(commit.batch).lines) {
+    if (name.kind != Kind::kInbox || !change.head) continue;
+    const auto running_to = change.head->inbox.running_to;
+    if (std::exchange(stores_[at].running_to[name.name], running_to) == running_to) continue;
+    Callback& callback = stores_[at].callbacks[name.name];
+    if (callback.next <= change.head->done) callback = {change.head->done + 1};
+  }
 }
 
 void DurableLedger::synced(MachineNumber at, CommitNumber number) {

@@ -51,6 +51,7 @@ class DurableLedger final {
     MonoTime held_until{};
     std::set<std::string> drops{};
     std::map<std::string, Callback> callbacks{};
+    std::map<std::string, outbox::Number> running_to{};  // as last submitted
   };
   // Of an event to a destination, whatever was restored.
   struct Journey {

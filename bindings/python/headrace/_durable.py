@@ -200,7 +200,7 @@ class Transaction:
         return self
 
     def commit(self, timeout: Seconds = 30.0) -> Committed:
-        """Ends it. Called again, after OutcomeUnknown or for its answer, it stores nothing twice."""
+        """Ends it. Called again, as after OutcomeUnknown, it stores nothing twice."""
         with self._lock:
             self._open = False
             if self._spoilt:
