@@ -17,13 +17,14 @@ namespace headrace::keys {
 
 enum class Space : char {
   kErrors = 'E',      // job number
-  kEventIds = 'I',    // the first of a run
   kContents = 'J',    // number of the first job in the row
   kRetained = 'K',    // topic
   kLane = 'L',        // lane number
-  kMark = 'M',        // see core/outbox/marks.cc
   kNotes = 'N',       // job number
   kLine = 'O',        // see core/outbox/line_rows.h
+  // These two lie among what an opening needs in any case: a walk reads the block behind its last row, too.
+  kEventIds = 'P',    // the first of a run
+  kMark = 'Q',        // see core/outbox/marks.cc
   kStandings = 'S',   // chapter, serial number downwards
   kUnique = 'U',      // job number
   kView = 'V',        // view

@@ -60,7 +60,7 @@ class Alone final {
 std::vector<Bytes> keys_of_each_kind() {
   using Part = LineName::Part;
   const Bytes mark = Bytes(kSelf.raw()) + "b";
-  std::vector<Bytes> keys{"Mm" + mark, "Mp" + mark, "Ka", "I" + Bytes(kSelf.raw())};
+  std::vector<Bytes> keys{"Qm" + mark, "Qp" + mark, "Ka", "P" + Bytes(kSelf.raw())};
   for (const LineName& line :
        {LineName{LineName::Kind::kStream, kSelf, "b"}, LineName{LineName::Kind::kInbox, {}, "b"}}) {
     keys.insert(keys.end(), {line.key(Part::kHead), line.key(Part::kLife, 1),

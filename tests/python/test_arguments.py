@@ -30,7 +30,7 @@ def test_arguments_go_by_position_or_by_name(node: headrace.Node) -> None:
         ((), {"payload": b"x"}, "publish() misses the argument 'topic'"),
         (("t",), {"topic": "t"}, "publish() got multiple values for argument 'topic'"),
         (("t",), {"size": 1}, "publish() got an unexpected keyword argument 'size'"),
-        (("t",) * 7, {}, "publish() takes at most 6 arguments"),
+        (("t",) * 12, {}, "publish() takes at most 11 arguments"),
     ],
 )
 def test_arguments_that_do_not_fit_are_a_type_error(
@@ -42,7 +42,8 @@ def test_arguments_that_do_not_fit_are_a_type_error(
 
 
 def test_the_signature_is_there_to_read() -> None:
-    names = ["self", "topic", "params", "payload", "timeout", "headers", "retain"]
-    assert list(inspect.signature(headrace.Node.publish).parameters) == names
+    names = ["self", "topic", "params", "payload", "timeout", "headers", "retain", "local"]
+    durable = ["durable", "require", "level", "id"]
+    assert list(inspect.signature(headrace.Node.publish).parameters) == names + durable
     names.remove("timeout")
     assert list(inspect.signature(headrace.Node.try_publish).parameters) == names

@@ -98,7 +98,7 @@ def test_require_counts_durable_destinations_alone_and_a_refusal_stores_nothing(
 
 def test_a_new_registration_gets_no_earlier_events(site):
     shop, bank = site.two()
-    wait_for(lambda: send(shop, 1)[0][2:] == (0, True))
+    wait_for(lambda: send(shop, 1)[0][2:4] == (0, True))
     settle(shop)
     heard = listen(bank, shop)
     send(shop, 2)

@@ -265,7 +265,13 @@ def test_a_shell_publishes_and_operates_a_stream(site):
     id, pub = uuid.uuid4().hex, "pub order.paid --durable --require 1 -p"
     for _ in range(2):
         told = ask(shop, pub, "n:=1", "--id", id)
-        assert told == {"id": id, "level": "disk", "destinations": 1, "routed": True}
+        assert told == {
+            "id": id,
+            "level": "disk",
+            "destinations": 1,
+            "routed": True,
+            "repeated": False,
+        }
     assert re.search(r"bill@bank .* 1 .*stopped", say(shop, "outbox list").stdout)
     assert [row["id"] for row in ask(shop, "outbox rows --state pending")] == [id]
     assert ask(shop, "outbox show", id)["params"] == {"n": 1}

@@ -40,7 +40,7 @@ def test_all_is_stored_at_the_end_and_once(ends):
     with node.transaction() as tx:
         event, job = fill(tx)
         assert_nothing_was_stored(node, heard)
-    assert tx.commit() == tx.commit() == ([(event, "disk", 1, True)], [job])
+    assert tx.commit() == tx.commit() == ([(event, "disk", 1, True, False)], [job])
     assert node.jobs.get(job).state == "QUEUED"
     with pytest.raises(headrace.Closed):
         fill(tx)

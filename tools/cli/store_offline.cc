@@ -44,12 +44,11 @@ std::string space_name(char letter) {
 const char* what_is_in(char letter) {
   switch (letter) {
     case 'E': return "errors of jobs";
-    case 'I':
-    case 'e': return "ids of durable events";
+    case 'P': return "ids of durable events";
     case 'J': return "contents of jobs";
     case 'K': return "retained events";
     case 'L': return "lanes";
-    case 'M': return "marks of streams";
+    case 'Q': return "marks of streams";
     case 'N': return "notes of jobs";
     case 'O': return "streams and inboxes";
     case 'R': return "kept registrations";

@@ -216,7 +216,7 @@ TEST_CASE("ids that count up are one row, in whatever order they come, for ten m
     ids.write(batch);
     store.write(batch, true).value();
     int rows = 0;
-    walk(*store.snapshot().value(), "I", "I", [&](BytesView, BytesView) {
+    walk(*store.snapshot().value(), "P", "P", [&](BytesView, BytesView) {
       return ++rows > 0;
     }).value();
     return rows;

@@ -259,7 +259,7 @@ TEST_CASE("Kinds that nobody knows are counted and passed over, and what follows
   encode(message, done);
   w.seen.clear();
   w.frame(one, PeerWorld::framed(w.head(two, one),
-                                 {Bytes("\x92\x3c\x01", 3), Bytes("\x91\xcc\xfa", 3), message}));
+                                 {Bytes("\x92\x3b\x01", 3), Bytes("\x91\xcc\xfa", 3), message}));
   w.settle();
   CHECK(one.peer->unknown_kinds() == 2);
   CHECK(count(w, wire::Kind::kJobDoneAck) == 1);
