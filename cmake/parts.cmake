@@ -54,7 +54,7 @@ endfunction()
 
 # headrace_test(NAME [LABELS ...] SOURCES ... [ALONE ...] LIBRARIES ...): one Catch2 program; each file is noted as registered.
 function(headrace_test name)
-  cmake_parse_arguments(TEST "" "TIMEOUT" "SOURCES;ALONE;LIBRARIES;LABELS" ${ARGN})
+  cmake_parse_arguments(TEST "" "TIMEOUT;SANITIZED" "SOURCES;ALONE;LIBRARIES;LABELS" ${ARGN})
   add_executable(test_${name} ${TEST_SOURCES})
   headrace_groups(test_${name} ALONE ${TEST_ALONE})
   target_link_libraries(test_${name} PRIVATE headrace_test_main headrace_warnings ${TEST_LIBRARIES})
@@ -68,7 +68,11 @@ function(headrace_test name)
   if(NOT TEST_TIMEOUT)
     set(TEST_TIMEOUT 300)
   endif()
-  add_test(NAME ${name} COMMAND test_${name})
+  # SANITIZED names the cases that run with sanitizers, where the others only run the same code for longer.
+  if(NOT HEADRACE_SANITIZE)
+    unset(TEST_SANITIZED)
+  endif()
+  add_test(NAME ${name} COMMAND test_${name} ${TEST_SANITIZED})
   set_tests_properties(${name} PROPERTIES TIMEOUT ${TEST_TIMEOUT} LABELS "${TEST_LABELS}")
   if(HEADRACE_SANITIZE)
     set_tests_properties(${name} PROPERTIES ENVIRONMENT

@@ -2,11 +2,12 @@
 # by its tag, a longer list.
 if(TARGET headrace_sim_core)
   set(sim_sources durable_test.cc ledger_test.cc plants_test.cc scenarios_test.cc)
-  headrace_test(sim SOURCES ${sim_sources} LIBRARIES headrace_sim_core TIMEOUT 900)  # with sanitizers
+  headrace_test(sim SOURCES ${sim_sources} LIBRARIES headrace_sim_core TIMEOUT 900
+                SANITIZED "every promise holds in every scenario")
   add_test(NAME sim_seeds COMMAND test_sim "[seeds]")
   set_tests_properties(sim_seeds PROPERTIES LABELS seeds TIMEOUT 1800 COST 500)
 
-  headrace_test(sim_members SOURCES members_test.cc LIBRARIES headrace_sim_members)
+  headrace_test(sim_members SOURCES members_test.cc LIBRARIES headrace_sim_members SANITIZED "in every scenario sixty*")
   # A thousand members. The other parts take ten minutes more: docs/MEMBERSHIP.md has the command.
   add_test(NAME sim_members_crashes COMMAND test_sim_members "[members-crashes]")
   set_tests_properties(sim_members_crashes PROPERTIES LABELS seeds TIMEOUT 900)

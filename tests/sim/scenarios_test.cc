@@ -52,7 +52,6 @@ TEST_CASE("every promise holds in every scenario for many seeds", "[.][seeds]") 
   expect_all(kLongFrom, longer_list());
 }
 
-#ifndef __SANITIZE_ADDRESS__  // it runs no other code
 TEST_CASE("the same seed gives the same run, another seed another") {
   for (const auto& scenario : scenarios()) {
     INFO(scenario.name);
@@ -62,7 +61,6 @@ TEST_CASE("the same seed gives the same run, another seed another") {
     REQUIRE(run(scenario.name, 8).hash != once.hash);
   }
 }
-#endif
 
 TEST_CASE("faults really happen in the scenarios that are named after them") {
   REQUIRE(run("lossy", 1).figures.frames_lost > 0);
