@@ -2,6 +2,7 @@
 #include <iostream>
 
 #include "core/base/words.h"
+#include "headrace/limits.h"
 #include "tools/cli/commands.h"
 #include "tools/cli/job_filter.h"
 #include "tools/cli/json.h"
