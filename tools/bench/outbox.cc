@@ -33,7 +33,7 @@ std::uint64_t singles_of(const OutboxOptions& options) {
 std::uint64_t events_of(const OutboxOptions& options) {
   return 2 * (singles_of(options) + options.count);
 }
-double seconds_since(std::int64_t then) { return static_cast<double>(now_ns() - then) / 1e9; }
+double elapsed(std::int64_t then) { return static_cast<double>(now_ns() - then) / 1e9; }
 
 Result<void> be_destination(const OutboxOptions& options, const std::string& data,
                             OutboxBoard& board, Tally& tally) {
@@ -132,12 +132,12 @@ class DurablePublisher final {
     while (times.size() < singles_of(options_)) {
       const auto began = now_ns();
       must(node_->publish_durable(next()));
-      times.push_back(seconds_since(began) * 1e6);
+      times.push_back(elapsed(began) * 1e6);
     }
     result_.publish_p50_us = median(times);
     const auto began = now_ns();
     pipeline();
-    result_.publishes_per_s = static_cast<double>(options_.count) / seconds_since(began);
+    result_.publishes_per_s = static_cast<double>(options_.count) / elapsed(began);
     result_.waiting_rss_mb = must(memory_of(::getpid())).peak_mb;
   }
   void send_backlog() {
@@ -145,7 +145,7 @@ class DurablePublisher final {
     const auto began = now_ns();
     node_ = must(Node::open({.data = data_}));
     const auto opened = now_ns();
-    result_.open_ms = seconds_since(began) * 1e3;
+    result_.open_ms = elapsed(began) * 1e3;
     until_handled();
     result_.first_row_ms = static_cast<double>(board_.handled[0].first_ns - opened) / 1e6;
     result_.backlog_per_s = rate_of(board_.handled.data(), options_.destinations);
@@ -155,9 +155,9 @@ class DurablePublisher final {
     auto began = now_ns();
     pipeline();
     until_stored();
-    result_.stored_per_s = rows() / seconds_since(began);
+    result_.stored_per_s = rows() / elapsed(began);
     until_handled();
-    result_.handled_per_s = rows() / seconds_since(began);
+    result_.handled_per_s = rows() / elapsed(began);
     std::vector<double> times;
     while (published_ < events_of(options_)) {
       began = now_ns();
