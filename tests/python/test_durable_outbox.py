@@ -263,14 +263,14 @@ def test_a_shell_publishes_and_operates_a_stream(site):
     shop, _, heard = site.billing()
     assert ask(shop, "outbox stop") == {"stopped": True}
     id, pub = uuid.uuid4().hex, "pub order.paid --durable --require 1 -p"
-    for _ in range(2):
+    for repeated in (False, True):
         told = ask(shop, pub, "n:=1", "--id", id)
         assert told == {
             "id": id,
             "level": "disk",
             "destinations": 1,
             "routed": True,
-            "repeated": False,
+            "repeated": repeated,
         }
     assert re.search(r"bill@bank .* 1 .*stopped", say(shop, "outbox list").stdout)
     assert [row["id"] for row in ask(shop, "outbox rows --state pending")] == [id]
