@@ -71,6 +71,8 @@ function(headrace_test name)
   # SANITIZED names the cases that run with sanitizers, where the others only run the same code for longer.
   if(NOT HEADRACE_SANITIZE)
     unset(TEST_SANITIZED)
+  elseif(TEST_SANITIZED)
+    list(APPEND TEST_SANITIZED --warn NoTests)  # else a name that fits none would pass
   endif()
   add_test(NAME ${name} COMMAND test_${name} ${TEST_SANITIZED})
   set_tests_properties(${name} PROPERTIES TIMEOUT ${TEST_TIMEOUT} LABELS "${TEST_LABELS}")
