@@ -220,16 +220,16 @@ void bind_life(NodeClass& node) {
            py::arg("keep_results") = 86'400, py::arg("keep_results_count") = 250'000, py::arg("parallel") = py::none(),
            py::arg("moved") = false)
       .def(
-          "close",
-          [](const NodeObject& self, const py::object& drain) {
-            self.node->close(to_millis(drain, "drain"));
-          },
-          py::arg("drain") = 5.0,
+          "close", close_node, py::arg("drain") = 5.0, py::kw_only(), py::arg("hand_over").noconvert() = false,
+          py::arg("retire").noconvert() = false,
           "Tells handlers to stop, lets callbacks end within `drain` seconds, hands back the jobs "
           "of "
           "the rest, flushes, leaves. A RuntimeWarning names the callbacks that still run then; "
           "what "
           "they return is lost. Not inside a callback of this node.")
+      .def("hand_over", hand_over, py::arg("to") = py::none(), py::kw_only(), py::arg("retire").noconvert() = false,
+           py::arg("drain") = 5.0, py::arg("timeout") = 40.0,
+           "Before close(): gives its unfinished jobs to another node, and tells how many have left.")
       .def("__enter__", [](const py::object& self) { return self; })
       .def("__exit__", [](const NodeObject& self, const py::args&) { self.node->close(); })
       .def(
@@ -292,6 +292,26 @@ void bind_consumers(NodeClass& node) {
       .def("consumer", consumer, py::arg("topics"), py::arg("parallel") = 1,
            py::arg("hwm") = py::none(), py::arg("lwm") = py::none(),
            "Decorator: consume(), for as long as the node lasts.");
+}
+
+std::uint64_t hand_over(const NodeObject& self, const py::object& to, bool retire, const py::object& drain,
+                        const py::object& timeout) {
+  const HandOverOptions options{std::string(to.is_none() ? "" : to_text(to, "to")), retire, to_millis(drain, "drain"),
+                                to_millis(timeout, "timeout")};
+  Node& node = self.node->get();
+  return waiting([&] { return node.hand_over(options); });
+}
+
+void close_node(const NodeObject& self, const py::object& drain, bool hands_over, bool retire) {
+  const HandOverOptions options{.retire = retire, .drain = to_millis(drain, "drain")};
+  try {
+    Node* node = hands_over || retire ? &self.node->get() : nullptr;
+    if (node != nullptr && !runtime::in_callback(*node)) waiting([&] { return node->hand_over(options); });
+  } catch (const py::error_already_set&) {
+    self.node->close(options.drain);
+    throw;
+  }
+  self.node->close(options.drain);
 }
 
 }  // namespace

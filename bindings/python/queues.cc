@@ -44,6 +44,14 @@ py::object drain_queue(const QueueObject& self, const py::object& timeout) {
       from_value(headrace::to_value(waiting([&] { return queues.drain(self.name, wait); }))));
 }
 
+void move_queue(const QueueObject& self, const py::object& to, bool force,
+                const py::object& timeout) {
+  auto queues = self.node->get().queues();
+  const std::string home(to_text(to, "to"));
+  const auto wait = to_millis_or_none(timeout, "timeout");
+  waiting([&] { return queues.move(self.name, home, force, wait); });
+}
+
 py::object purge_queue(const QueueObject& self, const py::object& timeout) {
   return to_tally(with_name<&Queues::purge>(self, timeout));
 }
@@ -75,6 +83,9 @@ void bind_queues(py::module_& module) {
       .def("drain", drain_queue, py::arg("timeout") = py::none(),
            "Refuses adds, and waits until it is empty.")
       .def("resume", with_name<&Queues::resume>, timeout, "Ends suspend() and drain().")
+      .def("move", move_queue, py::arg("to"), py::kw_only(), py::arg("force").noconvert() = false,
+           py::arg("timeout") = py::none(),
+           "Of scope cluster: waits until that node is its home, with all its jobs.")
       .def("purge", purge_queue, timeout, "What waits ends DROPPED.")
       .def("remove", with_name<&Queues::remove>, timeout,
            "Its jobs go on in the queues that take their topics then.")

@@ -61,6 +61,15 @@ struct Added {
   }
 };
 
+// Of a queue's move, or of a node that hands its jobs over.
+struct Headway {
+  std::string awaited{};   // empty: it is done
+  NodeId node{};           // the queue's home; the heir
+  std::uint64_t jobs = 0;  // that have left
+
+  void fields(auto& f) { f.text(awaited, limits::kErrorBytes).id(node).number(jobs); }
+};
+
 struct FoundJobs {
   std::vector<JobInfo> jobs{};
   std::uint64_t end =

@@ -122,7 +122,8 @@ bool needs_queues(const Any& call) {
     });
   }
   return std::holds_alternative<ChangeJobs>(call) || std::holds_alternative<ChangeQueue>(call) ||
-         std::holds_alternative<ViewQueues>(call) || is_of_outbox(call);
+         std::holds_alternative<ViewQueues>(call) || std::holds_alternative<MoveQueue>(call) ||
+         is_of_outbox(call);
 }
 
 Error has_no_queues(const std::string& node, const Any& call) {

@@ -183,6 +183,34 @@ struct ViewQueues {
   }
 };
 
+// These two begin or go on with something that takes time, and are asked again until it is done.
+struct MoveQueue {
+  static constexpr Kind kKind{114};
+  static constexpr bool kChanges = true;
+  using Answer = Bytes;  // a Headway
+  NodeId at{};           // who answers: only its home begins a move, unless by force
+  std::string name{};
+  NodeId to{};
+  bool force = false;
+
+  void fields(auto& f) { f.id(at).text(name, limits::kQueueNameBytes).id(to).flag(force); }
+};
+
+struct HandOver {  // only a node's own program asks for it
+  static constexpr Kind kKind{115};
+  using Answer = Bytes;  // a Headway
+  enum class Step : std::uint8_t {
+    kGo,
+    kPress,  // jobs that still run are taken back
+    kStay,   // it is given up
+  };
+  Step step = Step::kGo;
+  std::string heir{};
+  bool retire = false;
+
+  void fields(auto&) {}
+};
+
 // --- Durable events.
 
 struct Transact {  // all or none
@@ -383,10 +411,11 @@ struct RemoveKept {
 };
 
 // All of them: who passes calls on, or answers them, sees from here what there is.
-using Any = std::variant<Hello, AddJobs, AddPart, GetJob, FindJobs, WaitJob, ChangeJobs,
-                         ChangeQueue, ViewQueues, ListMembers, ListRegistrations, Publish,
-                         Subscribe, Unsubscribe, ChangeSetting, ReadSettings, KeepRegistration,
-                         ListKept, RemoveKept, Transact, Declare, ViewOutbox, ChangeOutbox>;
+using Any =
+    std::variant<Hello, AddJobs, AddPart, GetJob, FindJobs, WaitJob, ChangeJobs, ChangeQueue,
+                 ViewQueues, ListMembers, ListRegistrations, Publish, Subscribe, Unsubscribe,
+                 ChangeSetting, ReadSettings, KeepRegistration, ListKept, RemoveKept, Transact,
+                 Declare, ViewOutbox, ChangeOutbox, MoveQueue, HandOver>;
 
 // A node of release 0.1 would leave it without an answer; and what its caller is told instead.
 bool needs_queues(const Any& call);

@@ -50,6 +50,9 @@ struct Row<QueueInfo> {
     f.text(of.name, limits::kQueueNameBytes).text(of.type, limits::kNameBytes).params(of.options);
     f.text(of.why, limits::kErrorBytes).one(of.figures);
     f.list(of.topics, limits::kQueueTopics + 1).list(of.consumers, limits::kValueElements);
+    bool homed = !of.home.empty();
+    f.later(homed, false);
+    if (homed) f.text(of.home, limits::kNameBytes);
   }
 };
 

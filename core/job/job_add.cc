@@ -119,11 +119,17 @@ Result<void> JobOwner::sort_out(Add& add) const {
   return {};
 }
 
+// Elsewhere: who adds again may have changed something since, which a run is to see.
+bool JobOwner::may_have_started(const UniqueKeys::Holder& holder, const JobExtras& next) const {
+  return next.unique_until == UniqueUntil::kStarted && sent_.contains(holder.number);
+}
+
 // A job that ends leaves its key to one that it adds.
 const UniqueKeys::Holder* JobOwner::holder_of(const Now& now, const NewJob& job, const Add& add) const {
   if (job.extras->unique.empty()) return nullptr;
   const auto* holder = unique_.find(UniqueKeys::name_of(job.topic, job.extras->unique), now);
-  return holder != nullptr && holder->number == add.parent && holder->until == StoreTime::max() ? nullptr : holder;
+  if (holder == nullptr || may_have_started(*holder, *job.extras)) return nullptr;
+  return holder->number == add.parent && holder->until == StoreTime::max() ? nullptr : holder;
 }
 
 // For those that will be new; they get the priorities of their queues.
@@ -214,19 +220,29 @@ JobId JobOwner::make_job(Turn& turn, NewJob spec, Adder by) {
     if (!job.extras->unique.empty()) unique_.hold(turn, job);
   }
   Lane& lane = queues_.admit(job.lane_name());
-  job.lane = lane.number;
   notify(turn, News::kAdded, job);
-  job.due ? delay(turn, job, job.stored()) : queues_.push(lane, {job.number, job.number});
-  if (!job.stored()) {
-    unstored_.add(std::make_shared<Job>(std::move(job)));
-    return id;
+  enter(turn, std::move(job), lane);
+  return id;
+}
+
+// `lane` has admitted it.
+void JobOwner::enter(Turn& turn, Job&& job, Lane& lane) {
+  job.lane = lane.number;
+  if (job.due) {
+    delay(turn, job, job.stored());
+  } else if (job.course && job.course->ahead) {
+    queues_.push_ahead(lane, job.number);
+  } else {
+    queues_.push(lane, {job.number, job.number});
   }
+  if (!job.stored()) return unstored_.add(std::make_shared<Job>(std::move(job)));
   if (!std::exchange(lane.stored, true)) Journal::put_lane(turn, lane.number, lane.name());
   added_in_order_ |= lane.in != nullptr;
-  if (job.foreign_id) ids_.added(id);
+  if (job.foreign_id) ids_.added(job.id);
   journal_.add(turn, job);
-  if (!job.due && at_hand_.worth_keeping(lane, job)) at_hand_.keep(std::make_shared<Job>(std::move(job)));
-  return id;
+  if (!job.due && lane.queue->halted.empty() && at_hand_.worth_keeping(lane, job)) {
+    at_hand_.keep(std::make_shared<Job>(std::move(job)));
+  }
 }
 
 }  // namespace headrace::job

@@ -53,6 +53,7 @@ void JobOwner::seize(Turn& turn, std::uint64_t number, bool payload, Seized use)
 }
 
 void JobOwner::tell_seekers(const JobPtr& changed) {
+  if (changed_while_packing_) changed_while_packing_->insert(changed->number);
   if (sought_.empty()) return;
   if (const auto at = sought_.find(changed->number); at != sought_.end())
     at.value().newest = changed;
@@ -96,6 +97,8 @@ Result<bool> JobOwner::change_one(Turn& turn, const JobPtr& job, How how, Adder 
   }
   const auto state = how == How::kStop ? JobState::kStopped : JobState::kDropped;
   if (is_terminal(job->state)) return job->state == state;
+  if (sent_.contains(job->number))
+    return fail(Code::kUnreachable, "job " + job->id.hex() + " can't be changed now: " + kIsSent);
   if (waits(*job)) {
     end_waiting(turn, job, state,
                 how == How::kDropWaiting ? "its queue was purged" : why_ended(state));

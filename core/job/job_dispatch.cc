@@ -18,7 +18,8 @@ constexpr std::size_t kLargeItem = limits::kWindowBytes / limits::kHighWaterMark
 Bytes terms_of(const Job& job, const Lane& lane, WallTime now) {
   const QueueSpec& queue = lane.queue->spec;
   const bool timed = queue.time_limit + queue.soft_time_limit != Millis{};
-  if (!job.course && !job.extras && !job.notes && job.error.empty() && !timed && queue.weight == 1 && !lane.in) {
+  if (!job.course && !job.extras && !job.notes && job.error.empty() && !timed && queue.weight == 1 && !lane.in &&
+      !queue.cluster) {
     return {};
   }
   const auto either = [](Millis own, Millis usual) { return own != Millis{} ? own : usual; };
@@ -31,7 +32,8 @@ Bytes terms_of(const Job& job, const Lane& lane, WallTime now) {
               .weight = queue.weight,
               .key = job.extras->key,
               .last_error = job.error,
-              .notes = *job.notes};
+              .notes = *job.notes,
+              .home = lane.queue->version};
   if (const auto& expires = job.course->expires) {
     terms.start_within = std::chrono::ceil<Millis>(std::max(*expires, now + Micros{1}) - now);
   }
@@ -43,6 +45,11 @@ Bytes terms_of(const Job& job, const Lane& lane, WallTime now) {
 Window* JobOwner::dispatch(Turn& turn, Feed& feed, Lane& lane, Window& best) {
   if (leaving_bytes_ >= limits::kLeavingBytes) return nullptr;
   const auto number = lane.rank.place.job;
+  if (!sent_.empty() && sent_.contains(number)) {
+    queues_.remove(lane, number);
+    sent_[number] = true;
+    return &best;
+  }
   auto at_hand = at_hand_.take(feed, number);
   if (!at_hand) return nullptr;
   JobPtr& job = *at_hand;

@@ -51,6 +51,7 @@ bool takes_part(const Window& window) {
 std::string JobOwner::why_waits(const Lane& lane) {
   const QueueSpec& spec = lane.queue->spec;
   const std::string queue = "queue " + spec.name;
+  if (!lane.queue->halted.empty()) return lane.queue->halted;
   if (spec.suspended) return queue + " is suspended";
   const auto takers = dispatcher_.takers(lane);
   if (takers == Dispatcher::Are::kNone) return "no node consumes " + lane.topic;

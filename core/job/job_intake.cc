@@ -152,6 +152,7 @@ void JobIntake::on_item(Turn& turn, const NodeId& from, Incarnation life, const 
   consumer.weighted |= terms->weight > 1;
   if (consumer.weighted) consumer.window.set_weight(sender, std::max<std::uint64_t>(terms->weight, 1));
   job->terms = std::move(terms);
+  if (job->terms->home != 0 && !passes_fence(turn, consumer, job)) return;
   if (consumer.waiting.empty() && consumer.running < consumer.config.parallel) consumer.moved = turn.mono;
   consumer.waiting.push_back(std::move(job));
 }
@@ -350,6 +351,7 @@ void JobIntake::on_round_trip(const NodeId& node, Nanos took) {
 }
 
 void JobIntake::on_dead(const NodeId& node) {
+  std::erase_if(homes_, [&](const auto& one) { return one.second.node == node && !one.second.on_record; });
   for (auto& [number, consumer] : consumers_) consumer.window.on_dead(node);
   for (auto& [run, watched] : watched_) {
     if (watched.asking && running_.at(run).job->from.node == node) next_watch_ = watched.stop_at = MonoTime{};

@@ -62,6 +62,12 @@ struct ConsumerConfig {
   std::optional<Marks> marks;  // unset: automatic
 };
 
+struct KnownHome {
+  NodeId node;
+  std::uint64_t version = 0;
+  bool on_record = false;  // else by its own word, which goes with it: a cluster may be made anew
+};
+
 class JobIntake final {
  public:
   // `parallel`: of all consumers together; 0: no limit.
@@ -94,6 +100,7 @@ class JobIntake final {
   void on_claims_ack(Turn& turn, const NodeId& from, Incarnation life, const wire::JobClaimsAck& ack);
   void on_order(Turn& turn, const NodeId& from, Incarnation life, const Order& order);
   void on_recall(Turn& turn, const NodeId& from, const Recall& recall);
+  void on_home(Turn& turn, std::string_view queue, const KnownHome& home);
 
   // The handler of `run` waits for another job, or does so no longer. While it does another run has its slot, and
   // with automatic marks its place in the window.
@@ -210,6 +217,10 @@ class JobIntake final {
   void begin(Turn& turn, RunId run, const Running& running);
   void return_waiting(Turn& turn, Consumer& consumer, const Meant& meant, std::size_t most = SIZE_MAX);
 
+  // intake_homes.cc
+  std::uint64_t later_home(const HeldJob& job) const;  // its version; 0: none
+  bool passes_fence(Turn& turn, Consumer& consumer, const std::shared_ptr<HeldJob>& job);
+
   // intake_watch.cc
   Watch& watch(const Now& now, RunId run);
   void tell_to_stop(Turn& turn, RunId run);
@@ -228,6 +239,7 @@ class JobIntake final {
   std::unordered_map<RunId, Running> running_;
   std::unordered_map<wire::Token, Completion, TokenHash> completions_;
   std::map<NodeId, Owner> owners_;
+  std::map<std::string, KnownHome, std::less<>> homes_;  // by queue
   MonoTime next_period_ = kNever;
   MonoTime next_repeat_ = kNever;
   std::map<RunId, Watch> watched_;

@@ -97,6 +97,9 @@ void JobOwner::restore(Turn& turn, JobReader& reader, const Standing& job) {
     ++lane->unfinished;
     if (job.attempts > 0) ++lane->pausing;
     delay(turn, job, true);
+  } else if (job.course && job.course->ahead) {
+    ++lane->unfinished;
+    lane->waiting.put_back(ahead_of_all(job.number));
   } else {
     queues_.restore_waiting(job.lane, job.number);
   }
@@ -156,7 +159,7 @@ void JobOwner::look(Turn& turn, const JobId& id, Seen seen, Look how) {
   const auto completed = [this, payload](JobInfo info, const Job& job) {
     if (payload && job.payload.size() == job.payload_bytes) info.payload = job.payload;
     const Lane* lane = info.state == JobState::kQueued ? queues_.find(job.lane_name()) : nullptr;
-    if (lane != nullptr) info.why = why_waits(*lane);
+    if (lane != nullptr) info.why = sent_.contains(job.number) ? kIsSent : why_waits(*lane);
     return info;
   };
   if (const auto job = find_unstored(id)) return seen(completed(to_info(*job, viewpoint(turn)), *job));

@@ -29,11 +29,14 @@
 #include "core/job/read_ahead.h"
 #include "core/job_store/journal.h"
 #include "core/job_store/lookup.h"
+#include "core/job_store/parcel.h"
 #include "core/job_store/search.h"
 #include "core/job_store/unique_keys.h"
 #include "core/turn/turn.h"
 
 namespace headrace::job {
+
+inline constexpr const char* kIsSent = "it was sent to another owner, which has not answered";
 
 struct OwnerConfig {
   NodeId self;
@@ -81,6 +84,22 @@ class JobOwner final {
   void set_queues(Turn& turn, const QueueTablePtr& table);
   const QueueTable& queues() const { return *queues_.table(); }
   void hold_dispatches(bool held) { queues_.hold(held); }
+
+  // Jobs that travel: job_travel.cc.
+  using Packed = std::function<void(Turn& turn, Result<Packing> packing)>;
+  const Queue& queue(const QueueSpec& spec) { return queues_.of(spec); }
+  std::uint64_t next_number() const { return journal_.numbers().next(Numbering::kJobs); }
+  // With a `why` nothing of it starts, and what has not begun is recalled.
+  void halt(Turn& turn, const QueueSpec& spec, std::string why, std::uint64_t version);
+  void revoke_runs(Turn& turn);
+  // Of a queue that is halted and has nothing running. One at a time, after end_turn().
+  void pack(Turn& turn, Packing wanted, Packed done);
+  std::vector<TravellingKey> pack_keys(const Now& now, const std::string& queue, const std::string& after) const;
+  // One that is sent is then kept, or parted with, which is written at once.
+  void send(std::uint64_t packed) { HEADRACE_CHECK(sent_.emplace(packed, false).second); }
+  void keep(Turn& turn, const std::vector<JobPtr>& sent);
+  void part_with(Turn& turn, const std::vector<JobPtr>& sent);
+  void receive(Turn& turn, Parcel parcel, const WriteBatch& beside);
 
   // The consumers of a node, all of them, whenever its advert or incarnation changes.
   void set_consumers(Turn& turn, const NodeId& node, Incarnation life, const std::vector<ConsumerAdvert>& consumers,
@@ -150,6 +169,7 @@ class JobOwner final {
     MonoTime heard{};     // once it is detached
     std::uint64_t notes_serial = 0;
     MonoTime purged_until{};  // is dropped if it is handed back before
+    bool revoked = false;     // is told that it is over, and its lease is not renewed
   };
   using Stage = Active::Stage;
   using Leaving = std::vector<wire::JobClaim>;
@@ -178,7 +198,9 @@ class JobOwner final {
   void restore(Turn& turn, JobReader& reader, const Standing& job);
   JobPtr find_unstored(const JobId& id) const;
   bool is_shown(const Now& now, const Standing& stored);
-  bool waits(const Standing& job) const { return !is_terminal(job.state) && !active_.contains(job.number); }
+  bool waits(const Standing& job) const {
+    return !is_terminal(job.state) && !active_.contains(job.number) && !sent_.contains(job.number);
+  }
   void record(Turn& turn, const Job& job);
 
   // job_queues.cc
@@ -195,6 +217,13 @@ class JobOwner final {
   Result<void> check_room(const Now& now, Add& add);
   Result<Added> admit(Turn& turn, Add add);
   JobId make_job(Turn& turn, NewJob spec, Adder by);
+  void enter(Turn& turn, Job&& job, Lane& lane);
+  bool may_have_started(const UniqueKeys::Holder& holder, const JobExtras& next) const;
+
+  // job_travel.cc
+  void end_damaged(Turn& turn, std::uint64_t number);
+  void take_in(Turn& turn, Job job, const ParcelLabel& label);
+  bool take_key(Turn& turn, Job& job);
 
   // job_delay.cc
   Micros time_of(const DelayedSet& set, const Now& now) const;
@@ -292,6 +321,8 @@ class JobOwner final {
   DelayedSet by_wall_, by_store_clock_, expiring_;
   std::map<std::uint64_t, StoreTime> aside_;  // until then
   ByNumber<Sought> sought_;
+  ByNumber<bool> sent_;  // to other owners, who have not answered; true: it has left its lane
+  std::optional<std::set<std::uint64_t>> changed_while_packing_;
 
   std::uint64_t life_ = 0;  // of tokens
   std::map<std::string, QueueNumber> window_names_;

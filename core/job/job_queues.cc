@@ -94,7 +94,8 @@ void JobOwner::shorten_queues(Turn& turn) {
       ++shortening_;
       seize(turn, number, false, [this, &queue, excess](Turn& later, const Result<JobPtr>& job) {
         --shortening_;
-        if (!job && job.error().code != Code::kNotFound) shorten_at_ = later.mono + Millis{1000};
+        if (job ? sent_.contains((*job)->number) : job.error().code != Code::kNotFound)
+          shorten_at_ = later.mono + Millis{1000};
         if (!job || !waits(**job) || excess() == 0) return;
         if ((*job)->delayed(later.wall, journal_.time(later))) return;  // it has run meanwhile
         end_waiting(later, *job, JobState::kDropped,

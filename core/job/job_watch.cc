@@ -15,7 +15,7 @@ Order order_for(const Job& job) {
 
 void JobOwner::on_report(Turn& turn, const NodeId& from, Report report) {
   Active* active = current({report.number, report.token});
-  if (active == nullptr || active->job->dispatch->consumer != from) {
+  if (active == nullptr || active->revoked || active->job->dispatch->consumer != from) {
     return turn.send(from, wire::Lane::kControl,
                      to_message(Order{report.number, report.token, Order::Say::kOver}));
   }
@@ -70,6 +70,7 @@ void JobOwner::send_orders(Turn& turn) {
     const Active& active = active_.at(number);
     if (active.window != nullptr && !active.window->takes_orders) continue;
     Order order = order_for(*active.job);
+    if (active.revoked) order.say = Order::Say::kOver;
     order.doubts = active.stage == Stage::kDetached;
     // A handler that broke off must not find the stop forgotten.
     const auto after = order.say == Order::Say::kStop ? turn.after(active.job->level) : After{};

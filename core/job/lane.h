@@ -50,7 +50,9 @@ struct Feed {
 struct Queue {
   QueueNumber number = 0;
   QueueSpec spec{};
-  bool used = false;  // has had a lane
+  bool used = false;          // has had a lane
+  std::string halted{};       // why it starts nothing at this owner
+  std::uint64_t version = 0;  // of its home
   std::uint64_t unfinished = 0, waiting = 0, running = 0;
   std::size_t grouped = 0;  // lanes
   std::map<std::string, Group, std::less<>> groups{};

@@ -20,7 +20,8 @@ struct Terms {
   Millis start_within{}, time_limit{}, soft_time_limit{};  // 0: no matter
   std::uint64_t weight = 1;
   std::string key{}, last_error{};
-  Notes notes{};  // of earlier attempts
+  Notes notes{};           // of earlier attempts
+  std::uint64_t home = 0;  // the version by which its owner is its queue's
 
   // It begins when its first report is answered.
   bool asks() const { return fenced || alone; }
@@ -42,7 +43,8 @@ struct Terms {
     f.number(weight, limits::kWindowWeight)
         .text(key, limits::kJobKeyBytes)
         .bin(last_error, limits::kErrorBytes)
-        .one(notes);
+        .one(notes)
+        .later(home, std::uint64_t{0});
   }
 };
 
@@ -94,6 +96,15 @@ struct Recall {
   void fields(Fields& f) {
     f.text(queue, limits::kNameBytes).text(topics, limits::kTopicBytes).number(pace).number(most);
   }
+};
+
+// Its job was handed back, since the queue has a later home.
+struct Fence {
+  static constexpr wire::Kind kKind = wire::Kind::kJobFence;
+  std::uint64_t number = 0;  // that one's version
+  std::string queue{};
+
+  void fields(auto& f) { f.text(queue, limits::kQueueNameBytes); }
 };
 
 // An event for `$sys.job`.

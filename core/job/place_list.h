@@ -15,10 +15,12 @@ namespace headrace::job {
 
 // Where a job stands among all: at its number, or, once it has been delayed, at that of the newest job then.
 struct Place {
-  std::uint64_t place = 0;  // not below `job`; below 2^62
+  std::uint64_t place = 0;  // not below `job`, unless it is put back; below 2^62
   std::uint64_t job = 0;
   auto operator<=>(const Place&) const = default;
 };
+
+inline Place ahead_of_all(std::uint64_t job) { return {0, job}; }
 
 class PlaceList final {
   struct Position {

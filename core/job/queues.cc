@@ -199,6 +199,11 @@ void Queues::push(Lane& lane, const Place& place) {
   came(lane);
 }
 
+void Queues::push_ahead(Lane& lane, std::uint64_t job) {
+  lane.waiting.put_back(ahead_of_all(job));
+  came(lane);
+}
+
 void Queues::remove(Lane& lane, std::uint64_t job) {
   lane.waiting.remove(job);
   went(lane);
@@ -233,7 +238,7 @@ void Queues::pause(Lane& lane) {
 void Queues::end_pause(Lane& lane, std::optional<Place> last) {
   HEADRACE_CHECK(lane.pausing-- > 0);
   if (!last) return changed(lane);
-  lane.strict() ? lane.waiting.put_back({last->job, last->job}) : lane.waiting.push(*last);
+  lane.strict() ? lane.waiting.put_back(ahead_of_all(last->job)) : lane.waiting.push(*last);
   came(lane);
 }
 

@@ -48,12 +48,13 @@ class Queues final {
   // A job's way: it is admitted, then waits, runs and pauses any number of times, and finishes.
   Lane& admit(const LaneName& name);
   void push(Lane& lane, const Place& place);
+  void push_ahead(Lane& lane, std::uint64_t job);
   void remove(Lane& lane, std::uint64_t waiting);
   Place start(Lane& lane);
   // With a place it waits there again.
   void stop(Lane& lane, std::optional<Place> back = {});
   void pause(Lane& lane);
-  // With a place it waits there, or at its own in a strict lane.
+  // With a place it waits there, or first in a strict lane.
   void end_pause(Lane& lane, std::optional<Place> last = {});
   void finish(Lane& lane);
   void forget_idle(const std::function<void(const Lane&)>& forgotten);
@@ -71,6 +72,7 @@ class Queues final {
   MonoTime next_timer() const { return opens_at_; }
   // While they are held nothing starts.
   void hold(bool held);
+  void halt(Queue& queue, std::string why);
   // How many of its jobs may start now, as far as the queue as a whole is concerned.
   std::uint64_t room(const Queue& queue) const;
   std::uint64_t offered(const Feed& feed) const {

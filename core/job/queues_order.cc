@@ -107,7 +107,8 @@ std::vector<FeedNumber> Queues::take_grown() {
 
 std::uint64_t Queues::room(const Queue& queue) const {
   const QueueSpec& spec = queue.spec;
-  if (held_ || spec.suspended || queue.running >= spec.concurrency) return 0;
+  if (held_ || !queue.halted.empty() || spec.suspended || queue.running >= spec.concurrency)
+    return 0;
   const auto free = spec.concurrency - queue.running;
   if (spec.interval == Nanos{}) return free;
   return std::min(free,
@@ -132,6 +133,12 @@ void Queues::reopen(Queue& queue) {
 void Queues::hold(bool held) {
   if (std::exchange(held_, held) == held) return;
   for (Queue& queue : queues_) reopen(queue);
+}
+
+void Queues::halt(Queue& queue, std::string why) {
+  const bool goes_on = !queue.halted.empty() && why.empty();
+  queue.halted = std::move(why);
+  if (goes_on) reopen(queue);
 }
 
 void Queues::advance(MonoTime now, std::uint64_t next_job) {

@@ -21,6 +21,10 @@ class Unstored final {
   void forget_ids(MonoTime now);
 
   JobPtr find(std::uint64_t number) const;
+  // While use(job) says true.
+  void walk(std::uint64_t from, const auto& use) const {
+    for (auto at = jobs_.lower_bound(from); at != jobs_.end() && use(at->second);) ++at;
+  }
   // Of a caller's id, up to kIdKept after its job has gone; else 0.
   std::uint64_t number_of(const JobId& id) const;
   FoundJobs list(const Filter& filter, const Viewpoint& from) const;

@@ -126,7 +126,9 @@ void ChapterIndex::fold_some(Turn& turn, StoreTime now) {
     for (const auto chapter : chosen) results->push_back(fold(reader, chapter, from));
     return [this, chosen, results](Turn& later) {
       folding_ = false;
+      std::ranges::sort(arrived_);
       for (std::size_t i = 0; i < chosen.size(); ++i) folded(later, chosen[i], (*results)[i]);
+      arrived_.clear();
     };
   });
 }
@@ -139,6 +141,9 @@ void ChapterIndex::folded(Turn& turn, std::uint64_t number, const Result<Folded>
     return;
   }
   turn.batch_with_room(Level::kOs, result->batch.bytes()).append(result->batch);
+  for (const auto& id : result->moved_ids) {
+    if (!std::ranges::binary_search(arrived_, id)) turn.batch(Level::kOs).erase(keys::job_id(id));
+  }
   Summary& chapter = chapters_.at(number);
   chapter.rows -= std::min(chapter.rows, result->rows_less);
   set_oldest_id(number, result->oldest_id);

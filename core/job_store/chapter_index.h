@@ -31,6 +31,10 @@ class ChapterIndex final {
   StoreTime next_stamp(StoreTime now) const { return std::max(now, last_stamp_ + Micros{1}); }
   void ended(const Standing& job);
   void remove(const Standing& ended);
+  // From another owner. It may have been here before.
+  void arrived(const JobId& id) {
+    if (folding_) arrived_.push_back(id);
+  }
   const Horizon& horizon(StoreTime now);
 
   bool has(std::uint64_t chapter) const { return chapters_.contains(chapter); }
@@ -64,7 +68,8 @@ class ChapterIndex final {
   std::set<std::uint64_t> unreadable_;
   StoreTime last_stamp_{};
   bool folding_ = false;
-  MonoTime fold_at_{};  // not before
+  std::vector<JobId> arrived_;  // meanwhile
+  MonoTime fold_at_{};          // not before
   MonoTime retry_at_ = kNever;
 };
 

@@ -23,7 +23,7 @@ class Folder final {
 
   void take(const Standing& job, BytesView tail) {
     if (job.purged ? job.stamp > horizon_.ids_gone : horizon_.shows(job)) return keep(job, tail);
-    if (job.purged) return folded_.batch.erase(keys::job_id(JobId::from_raw(tail)));
+    if (job.purged) return forget_id(job, JobId::from_raw(tail));
     erase_own_rows(folded_.batch, job);
     left_[job.row] = true;
     if (job.foreign_id) keep_id(job);
@@ -58,6 +58,11 @@ class Folder final {
     if (job.purged) folded_.oldest_id = std::min(folded_.oldest_id, job.stamp);
   }
 
+  void forget_id(const Standing& job, const JobId& id) {
+    if (!job.course->moved) return folded_.batch.erase(keys::job_id(id));
+    if (reader_.number_of(id) == job.number) folded_.moved_ids.push_back(id);
+  }
+
   // Its caller may still repeat the add.
   void keep_id(const Standing& ended) {
     if (const auto topic = reader_.topic(ended); topic && !*topic)
@@ -69,6 +74,7 @@ class Folder final {
     job.state = ended.state;
     job.stamp = ended.stamp;
     job.purged = true;
+    if (ended.course->moved) job.course.edit().moved = true;
     take(job, job.id.raw());
   }
 

@@ -15,6 +15,7 @@ struct Folded {
   WriteBatch batch;
   std::size_t rows_less = 0;               // of standings
   StoreTime oldest_id = StoreTime::max();  // of those that stay without their jobs
+  std::vector<JobId> moved_ids;            // to be erased, unless their jobs have come back since
 };
 
 // What `horizon` does not show goes. kStore.

@@ -18,8 +18,9 @@ Result<JobPtr> read_asked(JobReader& reader, const Lookups::Question& question) 
     return job;
   };
   auto job = read(question.number);
-  if (!job || *job || !question.id) return job;
-  return reader.number_of(*question.id).and_then(read);
+  if (!job || (*job && !(*job)->course->moved) || !question.id) return job;
+  auto other = reader.number_of(*question.id).and_then(read);  // it may be back
+  return other && !*other ? job : other;
 }
 
 Result<Lookups::Found> look(JobReader& reader, const Lookups::Question& question,

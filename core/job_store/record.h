@@ -65,6 +65,8 @@ struct Course {
   std::string ended_in{};  // this queue; empty: the default one
   std::optional<JobId> retried_as{};
   bool removed = false;  // from the history
+  bool moved = false;    // ... since another owner has it
+  bool ahead = false;    // came with its queue, and goes before what waited here
 
   bool asks() const { return fenced || alone; }
   bool on_probation() const { return silent_ends >= 2; }
@@ -80,6 +82,7 @@ struct Course {
         .flag(granted);
     f.number(ends_as, static_cast<std::uint64_t>(kLastJobState));
     f.text(ended_in, limits::kQueueNameBytes).id(retried_as).flag(removed);
+    f.later(moved, false).later(ahead, false);
   }
 };
 

@@ -9,9 +9,10 @@ Result<void> UniqueKeys::open(const Snapshot& snapshot) {
                   [&](BytesView key, BytesView sealed) -> Result<void> {
                     auto in = body_of(sealed);
                     std::string name(in.text(limits::kTopicBytes + 1 + limits::kJobKeyBytes));
-                    const Holder holder{in.id<JobId>(),
-                                        keys::KeyReader(key, keys::Space::kUnique).u64(),
-                                        Level::kDisk, StoreTime{in.i64()}};
+                    const Holder holder{
+                        in.id<JobId>(), keys::KeyReader(key, keys::Space::kUnique).u64(),
+                        Level::kDisk, StoreTime{in.i64()},
+                        std::string(in.at_end() ? "" : in.text(limits::kQueueNameBytes))};
                     if (in.ok() && journal_.is_whole(holder.number)) enter(std::move(name), holder);
                     return {};
                   });
@@ -46,14 +47,19 @@ void UniqueKeys::erase(Holders::iterator at) {
 }
 
 void UniqueKeys::hold(Turn& turn, const Job& job) {
-  auto name = name_of(job.topic, job.extras->unique);
-  Holder holder{job.id, job.number, job.level};
-  if (job.extras->unique_for != Millis{})
-    holder.until = journal_.time(turn) + job.extras->unique_for;
-  if (job.stored()) {
+  const JobExtras& extras = *job.extras;
+  const auto until =
+      extras.unique_for != Millis{} ? journal_.time(turn) + extras.unique_for : StoreTime::max();
+  hold(turn, name_of(job.topic, extras.unique),
+       {job.id, job.number, job.level, until, extras.queue});
+}
+
+void UniqueKeys::hold(Turn& turn, std::string name, const Holder& holder) {
+  if (holder.level != Level::kMemory) {
     Bytes body;
-    wire::Writer(body).text(name).id(job.id).i64(holder.until.count());
-    record::put(turn.batch_with_room(Level::kOs, bytes_of(name)), keys::unique(job.number),
+    wire::Writer(body).text(name).id(holder.id).i64(holder.until.count());
+    if (!holder.queue.empty()) wire::Writer(body).text(holder.queue);
+    record::put(turn.batch_with_room(Level::kOs, bytes_of(name)), keys::unique(holder.number),
                 kRecordVersion, body);
   }
   enter(std::move(name), holder);

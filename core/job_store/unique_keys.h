@@ -16,7 +16,9 @@ class UniqueKeys final {
     std::uint64_t number = 0;
     Level level = Level::kDisk;
     StoreTime until = StoreTime::max();  // or until it is released
+    std::string queue{};                 // that it asked for
   };
+  using Holders = std::map<std::string, Holder>;
 
   explicit UniqueKeys(Journal& journal) : journal_(journal) {}
   Result<void> open(const Snapshot& snapshot);  // after the journal; kStore
@@ -24,17 +26,19 @@ class UniqueKeys final {
   static std::string name_of(const std::string& topic, const std::string& key) {
     return topic + ' ' + key;
   }
+  static std::string_view topic_of(std::string_view name) { return name.substr(0, name.find(' ')); }
   static std::size_t bytes_of(const std::string& name) { return name.size() + 200; }
   Result<void> has_room(std::size_t bytes) const;  // kFull
 
   const Holder* find(const std::string& name, const Now& now) const;
   void hold(Turn& turn, const Job& added);
+  void hold(Turn& turn, std::string name, const Holder& holder);
+  const Holders& all() const { return holders_; }
   // Before its standing is written. False if it held none.
   bool release(const Job& job);
   void forget_old(const Now& now);
 
  private:
-  using Holders = std::map<std::string, Holder>;
   void enter(std::string name, const Holder& holder);
   void erase(Holders::iterator at);
 

@@ -215,7 +215,7 @@ void Line::charge(Turn& turn, std::string_view error, bool for_good) {
 
 // Of the first row.
 const char* Line::why_expired(MonoTime now) {
-  if (present_) return nullptr;
+  if (present_ || name_.name == kParcels) return nullptr;
   const bool heavy =
       lines_.disk_bytes_ > 0 && head_.bytes > lines_.disk_bytes_ / 100 * options_.disk_percent;
   const auto age = std::clamp<Micros>(lines_.time(now) - front_stamp(), {}, options_.expires);
@@ -254,7 +254,7 @@ void Line::shed(Turn& turn) {
 }
 
 void Line::tell(Turn& turn) {
-  if (untold_.empty() || (shedding_ && reading_)) return;
+  if (untold_.empty() || name_.name == kParcels || (shedding_ && reading_)) return;
   if (turn.mono < tell_at_) return wake_at(tell_at_);
   tell_at_ = turn.mono + kTellEvery;
   for (const auto& [what, count] : std::exchange(untold_, {})) {

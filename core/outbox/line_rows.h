@@ -18,6 +18,9 @@ using Epoch = std::uint64_t;   // one life of a node: drawn, as a restored store
 inline constexpr std::uint8_t kRowVersion = 1;
 inline constexpr Number kLastNumber = limits::kWindowCount;
 
+// Of the stream that takes jobs to a node. No registration can have it, and operators don't see it.
+inline constexpr const char* kParcels = "/jobs";
+
 struct LineName {
   enum class Kind : char { kInbox = 'i', kStream = 's', kUnrouted = 'u' };
   // The head comes first, so that no walk to it passes over what was erased.

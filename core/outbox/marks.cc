@@ -175,4 +175,15 @@ void Marks::end_turn(Turn& turn) {
   due_.clear();
 }
 
+std::vector<std::uint64_t> Marks::receipts(std::string_view name) const {
+  std::vector<std::uint64_t> all;
+  for (const auto& [stream, end] : ends_) {
+    const auto& skipped = end.past.skipped;
+    const bool taken =
+        skipped.empty() || end.mark != Position{skipped.back().epoch, skipped.back().last};
+    if (stream.second == name && taken) all.push_back(end.mark.receipt());
+  }
+  return all;
+}
+
 }  // namespace headrace::outbox

@@ -32,6 +32,8 @@ class Marks final {
   void on_open(Turn& turn, const NodeId& from, const Open& open);
   void on_rows(Turn& turn, const NodeId& from, const Rows& rows);
   void end_turn(Turn& turn);
+  // Of the streams by that name: the last row of each, if it was taken.
+  std::vector<std::uint64_t> receipts(std::string_view name) const;
 
  private:
   struct Past {  // the newest last

@@ -12,6 +12,7 @@ struct Position {
   Number number = 0;
 
   bool operator==(const Position&) const = default;
+  std::uint64_t receipt() const { return epoch + number; }  // of no other row, as epochs are drawn
   void fields(auto& f) { f.number(epoch).number(number, kLastNumber); }
 };
 

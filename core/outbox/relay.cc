@@ -81,7 +81,25 @@ Stream& Relay::add_stream(const FoundLine& found) {
   stream = std::make_unique<Stream>(lines_, found);
   stream->meet(there_.contains(found.name.node), conditions_.held);
   bound(*stream);
+  if (found.name.name != kParcels) return *stream;
+  stream->set_options("the stream of jobs to node " + found.name.node.hex(), {});
+  stream->on_settled([this, to = found.name.node](Turn& turn, const auto& refusal) {
+    if (carrier_ != nullptr) carrier_->settled(turn, to, refusal);
+  });
   return *stream;
+}
+
+Result<std::map<NodeId, Bytes>> Relay::carry_for(Carrier& carrier, const Snapshot& store) {
+  carrier_ = &carrier;
+  std::map<NodeId, Bytes> rows;
+  for (const auto& [to, stream] : streams_) {
+    if (to.second != kParcels || stream->pending() == 0) continue;
+    const Number last = stream->head().tail;
+    auto page = read_page(store, stream->name(), RowState::kPending, last - 1, last);
+    if (!page) return fail(page.error());
+    rows[to.first] = page->rows.empty() ? Bytes{} : std::move(page->rows.back().row);
+  }
+  return rows;
 }
 
 Inbox& Relay::add_inbox(const FoundLine& found) {
@@ -96,6 +114,7 @@ Inbox& Relay::inbox(const std::string& name) {
 }
 
 void Relay::bound(Line& line) const {
+  if (line.name().name == kParcels) return;
   const bool stopped = !running_ && line.name().kind == LineName::Kind::kStream;
   line.set_bound(conditions_.held || stopped ? 0 : kLastNumber,
                  conditions_.held ? kHeld : "the relay is stopped");
@@ -179,6 +198,7 @@ std::string_view Relay::closed(const NodeId& from, const std::string& name,
 }
 
 std::optional<Refusal> Relay::take(Turn& turn, const std::string& name, BytesView row) {
+  if (name == kParcels && carrier_ != nullptr) return carrier_->take_parcel(row);
   const auto at = inboxes_.find(name);
   const bool known = at != inboxes_.end();
   if (known && at->second->head().inbox.spent) return {};
@@ -210,6 +230,13 @@ void Relay::skipped(Turn& turn, const NodeId& from, const std::string& name, std
 }
 
 void Relay::diverged(Turn& turn, const NodeId& from, const std::string& name, std::uint64_t lost) {
+  if (name == kParcels) {
+    return turn.note(lost > 0
+                         ? "this store was restored from an older copy, and lacks jobs that node " +
+                               from.hex() + " had sent"
+                         : "node " + from.hex() +
+                               " was restored from an older copy, and may send jobs again");
+  }
   // The copy may be older than the registration.
   if (inboxes_.contains(name) || (lost > 0 && name.find('\0') == std::string::npos)) {
     ++inbox(name).counts(turn).diverged;

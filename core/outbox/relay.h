@@ -32,6 +32,15 @@ class Relay final : private Marks::Taker {
     bool operator==(const Conditions&) const = default;
   };
 
+  // Who sends and gets jobs, over a stream to each node (kParcels).
+  class Carrier {
+   public:
+    virtual ~Carrier() = default;
+    virtual std::optional<Refusal> take_parcel(BytesView row) = 0;
+    virtual void settled(Turn& turn, const NodeId& to,
+                         const std::optional<std::string>& refusal) = 0;
+  };
+
   Relay(MonoTime now, Config config);
   ~Relay() override;
   // Once, first. kStore.
@@ -56,6 +65,13 @@ class Relay final : private Marks::Taker {
   // False if the kind is unknown; `in` fails if the message is bad.
   bool receive(Turn& turn, const NodeId& from, wire::Kind kind, wire::Reader& in,
                const call::Join& join);
+
+  // Right after open(). Gives the last row that waits for each node; empty if it is damaged. kStore.
+  Result<std::map<NodeId, Bytes>> carry_for(Carrier& carrier, const Snapshot& store);
+  Stream& parcels_to(const NodeId& node) {
+    return add_stream({{LineName::Kind::kStream, node, kParcels}});
+  }
+  std::vector<std::uint64_t> receipts() const { return marks_.receipts(kParcels); }
 
   Inbox& inbox(const std::string& name);
   void hear_plain(Turn& turn, const std::string& name, BytesView row);
@@ -114,6 +130,7 @@ class Relay final : private Marks::Taker {
   std::map<std::string, std::unique_ptr<Inbox>> inboxes_;
   std::unique_ptr<Line> unrouted_;
   std::set<NodeId> there_;
+  Carrier* carrier_ = nullptr;
   Conditions conditions_;
   bool running_ = true;
   std::vector<Pass> passes_;

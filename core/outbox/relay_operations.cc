@@ -53,6 +53,7 @@ std::vector<Line*> Relay::named(const std::string& destination) const {
   const auto name = destination.substr(0, destination.find_first_of("@/"));
   std::vector<Line*> lines;
   const auto look_at = [&](Line& line) {
+    if (line.name().name == kParcels) return;
     if (destination.empty()) return lines.push_back(&line);
     if (line.name().name != name) return;
     const auto info = info_of(line, {});
@@ -118,7 +119,7 @@ void Relay::change(Turn& turn, const call::ChangeOutbox& call, Line::Counted don
 void Relay::begin_pass(Line::Counted done) {
   Pass& pass = passes_.emplace_back(Pass{{}, 0, std::move(done)});
   for (const auto& [to, stream] : streams_) {
-    if (stream->pending() == 0 || conditions_.held) continue;
+    if (stream->pending() == 0 || conditions_.held || to.second == kParcels) continue;
     pass.until.emplace_back(stream.get(), stream->head().tail);
     pass.sent_before += stream->head().counts.sent;
     if (!running_) stream->set_bound(stream->head().tail, "the relay is stopped");

@@ -147,7 +147,8 @@ bool Stream::settle(Turn& turn) {
     if (row(first).empty()) return false;
     const bool dead = skipped(first, first) > 0;
     if (dead && !head().front.doomed) charge(turn, "skipped before a store was restored", true);
-    pass(turn, dead ? RowState::kDead : RowState::kSent);
+    if (settled_) settled_(turn, dead ? std::optional(head().front.error) : std::nullopt);
+    pass(turn, dead && !settled_ ? RowState::kDead : RowState::kSent);
     change(turn).stream.acked = first;
   }
   for (; !flights_.empty() && flights_.front().first <= passed_; flights_.pop_front())

@@ -19,6 +19,10 @@ class Stream final : public Line {
   void on_ack(const Now& now, Ack ack);
   void nudge() override;
   std::string why() const override;
+  Position last_position() const { return position(head().tail); }
+  // Hears what became of each row, which then is never DEAD.
+  using Settled = std::function<void(Turn&, const std::optional<std::string>& refusal)>;
+  void on_settled(Settled settled) { settled_ = std::move(settled); }
 
  private:
   void move(Turn& turn) override;
@@ -34,6 +38,7 @@ class Stream final : public Line {
   Rows next_rows() const;
 
   std::map<Number, Epoch> lives_;  // by the first number that each gave
+  Settled settled_;
   enum class Phase { kHeld, kClosed, kOpening, kOpen } phase_ = Phase::kClosed;
   std::uint64_t nonce_ = 0, round_ = 0;
   Ack told_;           // the newest

@@ -43,6 +43,7 @@ class Desk final {
     NodeId to{};                        // the node that answers it; zero: this one's owner
     std::optional<std::set<NodeId>>
         searched{};            // owners that don't have the job, if it is sought at all of them
+    bool last_round = false;   // of that
     MonoTime ask_at = kNever;  // again
     unsigned asked = 0;        // times, of `to`
     unsigned put_off = 0;      // repeats, for a large answer that comes

@@ -8,12 +8,13 @@ namespace headrace {
 Bytes encode_advert(const NodeAdvert& advert) {
   Bytes bytes;
   wire::Writer out(bytes);
-  out.array(advert.cores == 0 ? 2 : 4).array(advert.consumers.size());
+  out.array(advert.cores == 0 ? 2 : advert.jobs_travel ? 5 : 4).array(advert.consumers.size());
   for (const auto& consumer : advert.consumers) {
     out.array(3).u64(consumer.number).text(consumer.topics).u64(consumer.parallel);
   }
   out.bin(advert.registrations);
   if (advert.cores != 0) out.u64(advert.cores).boolean(advert.hears_jobs);
+  if (advert.cores != 0 && advert.jobs_travel) out.boolean(true);
   return bytes;
 }
 
@@ -38,6 +39,7 @@ Result<NodeAdvert> decode_advert(BytesView bytes) {
     advert.cores = in.u32();
     advert.hears_jobs = in.boolean();
   }
+  if (parts >= 5) advert.jobs_travel = in.boolean();
   if (!in.ok()) return fail(Code::kProtocol, "an advert cannot be read");
   return advert;
 }

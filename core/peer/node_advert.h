@@ -15,6 +15,7 @@ struct NodeAdvert {
   BytesView registrations;  // of core/event; into the bytes that were decoded
   unsigned cores = 0;       // 0: it is of release 0.1
   bool hears_jobs = false;  // has registrations in `$sys.job`
+  bool jobs_travel = false;  // between the owners of its cluster
 };
 
 Bytes encode_advert(const NodeAdvert& advert);

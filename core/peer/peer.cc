@@ -5,6 +5,7 @@
 #include "core/base/check.h"
 #include "core/job/job_owner.h"
 #include "core/outbox/relay.h"
+#include "core/peer/porter.h"
 #include "core/settings/shared_settings.h"
 #include "core/store/meta.h"
 #include "headrace/limits.h"
@@ -54,6 +55,7 @@ Result<void> Peer::open(const Now& now, const Snapshot* store) {
     owner_ = std::make_unique<job::JobOwner>(random_, owner, [this](Turn&, const job::Job& job) { ended(job); });
     if (auto opened = owner_->open(at(now), *store); !opened) return opened;
     if (auto opened = open_relay(now, *store); !opened) return opened;
+    if (auto opened = open_porter(*store); !opened) return opened;
   }
   membership_.start(now.mono);
   publish_advert(now);
@@ -65,7 +67,7 @@ void Peer::on_commit(const Now&, CommitNumber written, CommitNumber synced) {
 }
 
 void Peer::set_room(bool room) {
-  if (std::exchange(room_, room) == room || !owner_) return;
+  if (std::exchange(room_, room) == room || !owner_ || retired_) return;
   const Error full{Code::kFull, "the disk of node " + config_.name +
                                     " is full: free some space and add again; nothing that was stored is lost"};
   owner_->refuse_adds(room ? std::nullopt : std::optional(full));
@@ -164,8 +166,10 @@ TurnOutput Peer::end_turn(const Now& now) {
     follow_records(now);
     follow_relay(now);
     follow_queues(now);
+    porter_->plan(at(now));
     owner_->end_turn(at(now));
     relay_->end_turn(turn_);  // behind what it has handed to the owner to write
+    porter_->end_turn(turn_);
   }
   for_adds_.end_turn(turn_);
   for_results_.end_turn(turn_);
@@ -196,9 +200,10 @@ TurnOutput Peer::end_turn(const Now& now) {
 }
 
 MonoTime Peer::next_timer(const Now& now) const {
-  if (resumes_) return now.mono;
+  if (resumes_ || advert_due_) return now.mono;
   auto next = std::min({membership_.next_timer(), intake_.next_timer(), desk_.next_timer(), next_client_check_});
   if (owner_) next = std::min({next, owner_->next_timer(now), std::max(relay_->next_timer(), now.mono), conditions_at_});
+  if (porter_) next = std::min(next, std::max(porter_->next_timer(), now.mono));
   if (settings_) next = std::min(next, settings_->next_timer());
   if (!changes_.empty() || catching_up_) next = std::min(next, settings_->may_change_at());
   return next;

@@ -36,6 +36,7 @@
 
 namespace headrace {
 
+class Porter;
 class SharedSettings;
 namespace job {
 class JobOwner;
@@ -125,7 +126,7 @@ class Peer final {
   // Of a consumer that is stopped, or after WithdrawJobs: runs that were handed over and will never begin.
   void not_started(const Now& now, const std::vector<job::RunId>& runs);
   bool idle() const;
-  bool relayed(const Now& now) const;  // durable events are at all destinations that take them
+  bool relayed(const Now& now) const;  // durable events and jobs are at all destinations that take them
   bool inboxes_empty(const Now& now) const;  // ... and handled here, as far as can be
   bool told() const { return intake_.told(); }  // owners know how the jobs that it ran have ended
   void leave(const Now& now);
@@ -215,6 +216,16 @@ class Peer final {
   void serve(const Now& now, Ticket ticket, call::Declare& call);
   void serve(const Now& now, Ticket ticket, call::ViewOutbox& call);
   void serve(const Now& now, Ticket ticket, call::ChangeOutbox& call);
+  void serve(const Now& now, Ticket ticket, call::MoveQueue& call);
+  void serve(const Now& now, Ticket ticket, call::HandOver& call);
+
+  // peer_travel.cc
+  Result<void> open_porter(const Snapshot& store);
+  Error has_retired() const;
+  void follow_whereabouts();
+  void left(const job::Job& job, const NodeId& to);
+  void make_change(Ticket ticket, const call::MoveQueue& call);
+  void make_change(Ticket ticket, const call::HandOver& call);
 
   // peer_durable.cc
   Result<void> open_relay(const Now& now, const Snapshot& store);
@@ -274,11 +285,16 @@ class Peer final {
   std::unique_ptr<job::JobOwner> owner_;  // with a store
   std::unique_ptr<SharedSettings> settings_;  // likewise
   std::unique_ptr<outbox::Relay> relay_;      // likewise
+  std::unique_ptr<Porter> porter_;            // likewise
+  bool jobs_travel_ = false;                  // in this cluster: an id does not tell the owner
+  bool retired_ = false;
   std::vector<std::pair<Ticket, call::Transact>> for_view_;  // one that requires destinations, and all behind it
   MonoTime opened_{}, conditions_at_ = kNever;
   std::optional<MonoTime> held_until_;
   // That wait until this node has heard from another.
-  std::vector<std::pair<Ticket, std::variant<call::ChangeSetting, call::ChangeQueue, call::Declare, call::ChangeOutbox>>> changes_;
+  using Change = std::variant<call::ChangeSetting, call::ChangeQueue, call::Declare, call::ChangeOutbox, call::MoveQueue,
+                              call::HandOver>;
+  std::vector<std::pair<Ticket, Change>> changes_;
   bool catching_up_ = false;  // and so do its dispatches
   struct {
     MonoTime look_at{};

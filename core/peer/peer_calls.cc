@@ -76,6 +76,10 @@ Result<void> Peer::admit(Caller::Kind caller, const call::Any& call) const {
   if (caller != Caller::Kind::kProgram && is.operator()<call::Declare>()) {
     return fail(Code::kForbidden, "only a node's own program makes durable registrations there");
   }
+  if (caller != Caller::Kind::kProgram && is.operator()<call::HandOver>()) {
+    return fail(Code::kForbidden, "only a node's own program has it hand its jobs over");
+  }
+  if (retired_ && call::changes(call)) return fail(has_retired());
   if (is.operator()<call::AddPart>() && !owner_) {
     return fail(Code::kNoStore, "node " + config_.name + " has no data directory: ask one that has");
   }

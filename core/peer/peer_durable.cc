@@ -4,6 +4,7 @@
 #include "core/job/job_owner.h"
 #include "core/outbox/relay.h"
 #include "core/peer/peer.h"
+#include "core/peer/porter.h"
 #include "core/settings/shared_settings.h"
 #include "core/store/meta.h"
 #include "core/value/value_codec.h"
@@ -76,8 +77,7 @@ void Peer::follow_durable(const std::string& name) {
   const auto dot = rest.find('.');
   const auto node = NodeId::parse(rest.substr(0, dot));
   if (!node || dot == std::string::npos) return;
-  const StoredSetting* keeper = settings_->find(std::string(kStoreNames) + node->hex());
-  const bool retired = keeper != nullptr && decode_value(*keeper->value) == Value(false);
+  const bool retired = settings_->is_retired(*node);
   std::optional<DurableRecord> record;
   if (const StoredSetting* found = settings_->find(name); found != nullptr && !retired) {
     if (!call::from_body(*found->value, record.emplace()))
@@ -101,11 +101,15 @@ void Peer::follow_conditions(const Now& now) {
     held_until_.reset();
     meta::set_place(turn_.batch(Level::kDisk), config_.place);
   }
-  const outbox::Relay::Conditions conditions{relay_->conditions().view || has_view(now), room_,
-                                             held_until_.has_value()};
-  if (conditions != relay_->conditions()) relay_->set_conditions(conditions);
+  const outbox::Relay::Conditions conditions{
+      relay_->conditions().view || has_view(now), room_,
+      held_until_ || settings_->has_retired_itself(config_.id)};
+  if (conditions != relay_->conditions()) {
+    relay_->set_conditions(conditions);
+    if (porter_) porter_->reconsider();
+  }
   const bool starting = !conditions.view && now.mono - opened_ < kViewInCompany;
-  conditions_at_ = starting || conditions.held ? now.mono + kLookAtConditions : kNever;
+  conditions_at_ = starting || held_until_ ? now.mono + kLookAtConditions : kNever;
 }
 
 // Once a turn, after the shared records.
@@ -149,7 +153,7 @@ bool Peer::inboxes_empty(const Now& now) const {
 bool Peer::relayed(const Now& now) const {
   if (!relay_) return true;
   const bool will_route = relay_->conditions().view || now.mono - opened_ < kViewAllAway;
-  return relay_->streams_idle() && (relay_->unrouted() == 0 || !will_route);
+  return relay_->streams_idle() && porter_->idle() && (relay_->unrouted() == 0 || !will_route);
 }
 
 // --- Calls.

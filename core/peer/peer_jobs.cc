@@ -128,7 +128,7 @@ void Peer::look_at(const Now& now, Ticket ticket, const JobId& id, bool payload)
     if (call == nullptr || (info && call->waits && !is_terminal(info->state))) return;
     if (info) return close_call(ticket, std::move(*info), turn_.visible());
     if (info.error().code != Code::kNotFound || call->caller.kind == Caller::Kind::kNode ||
-        owner_->made(id)) {
+        (owner_->made(id) && !jobs_travel_)) {
       return close_call(ticket, fail(info.error()));
     }
     call->question = std::make_unique<call::Any>(call::GetJob{.id = id, .payload = payload});

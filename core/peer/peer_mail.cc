@@ -4,6 +4,7 @@
 #include "core/job/job_owner.h"
 #include "core/outbox/relay.h"
 #include "core/peer/peer.h"
+#include "core/peer/porter.h"
 #include "core/settings/shared_settings.h"
 #include "core/wire/kinds.h"
 #include "headrace/limits.h"
@@ -91,7 +92,9 @@ void Peer::on_node_mail(const Now& now, const NodeId& from, Incarnation life, By
     if (settings_) known = settings_->receive(now.mono, from, kind, in);
   } else if (is_stream_kind(kind)) {
     const auto join = [&](std::uint64_t blob) { return payload_of(source, {{}, blob}); };
-    if (relay_) known = relay_->receive(at(now), from, kind, in, join);
+    if (!relay_ || settings_->has_retired_itself(from)) return;
+    known = relay_->receive(at(now), from, kind, in, join);
+    porter_->unpack(turn_);
   } else if (is_call_kind(kind)) {
     known = on_call(now, {Caller::Kind::kNode, 0, from, {}, life}, kind, in, source);
   } else {
@@ -187,6 +190,9 @@ bool Peer::on_job_mail(const Now& now, const NodeId& from, Incarnation life, wir
       return true;
     case Kind::kJobRecall:
       if (job::Recall recall; read_message(in, recall)) intake_.on_recall(at(now), from, recall);
+      return true;
+    case Kind::kJobFence:
+      if (job::Fence fence; read_message(in, fence) && porter_) porter_->on_fence(now, fence);
       return true;
     case Kind::kJobNews:
       if (job::News news; read_message(in, news) && news.number < job::News::kNames.size()) turn_.act(news.event());

@@ -5,6 +5,7 @@
 #include "core/outbox/relay.h"
 #include "core/peer/node_advert.h"
 #include "core/peer/peer.h"
+#include "core/peer/porter.h"
 #include "core/store/meta.h"
 #include "core/wire/codec.h"
 
@@ -76,6 +77,7 @@ void Peer::follow(const Now& now, const MemberChanged& change) {
   const bool was = change.what != MemberChanged::What::kJoined && change.before <= MemberState::kSuspect;
   const bool is = change.after <= MemberState::kSuspect;
   if (relay_ && is != was) relay_->meet(change.id, is);
+  if (porter_ && is != was) porter_->reconsider();
   if (is && !was) {
     reach(change.id);
     remember_peers();
@@ -113,6 +115,7 @@ void Peer::follow(const Now& now, const AdvertChanged& change) {
   const auto advert = decode_advert(bytes);
   if (!advert) return turn_.note(advert.error().message + ": of node " + change.id.hex());
   const auto life = member->life->incarnation;
+  if (!owner_) jobs_travel_ |= advert->jobs_travel;
   if (owner_) {
     owner_->set_consumers(at(now), change.id, life, advert->consumers,
                           {member->about().name, member->about().tags, advert->cores});
@@ -124,7 +127,7 @@ void Peer::follow(const Now& now, const AdvertChanged& change) {
 void Peer::publish_advert(const Now& now) {
   advert_due_ = false;
   const auto consumers = intake_.adverts();
-  membership_.set_advert(now.mono, encode_advert({consumers, registrations_, config_.cores, hears_jobs_}));
+  membership_.set_advert(now.mono, encode_advert({consumers, registrations_, config_.cores, hears_jobs_, jobs_travel_}));
   if (!owner_) return;
   owner_->set_consumers(at(now), config_.id, config_.incarnation, consumers, {config_.name, config_.tags, config_.cores});
 }

@@ -3,6 +3,7 @@
 
 #include "core/peer/node_advert.h"
 #include "core/peer/peer.h"
+#include "core/peer/porter.h"
 #include "headrace/limits.h"
 
 namespace headrace {
@@ -96,20 +97,24 @@ void Peer::seek_on(const Now& now, Ticket ticket, const Error& not_found) {
   Desk::Entry& call = desk_.at(ticket);
   const JobId job = job_of(*call.question);
   auto left = owners(now);
-  const auto maker = std::find_if(left.begin(), left.end(), [&](const OwnerInfo& one) { return has_made(one.id, job); });
-  if (maker != left.end()) left = {OwnerInfo(*maker)};
+  const auto others = std::stable_partition(left.begin(), left.end(), [&](const OwnerInfo& one) { return has_made(one.id, job); });
+  if (others != left.begin() && !jobs_travel_) left.erase(others, left.end());
   std::string away;
+  const OwnerInfo* likely = nullptr;
   for (const auto& owner : left) {
     if (call.searched->contains(owner.id)) continue;
     if (!owner.away) return forward(now, ticket, std::move(*call.question), owner.id);
-    if (has_made(owner.id, job)) {
-      return close_call(
-          ticket, fail(Code::kUnreachable,
-                       "node " + owner.name + ", the owner of job " + job.hex() + ", is away"));
-    }
+    const bool gets_jobs = jobs_travel_ && (!porter_ || porter_->where().gets_jobs(owner.id));
+    if (gets_jobs || has_made(owner.id, job)) likely = &owner;
     away += (away.empty() ? "; or it is with an owner that is away: " : ", ") + owner.name;
   }
-  close_call(ticket, fail(Code::kNotFound, fit_text(not_found.message + away, limits::kErrorBytes)));
+  if (jobs_travel_ && !std::exchange(call.last_round, true)) {  // it may have gone to one that had been asked
+    call.searched->clear();
+    return seek_on(now, ticket, not_found);
+  }
+  if (likely == nullptr) return close_call(ticket, fail(Code::kNotFound, fit_text(not_found.message + away, limits::kErrorBytes)));
+  close_call(ticket, fail(Code::kUnreachable, "node " + likely->name + (jobs_travel_ ? ", which may have" : ", the owner of") +
+                                                  " job " + job.hex() + ", is away"));
 }
 
 // The node that a call names.
@@ -117,7 +122,7 @@ void Peer::is_away(const Now& now, Ticket ticket) {
   const Desk::Entry& call = desk_.at(ticket);
   const auto* member = membership_.find(call.to);
   const auto why = "node " + (member != nullptr ? member->about().name : call.to.hex()) + " is away";
-  if (call.waits && call.state == Desk::State::kAsked) return;  // it has not denied the job, and may come back
+  if (call.waits && call.state == Desk::State::kAsked && !jobs_travel_) return;  // it has not denied the job, and may come back
   if (call.searched)
     return seek_on(
         now, ticket,
@@ -230,7 +235,13 @@ void Peer::on_reply(const Now& now, wire::Reader& in, const Bytes& source) {
           if (answer.existing.empty() || answer.ids.size() != call->ids.size()) answer.ids = call->ids;
         }
         if constexpr (std::is_same_v<decltype(answer), JobInfo>) {
-          if (call->waits && !is_terminal(answer.state)) return ask_owner(now, reply.call);
+          if (call->waits && !is_terminal(answer.state)) {
+            if (answer.owner == from) return ask_owner(now, reply.call);
+            jobs_travel_ = true;
+            call->searched.emplace();
+            call->last_round = false;
+            return forward(now, reply.call, call::WaitJob{answer.id}, answer.owner);
+          }
         }
         close_call(reply.call, std::move(answer));
       },

@@ -4,6 +4,7 @@
 #include "core/base/random_id.h"
 #include "core/job/job_owner.h"
 #include "core/peer/peer.h"
+#include "core/peer/porter.h"
 #include "core/settings/shared_settings.h"
 #include "core/value/value_codec.h"
 
@@ -55,7 +56,11 @@ void Peer::follow_records(const Now& now) {
   const auto counts = [](const std::string& name) {
     return name.starts_with(job::kQueueRecords) || name.starts_with(job::kSuspendedRecords);
   };
-  if (std::any_of(names.begin(), names.end(), counts)) owner_->set_queues(at(now), read_queues());
+  if (std::any_of(names.begin(), names.end(), counts)) {
+    owner_->set_queues(at(now), read_queues());
+    porter_->on_queues_changed();
+  }
+  if (std::ranges::any_of(names, Whereabouts::concerns)) follow_whereabouts();
   for (const auto& name : names) follow_durable(name);
 }
 
@@ -104,7 +109,7 @@ std::vector<OwnerInfo> Peer::owners(const Now& now) const {
       all[member.id()] = {member.id(), member.about().name, !member.live()};
   }
   if (settings_) {
-    each_record(*settings_, kStoreNames, [&](const std::string& hex, const Value& keeps) {
+    each_record(*settings_, kStoreNames, [&](const std::string& hex, const Value&) {
       const auto id = NodeId::parse(hex);
       if (!id) return;
       OwnerInfo& owner = all.try_emplace(*id, OwnerInfo{*id, hex, true}).first->second;
@@ -115,7 +120,7 @@ std::vector<OwnerInfo> Peer::owners(const Now& now) const {
       if (const auto count = told.get<std::uint64_t>("unfinished")) owner.unfinished = *count;
       if (const auto since = told.get<WallTime>("since"))
         owner.oldest = now.wall - std::clamp(*since, WallTime{}, now.wall);
-      if (owner.away && keeps == Value(false)) all.erase(*id);  // retired
+      if (owner.away && settings_->is_retired(*id)) all.erase(*id);
     });
   }
   std::vector<OwnerInfo> rows;
@@ -134,6 +139,7 @@ void Peer::serve(const Now& now, Ticket ticket, call::ChangeQueue& call) {
 
 void Peer::make_change(Ticket ticket, const call::ChangeQueue& call) {
   using How = call::ChangeQueue::How;
+  follow_records(turn_);
   const auto name = std::string(job::kQueueRecords) + call.name;
   const bool there = settings_->find(name) != nullptr;
   if (!there && call.name != job::kDefaultQueue) {
@@ -160,6 +166,13 @@ void Peer::make_change(Ticket ticket, const call::ChangeQueue& call) {
                            : job::change_options(call.name, kept, call.options);
   auto bytes = options.and_then([](const ParamSet& all) { return encode(Value(all)); });
   if (!bytes) return close_call(ticket, fail(bytes.error()));
+  if (job::QueueSpec queue{call.name}; read_options(queue, *options) && queue.cluster) {
+    const job::QueueSpec* was = owner_->queues().find(call.name);
+    if (auto given =
+            was != nullptr && was->cluster ? Result<void>{} : porter_->give_home(call.name);
+        !given)
+      return close_call(ticket, fail(given.error()));
+  }
   if (!there || *options != before) {
     if (auto made = settings_->change(name, *bytes, call.change); !made)
       return close_call(ticket, fail(made.error()));
@@ -174,8 +187,14 @@ void Peer::serve(const Now& now, Ticket ticket, call::ViewQueues& call) {
   if (!owns(call.node))
     return forward(now, ticket, call, call.node.is_zero() ? any_owner() : call.node);
   if (call.part == Part::kOwners) return close_call(ticket, QueueView{.owners = owners(now)});
-  owner_->view(at(now), call.name,
-               [this, ticket](Result<QueueView> view) { close_call(ticket, std::move(view)); });
+  owner_->view(at(now), call.name, [this, ticket](Result<QueueView> view) {
+    if (!view) return close_call(ticket, fail(view.error()));
+    for (QueueInfo& info : view->queues) {
+      const job::QueueSpec* queue = owner_->queues().find(info.name);
+      if (queue != nullptr && queue->cluster) info.home = porter_->where().home(info.name).name;
+    }
+    close_call(ticket, std::move(view));
+  });
 }
 
 }  // namespace headrace

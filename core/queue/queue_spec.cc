@@ -32,14 +32,6 @@ void read_topics(QueueSpec& queue, OptionValue& value) {
   }
 }
 
-void read_scope(QueueSpec&, OptionValue& value) {
-  if (value.choice(kScopes) == 0) return;
-  value.refuse(
-      "'cluster' is not there yet, as streams do not carry jobs between owners; order, limits and "
-      "unique keys "
-      "count one owner's jobs, so add these through one node");
-}
-
 void read_parallel(QueueSpec& queue, OptionValue& value) {
   queue.core_share = value.share();
   if (queue.core_share == 0) queue.parallel = value.limit(1, kMostJobs);
@@ -59,7 +51,7 @@ constexpr auto kOptions = std::to_array<QueueOption>({
     {"topics", read_topics},
     {"rank", [](auto& q, auto& v) { q.shape.rank = v.number(0, 1'000'000); }},
     {"type", [](auto& q, auto& v) { q.shape.type = static_cast<QueueType>(v.choice(kTypes)); }},
-    {"scope", read_scope},
+    {"scope", [](auto& q, auto& v) { q.cluster = v.choice(kScopes) == 1; }},
     {"per_key", [](auto& q, auto& v) { q.shape.per_key = v.limit(1, kMostJobs); }},
     {"parallel", read_parallel},
     {"concurrency", [](auto& q, auto& v) { q.concurrency = v.limit(1, kMostJobs); }},

@@ -33,6 +33,7 @@ struct QueueSpec {
     std::uint64_t per_key = 0;  // 0: one, in order through retries and failover
     bool operator==(const Shape&) const = default;
   } shape{};
+  bool cluster = false;  // its scope: only its home dispatches
 
   std::uint64_t parallel = kNoLimit;  // at one node
   double core_share = 0;              // instead

@@ -72,7 +72,8 @@ Value value_of(const QueueInfo& queue) {
   all.set("name", queue.name)
       .set("type", queue.type)
       .set("options", queue.options)
-      .set("why", queue.why);
+      .set("why", queue.why)
+      .set("home", queue.home.empty() ? Value() : Value(queue.home));
   all.set("owners", values_of(queue.owners)).set("topics", values_of(queue.topics));
   return all.set("consumers", values_of(queue.consumers));
 }

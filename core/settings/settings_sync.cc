@@ -75,6 +75,25 @@ void SharedSettings::sync(MonoTime now) {
   if (!caught_up_ && now < may_change_at()) sync_at_ = now + kAgain;
 }
 
+bool SharedSettings::share_with(MonoTime now, const NodeId& node, std::uint64_t counter) {
+  const auto at = others_.find(node);
+  if (at != others_.end() && at->second.equal >= std::min(counter, table_.top())) return true;
+  if (now >= urged_at_ + kAgain) {
+    sync_with_ = node;
+    sync_at_ = urged_at_ = now;
+  }
+  return false;
+}
+
+bool SharedSettings::tell_retirement(MonoTime now) {
+  if (retirement_known_ || now < urged_at_ + kAgain) return retirement_known_;
+  urged_at_ = now;
+  for (const auto& [id, other] : others_) {
+    if (other.live) send_retirement(self_, id);
+  }
+  return false;
+}
+
 void SharedSettings::tick(MonoTime now) {
   if (now >= reach_at_) {
     // Honest counters never come near this. Those of a faulty peer lead everybody on by so much in
@@ -115,6 +134,8 @@ bool SharedSettings::receive(MonoTime now, const NodeId& from, wire::Kind kind, 
     // Who has just come, or is gone, will say it again.
     if (at != others_.end() && at->second.live && at->second.keeper != Keeper::kRetired) {
       on(now, from, message);
+    } else if (has_retired_itself(from) && !is_retired(self_)) {
+      send_retirement(from, from);
     }
     return true;
   };
@@ -223,7 +244,10 @@ void SharedSettings::on(MonoTime now, const NodeId& from, const wire::SettingRec
 }
 
 void SharedSettings::on(MonoTime, const NodeId&, const wire::SettingChanges& changes) {
-  for (const auto& record : changes.records) accept(record, true);
+  for (const auto& record : changes.records) {
+    accept(record, true);
+    retirement_known_ |= has_retired_itself(self_) && record.name == std::string(kStoreNames) + self_.hex();
+  }
 }
 
 }  // namespace headrace

@@ -131,15 +131,15 @@ void SharedSettings::follow_keeper(std::string_view name) {
   const auto id = NodeId::parse(name.substr(kStoreNames.size()));
   if (!id) return;
   const auto& value = table_.find(name)->value;
+  const bool is_map = value && !value->empty() && (value->front() & 0xf0) == 0x80;
+  is_map || value == kFalse ? void(retired_[*id] = is_map) : void(retired_.erase(*id));
   if (*id == self_) {
     unregistered_ = !value;
     return;
   }
   auto& other = others_[*id];
   const auto before = other.keeper;
-  other.keeper = !value              ? Keeper::kUnknown
-                 : *value == kFalse ? Keeper::kRetired
-                                    : Keeper::kKeeps;
+  other.keeper = !value ? Keeper::kUnknown : is_retired(*id) ? Keeper::kRetired : Keeper::kKeeps;
   if (other.keeper != Keeper::kKeeps || before == Keeper::kKeeps) return;
   // What was removed and forgotten without it may have to reach it.
   other.equal = 0;
@@ -198,6 +198,11 @@ void SharedSettings::end_turn(Turn& turn) {
     const auto lane = wire::lane_of(message);
     turn.send(to, lane, std::move(message), stored_);
   }
+}
+
+void SharedSettings::send_retirement(const NodeId& of, const NodeId& to) {
+  const auto name = store_name(of);
+  encode(mail_.emplace_back(to, Bytes{}).second, wire::SettingChanges{{record_of(name, *find(name))}});
 }
 
 void SharedSettings::push_news() {

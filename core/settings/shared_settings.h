@@ -16,7 +16,8 @@
 // two nodes whose tables are equal also agree on whom a removal has to reach. A removed record
 // stays, as a name without a value, until this node has been equal since with every keeper, away or
 // not. Only then nobody is left who could bring the old value back. `false` as the value of
-// `$store.ID` retires a node: it is not waited for any more, and not heard.
+// `$store.ID` retires a node: it is not waited for any more, and not heard. A node that retires
+// itself writes a map there, and is answered with that whatever it says.
 //
 // Owned by the Peer, called by its one thread. A pure state machine: time comes in, mail and rows
 // go out at the end of a turn. Mail and answers leave when the rows that they tell of are synced, so
@@ -74,6 +75,13 @@ class SharedSettings final {
   // The names of Headrace's own that have changed since the last call.
   std::set<std::string> take_own_changed() { return std::exchange(own_changed_, {}); }
 
+  // Whether that node is known to have what is here, up to `counter`; if not, they compare soon.
+  bool share_with(MonoTime now, const NodeId& node, std::uint64_t counter);
+  bool is_retired(const NodeId& node) const { return retired_.contains(node); }
+  bool has_retired_itself(const NodeId& node) const { return is_retired(node) && retired_.at(node); }
+  // Whether another knows that this one has; if not, they are told.
+  bool tell_retirement(MonoTime now);
+
   // A member with a store has come, or is gone.
   void set_live(MonoTime now, const NodeId& node, bool live);
   // A message of this group from a member. False if the kind is unknown; `in` fails if it is bad.
@@ -115,6 +123,7 @@ class SharedSettings final {
   void register_self();
   void changed(std::string_view name, const wire::SettingStamp& stamp);
   void follow_keeper(std::string_view name);
+  void send_retirement(const NodeId& of, const NodeId& to);
   bool accept(const wire::SettingRecord& record, bool pushed);
   void forget_removed();
   void push_news();
@@ -136,6 +145,9 @@ class SharedSettings final {
   Random& random_;
   SettingsTable table_;
   std::map<NodeId, Other> others_;
+  std::map<NodeId, bool> retired_;  // by itself?
+  bool retirement_known_ = false;
+  MonoTime urged_at_ = MonoTime::min();
   std::uint64_t clock_ = 0;  // the highest counter heard of; versions made here are above it
   std::uint64_t reach_ = 0;  // up to which counters are believed now
   bool beyond_ = false;      // there were higher ones

@@ -15,6 +15,7 @@ constexpr std::string_view kCommits = "commits";
 constexpr std::string_view kIdentity = "identity";
 constexpr std::string_view kPeers = "peers";
 constexpr std::string_view kPlace = "place";
+constexpr std::string_view kRetired = "retired";
 constexpr std::string_view kSettingsForgotten = "settings-forgotten";
 
 constexpr std::uint8_t kRecordVersion = 1;
@@ -95,6 +96,8 @@ Result<Bytes> peers(const Snapshot& snapshot) { return get_or_empty(snapshot, kP
 void set_peers(WriteBatch& batch, BytesView peers) { put(batch, kPeers, peers); }
 Result<Bytes> place(const Snapshot& snapshot) { return get_or_empty(snapshot, kPlace); }
 void set_place(WriteBatch& batch, BytesView place) { put(batch, kPlace, place); }
+Result<Bytes> retired(const Snapshot& snapshot) { return get_or_empty(snapshot, kRetired); }
+void set_retired(WriteBatch& batch, BytesView heir) { put(batch, kRetired, heir); }
 
 Result<std::uint64_t> settings_forgotten(const Snapshot& snapshot) {
   const auto number = get_number(snapshot, kSettingsForgotten);

@@ -40,6 +40,9 @@ void set_peers(WriteBatch& batch, BytesView peers);
 // Likewise: where its directory lay.
 Result<Bytes> place(const Snapshot& snapshot);
 void set_place(WriteBatch& batch, BytesView place);
+// And its heir, once it has retired and another node knows that.
+Result<Bytes> retired(const Snapshot& snapshot);
+void set_retired(WriteBatch& batch, BytesView heir);
 
 // The highest counter of a shared record that was removed and has been forgotten; 0 if none was.
 Result<std::uint64_t> settings_forgotten(const Snapshot& snapshot);

@@ -40,10 +40,11 @@ enum class Kind : std::uint8_t {
   kJobHandBack = 43,   // consumer to owner, control: will not run these
   kJobClaims = 44,     // consumer to owner, control: what it holds of the owner's earlier lives
   kJobClaimsAck = 45,  // owner to consumer, control
-  kJobReport = 46,     // consumer to owner, control; these four stand in core/job/messages.h
+  kJobReport = 46,     // consumer to owner, control; these five stand in core/job/messages.h
   kJobOrder = 47,      // owner to consumer, control; data if it must not pass its job
   kJobRecall = 48,     // owner to consumer, data
   kJobNews = 49,       // owner to who added or runs a job, data
+  kJobFence = 50,      // consumer to owner, control
 
   // Streams; these stand in core/outbox/messages.h.
   kStreamOpen = 60,  // data

@@ -3,9 +3,11 @@
 #include <algorithm>
 #include <deque>
 #include <map>
+#include <thread>
 
 #include "core/base/utf8.h"
 #include "nodes/control/owners.h"
+#include "nodes/threads/interrupt.h"
 
 namespace headrace {
 namespace {
@@ -48,16 +50,26 @@ void merge_pages(std::map<std::uint64_t, std::deque<JobInfo>> pages, const JobFi
 
 How to_remove(const JobInfo& job) { return is_terminal(job.state) ? How::kErase : How::kDrop; }
 
+// Asks anew where the job has ended or changed its owner meanwhile, or is about to.
 Result<ChangedJobs> change_one(const Line& ask, const JobId& id,
                                const std::function<How(const JobInfo&)>& how) {
-  const auto job = ask(call::GetJob{id});
-  if (!job) return fail(job.error());
-  if (!job->added_by)
-    return fail(Code::kUnreachable,
-                "job " + id.hex() + " was told by a node of release 0.1, which changes no jobs");
-  auto changed = ask(call::ChangeJobs{job->owner, how(*job), {job->number}});
-  if (changed && changed->refused > 0) return fail(changed->why);
-  return changed;
+  const auto deadline = runtime::deadline_after(runtime::mono_now(), ask.timeout);
+  for (bool first = true;; first = false) {
+    const auto job = ask(call::GetJob{id});
+    if (!job && !first && job.error().code == Code::kNotFound) return ChangedJobs{};
+    if (!job) return fail(job.error());
+    if (!job->added_by)
+      return fail(Code::kUnreachable,
+                  "job " + id.hex() + " was told by a node of release 0.1, which changes no jobs");
+    auto changed = ask(call::ChangeJobs{job->owner, how(*job), {job->number}});
+    if (!changed || changed->count > 0) return changed;
+    const bool refused = changed->refused > 0;
+    const bool passes =
+        refused ? changed->why.code == Code::kUnreachable : !is_terminal(job->state);
+    if (!passes || (!first && runtime::mono_now() >= deadline) || runtime::interrupted())
+      return refused ? fail(changed->why) : changed;
+    std::this_thread::sleep_for(Millis{first ? 0 : 20});
+  }
 }
 
 JobFilter with_usual_states(JobFilter filter, std::vector<JobState> states) {
@@ -122,10 +134,7 @@ Result<bool> JobControl::stop(JobId id, Millis timeout) {
 }
 
 Result<void> JobControl::remove(JobId id, Millis timeout) {
-  auto changed = change_one({target_, timeout}, id, to_remove);
-  if (changed && changed->count == 0)
-    changed = change_one({target_, timeout}, id, to_remove);  // it has just ended
-  return changed.map([](const ChangedJobs&) {});
+  return change_one({target_, timeout}, id, to_remove).map([](const ChangedJobs&) {});
 }
 
 Result<JobId> JobControl::retry(JobId id, Millis timeout) {

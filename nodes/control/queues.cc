@@ -40,6 +40,7 @@ struct QueueTotal {
 
   void add(const OwnerInfo& owner, const QueueInfo& part) {
     if (info.owners.empty()) info = {part.name, part.type, part.options};
+    if (info.home.empty()) info.home = part.home;
     if (info.why.empty() || part.figures.oldest > info.figures.oldest) info.why = part.why;
     info.figures.merge(part.figures);
     info.owners.push_back({owner.name, part.figures});

@@ -19,6 +19,7 @@
 #include "tools/bench/mesh.h"
 #include "tools/bench/outbox.h"
 #include "tools/bench/stall.h"
+#include "tools/bench/travel.h"
 #include "tools/bench/turns.h"
 #include "tools/cli/options.h"
 
@@ -341,6 +342,21 @@ int run_mesh(const cli::Arguments& arguments) {
                 given.restart ? kHowToReadRestart : "");
 }
 
+int run_travel(const cli::Arguments& arguments) {
+  Options options("bench travel", "[OPTION...]",
+                  "Jobs that change their owner: a queue of the cluster, its move, a node that retires.");
+  TravelOptions given;
+  add_number(options, "size", 100, "bytes of a payload");
+  add_number(options, "count", static_cast<Number>(given.count), "jobs of a phase");
+  add_directory(options);
+  if (const auto code = options.parse(arguments)) return *code;
+  Reader reader(options);
+  reader.number("size", given.size);
+  reader.number("count", given.count);
+  given.directory = options.text("dir");
+  return finish(options, reader, checked(given), measure_travel);
+}
+
 int run_compare(const cli::Arguments& arguments) {
   Options options("bench compare", "WHAT [OPTION...]",
                   "Measures events, fanout, latency, jobs or outbox, and what the parts could do, in turn.");
@@ -367,6 +383,7 @@ const std::vector<cli::Command>& benches() {
       {"latency", "an event there and back", run_latency},
       {"jobs", "durable jobs a second, and the time to their start", run_jobs},
       {"backlog", "what many waiting jobs cost", run_backlog},
+      {"travel", "jobs that change their owner", run_travel},
       {"turns", "what many topics and consumers of jobs cost", run_turns},
       {"outbox", "durable events a second: published, stored, handled", run_outbox},
       {"idle", "memory and CPU of a node with nothing to do", run_idle},

@@ -8,7 +8,7 @@
 
 #include "tools/bench/in_range.h"
 #include "tools/bench/limits.h"
-#include "tools/bench/meeting.h"
+#include "tools/bench/must.h"
 #include "tools/bench/scratch.h"
 #include "tools/bench/stats.h"
 #include "tools/bench/usage.h"
@@ -33,7 +33,6 @@ std::uint64_t singles_of(const OutboxOptions& options) {
 std::uint64_t events_of(const OutboxOptions& options) {
   return 2 * (singles_of(options) + options.count);
 }
-double elapsed(std::int64_t then) { return static_cast<double>(now_ns() - then) / 1e9; }
 
 Result<void> be_destination(const OutboxOptions& options, const std::string& data,
                             OutboxBoard& board, Tally& tally) {
@@ -72,7 +71,7 @@ class DurablePublisher final {
   void run() {
     node_ = must(Node::open({.data = data_}));
     board_.point.tell(node_->endpoint());
-    until("the registrations", [&] {
+    must_reach("the registrations", [&] {
       return board_.registered == options_.destinations &&
              must(node_->outbox().info()).destinations.size() == options_.destinations;
     });
@@ -84,14 +83,6 @@ class DurablePublisher final {
   }
 
  private:
-  template <typename T>
-  static T must(Result<T> result) {
-    if (!result) throw std::runtime_error(result.error().message);
-    if constexpr (!std::is_void_v<T>) return std::move(*result);
-  }
-  static void until(std::string_view what, const std::function<bool()>& reached) {
-    must(await_that(reached, kCase, what));
-  }
   double rows() const { return static_cast<double>(options_.count * options_.destinations); }
   const DurableEvent& next() {
     std::memcpy(event_.payload.data(), &published_, sizeof published_);
@@ -107,14 +98,14 @@ class DurablePublisher final {
       ++answered_;
     };
     for (std::uint64_t i = 0; i < options_.count; ++i) {
-      if (i - answered_ >= kWindow) until("room", [&] { return i - answered_ < kWindow; });
+      if (i - answered_ >= kWindow) must_reach("room", [&] { return i - answered_ < kWindow; });
       must(node_->publish_durable_async(next(), done));
     }
-    until("the disk", [&] { return answered_ == options_.count; });
+    must_reach("the disk", [&] { return answered_ == options_.count; });
     if (failed_) throw std::runtime_error(failed_->message);
   }
   void until_stored() {
-    until("the destinations' stores", [&] {
+    must_reach("the destinations' stores", [&] {
       const auto info = must(node_->outbox().info());
       return info.unrouted == 0 && std::ranges::all_of(info.destinations, [](const auto& one) {
                return one.pending == 0;
@@ -123,7 +114,7 @@ class DurablePublisher final {
   }
   void until_handled() {
     for (unsigned i = 0; i < options_.destinations; ++i)
-      until("the callbacks", [&] { return board_.handled[i].count == published_; });
+      must_reach("the callbacks", [&] { return board_.handled[i].count == published_; });
   }
 
   void let_wait() {

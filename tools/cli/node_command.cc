@@ -58,7 +58,9 @@ void declare(Options& options) {
   auto add = options.add();
   add("parallel", number_value(0), "jobs that its consumers run at once, together; 0: no limit");
   add("set", "the file's queues replace those that the cluster has by their names");
-  add("retire", "hand its jobs to others and leave for good (not there yet)");
+  add("hand-over", "at SIGINT or SIGTERM, give its jobs to another node first");
+  add("retire", "do that at once, and leave for good");
+  add("heir", text_value("NODE"), "that node; by default the one with a store that has run longest");
 }
 
 Result<transport::Endpoint> listen_endpoint(const Options& options) {
@@ -82,7 +84,7 @@ Result<daemon::NodeFile> read_config(Options& options) {
   if (!file) return fail(file.error());
   for (const auto& [name, values, flag, where] : file->options) {
     const bool of_the_line = name == "config" || name == "json" || name == "help" ||
-                             name == "version";  // not of the node
+                             name == "version" || name == "retire";  // not of the node
     const auto set = of_the_line ? fail(Code::kInvalid, "unknown key " + shown(name))
                                  : options.set_unless_given(name, values, flag);
     if (!set) return fail(set.error().code, where + set.error().message);
@@ -92,10 +94,6 @@ Result<daemon::NodeFile> read_config(Options& options) {
 
 Result<NodeOptions> node_options(const Options& options) {
   NodeOptions node;
-  if (options.has("retire")) {
-    return fail(Code::kInvalid, "--retire is not there yet, as streams do not carry jobs between owners: drain its "
-                                "queues, or open its data directory on another machine (docs/JOBS.md)");
-  }
   const auto parallel = options.number("parallel", 0, UINT32_MAX);
   if (!parallel) return fail(parallel.error());
   node.parallel = static_cast<unsigned>(*parallel);
@@ -215,6 +213,25 @@ void read_again(const Arguments& arguments, const daemon::NodeFile& first, daemo
   daemon.declare_anew(std::move(file->registrations));
 }
 
+int hand_over(Node& node, const Options& options, Millis drain) {
+  const bool retire = options.has("retire");
+  const auto jobs = node.hand_over({options.has("heir") ? options.text("heir") : "", retire, drain});
+  if (!jobs) return failure(jobs.error());
+  std::cout << (options.json() ? line({{"handed_over", *jobs}, {"retired", retire}})
+                               : "handed over " + std::to_string(*jobs) + " jobs" + (retire ? ", and retired" : ""))
+            << std::endl;
+  return kDone;
+}
+
+// It serves nobody meanwhile, and a signal may end it at any point.
+int retire(NodeOptions chosen, const std::filesystem::path& data, const Options& options, Millis drain) {
+  if (std::error_code unknown; !std::filesystem::exists(data / "db", unknown)) {
+    return failure({Code::kNotFound, "there is no node to retire in " + data.string()});
+  }
+  auto node = open(std::move(chosen), !options.has("listen"), {});
+  return node ? hand_over(*node, options, drain) : failure(node.error());
+}
+
 // False if an action does not stop, as one that writes to a pipe which nobody reads.
 bool stop_in_time(daemon::Daemon& daemon) {
   std::packaged_task<void()> stop([&daemon] { daemon.stop(kDrain); });
@@ -241,6 +258,7 @@ int run_node(const Arguments& arguments) {
   if (!checked) return options.wrong(checked.error().message);
   const auto data = checked->options.data;
   transport::raise_file_limit();  // for its peers and clients
+  if (options.has("retire")) return retire(std::move(*chosen), data, options, *drain);
   DaemonSignals signals;
   const daemon::DaemonOptions of_daemon{.logs = data / "log",
                                         .sendmail = options.text("sendmail"),
@@ -268,8 +286,9 @@ int run_node(const Arguments& arguments) {
   signals.end_at_the_next([daemon] { daemon->stop_now(kStopWithin); });
   consumers.drain(*drain);
   const bool stopped = stop_in_time(*daemon);  // its actions use the node
+  const int handed = options.has("hand-over") ? hand_over(*node, options, *drain) : kDone;
   const auto closed = node->close(kDrain);
-  const int code = closed ? kDone : failure(closed.error());
+  const int code = closed ? handed : failure(closed.error());
   if (stopped && closed) return code;
   if (!stopped) print_note("an action does not stop; it is left behind");
   std::_Exit(code);  // destructors would wait for what still runs

@@ -113,6 +113,24 @@ int run_queue_drain(const Arguments& arguments) {
   });
 }
 
+int run_queue_move(const Arguments& arguments) {
+  Options options(
+      "queue move", "NAME NODE [OPTION...]",
+      "Makes that node the home of a queue of scope cluster, and waits until the jobs are there.");
+  options.positional("name");
+  options.positional("home");
+  options.add()("force", "without its home, which is away, and the jobs there")(
+      "timeout", text_value("DURATION"), "wait no longer: exit code 3");
+  return with_queues(options, arguments, [&](Queues& queues) -> int {
+    const auto timeout = options.duration("timeout");
+    if (!timeout) return options.wrong(timeout.error().message);
+    const auto moved = queues.move(options.text("name"), options.text("home"), options.has("force"),
+                                   options.has("timeout") ? std::optional(*timeout) : std::nullopt);
+    const int code = tell_done(options, moved, "moved", options.text("name"));
+    return !moved && moved.error().code == Code::kTimeout ? kNotInTime : code;
+  });
+}
+
 int run_queue_purge(const Arguments& arguments) {
   Options options(
       "queue purge", "NAME [OPTION...]",
@@ -153,6 +171,7 @@ int run_queue(const Arguments& arguments) {
                    {"resume", "let them begin again",
                     [](const Arguments& rest) { return run_suspension(rest, false); }},
                    {"drain", "take no more jobs, and wait for the rest", run_queue_drain},
+                   {"move", "give one of scope cluster another home", run_queue_move},
                    {"purge", "drop the jobs that wait", run_queue_purge},
                    {"remove", "remove one; its jobs stay", run_queue_remove}},
                   arguments);

@@ -49,6 +49,7 @@ std::string remarks(const QueueInfo& queue) {
     return queue.options.get<bool>(option).value_or(false);
   };
   if (!queue.why.empty() || is("suspended")) say(queue.why.empty() ? "it is suspended" : queue.why);
+  if (!queue.home.empty()) say("its home is node " + queue.home);
   if (is("draining")) say("it is draining, and takes no jobs");
   if (const auto& age = queue.figures.oldest_unconsumed) {
     say("nobody consumes " + std::to_string(queue.figures.unconsumed) +

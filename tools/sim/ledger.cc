@@ -43,7 +43,8 @@ const char* name_of(Check check) {
                                                               "transactions are all or none",
                                                               "streams diverge only by a restore",
                                                               "attempts are charged where due",
-                                                              "outboxes and inboxes drain"};
+                                                              "outboxes and inboxes drain",
+                                                              "limits hold over the cluster"};
   return kNames.at(static_cast<std::size_t>(check));
 }
 
@@ -89,6 +90,7 @@ const Shadow::Row* Ledger::row_of(const JobId& id, bool synced, MachineNumber* o
 void Ledger::asked(Tag tag, MachineNumber machine) {
   job(tag).call = AddState::kAsked;
   job(tag).adder = machine;
+  if (job(tag).asked_as == 0) job(tag).asked_as = ++moments_;
 }
 
 void Ledger::added(Tag tag, const JobId& id, Level level, bool from_elsewhere) {
@@ -103,6 +105,7 @@ void Ledger::added(Tag tag, const JobId& id, Level level, bool from_elsewhere) {
   tracked.call = AddState::kAdded;
   tracked.id = id;
   tracked.added_level = level;
+  tracked.added_as = ++moments_;
   if (level == Level::kMemory) return;
   MachineNumber owner = 0;
   if (row_of(id, level == Level::kDisk, &owner) == nullptr) {
@@ -132,7 +135,7 @@ void Ledger::item_sent(MachineNumber owner, const NodeId& to, const wire::JobIte
     return broken(Check::kWhole, "an item without the parameters it was added with");
   }
   Tracked& tracked = job(tag);
-  if (!tracked.owner) tracked.owner = owner;
+  if (!tracked.owner || travel_) tracked.owner = owner;
   if (*tracked.owner != owner) {
     broken(Check::kOneOutcome, named(tag) + " is handed out by two owners");
   }
@@ -140,6 +143,7 @@ void Ledger::item_sent(MachineNumber owner, const NodeId& to, const wire::JobIte
   if (!dispatches_.emplace(item.token, Dispatch{tag, to}).second) {
     broken(Check::kOneOutcome, named(tag) + ": " + named(item.token) + " was given twice");
   }
+  if (is_promised(tracked)) check_limits(owner);
   if (item.deliveries > limits::kDeliveries + item.attempt - 1) {
     broken(Check::kDeliveries, named(tag) + " is handed out for the " +
                                    std::to_string(item.deliveries) + "th time at attempt " +
@@ -252,6 +256,7 @@ void Ledger::missing(const Tracked& tracked, const std::string& when) {
 }
 
 void Ledger::reopened(MachineNumber machine) {
+  if (travel_) return;  // final_places() tells
   const auto& image = shadows_[machine]->written();
   for (const auto& tracked : jobs_) {
     if (tracked.owner != machine || tracked.may_be_lost || !tracked.id) continue;
@@ -292,10 +297,11 @@ void Ledger::final_info(Tag tag, const Result<JobInfo>& info) {
 }
 
 void Ledger::final_rows() {
+  if (travel_) final_places();
   for (std::size_t i = 0; i < shadows_.size(); ++i) {
     std::set<JobId> seen;
     for (const auto& [number, row] : shadows_[i]->written().jobs) {
-      if (!seen.insert(row.id).second) {
+      if (!row.moved && !seen.insert(row.id).second) {
         broken(Check::kOneOutcome,
                row.id.hex() + " is stored twice on machine " + std::to_string(i));
       }

@@ -46,8 +46,9 @@ enum class Check : unsigned {
   kMarks,         // only after a restore do marks go back and streams diverge; a copy is held
   kAttempts,      // a row is charged for what failed or was refused, and for nothing else
   kDrains,        // all lines become empty once faults are over
+  kLimits,        // a cluster's queue dispatches at one owner, within its concurrency and unique keys
 };
-inline constexpr std::size_t kChecks = 27;
+inline constexpr std::size_t kChecks = 28;
 const char* name_of(Check check);
 
 class Ledger final {
@@ -69,6 +70,8 @@ class Ledger final {
     std::optional<wire::Token> early;  // left before it was on record
     std::set<wire::Token> ends;  // accepted completions that end it
     std::optional<wire::Token> in_hand;
+    std::uint64_t asked_as = 0, added_as = UINT64_MAX;  // first, among all such moments
+    bool handed_over = false;
   };
 
   // `exact`: kNeedlessRuns is a promise of this scenario.
@@ -105,6 +108,15 @@ class Ledger final {
   void out_of_touch(MachineNumber machine);
   void stands_still(MachineNumber machine);
 
+  // Jobs change their owner: ledger_travel.cc.
+  struct Travel {
+    bool forced = false;
+    std::uint64_t concurrency = 0;
+  };
+  void expect_travel(const Travel& travel) { travel_ = travel; }
+  void rows_sent(wire::Reader& in);
+  const std::map<std::string, std::uint64_t>& travelled() const { return travelled_; }
+
   // At the end, with what the owner says of the job.
   void final_info(Tag tag, const Result<JobInfo>& info);
   void final_rows();
@@ -133,11 +145,19 @@ class Ledger final {
     std::uint64_t number = 0;
     std::optional<Incarnation> at_owner_in;
   };
+  bool is_shared(const Tracked& tracked) const;
+  bool is_promised(const Tracked& tracked) const;
+  void check_limits(MachineNumber owner);
+  void check_shared(const Tracked& tracked);
+  void final_places();
   void check_fate(const Tracked& tracked, const JobInfo& info);
   const Shadow::Row* row_of(const JobId& id, bool synced, MachineNumber* owner) const;
   void missing(const Tracked& job, const std::string& when);
 
   bool exact_;
+  std::optional<Travel> travel_;
+  std::map<std::string, std::uint64_t> travelled_;
+  std::uint64_t moments_ = 0;
   std::vector<Tracked> jobs_;  // by tag
   std::vector<const Shadow*> shadows_;
   std::vector<NodeId> ids_;

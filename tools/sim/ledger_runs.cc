@@ -7,7 +7,7 @@ void Ledger::check_company(MachineNumber machine, const job::HeldJob& held) {
   const Tag tag = tag_of(held.params);
   Tracked& tracked = job(tag);
   const auto name = "job " + std::to_string(tag);
-  const KeyAt key{held.from.node, tracked.plan.key};
+  const KeyAt key{is_promised(tracked) ? NodeId{} : held.from.node, tracked.plan.key};
   for (const auto& [token, other] : runs_) {
     const auto beside = name + " begins beside job " + std::to_string(other.tag);
     if (!key.second.empty() && other.key == key && !other.stood_still)
@@ -23,7 +23,8 @@ void Ledger::check_company(MachineNumber machine, const job::HeldJob& held) {
       ++tracked.lone_crashes > job::QueueSpec{}.max_crashes && exact_) {
     broken(Check::kProbation, name + " crashes more often than it may");
   }
-  if (key.second.empty()) return;
+  if (is_promised(tracked)) check_shared(tracked);
+  if (key.second.empty() || is_shared(tracked) || tracked.handed_over) return;
   // What an owner's own handlers ran ahead of its disk, they may run again after its end.
   Latest& latest = latest_[key];
   if (held.number < latest.number && latest.at_owner_in.value_or(held.life) == held.life) {

@@ -74,6 +74,7 @@ Incarnation Machine::next_incarnation() {
 
 void Machine::start() {
   HEADRACE_CHECK(!up());
+  if (has_retired()) return;
   ++life_;
   paused_ = leaving_ = false;
   incarnation_ = next_incarnation();

@@ -61,6 +61,7 @@ enum class Plant : std::uint8_t {
   kRepeatsCallbacks,  // ... or not reported, and were
   kInventsFailures,   // ... or reported as failed, and have not
   kHangsCallbacks,    // ... or never heard of again
+  kForgetsScope,      // a queue of the cluster is one of each owner
 };
 
 struct Disk {
@@ -150,6 +151,8 @@ class Machine final {
   Plane* plane() const;
 
   // --- Durable events: machine_durable.cc
+  bool is_retiring() const;  // or has
+  bool has_retired() const;  // and starts no more
   void set_program(Program& program) { program_ = &program; }  // before its first start
   void attend(const std::string& name, bool there);
   void rows_handled(Nanos took, const std::string& name, std::uint64_t count, const std::optional<std::string>& error);

@@ -64,6 +64,8 @@ void Machine::watch(const NodeId& to, BytesView message) {
   } else if (kind == wire::Kind::kJobDone) {
     wire::JobDone done;
     if (decode(in, done) && done.error.starts_with("it ran longer")) world_.ledger.run_was_late(done.token);
+  } else if (kind == wire::Kind::kStreamRows) {
+    world_.ledger.rows_sent(in);
   } else if (kind == wire::Kind::kJobDoneAck) {
     wire::JobDoneAck ack;
     if (decode(in, ack)) world_.ledger.ack_sent(plan_.number, ack);

@@ -1,4 +1,5 @@
 // What a Program does with a simulated machine.
+#include "core/store/meta.h"
 #include "tools/sim/process.h"
 
 namespace headrace::sim {
@@ -33,6 +34,18 @@ void Machine::restore(const WriteBatch& rows, bool moved) {
   shadow_.rebuild(*snapshot());
   ++place_;
   moved_ = moved;
+}
+
+bool Machine::is_retiring() const {
+  if (!store_ || !snapshot()) return false;
+  const auto table = records();
+  const auto* own = table.find("$store." + id_.hex());
+  return own != nullptr && own->value.value_or("").size() > 1;
+}
+
+bool Machine::has_retired() const {
+  const auto rows = store_ ? snapshot() : nullptr;
+  return rows && !meta::retired(*rows).value().empty();
 }
 
 }  // namespace headrace::sim

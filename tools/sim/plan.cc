@@ -33,6 +33,10 @@ NewJob new_job(const JobPlan& plan, WallTime now) {
   if (!plan.key.empty() || plan.expires > Millis{0}) job.extras.edit() = {.key = plan.key, .expires_in = plan.expires};
   job.params = params_of(plan.tag);
   job.payload = payload_of(plan);
+  if (!plan.unique.empty()) {
+    job.extras.edit().unique = plan.unique;
+    job.extras.edit().unique_for = std::chrono::hours{24};
+  }
   return job;
 }
 

@@ -22,7 +22,7 @@ struct JobPlan {
   unsigned max_attempts = 10;
   Millis not_before{0};  // after it was added
   Millis expires{0};     // likewise
-  std::string key{};
+  std::string key{}, unique{};
   // The handler: so many attempts fail, then it ends so.
   unsigned fails = 0;
   JobEnd::Kind end = JobEnd::Kind::kOk;

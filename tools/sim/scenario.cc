@@ -284,6 +284,33 @@ Scenario durable_restore() {
   return s;
 }
 
+Scenario homes() {
+  Scenario s = chaos();
+  s.name = "homes";
+  s.line = "a queue of the cluster moves, and owners hand over or retire, while machines fail and the network is cut";
+  s.owners = 4;
+  s.jobs = 80;
+  s.span = std::chrono::seconds{30};
+  s.os = s.memory = s.huge = s.hopeless = 0;
+  s.keyed = 0.6;
+  s.expiring = 0.03;
+  s.late = s.hand_backs = 0;
+  s.consumer_kills = s.pauses = 1;
+  s.owner_kills = s.power_cuts = s.cuts = 2;
+  s.disk.failure = 0.002;
+  s.moves = 6;
+  s.departing = 0.5;
+  return s;
+}
+
+Scenario homes_forced() {
+  Scenario s = homes();
+  s.name = "homes-forced";
+  s.line = "likewise, and by force, whether or not its home is away: each job is somewhere, once";
+  s.forces = 3;
+  return s;
+}
+
 }  // namespace
 
 const std::vector<Scenario>& scenarios() {
@@ -291,7 +318,7 @@ const std::vector<Scenario>& scenarios() {
       steady(),    lossy(),  consumer_crash(), owner_crash(), power_loss(), late_joiner(),
       partition(), stalls(), retries(),        hand_back(),   levels(),     storeless_producer(),
       settings(),  events(), upgrade(),      slow_disk(),   chaos(),      poison(),
-      queues(),    durable(), durable_restore()};
+      queues(),    durable(), durable_restore(), homes(), homes_forced()};
   return all;
 }
 

@@ -42,6 +42,10 @@ struct Scenario {
   unsigned restores = 0;      // at most; with them rows are dropped and expire, too
   double commit_crashes = 0;  // chance of each beginning and end of a commit
 
+  // A queue of the cluster: how often it moves, and by force; the chance of an owner to hand over or retire.
+  unsigned moves = 0, forces = 0;
+  double departing = 0;
+
   // The faults, how often each happens to some machine.
   unsigned late = 0;  // machines that start later
   unsigned consumer_kills = 0, owner_kills = 0, power_cuts = 0;

@@ -71,11 +71,12 @@ void Shadow::put(Image& image, BytesView key, BytesView value, const OnRow& on_r
     if (job.answered.life != 0) image.answered.insert(job.answered);
     const auto before = image.jobs.find(number);
     if (before != image.jobs.end() && before->second.serial > at->serial) return;
-    Row row{image.contents.at(number).second, job.state, at->serial, Bytes(entry)};
-    if (on_row) on_row(before == image.jobs.end() ? nullptr : &before->second, number, row);
+    if (job.purged) image.contents[number] = {0, JobId::from_raw(tail)};
+    Row row{image.contents.at(number).second, job.state, at->serial, Bytes(entry), job.course->moved};
+    if (on_row && !job.purged) on_row(before == image.jobs.end() ? nullptr : &before->second, number, row);
     image.active.erase(number);
     if (job.dispatch) image.active[number] = job.dispatch->token;
-    image.numbers[row.id] = number;
+    image.numbers[row.id] = std::max(image.numbers[row.id], number);
     image.jobs[number] = std::move(row);
   });
   HEADRACE_CHECK(whole);

@@ -23,6 +23,7 @@ class Shadow final {
     JobState state = JobState::kQueued;
     std::uint64_t serial = 0;  // of the row that has its standing
     Bytes body;
+    bool moved = false;  // to another owner
   };
   struct Image {
     std::unordered_map<std::uint64_t, Row> jobs;            // by number

@@ -51,6 +51,7 @@ JobPlan World::plan_job() {
     plan.not_before = {};
   }
   if (random_.chance(scenario_.expiring)) plan.expires = Millis{random_.between(1, 20'000)};
+  if (travels() && random_.chance(0.15)) plan.unique = std::to_string(random_.below(2));
   return plan;
 }
 
@@ -136,6 +137,10 @@ void World::answered(const std::vector<Tag>& tags, MachineNumber adder, bool loo
       return ledger_.broken(Check::kAnswers, "an add is answered with another number of ids");
     }
     for (std::size_t i = 0; i < tags.size(); ++i) {
+      if (added.existed(i)) {
+        ledger_.refused(tags[i]);
+        continue;
+      }
       ledger_.added(tags[i], added.ids[i], added.level, !machine(adder).plan().has_store);
       if (random_.chance(0.15)) wait_for(tags[i], adder);
     }
@@ -156,6 +161,7 @@ void World::wait_for(Tag tag, MachineNumber waiter) {
           const auto code = answer.error().code;
           const bool lost = (code == Code::kNotFound || code == Code::kUnreachable) && tracked.may_be_lost;
           if (lost || code == Code::kStore) return;
+          if (travels() && (code == Code::kUnreachable || ended_at_retired(*tracked.id))) return;
           return ledger_.broken(Check::kAnswers,
                                 "waiting for " + name + " ends with: " + answer.error().message);
         }

@@ -71,6 +71,10 @@ MachinePlan World::plan_machine(MachineNumber number) {
   if (!plan.has_store && (scenario_.publishes > 0 || random_.chance(0.5))) {
     plan.owner = control_endpoint(some(0, scenario_.owners - 1));
   }
+  if (travels()) {
+    if (!plan.has_store) plan.owner = control_endpoint(0);  // which stays
+    plan.jobs.early_dispatch = false;                       // by which an order may begin anew after a crash
+  }
   if (plan.has_store && !scenario_.owners_consume) return plan;
   // The last machine takes everything, so that no job is left without a consumer.
   static constexpr const char* kTopics[] = {"work.>", "work.*", "work.a", "work.b.c", "*"};
@@ -104,6 +108,7 @@ Report World::run() {
     });
   }
   if (durable_) durable_->prepare();
+  if (travels()) prepare_travel();
   plan_inherited();
   durable_ ? durable_->plan() : plan_adds();
   plan_changes();
@@ -194,7 +199,8 @@ bool World::views_agree(bool tell) {
 void World::finish() {
   for (auto& tracked : ledger_.jobs()) {
     if (tracked.call != Ledger::AddState::kAdded) continue;
-    const auto owner = tracked.owner.value_or(tracked.adder);
+    if (travels() && ended_at_retired(*tracked.id)) continue;
+    const auto owner = travels() ? 0 : tracked.owner.value_or(tracked.adder);
     if (!machine(owner).up() || !machine(owner).plan().has_store) continue;
     machine(owner).get(*tracked.id, [this, tag = tracked.plan.tag](const Result<Answer>& answer) {
       if (!answer) return ledger_.final_info(tag, fail(answer.error()));
@@ -203,8 +209,8 @@ void World::finish() {
   }
   events_.run_until(events_.now() + kRest + 10 * scenario_.disk.sync);
   for (const auto& one : machines_) {
-    // SENT rows are purged each minute, and that commit may be under way.
-    if (durable_ && !one->idle()) events_.run_until(events_.now() + 2 * scenario_.disk.stalled);
+    // Rows are purged and backlogs told now and then, and such a commit may be under way.
+    if (!one->idle()) events_.run_until(events_.now() + 2 * scenario_.disk.stalled);
     if (!one->idle()) ledger_.broken(Check::kAnswers, "a look at a job was never answered");
   }
   const auto silent_from = events_.now();
@@ -239,7 +245,7 @@ Report World::report() const {
   figures.dispatches = ledger_.dispatches();
   figures.runs = ledger_.total_runs();
   figures.callbacks = event_ledger_.deliveries();
-  if (durable_) figures.durable = durable_->seen();
+  figures.durable = durable_ ? durable_->seen() : ledger_.travelled();
   figures.seconds = static_cast<double>((events_.now() - EventQueue{}.now()).count()) / 1e9;
   report.hash = trace_.hash();
   return report;

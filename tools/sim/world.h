@@ -20,7 +20,7 @@ struct Figures {
   std::uint64_t jobs = 0, dispatches = 0, runs = 0;
   std::uint64_t callbacks = 0;  // of events of programs
   double seconds = 0;  // virtual
-  std::map<std::string, std::uint64_t> durable;  // what became of durable events, how often
+  std::map<std::string, std::uint64_t> durable;  // what became of the rows of streams, how often
 };
 
 struct Report {
@@ -67,6 +67,13 @@ class World final {
   void set_queue(ParamSet options);
   void stop_some_job();
   void plan_operations();
+
+  // workload_travel.cc
+  bool travels() const { return scenario_.moves > 0; }
+  void prepare_travel();
+  void move_queue(MachineNumber asked, MachineNumber to, bool force);
+  void depart(MachineNumber number, bool retire, unsigned asked);
+  bool ended_at_retired(const JobId& id);
 
   // workload_records.cc
   void plan_changes();

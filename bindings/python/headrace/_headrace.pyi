@@ -248,10 +248,24 @@ class Node:
         traceback: TracebackType | None,
         /,
     ) -> None: ...
-    def close(self, drain: Seconds = 5.0) -> None:
+    def close(
+        self, drain: Seconds = 5.0, *, hand_over: bool = False, retire: bool = False
+    ) -> None:
         """Tells handlers to stop, lets callbacks end within `drain` seconds, hands back the jobs of
         the rest, flushes, leaves. A RuntimeWarning names the callbacks that still run then; what
-        they return is lost. Not inside a callback of this node."""
+        they return is lost. Not inside a callback of this node. With `hand_over` or `retire` it
+        calls hand_over() first, and is closed also if that raises."""
+
+    def hand_over(
+        self,
+        to: str | None = None,
+        *,
+        retire: bool = False,
+        drain: Seconds = 5.0,
+        timeout: Seconds = 40.0,
+    ) -> int:
+        """Before close(): gives its unfinished jobs to another node, and tells how many have left.
+        Unreachable, Timeout: the rest is still here. See docs/CLUSTER.md."""
 
     def stop(self) -> None:
         """Ends run(), now or when it is called. Never waits."""

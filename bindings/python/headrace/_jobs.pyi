@@ -211,6 +211,10 @@ class Queue:
     def resume(self, timeout: Seconds = 30.0) -> None:
         """Ends both of these."""
 
+    def move(self, to: str, *, force: bool = False, timeout: Seconds | None = None) -> None:
+        """Of scope cluster: waits until the node of that name or id is its home, with all its
+        jobs. Unreachable: its home is away; `force` moves it without the jobs there."""
+
     def purge(self, timeout: Seconds = 30.0) -> Tally:
         """What waits ends DROPPED."""
 

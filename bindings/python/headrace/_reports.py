@@ -108,6 +108,7 @@ class QueueInfo(QueuePart):
     type: str
     options: dict[str, Any]
     why: str
+    home: str | None
     owners: list[QueuePart]
     topics: dict[str, QueuePart]
     consumers: list[QueueConsumer]

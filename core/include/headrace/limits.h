@@ -66,6 +66,8 @@ inline constexpr std::size_t kQueues = 256;
 inline constexpr std::size_t kQueueNameBytes = 64;          // leaves a window's name room for the id of its store
 inline constexpr std::size_t kQueuePatterns = 64;           // of one queue
 inline constexpr std::size_t kQueueTopics = 1'000;          // of one queue, with figures of their own: up to 5 kB each
+inline constexpr std::size_t kParcelJobs = 4'096;           // that go to another owner at a time: some 10 ms of its loop
+inline constexpr std::size_t kParcelBytes = 1 << 20;        // of these, unless it is one
 
 // Inside a node.
 inline constexpr std::size_t kMembers = 20'000;
@@ -157,7 +159,7 @@ inline constexpr std::size_t kGoneTold = 1'024;             // topics that one s
 
 // Durable events.
 inline constexpr std::size_t kDurablePayloadBytes = kJobPayloadBytes;  // each destination has a copy, which is written whole
-inline constexpr std::size_t kDurableRowBytes = kDurablePayloadBytes + kParamsBytes + kExtrasBytes;
+inline constexpr std::size_t kDurableRowBytes = kDurablePayloadBytes + 2 * kParamsBytes;  // or a job, with its errors and notes
 inline constexpr std::size_t kDurableNameBytes = 64;
 inline constexpr std::size_t kDurableRegistrations = 4'096;  // of a cluster: every node with a store has a stream to each
 inline constexpr unsigned kDurableCrashes = 5;               // of a program in its callback for one event

@@ -67,6 +67,7 @@ struct QueueInfo {
   // These two not in a list.
   std::vector<QueuePart> topics{};  // beyond limits::kQueueTopics of an owner: as "(others)"
   std::vector<QueueConsumer> consumers{};
+  std::string home{};  // the name of that node, if its scope is the cluster
 };
 
 struct QueueReport {

@@ -88,6 +88,14 @@ struct NodeOptions {
   bool moved = false;  // `data` was moved or restored, and no copy of it runs: it need not be held
 };
 
+struct HandOverOptions {
+  std::string
+      to{};  // a node's name or id; empty: of those with a store, the one that has run longest
+  bool retire = false;    // it never comes back, and its data directory opens no more
+  Millis drain{5000};     // for so long its jobs run on; then they are taken back, uncharged
+  Millis timeout{40000};  // after that, while no job leaves
+};
+
 class Node {
  public:
   // Opens store, sockets and threads; joins in the background. kInUse, kStore, kInvalid,
@@ -102,6 +110,9 @@ class Node {
   // are many. kTimeout: it is closed, and the callbacks that the error names still run; what
   // they return is lost. Another close() waits for them, too. [no callback]: of this node.
   Result<void> close(Millis drain = Millis{5000});
+  // Before close(): gives all its unfinished jobs, and the queues whose home it is, to another node, and tells how many
+  // jobs have left. kUnreachable, kTimeout: the rest is still here, and goes on. docs/CLUSTER.md.
+  Result<std::uint64_t> hand_over(const HandOverOptions& options = {});
   // For a program with a loop of its own (epoll, asio, Qt): a descriptor that is readable while
   // callbacks are due. From then on they run in run_ready() alone, so ask before there are any. A
   // handler can't wait there for a job that its own node would have to run. kClosed.

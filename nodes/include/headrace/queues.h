@@ -36,6 +36,10 @@ class Queues {
   Result<void> resume(std::string name, Millis timeout = Millis{30000});
   // What waits ends DROPPED.
   Result<JobTally> purge(const std::string& name, Millis timeout = Millis{30000});
+  // Of scope cluster: waits until the node of that name or id is its home, with all its jobs. kUnreachable: its home is
+  // away; `force` then moves it without the jobs there. kTimeout; the move goes on.
+  Result<void> move(const std::string& name, const std::string& to, bool force = false,
+                    std::optional<Millis> timeout = {});
 
   // For all queues at one node, by its name or id; a name holds for whichever node has it, now or later. kNotFound: no
   // such node is known, or it is not suspended.

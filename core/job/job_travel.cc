@@ -1,0 +1,214 @@
+// Jobs that go to another owner, or come from one. Where and when, core/peer/porter decides.
+//
+// A job that is sent stays here as it is, and nothing may happen to it, until the other has taken or
+// refused it. So it is found all the time, and one that is refused has not lost its place.
+#include "core/job/job_owner.h"
+
+namespace headrace::job {
+namespace {
+
+constexpr std::size_t kParcelChapters = limits::kParcelJobs / kChapterJobs + 1;
+
+// For how long its unique key is still its own; max(): until it is released.
+Millis key_is_held_for(const Job& job, WallTime now) {
+  const JobExtras& extras = *job.extras;
+  if (extras.unique.empty()) return {};
+  if (extras.unique_for != Millis{}) {
+    const auto added = std::clamp<WallTime>(job.added, now - extras.unique_for, now);
+    return std::chrono::ceil<Millis>(added + extras.unique_for - now);
+  }
+  const bool freed = extras.unique_until == UniqueUntil::kStarted && job.deliveries > 0;
+  return freed ? Millis{} : Millis::max();
+}
+
+std::string held_by(const JobId& holder) {
+  return "job " + holder.hex() + " holds its unique key at the home of its queue";
+}
+
+}  // namespace
+
+void JobOwner::halt(Turn& turn, const QueueSpec& spec, std::string why, std::uint64_t version) {
+  Queue& queue = queues_.of(spec);
+  const bool ran = queue.halted.empty();
+  queue.version = version;
+  queues_.halt(queue, std::move(why));
+  if (!ran || queue.halted.empty() || queue.running == 0) return;
+  for (auto& [key, window] : dispatcher_.all()) {
+    if (window.queue == &queue) Dispatcher::recall_all(turn, window);
+  }
+  take_back(turn, unsent([&](const Window* window) { return window->queue == &queue; }));
+}
+
+// One of an order stays ACTIVE until its consumer has let go of it, or its lease is over.
+void JobOwner::revoke_runs(Turn& turn) {
+  std::set<std::uint64_t> numbers;
+  for (const auto& [number, active] : active_) {
+    if (!active.revoked) numbers.insert(number);
+  }
+  for (const auto number : numbers) {
+    Active& active = active_.at(number);
+    const Job& job = *active.job;
+    const Lane& lane = queues_.lane(job.lane);
+    if (!active.may_run || (!lane.in && lane.queue->spec.concurrency == kNoLimit)) {
+      take_back(turn, number);
+      continue;
+    }
+    active.revoked = true;
+    if (active.window != nullptr) active.heard = active.window->heard;
+    detach(turn, active, active.heard + job.course->lease * 11 / 10);
+    keep_ordering(turn, job);
+  }
+}
+
+// --- Leaving.
+
+void JobOwner::pack(Turn& turn, Packing wanted, Packed done) {
+  HEADRACE_CHECK(!changed_while_packing_);
+  changed_while_packing_.emplace();
+  const auto packing = std::make_shared<Packing>(std::move(wanted));
+  const auto view = viewpoint(turn);
+  JobQuery query;
+  query.above = packing->from.next;
+  auto chapters = journal_.chapters().after(
+      {}, *Filter::make({.states = {JobState::kQueued}}, query), kParcelChapters);
+  if (chapters.size() == kParcelChapters)
+    packing->end = std::min(packing->end, job_at(chapters.back() + 1, 0));
+  std::size_t bytes = 0;
+  unstored_.walk(packing->from.next, [&](const JobPtr& job) {
+    if (packing->takes(*job) && queue_of(*job, view) == packing->queue)
+      bytes += packing->jobs.emplace_back(pack_job(job, view.time)).bytes.size();
+    if (bytes >= limits::kParcelBytes || packing->jobs.size() >= packing->most)
+      packing->end = job->number + 1;
+    return job->number + 1 < packing->end;
+  });
+  turn.read([this, packing, view, chapters = std::move(chapters),
+             done = std::move(done)](const Snapshot& store) -> Continuation {
+    return [this, packing, done, read = packing->read(store, chapters, view)](Turn& later) {
+      const auto changed = *std::exchange(changed_while_packing_, {});
+      if (!read) return done(later, fail(read.error()));
+      std::erase_if(packing->jobs, [&](const PackedJob& one) {
+        return changed.contains(one.job->number) || !waits(*one.job);
+      });
+      for (const auto number : packing->damaged) end_damaged(later, number);
+      done(later, std::move(*packing));
+    };
+  });
+}
+
+void JobOwner::end_damaged(Turn& turn, std::uint64_t number) {
+  seize(turn, number, false, [this](Turn& later, const Result<JobPtr>& job) {
+    if (job && waits(**job)) end_waiting(later, *job, JobState::kError, "its payload is damaged");
+  });
+}
+
+std::vector<TravellingKey> JobOwner::pack_keys(const Now& now, const std::string& queue,
+                                               const std::string& after) const {
+  std::vector<TravellingKey> keys;
+  const auto& all = unique_.all();
+  for (auto at = all.upper_bound(after); at != all.end() && keys.size() < limits::kParcelJobs;
+       ++at) {
+    const auto& [name, holder] = *at;
+    if (holder.until == StoreTime::max() || holder.until <= time(now)) continue;
+    if (queues().of(UniqueKeys::topic_of(name), holder.queue).name == queue)
+      keys.push_back({name, holder.id, std::chrono::ceil<Millis>(holder.until - time(now))});
+  }
+  return keys;
+}
+
+void JobOwner::keep(Turn& turn, const std::vector<JobPtr>& sent) {
+  for (const auto& job : sent) {
+    if (sent_.at(job->number)) queues_.push(queues_.lane(job->lane), {next_number(), job->number});
+    sent_.erase(job->number);
+    if (!job->course->expires) continue;
+    expiring_.remove(job->number, job->course->expires->time_since_epoch());
+    watch_expiry(turn, *job, job->stored());  // it may have passed meanwhile
+  }
+}
+
+void JobOwner::part_with(Turn& turn, const std::vector<JobPtr>& sent) {
+  for (const auto& one : sent) {
+    Job& job = *one;
+    Lane& lane = queues_.lane(job.lane);
+    at_hand_.forget(job.number);
+    if (!sent_.at(job.number) && !undelay(job)) queues_.remove(lane, job.number);
+    sent_.erase(job.number);
+    Course& course = job.course.edit();
+    if (course.expires) expiring_.remove(job.number, course.expires->time_since_epoch());
+    if (!job.extras->unique.empty()) unique_.release(job);
+    course.removed = course.moved = true;
+    job.state = JobState::kDropped;
+    job.due.reset();
+    queues_.finish(lane);
+    job.stored() ? journal_.end(turn, job) : unstored_.end(job, turn.mono);
+    tell_seekers(one);
+  }
+  journal_.flush(turn);
+  dispatcher_.resume();
+}
+
+// --- Arriving. Nothing here lets the journal cut its batch.
+
+void JobOwner::receive(Turn& turn, Parcel parcel, const WriteBatch& beside) {
+  journal_.attach(beside);
+  for (Job& job : parcel.jobs) take_in(turn, std::move(job), parcel.label);
+  std::vector<std::pair<std::uint64_t, JobId>> outranked;
+  for (auto& key : parcel.label.keys) {
+    if (const auto* own = unique_.find(key.name, turn); own != nullptr && own->id != key.holder)
+      outranked.emplace_back(own->number, key.holder);
+    unique_.hold(turn, std::move(key.name),
+                 {key.holder, journal_.numbers().take(turn, Numbering::kJobs), Level::kDisk,
+                  time(turn) + key.left, parcel.label.queue});
+  }
+  journal_.flush(turn);
+  for (const auto& [number, holder] : outranked) {
+    seize(turn, number, false, [this, by = holder](Turn& later, const Result<JobPtr>& job) {
+      if (job && waits(**job)) end_waiting(later, *job, JobState::kDropped, held_by(by));
+    });
+  }
+}
+
+void JobOwner::take_in(Turn& turn, Job job, const ParcelLabel& label) {
+  job.number = journal_.numbers().take(turn, Numbering::kJobs);
+  job.foreign_id = true;
+  job.erred = false;
+  if (job.adder.node.is_zero()) job.adder.node = label.from;
+  if (job.adder.node == config_.self) job.adder.node = {};
+  if (job.stamp != StoreTime{}) job.stamp += time(turn);
+  if (!job.delayed(turn.wall, time(turn))) job.due.reset();
+  if (job.notes) journal_.put_notes(job);
+  journal_.chapters().arrived(job.id);
+  if (!take_key(turn, job)) return;
+  Lane& lane = queues_.admit(job.lane_name());
+  // Here may wait what this node has added since.
+  const bool ahead = label.purpose == ParcelLabel::Purpose::kMove && lane.in;
+  if (ahead || job.course) job.course.edit().ahead = ahead;
+  if (job.due && job.attempts > 0) queues_.pause(lane);
+  watch_expiry(turn, job, true);
+  enter(turn, std::move(job), lane);
+}
+
+// False: it has ended, as another has it. Jobs of two owners that counted theirs apart both stay.
+bool JobOwner::take_key(Turn& turn, Job& job) {
+  const auto held_for = key_is_held_for(job, turn.wall);
+  if (held_for == Millis{}) return true;
+  auto name = UniqueKeys::name_of(job.topic, job.extras->unique);
+  const auto* holder = unique_.find(name, turn);
+  if (holder == nullptr || holder->id == job.id || may_have_started(*holder, *job.extras)) {
+    const auto until = held_for == Millis::max() ? StoreTime::max() : time(turn) + held_for;
+    unique_.hold(turn, std::move(name), {job.id, job.number, job.level, until, job.extras->queue});
+    return true;
+  }
+  const QueueSpec& queue = queues().of(job.topic, job.extras->queue);
+  if (!queue.cluster) return true;
+  job.state = JobState::kDropped;
+  job.error = held_by(holder->id);
+  job.finished = turn.wall;
+  job.due.reset();
+  job.stamp = journal_.chapters().next_stamp(time(turn));
+  if (queue.name != kDefaultQueue) job.course.edit().ended_in = queue.name;
+  journal_.add(turn, job);
+  notify(turn, News::kCancelled, job);
+  return false;
+}
+
+}  // namespace headrace::job

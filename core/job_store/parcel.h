@@ -1,0 +1,78 @@
+// Parcel: jobs of one queue on their way from one owner to another, as one row of a stream.
+// docs/PROTOCOL.md has its bytes. Values and pure functions; any thread.
+#pragma once
+
+#include "core/job_store/chapter.h"
+#include "core/job_store/info.h"
+
+namespace headrace::job {
+
+// A unique key with a window, which outlasts its job.
+struct TravellingKey {
+  std::string name{};
+  JobId holder{};
+  Millis left{};
+
+  void fields(auto& f) {
+    f.text(name, limits::kTopicBytes + 1 + limits::kJobKeyBytes).id(holder).millis(left);
+  }
+};
+
+struct ParcelLabel {
+  enum class Purpose : std::uint8_t {
+    kToHome,
+    kMove,     // from a home to the next
+    kBequest,  // of a node that leaves
+  };
+  NodeId from{};
+  Purpose purpose = Purpose::kToHome;
+  std::string queue{};
+  std::uint64_t forces = 0;  // of that queue's home, when it was packed
+  std::vector<TravellingKey> keys{};
+
+  void fields(auto& f) {
+    f.id(from).number(purpose, 2).text(queue, limits::kQueueNameBytes).number(forces);
+    f.list(keys, limits::kParcelJobs);
+  }
+};
+
+struct PackedJob {
+  JobPtr job;  // as it stands at its sender
+  Bytes bytes;
+};
+// Of one that waits, and has its payload.
+PackedJob pack_job(JobPtr job, StoreTime now);
+Bytes parcel_row(ParcelLabel label, const std::vector<PackedJob>& jobs);
+
+struct Parcel {
+  ParcelLabel label{};
+  // With the numbers that they had; a stamp is what is left of a pause.
+  std::vector<Job> jobs{};
+};
+std::optional<Parcel> read_parcel(BytesView row);
+
+// Jobs leave in the order of their numbers, those that stand `ahead` first.
+struct PackCursor {
+  bool ahead = true;
+  std::uint64_t next = 0;
+};
+
+// What is read for one parcel.
+struct Packing {
+  std::string queue;
+  PackCursor from;
+  std::uint64_t end = 0;  // it has all jobs below this number
+  std::size_t most = limits::kParcelJobs;
+  std::vector<PackedJob> jobs{};
+  std::vector<std::uint64_t> damaged{};
+
+  // Adds those of `chapters` to the jobs that it has, and lowers `end` to what fits. kStore.
+  Result<void> read(const Snapshot& store, const std::vector<std::uint64_t>& chapters,
+                    const Viewpoint& view);
+  bool takes(const Standing& job) const {
+    return !is_terminal(job.state) && job.number >= from.next && job.number < end &&
+           job.course->ahead == from.ahead;
+  }
+};
+
+}  // namespace headrace::job

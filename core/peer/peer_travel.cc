@@ -1,0 +1,72 @@
+// Jobs that change their owner, within a node: the calls about that, and those who wait for them.
+#include "core/peer/peer.h"
+#include "core/peer/porter.h"
+#include "core/store/meta.h"
+
+namespace headrace {
+
+Result<void> Peer::open_porter(const Snapshot& store) {
+  porter_ = std::make_unique<Porter>(
+      config_.id, Porter::Parts{*owner_, intake_, *relay_, *settings_,
+                                Whereabouts(config_.id, *settings_, membership_, random_),
+                                [this](const job::Job& job, const NodeId& to) { left(job, to); }});
+  if (!meta::retired(store).value_or(Bytes{}).empty()) return fail(has_retired());
+  follow_whereabouts();
+  return porter_->open(store);
+}
+
+Error Peer::has_retired() const {
+  return {Code::kForbidden, "node " + config_.name +
+                                " has retired, and others have its jobs: begin anew with an empty "
+                                "data directory"};
+}
+
+void Peer::follow_whereabouts() {
+  porter_->reconsider();
+  if (!jobs_travel_ && porter_->where().jobs_travel()) advert_due_ = jobs_travel_ = true;
+  if (retired_ || !settings_->has_retired_itself(config_.id)) return;
+  retired_ = true;
+  owner_->refuse_adds(has_retired());
+  if (owner_->counts().unfinished > 0) turn_.note(has_retired().message);  // a copy from before
+}
+
+// Who waits for it goes on at its new owner; another node is told which that is.
+void Peer::left(const job::Job& job, const NodeId& to) {
+  for (const auto ticket : desk_.take_waiters(job.id)) {
+    if (desk_.at(ticket).caller.kind == Caller::Kind::kNode) {
+      auto info = job::to_listed(job, owner_->viewpoint(turn_), JobQuery::Detail::kBrief);
+      info.owner = to;
+      close_call(ticket, std::move(info));
+    } else {
+      desk_.at(ticket).searched.emplace();
+      forward(turn_, ticket, call::WaitJob{job.id}, to);
+    }
+  }
+}
+
+void Peer::serve(const Now& now, Ticket ticket, call::MoveQueue& call) {
+  if (!owns(call.at)) return forward(now, ticket, call, call.at);
+  changes_.emplace_back(ticket, std::move(call));
+}
+
+void Peer::make_change(Ticket ticket, const call::MoveQueue& call) {
+  follow_records(turn_);
+  auto headway = porter_->move(call).map(call::to_bytes<Headway>);
+  close_call(ticket, std::move(headway), settings_->stored(turn_));
+}
+
+void Peer::serve(const Now&, Ticket ticket, call::HandOver& call) {
+  if (!porter_) return close_call(ticket, call::to_bytes(Headway{}));
+  changes_.emplace_back(ticket, std::move(call));
+}
+
+void Peer::make_change(Ticket ticket, const call::HandOver& call) {
+  follow_records(turn_);
+  const auto headway = porter_->hand_over(turn_, call);
+  const bool done = headway && headway->awaited.empty() && call.step != call::HandOver::Step::kStay;
+  if (done && retired_) meta::set_retired(turn_.batch(Level::kDisk), headway->node.raw());
+  close_call(ticket, headway.map(call::to_bytes<Headway>),
+             done && retired_ ? turn_.after(Level::kDisk) : After{});
+}
+
+}  // namespace headrace

@@ -1,0 +1,168 @@
+// Porter: the parcels.
+#include "core/peer/porter.h"
+
+namespace headrace {
+namespace {
+
+constexpr Millis kFirstPause{20}, kLongestPause{1000};
+
+}  // namespace
+
+Result<void> Porter::open(const Snapshot& store) {
+  const auto rows = parts_.relay.carry_for(*this, store);
+  if (!rows) return fail(rows.error());
+  job::JobReader reader(store);
+  for (const auto& [to, row] : *rows) {
+    auto parcel = job::read_parcel(row).value_or(job::Parcel{});
+    UnderWay& sent = under_way_[to] = {std::move(parcel.label)};
+    for (job::Job& job : parcel.jobs) {
+      const auto here = reader.standing(job.number).value_or(nullptr);
+      if (!here || is_terminal(here->state) || here->dispatch) continue;
+      static_cast<job::Standing&>(job) = *here;
+      job.payload_bytes = job.payload.size();
+      job.drop_bulk();
+      parts_.owner.send(job.number);
+      sent.jobs.push_back(std::make_shared<job::Job>(std::move(job)));
+    }
+  }
+  return {};
+}
+
+// --- Receiving.
+
+std::optional<outbox::Refusal> Porter::take_parcel(BytesView row) {
+  auto parcel = job::read_parcel(row);
+  auto why = parcel ? why_refused(*parcel) : "it cannot read them";
+  if (!why.empty()) return outbox::Refusal{true, std::move(why)};
+  taken_.push_back(std::move(*parcel));
+  return {};
+}
+
+// With the stream's mark, in one batch.
+void Porter::unpack(Turn& turn) {
+  for (auto& parcel : std::exchange(taken_, {}))
+    parts_.owner.receive(turn, std::move(parcel), parts_.relay.seal(turn));
+}
+
+// --- Sending.
+
+void Porter::end_turn(Turn& turn) {
+  send_at_ = kNever;
+  if (plan_at_ <= turn.mono) return;
+  auto at = routes_.upper_bound(served_);
+  for (auto left = routes_.size(); left > 0 && read_ == Read::kNone; --left, ++at) {
+    if (at == routes_.end()) at = routes_.begin();
+    advance(turn, at->first, at->second);
+  }
+}
+
+void Porter::advance(Turn& turn, const std::string& queue, Route& route) {
+  const auto end = std::min(route.end, parts_.owner.next_number());
+  if (route.queue->unfinished == 0) route.cursor = {false, end};
+  if (!route.open || route.queue->running > 0 || under_way_.contains(route.aim.to)) return;
+  if (turn.mono < route.retry_at) return void(send_at_ = std::min(send_at_, route.retry_at));
+  if (route.cursor.ahead && route.cursor.next >= end) route.cursor = {false, 0};
+  if (route.cursor.next < end) {
+    // Several fit into a queue of limited length.
+    const auto most =
+        std::clamp<std::uint64_t>(route.queue->spec.max_length / 4, 1, limits::kParcelJobs);
+    read_ = Read::kUnderWay;
+    return parts_.owner.pack(turn, {served_ = queue, route.cursor, end, most},
+                             [this](Turn& later, Result<job::Packing> packing) {
+                               if (std::exchange(read_, Read::kNone) == Read::kOutdated) return;
+                               Route& served = routes_.at(served_);
+                               if (!packing) return put_off(later, served, packing.error().message);
+                               packed(later, served, std::move(*packing));
+                             });
+  }
+  if (route.aim.purpose != Purpose::kMove) return;
+  if (auto keys = parts_.owner.pack_keys(turn, queue, route.last_key); !keys.empty()) {
+    route.last_key = keys.back().name;
+    return send(turn, route, {}, std::move(keys));
+  }
+  set_home(turn, queue, {.node = route.aim.to, .forces = where().home(queue).forces});
+}
+
+void Porter::packed(Turn& turn, Route& route, job::Packing packing) {
+  if (!route.open) return;
+  route.cursor.next = packing.end;
+  if (!packing.jobs.empty()) send(turn, route, std::move(packing.jobs));
+}
+
+void Porter::send(Turn& turn, Route& route, std::vector<job::PackedJob> jobs,
+                  std::vector<job::TravellingKey> keys) {
+  const auto& queue = route.queue->spec.name;
+  job::ParcelLabel label{self_, route.aim.purpose, queue, where().home(queue).forces};
+  const auto [at, is_new] = under_way_.emplace(route.aim.to, UnderWay{label});
+  HEADRACE_CHECK(is_new);
+  label.keys = std::move(keys);
+  parts_.relay.parcels_to(route.aim.to).append(turn, job::parcel_row(std::move(label), jobs));
+  for (auto& one : jobs) {
+    parts_.owner.send(one.job->number);
+    at->second.jobs.push_back(std::move(one.job));
+  }
+  route.open = false;
+  reconsider();
+}
+
+void Porter::put_off(const Now& now, Route& route, std::string why) {
+  route.trouble = std::move(why);
+  route.pause = std::clamp(2 * route.pause, kFirstPause, kLongestPause);
+  route.retry_at = now.mono + route.pause;
+  reconsider();
+}
+
+// What becomes of its jobs is written before the stream forgets the parcel.
+void Porter::settled(Turn& turn, const NodeId& to, const std::optional<std::string>& refusal) {
+  const auto over = under_way_.extract(to);
+  if (!over) return;
+  reconsider();
+  const auto& [label, jobs] = over.mapped();
+  if (const auto at = routes_.find(label.queue); at != routes_.end() && at->second.aim.to == to) {
+    at->second.trouble.clear();
+    refusal ? put_off(turn, at->second, "node " + where().name_of(to) + " refuses: " + *refusal)
+            : void(at->second.pause = {});
+  }
+  if (!refusal) {
+    for (const auto& job : jobs) parts_.left(*job, to);
+    handed_over_ += jobs.size();
+    return parts_.owner.part_with(turn, jobs);
+  }
+  parts_.owner.keep(turn, jobs);
+  if (read_ == Read::kUnderWay) read_ = Read::kOutdated;
+  for (auto& [queue, route] : routes_) {  // whichever takes them by now
+    if (queue == label.queue) route.last_key.clear();
+    if (jobs.empty()) continue;
+    const job::Job& first = *jobs.front();
+    if (first.course->ahead && !route.cursor.ahead) route.cursor = {true, first.number};
+    route.cursor.next = std::min(route.cursor.next, first.number);
+  }
+}
+
+// Those of which the stream will never tell.
+void Porter::settle_unanswered(Turn& turn) {
+  for (auto at = under_way_.begin(); at != under_way_.end();) {
+    const NodeId to = at->first;
+    const auto count = at++->second.jobs.size();
+    outbox::Stream& stream = parts_.relay.parcels_to(to);
+    const bool damaged = stream.pending() == 0;
+    if (!damaged && !parts_.settings.is_retired(to)) continue;
+    if (damaged || !parts_.settings.has_retired_itself(to)) {
+      turn.note("nobody can tell whether node " + where().name_of(to) + " has got " +
+                std::to_string(count) + " jobs: they go on here, and may run twice");
+    }
+    const bool taken = !damaged && where().has_taken(to, stream.last_position().receipt());
+    settled(turn, to, taken ? std::nullopt : std::optional<std::string>("it is gone"));
+    stream.drop(turn);
+  }
+}
+
+bool Porter::idle() const {
+  return std::ranges::none_of(routes_, [&](const auto& one) {
+    const Route& route = one.second;
+    return route.queue->unfinished > 0 && route.queue->running == 0 &&
+           route.pause < kLongestPause && where().is_there(route.aim.to);
+  });
+}
+
+}  // namespace headrace

@@ -1,0 +1,118 @@
+// Porter: takes jobs to where they belong: to the home of their queue, from there to its next, or to
+// the heir of a node that leaves. It says which queues may dispatch here; of the others it has parcels
+// packed, once nothing of them runs, and sends them over a stream.
+//
+// One parcel is under way at a time, of a queue and to a node: so one that is refused is overtaken by
+// none, and a node that retires can tell each sender in a number what it has taken.
+//
+// Owned by the Peer of a node with a store; one thread; nothing blocks but open().
+#pragma once
+
+#include "core/job/job_owner.h"
+#include "core/outbox/relay.h"
+#include "core/peer/whereabouts.h"
+
+namespace headrace {
+
+class Porter final : private outbox::Relay::Carrier {
+ public:
+  struct Parts {
+    job::JobOwner& owner;
+    job::JobIntake& intake;
+    outbox::Relay& relay;
+    SharedSettings& settings;
+    Whereabouts where;
+    std::function<void(const job::Job& job, const NodeId& to)> left;
+  };
+
+  Porter(NodeId self, Parts parts) : self_(self), parts_(std::move(parts)) {}
+  // Once, after its parts. kStore.
+  Result<void> open(const Snapshot& store);
+
+  void reconsider() { plan_at_ = {}; }  // records, members or conditions have changed
+  void on_queues_changed();
+  void on_fence(const Now& now, const job::Fence& fence);
+  void unpack(Turn& turn);  // right after the Relay has received a message
+  void plan(Turn& turn);    // before the owner dispatches
+  void end_turn(Turn& turn);
+  MonoTime next_timer() const { return std::min(plan_at_, send_at_); }
+
+  const Whereabouts& where() const { return parts_.where; }
+  bool idle() const;  // no job is to go to a node that takes it
+
+  // porter_wishes.cc. The calls are asked again and again, until nothing is left to wait for.
+  Result<void> give_home(const std::string& queue);
+  Result<Headway> move(const call::MoveQueue& call);
+  Result<Headway> hand_over(Turn& turn, const call::HandOver& call);
+
+ private:
+  using Purpose = job::ParcelLabel::Purpose;
+  struct Aim {
+    std::string halt{};  // why the queue dispatches nothing here
+    NodeId to{};
+    Purpose purpose = Purpose::kToHome;
+  };
+  struct Route {
+    Aim aim{};
+    const job::Queue* queue = nullptr;
+    std::uint64_t end = UINT64_MAX;  // of a move: later jobs follow by themselves
+    bool open = false;
+    job::PackCursor cursor{};
+    std::string last_key{};
+    std::string trouble{};
+    Millis pause{};
+    MonoTime retry_at{};
+  };
+  struct UnderWay {
+    job::ParcelLabel label;
+    std::vector<job::JobPtr> jobs{};
+  };
+  struct Leaving {
+    NodeId heir{};
+    std::uint64_t records = 0;  // up to which it must have them
+    bool begun = false, emptied = false;
+  };
+  struct Until {
+    std::uint64_t version = 0;
+    MonoTime time{};
+  };
+
+  // porter_plan.cc
+  NodeId heir() const { return leaving_ && leaving_->begun ? leaving_->heir : NodeId{}; }
+  Home mend_home(Turn& turn, const job::QueueSpec& queue);
+  void set_home(Turn& turn, const std::string& queue, const Home& home);
+  Aim aim_of(const Now& now, const job::QueueSpec& queue, const Home& home);
+  Aim aim_at_home(const Now& now, const job::QueueSpec& queue, const Home& home);
+  std::string awaited(const job::QueueSpec& queue, const Home& home) const;
+  void follow(Turn& turn, const job::QueueSpec& queue);
+  std::string why_refused(const job::Parcel& parcel) const;
+
+  // porter.cc
+  std::optional<outbox::Refusal> take_parcel(BytesView row) override;
+  void settled(Turn& turn, const NodeId& to, const std::optional<std::string>& refusal) override;
+  void settle_unanswered(Turn& turn);
+  void advance(Turn& turn, const std::string& queue, Route& route);
+  void packed(Turn& turn, Route& route, job::Packing packing);
+  void send(Turn& turn, Route& route, std::vector<job::PackedJob> jobs,
+            std::vector<job::TravellingKey> keys = {});
+  void put_off(const Now& now, Route& route, std::string why);
+
+  // porter_wishes.cc
+  std::string what_is_left() const;
+  std::string events_left(const Now& now) const;
+  Result<std::string> leave_on(Turn& turn, const call::HandOver& call);
+
+  const NodeId self_;
+  Parts parts_;
+  std::map<std::string, Route> routes_;  // by queue
+  std::map<NodeId, UnderWay> under_way_;
+  std::vector<job::Parcel> taken_;
+  std::map<std::string, Until> fenced_, leases_;  // by queue
+  std::optional<Leaving> leaving_;
+  std::uint64_t handed_over_ = 0;
+  std::string served_;  // the queue that was packed last
+  enum class Read : std::uint8_t { kNone, kUnderWay, kOutdated } read_ = Read::kNone;
+  MonoTime plan_at_{}, send_at_ = kNever;
+};
+
+}  // namespace headrace

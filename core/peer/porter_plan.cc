@@ -1,0 +1,143 @@
+// Porter: what each queue does at this node, by the records and by who is there.
+#include "core/peer/porter.h"
+
+namespace headrace {
+namespace {
+
+constexpr Millis kFencedFor{5000};  // then it finds out whether the consumer still says so
+constexpr Millis kPlanAgain{1000};
+
+}  // namespace
+
+void Porter::on_queues_changed() {
+  routes_.clear();  // other jobs may be theirs now
+  if (read_ == Read::kUnderWay) read_ = Read::kOutdated;
+  reconsider();
+}
+
+void Porter::on_fence(const Now& now, const job::Fence& fence) {
+  if (parts_.owner.queues().find(fence.queue) == nullptr) return;
+  fenced_[fence.queue] = {fence.number, now.mono + kFencedFor};
+  reconsider();
+}
+
+void Porter::plan(Turn& turn) {
+  if (turn.mono < plan_at_) return;
+  if (!parts_.relay.conditions().held) settle_unanswered(turn);
+  plan_at_ = under_way_.empty() ? kNever : turn.mono + kPlanAgain;
+  for (const auto& [name, queue] : parts_.owner.queues().all()) follow(turn, queue);
+}
+
+void Porter::follow(Turn& turn, const job::QueueSpec& queue) {
+  const Home home = queue.cluster ? mend_home(turn, queue) : Home{};
+  if (!home.node.is_zero())
+    parts_.intake.on_home(turn, queue.name, {home.node, home.version, true});
+  Aim aim = aim_of(turn, queue, home);
+  auto trouble = awaited(queue, home);
+  auto at = routes_.find(queue.name);
+  if (at != routes_.end() &&
+      (at->second.aim.to != aim.to || at->second.aim.purpose != aim.purpose)) {
+    routes_.erase(at);
+    if (read_ == Read::kUnderWay && served_ == queue.name) read_ = Read::kOutdated;
+  }
+  if (!aim.to.is_zero()) {
+    const auto end = aim.purpose == Purpose::kMove ? parts_.owner.next_number() : UINT64_MAX;
+    at = routes_.try_emplace(queue.name, Route{aim, &parts_.owner.queue(queue), end}).first;
+    const auto& conditions = parts_.relay.conditions();
+    at->second.open =
+        trouble.empty() && where().is_there(aim.to) && conditions.view && !conditions.held;
+    if (trouble.empty()) trouble = at->second.trouble;
+  }
+  if (!trouble.empty()) aim.halt += (aim.halt.empty() ? "" : "; ") + trouble;
+  parts_.owner.halt(turn, queue, fit_text(aim.halt, limits::kErrorBytes), home.version);
+}
+
+void Porter::set_home(Turn& turn, const std::string& queue, const Home& home) {
+  const auto set = parts_.where.set_home(queue, home);
+  plan_at_ = std::min(plan_at_, set ? turn.mono : turn.mono + kPlanAgain);
+}
+
+// The changes of its record that fall to this node.
+Home Porter::mend_home(Turn& turn, const job::QueueSpec& queue) {
+  Home home = where().home(queue.name);
+  const auto& conditions = parts_.relay.conditions();
+  if (!conditions.view || conditions.held || where().successor(home.node) != self_) return home;
+  if (home.waits) {
+    Until& leases = leases_[queue.name];
+    if (leases.version != home.version) leases = {home.version, turn.mono + queue.lease * 11 / 10};
+    if (turn.mono < leases.time) {
+      plan_at_ = std::min(plan_at_, leases.time);
+      return home;
+    }
+  }
+  const bool moves =
+      !home.next.is_zero() && home.next != self_ && !parts_.settings.is_retired(home.next);
+  const NodeId next = moves ? home.next : where().is_there(heir()) ? heir() : NodeId{};
+  if (home.node == self_ && home.next == next && !home.waits) return home;
+  set_home(turn, queue.name, {.node = self_, .next = next, .forces = home.forces});
+  return where().home(queue.name);
+}
+
+Porter::Aim Porter::aim_of(const Now& now, const job::QueueSpec& queue, const Home& home) {
+  if (parts_.settings.has_retired_itself(self_)) return {"its owner has retired"};
+  if (home.node == self_) return aim_at_home(now, queue, home);
+  const auto its_home = "node " + home.name + ", the home of queue " + queue.name;
+  if (home.next == self_) return {"queue " + queue.name + " moves here from node " + home.name};
+  if (where().is_there(home.node)) {
+    if (home.next.is_zero()) return {"its jobs go to " + its_home, home.node};
+    return {"queue " + queue.name + " moves to node " + where().name_of(home.next)};
+  }
+  if (!heir().is_zero())
+    return {"its owner hands over to node " + where().name_of(heir()), heir(), Purpose::kBequest};
+  if (!queue.cluster) return {};
+  if (home.node.is_zero())
+    return {"queue " + queue.name + " has no home: `headrace queue move --force` gives it one"};
+  return {its_home + ", is away", home.node};
+}
+
+Porter::Aim Porter::aim_at_home(const Now& now, const job::QueueSpec& queue, const Home& home) {
+  const auto named = "queue " + queue.name;
+  if (!parts_.relay.conditions().view) return {"the home of " + named + " has just started"};
+  if (home.waits) return {named + " was moved by force, and waits out the leases of its last home"};
+  if (!home.next.is_zero()) {
+    return {
+        named + " moves to node " + where().name_of(home.next) +
+            (where().is_there(home.next) ? " when its running jobs have ended" : ", which is away"),
+        home.next, Purpose::kMove};
+  }
+  const auto at = fenced_.find(queue.name);
+  if (at == fenced_.end() || at->second.version <= home.version || at->second.time <= now.mono)
+    return {};
+  plan_at_ = std::min(plan_at_, at->second.time);
+  return {"a consumer knows a later home of " + named};
+}
+
+// A parcel holds up the jobs behind it, unless their order is given up anyway.
+std::string Porter::awaited(const job::QueueSpec& queue, const Home& home) const {
+  for (const auto& [to, sent] : under_way_) {
+    const bool in_order = sent.label.purpose == Purpose::kBequest
+                              ? to == heir()
+                              : queue.cluster && sent.label.forces == home.forces;
+    if (sent.label.queue != queue.name || !in_order) continue;
+    const auto why = parts_.relay.parcels_to(to).why();
+    return std::to_string(sent.jobs.size()) + " are on their way to node " + where().name_of(to) +
+           (why.empty() ? "" : " (" + why + ")");
+  }
+  return {};
+}
+
+std::string Porter::why_refused(const job::Parcel& parcel) const {
+  const job::ParcelLabel& label = parcel.label;
+  if (parts_.settings.is_retired(self_)) return "it has retired";
+  if (label.purpose == Purpose::kBequest) return leaving_ ? "it is leaving itself" : "";
+  const job::QueueSpec* queue = parts_.owner.queues().find(label.queue);
+  if (queue == nullptr || !queue->cluster) return "it knows no such queue of the cluster";
+  const Home home = where().home(label.queue);
+  if (label.purpose == Purpose::kMove)
+    return home.node == label.from && home.next == self_ ? "" : "it knows of no such move";
+  if (home.node != self_ || !home.next.is_zero()) return "it is not the home";
+  const auto length = parts_.owner.queue(*queue).length() + parcel.jobs.size();
+  return length > queue->max_length && !queue->drop_oldest ? "the queue is at its max_length" : "";
+}
+
+}  // namespace headrace

@@ -1,0 +1,130 @@
+#include "core/peer/whereabouts.h"
+
+#include "core/base/random_id.h"
+#include "core/base/utf8.h"
+#include "core/base/words.h"
+#include "core/peer/node_advert.h"
+#include "core/value/value_codec.h"
+
+namespace headrace {
+namespace {
+
+constexpr std::string_view kHomeRecords = "$home.";  // and a queue's name
+constexpr std::string_view kHeirRecords = "$heir.";  // and the id of who has handed over
+
+NodeId node_at(const ParamSet& record, std::string_view field) {
+  return NodeId::parse(record.get<std::string>(field).value_or("")).value_or(NodeId{});
+}
+
+bool any_home_or_heir(const SharedSettings& settings, const std::function<bool(BytesView)>& is) {
+  const auto& all = settings.table().all();
+  for (const auto kind : {kHomeRecords, kHeirRecords}) {
+    for (auto at = all.lower_bound(kind); at != all.end() && at->first.starts_with(kind); ++at) {
+      if (const auto& value = at->second.value; value && is(*value)) return true;
+    }
+  }
+  return false;
+}
+
+}  // namespace
+
+ParamSet Whereabouts::read(std::string_view kind, const std::string& name) const {
+  const StoredSetting* record = settings_.find(std::string(kind) + name);
+  return record != nullptr ? decode_params(*record->value).value_or(ParamSet{}) : ParamSet{};
+}
+
+Result<void> Whereabouts::write(std::string_view kind, const std::string& name,
+                                const ParamSet& value) {
+  return encode(value).and_then([&](const Bytes& bytes) {
+    return settings_.change(std::string(kind) + name, bytes, random_id<wire::ChangeId>(random_))
+        .map([](const auto&) {});
+  });
+}
+
+bool Whereabouts::concerns(std::string_view record) {
+  return record.starts_with(kHomeRecords) || record.starts_with(kHeirRecords) ||
+         record.starts_with(kStoreNames);
+}
+
+bool Whereabouts::jobs_travel() const {
+  return any_home_or_heir(settings_, [](BytesView) { return true; });
+}
+
+bool Whereabouts::gets_jobs(const NodeId& node) const {
+  return any_home_or_heir(settings_, [&](BytesView value) {
+    const auto record = decode_params(value).value_or(ParamSet{});
+    return node_at(record, "node") == node || node_at(record, "next") == node;
+  });
+}
+
+std::string Whereabouts::name_of(const NodeId& node) const {
+  const auto* member = members_.find(node);
+  return member != nullptr ? member->about().name : node.hex();
+}
+
+bool Whereabouts::is_there(const NodeId& node) const {
+  const auto* member = members_.find(node);
+  return member != nullptr && member->live() && member->about().has_store &&
+         !settings_.is_retired(node);
+}
+
+bool Whereabouts::may_inherit(const NodeId& node) const {
+  if (node == self_ || !is_there(node)) return false;
+  const auto advert = decode_advert(members_.advert(node));
+  const bool as_released = !advert || advert->cores == 0;
+  return !as_released && read(kHeirRecords, node.hex()).get<std::uint64_t>("leaving") !=
+                             members_.find(node)->life->incarnation;
+}
+
+NodeId Whereabouts::find_heir(const std::string& wanted) const {
+  std::pair<Incarnation, NodeId> best{UINT64_MAX, {}};
+  for (const auto& member : members_.members()) {
+    const bool meant =
+        wanted.empty() || member.about().name == wanted || NodeId::parse(wanted) == member.id();
+    if (meant && may_inherit(member.id()))
+      best = std::min(best, {member.life->incarnation, member.id()});
+  }
+  return best.second;
+}
+
+Home Whereabouts::home(const std::string& queue) const {
+  const auto record = read(kHomeRecords, queue);
+  if (record.empty()) return {};
+  return {node_at(record, "node"),
+          fit_text(record.get<std::string>("name").value_or(""), limits::kNameBytes),
+          node_at(record, "next"),
+          record.get<std::uint64_t>("forces").value_or(0),
+          record.contains("waits"),
+          settings_.find(std::string(kHomeRecords) + queue)->stamp.counter};
+}
+
+Result<void> Whereabouts::set_home(const std::string& queue, const Home& home) {
+  ParamSet record{{"node", home.node.hex()}, {"name", name_of(home.node)}, {"forces", home.forces}};
+  if (!home.next.is_zero()) record.set("next", home.next.hex());
+  if (home.waits) record.set("waits", true);
+  return write(kHomeRecords, queue, record);
+}
+
+Result<void> Whereabouts::set_heir(const NodeId& heir, bool leaving) {
+  ParamSet record{{"node", heir.hex()}};
+  if (leaving) record.set("leaving", members_.find(self_)->life->incarnation);
+  return write(kHeirRecords, self_.hex(), record);
+}
+
+Result<void> Whereabouts::retire(const NodeId& heir, const std::vector<std::uint64_t>& receipts) {
+  return write(kStoreNames, self_.hex(),
+               {{"heir", heir.hex()}, {"took", Value::Array(receipts.begin(), receipts.end())}});
+}
+
+NodeId Whereabouts::successor(NodeId node) const {
+  for (std::set<NodeId> seen; settings_.has_retired_itself(node) && seen.insert(node).second;)
+    node = node_at(read(kStoreNames, node.hex()), "heir");
+  return node;
+}
+
+bool Whereabouts::has_taken(const NodeId& retired, std::uint64_t receipt) const {
+  const auto took = read(kStoreNames, retired.hex()).get<Value::Array>("took");
+  return took && std::ranges::count(*took, Value(receipt)) > 0;
+}
+
+}  // namespace headrace

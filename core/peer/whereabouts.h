@@ -1,0 +1,55 @@
+// Whereabouts: the shared records that say where jobs belong: the homes of queues, who has handed its
+// jobs to whom, and who has retired. It keeps nothing itself. One thread.
+#pragma once
+
+#include "core/member/membership.h"
+#include "core/settings/shared_settings.h"
+
+namespace headrace {
+
+// Only the home changes it, but for a move by force: so there is one home at a time.
+struct Home {
+  NodeId node{};  // zero: the queue has none
+  std::string name{};
+  NodeId next{};              // to which it moves
+  std::uint64_t forces = 0;   // moves by force, so far
+  bool waits = false;         // for the leases of the one before
+  std::uint64_t version = 0;  // of its record
+};
+
+class Whereabouts final {
+ public:
+  Whereabouts(NodeId self, SharedSettings& settings, const Membership& members, Random& random)
+      : self_(self), settings_(settings), members_(members), random_(random) {}
+
+  static bool concerns(std::string_view record);
+  bool jobs_travel() const;                  // or ever have, in this cluster
+  bool gets_jobs(const NodeId& node) const;  // as a home or an heir
+
+  std::string name_of(const NodeId& node) const;
+  bool is_there(const NodeId& node) const;  // with a store, and not retired
+  bool may_inherit(const NodeId& node) const;
+  // Of those that may: the one with that name or id, or if empty the one that has run longest.
+  NodeId find_heir(const std::string& wanted) const;
+
+  Home home(const std::string& queue) const;
+  // These three: kFull.
+  Result<void> set_home(const std::string& queue, const Home& home);
+  Result<void> set_heir(const NodeId& heir, bool leaving);
+  Result<void> retire(const NodeId& heir, const std::vector<std::uint64_t>& receipts);
+
+  // The last of the heirs of one that has retired; else itself.
+  NodeId successor(NodeId node) const;
+  bool has_taken(const NodeId& retired, std::uint64_t receipt) const;
+
+ private:
+  ParamSet read(std::string_view kind, const std::string& name) const;
+  Result<void> write(std::string_view kind, const std::string& name, const ParamSet& value);
+
+  const NodeId self_;
+  SharedSettings& settings_;
+  const Membership& members_;
+  Random& random_;
+};
+
+}  // namespace headrace

@@ -1,0 +1,99 @@
+// Moving a queue, and handing a node's jobs over: each asks until nothing is left to wait for.
+#include <thread>
+
+#include "core/base/utf8.h"
+#include "core/queue/queue_table.h"
+#include "headrace/node.h"
+#include "nodes/control/owners.h"
+#include "nodes/runtime/runtime.h"
+#include "nodes/threads/interrupt.h"
+
+namespace headrace {
+namespace {
+
+constexpr Millis kAskForHeadway{20}, kHeadwayAnswers{30'000};
+constexpr Millis kHearsOfQueue{3000};
+
+Result<Headway> read_headway(const Bytes& body) {
+  if (Headway headway; call::from_bytes(body, headway)) return headway;
+  return fail(Code::kProtocol, "the answer cannot be read");
+}
+
+MonoTime after_or_never(std::optional<Millis> timeout) {
+  return timeout ? runtime::deadline_after(runtime::mono_now(), *timeout) : kNever;
+}
+
+bool may_wait_on(MonoTime deadline) {
+  if (runtime::mono_now() >= deadline || runtime::interrupted()) return false;
+  std::this_thread::sleep_for(kAskForHeadway);
+  return true;
+}
+
+Result<NodeId> owner_named(const control::Line& ask, const std::string& name) {
+  auto view = ask(call::ViewQueues{});
+  if (!view) return fail(view.error());
+  auto& owners = view->owners;
+  std::erase_if(owners,
+                [&](const auto& one) { return one.name != name && NodeId::parse(name) != one.id; });
+  if (owners.empty()) {
+    return fail(Code::kNotFound, "no node with a store has the name or id " + shown(name) +
+                                     ": `headrace members` shows those there are");
+  }
+  std::erase_if(owners, [](const auto& one) { return one.away; });
+  if (owners.size() == 1) return owners.front().id;
+  if (owners.empty()) return fail(Code::kUnreachable, "node " + shown(name) + " is away");
+  return fail(Code::kInvalid, "several nodes are called " + shown(name) + ": give an id");
+}
+
+}  // namespace
+
+Result<void> Queues::move(const std::string& name, const std::string& to, bool force,
+                          std::optional<Millis> timeout) {
+  const auto deadline = after_or_never(timeout), heard_by = after_or_never(kHearsOfQueue);
+  const control::Line ask{target_, kHeadwayAnswers};
+  const auto next = job::check_queue_name(name)
+                        .and_then([&] { return control::check_queue(ask, {.queue = name}, false); })
+                        .and_then([&] { return owner_named(ask, to); });
+  if (!next) return fail(next.error());
+  for (call::MoveQueue call{*next, name, *next, force};;) {
+    const auto headway = ask(call).and_then(read_headway);
+    if (!headway && headway.error().code == Code::kNotFound && may_wait_on(heard_by)) continue;
+    if (!headway && headway.error().code == Code::kUnreachable && call.at != *next) {
+      return fail(Code::kUnreachable,
+                  "the home of queue " + name + " can't be asked: " + headway.error().message +
+                      "; `force` moves the queue without the jobs that are there");
+    }
+    if (!headway) return fail(headway.error());
+    if (headway->awaited.empty()) return {};
+    if (headway->node.is_zero() && runtime::mono_now() >= heard_by)
+      return fail(Code::kNotFound, headway->awaited);
+    if (!may_wait_on(deadline))
+      return fail(Code::kTimeout, "queue " + name + " has not moved yet: " + headway->awaited);
+    if (!headway->node.is_zero()) call.at = headway->node;
+  }
+}
+
+Result<std::uint64_t> Node::hand_over(const HandOverOptions& options) {
+  using Step = call::HandOver::Step;
+  const auto drained = after_or_never(options.drain);
+  const control::Line ask{runtime_, kHeadwayAnswers};
+  const auto stay = [&](const Error& why) {
+    static_cast<void>(ask(call::HandOver{Step::kStay}));
+    return fail(why.code,
+                "not all was handed over, and the rest stays in the store: " + why.message);
+  };
+  auto since = drained;
+  for (std::uint64_t jobs = 0;;) {
+    const auto step = runtime::mono_now() < drained ? Step::kGo : Step::kPress;
+    const auto headway =
+        ask(call::HandOver{step, options.to, options.retire}).and_then(read_headway);
+    if (!headway) return stay(headway.error());
+    if (headway->awaited.empty()) return headway->jobs;
+    if (std::exchange(jobs, headway->jobs) != headway->jobs)
+      since = std::max(drained, runtime::mono_now());
+    if (!may_wait_on(runtime::deadline_after(since, options.timeout)))
+      return stay({Code::kTimeout, headway->awaited});
+  }
+}
+
+}  // namespace headrace

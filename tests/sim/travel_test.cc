@@ -1,0 +1,34 @@
+// Jobs really travel in the scenarios that say so, and the checkers of a cluster's queue can fail.
+#include <catch2/catch.hpp>
+
+#include "tools/sim/world.h"
+
+namespace headrace::sim {
+namespace {
+
+TEST_CASE("jobs go home, move with their queue, and are handed over") {
+  std::map<std::string, std::uint64_t> seen;
+  for (std::uint64_t seed = 1; seed <= 10; ++seed) {
+    const auto report = World(*find_scenario("homes"), seed, Plant::kNone, nullptr).run();
+    for (const auto& [what, count] : report.figures.durable) seen[what] += count;
+  }
+  for (const auto* what :
+       {"jobs sent home", "jobs moved", "jobs handed over", "unique keys moved"}) {
+    INFO(what);
+    REQUIRE(seen[what] > 0);
+  }
+}
+
+TEST_CASE(
+    "owners that each count for themselves break the limits and the order of a cluster's queue") {
+  const auto check = static_cast<std::size_t>(GENERATE(Check::kLimits, Check::kOrder));
+  std::uint64_t seed = 0;
+  while (World(*find_scenario("homes"), seed, Plant::kForgetsScope, nullptr)
+             .run()
+             .broken.at(check)
+             .empty())
+    REQUIRE(++seed < 20);
+}
+
+}  // namespace
+}  // namespace headrace::sim
