@@ -29,11 +29,11 @@ std::uint64_t number_in(const RunningJob& job) {
 void run_travelled(const TravelOptions& options, TravelBoard& board) {
   std::vector<bool> seen(kTravelPhases * options.count);
   auto node = must(join(board.point));
-  const auto consumer = must(node.jobs().consume("bench.flowing", [&](RunningJob& job) {
+  const auto consumer = must(node.consume("bench.flowing", [&](RunningJob& job) {
     if (seen.at(number_in(job))) ++board.wrong;
     seen[number_in(job)] = true;
     ++board.ran;
-    return Outcome::ok();
+    return JobOutcome::ok();
   }));
   board.consumes = 1;
   must(await_that([&] { return board.over != 0; }, kCase, "the owners' end", Millis{50}));
@@ -91,9 +91,9 @@ class TwoOwners final {
     to_other();
     const double took = elapsed(began);
     if (must(other_.jobs().count({.topic = topic})).count != options_.count) ++board_.wrong;
-    const auto consumer = must(other_.jobs().consume(topic, [&](RunningJob& job) {
+    const auto consumer = must(other_.consume(topic, [&](RunningJob& job) {
       if (number_in(job) != board_.ran++) ++board_.wrong;
-      return Outcome::ok();
+      return JobOutcome::ok();
     }));
     until_run();
     return took;
