@@ -277,14 +277,14 @@ Result<Registration> Node::add(const Result<Wanted>& wanted,
   if (!callback) return no_function("the callback");
   if (!wanted) return fail(wanted.error());
   if (!options.durable.empty()) {
-    if (options.evaluate) return fail(Code::kInvalid, "a durable registration takes no `evaluate`: use `where`, or decide in its callback");
+    if (options.evaluate || !options.evaluator.name.empty()) return fail(Code::kInvalid, "a durable registration takes no `evaluate`, and no evaluator by name: use `where`, or decide in its callback");
     auto handle = runtime_->add_durable(options.durable, {*wanted, options.durability}, std::move(callback));
     if (!handle) return fail(handle.error());
     return Registration(std::move(*handle));
   }
   if (options.durability != DurableOptions{}) return fail(Code::kInvalid, "`durability` needs a name in `durable`");
   const auto id =
-      runtime_->plane().add_registration(*wanted, std::move(callback), std::move(options.evaluate));
+      runtime_->plane().add_registration(*wanted, std::move(callback), std::move(options.evaluate), std::move(options.evaluator));
   if (!id) return fail(id.error());
   return Registration(std::make_shared<runtime::RegistrationHandle>(
       runtime::RegistrationHandle{runtime_, *id, false}));
@@ -301,6 +301,12 @@ Result<Subscription> Node::subscribe(std::string topic, OnOptions options) {
       std::move(topic), [queue, last](const Event& event) { queue->push(event); }, std::move(options));
   if (!registration) return fail(registration.error());
   return Subscription(queue, std::make_shared<const Registration>(std::move(*registration)));
+}
+
+Result<void> Node::offer_evaluator(const std::string& name, EvaluatorCode code) {
+  if (auto ours = runtime_->usable(); !ours) return fail(ours.error());
+  if (!code) return no_function("the evaluator");
+  return runtime_->plane().evaluators().offer(name, std::move(code));
 }
 
 Result<Consumer> Node::consume(std::string topics, std::function<JobOutcome(RunningJob&)> handler,

@@ -163,6 +163,24 @@ std::function<bool(const Event&)> event_evaluator(std::shared_ptr<Kept> function
   };
 }
 
+EvaluatorCode evaluator_code(std::shared_ptr<Kept> function) {
+  return [function = std::move(function)](const Event& event, const ParamSet& params) {
+    if (exiting()) throw std::runtime_error("the interpreter is ending");
+    const AnyThreadGil held;
+    const auto called = py::reinterpret_borrow<py::object>(function->get());
+    if (!called) throw std::runtime_error("the node is closed");
+    try {
+      const auto answer = py::reinterpret_steal<py::object>(
+          PyObject_Call(called.ptr(), py::make_tuple(to_event(event)).ptr(), from_params(params).ptr()));
+      if (const int truth = answer ? PyObject_IsTrue(answer.ptr()) : -1; truth >= 0) return truth == 1;
+    } catch (py::error_already_set& error) {
+      error.restore();
+    }
+    if (PyErr_ExceptionMatches(PyExc_KeyboardInterrupt) != 0) PyErr_SetInterrupt();  // it is for who publishes
+    throw std::runtime_error(describe(fetch_exception()).line);
+  };
+}
+
 std::function<JobOutcome(RunningJob&)> job_handler(std::shared_ptr<Kept> function) {
   return [function = std::move(function)](RunningJob& job) {
     const CallbackGil gil;

@@ -19,6 +19,8 @@ void bind_running_job(py::module_& module);
 std::function<void(const Event&)> event_callback(std::shared_ptr<Kept> function);
 // The same with what it returns, as a truth.
 std::function<bool(const Event&)> event_evaluator(std::shared_ptr<Kept> function);
+// function(event, **params), on any thread, with the GIL or without. What it raises is thrown.
+EvaluatorCode evaluator_code(std::shared_ptr<Kept> function);
 
 // Its return value is the job's result; what it raises fails the attempt, unless it is Cancel or
 // Retry (see headrace/_outcome.py).

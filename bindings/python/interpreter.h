@@ -80,6 +80,18 @@ class CallbackGil {
   const bool held_;
 };
 
+// The GIL on a thread that may have it already, as one that publishes.
+class AnyThreadGil {
+ public:
+  AnyThreadGil() = default;
+  ~AnyThreadGil() { PyGILState_Release(state_); }
+  AnyThreadGil(const AnyThreadGil&) = delete;
+  AnyThreadGil& operator=(const AnyThreadGil&) = delete;
+
+ private:
+  const PyGILState_STATE state_ = PyGILState_Ensure();
+};
+
 // PyObject_CallOneArg that survives the end of the interpreter, which unwinds the thread from
 // within.
 PyObject* call_shielded(PyObject* function, PyObject* argument);

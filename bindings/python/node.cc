@@ -211,6 +211,26 @@ void bind_handles(py::module_& module) {
           "Takes no more jobs and hands back what has not started; what runs goes on.");
 }
 
+std::uint64_t hand_over(const NodeObject& self, const py::object& to, bool retire, const py::object& drain,
+                        const py::object& timeout) {
+  const HandOverOptions options{std::string(to.is_none() ? "" : to_text(to, "to")), retire, to_millis(drain, "drain"),
+                                to_millis(timeout, "timeout")};
+  Node& node = self.node->get();
+  return waiting([&] { return node.hand_over(options); });
+}
+
+void close_node(const NodeObject& self, const py::object& drain, bool hands_over, bool retire) {
+  const HandOverOptions options{.retire = retire, .drain = to_millis(drain, "drain")};
+  try {
+    Node* node = hands_over || retire ? &self.node->get() : nullptr;
+    if (node != nullptr && !runtime::in_callback(*node)) waiting([&] { return node->hand_over(options); });
+  } catch (const py::error_already_set&) {
+    self.node->close(options.drain);
+    throw;
+  }
+  self.node->close(options.drain);
+}
+
 void bind_life(NodeClass& node) {
   node.def(py::init(&open), py::kw_only(), py::arg("name") = py::none(),
            py::arg("data") = py::none(), py::arg("listen") = py::none(),
@@ -292,26 +312,6 @@ void bind_consumers(NodeClass& node) {
       .def("consumer", consumer, py::arg("topics"), py::arg("parallel") = 1,
            py::arg("hwm") = py::none(), py::arg("lwm") = py::none(),
            "Decorator: consume(), for as long as the node lasts.");
-}
-
-std::uint64_t hand_over(const NodeObject& self, const py::object& to, bool retire, const py::object& drain,
-                        const py::object& timeout) {
-  const HandOverOptions options{std::string(to.is_none() ? "" : to_text(to, "to")), retire, to_millis(drain, "drain"),
-                                to_millis(timeout, "timeout")};
-  Node& node = self.node->get();
-  return waiting([&] { return node.hand_over(options); });
-}
-
-void close_node(const NodeObject& self, const py::object& drain, bool hands_over, bool retire) {
-  const HandOverOptions options{.retire = retire, .drain = to_millis(drain, "drain")};
-  try {
-    Node* node = hands_over || retire ? &self.node->get() : nullptr;
-    if (node != nullptr && !runtime::in_callback(*node)) waiting([&] { return node->hand_over(options); });
-  } catch (const py::error_already_set&) {
-    self.node->close(options.drain);
-    throw;
-  }
-  self.node->close(options.drain);
 }
 
 }  // namespace

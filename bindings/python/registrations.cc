@@ -12,6 +12,7 @@
 #include "bindings/python/durable.h"
 #include "bindings/python/errors.h"
 #include "bindings/python/event.h"
+#include "core/event/question.h"
 
 namespace headrace::python {
 
@@ -47,9 +48,17 @@ OnOptions to_options(const NodeObject& self, const Wishes& given) {
                     .group = text_or_empty(given.group, "group"),
                     .latest = given.latest,
                     .overflow = take(parse_overflow(to_text(given.overflow, "overflow")))};
-  if (!given.evaluate.is_none()) {
+  if (py::isinstance<py::str>(given.evaluate)) {
+    options.evaluator.name = to_text(given.evaluate, "evaluate");
+  } else if (py::isinstance(given.evaluate,
+                            py::module_::import("headrace._evaluator").attr("Evaluator"))) {
+    options.evaluator = {std::string(to_text(given.evaluate.attr("name"), "name")),
+                         to_params(given.evaluate.attr("params"))};
+  } else if (!given.evaluate.is_none()) {
     options.evaluate = event_evaluator(self.node->keep(to_function(given.evaluate, "evaluate")));
   }
+  if (!given.evaluate.is_none() && !options.evaluate)
+    take(check_evaluator_name(options.evaluator.name));
   const auto number = [](const py::object& object,
                          const char* what) -> std::optional<std::uint64_t> {
     if (object.is_none()) return std::nullopt;
@@ -103,6 +112,23 @@ py::cpp_function on(const py::object& self, const py::object& topic, bool sink,
        wishes = Wishes{sink, where, every, evaluate, phase, count, group, latest, overflow, queue,
                        durable}](const py::object& function) {
         add_registration(self.cast<NodeObject&>(), topic, function, wishes);
+        return function;
+      },
+      py::arg("function"));
+}
+
+void offer_evaluator(const NodeObject& self, const py::object& name, const py::object& function) {
+  auto& node = self.node->get();
+  take(node.offer_evaluator(std::string(to_text(name, "name")),
+                            evaluator_code(self.node->keep(to_function(function, "fn")))));
+  drop_kept();
+}
+
+py::cpp_function evaluator(const py::object& self, const py::object& name) {
+  to_text(name, "name");
+  return py::cpp_function(
+      [self, name](const py::object& function) {
+        offer_evaluator(self.cast<NodeObject&>(), name, function);
         return function;
       },
       py::arg("function"));
@@ -254,6 +280,10 @@ void bind_registrations(py::module_& module, NodeClass& node) {
            py::arg("durable") = py::none(),
            "Every event at `topic` and below, whoever else gets it; nothing is taken from anybody. "
            "Calls fn(event) as register() does, or gives a Subscription to take them from.")
+      .def("offer_evaluator", offer_evaluator, py::arg("name"), py::arg("fn"),
+           "fn(event, **params) decides for the registrations anywhere that name it, before an "
+           "event is sent.")
+      .def("evaluator", evaluator, py::arg("name"), "Decorator: offer_evaluator().")
       .def("registrations", registrations, "This node's own, with what became of their events.");
 }
 

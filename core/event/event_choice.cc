@@ -6,10 +6,7 @@ namespace headrace {
 
 bool EventChoice::holds(std::uint32_t condition) {
   auto& answer = answers_[condition];
-  if (answer < 0) {
-    const auto& [where, phase] = route_->conditions[condition];
-    answer = where.selects(*event_) == phase ? 1 : 0;
-  }
+  if (answer < 0) answer = route_->conditions[condition].holds(*event_, verdicts_) ? 1 : 0;
   return answer == 1;
 }
 
@@ -21,9 +18,11 @@ bool EventChoice::wants(const Route::Wisher& wisher) {
 
 const std::vector<EventChoice::Chosen>& EventChoice::choose(const Route& route, NodeId self,
                                                             const SelectorInput& event,
-                                                            std::uint64_t turn, const Load& load) {
+                                                            std::uint64_t turn, const Load& load,
+                                                            BytesView verdicts) {
   route_ = &route;
   event_ = &event;
+  verdicts_ = verdicts;
   answers_.assign(route.conditions.size(), -1);
   chosen_.clear();
   if (route.local) chosen_.push_back({self, {}});

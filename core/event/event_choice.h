@@ -26,7 +26,7 @@ class EventChoice final {
 
   // `turn` decides between members with equally much to do. Valid until the next call.
   const std::vector<Chosen>& choose(const Route& route, NodeId self, const SelectorInput& event,
-                                    std::uint64_t turn, const Load& load);
+                                    std::uint64_t turn, const Load& load, BytesView verdicts = {});
   const std::vector<Chosen>& chosen() const { return chosen_; }  // by the last call
 
  private:
@@ -35,6 +35,7 @@ class EventChoice final {
 
   const Route* route_ = nullptr;
   const SelectorInput* event_ = nullptr;
+  BytesView verdicts_;
   std::vector<signed char> answers_;  // by condition; -1: not evaluated yet
   std::vector<Chosen> chosen_;
 };

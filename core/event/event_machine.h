@@ -76,6 +76,9 @@ class EventMachine final {
   Result<const Offered*> offer(wire::EventMessage& event, Millis timeout, Scope scope = {}) {
     return is_system_topic(event.topic) ? forbidden() : sender_.offer(event, timeout, scope);
   }
+  std::shared_ptr<const Route> selective_route(std::string_view topic, Scope scope) {
+    return sender_.selective_route(topic, scope);
+  }
   // Keeps the event that was offered last as the last one of its topic.
   void retain(const wire::EventMessage& event, Copy payload) {
     sender_.retain(event, std::move(payload));

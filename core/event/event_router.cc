@@ -23,11 +23,9 @@ std::shared_ptr<const EventRouter::Terms> EventRouter::terms_of(const Interest& 
   key.topic.clear();
   auto& terms = terms_[key];
   if (terms) return terms;
-  // A selector that this version can't read, or has no room for, is evaluated by its own node only.
-  Condition condition;
+  // A selector that there is no room for is evaluated by its own node only.
   const bool room = condition_bytes_ + key.where.size() <= limits::kConditionBytes;
-  auto where = Selector::parse(room ? key.where : "");
-  if (room && where) condition = {std::move(*where), key.phase};
+  auto condition = room ? Condition::parse(key.where, key.phase) : Condition{};
   condition_bytes_ += key.where.size();
   terms = std::make_shared<const Terms>(Terms{key.sink, std::move(condition), key.group, key.aside});
   return terms;

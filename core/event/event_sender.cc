@@ -113,9 +113,16 @@ const EventSender::Aim* EventSender::known_aim(std::string_view topic) {
   auto bytes = aim.lanes.capacity() * sizeof(EventLane*);
   if (route->selective()) {
     bytes += route->reach(self_.node) * sizeof(Route::Wisher) + sizeof(Route);
-    aim.selective = std::make_unique<const Route>(std::move(*route));
+    aim.selective = std::make_shared<const Route>(std::move(*route));
   }
   return &aims_.put(key, std::move(aim), bytes);
+}
+
+std::shared_ptr<const Route> EventSender::selective_route(std::string_view topic, Scope scope) {
+  last_aim_ = nullptr;
+  const Aim* aim = scope.local ? nullptr : known_aim(topic);
+  if (aim == nullptr) aim = new_aim(topic, scope).value_or(nullptr);
+  return aim != nullptr ? aim->selective : nullptr;
 }
 
 // What a member of a group has to do. Less than half its window says nothing: even who keeps up tells
@@ -157,7 +164,7 @@ void EventSender::send(const wire::EventMessage& event, const std::vector<EventL
   const SelectorInput input{event.params,         event.topic, self_hex_,     event.time,
                             event.payload.size(), id,          extras.headers};
   const auto load = [this](const NodeId& node) { return this->load(node); };
-  const auto& chosen = choice_.choose(route, self_.node, input, event.seq, load);
+  const auto& chosen = choice_.choose(route, self_.node, input, event.seq, load, extras.verdicts);
   offered_.destinations = static_cast<std::uint32_t>(chosen.size());
   offered_.local = false;
   same_.clear();

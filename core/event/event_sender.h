@@ -75,6 +75,8 @@ class EventSender final {
   // all that have room. kInvalid: the topic, or something is too large; then nothing was done. The
   // answer stands until the next offer, of any kind. `timeout`: for how long its publisher waits for room.
   Result<const Offered*> offer(wire::EventMessage& event, Millis timeout = kPublishTimeout, Scope scope = {});
+  // With the conditions that an event there would meet; null if there are none, or it is no topic.
+  std::shared_ptr<const Route> selective_route(std::string_view topic, Scope scope);
   // Keeps one of an earlier life.
   void restore(wire::EventMessage event) {
     event.seq = ++seq_;
@@ -142,7 +144,7 @@ class EventSender final {
     unsigned depth = 0;
     bool local = false;
     std::vector<EventLane*> lanes;
-    std::unique_ptr<const Route> selective;  // if it is decided for each event
+    std::shared_ptr<const Route> selective;  // if it is decided for each event
   };
 
   const Aim* known_aim(std::string_view topic);

@@ -19,7 +19,7 @@ void EventSender::note_latest(EventLane& lane, const RegistrationAdvert& advert)
 
 std::vector<std::shared_ptr<EventParcel>> EventSender::latest_for(const Interest& interest) const {
   std::vector<std::shared_ptr<EventParcel>> latest;
-  const auto where = Selector::parse(interest.where);  // if it can't be read, its node decides
+  const auto condition = Condition::parse(interest.where, interest.phase);  // if it can't be read, its node decides
   for (const auto& parcel : retained_.events()) {
     const auto& event = parcel->event;
     if (!router_.offers(interest, event.topic)) continue;
@@ -29,7 +29,7 @@ std::vector<std::shared_ptr<EventParcel>> EventSender::latest_for(const Interest
                               self_hex_,            event.time,
                               event.payload.size(), EventId::from_halves(id_high_, event.seq),
                               extras.headers};
-    if (!where || where->selects(input) == interest.phase) latest.push_back(parcel);
+    if (condition.holds(input, extras.verdicts)) latest.push_back(parcel);
   }
   return latest;
 }

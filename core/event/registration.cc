@@ -1,6 +1,7 @@
 #include "core/event/registration.h"
 
 #include "core/topic/topic.h"
+#include "headrace/limits.h"
 
 namespace headrace {
 namespace {
@@ -8,8 +9,16 @@ namespace {
 // kInvalid for what contradicts itself.
 Result<void> check(const LocalRegistration& registration) {
   const auto& [id, pattern, sink, where, phase, every, count, group, by_program, latest, overflow,
-               queue, aside] =
+               queue, aside, question] =
       registration;
+  if (question && (every > Nanos{0} || count || !group.empty() || (!phase && !where.selects_all()))) {
+    return fail(Code::kInvalid, "an evaluator by name takes no `every`, `count` or `group` beside it, and with "
+                                "`phase` false no `where`: their result would depend on who evaluates");
+  }
+  if (question && question->text().size() + where.text().size() > limits::kSelectorBytes) {
+    return fail(Code::kInvalid, "`where` and twice the parameters of the evaluator take more than " +
+                                    std::to_string(limits::kSelectorBytes) + " bytes");
+  }
   if (by_program && !phase && (!where.selects_all() || every > Nanos{0})) {
     return fail(Code::kInvalid,
                 "with `phase` false, `evaluate` takes neither `where` nor `every` beside it");
@@ -30,7 +39,7 @@ Result<void> check(const LocalRegistration& registration) {
 
 }  // namespace
 
-Result<LocalRegistration> to_registration(const Wanted& wanted, bool by_program) {
+Result<LocalRegistration> to_registration(const Wanted& wanted, bool by_program, Question::Shared question) {
   if (wanted.every < Micros{0} || wanted.every > kEveryMost) {
     return fail(Code::kInvalid, "`every` must be between 0 and 365 days");
   }
@@ -48,6 +57,7 @@ Result<LocalRegistration> to_registration(const Wanted& wanted, bool by_program)
   registration.overflow = wanted.overflow;
   registration.queue = wanted.queue;
   registration.aside = wanted.aside;
+  registration.question = std::move(question);
   if (auto valid = check(registration); !valid) return fail(std::move(valid.error()));
   return registration;
 }
@@ -74,11 +84,12 @@ Interest interest_of(const LocalRegistration& registration) {
   interest.group = registration.group;
   interest.aside = registration.aside;
   if (registration.latest) interest.latest = registration.id;
-  const bool remembers = registration.every > Nanos{0} || registration.by_program;
+  const bool remembers = registration.every > Nanos{0} || (registration.by_program && !registration.question);
   // Who counts evaluations, or acts on what was refused for reasons only it knows, sees each event.
   if (registration.count || (remembers && !registration.phase)) return interest;
   interest.phase = registration.phase;
   interest.where = registration.where.text();
+  if (registration.question) interest.where.insert(0, registration.question->text());
   return interest;
 }
 

@@ -8,6 +8,12 @@
 
 namespace headrace {
 
+Condition Condition::parse(std::string_view where, bool phase) {
+  auto question = Question::take(where);
+  auto selector = Selector::parse(where);
+  return selector ? Condition{std::move(*selector), phase, std::move(question)} : Condition{};
+}
+
 std::size_t Route::reach(NodeId self) const {
   std::set<NodeId> nodes(remotes.begin(), remotes.end());
   if (local) nodes.insert(self);
@@ -20,7 +26,8 @@ std::size_t Route::reach(NodeId self) const {
 
 std::uint32_t RouteBuilder::place(const Condition& condition) {
   const auto next = static_cast<std::uint32_t>(route_.conditions.size());
-  const auto [at, is_new] = places_.try_emplace({condition.where.text(), condition.phase}, next);
+  const auto asks = condition.question ? std::string_view(condition.question->text()) : std::string_view();
+  const auto [at, is_new] = places_.try_emplace({condition.where.text(), asks, condition.phase}, next);
   if (is_new) route_.conditions.push_back(condition);
   return at->second;
 }
@@ -38,6 +45,9 @@ Route::Wisher RouteBuilder::wisher(std::vector<Offer>::const_iterator begin,
 }
 
 Route RouteBuilder::build() {
+  for (const auto& offer : offers_) {
+    if (offer.condition->question) place(*offer.condition);  // also for a node that gets each event
+  }
   const auto key = [](const Offer& offer) { return std::tie(*offer.group, offer.node); };
   std::stable_sort(offers_.begin(), offers_.end(),
                    [&](const Offer& a, const Offer& b) { return key(a) < key(b); });

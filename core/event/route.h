@@ -7,9 +7,11 @@
 #include <map>
 #include <string>
 #include <string_view>
+#include <tuple>
 #include <utility>
 #include <vector>
 
+#include "core/event/question.h"
 #include "core/selector/selector.h"
 #include "headrace/ids.h"
 
@@ -17,9 +19,17 @@ namespace headrace {
 
 struct Condition {
   Selector where{};
-  bool phase = true;  // the answer of `where` that is wanted
+  bool phase = true;  // the answer that is wanted, of `where` and `question` together
+  Question::Shared question{};
 
-  bool always() const { return phase && where.selects_all(); }
+  // Of an Interest. One that this version can't read holds always: its own node evaluates it.
+  static Condition parse(std::string_view where, bool phase);
+  bool always() const { return phase && where.selects_all() && !question; }
+  // Also if its question is open, for its own node to answer.
+  bool holds(const SelectorInput& event, BytesView verdicts) const {
+    if (!where.selects(event)) return !phase;
+    return (question ? question->verdict_in(verdicts).value_or(phase) : true) == phase;
+  }
   bool operator==(const Condition&) const = default;
 };
 
@@ -52,7 +62,7 @@ struct Route {
   std::vector<Group> groups;
   std::vector<Condition> conditions;
 
-  bool selective() const { return !wishers.empty() || !groups.empty(); }
+  bool selective() const { return !conditions.empty() || !groups.empty(); }
   // Nodes that an event may go to.
   std::size_t reach(NodeId self) const;
   bool operator==(const Route&) const = default;
@@ -83,7 +93,7 @@ class RouteBuilder final {
   NodeId self_;
   Route route_;
   std::vector<Offer> offers_;
-  std::map<std::pair<std::string_view, bool>, std::uint32_t> places_;  // of conditions
+  std::map<std::tuple<std::string_view, std::string_view, bool>, std::uint32_t> places_;  // of conditions
 };
 
 }  // namespace headrace

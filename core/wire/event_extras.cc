@@ -15,6 +15,7 @@ constexpr std::uint64_t kRequest = 3;
 constexpr std::uint64_t kAnswer = 4;
 constexpr std::uint64_t kLatest = 5;
 constexpr std::uint64_t kPatience = 6;
+constexpr std::uint64_t kVerdicts = 7;
 constexpr std::size_t kKeysMost = 64;
 
 // Of an answer.
@@ -49,7 +50,7 @@ Bytes encode_extras(const EventExtras& extras) {
   Bytes bytes;
   const auto& answer = extras.answer;
   const bool has[] = {!extras.groups.empty(), !extras.headers.empty(), extras.request != 0,
-                      answer.request != 0, extras.latest != 0, extras.patience != 0};
+                      answer.request != 0, extras.latest != 0, extras.patience != 0, !extras.verdicts.empty()};
   const auto keys = static_cast<std::size_t>(std::count(std::begin(has), std::end(has), true));
   if (keys == 0) return bytes;
   Writer out(bytes);
@@ -66,6 +67,7 @@ Bytes encode_extras(const EventExtras& extras) {
   }
   if (has[4]) out.u64(kLatest).u64(extras.latest);
   if (has[5]) out.u64(kPatience).u64(extras.patience);
+  if (has[6]) out.u64(kVerdicts).bin(extras.verdicts);
   return bytes;
 }
 
@@ -80,6 +82,7 @@ bool decode_extras(BytesView bytes, EventExtras& extras) {
       case kAnswer: extras.answer = read_answer(in); break;
       case kLatest: extras.latest = in.u64(); break;
       case kPatience: extras.patience = in.u64(); break;
+      case kVerdicts: extras.verdicts = in.bin(limits::kExtrasBytes); break;
       default: in.skip();
     }
   }

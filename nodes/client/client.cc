@@ -210,7 +210,7 @@ Result<ClientSubscription> Client::hear(Result<Wanted> wanted, const OnOptions& 
   if (!wanted) return fail(wanted.error());
   if (auto valid = to_registration(*wanted); !valid) return fail(valid.error());
   if (!options.durable.empty()) return fail(Code::kNoStore, "a durable registration needs a node with a data directory");
-  if (options.evaluate) {
+  if (options.evaluate || !options.evaluator.name.empty()) {
     return fail(Code::kInvalid, "a client can't `evaluate` events with code: use `where`, or look at "
                                 "what next() returns");
   }

@@ -87,14 +87,29 @@ Result<const EventPlane::Offered*> EventPlane::offer(wire::EventMessage& event, 
 
 // Made before the lock is taken, as others wait for that. Most events have neither.
 EventPlane::Prepared EventPlane::prepare(std::string_view topic, BytesView payload,
-                                         const EventOptions& options) {
-  Prepared prepared;
-  if (!options.headers.empty()) prepared.extras = wire::encode_extras({{}, options.headers});
+                                         const EventOptions& options, BytesView verdicts) {
+  Prepared prepared{wire::encode_extras({.headers = options.headers, .verdicts = verdicts})};
   if (payload.size() > limits::kChunkBytes && payload.size() <= limits::kEventPayloadBytes &&
       (options.retain || match_count(topic) > 0)) {
     prepared.payload = std::make_shared<const Bytes>(payload);
   }
   return prepared;
+}
+
+[[gnu::noinline]] Bytes EventPlane::verdicts(std::string_view topic, BytesView params,
+                                             BytesView payload, const EventOptions& options) {
+  if (!evaluators_.any()) return {};
+  Lock lock(mutex_);
+  const auto route = machine_.selective_route(topic, {0, options.local});
+  const auto time = hooks_.wall();
+  lock.unlock();
+  if (!route || std::ranges::none_of(route->conditions,
+                                     [](const auto& one) { return one.question != nullptr; }))
+    return {};
+  const auto self = config_.self.hex();
+  return evaluators_.verdicts(*route, config_.self,
+                              {params, topic, self, time, payload.size(), {}, options.headers},
+                              payload);
 }
 
 Result<Published> EventPlane::publish(std::string_view topic, BytesView params, BytesView payload,
@@ -103,8 +118,10 @@ Result<Published> EventPlane::publish(std::string_view topic, BytesView params, 
     wire::EventMessage event{0, {}, topic, 0, params, payload, 0, extras};
     return publish(event, copy, timeout, options);
   };
-  if (options.headers.empty() && payload.size() <= limits::kChunkBytes) return send({}, {});
-  const auto [extras, copy] = prepare(topic, payload, options);
+  if (options.headers.empty() && payload.size() <= limits::kChunkBytes && !evaluators_.any())
+    return send({}, {});
+  const auto [extras, copy] =
+      prepare(topic, payload, options, verdicts(topic, params, payload, options));
   return send(extras, copy);
 }
 

@@ -38,6 +38,7 @@
 #include "headrace/ids.h"
 #include "headrace/node.h"
 #include "headrace/time.h"
+#include "nodes/events/evaluators.h"
 #include "transport/mutex.h"
 
 namespace headrace::runtime {
@@ -117,7 +118,9 @@ class EventPlane final : public EventPort {
   // An event that waits for its answers: the first, or all. `done` gets them, or the error, once, on
   // any thread and perhaps at once. Returns the request's number.
   std::uint64_t request(std::string_view topic, BytesView params, BytesView payload, Millis timeout,
-                        bool all, OpenRequests::Done done, const EventOptions& options = {});
+                        bool all, OpenRequests::Done done, const EventOptions& options = {}, BytesView verdicts = {});
+  // Runs the program's evaluators, as publish() does by itself: so neither is for the loop.
+  Bytes verdicts(std::string_view topic, BytesView params, BytesView payload, const EventOptions& options);
   void forget_request(std::uint64_t number);  // `done` is told no more, unless it is under way
   // An event of Headrace's own, to this node's registrations and no other node. Never blocks: what
   // finds no room in time is dropped and counted.
@@ -129,7 +132,8 @@ class EventPlane final : public EventPort {
 
   // kInvalid, kFull, kClosed.
   Result<RegistrationId> add_registration(const Wanted& wanted, Callback callback,
-                                          Evaluate evaluate = {});
+                                          Evaluate evaluate = {}, NamedEvaluator named = {});
+  Evaluators& evaluators() { return evaluators_; }
   std::vector<RegistrationInfo> registrations() const override;  // by id
   bool hears_jobs() const override { return hears_jobs_.load(std::memory_order_relaxed); }
   // True once, unless its count has run out. None of its callbacks starts afterwards; waits for one that runs, unless called
@@ -194,11 +198,12 @@ class EventPlane final : public EventPort {
  private:
   // A registration's callback.
   struct Runner {
-    Runner(Callback function, Evaluate evaluator, bool wanted_phase)
-        : callback(std::move(function)), evaluate(std::move(evaluator)), phase(wanted_phase) {}
+    Runner(Callback function, Evaluate evaluator, Question::Shared asks, bool wanted_phase)
+        : callback(std::move(function)), evaluate(std::move(evaluator)), question(std::move(asks)), phase(wanted_phase) {}
 
     const Callback callback;
     const Evaluate evaluate;  // may be empty
+    const Question::Shared question;  // whose verdict, if an event brings one, stands for `evaluate`
     const bool phase;
     std::atomic<std::uint64_t> ended{0};     // events that are done with
     std::atomic<std::uint64_t> declined{0};  // ... by `evaluate`
@@ -221,7 +226,7 @@ class EventPlane final : public EventPort {
   using Offered = EventMachine::Offered;
   // What few events have.
   struct Prepared {
-    Bytes extras{};  // encoded, of the headers
+    Bytes extras{};  // encoded, of headers and verdicts
     Copy payload{};  // of one that will go in pieces
   };
 
@@ -230,7 +235,7 @@ class EventPlane final : public EventPort {
   // `retained`: null unless it is to be kept; then a copy of its payload, if there is one.
   Result<const Offered*> offer(wire::EventMessage& event, Millis timeout, const Copy* retained, bool local = false)
       HEADRACE_REQUIRES(mutex_);
-  Prepared prepare(std::string_view topic, BytesView payload, const EventOptions& options);
+  Prepared prepare(std::string_view topic, BytesView payload, const EventOptions& options, BytesView verdicts = {});
   Result<std::uint32_t> deliver(Lock& lock, const wire::EventMessage& event, const Offered& offered,
                                 const Copy& payload, Millis timeout) HEADRACE_RELEASES(mutex_);
   Result<void> answer(Asked& asked, BytesView params, BytesView payload, bool failed);
@@ -258,10 +263,11 @@ class EventPlane final : public EventPort {
                                        const std::shared_ptr<Replier>& replier);
   void run_plain(Runner& runner, const Event& event);
   void count(Runner& runner, const Event& event, const Failure& failure);
-  static void act(Runner& runner, const Event& event);
+  static void act(Runner& runner, const Event& event, std::optional<bool> verdict = {});
 
   const EventPlaneConfig config_;
   const EventPlaneHooks hooks_;
+  Evaluators evaluators_{hooks_.note};
 
   mutable transport::Mutex mutex_;
   // Publishers: something was admitted or dropped. wait_listener: somebody registered.

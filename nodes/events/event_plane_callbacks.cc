@@ -33,15 +33,23 @@ EventIntake::Progress EventPlane::progress(RegistrationId id) const {
 }
 
 Result<RegistrationId> EventPlane::add_registration(const Wanted& wanted, Callback callback,
-                                                    Evaluate evaluate) {
-  auto registration = to_registration(wanted, evaluate != nullptr);
+                                                    Evaluate evaluate, NamedEvaluator named) {
+  Question::Shared question;
+  if (!named.name.empty() || !named.params.empty()) {
+    if (evaluate) return fail(Code::kInvalid, "`evaluate` and an evaluator by name exclude each other");
+    auto made = Question::make(std::move(named.name), std::move(named.params));
+    if (!made) return fail(made.error());
+    question = std::move(*made);
+    evaluate = evaluators_.for_registration(question, wanted.phase);
+  }
+  auto registration = to_registration(wanted, evaluate != nullptr, question);
   if (!registration) return fail(registration.error());
   Lock lock(mutex_);
   if (closed_) return fail(Code::kClosed, "the node is closed");
   const auto id = machine_.add(std::move(*registration), hooks_.mono());
   if (!id) return id;
   runners_.emplace(
-      *id, std::make_shared<Runner>(std::move(callback), std::move(evaluate), wanted.phase));
+      *id, std::make_shared<Runner>(std::move(callback), std::move(evaluate), std::move(question), wanted.phase));
   hears_jobs_.store(machine_.hears_jobs(), std::memory_order_relaxed);  // for the very next add
   leave(lock);
   return id;
@@ -115,6 +123,7 @@ void EventPlane::shut() {
 }
 
 void EventPlane::close() {
+  evaluators_.close();
   Lock lock(mutex_);
   closed_ = true;
   std::vector<std::shared_ptr<Runner>> over_now;  // what they hold ends here, without the lock
@@ -211,9 +220,9 @@ bool EventPlane::run_batch(Runner& runner, EventBatch& batch, MonoTime until) {
   return batch.next == count || runner.removed.load(std::memory_order_relaxed);
 }
 
-inline void EventPlane::act(Runner& runner, const Event& event) {
+inline void EventPlane::act(Runner& runner, const Event& event, std::optional<bool> verdict) {
   const transport::ChildEndsHere forked;
-  if (!runner.evaluate || runner.evaluate(event) == runner.phase) return runner.callback(event);
+  if (!runner.evaluate || (verdict ? *verdict : runner.evaluate(event)) == runner.phase) return runner.callback(event);
   runner.declined.fetch_add(1, std::memory_order_relaxed);
 }
 
@@ -263,7 +272,7 @@ std::optional<EventPlane::Failure> EventPlane::invoke(Runner& runner, const Even
       if (id) whole.id = EventId::parse(id.mapped()).value_or(event.id);
       whole.local = headers.erase(kLocalHeader) > 0;
     }
-    act(runner, whole);
+    act(runner, whole, runner.question ? runner.question->verdict_in(extras.verdicts) : std::nullopt);
     return {};
   } catch (...) {
     return Failure::caught();

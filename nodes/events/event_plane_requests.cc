@@ -77,10 +77,11 @@ void Answering::end(const std::optional<std::string>& failure) {
 
 std::uint64_t EventPlane::request(std::string_view topic, BytesView params, BytesView payload,
                                   Millis timeout, bool all, OpenRequests::Done done,
-                                  const EventOptions& options) {
+                                  const EventOptions& options, BytesView verdicts) {
   const auto number = ++last_request_;
   wire::EventExtras extras;
   extras.headers = options.headers;
+  extras.verdicts = verdicts;
   extras.request = number;
   extras.patience = static_cast<std::uint64_t>(std::max<Millis::rep>(timeout.count(), 1));
   const auto encoded = encode_extras(extras);

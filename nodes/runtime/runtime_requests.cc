@@ -29,7 +29,8 @@ Result<std::vector<Reply>> Runtime::request(std::string_view topic, const ParamS
   auto answers = promise->get_future();
   const auto number = plane_->request(
       topic, *encoded, payload, timeout, all,
-      [promise](Answers told) { promise->set_value(std::move(told)); }, {*headers});
+      [promise](Answers told) { promise->set_value(std::move(told)); }, {*headers},
+      plane_->verdicts(topic, *encoded, payload, {*headers}));
   if (!wait_for(answers)) {
     plane_->forget_request(number);
     return fail(Code::kTimeout, "the wait was interrupted");

@@ -23,6 +23,7 @@ from ._durable import (
     Stored,
     Transaction,
 )
+from ._evaluator import Evaluator
 from ._headrace import (
     Closed,
     Consumer,
@@ -83,6 +84,7 @@ __all__ = [
     "DestinationInfo",
     "Durable",
     "Error",
+    "Evaluator",
     "Event",
     "Ext",
     "Forbidden",

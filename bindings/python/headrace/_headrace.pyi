@@ -7,6 +7,7 @@ from typing import Any, Literal, TypeVar, final, overload
 from typing_extensions import Buffer, Self
 
 from ._durable import Durable, Stored, Transaction
+from ._evaluator import Evaluator
 from ._jobs import JobHandle as JobHandle
 from ._jobs import Jobs as Jobs
 from ._jobs import Queue as Queue
@@ -21,6 +22,7 @@ from ._types import JobState, Overflow, Params, Seconds
 
 __version__: str
 
+_Evaluates = TypeVar("_Evaluates", bound=Callable[..., object])
 _OnEvent = TypeVar("_OnEvent", bound=Callable[[Event], object])
 _OnJob = TypeVar("_OnJob", bound=Callable[[RunningJob], object])
 
@@ -302,7 +304,7 @@ class Node:
         sink: bool = False,
         where: str | None = None,
         every: Seconds = 0,
-        evaluate: Callable[[Event], object] | None = None,
+        evaluate: Callable[[Event], object] | Evaluator | str | None = None,
         phase: bool = True,
         count: int | None = None,
         group: str | None = None,
@@ -318,7 +320,7 @@ class Node:
 
         Each event is evaluated first. where: a condition, as "celsius > 40 AND room = 'attic'"; what
         it does not select is not even sent. every: seconds between two events that pass. evaluate:
-        a function of the event, asked last. phase: False calls fn for the others instead. count:
+        a function of the event, asked last, or an evaluator by name. phase: False calls fn for the others instead. count:
         evaluations, then the registration ends. group: of all in the cluster with this name, one
         gets each event; takes `where` beside it. latest: gets first, once, the last event of each
         topic from each publisher that retains it. Invalid names what is wrong.
@@ -333,7 +335,7 @@ class Node:
         sink: bool = False,
         where: str | None = None,
         every: Seconds = 0,
-        evaluate: Callable[[Event], object] | None = None,
+        evaluate: Callable[[Event], object] | Evaluator | str | None = None,
         phase: bool = True,
         count: int | None = None,
         group: str | None = None,
@@ -351,7 +353,7 @@ class Node:
         fn: None = None,
         where: str | None = None,
         every: Seconds = 0,
-        evaluate: Callable[[Event], object] | None = None,
+        evaluate: Callable[[Event], object] | Evaluator | str | None = None,
         phase: bool = True,
         count: int | None = None,
         group: str | None = None,
@@ -367,7 +369,7 @@ class Node:
         fn: Callable[[Event], object],
         where: str | None = None,
         every: Seconds = 0,
-        evaluate: Callable[[Event], object] | None = None,
+        evaluate: Callable[[Event], object] | Evaluator | str | None = None,
         phase: bool = True,
         count: int | None = None,
         group: str | None = None,
@@ -380,6 +382,13 @@ class Node:
         what register() divides up, this only looks at. Without `fn` the events are taken from the
         Subscription that it returns, in which up to 16 MiB of them wait. The rest is as for
         register()."""
+
+    def offer_evaluator(self, name: str, fn: Callable[..., object]) -> None:
+        """fn(event, **params) decides for the registrations anywhere that name it. It runs in
+        publish() and request(), so that what it refuses is not sent. See docs/SELECTORS.md."""
+
+    def evaluator(self, name: str) -> Callable[[_Evaluates], _Evaluates]:
+        """Decorator: offer_evaluator()."""
 
     def consume(
         self,

@@ -85,6 +85,15 @@ struct PublishOptions {
   bool local = false;  // for the registrations of this program alone, as if there were no others
 };
 
+// What a program offers by Node::offer_evaluator(): its answer for an event, and for the parameters with which a
+// registration has named it. docs/SELECTORS.md.
+using EvaluatorCode = std::function<bool(const Event&, const ParamSet&)>;
+
+struct NamedEvaluator {
+  std::string name{};  // empty: none
+  ParamSet params{};
+};
+
 // A registration is offered the events of its topic; its evaluator says yes or no to each: `where`
 // selects it, `every` has passed, and `evaluate` agrees. Left out, each says yes.
 struct OnOptions {
@@ -110,6 +119,9 @@ struct OnOptions {
   // and `count` beside it.
   std::string durable{};
   DurableOptions durability{};
+  // In place of `evaluate`. Publishers that offer it evaluate there, so that what it refuses crosses no network; for
+  // other events this program must offer it. Takes no `every`, `count`, `group` or `durable` beside it.
+  NamedEvaluator evaluator{};
 };
 
 class [[nodiscard]] Registration {

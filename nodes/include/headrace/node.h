@@ -139,6 +139,9 @@ class Node {
   // The same events, to be taken one by one. At most limits::kClientEventBytes wait, and `queue` of
   // them; what is lost then, `overflow` says.
   Result<Subscription> subscribe(std::string topic, OnOptions options = {});
+  // Until the node closes, or the name is offered again. It runs in publish() and request(), on the caller's thread, for
+  // the registrations anywhere that name it; `id` and `seq` of the event are 0 there. kInvalid, kClosed.
+  Result<void> offer_evaluator(const std::string& name, EvaluatorCode code);
   Result<Consumer> consume(std::string topics, std::function<JobOutcome(RunningJob&)> handler,
                            ConsumerOptions options = {});
   // Waits up to `timeout` for destinations without room that can be expected to have some by then; one

@@ -1,0 +1,74 @@
+#include "core/event/question.h"
+
+#include "core/base/utf8.h"
+#include "core/topic/topic.h"
+#include "core/value/value_codec.h"
+#include "core/wire/frame.h"
+#include "headrace/ids.h"
+#include "headrace/limits.h"
+
+namespace headrace {
+namespace {
+
+constexpr std::size_t kVerdictBytes = 8;
+
+Bytes verdict_of(std::string_view question, bool answer) {
+  auto bits = (wire::cluster_hash(question) << 1) | (answer ? 1 : 0);
+  Bytes verdict;
+  for (; verdict.size() < kVerdictBytes; bits >>= 8) verdict += static_cast<char>(bits & 0xff);
+  return verdict;
+}
+
+}  // namespace
+
+Result<void> check_evaluator_name(std::string_view name) {
+  if (name.size() <= limits::kNameBytes && Topic::check(name)) return {};
+  return fail(Code::kInvalid, shown(name) + " is no name for an evaluator: that has 1 to " +
+                                  std::to_string(limits::kNameBytes) +
+                                  " bytes, and follows the rules of topics");
+}
+
+Question::Question(std::string name, ParamSet params, BytesView encoded)
+    : name_(std::move(name)),
+      params_(std::move(params)),
+      text_('@' + name_ + ' ' + to_hex(encoded) + ' '),
+      no_(verdict_of(text_, false)),
+      yes_(verdict_of(text_, true)) {}
+
+Result<Question::Shared> Question::make(std::string name, ParamSet params) {
+  const auto encoded = check_evaluator_name(name).and_then([&] { return encode(params); });
+  if (!encoded) return fail(encoded.error());
+  if (encoded->size() > limits::kEvaluatorParamsBytes) {
+    return fail(Code::kInvalid, "the parameters of evaluator " + name + " take " +
+                                    std::to_string(encoded->size()) + " bytes, more than " +
+                                    std::to_string(limits::kEvaluatorParamsBytes) +
+                                    ": name a shared setting that holds them");
+  }
+  return Shared(new Question(std::move(name), std::move(params), *encoded));
+}
+
+Question::Shared Question::take(std::string_view& where) {
+  const auto name_end = where.find(' ');
+  const auto end = where.find(' ', name_end + 1);
+  if (!where.starts_with('@') || end == std::string_view::npos) return nullptr;
+  const auto hex = where.substr(name_end + 1, end - name_end - 1);
+  const auto encoded = from_hex(hex, hex.size() / 2);
+  if (!encoded) return nullptr;
+  auto params = decode_params(*encoded);
+  if (!params) return nullptr;
+  std::string name(where.substr(1, name_end - 1));
+  where.remove_prefix(end + 1);
+  return Shared(new Question(std::move(name), std::move(*params), *encoded));
+}
+
+void Question::add_verdict(Bytes& verdicts, bool answer) const { verdicts += answer ? yes_ : no_; }
+
+std::optional<bool> Question::verdict_in(BytesView verdicts) const {
+  for (; verdicts.size() >= kVerdictBytes; verdicts.remove_prefix(kVerdictBytes)) {
+    if (verdicts.starts_with(yes_)) return true;
+    if (verdicts.starts_with(no_)) return false;
+  }
+  return {};
+}
+
+}  // namespace headrace

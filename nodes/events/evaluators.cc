@@ -1,0 +1,97 @@
+#include "nodes/events/evaluators.h"
+
+#include "core/base/utf8.h"
+#include "core/value/value_codec.h"
+#include "headrace/limits.h"
+#include "nodes/events/told_already.h"
+#include "nodes/runtime/clock.h"
+
+namespace headrace::runtime {
+namespace {
+
+// Until publishers know of a new registration, events for its neighbours come without its verdict.
+constexpr Millis kBecomesKnown{2000};
+constexpr Millis kComplainEvery{60'000};
+
+}  // namespace
+
+Result<void> Evaluators::offer(const std::string& name, EvaluatorCode code) {
+  if (auto valid = check_evaluator_name(name); !valid) return valid;
+  auto shared = std::make_shared<const EvaluatorCode>(std::move(code));  // then the one before
+  const transport::MutexLock lock(mutex_);
+  if (closed_) return fail(Code::kClosed, "the node is closed");
+  offered_[name].swap(shared);
+  any_ = true;
+  return {};
+}
+
+void Evaluators::close() {
+  std::map<std::string, Offered> over;
+  const transport::MutexLock lock(mutex_);
+  closed_ = true;
+  over.swap(offered_);
+}
+
+Evaluators::Offered Evaluators::find(const std::string& name) const {
+  const transport::MutexLock lock(mutex_);
+  const auto at = offered_.find(name);
+  return at == offered_.end() ? nullptr : at->second;
+}
+
+void Evaluators::complain(const Question& question, const std::string& trouble) {
+  const auto why = "evaluator " + question.name() + ' ' + trouble;
+  const auto now = mono_now();
+  transport::MutexLock lock(mutex_);
+  MonoTime& quiet_until = quiet_until_[question.name()];
+  const bool tells = now >= quiet_until;
+  if (tells) quiet_until = now + kComplainEvery;
+  lock.unlock();
+  if (tells) note_(why);
+  throw ToldAlready(why);
+}
+
+bool Evaluators::ask(const EvaluatorCode& code, const Question& question, const Event& event) {
+  std::string why = "an exception that is no std::exception";
+  try {
+    return code(event, question.params());
+  } catch (const std::exception& error) {
+    why = error.what();
+  } catch (...) {
+  }
+  complain(question, "failed for an event at " + std::string(event.topic) + ": " + printable(why));
+}
+
+Bytes Evaluators::verdicts(const Route& route, const NodeId& self, const SelectorInput& event,
+                           BytesView payload) {
+  const auto params = decode_params(event.params);
+  if (!params) return {};
+  const auto headers = decode_headers(event.headers);
+  const Event whole{event.topic, *params, payload, self, {}, event.time, 0, headers};
+  Bytes verdicts;
+  std::size_t asked = 0;
+  for (const auto& [where, phase, question] : route.conditions) {
+    const auto code = question ? find(question->name()) : nullptr;
+    if (!code || question->verdict_in(verdicts) || !where.selects(event)) continue;
+    if (++asked > limits::kVerdicts) break;
+    try {
+      question->add_verdict(verdicts, ask(*code, *question, whole));
+    } catch (const ToldAlready&) {
+      continue;
+    }
+  }
+  return verdicts;
+}
+
+std::function<bool(const Event&)> Evaluators::for_registration(Question::Shared question,
+                                                               bool phase) {
+  return [this, question = std::move(question), phase,
+          known_at = mono_now() + kBecomesKnown](const Event& event) {
+    if (const auto code = find(question->name())) return ask(*code, *question, event);
+    if (mono_now() < known_at) return !phase;
+    complain(*question, "is not offered here, and node " + event.node.hex() +
+                            " has not answered it for an event at " + std::string(event.topic) +
+                            ": such events are passed over");
+  };
+}
+
+}  // namespace headrace::runtime
