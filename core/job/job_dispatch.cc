@@ -58,7 +58,7 @@ Window* JobOwner::dispatch(Turn& turn, Feed& feed, Lane& lane, Window& best) {
     set_aside(turn, number, lane, kAsideUnread);
   } else if (job->expired(turn.wall)) {
     end_waiting(turn, job, JobState::kExpired, why_ended(JobState::kExpired));
-  } else {
+  } else if (!job->extras || !end_if_outranked(turn, job)) {
     Window* near = lane.queue->spec.prefer_adder ? dispatcher_.idle_at(adder_of(*job, viewpoint(turn)), lane) : nullptr;
     Window& window = near != nullptr ? *near : best;
     give(turn, std::move(job), queues_.start(lane), lane, window);

@@ -9,11 +9,13 @@
 // token, since the window with that life is over.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <deque>
 #include <functional>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <unordered_map>
 #include <vector>
@@ -85,6 +87,10 @@ class JobIntake final {
   std::vector<QueueConsumer> loads() const;
   // True once nothing runs and every completion is answered.
   bool idle() const { return running_.empty() && completions_.empty(); }
+  // ... but for completions that owners will never answer, which are kept until these are forgotten.
+  bool idle_without(const std::set<NodeId>& gone) const {
+    return running_.empty() && std::ranges::all_of(completions_, [&](const auto& one) { return gone.contains(one.second.job->from.node); });
+  }
   bool told() const { return completions_.empty(); }  // every completion is answered
   std::size_t running() const { return running_.size(); }
 

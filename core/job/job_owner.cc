@@ -86,7 +86,7 @@ void JobOwner::restore(Turn& turn, JobReader& reader, const Standing& job) {
     ++lane->unfinished;
     ++lane->running;
     whole->drop_bulk();
-    Active& active = active_[job.number] = {whole, job.number, Stage::kDetached};
+    Active& active = active_[job.number] = {whole, job.course->ahead ? ahead_of_all(job.number).place : job.number, Stage::kDetached};
     active.share = &dispatcher_.share(job.dispatch->consumer, *lane->queue);
     ++active.share->held;
     active.ready = whole->added;

@@ -95,6 +95,7 @@ class JobOwner final {
   // Of a queue that is halted and has nothing running. One at a time, after end_turn().
   void pack(Turn& turn, Packing wanted, Packed done);
   std::vector<TravellingKey> pack_keys(const Now& now, const std::string& queue, const std::string& after) const;
+  bool lacks_key(const Now& now, const Job& job) const;  // it has a unique one, and does not hold it
   // One that is sent is then kept, or parted with, which is written at once.
   void send(std::uint64_t packed) { HEADRACE_CHECK(sent_.emplace(packed, false).second); }
   void keep(Turn& turn, const std::vector<JobPtr>& sent);
@@ -223,7 +224,8 @@ class JobOwner final {
   // job_travel.cc
   void end_damaged(Turn& turn, std::uint64_t number);
   void take_in(Turn& turn, Job job, const ParcelLabel& label);
-  bool take_key(Turn& turn, Job& job);
+  bool take_key(Turn& turn, Job& job, bool held_at_home);
+  bool end_if_outranked(Turn& turn, const JobPtr& job);
 
   // job_delay.cc
   Micros time_of(const DelayedSet& set, const Now& now) const;

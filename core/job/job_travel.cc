@@ -89,6 +89,8 @@ void JobOwner::pack(Turn& turn, Packing wanted, Packed done) {
       std::erase_if(packing->jobs, [&](const PackedJob& one) {
         return changed.contains(one.job->number) || !waits(*one.job);
       });
+      std::erase_if(packing->jobs,
+                    [&](const PackedJob& one) { return end_if_outranked(later, one.job); });
       for (const auto number : packing->damaged) end_damaged(later, number);
       done(later, std::move(*packing));
     };
@@ -113,6 +115,12 @@ std::vector<TravellingKey> JobOwner::pack_keys(const Now& now, const std::string
       keys.push_back({name, holder.id, std::chrono::ceil<Millis>(holder.until - time(now))});
   }
   return keys;
+}
+
+bool JobOwner::lacks_key(const Now& now, const Job& job) const {
+  if (job.extras->unique.empty()) return false;
+  const auto* holder = unique_.find(UniqueKeys::name_of(job.topic, job.extras->unique), now);
+  return holder == nullptr || holder->id != job.id;
 }
 
 void JobOwner::keep(Turn& turn, const std::vector<JobPtr>& sent) {
@@ -151,23 +159,17 @@ void JobOwner::part_with(Turn& turn, const std::vector<JobPtr>& sent) {
 void JobOwner::receive(Turn& turn, Parcel parcel, const WriteBatch& beside) {
   journal_.attach(beside);
   for (Job& job : parcel.jobs) take_in(turn, std::move(job), parcel.label);
-  std::vector<std::pair<std::uint64_t, JobId>> outranked;
   for (auto& key : parcel.label.keys) {
-    if (const auto* own = unique_.find(key.name, turn); own != nullptr && own->id != key.holder)
-      outranked.emplace_back(own->number, key.holder);
     unique_.hold(turn, std::move(key.name),
                  {key.holder, journal_.numbers().take(turn, Numbering::kJobs), Level::kDisk,
                   time(turn) + key.left, parcel.label.queue});
   }
   journal_.flush(turn);
-  for (const auto& [number, holder] : outranked) {
-    seize(turn, number, false, [this, by = holder](Turn& later, const Result<JobPtr>& job) {
-      if (job && waits(**job)) end_waiting(later, *job, JobState::kDropped, held_by(by));
-    });
-  }
 }
 
 void JobOwner::take_in(Turn& turn, Job job, const ParcelLabel& label) {
+  const bool held_at_home = label.purpose == ParcelLabel::Purpose::kMove &&
+                            !std::ranges::binary_search(label.keyless, job.number);
   job.number = journal_.numbers().take(turn, Numbering::kJobs);
   job.foreign_id = true;
   job.erred = false;
@@ -177,7 +179,7 @@ void JobOwner::take_in(Turn& turn, Job job, const ParcelLabel& label) {
   if (!job.delayed(turn.wall, time(turn))) job.due.reset();
   if (job.notes) journal_.put_notes(job);
   journal_.chapters().arrived(job.id);
-  if (!take_key(turn, job)) return;
+  if (!take_key(turn, job, held_at_home)) return;
   Lane& lane = queues_.admit(job.lane_name());
   // Here may wait what this node has added since.
   const bool ahead = label.purpose == ParcelLabel::Purpose::kMove && lane.in;
@@ -188,12 +190,15 @@ void JobOwner::take_in(Turn& turn, Job job, const ParcelLabel& label) {
 }
 
 // False: it has ended, as another has it. Jobs of two owners that counted theirs apart both stay.
-bool JobOwner::take_key(Turn& turn, Job& job) {
+// One that held it at the last home may have run there, and takes it from what was added here.
+bool JobOwner::take_key(Turn& turn, Job& job, bool held_at_home) {
   const auto held_for = key_is_held_for(job, turn.wall);
   if (held_for == Millis{}) return true;
   auto name = UniqueKeys::name_of(job.topic, job.extras->unique);
   const auto* holder = unique_.find(name, turn);
-  if (holder == nullptr || holder->id == job.id || may_have_started(*holder, *job.extras)) {
+  const bool outranks = held_at_home && job.extras->unique_until != UniqueUntil::kStarted;
+  if (holder == nullptr || holder->id == job.id || outranks ||
+      may_have_started(*holder, *job.extras)) {
     const auto until = held_for == Millis::max() ? StoreTime::max() : time(turn) + held_for;
     unique_.hold(turn, std::move(name), {job.id, job.number, job.level, until, job.extras->queue});
     return true;
@@ -209,6 +214,18 @@ bool JobOwner::take_key(Turn& turn, Job& job) {
   journal_.add(turn, job);
   notify(turn, News::kCancelled, job);
   return false;
+}
+
+// Of one that waits, before it starts or leaves: so it does not matter where it was when it lost its key.
+bool JobOwner::end_if_outranked(Turn& turn, const JobPtr& job) {
+  const JobExtras& extras = *job->extras;
+  if (!queues_.lane(job->lane).queue->spec.cluster || job->deliveries > 0 ||
+      extras.unique_until == UniqueUntil::kStarted || key_is_held_for(*job, turn.wall) == Millis{})
+    return false;
+  const auto* holder = unique_.find(UniqueKeys::name_of(job->topic, extras.unique), turn);
+  if (holder == nullptr || holder->id == job->id) return false;
+  end_waiting(turn, job, JobState::kDropped, held_by(holder->id));
+  return true;
 }
 
 }  // namespace headrace::job

@@ -29,10 +29,11 @@ struct ParcelLabel {
   std::string queue{};
   std::uint64_t forces = 0;  // of that queue's home, when it was packed
   std::vector<TravellingKey> keys{};
+  std::vector<std::uint64_t> keyless{};  // the numbers of jobs that have lost their unique key
 
   void fields(auto& f) {
     f.id(from).number(purpose, 2).text(queue, limits::kQueueNameBytes).number(forces);
-    f.list(keys, limits::kParcelJobs);
+    f.list(keys, limits::kParcelJobs).numbers(keyless, limits::kParcelJobs, UINT64_MAX);
   }
 };
 

@@ -44,6 +44,7 @@ Peer::~Peer() = default;
 
 Result<void> Peer::open(const Now& now, const Snapshot* store) {
   HEADRACE_CHECK(config_.has_store == (store != nullptr));
+  opened_ = now.mono;
   if (store != nullptr) {
     const auto last = meta::commits(*store);
     if (!last) return fail(last.error());

@@ -44,7 +44,6 @@ Result<void> Peer::open_relay(const Now& now, const Snapshot& store) {
     return relay_->publish(turn, events, true).map([&](const auto&) { return relay_->seal(turn); });
   });
   follow_durables(outbox::kDurableRecords);
-  opened_ = now.mono;
   const auto place = meta::place(store);
   if (config_.moved || config_.place.empty() || place == Bytes{} || place == config_.place) {
     if (!config_.place.empty()) meta::set_place(turn_.batch(Level::kDisk), config_.place);

@@ -12,6 +12,7 @@ namespace {
 constexpr Millis kAskAgain{1000};
 constexpr unsigned kPutOff = 30;      // repeats of a call
 constexpr unsigned kAskInSearch = 2;  // then an owner that is silent is passed over
+constexpr Millis kMeetsAll{2000};     // from its start
 constexpr Millis kOwnerWait{20'000};  // then it is asked again
 
 const JobId& job_of(const call::Any& question) {
@@ -104,13 +105,19 @@ void Peer::seek_on(const Now& now, Ticket ticket, const Error& not_found) {
   for (const auto& owner : left) {
     if (call.searched->contains(owner.id)) continue;
     if (!owner.away) return forward(now, ticket, std::move(*call.question), owner.id);
-    const bool gets_jobs = jobs_travel_ && (!porter_ || porter_->where().gets_jobs(owner.id));
-    if (gets_jobs || has_made(owner.id, job)) likely = &owner;
+    if (jobs_travel_ || has_made(owner.id, job)) likely = &owner;
     away += (away.empty() ? "; or it is with an owner that is away: " : ", ") + owner.name;
   }
   if (jobs_travel_ && !std::exchange(call.last_round, true)) {  // it may have gone to one that had been asked
     call.searched->clear();
     return seek_on(now, ticket, not_found);
+  }
+  // A node that has just started has not met all. And one that waits outlasts the absence of a home or an heir.
+  const bool may_be_met = jobs_travel_ && likely != nullptr;
+  const bool starting = now.mono - opened_ < kMeetsAll && (may_be_met || (!owner_ && !membership_.ready()));
+  if (starting || (may_be_met && call.waits)) {
+    call.seeks_anew = true;
+    return desk_.ask_at(ticket, now.mono + (starting ? kMeetsAll / 40 : kAskAgain));
   }
   if (likely == nullptr) return close_call(ticket, fail(Code::kNotFound, fit_text(not_found.message + away, limits::kErrorBytes)));
   close_call(ticket, fail(Code::kUnreachable, "node " + likely->name + (jobs_travel_ ? ", which may have" : ", the owner of") +
@@ -146,6 +153,7 @@ void Peer::forward(const Now& now, Ticket ticket, call::Any question, const Node
   call.state = Desk::State::kToAsk;
   call.to = to;
   call.asked = 0;
+  call.seeks_anew = false;
   ask_owner(now, ticket);
 }
 
@@ -182,6 +190,11 @@ void Peer::ask_owner(const Now& now, Ticket ticket) {
 // of a slow link.
 void Peer::ask_again(const Now& now, Ticket ticket) {
   Desk::Entry& call = desk_.at(ticket);
+  if (std::exchange(call.seeks_anew, false)) {
+    call.searched->clear();
+    call.last_round = false;
+    return seek_on(now, ticket, {Code::kNotFound, "no owner has job " + job_of(*call.question).hex()});
+  }
   const auto owner = call.to.is_zero() ? chosen_owner_ : call.to;
   const auto from = owner && !call.adds ? blobs_.find(Bytes(owner->raw())) : blobs_.end();
   const bool comes = from != blobs_.end() && now.mono - from->second.piece_at < kAskAgain;

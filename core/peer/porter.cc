@@ -96,6 +96,9 @@ void Porter::send(Turn& turn, Route& route, std::vector<job::PackedJob> jobs,
   const auto [at, is_new] = under_way_.emplace(route.aim.to, UnderWay{label});
   HEADRACE_CHECK(is_new);
   label.keys = std::move(keys);
+  for (const auto& one : jobs) {
+    if (parts_.owner.lacks_key(turn, *one.job)) label.keyless.push_back(one.job->number);
+  }
   parts_.relay.parcels_to(route.aim.to).append(turn, job::parcel_row(std::move(label), jobs));
   for (auto& one : jobs) {
     parts_.owner.send(one.job->number);

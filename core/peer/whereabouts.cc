@@ -16,16 +16,6 @@ NodeId node_at(const ParamSet& record, std::string_view field) {
   return NodeId::parse(record.get<std::string>(field).value_or("")).value_or(NodeId{});
 }
 
-bool any_home_or_heir(const SharedSettings& settings, const std::function<bool(BytesView)>& is) {
-  const auto& all = settings.table().all();
-  for (const auto kind : {kHomeRecords, kHeirRecords}) {
-    for (auto at = all.lower_bound(kind); at != all.end() && at->first.starts_with(kind); ++at) {
-      if (const auto& value = at->second.value; value && is(*value)) return true;
-    }
-  }
-  return false;
-}
-
 }  // namespace
 
 ParamSet Whereabouts::read(std::string_view kind, const std::string& name) const {
@@ -47,14 +37,13 @@ bool Whereabouts::concerns(std::string_view record) {
 }
 
 bool Whereabouts::jobs_travel() const {
-  return any_home_or_heir(settings_, [](BytesView) { return true; });
-}
-
-bool Whereabouts::gets_jobs(const NodeId& node) const {
-  return any_home_or_heir(settings_, [&](BytesView value) {
-    const auto record = decode_params(value).value_or(ParamSet{});
-    return node_at(record, "node") == node || node_at(record, "next") == node;
-  });
+  const auto& all = settings_.table().all();
+  for (const auto kind : {kHomeRecords, kHeirRecords}) {
+    for (auto at = all.lower_bound(kind); at != all.end() && at->first.starts_with(kind); ++at) {
+      if (at->second.value) return true;
+    }
+  }
+  return false;
 }
 
 std::string Whereabouts::name_of(const NodeId& node) const {

@@ -23,8 +23,7 @@ class Whereabouts final {
       : self_(self), settings_(settings), members_(members), random_(random) {}
 
   static bool concerns(std::string_view record);
-  bool jobs_travel() const;                  // or ever have, in this cluster
-  bool gets_jobs(const NodeId& node) const;  // as a home or an heir
+  bool jobs_travel() const;  // or ever have, in this cluster
 
   std::string name_of(const NodeId& node) const;
   bool is_there(const NodeId& node) const;  // with a store, and not retired

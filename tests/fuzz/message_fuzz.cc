@@ -9,7 +9,9 @@
 #include "core/call/calls.h"
 #include "core/call/event_row.h"
 #include "core/event/registration_advert.h"
+#include "core/event/route.h"
 #include "core/job/messages.h"
+#include "core/job_store/parcel.h"
 #include "core/peer/node_advert.h"
 #include "core/value/value_codec.h"
 #include "core/wire/beacon.h"
@@ -146,6 +148,29 @@ void advert(BytesView bytes) {
   HEADRACE_CHECK(second.ok() && again == once);
 }
 
+void question(BytesView where) {
+  const auto once = Condition::parse(where, true).question;
+  if (!once) return;
+  std::string_view text = once->text();
+  const auto again = Question::take(text);
+  HEADRACE_CHECK(again && text.empty() && again->text() == once->text());
+  static_cast<void>(once->verdict_in(where));
+}
+
+std::optional<Bytes> repacked(BytesView row) {
+  auto parcel = job::read_parcel(row);
+  if (!parcel) return {};
+  std::vector<job::PackedJob> jobs;
+  for (auto& one : parcel->jobs)
+    jobs.push_back(job::pack_job(std::make_shared<job::Job>(std::move(one)), {}));
+  return job::parcel_row(parcel->label, jobs);
+}
+
+void parcel(const Bytes& body) {
+  if (const auto once = repacked(Bytes(EventRow::kFixedBytes, '\0') + body))
+    HEADRACE_CHECK(repacked(*once) == once);
+}
+
 // --- Calls and their answers.
 
 const call::Terms kTerms{limits::kResultBytes, WallTime{std::chrono::hours{24 * 365 * 50}}};
@@ -220,6 +245,9 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   of_run<job::Order>(input);
   of_run<job::Recall>(input);
   of_run<job::News>(input);
+  of_run<job::Fence>(input);
+  question(input);
+  parcel(input);
   job::Terms terms;
   call::from_bytes(input, terms);
   static_cast<void>(read_items(input, limits::kOutputJobs));

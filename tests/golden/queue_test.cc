@@ -1,5 +1,8 @@
 // The bytes of what is said of runs and queues.
+#include "core/event/question.h"
 #include "core/job/messages.h"
+#include "core/job_store/parcel.h"
+#include "core/wire/event_extras.h"
 #include "tests/golden/golden.h"
 #include "tests/unit/call_bytes.h"
 
@@ -20,6 +23,7 @@ TEST_CASE("Messages about runs have the bytes of the specification") {
   check_of_run("job_report", job::Report{30, {8, 9}, 77, 3, notes});
   check_of_run("job_order", job::Order{30, {8, 9}, job::Order::Say::kStop, 77, 3});
   check_of_run("job_recall", job::Recall{1, "q", "a.b", 100, 4});
+  check_of_run("job_fence", job::Fence{7, "q"});
   check_of_run("job_news", job::News{job::News::kFinished, Bytes(kParams)});
   const job::Terms terms{true,      false,     true, Millis{100}, Millis{1},
                          Millis{3}, Millis{2}, 4,    "k",         "no"};
@@ -35,10 +39,32 @@ TEST_CASE("Calls that change jobs and queues have the bytes of the specification
        call::ChangeQueue{
            ChangeId::from_raw(kJob.raw()), call::ChangeQueue::How::kAmend, "q", {{"k", 1}}});
   same("call_view_queues", call::ViewQueues{call::ViewQueues::Part::kQueues, kOne, "q"});
+  same("call_move_queue", call::MoveQueue{kOne, "q", kTwo, true});
+  same("call_hand_over", call::HandOver{});
   NewJob job{.id = kJob, .topic = "a.b"};
   job.extras.edit() = {"q",       "k",       "u",       "t",       {"x"},    UniqueUntil::kStarted,
                        Millis{1}, Millis{2}, Millis{3}, Millis{5}, Millis{4}};
   same("call_add_extras", call::AddJobs{false, {job}});
+}
+
+TEST_CASE("A parcel has the bytes of the specification") {
+  const auto row = Bytes(49, '\0') + golden("parcel_body");
+  auto parcel = job::read_parcel(row).value();
+  CHECK(parcel.label.from == kOne);
+  CHECK(parcel.label.purpose == job::ParcelLabel::Purpose::kMove);
+  CHECK(parcel.label.keys.at(0).left == Millis{9});
+  const auto job = std::make_shared<job::Job>(parcel.jobs.at(0));
+  CHECK(std::tie(job->number, job->id, job->topic, job->payload) ==
+        std::tuple(30U, kJob, "a.b", "x"));
+  CHECK(to_hex(job::parcel_row(parcel.label, {job::pack_job(job, {})})) == to_hex(row));
+}
+
+TEST_CASE("Questions and verdicts have the bytes of the specification") {
+  const auto question = Question::make("near", {{"k", 1}}).value();
+  CHECK(question->text() == "@near 81a16b01 ");
+  Bytes verdicts;
+  question->add_verdict(verdicts, true);
+  CHECK(to_hex(encode_extras({.verdicts = verdicts})) == to_hex(golden("verdicts_body")));
 }
 
 }  // namespace

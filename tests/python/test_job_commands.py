@@ -83,7 +83,7 @@ def test_wrong_words_are_named_in_one_line_and_change_nothing(node):
         ("job run a no-such-program", "no-such-program", 2),
         ("queue purge default", "--yes", 2),
         ("queue set q colour=red", "colour", 2),
-        ("queue set q scope=cluster", "streams", 2),
+        ("queue set q scope=world", "cluster", 2),
         ("queue show typo", "typo", 1),
         ("queue suspend typo", "typo", 1),
     ]:
@@ -314,6 +314,5 @@ def test_a_mail_that_is_put_off_is_tried_again_by_its_queue(tmp_path):
     assert mail.mails == [(["you@example.org"], False)]
 
 
-def test_retire_says_that_it_is_not_there_yet(tmp_path):
-    line = complaint("node", "--retire", "--listen", ANY_PORT, "--data", str(tmp_path), code=2)
-    assert "not there yet" in line and "streams" in line
+def test_retire_says_that_an_empty_directory_has_no_node(tmp_path):
+    assert "no node to retire" in complaint("node", "--retire", "--data", str(tmp_path), code=1)

@@ -275,7 +275,7 @@ def test_a_wrong_option_is_named_and_changes_nothing(node):
     for name, values in {
         "colour": ["red"],
         "type": ["fifo", 1],
-        "scope": ["cluster"],
+        "scope": ["world"],
         "topics": ["a..b", "a.>.b", [f"t{n}" for n in range(65)]],
         "parallel": [0, -1, "0%", "many", True],
         "concurrency": [0, 1.5],
@@ -295,8 +295,6 @@ def test_a_wrong_option_is_named_and_changes_nothing(node):
         for value in values:
             with pytest.raises(headrace.Invalid, match=name):
                 queue.set(rank=5, **{name: value})
-    with pytest.raises(headrace.Invalid, match="streams"):
-        queue.set(scope="cluster")
     with pytest.raises(headrace.Invalid, match="lwm"):
         queue.set(hwm=2, lwm=3)
     assert queue.info().options == before

@@ -1,5 +1,8 @@
 #include "tools/sim/describe.h"
 
+#include "core/job_store/parcel.h"
+#include "core/outbox/line_rows.h"
+#include "core/outbox/messages.h"
 #include "core/wire/job.h"
 #include "core/wire/kinds.h"
 #include "tools/sim/plan.h"
@@ -57,6 +60,16 @@ std::string ack(wire::Reader& in) {
   return line;
 }
 
+std::string parcel(wire::Reader& in) {
+  outbox::Rows rows;
+  if (!outbox::read_message(in, rows) || rows.name != outbox::kParcels) return {};
+  const auto said = job::read_parcel(wire::Reader(rows.rows).bin(SIZE_MAX));
+  if (!said) return "skips a parcel";
+  auto line = "parcel of " + said->label.queue + ", purpose " + text(static_cast<unsigned>(said->label.purpose)) + ":";
+  for (const auto& one : said->jobs) line += " " + text(tag_of(one.params));
+  return line;
+}
+
 std::string claims(const std::string& name, const std::vector<wire::JobClaim>& list) {
   std::string line = name;
   for (const auto& claim : list) line += " " + text(claim.token);
@@ -99,6 +112,8 @@ std::string describe(BytesView message) {
     case Kind::kJobReport: return "reports of number " + text(in.u64());
     case Kind::kJobOrder: return "orders of number " + text(in.u64());
     case Kind::kJobRecall: return "recalls from consumer " + text(in.u64());
+    case Kind::kJobFence: return "knows a home of version " + text(in.u64());
+    case Kind::kStreamRows: return parcel(in);
     case Kind::kLaneState: {
       wire::LaneState said;
       decode(in, said);

@@ -67,6 +67,7 @@ Ledger::Tracked& Ledger::track(JobPlan plan) {
 
 void Ledger::broken(Check check, const std::string& what) {
   auto& told = broken_[static_cast<std::size_t>(check)];
+  if (on_broken) on_broken(what);
   if (told.size() < kTold) told.push_back(what);
 }
 

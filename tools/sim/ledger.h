@@ -5,6 +5,7 @@
 #pragma once
 
 #include <array>
+#include <functional>
 #include <map>
 #include <optional>
 #include <set>
@@ -76,6 +77,7 @@ class Ledger final {
 
   // `exact`: kNeedlessRuns is a promise of this scenario.
   explicit Ledger(bool exact) : exact_(exact) {}
+  std::function<void(const std::string& what)> on_broken;
 
   void add_machine(const Shadow* shadow, NodeId id);
   MachineNumber machine_of(const NodeId& id) const;
@@ -114,6 +116,7 @@ class Ledger final {
     std::uint64_t concurrency = 0;
   };
   void expect_travel(const Travel& travel) { travel_ = travel; }
+  std::set<NodeId> retired;
   void rows_sent(wire::Reader& in);
   const std::map<std::string, std::uint64_t>& travelled() const { return travelled_; }
 

@@ -301,7 +301,8 @@ bool Machine::idle() const {
   for (const auto& load : process.peer->intake().loads()) {
     if (load.held > 0) return false;  // its window is not whole again
   }
-  return process.peer->idle() && process.runs.empty() && process.calls.empty() &&
+  const auto& retired = world_.ledger.retired;
+  return (retired.empty() ? process.peer->idle() : process.peer->intake().idle_without(retired)) && process.runs.empty() && process.calls.empty() &&
          process.pending.empty() && !process.committing;
 }
 

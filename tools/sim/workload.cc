@@ -153,6 +153,7 @@ void World::answered(const std::vector<Tag>& tags, MachineNumber adder, bool loo
 }
 
 void World::wait_for(Tag tag, MachineNumber waiter) {
+  trace_.detail(events_.now(), "m" + std::to_string(waiter) + " waits for job " + std::to_string(tag));
   machine(waiter).wait(
       *ledger_.job(tag).id, std::chrono::hours{2}, [this, tag](const Result<Answer>& answer) {
         const auto& tracked = ledger_.job(tag);
@@ -161,7 +162,7 @@ void World::wait_for(Tag tag, MachineNumber waiter) {
           const auto code = answer.error().code;
           const bool lost = (code == Code::kNotFound || code == Code::kUnreachable) && tracked.may_be_lost;
           if (lost || code == Code::kStore) return;
-          if (travels() && (code == Code::kUnreachable || ended_at_retired(*tracked.id))) return;
+          if (travels() && ended_at_retired(*tracked.id)) return;
           return ledger_.broken(Check::kAnswers,
                                 "waiting for " + name + " ends with: " + answer.error().message);
         }

@@ -48,7 +48,7 @@ void World::stop_some_job() {
 }
 
 void World::plan_operations() {
-  if (scenario_.operations == 0 && scenario_.changes == 0 && random_.chance(0.3)) {
+  if (scenario_.operations == 0 && scenario_.changes == 0 && !travels() && random_.chance(0.3)) {
     events_.after(Millis{400}, [this] { set_queue({{"topics", "work.b"}}); });
   }
   for (unsigned i = 0; i < scenario_.operations; ++i) {

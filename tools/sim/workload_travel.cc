@@ -52,6 +52,8 @@ void World::prepare_travel() {
 
 void World::move_queue(MachineNumber asked, MachineNumber to, bool force) {
   if (!machine(asked).up()) return;
+  trace_.detail(events_.now(), "m" + std::to_string(asked) + " is asked to move the queue to m" +
+                                   std::to_string(to) + (force ? " by force" : ""));
   machine(asked).request(call::MoveQueue{{}, kSharedQueue, machine(to).id(), force},
                          [this, asked, to](const Result<Answer>& answer) {
                            const auto home = headway_in(answer).value_or(Headway{}).node;
@@ -80,7 +82,10 @@ void World::depart(MachineNumber number, bool retire, unsigned asked) {
                          [this, number, retire, asked] { depart(number, retire, asked + 1); });
   }
   --adds_waiting_;
-  if (gone_[number]) at.kill();
+  if (gone_[number]) {
+    ledger_.retired.insert(at.id());
+    at.kill();
+  }
   if (asked == kForEver) ledger_.broken(Check::kAllDone, "a node cannot retire");
 }
 

@@ -42,6 +42,7 @@ World::World(const Scenario& scenario, std::uint64_t seed, Plant plant, std::ost
                }),
       ledger_(scenario.exact),
       event_ledger_(ledger_) {
+  ledger_.on_broken = [this](const std::string& what) { trace_.detail(events_.now(), "BROKEN: " + what); };
   network_.set_weather(scenario_.weather);
   const Surroundings around{events_, random_,        network_, ledger_, event_ledger_,
                             trace_,  scenario_.disk, plant_,   calm_};
@@ -197,6 +198,13 @@ bool World::views_agree(bool tell) {
 
 // Asks for every job that was acknowledged, then listens to the silence.
 void World::finish() {
+  // A disk that was to fail at its next write may do so only now: then the silence begins anew.
+  const auto lives = [this] {
+    Incarnation sum = 0;
+    for (const auto& one : machines_) sum += one->incarnation();
+    return sum;
+  };
+  auto before = lives();
   for (auto& tracked : ledger_.jobs()) {
     if (tracked.call != Ledger::AddState::kAdded) continue;
     if (travels() && ended_at_retired(*tracked.id)) continue;
@@ -213,8 +221,12 @@ void World::finish() {
     if (!one->idle()) events_.run_until(events_.now() + 2 * scenario_.disk.stalled);
     if (!one->idle()) ledger_.broken(Check::kAnswers, "a look at a job was never answered");
   }
-  const auto silent_from = events_.now();
+  auto silent_from = events_.now();
   events_.run_until(silent_from + kRest);
+  while (std::exchange(before, lives()) != lives()) {
+    silent_from = events_.now() + kRest;
+    events_.run_until(silent_from + kRest);
+  }
   for (const auto& one : machines_) {
     if (one->up() && one->last_job_mail() > silent_from) {
       ledger_.broken(Check::kRest,

@@ -172,6 +172,13 @@ def outbox():
     in_scratch(check)
 
 
+def travel():
+    def check(folder):
+        report = measure("travel", "--count", "300", "--dir", folder)
+        expect(report, {"count": 300}, ["at_home_per_s", "elsewhere_per_s", "move_s", "retire_s"])
+    in_scratch(check)
+
+
 def idle():
     def check(folder):
         report = measure("idle", "--seconds", "0.5", "--dir", folder)
@@ -206,7 +213,7 @@ def mesh_restart():
 
 def compare():
     def check(folder):
-        for what, count in ("events", 2000), ("fanout", 1000), ("latency", 50), ("jobs", 500):
+        for what, count in ("events", 2000), ("fanout", 1000), ("latency", 50), ("jobs", 500), ("outbox", 500):
             report = measure("compare", what, "--rounds", "2", "--count", str(count), "--dir", folder)
             expect(report, {"what": what, "rounds": 2, "size": 100, "count": count},
                    ["ratio", "headrace", "limit"])
@@ -262,5 +269,5 @@ def bad_input():
 
 CHECKS = {check.__name__: check
           for check in (limits, events, stall, stall_in_the_background, killed, latency, jobs, jobs_by_client,
-                        jobs_standing, backlog, turns, outbox, idle, mesh, mesh_restart, compare, table, bad_input)}
+                        jobs_standing, backlog, turns, outbox, travel, idle, mesh, mesh_restart, compare, table, bad_input)}
 CHECKS[sys.argv[2]]()
