@@ -222,7 +222,7 @@ std::uint64_t hand_over(const NodeObject& self, const py::object& to, bool retir
 void close_node(const NodeObject& self, const py::object& drain, bool hands_over, bool retire) {
   const HandOverOptions options{.retire = retire, .drain = to_millis(drain, "drain")};
   try {
-    Node* node = hands_over || retire ? &self.node->get() : nullptr;
+    Node* node = (hands_over || retire) && !self.node->closes() ? &self.node->get() : nullptr;
     if (node != nullptr && !runtime::in_callback(*node)) waiting([&] { return node->hand_over(options); });
   } catch (const py::error_already_set&) {
     self.node->close(options.drain);

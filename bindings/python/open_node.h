@@ -28,6 +28,7 @@ class OpenNode final {
   OpenNode& operator=(const OpenNode&) = delete;
 
   Node& get();  // raises Closed in a forked child
+  bool closes() const { return closing_ != nullptr; }  // or has
   const std::string& id() const { return id_; }
   const std::string& name() const { return name_; }
   const std::string& endpoint() const { return endpoint_; }

@@ -50,6 +50,11 @@ void JobOwner::revoke_runs(Turn& turn) {
     const Job& job = *active.job;
     const Lane& lane = queues_.lane(job.lane);
     if (!active.may_run || (!lane.in && lane.queue->spec.concurrency == kNoLimit)) {
+      if (active.may_run && (active.window == nullptr ||
+                             active.window->takes_orders)) {  // said once: nothing depends on it
+        turn.send(job.dispatch->consumer, wire::Lane::kData,
+                  to_message(Order{number, job.dispatch->token, Order::Say::kOver}));
+      }
       take_back(turn, number);
       continue;
     }

@@ -98,6 +98,7 @@ void Peer::seek_on(const Now& now, Ticket ticket, const Error& not_found) {
   Desk::Entry& call = desk_.at(ticket);
   const JobId job = job_of(*call.question);
   auto left = owners(now);
+  if (!owner_ && !call.went_to.is_zero() && membership_.find(call.went_to) == nullptr) left.push_back({call.went_to, call.went_to.hex(), true});
   const auto others = std::stable_partition(left.begin(), left.end(), [&](const OwnerInfo& one) { return has_made(one.id, job); });
   if (others != left.begin() && !jobs_travel_) left.erase(others, left.end());
   std::string away;
@@ -190,9 +191,11 @@ void Peer::ask_owner(const Now& now, Ticket ticket) {
 // of a slow link.
 void Peer::ask_again(const Now& now, Ticket ticket) {
   Desk::Entry& call = desk_.at(ticket);
-  if (std::exchange(call.seeks_anew, false)) {
+  if (call.seeks_anew || (jobs_travel_ && call.waits && call.searched)) {  // what owners have said is old by now
     call.searched->clear();
     call.last_round = false;
+  }
+  if (std::exchange(call.seeks_anew, false)) {
     return seek_on(now, ticket, {Code::kNotFound, "no owner has job " + job_of(*call.question).hex()});
   }
   const auto owner = call.to.is_zero() ? chosen_owner_ : call.to;
@@ -253,6 +256,7 @@ void Peer::on_reply(const Now& now, wire::Reader& in, const Bytes& source) {
             jobs_travel_ = true;
             call->searched.emplace();
             call->last_round = false;
+            call->went_to = answer.owner;
             return forward(now, reply.call, call::WaitJob{answer.id}, answer.owner);
           }
         }

@@ -191,7 +191,7 @@ void SharedSettings::end_turn(Turn& turn) {
   if (unregistered_) register_self();
   if (table_.has_rows()) {
     turn.batch(Level::kDisk).append(table_.take_rows());
-    stored_ = turn.after(Level::kDisk);
+    stored_ = {.synced = turn.commit()};  // after() would mean whichever turn uses it
   }
   if (!news_.empty()) push_news();
   for (auto& [to, message] : std::exchange(mail_, {})) {

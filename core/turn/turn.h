@@ -38,7 +38,8 @@ class Turn final : public Now {
   // holds becomes a commit of its own, after which the process may end.
   WriteBatch& batch_with_room(Level level, std::size_t bytes);
   CommitNumber commit() const { return last_commit_ + full_.size() + 1; }  // that the batch will be
-  // That this turn's batch, and each one before, has reached `level`; nothing for kMemory.
+  // That this turn's batch, and each one before, has reached `level`; nothing for kMemory. Not to be kept for
+  // a later turn, whose batch it would mean.
   After after(Level level) const;
 
   // What a read has seen: a batch may be visible before it is synced.

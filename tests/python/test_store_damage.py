@@ -14,6 +14,7 @@ from conftest import wait_for
 from test_cli import ANY_PORT, DEADLINE, Daemon, complaint, pytestmark, run
 
 __all__ = ["pytestmark"]
+sweep = pytest.mark.parametrize("seed", range(int(os.environ.get("HEADRACE_SWEEP", "1"))))
 
 
 def payload_of(n):
@@ -60,10 +61,7 @@ def repair(data):
     return json.loads(run("store", "repair", f"{data}.new", "--data", data, "--json").stdout)
 
 
-@pytest.mark.parametrize("seed", range(int(os.environ.get("HEADRACE_SWEEP", "1"))))
-@pytest.mark.parametrize("cut", [False, True])
-@pytest.mark.parametrize("kind", ["CURRENT", "MANIFEST-*", "*.log", "*.ldb"])
-def test_what_a_repair_counts_is_there_and_runs(data, kind, cut, seed):
+def damage(data, kind, cut, seed):
     chance = random.Random(seed)
     file = chance.choice(sorted((data / "db").glob(kind)))
     content = bytearray(file.read_bytes())
@@ -71,6 +69,12 @@ def test_what_a_repair_counts_is_there_and_runs(data, kind, cut, seed):
     content[at] ^= chance.randrange(1, 256)
     file.write_bytes(content[:at] if cut else content)
 
+
+@sweep
+@pytest.mark.parametrize("cut", [False, True])
+@pytest.mark.parametrize("kind", ["CURRENT", "MANIFEST-*", "*.log", "*.ldb"])
+def test_what_a_repair_counts_is_there_and_runs(data, kind, cut, seed):
+    damage(data, kind, cut, seed)
     before = state_of(data)
     told = repair(data)
     code = 0 if told["before"]["sound"] else 1
@@ -95,6 +99,42 @@ def test_what_a_repair_counts_is_there_and_runs(data, kind, cut, seed):
         good = count - jobs["without_payload"]
         wait_for(lambda: len(node.jobs.find(state="SUCCEEDED", limit=999)) == good)
         assert right == [True] * (good - jobs["ended"])
+
+
+@pytest.fixture(scope="module")
+def with_events(tmp_path_factory):
+    """Events 0 to 299 in tables and a log: in the inbox `bill`, and in the stream to `audit`."""
+    data = tmp_path_factory.mktemp("events")
+    for first in (0, 100, 200):
+        with headrace.Node(name="shop", data=data) as node:
+            for name in ("bill", "audit"):
+                node.register("order", print, durable=name).unregister()
+            node.outbox.pause("audit@shop")
+            for n in range(first, first + 100):
+                node.publish("order", {"n": n}, payload_of(n), durable=True, require=2)
+    (data / "ballast").unlink(missing_ok=True)
+    return data
+
+
+@sweep
+@pytest.mark.parametrize("cut", [False, True])
+@pytest.mark.parametrize("kind", ["*.log", "*.ldb"])
+def test_events_that_a_repair_keeps_come_whole_and_in_order(with_events, tmp_path, kind, cut, seed):
+    data = shutil.copytree(with_events, tmp_path / "data")
+    damage(data, kind, cut, seed)
+    told = repair(data)
+    heard = {"bill": [], "audit": []}
+    with headrace.Node(name="shop", data=told["dir"], moved=True) as node:
+        for name, events in heard.items():
+            node.register("order", events.append, durable=name)
+        node.outbox.resume("audit")
+        node.publish("order", {"n": 300}, payload_of(300), durable=True, require=2)
+        wait_for(lambda: all(one and one[-1].params["n"] == 300 for one in heard.values()))
+    for events in heard.values():
+        numbers = [event.params["n"] for event in events]
+        assert [event.payload for event in events] == [payload_of(n) for n in numbers]
+        assert numbers == sorted(set(numbers))
+        assert len(numbers) > (200 if told["before"]["lost"] or cut else 300)
 
 
 def test_a_refusal_names_the_repair_whose_result_is_the_same_node(data):

@@ -114,9 +114,9 @@ int run_queue_drain(const Arguments& arguments) {
 }
 
 int run_queue_move(const Arguments& arguments) {
-  Options options(
-      "queue move", "NAME NODE [OPTION...]",
-      "Makes that node the home of a queue of scope cluster, and waits until the jobs are there.");
+  Options options("queue move", "NAME HOME [OPTION...]",
+                  "Makes the node HOME the home of a queue of scope cluster, and waits until the "
+                  "jobs are there.");
   options.positional("name");
   options.positional("home");
   options.add()("force", "without its home, which is away, and the jobs there")(

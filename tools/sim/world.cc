@@ -149,6 +149,8 @@ void World::settle() {
     add_again();
   }
   if (!settled()) ledger_.broken(Check::kAllDone, "something is held after hours without faults");
+  // One that has just retired shifts the windows of the others when it is found dead.
+  if (!ledger_.retired.empty()) events_.run_until(events_.now() + 3 * kRest);
   const auto agreed = events_.now() + kViewTime;
   while (!views_agree(false) && events_.now() < agreed) {
     events_.run_until(events_.now() + std::chrono::seconds{1});

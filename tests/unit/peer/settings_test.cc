@@ -75,6 +75,17 @@ TEST_CASE("nobody hears of a setting before it is on disk, its reader neither") 
   CHECK(read(w, two, "x"));
 }
 
+TEST_CASE("a setting that is on disk is read without waiting for what was written since") {
+  PeerWorld w;
+  auto& one = w.add(1, true);
+  REQUIRE(set(w, one, "x", kOne));
+  w.advance(5s);
+  one.disk_stands_still = true;
+  one.peer->ask(w.now, w.next_call(), call::AddJobs{false, {new_job()}}, w.now.mono + 60s);
+  w.settle();
+  CHECK(read(w, one, "x"));
+}
+
 TEST_CASE("a node without a store reads and changes settings through its owner") {
   PeerWorld w;
   w.add(1, true);
