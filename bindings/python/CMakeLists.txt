@@ -6,10 +6,10 @@ find_package(pybind11 CONFIG REQUIRED)
 file(GLOB sources CONFIGURE_DEPENDS *.cc)
 # Without pybind11's link-time optimisation: it makes the build slow and the module no faster.
 pybind11_add_module(_headrace MODULE NO_EXTRAS ${sources})
-headrace_groups(_headrace APART publish.cc settings.cc)
+headrace_groups(_headrace APART database.cc publish.cc settings.cc)
 set_target_properties(_headrace PROPERTIES CXX_VISIBILITY_PRESET hidden)
 target_compile_definitions(_headrace PRIVATE HEADRACE_VERSION="${PROJECT_VERSION}")
-target_link_libraries(_headrace PRIVATE headrace_warnings headrace::node)
+target_link_libraries(_headrace PRIVATE headrace_warnings headrace::node headrace_database)
 # g++ 12 takes what an empty std::optional does not hold for uninitialized (GilUntilWait).
 target_compile_options(_headrace PRIVATE $<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>)
 # Calls of these functions go by way of shields.cc.

@@ -14,6 +14,7 @@
 
 #include "bindings/python/callbacks.h"
 #include "bindings/python/convert.h"
+#include "bindings/python/database.h"
 #include "bindings/python/durable.h"
 #include "bindings/python/errors.h"
 #include "bindings/python/jobs.h"
@@ -211,6 +212,27 @@ void bind_handles(py::module_& module) {
           "Takes no more jobs and hands back what has not started; what runs goes on.");
 }
 
+std::uint64_t hand_over(const NodeObject& self, const py::object& to, bool retire, const py::object& drain,
+                        const py::object& timeout) {
+  const HandOverOptions options{std::string(to.is_none() ? "" : to_text(to, "to")), retire, to_millis(drain, "drain"),
+                                to_millis(timeout, "timeout")};
+  Node& node = self.node->get();
+  return waiting([&] { return node.hand_over(options); });
+}
+
+void close_node(const NodeObject& self, const py::object& drain, bool hands_over, bool retire) {
+  const HandOverOptions options{.retire = retire, .drain = to_millis(drain, "drain")};
+  try {
+    stop_relays(self);
+    Node* node = hands_over || retire ? &self.node->get() : nullptr;
+    if (node != nullptr && !runtime::in_callback(*node)) waiting([&] { return node->hand_over(options); });
+  } catch (const py::error_already_set&) {
+    self.node->close(options.drain);
+    throw;
+  }
+  self.node->close(options.drain);
+}
+
 void bind_life(NodeClass& node) {
   node.def(py::init(&open), py::kw_only(), py::arg("name") = py::none(),
            py::arg("data") = py::none(), py::arg("listen") = py::none(),
@@ -231,7 +253,7 @@ void bind_life(NodeClass& node) {
            py::arg("drain") = 5.0, py::arg("timeout") = 40.0,
            "Before close(): gives its unfinished jobs to another node, and tells how many have left.")
       .def("__enter__", [](const py::object& self) { return self; })
-      .def("__exit__", [](const NodeObject& self, const py::args&) { self.node->close(); })
+      .def("__exit__", [](const NodeObject& self, const py::args&) { stop_relays(self), self.node->close(); })
       .def(
           "stop", [](const NodeObject& self) { self.node->stop(); },
           "Ends run(), now or when it is called. Never waits.")
@@ -294,26 +316,6 @@ void bind_consumers(NodeClass& node) {
            "Decorator: consume(), for as long as the node lasts.");
 }
 
-std::uint64_t hand_over(const NodeObject& self, const py::object& to, bool retire, const py::object& drain,
-                        const py::object& timeout) {
-  const HandOverOptions options{std::string(to.is_none() ? "" : to_text(to, "to")), retire, to_millis(drain, "drain"),
-                                to_millis(timeout, "timeout")};
-  Node& node = self.node->get();
-  return waiting([&] { return node.hand_over(options); });
-}
-
-void close_node(const NodeObject& self, const py::object& drain, bool hands_over, bool retire) {
-  const HandOverOptions options{.retire = retire, .drain = to_millis(drain, "drain")};
-  try {
-    Node* node = hands_over || retire ? &self.node->get() : nullptr;
-    if (node != nullptr && !runtime::in_callback(*node)) waiting([&] { return node->hand_over(options); });
-  } catch (const py::error_already_set&) {
-    self.node->close(options.drain);
-    throw;
-  }
-  self.node->close(options.drain);
-}
-
 }  // namespace
 
 void bind_node(py::module_& module) {
@@ -329,6 +331,7 @@ void bind_node(py::module_& module) {
   bind_registrations(module, node);
   bind_publish(node);
   bind_durable(module, node);
+  bind_database(module, node);
   bind_consumers(node);
 }
 

@@ -9,5 +9,5 @@ add_library(headrace_daemon STATIC ${sources})
 headrace_groups(headrace_daemon APART exec_action.cc)
 target_include_directories(headrace_daemon PUBLIC ${PROJECT_SOURCE_DIR})
 target_link_libraries(headrace_daemon
-  PUBLIC headrace::node headrace::client nlohmann_json::nlohmann_json
+  PUBLIC headrace::node headrace::client headrace_database_drivers nlohmann_json::nlohmann_json
   PRIVATE PkgConfig::libcurl headrace_warnings)

@@ -79,6 +79,21 @@ Result<Declared> registration(const toml::table& table, const Places& places, co
   return declared;
 }
 
+Result<void> read_relays(const toml::node& node, const Places& places, NodeFile& file) {
+  if (!node.is_array_of_tables()) return wrong(places.of(node.source()), "relay", "write it as [[relay]]");
+  for (const auto& table : *node.as_array()) {
+    Declared& relay = file.relays.emplace_back();
+    relay.where = places.of(table.source());
+    for (const auto& [key, value] : in_order(*table.as_table())) {
+      auto text = text_of(*value);
+      if (!text) return wrong(places.of(key->source()), key->str(), "give a text or a number");
+      relay.settings.push_back({std::string(key->str()), std::move(*text), places.of(key->source())});
+    }
+    if (!table.as_table()->contains("database")) return fail(Code::kInvalid, relay.where + "a relay needs a database");
+  }
+  return {};
+}
+
 Result<FileOption> option(const toml::key& key, const toml::node& node, const Places& places) {
   FileOption option{std::string(key.str()), {}, node.is_boolean(), places.of(key.source())};
   const auto add = [&](const toml::node& value) {
@@ -138,8 +153,9 @@ Result<NodeFile> parse_node_file(std::string_view text, const std::string& name)
   }
   NodeFile file;
   for (const auto& [key, node] : in_order(parsed.table())) {
-    if (key->str() == "queue") {
-      if (auto read = read_queues(*node, places, file); !read) return fail(read.error());
+    if (key->str() == "queue" || key->str() == "relay") {
+      const auto read = (key->str() == "queue" ? read_queues : read_relays)(*node, places, file);
+      if (!read) return fail(read.error());
       continue;
     }
     const bool consumes = key->str() == "consume";

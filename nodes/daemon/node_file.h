@@ -4,6 +4,7 @@
 //   join = ["tcp://..."]        without a value, an array for those that may be repeated
 //   [[register]]                a registration: topic, action, and the settings of both
 //   [[consume]]                 a consumer of jobs, likewise
+//   [[relay]]                   a relay for a database: its settings alone
 //   [queue.NAME]                the options of a queue
 //
 // What the keys mean is for others to say: they refuse what they don't know, with its line.
@@ -27,7 +28,7 @@ struct FileOption {
 
 struct NodeFile {
   std::vector<FileOption> options;  // in the order of the file
-  std::vector<Declared> registrations, consumers;
+  std::vector<Declared> registrations, consumers, relays;
   std::map<std::string, ParamSet> queues;  // valid
 };
 

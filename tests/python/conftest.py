@@ -9,6 +9,7 @@ from collections.abc import Callable, Iterator
 from pathlib import Path
 
 import pytest
+from databases import db, server  # noqa: F401 - fixtures
 
 import headrace
 

@@ -444,7 +444,7 @@ def documented_file() -> str:
 def test_the_documented_file_is_taken_whole(tmp_path: pathlib.Path) -> None:
     text, joined = re.subn(r"^join = .*$", "", documented_file(), flags=re.MULTILINE)
     assert joined == 1  # nobody outside of this machine is asked for anything
-    text = text.replace('"/usr/sbin/sendmail"', '"/bin/true"')
+    text = text.replace('"/usr/sbin/sendmail"', '"/bin/true"').replace("/var/lib/shop", str(tmp_path))
     config = tmp_path / "node.toml"
     config.write_text(text)
     with Daemon("--config", str(config), "--no-beacon", "--data", str(tmp_path / "data")) as node:

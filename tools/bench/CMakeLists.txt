@@ -15,13 +15,13 @@ foreach(name events_python jobs_python)
 endforeach()
 
 add_library(headrace_bench STATIC ${sources})
-headrace_groups(headrace_bench APART meeting.cc mesh.cc outbox.cc python_pair.cc restart.cc travel.cc
+headrace_groups(headrace_bench APART meeting.cc mesh.cc outbox.cc python_pair.cc relay.cc restart.cc travel.cc
   ALONE idle.cc jobs.cc jobs_roles.cc latency.cc limits.cc limits_zmq.cc process.cc spread.cc stall.cc)
 target_include_directories(headrace_bench
   PUBLIC ${PROJECT_SOURCE_DIR} PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/generated)
 target_link_libraries(headrace_bench
   PUBLIC headrace::node headrace::client nlohmann_json::nlohmann_json
-  PRIVATE headrace_warnings PkgConfig::libzmq leveldb::leveldb Threads::Threads)
+  PRIVATE headrace_warnings headrace_database_drivers PkgConfig::libzmq leveldb::leveldb Threads::Threads)
 
 add_library(headrace_bench_command STATIC ${command_sources})
 headrace_groups(headrace_bench_command)

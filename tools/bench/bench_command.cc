@@ -18,6 +18,7 @@
 #include "tools/bench/limits.h"
 #include "tools/bench/mesh.h"
 #include "tools/bench/outbox.h"
+#include "tools/bench/relay.h"
 #include "tools/bench/stall.h"
 #include "tools/bench/travel.h"
 #include "tools/bench/turns.h"
@@ -285,6 +286,34 @@ int run_outbox(const cli::Arguments& arguments) {
   return finish(options, reader, checked(given), measure_outbox);
 }
 
+constexpr std::string_view kHowToReadRelay =
+    "Rates are rows acknowledged on disk, medians of the rounds. publish: publish_durable_async, each\n"
+    "batch awaited; transaction: each batch as one. A ratio is to publish. Times go from before the\n"
+    "INSERT to the destination's callback, which comes after its store.\n";
+
+int run_relay(const cli::Arguments& arguments) {
+  Options options("bench relay", "[OPTION...]",
+                  "Rows relayed from SQLite and PostgreSQL, beside the same ones published directly.");
+  RelayOptions given;
+  add_number(options, "size", 100, "bytes of a payload");
+  add_number(options, "count", static_cast<Number>(given.count), "rows of each way and round");
+  add_number(options, "batch", static_cast<Number>(given.batch), "rows at a time");
+  add_number(options, "rounds", given.rounds, "of all ways in turn");
+  add_number(options, "singles", given.singles, "commits of one row, for the time they take");
+  options.add()("postgresql", cli::text_value("URL"), "a database in which tables are made and dropped");
+  add_directory(options);
+  if (const auto code = options.parse(arguments)) return *code;
+  Reader reader(options);
+  reader.number("size", given.size);
+  reader.number("count", given.count);
+  reader.number("batch", given.batch);
+  reader.number("rounds", given.rounds);
+  reader.number("singles", given.singles);
+  given.postgresql = options.text_or_empty("postgresql");
+  given.directory = options.text("dir");
+  return finish(options, reader, checked(given), measure_relay, kHowToReadRelay);
+}
+
 int run_turns(const cli::Arguments& arguments) {
   Options options("bench turns", "[OPTION...]", "What many topics and consumers cost an owner of jobs.");
   TurnsOptions given;
@@ -386,6 +415,7 @@ const std::vector<cli::Command>& benches() {
       {"travel", "jobs that change their owner", run_travel},
       {"turns", "what many topics and consumers of jobs cost", run_turns},
       {"outbox", "durable events a second: published, stored, handled", run_outbox},
+      {"relay", "rows a second out of SQLite and PostgreSQL, and their time", run_relay},
       {"idle", "memory and CPU of a node with nothing to do", run_idle},
       {"mesh", "what it costs that many nodes know each other", run_mesh},
       {"compare", "Headrace beside what the parts could do", run_compare}};

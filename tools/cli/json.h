@@ -9,6 +9,7 @@
 #include "headrace/job.h"
 #include "headrace/value.h"
 #include "nodes/daemon/event_json.h"
+#include "nodes/database/json_parse.h"
 
 namespace headrace::cli {
 
@@ -16,13 +17,11 @@ using daemon::base64;
 using daemon::Json;
 using daemon::line;
 using daemon::to_json;
+using database::parse_json;
 
 Json to_json(const JobInfo& info);
 Json to_json(const Member& member);
 Json to_json(const Reply& reply);
 Json to_json(const RegistrationInfo& registration);
-
-// kInvalid says what is wrong and where. An integer outside of 64 bits is refused, not rounded.
-Result<Value> parse_json(std::string_view text);
 
 }  // namespace headrace::cli

@@ -10,6 +10,7 @@
 #include "nodes/daemon/daemon.h"
 #include "nodes/daemon/job_consumers.h"
 #include "nodes/daemon/node_file.h"
+#include "nodes/daemon/relays.h"
 #include "nodes/runtime/setup.h"
 #include "tools/cli/commands.h"
 #include "tools/cli/daemon_signals.h"
@@ -57,6 +58,7 @@ void declare(Options& options) {
   declare_worker(options);
   auto add = options.add();
   add("parallel", number_value(0), "jobs that its consumers run at once, together; 0: no limit");
+  add("database", texts_value("URL"), "relay its outbox: sqlite:FILE or postgresql://...");
   add("set", "the file's queues replace those that the cluster has by their names");
   add("hand-over", "at SIGINT or SIGTERM, give its jobs to another node first");
   add("retire", "do that at once, and leave for good");
@@ -120,6 +122,18 @@ Result<NodeOptions> node_options(const Options& options) {
   if (!listen) return fail(listen.error());
   node.listen = listen->text();
   return node;
+}
+
+Result<daemon::Relays> relays_of(const Options& options, const daemon::NodeFile& file) {
+  daemon::Relays relays;
+  Result<void> good;
+  for (const auto& url : options.all("database")) {
+    if (good) good = relays.add(daemon::KeyValues({{"database", url, "option --"}}));
+  }
+  for (const auto& relay : file.relays) {
+    if (good) good = relays.add(daemon::KeyValues(relay.settings));
+  }
+  return good.map([&] { return std::move(relays); });
 }
 
 void print_note(const std::string& text) {
@@ -208,6 +222,8 @@ void read_again(const Arguments& arguments, const daemon::NodeFile& first, daemo
   }
   if (!are_alike(first.consumers, file->consumers))
     print_note("[[consume]] has changed: that counts when the daemon starts anew");
+  if (!are_alike(first.relays, file->relays))
+    print_note("[[relay]] has changed: that counts when the daemon starts anew");
   if (const auto declared = declare_queues(node, *file, options.has("set")); !declared)
     print_note(declared.error().message);
   daemon.declare_anew(std::move(file->registrations));
@@ -254,6 +270,8 @@ int run_node(const Arguments& arguments) {
   if (!chosen) return options.wrong(chosen.error().message);
   const auto drain = read_worker(options, *chosen);
   if (!drain) return options.wrong(drain.error().message);
+  auto relays = relays_of(options, *file);
+  if (!relays) return options.wrong(relays.error().message);
   const auto checked = runtime::make_setup(*chosen, {});
   if (!checked) return options.wrong(checked.error().message);
   const auto data = checked->options.data;
@@ -273,8 +291,10 @@ int run_node(const Arguments& arguments) {
   for (const auto& consumer : file->consumers) {
     if (started) started = consumers.add(consumer, of_daemon);
   }
+  if (started) started = relays->start(*node, print_note);
   if (!started) {
     daemon->stop(Millis{0});
+    if (!relays->stop(kDrain)) std::_Exit(ended(options, started.error()));
     return ended(options, started.error());
   }
   print_ready(*node, data.string(), options.json());
@@ -284,12 +304,14 @@ int run_node(const Arguments& arguments) {
     daemon->try_again();
   }
   signals.end_at_the_next([daemon] { daemon->stop_now(kStopWithin); });
+  const bool relayed = relays->stop(kDrain);
   consumers.drain(*drain);
   const bool stopped = stop_in_time(*daemon);  // its actions use the node
   const int handed = options.has("hand-over") ? hand_over(*node, options, *drain) : kDone;
   const auto closed = node->close(kDrain);
   const int code = closed ? handed : failure(closed.error());
-  if (stopped && closed) return code;
+  if (stopped && relayed && closed) return code;
+  if (!relayed) print_note("a relay still waits for its database; it is left behind");
   if (!stopped) print_note("an action does not stop; it is left behind");
   std::_Exit(code);  // destructors would wait for what still runs
 }

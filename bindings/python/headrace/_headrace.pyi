@@ -18,6 +18,7 @@ from ._records import Member as Member
 from ._records import Published as Published
 from ._records import RegistrationInfo as RegistrationInfo
 from ._types import JobState, Overflow, Params, Seconds
+from .outbox import Relay
 
 __version__: str
 
@@ -445,6 +446,17 @@ class Node:
 
     def transaction(self) -> Transaction:
         """For `with`: durable events and jobs, all or none. Invalid inside another."""
+
+    def relay(
+        self,
+        connect: Callable[[], Any],
+        *,
+        table: str = "headrace_outbox",
+        batch: int = 1000,
+        lease: Seconds = 10,
+        keep_sent: Seconds = 0,
+    ) -> Relay:
+        """Starts a headrace.outbox.Relay for the database of connect()."""
 
     @property
     def outbox(self) -> Outbox: ...

@@ -172,6 +172,13 @@ def outbox():
     in_scratch(check)
 
 
+def relay():
+    def check(folder):
+        report = measure("relay", "--count", "50", "--batch", "20", "--rounds", "1", "--singles", "3", "--dir", folder)
+        expect(report, {"count": 50, "batch": 20}, ["publish_per_s", "sqlite_per_s", "sqlite_ratio", "sqlite_p99_ms"])
+    in_scratch(check)
+
+
 def idle():
     def check(folder):
         report = measure("idle", "--seconds", "0.5", "--dir", folder)
@@ -262,5 +269,5 @@ def bad_input():
 
 CHECKS = {check.__name__: check
           for check in (limits, events, stall, stall_in_the_background, killed, latency, jobs, jobs_by_client,
-                        jobs_standing, backlog, turns, outbox, idle, mesh, mesh_restart, compare, table, bad_input)}
+                        jobs_standing, backlog, turns, outbox, relay, idle, mesh, mesh_restart, compare, table, bad_input)}
 CHECKS[sys.argv[2]]()

@@ -1,9 +1,10 @@
-// JSON to Value, without the detour over doubles that would round large integers.
-#include "core/base/utf8.h"
-#include "headrace/limits.h"
-#include "tools/cli/json.h"
+#include "nodes/database/json_parse.h"
 
-namespace headrace::cli {
+#include <nlohmann/json.hpp>
+
+#include "headrace/limits.h"
+
+namespace headrace::database {
 namespace {
 
 // Called by nlohmann's parser for each piece. Returning false ends the parse; error_ says why.
@@ -87,4 +88,4 @@ Result<Value> parse_json(std::string_view text) {
   return builder.take();
 }
 
-}  // namespace headrace::cli
+}  // namespace headrace::database

@@ -1,0 +1,52 @@
+#include "nodes/daemon/relays.h"
+
+#include <algorithm>
+
+#include "core/base/words.h"
+#include "transport/thread.h"
+
+namespace headrace::daemon {
+
+Result<void> Relays::add(KeyValues settings) {
+  database::RelayOptions options;
+  auto source = database::to_source(settings.required("database"));
+  if (!source) settings.refuse(source.error().message);
+  const auto table = database::TableName::parse(settings.text("table", database::kDefaultTable));
+  if (!table) settings.refuse(table.error().message);
+  options.batch = settings.number("batch", options.batch, 1, database::kMostBatch);
+  options.lease =
+      settings.seconds("lease", options.lease, database::kLeastLease, database::kMostLease);
+  options.keep_sent = settings.seconds("keep-sent", options.keep_sent, Millis{0}, kLongestDuration);
+  return settings.done().map([&] {
+    options.table = *table;
+    wanted_.emplace_back(std::move(*source), std::move(options));
+  });
+}
+
+Result<void> Relays::start(Node& node, const std::function<void(const std::string&)>& note) {
+  for (auto& one : wanted_) {
+    const auto name = "relay of " + one.second.table.text() + " in " + one.first.shown + ": ";
+    one.second.note = [note, name](NoteLevel, const std::string& text) { note(name + text); };
+    const auto ended = std::make_shared<std::promise<void>>();
+    auto end = ended->get_future();
+    auto thread =
+        transport::start_thread("hr-relay", [&node, one, ended, stop = stop_.get_token()] {
+          database::run_relay(node, one.first.connect, one.second, stop);
+          ended->set_value();
+        });
+    if (!thread) return fail(thread.error());
+    thread->detach();
+    ends_.push_back(std::move(end));
+  }
+  return {};
+}
+
+bool Relays::stop(Millis patience) {
+  stop_.request_stop();
+  const auto deadline = std::chrono::steady_clock::now() + patience;
+  return std::ranges::all_of(ends_, [&](const auto& end) {
+    return end.wait_until(deadline) == std::future_status::ready;
+  });
+}
+
+}  // namespace headrace::daemon

@@ -1,0 +1,17 @@
+# The relay for somebody else's database. No library that is installed needs it, so the program and the
+# Python module add this folder. Only the program has the drivers: Python brings its own connections.
+find_package(nlohmann_json REQUIRED)
+
+add_library(headrace_database STATIC item.cc json_parse.cc lease.cc relay.cc schema.cc table.cc)
+headrace_groups(headrace_database)
+target_link_libraries(headrace_database
+  PUBLIC headrace::node PRIVATE nlohmann_json::nlohmann_json headrace_warnings)
+
+if(HEADRACE_TOOLS)
+  pkg_check_modules(libpq REQUIRED IMPORTED_TARGET libpq)
+  pkg_check_modules(sqlite3 REQUIRED IMPORTED_TARGET sqlite3>=3.35)
+  add_library(headrace_database_drivers STATIC drivers.cc postgresql.cc sqlite.cc)
+  headrace_groups(headrace_database_drivers)
+  target_link_libraries(headrace_database_drivers
+    PUBLIC headrace_database PRIVATE PkgConfig::libpq PkgConfig::sqlite3 headrace_warnings)
+endif()

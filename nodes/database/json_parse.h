@@ -1,0 +1,13 @@
+// JSON to Value, without the detour over doubles that would round large integers. Any thread.
+#pragma once
+
+#include <string_view>
+
+#include "headrace/value.h"
+
+namespace headrace::database {
+
+// kInvalid says what is wrong and where. An integer outside of 64 bits is refused, not rounded.
+Result<Value> parse_json(std::string_view text);
+
+}  // namespace headrace::database

@@ -1,0 +1,75 @@
+"""A PostgreSQL server of one's own, reached by a socket in its folder alone.
+
+postgres.py COMMAND...    runs that with such a server, whose URL stands for each {}
+"""
+
+from __future__ import annotations
+
+import os
+import pathlib
+import shutil
+import signal
+import subprocess
+import sys
+import tempfile
+import time
+from typing import Any
+
+PROGRAMS = max(pathlib.Path("/usr/lib/postgresql").glob("*/bin/initdb"), default=None)
+MISSING = "no PostgreSQL server is installed: tools/setup --all does that"
+PASSWORD = "open-sesame"
+
+
+class Server:
+    def __init__(self, *settings: str) -> None:
+        assert PROGRAMS is not None, MISSING
+        self.programs = PROGRAMS.parent
+        self.settings = [word for setting in settings for word in ("-c", setting)]
+        self.folder = pathlib.Path(tempfile.mkdtemp(prefix="headrace-pg-", dir="/var/tmp"))
+        self.process: subprocess.Popen[bytes] | None = None
+        self.as_user: dict[str, Any] = {"cwd": self.folder}
+        if os.geteuid() == 0:  # which it refuses to be
+            self.as_user.update(user="postgres", group="postgres", extra_groups=[])
+            shutil.chown(self.folder, "postgres")
+
+    def url(self, name: str = "postgres", password: str = PASSWORD) -> str:
+        return f"postgresql://shop:{password}@/{name}?host={self.folder}"
+
+    def __enter__(self) -> Server:
+        (self.folder / "password").write_text(PASSWORD)
+        made = ["-D", "data", "-U", "shop", "-A", "password", "--pwfile=password", "--no-sync"]
+        command = [self.programs / "initdb", *made, "--encoding=UTF8", "--locale=C"]
+        try:
+            subprocess.run(command, check=True, stdout=subprocess.DEVNULL, **self.as_user)
+            self.start()
+        except BaseException:
+            self.__exit__()
+            raise
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.stop()
+        shutil.rmtree(self.folder)
+
+    def start(self) -> None:
+        command = [self.programs / "postgres", "-D", "data", "-h", "", "-k", self.folder]
+        with (self.folder / "log").open("ab") as log:
+            self.process = subprocess.Popen([*command, *self.settings], stderr=log, **self.as_user)
+        deadline = time.monotonic() + 60
+        ask = [self.programs / "pg_isready", "-q", "-h", self.folder]
+        while subprocess.run(ask, check=False).returncode != 0:
+            alive = self.process.poll() is None and time.monotonic() < deadline
+            assert alive, (self.folder / "log").read_text()
+            time.sleep(0.02)
+
+    def stop(self) -> None:
+        """As by a crash."""
+        if self.process is not None:
+            self.process.send_signal(signal.SIGQUIT)
+            self.process.wait(60)
+
+
+if __name__ == "__main__":
+    with Server() as server:
+        words = [word.replace("{}", server.url()) for word in sys.argv[1:]]
+        sys.exit(subprocess.run(words, check=False).returncode)

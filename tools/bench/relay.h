@@ -1,0 +1,37 @@
+// The relay for a database beside a program that publishes the same rows itself: one node takes them all,
+// one way after the other, for one destination in another process.
+//
+// measure_relay blocks until it is over. Call from a process that has no threads (see Crew).
+#pragma once
+
+#include <array>
+#include <filesystem>
+#include <nlohmann/json_fwd.hpp>
+
+#include "tools/bench/process.h"
+
+namespace headrace::bench {
+
+struct RelayOptions {
+  std::size_t size = 100;  // bytes of a payload
+  std::uint64_t count = 50'000;
+  std::size_t batch = 1'000;
+  unsigned rounds = 5, singles = 200;
+  std::string postgresql{};  // a URL; empty: SQLite alone
+  std::filesystem::path directory{"/var/tmp"};
+};
+
+struct RelayResult {
+  struct OfDatabase {
+    double per_s = 0, p50_ms = 0, p99_ms = 0;
+  };
+  double publish_per_s = 0, transaction_per_s = 0;
+  std::array<OfDatabase, 2> databases{};  // SQLite, PostgreSQL
+};
+
+Result<RelayOptions> checked(RelayOptions options);  // kInvalid
+// Fails unless each row was handled once and in its order.
+Result<RelayResult> measure_relay(const RelayOptions& options, const Progress& progress);
+nlohmann::json to_json(const RelayOptions& options, const RelayResult& result);
+
+}  // namespace headrace::bench
