@@ -24,7 +24,7 @@ class Builder final : public nlohmann::json_sax<nlohmann::json> {
   bool binary(binary_t&) override { return stop("there is no binary in JSON"); }
   bool start_object(std::size_t) override { return open(ParamSet()); }
   bool key(string_t& name) override {
-    open_.back().name = std::move(name);
+    open_.back().members.push_back({std::move(name), {}});
     return true;
   }
   bool end_object() override { return close(); }
@@ -44,8 +44,8 @@ class Builder final : public nlohmann::json_sax<nlohmann::json> {
 
  private:
   struct Open {
-    Value value;       // array or map
-    std::string name;  // of the member that comes next
+    Value value;                 // array or map
+    std::vector<Param> members;  // of a map, sorted at its end; the last one's value may be to come
   };
 
   bool stop(std::string why) {
@@ -61,6 +61,7 @@ class Builder final : public nlohmann::json_sax<nlohmann::json> {
   }
   bool close() {
     Value done = std::move(open_.back().value);
+    if (done.type() == Value::Type::kMap) done = ParamSet(std::move(open_.back().members));
     open_.pop_back();
     return put(std::move(done));
   }
@@ -70,7 +71,7 @@ class Builder final : public nlohmann::json_sax<nlohmann::json> {
     } else if (auto* array = open_.back().value.get_if<Value::Array>()) {
       array->push_back(std::move(value));
     } else {
-      open_.back().value.get_if<ParamSet>()->set(std::move(open_.back().name), std::move(value));
+      open_.back().members.back().value = std::move(value);
     }
     return true;
   }

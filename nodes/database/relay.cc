@@ -13,13 +13,14 @@ namespace {
 
 using runtime::mono_now;
 
-constexpr Millis kLook{50};            // whether to end; at another's lease; at an open transaction
-constexpr Millis kUnasked{1'000};      // for rows of which no notification tells
-constexpr Millis kFirstRetry{100};     // doubles, up to a quarter of the lease or
-constexpr Millis kLastRetry{2'500};    // this
-constexpr Millis kHeldLong{10'000};    // by an open transaction: then that is noted
-constexpr Millis kSayAgain{60'000};    // that rows still wait
-constexpr Millis kPurgeEvery{60'000};  // at the latest
+constexpr Millis kLook{50};          // whether to end; at another's lease; at an open transaction
+constexpr Millis kUnasked{1'000};    // for rows of which no notification tells
+constexpr Millis kFirstRetry{100};   // doubles, up to a quarter of the lease or
+constexpr Millis kLastRetry{2'500};  // this
+constexpr Millis kHeldLong{10'000};  // by an open transaction: then that is noted
+constexpr Millis kToMeetOthers{2'000};  // who may know a queue that this node does not
+constexpr Millis kSayAgain{60'000};     // that rows still wait
+constexpr Millis kPurgeEvery{60'000};   // at the latest
 constexpr Millis kStreamsEmpty{1'000};  // before the table is left to another node
 
 // How a pass leaves the table.
@@ -78,7 +79,8 @@ class Relay final {
   std::uint64_t sent_ = 0;
   std::string stands_behind_;    // the node that was last noted to have the table
   std::optional<Code> trouble_;  // that was last noted, until it is over
-  MonoTime noted_{}, moved_ = mono_now(), purge_at_{};
+  const MonoTime began_ = mono_now();
+  MonoTime noted_{}, moved_ = began_, purge_at_{};
 };
 
 void Relay::run() {
@@ -89,6 +91,7 @@ void Relay::run() {
     } else if (!over()) {
       note_trouble(went.error());
       pause(retry);
+      if (table_) static_cast<void>(asked(table_->changed(Millis{0})));  // as in rest()
       retry = std::min({2 * retry, options_.lease / 4, kLastRetry});
     }
   }
@@ -185,6 +188,10 @@ Result<void> Relay::hand_on(std::span<Row> rows, std::vector<Seq>& stored) {
   }
   const Code code = done.error().code;
   // A queue or a registration may be unknown only because the node has just started.
+  if (code == Code::kNotFound && mono_now() < began_ + kToMeetOthers && !over()) {
+    pause(2 * kLook);
+    return hand_on(rows, stored);
+  }
   const bool for_good =
       code == Code::kInvalid || (code == Code::kNotFound && node_.wait_ready(Millis{0}));
   if (rows.size() == 1 && for_good) {

@@ -62,7 +62,8 @@ Result<bool> Table::prepare() {
   if (!found) return fail(found.error());
   auto steps = found->empty() ? *statements : std::vector<std::string>();
   if (!is_sqlite()) {
-    steps.insert(steps.end(), {kSession, "LISTEN \"" + name_.bare() + '"'});
+    steps.insert(steps.end(), {kSession, "SET default_transaction_isolation = 'read committed'",
+                               "LISTEN \"" + name_.bare() + '"'});
   } else if (database_->run("PRAGMA journal_mode", {}) == Rows{{"wal"}}) {
     steps.emplace_back("PRAGMA synchronous = NORMAL");  // in other modes that would risk the file
   }
