@@ -2,9 +2,9 @@
 
 namespace headrace::database {
 
-Result<bool> Lease::claim(Database& database, Seq first, MonoTime now) {
+Result<bool> Lease::claim(Table& table, Seq first, MonoTime now) {
   if (renewed_ && now - *renewed_ < term_ / 4) return true;
-  const auto found = database.run(
+  const auto found = table.run(
       "SELECT holder, CAST(beat AS TEXT) AS beat, CAST(millis AS TEXT) AS millis FROM " + table_,
       {});
   if (!found) return fail(found.error());
@@ -15,7 +15,7 @@ Result<bool> Lease::claim(Database& database, Seq first, MonoTime now) {
     if (std::exchange(seen_, sight) != sight) seen_since_ = now;
     if (now - seen_since_ < Millis{to_number(row[2])}) return false;
   }
-  const auto taken = database.run(
+  const auto taken = table.run(
       "INSERT INTO " + table_ + " AS lease VALUES (1, ?, 1, " + std::to_string(term_.count()) +
           ") ON CONFLICT (one) DO UPDATE SET holder = excluded.holder, beat = lease.beat + 1, "
           "millis = excluded.millis WHERE lease.beat = CAST(? AS BIGINT) RETURNING holder",
@@ -25,9 +25,9 @@ Result<bool> Lease::claim(Database& database, Seq first, MonoTime now) {
   return held();
 }
 
-Result<void> Lease::release(Database& database) {
+Result<void> Lease::release(Table& table) {
   renewed_.reset();
-  return database
+  return table
       .run("UPDATE " + table_ + " SET holder = '', beat = beat + 1 WHERE holder = ?", {self_})
       .map([](const Rows&) {});
 }

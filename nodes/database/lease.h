@@ -17,8 +17,8 @@ class Lease final {
       : table_(table.sql("_lease")), self_(self.hex()), term_(term) {}
 
   // While rows wait, the first of them `first`. True: it is this node's for three quarters of a term.
-  Result<bool> claim(Database& database, Seq first, MonoTime now);
-  Result<void> release(Database& database);
+  Result<bool> claim(Table& table, Seq first, MonoTime now);
+  Result<void> release(Table& table);
   bool held() const { return renewed_.has_value(); }
   const std::string& holder() const { return seen_.holder; }  // when it was last refused
 

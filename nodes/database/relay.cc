@@ -121,7 +121,7 @@ void Relay::leave() {
     if (!info || (info->unrouted == 0 && std::ranges::none_of(info->destinations, moves))) break;
     std::this_thread::sleep_for(Millis{5});
   }
-  static_cast<void>(lease_.release(table_->database()));  // else it runs out
+  static_cast<void>(lease_.release(*table_));  // else it runs out
 }
 
 Result<Left> Relay::pass() {
@@ -149,7 +149,7 @@ Result<void> Relay::open() {
 }
 
 Result<bool> Relay::claim(Seq first) {
-  auto mine = asked(lease_.claim(table_->database(), first, mono_now()));
+  auto mine = asked(lease_.claim(*table_, first, mono_now()));
   if (!mine) return mine;
   const auto other = *mine ? std::string() : lease_.holder();
   if (other != stands_behind_) {

@@ -5,11 +5,14 @@
 #include <thread>
 
 #include "headrace/limits.h"
+#include "nodes/runtime/clock.h"
 
 namespace headrace::database {
 namespace {
 
 constexpr Millis kSqlitePoll{25};
+constexpr Micros kSqliteRetry{500};       // while another has its lock,
+constexpr Millis kSqlitePatience{4'000};  // for so long
 
 constexpr const char* kSize =
     "length(topic) + coalesce(length(params), 0) + coalesce(length(options), 0) + "
@@ -46,9 +49,20 @@ std::string where_pending(std::span<const Seq> rows) {
 
 std::int64_t to_number(const std::string& cell) { return std::strtoll(cell.c_str(), nullptr, 10); }
 
+// SQLite's own waiting looks ever more seldom, and so hardly finds a gap between a busy program's commits.
+Result<Rows> Table::run(const std::string& sql, const Cells& texts) {
+  for (const auto end = runtime::mono_now() + kSqlitePatience;;) {
+    auto rows = database_->run(sql, texts);
+    const bool locked =
+        !rows && is_sqlite() && rows.error().message.ends_with("database is locked");
+    if (!locked || runtime::mono_now() > end) return rows;
+    std::this_thread::sleep_for(kSqliteRetry);
+  }
+}
+
 Result<void> Table::run_all(const std::vector<std::string>& statements) {
   for (const auto& sql : statements) {
-    if (const auto done = database_->run(sql, {}); !done) return fail(done.error());
+    if (const auto done = run(sql, {}); !done) return fail(done.error());
   }
   return {};
 }
@@ -56,27 +70,30 @@ Result<void> Table::run_all(const std::vector<std::string>& statements) {
 Result<bool> Table::prepare() {
   const auto statements = schema(database_->dialect(), name_);
   if (!statements) return fail(statements.error());
-  const auto found =
-      is_sqlite() ? database_->run("SELECT name FROM sqlite_master WHERE name = ?", {name_.text()})
-                  : database_->run("SELECT '' WHERE to_regclass(?) IS NOT NULL", {name_.sql()});
+  const auto found = is_sqlite()
+                         ? run("SELECT name FROM sqlite_master WHERE name = ?", {name_.text()})
+                         : run("SELECT '' WHERE to_regclass(?) IS NOT NULL", {name_.sql()});
   if (!found) return fail(found.error());
   auto steps = found->empty() ? *statements : std::vector<std::string>();
-  if (!is_sqlite()) {
+  if (is_sqlite()) {
+    steps.emplace_back("PRAGMA busy_timeout = 0");
+    // In other modes that would risk the file.
+    if (run("PRAGMA journal_mode", {}) == Rows{{"wal"}})
+      steps.emplace_back("PRAGMA synchronous = NORMAL");
+  } else {
     steps.insert(steps.end(), {kSession, "SET default_transaction_isolation = 'read committed'",
                                "LISTEN \"" + name_.bare() + '"'});
-  } else if (database_->run("PRAGMA journal_mode", {}) == Rows{{"wal"}}) {
-    steps.emplace_back("PRAGMA synchronous = NORMAL");  // in other modes that would risk the file
   }
   return run_all(steps).map([&] { return found->empty(); });
 }
 
 Result<Head> Table::head(std::size_t most) {
   const auto held = is_sqlite() ? "NULL" : std::string("xid > (") + kOldestWriter + ")";
-  const auto rows = database_->run(
-      std::string("SELECT CAST(seq AS TEXT) AS number, CAST(") + kSize +
-          " AS TEXT) AS size, CASE WHEN " + held + " THEN 'held' END AS held FROM " + name_.sql() +
-          " WHERE state = 'PENDING' ORDER BY seq LIMIT " + std::to_string(most),
-      is_sqlite() ? Cells{} : Cells{name_.sql()});
+  const auto rows =
+      run(std::string("SELECT CAST(seq AS TEXT) AS number, CAST(") + kSize +
+              " AS TEXT) AS size, CASE WHEN " + held + " THEN 'held' END AS held FROM " +
+              name_.sql() + " WHERE state = 'PENDING' ORDER BY seq LIMIT " + std::to_string(most),
+          is_sqlite() ? Cells{} : Cells{name_.sql()});
   if (!rows) return fail(rows.error());
   Head head;
   std::size_t bytes = 0;
@@ -94,16 +111,16 @@ Result<std::vector<Row>> Table::read(std::span<const Seq> rows) {
   const auto from = " FROM " + name_.sql() + where_pending(rows);
   if (rows.size() == 1) {  // it may be of any size
     const auto most = std::to_string(limits::kDurableRowBytes);
-    const auto large = database_->run("SELECT ''" + from + " AND " + kSize + " > " + most, {});
+    const auto large = run("SELECT ''" + from + " AND " + kSize + " > " + most, {});
     if (!large) return fail(large.error());
     if (!large->empty())
       return std::vector<Row>{
           {rows[0], fail(Code::kInvalid, "it has more than " + most + " bytes")}};
   }
-  auto found = database_->run(
-      "SELECT CAST(seq AS TEXT) AS number, id, kind, topic, params, options, " +
-          std::string(is_sqlite() ? "CAST(payload AS BLOB)" : "payload") + from + " ORDER BY seq",
-      {});
+  auto found = run("SELECT CAST(seq AS TEXT) AS number, id, kind, topic, params, options, " +
+                       std::string(is_sqlite() ? "CAST(payload AS BLOB)" : "payload") + from +
+                       " ORDER BY seq",
+                   {});
   if (!found) return fail(found.error());
   std::vector<Row> read;
   read.reserve(found->size());
@@ -128,7 +145,7 @@ Result<void> Table::mark_dead(Seq row, const std::string& why) {
   const auto sql = "UPDATE " + name_.sql() +
                    " SET state = 'DEAD', error = ?, marked = " + sql_now(database_->dialect()) +
                    where_pending({&row, 1});
-  return database_->run(sql, {why}).map([](const Rows&) {});
+  return run(sql, {why}).map([](const Rows&) {});
 }
 
 Result<bool> Table::purge(Millis keep) {
@@ -137,13 +154,13 @@ Result<bool> Table::purge(Millis keep) {
                    " AND seq <= (SELECT max(seq) FROM (SELECT seq" + sent +
                    " ORDER BY seq LIMIT 10000) AS oldest) RETURNING ''";
   const auto seconds = std::to_string(std::chrono::duration<double>(keep).count());
-  return database_->run(sql, {seconds}).map([](const Rows& erased) { return !erased.empty(); });
+  return run(sql, {seconds}).map([](const Rows& erased) { return !erased.empty(); });
 }
 
 Result<bool> Table::changed(Millis timeout) {
   if (!is_sqlite()) return database_->notified(timeout);
   std::this_thread::sleep_for(std::min(timeout, kSqlitePoll));
-  return database_->run("PRAGMA data_version", {}).map([&](const Rows& version) {
+  return run("PRAGMA data_version", {}).map([&](const Rows& version) {
     return std::exchange(version_, version) != version;
   });
 }

@@ -33,7 +33,7 @@ class Table final {
 
   // Before all else. Makes the tables if they are not there, and tells whether it did.
   Result<bool> prepare();
-  Database& database() { return *database_; }
+  Result<Rows> run(const std::string& sql, const Cells& texts);  // as Database::run()
 
   Result<Head> head(std::size_t most);
   Result<std::vector<Row>> read(std::span<const Seq> rows);
