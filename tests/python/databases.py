@@ -58,8 +58,8 @@ def db(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[Database]:
     if request.param != "sqlite3":
         at, name = request.getfixturevalue("server"), f"shop_{uuid.uuid4().hex}"
         with importlib.import_module("psycopg").connect(at.url(), autocommit=True) as first:
-            first.execute(f"CREATE DATABASE {name}")
-        url = at.url(name)
+            first.execute(f"CREATE SCHEMA {name}")
+        url = f"{at.url()}&options=-csearch_path%3D{name}"
     made = Database(request.param, url)
     with closing(made.own):
         yield made

@@ -32,8 +32,8 @@ class Server:
             self.as_user.update(user="postgres", group="postgres", extra_groups=[])
             shutil.chown(self.folder, "postgres")
 
-    def url(self, name: str = "postgres", password: str = PASSWORD) -> str:
-        return f"postgresql://shop:{password}@/{name}?host={self.folder}"
+    def url(self, password: str = PASSWORD) -> str:
+        return f"postgresql://shop:{password}@/postgres?host={self.folder}"
 
     def __enter__(self) -> Server:
         (self.folder / "password").write_text(PASSWORD)
