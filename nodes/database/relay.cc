@@ -7,6 +7,7 @@
 #include "nodes/database/lease.h"
 #include "nodes/runtime/clock.h"
 #include "nodes/threads/interrupt.h"
+#include "transport/thread.h"
 
 namespace headrace::database {
 namespace {
@@ -26,6 +27,11 @@ constexpr Millis kStreamsEmpty{1'000};  // before the table is left to another n
 // How a pass leaves the table.
 enum class Left : std::uint8_t { kEmpty, kMore, kHeld, kToAnother };
 
+struct Batch {
+  Head head;
+  std::vector<Row> rows;
+};
+
 class Relay final {
  public:
   Relay(Node& node, const Connect& connect, const RelayOptions& options, std::stop_token stop)
@@ -43,7 +49,9 @@ class Relay final {
   Result<Left> pass();
   Result<void> open();
   Result<bool> claim(Seq first);
-  Result<void> relay(std::span<const Seq> numbers);
+  Result<Batch> read(Head head);
+  Result<void> relay(Batch& batch);
+  Result<void> mark(std::span<const Row> rows, std::span<const Seq> stored);
   Result<void> hand_on(std::span<Row> rows, std::vector<Seq>& stored);
   Result<void> store(std::span<const Row> rows);
   Result<void> purge();
@@ -67,6 +75,7 @@ class Relay final {
   Result<T> asked(Result<T> answer) {
     if (answer) return answer;
     table_.reset();
+    ahead_.reset();
     return fail(answer.error().code, "the database: " + printable(answer.error().message));
   }
 
@@ -76,6 +85,7 @@ class Relay final {
   const std::stop_token stop_;
   Lease lease_;
   std::optional<Table> table_;
+  std::optional<Batch> ahead_;  // follows one that was marked whole
   std::uint64_t sent_ = 0;
   std::string stands_behind_;    // the node that was last noted to have the table
   std::optional<Code> trouble_;  // that was last noted, until it is over
@@ -125,8 +135,9 @@ void Relay::leave() {
 }
 
 Result<Left> Relay::pass() {
+  auto batch = std::exchange(ahead_, {});
   const auto head = open().and_then([&] { return purge(); }).and_then([&] {
-    return asked(table_->head(options_.batch));
+    return batch ? Result<Head>(batch->head) : asked(table_->head(options_.batch, {}));
   });
   if (!head) return fail(head.error());
   if (head->ready.empty()) return head->held ? Left::kHeld : Left::kEmpty;
@@ -134,9 +145,11 @@ Result<Left> Relay::pass() {
   if (!mine) return fail(mine.error());
   if (!*mine) return Left::kToAnother;
   moved_ = mono_now();
-  return relay(head->ready).map([&] {
-    return head->more ? Left::kMore : head->held ? Left::kHeld : Left::kEmpty;
-  });
+  // What has come since a batch was read ahead is not told of again.
+  const auto left = batch || head->more ? Left::kMore : head->held ? Left::kHeld : Left::kEmpty;
+  return (batch ? Result<Batch>(std::move(*batch)) : read(*head))
+      .and_then([&](Batch rows) { return relay(rows); })
+      .map([&] { return left; });
 }
 
 Result<void> Relay::open() {
@@ -160,21 +173,46 @@ Result<bool> Relay::claim(Seq first) {
   return mine;
 }
 
-Result<void> Relay::relay(std::span<const Seq> numbers) {
-  auto rows = asked(table_->read(numbers));
-  if (!rows) return fail(rows.error());
+Result<Batch> Relay::read(Head head) {
+  return asked(table_->read(head.ready)).map([&](std::vector<Row> rows) {
+    return Batch{std::move(head), std::move(rows)};
+  });
+}
+
+// While the node stores one batch of a backlog, the next is read.
+Result<void> Relay::relay(Batch& batch) {
   std::vector<Seq> stored;
-  const auto taken = hand_on(*rows, stored);
+  Result<void> taken;
+  const auto hand = [&] { taken = hand_on(batch.rows, stored); };
+  std::optional<Batch> next;
+  if (batch.head.more) {
+    auto helper = transport::start_thread("hr-relay", hand);
+    if (!helper) return fail(helper.error());
+    auto found = asked(table_->head(options_.batch, batch.head.ready)).and_then([&](Head head) {
+      return read(std::move(head));
+    });
+    helper->join();
+    if (!found) return fail(found.error());
+    if (!found->rows.empty()) next = std::move(*found);
+  } else {
+    hand();
+  }
+  if (auto marked = mark(batch.rows, stored); !marked) return marked;
+  if (!taken) return fail(taken.error().code, "the node: " + taken.error().message);
+  ahead_ = std::move(next);
+  return {};
+}
+
+Result<void> Relay::mark(std::span<const Row> rows, std::span<const Seq> stored) {
   auto marked = asked(table_->mark_sent(stored, options_.keep_sent > Millis{0}));
   if (marked) sent_ += stored.size();
-  for (const Row& row : *rows) {
+  for (const Row& row : rows) {
     if (row.item || !marked) continue;
     const auto why = printable(row.item.error().message);
     marked = asked(table_->mark_dead(row.seq, why));
     if (marked) note(NoteLevel::kWarning, "row " + std::to_string(row.seq) + " is DEAD: " + why);
   }
-  if (taken || !marked) return marked;
-  return fail(taken.error().code, "the node: " + taken.error().message);
+  return marked;
 }
 
 // Up to the first row that must wait. One that is refused for good gets that error instead of its item.

@@ -5,7 +5,7 @@
 // from there on is the node's matter. A row is marked after it is stored, so whatever fails in between
 // repeats it and loses nothing.
 //
-// Both calls block, and use one connection of their own on the caller's thread; not on one of the node's.
+// Both calls block. They make a connection of their own, and use it and `note` on the caller's thread alone.
 #pragma once
 
 #include <stop_token>

@@ -35,14 +35,16 @@ constexpr const char* kSession =
     "'enable_bitmapscan', 'enable_sort', 'jit', 'synchronous_commit']) AS name";
 
 // `rows` ascend. Numbers in a row are one range: none of them can be another transaction's.
-std::string where_pending(std::span<const Seq> rows) {
-  const std::string where = " WHERE state = 'PENDING' AND seq ";
+std::string is_among(std::span<const Seq> rows) {
   if (rows.front() + std::ssize(rows) - 1 == rows.back())
-    return where + "BETWEEN " + std::to_string(rows.front()) + " AND " +
-           std::to_string(rows.back());
+    return "seq BETWEEN " + std::to_string(rows.front()) + " AND " + std::to_string(rows.back());
   std::string list;
   for (const Seq row : rows) list += (list.empty() ? "" : ",") + std::to_string(row);
-  return where + "IN (" + list + ")";
+  return "seq IN (" + list + ")";
+}
+
+std::string where_pending(std::span<const Seq> rows) {
+  return " WHERE state = 'PENDING' AND " + is_among(rows);
 }
 
 }  // namespace
@@ -87,13 +89,14 @@ Result<bool> Table::prepare() {
   return run_all(steps).map([&] { return found->empty(); });
 }
 
-Result<Head> Table::head(std::size_t most) {
+Result<Head> Table::head(std::size_t most, std::span<const Seq> but) {
+  const auto others = but.empty() ? "" : " AND NOT " + is_among(but);
   const auto held = is_sqlite() ? "NULL" : std::string("xid > (") + kOldestWriter + ")";
-  const auto rows =
-      run(std::string("SELECT CAST(seq AS TEXT) AS number, CAST(") + kSize +
-              " AS TEXT) AS size, CASE WHEN " + held + " THEN 'held' END AS held FROM " +
-              name_.sql() + " WHERE state = 'PENDING' ORDER BY seq LIMIT " + std::to_string(most),
-          is_sqlite() ? Cells{} : Cells{name_.sql()});
+  const auto rows = run(
+      std::string("SELECT CAST(seq AS TEXT) AS number, CAST(") + kSize +
+          " AS TEXT) AS size, CASE WHEN " + held + " THEN 'held' END AS held FROM " + name_.sql() +
+          " WHERE state = 'PENDING'" + others + " ORDER BY seq LIMIT " + std::to_string(most),
+      is_sqlite() ? Cells{} : Cells{name_.sql()});
   if (!rows) return fail(rows.error());
   Head head;
   std::size_t bytes = 0;
@@ -108,6 +111,7 @@ Result<Head> Table::head(std::size_t most) {
 }
 
 Result<std::vector<Row>> Table::read(std::span<const Seq> rows) {
+  if (rows.empty()) return {};
   const auto from = " FROM " + name_.sql() + where_pending(rows);
   if (rows.size() == 1) {  // it may be of any size
     const auto most = std::to_string(limits::kDurableRowBytes);

@@ -35,7 +35,7 @@ class Table final {
   Result<bool> prepare();
   Result<Rows> run(const std::string& sql, const Cells& texts);  // as Database::run()
 
-  Result<Head> head(std::size_t most);
+  Result<Head> head(std::size_t most, std::span<const Seq> but);
   Result<std::vector<Row>> read(std::span<const Seq> rows);
   Result<void> mark_sent(std::span<const Seq> rows, bool keep);
   Result<void> mark_dead(Seq row, const std::string& why);

@@ -161,7 +161,7 @@ def test_a_bad_row_is_dead_and_holds_up_nothing(db: Database, node: headrace.Nod
         id = outbox.add(db.own, "work", {"n": 99})
         db.sql(f"UPDATE headrace_outbox SET {change} WHERE id = '{id}'")
         add(db.own, n)
-    relay = outbox.Relay(node, db.connect)
+    relay = outbox.Relay(node, db.connect, batch=5)
     assert relay.once() == len(bad)
     assert jobs_at(node) == list(range(-1, len(bad)))
     dead = db.sql("SELECT state, error FROM headrace_outbox ORDER BY seq")
@@ -177,7 +177,7 @@ def test_rows_wait_in_order_for_a_full_queue(
 ) -> None:
     node.queues["narrow"].set(topics=["work"], max_length=3)
     add(db.own, *range(8))
-    with node.relay(db.connect):
+    with node.relay(db.connect, batch=2):
         wait_for(lambda: "max_length" in caplog.text)
         assert (jobs_at(node), db.states()) == ([0, 1, 2], ["PENDING"] * 5)
         node.queues["narrow"].set(max_length=8)
