@@ -44,6 +44,7 @@ class Desk final {
     std::optional<std::set<NodeId>>
         searched{};            // owners that don't have the job, if it is sought at all of them
     bool last_round = false;   // of that
+    NodeId asked_of{};         // last
     NodeId went_to{};          // the job, as its last owner has said
     bool seeks_anew = false;   // at `ask_at`
     MonoTime ask_at = kNever;  // again

@@ -8,13 +8,15 @@ namespace headrace {
 Bytes encode_advert(const NodeAdvert& advert) {
   Bytes bytes;
   wire::Writer out(bytes);
-  out.array(advert.cores == 0 ? 2 : advert.jobs_travel ? 5 : 4).array(advert.consumers.size());
+  out.array(advert.cores == 0 ? 2 : advert.jobs_travel ? 6 : 4).array(advert.consumers.size());
   for (const auto& consumer : advert.consumers) {
     out.array(3).u64(consumer.number).text(consumer.topics).u64(consumer.parallel);
   }
   out.bin(advert.registrations);
   if (advert.cores != 0) out.u64(advert.cores).boolean(advert.hears_jobs);
-  if (advert.cores != 0 && advert.jobs_travel) out.boolean(true);
+  if (advert.cores == 0 || !advert.jobs_travel) return bytes;
+  out.boolean(true).array(advert.succeeds.size());
+  for (const auto& node : advert.succeeds) out.id(node);
   return bytes;
 }
 
@@ -40,6 +42,7 @@ Result<NodeAdvert> decode_advert(BytesView bytes) {
     advert.hears_jobs = in.boolean();
   }
   if (parts >= 5) advert.jobs_travel = in.boolean();
+  for (auto left = parts >= 6 ? in.array(limits::kMembers) : 0; left > 0 && in.ok(); --left) advert.succeeds.push_back(in.id<NodeId>());
   if (!in.ok()) return fail(Code::kProtocol, "an advert cannot be read");
   return advert;
 }

@@ -16,6 +16,7 @@ struct NodeAdvert {
   unsigned cores = 0;       // 0: it is of release 0.1
   bool hears_jobs = false;  // has registrations in `$sys.job`
   bool jobs_travel = false;  // between the owners of its cluster
+  std::vector<NodeId> succeeds{};  // members that have retired, and whose heir it is
 };
 
 Bytes encode_advert(const NodeAdvert& advert);

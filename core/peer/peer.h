@@ -288,6 +288,7 @@ class Peer final {
   std::unique_ptr<Porter> porter_;            // likewise
   bool jobs_travel_ = false;                  // in this cluster: an id does not tell the owner
   bool retired_ = false;
+  std::vector<NodeId> succeeds_;              // see NodeAdvert
   std::vector<std::pair<Ticket, call::Transact>> for_view_;  // one that requires destinations, and all behind it
   MonoTime opened_{}, conditions_at_ = kNever;
   std::optional<MonoTime> held_until_;

@@ -116,6 +116,7 @@ void Peer::follow(const Now& now, const AdvertChanged& change) {
   if (!advert) return turn_.note(advert.error().message + ": of node " + change.id.hex());
   const auto life = member->life->incarnation;
   if (!owner_) jobs_travel_ |= advert->jobs_travel;
+  if (chosen_owner_ && std::ranges::count(advert->succeeds, *chosen_owner_) > 0) chosen_owner_ = change.id;
   if (owner_) {
     owner_->set_consumers(at(now), change.id, life, advert->consumers,
                           {member->about().name, member->about().tags, advert->cores});
@@ -127,7 +128,7 @@ void Peer::follow(const Now& now, const AdvertChanged& change) {
 void Peer::publish_advert(const Now& now) {
   advert_due_ = false;
   const auto consumers = intake_.adverts();
-  membership_.set_advert(now.mono, encode_advert({consumers, registrations_, config_.cores, hears_jobs_, jobs_travel_}));
+  membership_.set_advert(now.mono, encode_advert({consumers, registrations_, config_.cores, hears_jobs_, jobs_travel_, succeeds_}));
   if (!owner_) return;
   owner_->set_consumers(at(now), config_.id, config_.incarnation, consumers, {config_.name, config_.tags, config_.cores});
 }

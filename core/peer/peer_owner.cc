@@ -25,7 +25,7 @@ bool has_made(const NodeId& owner, const JobId& job) { return owner.high() == jo
 
 }  // namespace
 
-// One owner for as long as this node runs: asked elsewhere, a repeated add would be another job, and a job unknown.
+// One owner for as long as this node runs, and then its heir: asked elsewhere, a repeated add would be another job, and a job unknown.
 std::optional<NodeId> Peer::owner_node() {
   if (!chosen_owner_) chosen_owner_ = choose_owner();
   return chosen_owner_;
@@ -164,6 +164,9 @@ void Peer::ask_owner(const Now& now, Ticket ticket) {
   const auto owner = call.to.is_zero() ? owner_node() : call.to;
   // Its own is not met, or away: asked again until the deadline.
   if (!owner || !is_live(*owner)) return call.to.is_zero() ? void() : is_away(now, ticket);
+  if (std::exchange(call.asked_of, *owner) != *owner && call.changes && call.state == Desk::State::kAsked) {
+    return overdue(now, ticket);  // the one that has retired may have done it
+  }
   if (call::needs_queues(*call.question) && is_as_released(*owner)) {
     return close_call(ticket, fail(call::has_no_queues(membership_.find(*owner)->about().name, *call.question)));
   }

@@ -24,6 +24,8 @@ Error Peer::has_retired() const {
 void Peer::follow_whereabouts() {
   porter_->reconsider();
   if (!jobs_travel_ && porter_->where().jobs_travel()) advert_due_ = jobs_travel_ = true;
+  const auto succeeds = porter_->where().succeeded();
+  advert_due_ |= std::exchange(succeeds_, succeeds) != succeeds;
   if (retired_ || !settings_->has_retired_itself(config_.id)) return;
   retired_ = true;
   owner_->refuse_adds(has_retired());

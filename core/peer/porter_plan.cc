@@ -102,7 +102,8 @@ Porter::Aim Porter::aim_at_home(const Now& now, const job::QueueSpec& queue, con
   if (!home.next.is_zero()) {
     return {
         named + " moves to node " + where().name_of(home.next) +
-            (where().is_there(home.next) ? " when its running jobs have ended" : ", which is away"),
+            (where().is_there(home.next) ? " when its running jobs have ended"
+                                         : ", which is away: a move by `force` goes on without it"),
         home.next, Purpose::kMove};
   }
   const auto at = fenced_.find(queue.name);

@@ -53,7 +53,8 @@ Result<Headway> Porter::hand_over(Turn& turn, const call::HandOver& call) {
     handed_over_ = 0;
   }
   return leave_on(turn, call).map([&](const std::string& awaited) {
-    return Headway{fit_text(awaited, limits::kErrorBytes), leaving_->heir, handed_over_};
+    return Headway{fit_text(awaited, limits::kErrorBytes), leaving_->heir,
+                   awaited.empty() ? std::exchange(handed_over_, 0) : handed_over_};
   });
 }
 

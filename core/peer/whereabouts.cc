@@ -111,6 +111,14 @@ NodeId Whereabouts::successor(NodeId node) const {
   return node;
 }
 
+std::vector<NodeId> Whereabouts::succeeded() const {
+  std::vector<NodeId> retired;
+  for (const auto& member : members_.members()) {
+    if (member.id() != self_ && successor(member.id()) == self_) retired.push_back(member.id());
+  }
+  return retired;
+}
+
 bool Whereabouts::has_taken(const NodeId& retired, std::uint64_t receipt) const {
   const auto took = read(kStoreNames, retired.hex()).get<Value::Array>("took");
   return took && std::ranges::count(*took, Value(receipt)) > 0;

@@ -39,6 +39,7 @@ class Whereabouts final {
 
   // The last of the heirs of one that has retired; else itself.
   NodeId successor(NodeId node) const;
+  std::vector<NodeId> succeeded() const;  // members whose successor this node is
   bool has_taken(const NodeId& retired, std::uint64_t receipt) const;
 
  private:

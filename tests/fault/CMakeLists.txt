@@ -18,10 +18,9 @@ if(NOT HEADRACE_SANITIZE)
            WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
   set_tests_properties(fault_owner PROPERTIES LABELS fault TIMEOUT 600 SKIP_RETURN_CODE 77
                        ENVIRONMENT HEADRACE_SHIM=$<TARGET_FILE:fault_shim>)
-  add_test(NAME fault_workers COMMAND ${PROJECT_SOURCE_DIR}/tests/python/run tests/fault/test_workers.py
-           WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
-  set_tests_properties(fault_workers PROPERTIES LABELS fault TIMEOUT 600 SKIP_RETURN_CODE 77)
-  add_test(NAME fault_durable COMMAND ${PROJECT_SOURCE_DIR}/tests/python/run tests/fault/test_durable.py
-           WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
-  set_tests_properties(fault_durable PROPERTIES LABELS fault TIMEOUT 600 SKIP_RETURN_CODE 77)
+  foreach(part workers durable travel)
+    add_test(NAME fault_${part} COMMAND ${PROJECT_SOURCE_DIR}/tests/python/run tests/fault/test_${part}.py
+             WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
+    set_tests_properties(fault_${part} PROPERTIES LABELS fault TIMEOUT 600 SKIP_RETURN_CODE 77)
+  endforeach()
 endif()

@@ -9,7 +9,8 @@ headrace_test(unit_event_plane SOURCES ${sources} ALONE payload_test.cc room_tes
   LIBRARIES headrace_core_event headrace_core_value)
 # The plane alone, without the sockets and threads of a node.
 target_sources(test_unit_event_plane
-               PRIVATE ${PROJECT_SOURCE_DIR}/nodes/events/event_plane.cc
+               PRIVATE ${PROJECT_SOURCE_DIR}/nodes/events/evaluators.cc
+                       ${PROJECT_SOURCE_DIR}/nodes/events/event_plane.cc
                        ${PROJECT_SOURCE_DIR}/nodes/events/event_plane_callbacks.cc
                        ${PROJECT_SOURCE_DIR}/nodes/events/event_plane_loop.cc
                        ${PROJECT_SOURCE_DIR}/nodes/events/event_plane_requests.cc
