@@ -125,6 +125,7 @@ void offer_evaluator(const NodeObject& self, const py::object& name, const py::o
 }
 
 py::cpp_function evaluator(const py::object& self, const py::object& name) {
+  self.cast<NodeObject&>().node->get();
   to_text(name, "name");
   return py::cpp_function(
       [self, name](const py::object& function) {

@@ -90,7 +90,8 @@ std::optional<Parcel> read_parcel(BytesView row) {
       return {};
     const auto& topic = parcel.jobs.back().topic;
     if (!topic.empty() && topic == checked) continue;
-    if (!Topic::check(checked = topic)) return {};
+    if (!Topic::check(topic)) return {};
+    checked = topic;
   }
   return in.ok() ? std::optional(std::move(parcel)) : std::nullopt;
 }

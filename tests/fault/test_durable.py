@@ -189,7 +189,12 @@ def check_ledgers(site, shop, bank, crashes):
     assert stored == sorted(set(stored)), "stored twice, or out of order"
     assert stored == [n + i for n in firsts for i in range(3)], "a part of a transaction"
     assert acked and not set(acked) - set(firsts), "lost"
-    jobs = shop.ask("[job.params['n'] for job in node.jobs.find(topic='invoice', limit=10_000)]")
+    jobs, after = [], None
+    while True:
+        shop.do(f"page = node.jobs.find(topic='invoice', limit=5000, after={after!r})")
+        jobs += shop.ask("[job.params['n'] for job in page]")
+        if not (after := shop.ask("page.cursor")):
+            break
     assert sorted(jobs) == [n for n in firsts if n % 10 == 0], "jobs and events have parted"
     assert list(dict.fromkeys(handled)) == stored
     assert sum(b <= a for a, b in zip(handled, handled[1:], strict=False)) <= crashes
