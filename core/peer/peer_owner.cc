@@ -25,7 +25,8 @@ bool has_made(const NodeId& owner, const JobId& job) { return owner.high() == jo
 
 }  // namespace
 
-// One owner for as long as this node runs, and then its heir: asked elsewhere, a repeated add would be another job, and a job unknown.
+// One owner for as long as this node runs, and then its heir: asked elsewhere, a repeated add would be another job,
+// and a job unknown.
 std::optional<NodeId> Peer::owner_node() {
   if (!chosen_owner_) chosen_owner_ = choose_owner();
   return chosen_owner_;
@@ -98,7 +99,9 @@ void Peer::seek_on(const Now& now, Ticket ticket, const Error& not_found) {
   Desk::Entry& call = desk_.at(ticket);
   const JobId job = job_of(*call.question);
   auto left = owners(now);
-  if (!owner_ && !call.went_to.is_zero() && membership_.find(call.went_to) == nullptr) left.push_back({call.went_to, call.went_to.hex(), true});
+  if (!owner_ && !call.went_to.is_zero() && membership_.find(call.went_to) == nullptr) {
+    left.push_back({call.went_to, call.went_to.hex(), true});
+  }
   const auto others = std::stable_partition(left.begin(), left.end(), [&](const OwnerInfo& one) { return has_made(one.id, job); });
   if (others != left.begin() && !jobs_travel_) left.erase(others, left.end());
   std::string away;
