@@ -191,7 +191,7 @@ def check_ledgers(site, shop, bank, crashes):
     assert acked and not set(acked) - set(firsts), "lost"
     jobs, after = [], None
     while True:
-        shop.do(f"page = node.jobs.find(topic='invoice', limit=5000, after={after!r})")
+        shop.do(f"page := node.jobs.find(topic='invoice', limit=5000, after={after!r})")
         jobs += shop.ask("[job.params['n'] for job in page]")
         if not (after := shop.ask("page.cursor")):
             break
