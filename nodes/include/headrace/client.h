@@ -93,6 +93,7 @@ class Client {
   Result<std::vector<AddedJob>> add_many(std::vector<JobSpec> specs, Millis timeout = Millis{30000});
   JobControl jobs() const;  // these three live as long as the client
   Queues queues() const;
+  Schedules schedules() const;
   Outbox outbox() const;
   Result<JobInfo> get(JobId id, Millis timeout = Millis{5000});
   // Oldest first.

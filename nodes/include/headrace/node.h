@@ -27,6 +27,7 @@
 #include "headrace/member.h"
 #include "headrace/outbox.h"
 #include "headrace/queues.h"
+#include "headrace/schedules.h"
 #include "headrace/settings.h"
 #include "headrace/subscription.h"
 #include "headrace/version.h"
@@ -177,6 +178,7 @@ class Node {
   std::vector<Member> members() const;
   Jobs& jobs();
   Queues queues() const;
+  Schedules schedules() const;
   Outbox outbox() const;
   Settings& settings();
 
