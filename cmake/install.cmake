@@ -62,7 +62,7 @@ set_target_properties(headrace_shared PROPERTIES OUTPUT_NAME headrace EXPORT_NAM
 target_link_options(headrace_shared PRIVATE LINKER:--version-script,${PROJECT_SOURCE_DIR}/cmake/headrace.map)
 target_link_libraries(headrace_shared PRIVATE
   -Wl,--whole-archive ${objects} -Wl,--no-whole-archive
-  PkgConfig::libzmq PkgConfig::libsodium leveldb::leveldb ZLIB::ZLIB Threads::Threads)
+  PkgConfig::libzmq PkgConfig::libsodium PkgConfig::absl_time leveldb::leveldb ZLIB::ZLIB Threads::Threads)
 target_include_directories(headrace_shared INTERFACE
   "$<BUILD_INTERFACE:${HEADRACE_INCLUDES};${PROJECT_BINARY_DIR}/old_names/${HEADRACE_OLD_NAMES}>"
   $<INSTALL_INTERFACE:include> $<INSTALL_INTERFACE:include/${HEADRACE_OLD_NAMES}>)

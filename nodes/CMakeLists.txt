@@ -3,8 +3,8 @@ add_library(headrace_node STATIC ${sources})
 headrace_groups(headrace_node APART settings.cc loop_life.cc runtime_calls.cc)
 add_library(headrace::node ALIAS headrace_node)
 target_link_libraries(headrace_node
-  PUBLIC headrace_core_base headrace_core_value headrace_core_topic headrace_core_flow headrace_core_store
+  PUBLIC headrace_core_base headrace_core_calendar headrace_core_value headrace_core_topic headrace_core_flow headrace_core_store
          headrace_core_event headrace_core_job headrace_core_peer headrace_transport Threads::Threads
-  PRIVATE PkgConfig::libsodium headrace_warnings)
+  PRIVATE PkgConfig::libsodium PkgConfig::absl_time headrace_warnings)
 
 add_subdirectory(client)

@@ -1,0 +1,134 @@
+#include "nodes/runtime/zones.h"
+
+#include <cstdlib>
+#include <filesystem>
+#include <fstream>
+#include <map>
+
+#include "core/base/utf8.h"
+#include "core/base/words.h"
+#include "nodes/runtime/zone_file.h"
+#include "transport/mutex.h"
+
+namespace headrace::runtime {
+namespace {
+
+// A name is only ever looked up in the listing of the folder, so none can lead out of it.
+class ZoneDatabase final {
+ public:
+  Result<calendar::ZonePtr> find(std::string_view name) {
+    const auto key = plain_name(name);
+    const transport::MutexLock lock(mutex_);
+    if (!files_.contains(key)) list();
+    const auto found = files_.find(key);
+    if (found == files_.end()) return fail(Code::kInvalid, shown(name) + advice(key));
+    auto& file = found->second;
+    if (!file.zone) file.zone = read_zone_file(file.path, file.name);
+    if (file.zone) return file.zone;
+    return fail(Code::kInvalid, shown(name) + " is no time zone: " + shown(file.path) +
+                                    " can't be read as one; give a name as Europe/Berlin or UTC");
+  }
+
+ private:
+  struct File {
+    std::string name, path;
+    calendar::ZonePtr zone;
+  };
+
+  // Again, for a database that came later; but not for each of many names that are wrong.
+  static constexpr std::chrono::seconds kListingLasts{1};
+
+  // These are not the same zone on each machine, count leap seconds, or repeat the others.
+  static bool is_left_out(const std::string& name) {
+    return name == "localtime" || name == "posixrules" || name == "right" || name == "posix";
+  }
+
+  void list() HEADRACE_REQUIRES(mutex_) {
+    namespace fs = std::filesystem;
+    const auto now = std::chrono::steady_clock::now();
+    if (now < listing_ends_) return;
+    listing_ends_ = now + kListingLasts;
+    const char* given = std::getenv("TZDIR");
+    std::error_code error, ignored;
+    folder_ = fs::absolute(given != nullptr && *given != 0 ? given : "/usr/share/zoneinfo", error);
+    const auto front = (fs::path(folder_) / "").native().size();
+    for (fs::recursive_directory_iterator
+             entry(folder_, fs::directory_options::skip_permission_denied, error),
+         end;
+         !error && entry != end; entry.increment(error)) {
+      const auto& path = entry->path().native();
+      const auto name = path.substr(front);
+      if (is_left_out(name)) {
+        entry.disable_recursion_pending();
+      } else if (entry->is_regular_file(ignored)) {
+        files_.try_emplace(plain_name(name), File{name, path, {}});
+      }
+    }
+  }
+
+  std::string advice(const std::string& key) const HEADRACE_REQUIRES(mutex_) {
+    if (key.starts_with('/') || key.find("..") != std::string::npos)
+      return " is a path, not a time zone: give IANA's name, as Europe/Berlin or UTC";
+    if (files_.empty())
+      return " is not known, since " + shown(folder_) +
+             " has no time zones: install tzdata, or give UTC";
+    const auto city = "/" + key.substr(key.rfind('/') + 1);
+    for (const auto& [other, file] : files_)
+      if (other.ends_with(city)) return " is no time zone: did you mean " + file.name + "?";
+    return " is no time zone: give IANA's name, as Europe/Berlin, America/New_York or UTC";
+  }
+
+  transport::Mutex mutex_;
+  std::string folder_ HEADRACE_GUARDED_BY(mutex_);
+  std::map<std::string, File> files_ HEADRACE_GUARDED_BY(mutex_);  // by plain_name()
+  std::chrono::steady_clock::time_point listing_ends_ HEADRACE_GUARDED_BY(mutex_);
+};
+
+// What stands behind "zoneinfo/" in the path, or in one that it links to.
+std::optional<std::string> zone_name_in(std::filesystem::path path) {
+  constexpr int kMostLinks = 8;
+  std::error_code error;
+  for (int links = 0; links <= kMostLinks && !error; ++links) {
+    for (const std::string_view folder : {"zoneinfo/posix/", "zoneinfo/"}) {
+      const auto at = path.native().rfind(folder);
+      if (at != std::string::npos) return path.native().substr(at + folder.size());
+    }
+    path = path.parent_path() / std::filesystem::read_symlink(path, error);
+  }
+  return {};
+}
+
+std::optional<std::string> configured_zone_name() {
+  constexpr std::string_view kLocalTime = "/etc/localtime";
+  const char* variable = std::getenv("TZ");
+  std::string_view given = variable != nullptr ? variable : kLocalTime;
+  if (given.starts_with(':')) given.remove_prefix(1);
+  if (!given.starts_with('/')) return std::string(given == "UTC0" ? "UTC" : given);
+  if (auto name = zone_name_in(given)) return name;
+  if (given != kLocalTime) return std::string(given);
+  if (std::string name; std::ifstream("/etc/timezone") >> name) return name;
+  if (std::error_code error; !std::filesystem::exists(kLocalTime, error)) return "UTC";
+  return {};
+}
+
+}  // namespace
+
+Result<calendar::ZonePtr> find_zone(std::string_view name) {
+  if (const auto key = plain_name(name); key.empty() || key == "utc") return calendar::utc();
+  static auto& database = *new ZoneDatabase;  // a node's threads may outlive main()
+  return database.find(name);
+}
+
+Result<std::string> local_zone_name() {
+  const auto name = configured_zone_name();
+  if (!name) {
+    return fail(Code::kInvalid,
+                "this machine's time zone has no name, since /etc/localtime is no link into the "
+                "database: set TZ, as to Europe/Berlin");
+  }
+  const auto zone = find_zone(*name);
+  if (!zone) return fail(Code::kInvalid, "this machine's time zone: " + zone.error().message);
+  return std::string((*zone)->name());
+}
+
+}  // namespace headrace::runtime
