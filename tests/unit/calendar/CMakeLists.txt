@@ -7,3 +7,11 @@ target_link_libraries(calendar_zones PUBLIC headrace_core_calendar PRIVATE PkgCo
 add_executable(calendar_driver driver.cc)
 target_compile_options(calendar_driver PRIVATE -Og)
 target_link_libraries(calendar_driver PRIVATE calendar_zones headrace_warnings)
+
+headrace_test(unit_calendar SOURCES calendar_test.cc when_test.cc zones_test.cc LIBRARIES calendar_zones)
+target_compile_options(test_unit_calendar PRIVATE -O0)  # tables, which take long to optimize
+
+add_test(NAME calendar_oracle COMMAND ${PROJECT_SOURCE_DIR}/tests/python/run ${CMAKE_CURRENT_SOURCE_DIR}/test_oracle.py
+         WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
+set_tests_properties(calendar_oracle PROPERTIES TIMEOUT 300 SKIP_RETURN_CODE 77
+                     ENVIRONMENT "HEADRACE_BIN=$<TARGET_FILE_DIR:calendar_driver>;PYTHONDONTWRITEBYTECODE=1")
