@@ -16,6 +16,7 @@ class CallTarget {
   virtual ~CallTarget() = default;
   // The answer that belongs to the call, or why there is none. Any thread.
   virtual Result<Answer> ask(call::Any call, Millis timeout) = 0;
+  virtual bool is_node() const { return false; }  // of this program
   // Its own, or a new one. They count up, so that a node remembers them at little cost.
   EventId id_of(const DurableEvent& event) {
     return event.id ? *event.id

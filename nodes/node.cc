@@ -377,6 +377,7 @@ std::vector<Member> Node::members() const {
 }
 Jobs& Node::jobs() { return *jobs_; }
 Queues Node::queues() const { return Queues(runtime_); }
+Schedules Node::schedules() const { return Schedules(runtime_); }
 Outbox Node::outbox() const { return Outbox(runtime_); }
 Settings& Node::settings() { return *settings_; }
 

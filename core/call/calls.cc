@@ -37,6 +37,11 @@ bool is_of_outbox(const Any& call) {
          std::holds_alternative<ChangeOutbox>(call);
 }
 
+bool is_of_schedules(const Any& call) {
+  return std::holds_alternative<ChangeSchedule>(call) ||
+         std::holds_alternative<ViewSchedules>(call);
+}
+
 }  // namespace
 
 Result<AddJobs> add_of(std::vector<JobSpec> specs) {
@@ -90,8 +95,8 @@ wire::Lane lane_of(const Any& call, BytesView message) {
   if (adds(call) || std::holds_alternative<Publish>(call)) {
     return wire::Lane::kData;
   }
-  return std::holds_alternative<ChangeSetting>(call) ? wire::lane_of(message)
-                                                     : wire::Lane::kControl;
+  const bool may_be_large = std::holds_alternative<ChangeSetting>(call) || is_of_schedules(call);
+  return may_be_large ? wire::lane_of(message) : wire::Lane::kControl;
 }
 
 void encode(Bytes& out, std::uint64_t number, Any& call, bool repeat, const Cut& cut) {
@@ -123,12 +128,13 @@ bool needs_queues(const Any& call) {
   }
   return std::holds_alternative<ChangeJobs>(call) || std::holds_alternative<ChangeQueue>(call) ||
          std::holds_alternative<ViewQueues>(call) || std::holds_alternative<MoveQueue>(call) ||
-         is_of_outbox(call);
+         is_of_outbox(call) || is_of_schedules(call);
 }
 
 Error has_no_queues(const std::string& node, const Any& call) {
   const auto runs = "node " + node + " runs release 0.1, which ";
   if (is_of_outbox(call)) return {Code::kUnreachable, runs + "has no durable events"};
+  if (is_of_schedules(call)) return {Code::kUnreachable, runs + "has no schedules"};
   if (std::holds_alternative<AddJobs>(call))
     return {Code::kInvalid,
             runs + "knows only a job's priority, not_before, level, id and a number of attempts"};

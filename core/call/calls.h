@@ -22,6 +22,7 @@
 #include "core/call/fields.h"
 #include "core/call/job_query.h"
 #include "core/call/new_job.h"
+#include "core/call/schedule_codec.h"
 #include "core/call/wanted_fields.h"
 #include "core/wire/frame.h"
 #include "core/wire/kinds.h"
@@ -209,6 +210,43 @@ struct HandOver {  // only a node's own program asks for it
   bool retire = false;
 
   void fields(auto&) {}
+};
+
+// --- Schedules. Both are answered by a ScheduleAnswer.
+
+struct ChangeSchedule {
+  static constexpr Kind kKind{116};
+  static constexpr bool kChanges = true;
+  using Answer = Bytes;
+  enum class How : std::uint8_t { kSet, kSuspend, kResume, kRemove, kPrune, kRun };
+  How how = How::kSet;
+  std::string name{};
+  wire::ChangeId change{};  // of kRun: the id of what it makes
+  Declarer by{};
+  ScheduleDefinition definition{};
+  std::vector<std::uint64_t> keep{};  // of kPrune: schedule::name_hash(), ascending
+  NodeId at{};                        // who answers; zero: any with a store
+  WallTime time{};    // of kRun: `$due`. Of others: when the call came, as who answers notes it
+  bool held = false;  // its program has declared it in this run
+  bool repeat = false;
+
+  void fields(auto& f) {
+    f.number(how, static_cast<std::uint64_t>(How::kRun))
+        .text(name, limits::kScheduleNameBytes)
+        .id(change);
+    f.one(by).one(definition).numbers(keep, limits::kSettings, UINT64_MAX).id(at);
+    instant(f, time);
+    f.flag(held).flag(repeat);
+  }
+};
+
+struct ViewSchedules {
+  static constexpr Kind kKind{117};
+  using Answer = Bytes;
+  std::string name{};
+  bool page = false;  // of those behind that name
+
+  void fields(auto& f) { f.text(name, limits::kScheduleNameBytes).flag(page); }
 };
 
 // --- Durable events.
@@ -411,11 +449,11 @@ struct RemoveKept {
 };
 
 // All of them: who passes calls on, or answers them, sees from here what there is.
-using Any =
-    std::variant<Hello, AddJobs, AddPart, GetJob, FindJobs, WaitJob, ChangeJobs, ChangeQueue,
-                 ViewQueues, ListMembers, ListRegistrations, Publish, Subscribe, Unsubscribe,
-                 ChangeSetting, ReadSettings, KeepRegistration, ListKept, RemoveKept, Transact,
-                 Declare, ViewOutbox, ChangeOutbox, MoveQueue, HandOver>;
+using Any = std::variant<Hello, AddJobs, AddPart, GetJob, FindJobs, WaitJob, ChangeJobs,
+                         ChangeQueue, ViewQueues, ListMembers, ListRegistrations, Publish,
+                         Subscribe, Unsubscribe, ChangeSetting, ReadSettings, KeepRegistration,
+                         ListKept, RemoveKept, Transact, Declare, ViewOutbox, ChangeOutbox,
+                         MoveQueue, HandOver, ChangeSchedule, ViewSchedules>;
 
 // A node of release 0.1 would leave it without an answer; and what its caller is told instead.
 bool needs_queues(const Any& call);

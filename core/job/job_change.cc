@@ -88,6 +88,22 @@ void JobOwner::change(Turn& turn, const call::ChangeJobs& call, Adder by, Change
   for (const auto number : call.numbers) seize(turn, number, call.how == How::kRetry, use);
 }
 
+void JobOwner::give_way(const JobId& id, std::function<void()> done) {
+  const Seized use = [this, done](Turn& turn, const Result<JobPtr>& job) {
+    // In a queue of the cluster the other one may have given way to this one's unique key.
+    if (job && (*job)->adder.node.is_zero() && waits(**job) &&
+        !queues_.lane((*job)->lane).queue->spec.cluster)
+      end_waiting(turn, *job, JobState::kDropped,
+                  "another node has made it, too, while this one was away");
+    done();
+  };
+  lookups_.ask(
+      {Lookups::Depth::kContents, 0, id},
+      [this, use, done = std::move(done)](Turn& turn, const Result<Lookups::Found>& found) {
+        found && found->job ? seize(turn, found->job->number, false, use) : done();
+      });
+}
+
 // Whether it is as was asked, then.
 Result<bool> JobOwner::change_one(Turn& turn, const JobPtr& job, How how, Adder by) {
   if (how == How::kRetry) return retry(turn, job, by).map([] { return true; });

@@ -78,6 +78,13 @@ class JobOwner final {
   // Likewise, for what handlers publish with their success.
   void publish_by(Publish publish) { publish_ = std::move(publish); }
   void change(Turn& turn, const call::ChangeJobs& call, Adder by, Changed done);
+  // Rows of others that must be written in order with those of a Beside.
+  void write(Turn& turn, const WriteBatch& rows) {
+    journal_.attach(rows);
+    journal_.cut(turn);
+  }
+  // Another owner has a job of that id, too. This one's ends DROPPED, if it was added here and has not begun.
+  void give_way(const JobId& id, std::function<void()> done);
   // What adds of new jobs are told from now on, if anything: the disk is full.
   void refuse_adds(std::optional<Error> why) { refusal_ = std::move(why); }
 

@@ -6,6 +6,7 @@
 
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -50,6 +51,7 @@ class Desk final {
     MonoTime ask_at = kNever;  // again
     unsigned asked = 0;        // times, of `to`
     unsigned put_off = 0;      // repeats, for a large answer that comes
+    std::function<void(const Answer&)> then{};  // of a call that the node makes itself
   };
 
   // Whether one more can be taken of this caller. kFull.

@@ -17,6 +17,7 @@ struct NodeAdvert {
   bool hears_jobs = false;  // has registrations in `$sys.job`
   bool jobs_travel = false;  // between the owners of its cluster
   std::vector<NodeId> succeeds{};  // members that have retired, and whose heir it is
+  BytesView declared{};            // schedules: core/schedule/declared.h
 };
 
 Bytes encode_advert(const NodeAdvert& advert);

@@ -6,6 +6,7 @@
 #include "core/job/job_owner.h"
 #include "core/outbox/relay.h"
 #include "core/peer/porter.h"
+#include "core/schedule/scheduler.h"
 #include "core/settings/shared_settings.h"
 #include "core/store/meta.h"
 #include "headrace/limits.h"
@@ -38,7 +39,8 @@ Peer::Peer(PeerConfig config, EventPort& events)
       events_(events),
       random_(config_.seed),
       membership_(membership_options(config_), random_),
-      intake_(config_.incarnation, config_.parallel) {}
+      intake_(config_.incarnation, config_.parallel),
+      declared_(config_.id, config_.declared) {}
 
 Peer::~Peer() = default;
 
@@ -57,6 +59,7 @@ Result<void> Peer::open(const Now& now, const Snapshot* store) {
     if (auto opened = owner_->open(at(now), *store); !opened) return opened;
     if (auto opened = open_relay(now, *store); !opened) return opened;
     if (auto opened = open_porter(*store); !opened) return opened;
+    if (auto opened = open_scheduler(*store); !opened) return opened;
   }
   membership_.start(now.mono);
   publish_advert(now);
@@ -134,7 +137,7 @@ void Peer::set_registrations(const Now&, Bytes registrations) {
 }
 
 void Peer::stop_consuming(const Now& now) {
-  advert_due_ = true;
+  advert_due_ = closing_ = true;
   intake_.stop_all(at(now));
   tell_backlog(now);
 }
@@ -159,18 +162,21 @@ void Peer::resume(const Now& now) {
 TurnOutput Peer::end_turn(const Now& now) {
   resume(now);
   follow_listening();
-  if (advert_due_) publish_advert(now);
+  if (advert_due_ || now.mono >= tell_declared_at_) publish_advert(now);
   follow_membership(now);
   intake_.end_turn(at(now));
   if (owner_) {
     make_changes(now);
     follow_records(now);
     follow_relay(now);
+    const auto& conditions = relay_->conditions();
+    scheduler_->fire_due(at(now), {conditions.view, conditions.view && conditions.room && !conditions.held && !closing_});
     follow_queues(now);
     porter_->plan(at(now));
     owner_->end_turn(at(now));
     relay_->end_turn(turn_);  // behind what it has handed to the owner to write
     porter_->end_turn(turn_);
+    scheduler_->end_turn(turn_);
   }
   for_adds_.end_turn(turn_);
   for_results_.end_turn(turn_);
@@ -202,9 +208,10 @@ TurnOutput Peer::end_turn(const Now& now) {
 
 MonoTime Peer::next_timer(const Now& now) const {
   if (resumes_ || advert_due_) return now.mono;
-  auto next = std::min({membership_.next_timer(), intake_.next_timer(), desk_.next_timer(), next_client_check_});
+  auto next = std::min({membership_.next_timer(), intake_.next_timer(), desk_.next_timer(), next_client_check_, tell_declared_at_});
   if (owner_) next = std::min({next, owner_->next_timer(now), std::max(relay_->next_timer(), now.mono), conditions_at_});
   if (porter_) next = std::min(next, std::max(porter_->next_timer(), now.mono));
+  if (scheduler_) next = std::min(next, scheduler_->next_timer(now));
   if (settings_) next = std::min(next, settings_->next_timer());
   if (!changes_.empty() || catching_up_) next = std::min(next, settings_->may_change_at());
   return next;

@@ -19,6 +19,7 @@
 #include <vector>
 
 #include "core/base/random.h"
+#include "core/calendar/zone.h"
 #include "core/job/job_intake.h"
 #include "core/job/owner_options.h"
 #include "core/member/membership.h"
@@ -30,6 +31,7 @@
 #include "core/peer/event_port.h"
 #include "core/peer/ping_figures.h"
 #include "core/queue/queue_table.h"
+#include "core/schedule/declared.h"
 #include "core/turn/turn.h"
 #include "core/wire/blob.h"
 #include "core/wire/call.h"
@@ -44,6 +46,9 @@ struct Job;
 }  // namespace job
 namespace outbox {
 class Relay;
+}
+namespace schedule {
+class Scheduler;
 }
 
 struct PeerConfig {
@@ -69,6 +74,8 @@ struct PeerConfig {
   std::uint64_t disk_bytes = 0;          // of the file system under its store; 0: not known
   Bytes place{};                         // of the store: at another than before it may be a copy
   bool moved = false;                    // ... but is none
+  calendar::FindZone find_zone{};        // empty: it knows UTC alone
+  std::shared_ptr<schedule::Declared::Own> declared{};  // by its program, also to Peers before this one
 };
 
 class Peer final {
@@ -186,6 +193,7 @@ class Peer final {
   // peer_calls.cc
   bool on_call(const Now& now, Caller caller, wire::Kind kind, wire::Reader& in, const Bytes& source);
   void begin(const Now& now, Caller caller, call::Any call, MonoTime deadline);
+  void ask_own(call::Any call, std::function<void(const Answer&)> then);
   Result<void> admit(Caller::Kind caller, const call::Any& call) const;
   void close_call(Ticket ticket, Result<Answer> answer, const After& after = {});
   void reply(const Caller& caller, const Result<Bytes>& body, const After& after = {});
@@ -218,6 +226,15 @@ class Peer final {
   void serve(const Now& now, Ticket ticket, call::ChangeOutbox& call);
   void serve(const Now& now, Ticket ticket, call::MoveQueue& call);
   void serve(const Now& now, Ticket ticket, call::HandOver& call);
+  void serve(const Now& now, Ticket ticket, call::ChangeSchedule& call);
+  void serve(const Now& now, Ticket ticket, call::ViewSchedules& call);
+
+  // peer_schedules.cc
+  Result<void> open_scheduler(const Snapshot& store);
+  void tell_scheduler(const NodeId& member, bool restarted = false);
+  void stop_anywhere(const JobId& job);
+  void make_change(Ticket ticket, const call::ChangeSchedule& call);
+  void pass_on_warning(Ticket ticket, BytesView answer);
 
   // peer_travel.cc
   Result<void> open_porter(const Snapshot& store);
@@ -232,6 +249,7 @@ class Peer final {
   void follow_durables(std::string_view prefix);
   void follow_durable(const std::string& name);
   bool has_view(const Now& now) const;
+  bool may_be_found(const Now& now) const;
   void follow_conditions(const Now& now);
   void follow_relay(const Now& now);
   void make_change(Ticket ticket, const call::Declare& call);
@@ -286,6 +304,10 @@ class Peer final {
   std::unique_ptr<SharedSettings> settings_;  // likewise
   std::unique_ptr<outbox::Relay> relay_;      // likewise
   std::unique_ptr<Porter> porter_;            // likewise
+  schedule::Declared declared_;
+  std::unique_ptr<schedule::Scheduler> scheduler_;  // with a store
+  MonoTime tell_declared_at_ = kNever;
+  bool closing_ = false;
   bool jobs_travel_ = false;                  // in this cluster: an id does not tell the owner
   bool retired_ = false;
   std::vector<NodeId> succeeds_;              // see NodeAdvert
@@ -294,7 +316,7 @@ class Peer final {
   std::optional<MonoTime> held_until_;
   // That wait until this node has heard from another.
   using Change = std::variant<call::ChangeSetting, call::ChangeQueue, call::Declare, call::ChangeOutbox, call::MoveQueue,
-                              call::HandOver>;
+                              call::HandOver, call::ChangeSchedule>;
   std::vector<std::pair<Ticket, Change>> changes_;
   bool catching_up_ = false;  // and so do its dispatches
   struct {

@@ -66,6 +66,13 @@ void Peer::begin(const Now& now, Caller caller, call::Any call, MonoTime deadlin
   std::visit([&](auto& which) { serve(now, ticket, which); }, call);
 }
 
+// For this node's own sake, as if its program asked. If it fails, nothing follows.
+void Peer::ask_own(call::Any call, std::function<void(const Answer&)> then) {
+  const auto ticket = desk_.open({}, turn_.mono + kRemoteWait);
+  desk_.at(ticket).then = std::move(then);
+  std::visit([&](auto& which) { serve(turn_, ticket, which); }, call);
+}
+
 // The one place where it is decided who may ask for what.
 Result<void> Peer::admit(Caller::Kind caller, const call::Any& call) const {
   const auto is = [&]<typename... Calls>() { return (std::holds_alternative<Calls>(call) || ...); };
@@ -93,6 +100,10 @@ Result<void> Peer::admit(Caller::Kind caller, const call::Any& call) const {
 void Peer::close_call(Ticket ticket, Result<Answer> answer, const After& after) {
   const auto call = desk_.close(ticket);
   if (!call) return;
+  if (call->then) {
+    if (answer) turn_.when(after, [then = call->then, told = std::move(*answer)](Turn&) { then(told); });
+    return;
+  }
   const Caller& caller = call->caller;
   if (caller.kind == Caller::Kind::kProgram) return turn_.act(AnswerCall{caller.call, std::move(answer), call->changes}, after);
   if (!answer && call->changes && answer.error().code != Code::kInvalid) desk_.refuse(caller, answer.error());
@@ -168,7 +179,7 @@ std::vector<AnswerCall> Peer::abandon(const Error& why) {
   for (auto& [after, action] : turn_.end().actions) gate_.add(std::move(action), after);
   std::vector<AnswerCall> answers = gate_.abandon(why);
   for (const auto& call : desk_.close_all()) {
-    if (call.caller.kind != Caller::Kind::kProgram) continue;
+    if (call.caller.kind != Caller::Kind::kProgram || call.then) continue;
     const bool may_be_done = call.state == Desk::State::kAsked && call.changes;
     answers.push_back({call.caller.call, fail(!may_be_done ? why
                                               : call.adds  ? unknown_outcome(call.ids, why.message)

@@ -4,6 +4,7 @@
 #include "core/base/random_id.h"
 #include "core/job/job_owner.h"
 #include "core/peer/peer.h"
+#include "core/schedule/scheduler.h"
 #include "headrace/limits.h"
 
 namespace headrace {
@@ -111,6 +112,8 @@ void Peer::serve(const Now& now, Ticket ticket, call::WaitJob& call) {
 
 // Those who wait hear of the end as soon as it is as safe as the job.
 void Peer::ended(const job::Job& job) {
+  if (job.extras && scheduler_)
+    scheduler_->ended(job.extras->tags, {job.id, job.state, job.added, turn_.wall});
   for (const auto ticket : desk_.take_waiters(job.id)) {
     if (job.stored() && (job.result_bytes > limits::kResultInRow || job.params_dropped)) {
       look_at(turn_, ticket, job.id);  // too large to be read and copied on this thread

@@ -5,6 +5,7 @@
 #include "core/outbox/relay.h"
 #include "core/peer/peer.h"
 #include "core/peer/porter.h"
+#include "core/schedule/scheduler.h"
 #include "core/settings/shared_settings.h"
 #include "core/wire/kinds.h"
 #include "headrace/limits.h"
@@ -90,6 +91,8 @@ void Peer::on_node_mail(const Now& now, const NodeId& from, Incarnation life, By
     on_reply(now, in, source);
   } else if (is_setting_kind(kind)) {
     if (settings_) known = settings_->receive(now.mono, from, kind, in);
+  } else if (kind == wire::Kind::kMarksAsk || kind == wire::Kind::kMarksTell) {
+    if (scheduler_) scheduler_->receive(at(now), from, kind, in);
   } else if (is_stream_kind(kind)) {
     const auto join = [&](std::uint64_t blob) { return payload_of(source, {{}, blob}); };
     if (!relay_ || settings_->has_retired_itself(from)) return;

@@ -67,6 +67,7 @@ void Peer::follow(const Now& now, const MemberChanged& change) {
   if (change.id == config_.id) return;
   members_changed_ = true;
   tell_settings(now, change.id);
+  tell_scheduler(change.id);
   if (change.what == MemberChanged::What::kForgotten) {
     pings_.erase(change.id);
     intake_.forget(at(now), change.id);
@@ -78,6 +79,7 @@ void Peer::follow(const Now& now, const MemberChanged& change) {
   const bool is = change.after <= MemberState::kSuspect;
   if (relay_ && is != was) relay_->meet(change.id, is);
   if (porter_ && is != was) porter_->reconsider();
+  if (porter_ && change.what == MemberChanged::What::kJoined && settings_->has_retired_itself(change.id)) follow_whereabouts();
   if (is && !was) {
     reach(change.id);
     remember_peers();
@@ -101,6 +103,7 @@ void Peer::follow(const Now& now, const MemberRestarted& restart) {
   if (owner_) owner_->on_restarted(at(now), restart.id, restart.now, restart.reopened);
   events_.remove_member(restart.id);
   pings_.erase(restart.id);
+  tell_scheduler(restart.id, true);
   if (relay_) relay_->meet(restart.id, is_live(restart.id));
   blobs_.erase(Bytes(restart.id.raw()));  // the next life numbers them anew
   const auto* member = membership_.find(restart.id);
@@ -115,6 +118,8 @@ void Peer::follow(const Now& now, const AdvertChanged& change) {
   const auto advert = decode_advert(bytes);
   if (!advert) return turn_.note(advert.error().message + ": of node " + change.id.hex());
   const auto life = member->life->incarnation;
+  declared_.set(change.id, advert->declared);
+  tell_scheduler(change.id);
   if (!owner_) jobs_travel_ |= advert->jobs_travel;
   if (chosen_owner_ && std::ranges::count(advert->succeeds, *chosen_owner_) > 0) chosen_owner_ = change.id;
   if (owner_) {
@@ -127,8 +132,10 @@ void Peer::follow(const Now& now, const AdvertChanged& change) {
 
 void Peer::publish_advert(const Now& now) {
   advert_due_ = false;
+  tell_declared_at_ = kNever;
   const auto consumers = intake_.adverts();
-  membership_.set_advert(now.mono, encode_advert({consumers, registrations_, config_.cores, hears_jobs_, jobs_travel_, succeeds_}));
+  const auto declared = declared_.advert();
+  membership_.set_advert(now.mono, encode_advert({consumers, registrations_, config_.cores, hears_jobs_, jobs_travel_, succeeds_, declared}));
   if (!owner_) return;
   owner_->set_consumers(at(now), config_.id, config_.incarnation, consumers, {config_.name, config_.tags, config_.cores});
 }

@@ -245,6 +245,7 @@ void Peer::on_reply(const Now& now, wire::Reader& in, const Bytes& source) {
   }
   const auto body = payload_of(source, reply.body);
   if (!body) return;  // lost: it is asked again
+  if (std::holds_alternative<call::ChangeSchedule>(*call->question)) pass_on_warning(reply.call, *body);
   if (call->part) return part_arrived(now, reply.call, *body);
   std::visit(
       [&](const auto& question) {

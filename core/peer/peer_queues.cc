@@ -5,6 +5,7 @@
 #include "core/job/job_owner.h"
 #include "core/peer/peer.h"
 #include "core/peer/porter.h"
+#include "core/schedule/scheduler.h"
 #include "core/settings/shared_settings.h"
 #include "core/value/value_codec.h"
 
@@ -61,13 +62,18 @@ void Peer::follow_records(const Now& now) {
     porter_->on_queues_changed();
   }
   if (std::ranges::any_of(names, Whereabouts::concerns)) follow_whereabouts();
-  for (const auto& name : names) follow_durable(name);
+  for (const auto& name : names) {
+    follow_durable(name);
+    scheduler_->follow_record(at(now), name);
+    if (name.starts_with(kStoreNames))
+      tell_scheduler(NodeId::parse(name.substr(kStoreNames.size())).value_or(NodeId{}));
+  }
 }
 
 void Peer::follow_queues(const Now& now) {
   // It may have missed that a queue was suspended, or keeps an order now.
   catching_up_ = settings_->catches_up(now.mono);
-  owner_->hold_dispatches(catching_up_ || held_until_);
+  owner_->hold_dispatches(catching_up_ || held_until_ || scheduler_->holds_jobs());
   if (now.mono >= backlog_.look_at) look_at_backlog(now);
 }
 

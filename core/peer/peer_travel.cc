@@ -10,7 +10,8 @@ Result<void> Peer::open_porter(const Snapshot& store) {
       config_.id, Porter::Parts{*owner_, intake_, *relay_, *settings_,
                                 Whereabouts(config_.id, *settings_, membership_, random_),
                                 [this](const job::Job& job, const NodeId& to) { left(job, to); }});
-  if (!meta::retired(store).value_or(Bytes{}).empty()) return fail(has_retired());
+  const auto retired = meta::retired(store);
+  if (!retired || !retired->empty()) return fail(retired ? has_retired() : retired.error());
   follow_whereabouts();
   return porter_->open(store);
 }

@@ -78,11 +78,14 @@ void SharedSettings::sync(MonoTime now) {
 bool SharedSettings::share_with(MonoTime now, const NodeId& node, std::uint64_t counter) {
   const auto at = others_.find(node);
   if (at != others_.end() && at->second.equal >= std::min(counter, table_.top())) return true;
-  if (now >= urged_at_ + kAgain) {
-    sync_with_ = node;
-    sync_at_ = urged_at_ = now;
-  }
+  compare_soon(now, node);
   return false;
+}
+
+void SharedSettings::compare_soon(MonoTime now, const NodeId& with) {
+  if (now < urged_at_ + kAgain) return;
+  sync_with_ = with;
+  sync_at_ = urged_at_ = now;
 }
 
 bool SharedSettings::tell_retirement(MonoTime now) {

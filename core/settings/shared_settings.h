@@ -77,6 +77,7 @@ class SharedSettings final {
 
   // Whether that node is known to have what is here, up to `counter`; if not, they compare soon.
   bool share_with(MonoTime now, const NodeId& node, std::uint64_t counter);
+  void compare_soon(MonoTime now, const NodeId& with);
   bool is_retired(const NodeId& node) const { return retired_.contains(node); }
   bool has_retired_itself(const NodeId& node) const { return is_retired(node) && retired_.at(node); }
   // Whether another knows that this one has; if not, they are told.

@@ -26,6 +26,7 @@ enum class Space : char {
   kEventIds = 'P',    // the first of a run
   kMark = 'Q',        // see core/outbox/marks.cc
   kStandings = 'S',   // chapter, serial number downwards
+  kFired = 'T',       // name of a schedule
   kUnique = 'U',      // job number
   kView = 'V',        // view
   kJobId = 'i',       // id

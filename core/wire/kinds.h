@@ -46,6 +46,10 @@ enum class Kind : std::uint8_t {
   kJobNews = 49,       // owner to who added or runs a job, data
   kJobFence = 50,      // consumer to owner, control
 
+  // What schedules have fired, between nodes with a store; these stand in core/schedule/exchange.h.
+  kMarksAsk = 55,   // control
+  kMarksTell = 56,  // control; data if it is large
+
   // Streams; these stand in core/outbox/messages.h.
   kStreamOpen = 60,  // data
   kStreamRows = 61,  // data

@@ -241,6 +241,7 @@ class Loop final : private transport::TransportEvents {
   std::uint64_t starved_ = 0;  // dials without descriptors that were noted
   Runs runs_;
   Calls calls_;
+  std::shared_ptr<schedule::Declared::Own> declared_ = std::make_shared<schedule::Declared::Own>();
   Bytes registrations_;
   bool consuming_ = true;
   std::vector<Condition> conditions_;

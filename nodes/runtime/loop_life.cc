@@ -9,6 +9,7 @@
 #include "core/job_store/upgrade.h"
 #include "nodes/runtime/clock.h"
 #include "nodes/runtime/loop.h"
+#include "nodes/runtime/zones.h"
 #include "nodes/storage/incarnation.h"
 #include "nodes/storage/place.h"
 #include "nodes/storage/remembered.h"
@@ -88,6 +89,8 @@ PeerConfig Loop::peer_config(Incarnation incarnation) const {
     config.disk_bytes = setup.internal.store.space(setup.options.data).value_or(DiskSpace{}).total;
     config.place = place_of_store(setup.options.data);
   }
+  config.find_zone = find_zone;
+  config.declared = declared_;
   config.moved = setup.options.moved;
   config.reopened = era_ > 1;
   config.daemon = setup.internal.service.serve != nullptr;

@@ -72,6 +72,7 @@ class Runtime final : public CallTarget, public std::enable_shared_from_this<Run
                                      const PublishOptions& options);
 
   Result<Answer> ask(call::Any call, Millis timeout) override;
+  bool is_node() const override { return true; }
   Result<void> add_async(NewJob job, std::function<void(Result<JobHandle>)> done);
   // The job when it has ended. No timeout: for ever.
   Result<JobInfo> wait(const JobId& id, std::optional<Millis> timeout);

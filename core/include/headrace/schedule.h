@@ -75,6 +75,7 @@ struct Declarer {
   std::string source{};  // the file's path, the program's name, or user@host
   NodeId node{};         // at which that was
   std::string node_name{};
+  std::string host{};
 };
 
 struct Firing {

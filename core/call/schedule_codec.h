@@ -1,0 +1,108 @@
+// Schedules as they travel and are stored. Pure functions.
+#pragma once
+
+#include "core/call/fields.h"
+#include "headrace/schedule.h"
+
+namespace headrace {
+
+inline constexpr std::size_t kDeclarerBytes = 512;
+
+// A ScheduleSpec: two that mean the same are equal.
+struct ScheduleDefinition {
+  enum class Suspended : std::uint8_t { kAsItIs, kNo, kYes };
+
+  std::vector<std::string> when{};
+  std::string tz{};
+  Bytes item{};  // its job or event: see Items
+  CatchUp catch_up = CatchUp::kOne;
+  Overlap overlap = Overlap::kSkip;
+  Millis jitter{};
+  std::optional<WallTime> first{}, last{};
+  Suspended suspended = Suspended::kAsItIs;
+  bool failover = true;
+
+  bool operator==(const ScheduleDefinition&) const = default;
+  void fields(auto& f) {
+    f.texts(when, limits::kScheduleWhens, limits::kWhenBytes).text(tz, limits::kNameBytes);
+    f.bin(item, limits::kSettingBytes).number(catch_up, 2).number(overlap, 3).millis(jitter);
+    f.time(first).time(last).number(suspended, 2).flag(failover);
+  }
+};
+
+// kInvalid. Whether it can fire, core/schedule knows.
+Result<void> check_schedule_name(std::string_view name);
+Result<ScheduleDefinition> to_definition(ScheduleSpec spec);
+ScheduleSpec to_spec(const ScheduleDefinition& definition);
+
+struct ScheduleRow {
+  ScheduleInfo info{};  // but for its `spec`
+  ScheduleDefinition definition{};
+};
+
+// To each call about schedules: the part that it asks for.
+struct ScheduleAnswer {
+  std::vector<ScheduleRow> rows{};
+  bool more = false;
+  std::vector<std::string> ended{};
+  ScheduleRun run{};
+  std::string warning{};  // for the log of the node whose program has asked
+};
+
+namespace call {
+
+// A time that is always there.
+inline void instant(auto& f, WallTime& time) {
+  std::optional<WallTime> some = time;
+  f.time(some);
+  time = some.value_or(WallTime{});
+}
+
+template <>
+struct Row<Declarer> {
+  static void fields(auto& f, Declarer& of) {
+    f.number(of.kind, 2).text(of.source, kDeclarerBytes).id(of.node);
+    f.text(of.node_name, limits::kNameBytes).text(of.host, limits::kNameBytes);
+  }
+};
+
+template <>
+struct Row<Firing> {
+  static void fields(auto& f, Firing& of) {
+    instant(f, of.due);
+    instant(f, of.at);
+    f.id(of.id).id(of.node);
+  }
+};
+
+template <>
+struct Row<ScheduleOutcome> {
+  static void fields(auto& f, ScheduleOutcome& of) {
+    f.id(of.job).number(of.state, static_cast<std::uint64_t>(kLastJobState));
+    instant(f, of.added);
+    instant(f, of.finished);
+  }
+};
+
+template <>
+struct Row<ScheduleCounts> {
+  static void fields(auto& f, ScheduleCounts& of) {
+    f.number(of.fired).number(of.caught_up).number(of.skipped).number(of.missed).number(of.refused);
+  }
+};
+
+// A list of times.
+inline void instants(auto& f, std::vector<WallTime>& times, std::size_t most) {
+  std::vector<std::uint64_t> micros;
+  micros.reserve(times.size());
+  for (const auto time : std::exchange(times, {}))
+    micros.push_back(static_cast<std::uint64_t>(time.time_since_epoch().count()));
+  f.numbers(micros, most, INT64_MAX);
+  for (const auto count : micros) times.emplace_back(Micros{count});
+}
+
+Bytes to_body(ScheduleAnswer answer);
+bool from_body(BytesView body, ScheduleAnswer& answer);  // false: malformed
+
+}  // namespace call
+}  // namespace headrace

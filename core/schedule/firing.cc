@@ -1,0 +1,83 @@
+#include "core/schedule/firing.h"
+
+#include "core/wire/frame.h"
+
+namespace headrace::schedule {
+namespace {
+
+// The finalizer of SplitMix64: one to one.
+std::uint64_t mixed(std::uint64_t x) {
+  x = (x ^ x >> 30) * 0xbf58476d1ce4e5b9ULL;
+  x = (x ^ x >> 27) * 0x94d049bb133111ebULL;
+  return x ^ x >> 31;
+}
+
+Result<Bytes> with_occasion(BytesView params, const Occasion& occasion) {
+  return (params.empty() ? ParamSet{} : decode_params(params)).and_then([&](ParamSet all) {
+    return encode(all.set("$due", occasion.due).set("$schedule", occasion.name));
+  });
+}
+
+// The overlap rule is kept by what any job may have: a key puts it in line, and a unique key lets
+// it give way. So it holds through crashes, and wherever the job goes.
+void set_overlap(JobExtras& extras, const ScheduleDefinition& of, const Occasion& occasion,
+                 const std::string& tag) {
+  if (of.overlap == Overlap::kAllow) return;
+  const bool skips = of.overlap == Overlap::kSkip, all = of.catch_up == CatchUp::kAll;
+  if ((!skips || all) && extras.key.empty()) extras.key = tag;
+  // Or all that are caught up would give way to the first of them.
+  if (skips && !(all && occasion.caught_up) && extras.unique.empty()) extras.unique = tag;
+}
+
+Result<Made> make_job(NewJob job, const ScheduleDefinition& of, const Occasion& occasion) {
+  JobExtras& extras = job.extras.edit();
+  if (job.not_before || extras.expires)
+    return fail(
+        Code::kInvalid,
+        "the jobs of a schedule can't share one time: give `delay`, or `expires` as a duration");
+  if (job.level != Level::kDisk)
+    return fail(Code::kInvalid,
+                "the jobs of a schedule are of level disk, so that a time fires once");
+  if (extras.tags.size() >= limits::kJobTags) {
+    return fail(Code::kInvalid, "the jobs of a schedule take " +
+                                    std::to_string(limits::kJobTags - 1) +
+                                    " tags: one more names the schedule");
+  }
+  auto params = with_occasion(job.params, occasion);
+  if (!params) return fail(params.error());
+  job.id = occasion.id;
+  job.params = std::move(*params);
+  set_overlap(extras, of, occasion, extras.tags.emplace_back(std::string(kTag) + occasion.name));
+  return Made{std::move(job)};
+}
+
+Result<Made> make_event(EventRow event, const Occasion& occasion) {
+  if (event.has(EventRow::kLocal))
+    return fail(Code::kInvalid, "the event of a schedule can't be `local`: any node may fire it");
+  return with_occasion(event.params, occasion).map([&](const Bytes& params) {
+    event.id = EventId::from_raw(occasion.id.raw());
+    event.params = params;
+    return Made{{}, event.bytes()};
+  });
+}
+
+}  // namespace
+
+std::uint64_t name_hash(std::string_view name) { return mixed(wire::cluster_hash(name)); }
+
+JobId firing_id(std::string_view name, WallTime due) {
+  const auto of_name = name_hash(name);
+  const auto low = mixed(of_name + static_cast<std::uint64_t>(due.time_since_epoch().count()));
+  return JobId::from_halves(mixed(of_name ^ low), low);
+}
+
+Result<Made> make(const ScheduleDefinition& definition, const Occasion& occasion) {
+  auto items = read_items(definition.item, 1);
+  if (!items) return fail(items.error());
+  if (!items->jobs.empty()) return make_job(std::move(items->jobs.front()), definition, occasion);
+  const auto event = items->events.empty() ? std::nullopt : EventRow::read(items->events.front());
+  if (!event) return fail(Code::kInvalid, "it makes neither a job nor an event");
+  return make_event(*event, occasion);
+}
+
+}  // namespace headrace::schedule

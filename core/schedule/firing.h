@@ -1,0 +1,31 @@
+// What one firing of a schedule makes. Pure functions.
+#pragma once
+
+#include "core/call/event_row.h"
+#include "core/call/schedule_codec.h"
+
+namespace headrace::schedule {
+
+inline constexpr std::string_view kTag = "schedule:";  // and its name: of each of its jobs
+
+// These two are part of the protocol: all nodes, of all releases, must come to the same.
+std::uint64_t name_hash(std::string_view name);
+JobId firing_id(std::string_view name, WallTime due);
+
+struct Occasion {
+  std::string name;
+  WallTime due{};
+  JobId id{};
+  bool caught_up = false;
+  bool by_hand = false;
+};
+
+struct Made {
+  std::optional<NewJob> job{};
+  Bytes event{};  // else: an EventRow
+};
+
+// kInvalid: the definition is none that can fire, whatever the occasion.
+Result<Made> make(const ScheduleDefinition& definition, const Occasion& occasion);
+
+}  // namespace headrace::schedule

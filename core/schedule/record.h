@@ -1,0 +1,38 @@
+// The shared record of a schedule.
+#pragma once
+
+#include "core/call/schedule_codec.h"
+
+namespace headrace::schedule {
+
+inline constexpr std::string_view kRecords = "$schedule.";  // and its name
+
+struct Record {
+  // Remembered where somebody might declare it again without knowing.
+  struct Ended {
+    Declarer by{};
+    WallTime at{};
+
+    void fields(auto& f) {
+      f.one(by);
+      call::instant(f, at);
+    }
+  };
+
+  ScheduleDefinition definition{};
+  Declarer declarer{};
+  NodeId home{};  // where it was first declared; never changed
+  std::string home_name{};
+  std::uint64_t born = 0;  // by chance: tells it from an earlier one of its name
+  WallTime since{};  // no time up to here fires: it was declared, resumed or given other times then
+  bool suspended = false;
+  std::optional<Ended> ended{};
+
+  void fields(auto& f) {
+    f.one(definition).one(declarer).id(home).text(home_name, limits::kNameBytes).number(born);
+    call::instant(f, since);
+    f.flag(suspended).maybe(ended);
+  }
+};
+
+}  // namespace headrace::schedule

@@ -1,0 +1,239 @@
+// Scheduler: which schedules there are, who fires them, and what others have fired.
+#include "core/schedule/scheduler.h"
+
+namespace headrace::schedule {
+namespace {
+
+constexpr Millis kMetWithin{
+    5'000};  // a home that lives, by a node that has started or has only heard of it
+// The clock on the wall may be set, and the machine sleep.
+constexpr Millis kLookAtClock{1'000};
+constexpr std::uint64_t kStepsATurn = 1'000;
+
+}  // namespace
+
+Scheduler::Scheduler(NodeId self, SharedSettings& settings, const Declared& declared,
+                     Random& random, Port port)
+    : self_(self),
+      settings_(settings),
+      declared_(declared),
+      random_(random),
+      port_(std::move(port)),
+      exchange_(marks_,
+                {[this](const Mark& mark) { return hear(mark); },
+                 [this](const NodeId& node, std::uint64_t serial) { heard_by(node, serial); },
+                 [this](MonoTime now, const NodeId& node) { settings_.compare_soon(now, node); }}) {
+}
+
+Result<void> Scheduler::open(Turn& turn, const Snapshot& store) {
+  opened_ = turn.mono;
+  if (auto opened = marks_.open(turn, store); !opened) return opened;
+  const auto& all = settings_.table().all();
+  for (auto at = all.lower_bound(kRecords); at != all.end() && at->first.starts_with(kRecords);
+       ++at)
+    follow_record(turn, at->first);
+  for (const auto& name : marks_.names()) {
+    const auto at = entries_.find(name);
+    if (at == entries_.end()) {
+      marks_.erase(name);
+    } else if (!at->second.mark->stood_in.empty()) {
+      stood_in_[name] = marks_.serial_of(name);
+    }
+  }
+  doubt();
+  return {};
+}
+
+// --- Records.
+
+void Scheduler::follow_record(Turn& turn, const std::string& record) {
+  if (record.starts_with(kRecords)) follow(turn, record.substr(kRecords.size()));
+  if (record.starts_with(kStoreNames)) assign_at_ = {};  // one may have retired
+}
+
+Scheduler::Entry* Scheduler::find(const std::string& name, std::uint64_t born) {
+  const auto at = entries_.find(name);
+  return at != entries_.end() && at->second.record.born == born ? &at->second : nullptr;
+}
+
+void Scheduler::follow(Turn& turn, const std::string& name, bool made_here) {
+  const auto record_name = std::string(kRecords) + name;
+  const StoredSetting* stored = settings_.find(record_name);
+  if (stored == nullptr || !stored->value) return forget(name);
+  const auto version = wire::setting_hash({record_name, stored->stamp});
+  if (const auto at = entries_.find(name); at != entries_.end() && at->second.version == version)
+    return;
+  Record record;
+  if (!check_schedule_name(name) || !call::from_bytes(*stored->value, record)) {
+    turn.note("the shared record " + record_name + " is no schedule; it is passed over");
+    return forget(name);
+  }
+  const bool is_new = find(name, record.born) == nullptr;
+  if (is_new && entries_.contains(name)) forget(name);
+  Entry& entry = entries_[name];
+  exchange_.set_digest(digest_ += version - std::exchange(entry.version, version));
+  entry.mark = &marks_.of(name, record.born);
+  entry.times = Times::make(name, record.definition, port_.find_zone);
+  entry.record = std::move(record);
+  entry.declared_at = turn.mono;
+  entry.catches_up = {};
+  entry.told_orphan = false;
+  if (is_new && made_here) std::tie(entry.role, entry.informed) = std::pair(Role::kHome, true);
+  assign(turn, entry);
+  if (!entry.times && entry.role != Role::kNone)
+    turn.note(entry.times.error().message + "; it does not fire");
+}
+
+void Scheduler::forget(const std::string& name) {
+  const auto at = entries_.find(name);
+  if (at == entries_.end()) return;
+  at->second.role = Role::kNone;
+  arm(at->second);
+  exchange_.set_digest(digest_ -= at->second.version);
+  entries_.erase(at);
+  stood_in_.erase(name);
+  marks_.erase(name);
+}
+
+bool Scheduler::is_orphan(const Now& now, const Entry& entry) const {
+  return entry.record.declarer.kind != DeclaredBy::kPerson &&
+         now.mono - entry.declared_at > kDeclaredWithin &&
+         !declared_.anywhere(name_hash(entry.name()));
+}
+
+// --- Who fires.
+
+void Scheduler::set_there(const NodeId& node, bool there) {
+  if (!exchange_.set_there(node, there)) return;
+  assign_at_ = {};
+  absent_.erase(node);
+  there ? void(away_.erase(node)) : void(away_.insert(node));
+}
+
+// Zero: nobody.
+NodeId Scheduler::who_fires(const Record& record) const {
+  const auto home = port_.successor(record.home);
+  const bool gone = settings_.is_retired(home);
+  if (!gone && (home == self_ || exchange_.is_there(home))) return home;
+  if (!gone && !(record.definition.failover && away_.contains(home))) return {};
+  const auto lowest = exchange_.lowest();
+  if (settings_.is_retired(self_)) return lowest.value_or(NodeId{});
+  return std::min(self_, lowest.value_or(self_));
+}
+
+void Scheduler::assign(const Now& now, Entry& entry) {
+  const auto home = port_.successor(entry.record.home);
+  if (home != self_ && !exchange_.is_there(home) && !away_.contains(home)) {
+    const auto until = absent_.try_emplace(home, now.mono + kMetWithin).first->second;
+    until <= now.mono ? void(away_.insert(home)) : void(assign_at_ = std::min(assign_at_, until));
+  }
+  const auto role = who_fires(entry.record) != self_ ? Role::kNone
+                    : home == self_                  ? Role::kHome
+                                                     : Role::kStandIn;
+  if (std::exchange(entry.role, role) != role) {
+    entry.informed = false;
+    wants_round_ |= role != Role::kNone;
+  }
+  arm(entry);
+}
+
+// Others may have taken this node for dead, and have fired or changed its schedules meanwhile.
+void Scheduler::doubt() {
+  for (auto& [name, entry] : entries_) {
+    if (entry.role == Role::kNone) continue;
+    entry.informed = false;
+    wants_round_ = true;
+    holds_jobs_ |= entry.record.definition.failover && entry.role == Role::kHome &&
+                   entry.mark->last_is_open() && entry.mark->made != WallTime{} &&
+                   settings_.knows_keepers();
+    arm(entry);
+  }
+  holding_ |= holds_jobs_;
+}
+
+// --- What others have fired.
+
+bool Scheduler::hear(const Mark& told) {
+  Entry* entry = find(told.name, told.born);
+  if (entry == nullptr) return false;
+  Mark& mark = *entry->mark;
+  for (const auto due : told.stood_in) {
+    // Only a home gives way, and only with what it has made as one: so never both do.
+    if (entry->role != Role::kHome || due > mark.made || std::ranges::count(mark.stood_in, due) > 0)
+      continue;
+    const auto job = dropping_.insert(firing_id(told.name, due));
+    port_.drop(*job, [this, job] { dropping_.erase(job); });
+  }
+  if (!mark.merge(told)) return true;
+  marks_.changed(mark, false);
+  arm(*entry);
+  return true;
+}
+
+void Scheduler::heard_by(const NodeId& node, std::uint64_t serial) {
+  std::erase_if(stood_in_, [&](const auto& one) {
+    Entry& entry = entries_.at(one.first);
+    if (one.second > serial || port_.successor(entry.record.home) != node) return false;
+    entry.mark->stood_in.clear();
+    marks_.changed(*entry.mark, false);
+    return true;
+  });
+}
+
+void Scheduler::ended(const std::vector<std::string>& tags, const ScheduleOutcome& job) {
+  if (tags.empty() || !tags.back().starts_with(kTag) || dropping_.contains(job.job)) return;
+  const auto at = entries_.find(std::string_view(tags.back()).substr(kTag.size()));
+  if (at != entries_.end() && at->second.mark->merge(job)) marks_.changed(*at->second.mark, true);
+}
+
+// --- A turn.
+
+void Scheduler::follow_clock(Turn& turn) {
+  const auto before =
+      std::exchange(looked_at_, entries_.empty() ? std::nullopt : std::optional(turn.wall));
+  if (before && turn.wall > *before + kStoodStill) doubt();
+  if (before && turn.wall >= *before) return;
+  std::string ahead;
+  for (auto& [name, entry] : entries_) {
+    arm(entry);  // one that was put off would wait for the time to come again
+    if (ahead.empty() && entry.role != Role::kNone && entry.floor() > turn.wall + kFarAhead)
+      turn.note(ahead = "schedule " + name + ", and any like it: " + is_ahead(entry));
+  }
+}
+
+void Scheduler::fire_due(Turn& turn, Conditions conditions) {
+  conditions_ = conditions;
+  if (turn.mono >= assign_at_) {
+    assign_at_ = kNever;
+    for (auto& [name, entry] : entries_) assign(turn, entry);
+  }
+  follow_clock(turn);
+  if (conditions.view && std::exchange(wants_round_, false)) exchange_.begin_round(turn.mono);
+  if (exchange_.end_round(turn.mono) || entries_.empty()) {
+    holds_jobs_ = false;
+    for (auto& [name, entry] : entries_) {
+      if (entry.role != Role::kNone && !std::exchange(entry.informed, true)) arm(entry);
+    }
+  }
+  holding_ = holds_jobs();
+  for (std::uint64_t steps = 0; conditions.open && steps < kStepsATurn && !timers_.empty() &&
+                                timers_.begin()->first <= turn.wall;)
+    steps += step(turn, entries_.find(timers_.begin()->second)->second);
+  if (marks_.has_rows()) port_.write(turn, marks_.take_rows());
+}
+
+void Scheduler::end_turn(Turn& turn) {
+  if (std::exchange(has_fired_, false)) stored_ = {.synced = turn.commit()};
+  exchange_.end_turn(turn, stored_);
+}
+
+MonoTime Scheduler::next_timer(const Now& now) const {
+  if (marks_.has_rows() || (wants_round_ && conditions_.view)) return now.mono;
+  if (entries_.empty()) return kNever;
+  Micros wait = kLookAtClock;
+  if (conditions_.open && !timers_.empty())
+    wait = std::clamp(timers_.begin()->first, now.wall, now.wall + wait) - now.wall;
+  return std::max(now.mono, std::min({now.mono + wait, assign_at_, exchange_.next_timer()}));
+}
+
+}  // namespace headrace::schedule

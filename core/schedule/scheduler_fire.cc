@@ -1,0 +1,130 @@
+// Scheduler: the times that have come.
+#include "core/schedule/scheduler.h"
+
+namespace headrace::schedule {
+namespace {
+
+constexpr Millis kLookAgain{100};
+constexpr Millis kTryAgain{1'000};
+constexpr std::uint64_t kTimesAStep = 16;  // looking at so many costs about as much as a firing
+
+// Not for the firing's own sake: it is tried again, if it is still to be done.
+bool may_pass(const Error& error) {
+  return error.code == Code::kClosed || error.code == Code::kStore;
+}
+
+}  // namespace
+
+bool Scheduler::is_armed(const Entry& entry) {
+  return entry.role != Role::kNone && entry.informed && entry.times && !entry.record.suspended &&
+         !entry.record.ended;
+}
+
+void Scheduler::arm(Entry& entry, WallTime not_before) {
+  if (const auto was = std::exchange(entry.wakes, {})) timers_.erase({*was, entry.name()});
+  const auto due =
+      is_armed(entry) && !entry.firing ? entry.times->next(entry.floor()) : std::nullopt;
+  if (!due) return;
+  const auto wakes =
+      std::max(*due + entry.times->jitter_of(firing_id(entry.name(), *due)), not_before);
+  timers_.emplace(entry.wakes.emplace(wakes), entry.name());
+}
+
+// Gives what it has cost, in firings.
+std::uint64_t Scheduler::step(Turn& turn, Entry& entry) {
+  Mark& mark = *entry.mark;
+  const auto due = entry.times->next(entry.floor()).value_or(WallTime::max());
+  const bool starting = turn.mono - opened_ < kDeclaredWithin;
+  if (starting && entry.record.declarer.kind != DeclaredBy::kPerson &&
+      !declared_.anywhere(name_hash(mark.name))) {
+    arm(entry, turn.wall + kLookAgain);  // its declarer may be about to change or end it
+    return 1;
+  }
+  const bool was_set = entry.floor() < kClockIsSet && turn.wall >= kClockIsSet;
+  if (due > entry.catches_up && (was_set || entry.times->is_missed(due, turn.wall))) {
+    const auto pause =
+        was_set ? Times::Pause{turn.wall, turn.wall} : entry.times->sort_out(due, turn.wall);
+    mark.through = std::max(mark.through, pause.passed);
+    mark.counts.missed += pause.missed;
+    entry.catches_up = pause.through;
+    marks_.changed(mark, true);
+    arm(entry);
+    return 1 + pause.missed / kTimesAStep;
+  }
+  entry.firing = true;
+  arm(entry);
+  warn(turn, entry);
+  fire(turn, entry, {mark.name, due, firing_id(mark.name, due), due <= entry.catches_up}, {});
+  return 1;
+}
+
+void Scheduler::warn(Turn& turn, Entry& entry) {
+  const bool orphan = is_orphan(turn, entry);
+  if (std::exchange(entry.told_orphan, orphan) || !orphan) return;
+  turn.note("schedule " + entry.name() +
+            " fires on as an orphan: " + describe(entry.record.declarer) +
+            " declared it, and no node that runs does; `headrace schedule remove` ends it");
+}
+
+// The job may have to be looked up first, and anything may happen meanwhile.
+void Scheduler::fire(Turn& turn, Entry& entry, const Occasion& occasion, Port::Done done) {
+  const auto born = entry.record.born;
+  const auto beside = [this, occasion, born](Turn& now) -> Result<WriteBatch> {
+    Entry* still = find(occasion.name, born);
+    if (!occasion.by_hand) {
+      const bool stood_still = now.wall > looked_at_.value_or(now.wall) + kStoodStill;
+      if (still == nullptr || !is_armed(*still) || still->floor() >= occasion.due || stood_still)
+        return fail(Code::kClosed, "it is overtaken");
+      still->mark->through = occasion.due;
+    }
+    now.batch(Level::kDisk);
+    has_fired_ = true;
+    return still != nullptr ? Marks::row_of(*still->mark) : WriteBatch{};
+  };
+  Port::Done finish = [this, occasion, born, done = std::move(done)](
+                          Turn& now, const Result<ScheduleRun>& run) {
+    if (Entry* still = find(occasion.name, born)) fired(now, *still, occasion, run);
+    if (done) done(now, run);
+  };
+  auto made = make(entry.record.definition, occasion);
+  if (!made) return finish(turn, fail(made.error()));
+  port_.make(turn, std::move(*made), occasion.caught_up || occasion.by_hand, beside,
+             std::move(finish));
+}
+
+void Scheduler::fired(Turn& turn, Entry& entry, const Occasion& occasion,
+                      const Result<ScheduleRun>& run) {
+  Mark& mark = *entry.mark;
+  if (!occasion.by_hand) entry.firing = false;
+  if (!run && occasion.by_hand) return;  // its caller is told
+  if (!run && (may_pass(run.error()) || !conditions_.open))
+    return arm(entry, run.error().code == Code::kClosed ? WallTime{} : turn.wall + kTryAgain);
+  const auto refusal = run ? std::string() : fit_text(run.error().message, limits::kErrorBytes / 2);
+  if (std::exchange(mark.refusal, refusal).empty() && !run)
+    turn.note("schedule " + mark.name + " has lost a time: " + refusal);
+  if (!run) {
+    mark.through = std::max(mark.through, occasion.due);
+    ++mark.counts.refused;
+  } else if (run->skipped) {
+    ++mark.counts.skipped;
+  } else if (!mark.last || mark.last->id != run->id) {
+    if (entry.record.definition.overlap == Overlap::kCancel && !run->event && mark.last &&
+        mark.last_is_open())
+      port_.stop(mark.last->id);
+    mark.last = {occasion.due, turn.wall, run->id, self_};
+    ++mark.counts.fired;
+    mark.counts.caught_up += occasion.caught_up ? 1 : 0;
+  }
+  marks_.changed(mark, true);
+  if (run && !run->skipped && !run->event && !occasion.by_hand) {
+    if (entry.role == Role::kHome) {
+      mark.made = occasion.due;
+    } else if (mark.stood_in.size() < limits::kStoodIn) {
+      mark.stood_in.push_back(occasion.due);
+      stood_in_[mark.name] = marks_.serial();
+    }
+  }
+  arm(entry);
+}
+
+}  // namespace headrace::schedule

@@ -1,0 +1,93 @@
+// Scheduler: what people are told.
+#include "core/base/utf8.h"
+#include "core/schedule/scheduler.h"
+
+namespace headrace::schedule {
+namespace {
+
+constexpr std::size_t kPreview = 12;
+constexpr std::size_t kRowBytes = 600;  // beside its job or event, about
+
+}  // namespace
+
+std::string Scheduler::describe(const Declarer& of) {
+  if (of.kind == DeclaredBy::kPerson) return of.source;
+  return std::string(to_string(of.kind)) + " " + of.source + " of node " + of.node_name;
+}
+
+Error Scheduler::not_found(const std::string& name) const {
+  const auto at = entries_.find(name);
+  const auto ended = at == entries_.end() ? std::nullopt : at->second.record.ended;
+  if (!ended) return {Code::kNotFound, "there is no schedule " + shown(name)};
+  return {Code::kNotFound, "schedule " + name + " was removed by " + describe(ended->by) + " at " +
+                               format_rfc3339(ended->at) + "; `resume` brings it back"};
+}
+
+std::string Scheduler::is_ahead(const Entry& entry) {
+  return "a clock was ahead, or this one is behind: nothing fires until " +
+         format_rfc3339(entry.floor()) + ", unless it is removed and set anew";
+}
+
+ScheduleRow Scheduler::row_of(const Now& now, const Entry& entry) const {
+  const Record& record = entry.record;
+  const Mark& mark = *entry.mark;
+  ScheduleInfo info{.name = mark.name,
+                    .declarer = record.declarer,
+                    .orphan = is_orphan(now, entry),
+                    .home = port_.successor(record.home),
+                    .fires_at = who_fires(record),
+                    .last = mark.last,
+                    .outcome = mark.outcome,
+                    .counts = mark.counts};
+  info.home_name = port_.name_of(info.home);
+  if (info.home_name.empty())
+    info.home_name = info.home == record.home ? record.home_name : info.home.hex();
+  info.fires_at_name = port_.name_of(info.fires_at);
+  auto time = entry.times && !record.ended
+                  ? entry.times->next(std::max(entry.floor(), now.wall - record.definition.jitter))
+                  : std::nullopt;
+  for (; time && info.next.size() < kPreview; time = entry.times->next(*time))
+    info.next.push_back(*time);
+
+  const auto is = [&](ScheduleState state, const std::string& remark) {
+    info.state = state;
+    info.remark = fit_text(remark, limits::kErrorBytes);
+    return ScheduleRow{std::move(info), record.definition};
+  };
+  if (record.ended) return is(ScheduleState::kRemoved, {});
+  if (!entry.times) return is(ScheduleState::kWaiting, entry.times.error().message);
+  if (record.suspended) return is(ScheduleState::kSuspended, {});
+  if (!entry.times->next(entry.floor()))
+    return is(ScheduleState::kFinished,
+              mark.through > record.since
+                  ? ""
+                  : "it has had no time since it was declared or resumed, and has none to come");
+  if (info.fires_at.is_zero())
+    return is(ScheduleState::kWaiting, "its home " + info.home_name + " is away");
+  if (entry.role != Role::kNone && conditions_.view && !conditions_.open)
+    return is(ScheduleState::kWaiting,
+              "node " + info.fires_at_name +
+                  " takes no new work: its disk is full, or it closes or is held");
+  if (!mark.refusal.empty())
+    return is(ScheduleState::kActive, "its last time was lost: " + mark.refusal);
+  return is(ScheduleState::kActive, entry.floor() > now.wall + kFarAhead ? is_ahead(entry) : "");
+}
+
+Result<ScheduleAnswer> Scheduler::view(const Now& now, const call::ViewSchedules& call) const {
+  ScheduleAnswer answer;
+  if (!call.page) {
+    const auto at = entries_.find(call.name);
+    if (at == entries_.end() || at->second.record.ended) return fail(not_found(call.name));
+    answer.rows.push_back(row_of(now, at->second));
+    return answer;
+  }
+  auto at = entries_.upper_bound(call.name);
+  for (std::size_t bytes = 0; at != entries_.end() && bytes < limits::kBatchBytes; ++at) {
+    if (at->second.record.ended) continue;
+    bytes += kRowBytes + answer.rows.emplace_back(row_of(now, at->second)).definition.item.size();
+  }
+  answer.more = at != entries_.end();
+  return answer;
+}
+
+}  // namespace headrace::schedule
