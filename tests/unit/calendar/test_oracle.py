@@ -33,7 +33,7 @@ AS_DEBIAN = [
     *(f"{minute} {hour} * * *" for hour in (23, 0, 1, 2, 3) for minute in (0, 30)),
     *("15,45 0-4 * * *", "50 2,3 * * sun", "0 * * * *", "*/20 * * * *", "30 */2 * * *"),
 ]
-NOT_AS_DEBIAN = ["*/20 2 * * *", "*/15 0-3,23 * * *", "0 30 1,2 * * *", "0 10 * * * sat,sun"]
+NOT_AS_DEBIAN = ["*/20 2 * * *", "*/15 0-3,23 * * *", "0 30 1,2 * * *", "0 10 * * * sat"]
 
 
 def new_year(year):
@@ -117,7 +117,7 @@ def around(zone, change, lines):
     for line in lines:
         times = model(line, change, offset(zone, change - 1), offset(zone, change))
         yield zone, line, change - DAY, times
-        for start in (change - 1, change, change + 601):
+        for start in (change - 30, change - 1, change + 601):
             yield zone, line, start, [at for at in times if at > start][:2]
 
 
