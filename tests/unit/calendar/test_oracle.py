@@ -1,8 +1,8 @@
 """The calendar against cronsim, and its zones against Python's zoneinfo.
 
 cronsim does as Debian's cron, which is not our rule where clocks are changed: there it takes a line
-with seconds, or with `*` as minute, for one that names no hour, and loses its way if the change is
-not of a whole hour at a whole hour. `model` judges those: a clock that is read minute by minute.
+with seconds, or with `*` as minute, for one that names no hour. `model` judges those: a clock that
+is read minute by minute.
 
 HEADRACE_ROUNDS: how many times the usual number of random lines. HEADRACE_SEED: which.
 """
@@ -183,12 +183,10 @@ def coming_changes():
 def test_each_change_of_the_coming_year_is_as_cronsim_has_it():
     cases, known = [], {}  # most zones change as others do
     for (zone, change), line in itertools.product(coming_changes(), AS_DEBIAN):
-        before, after = offset(zone, change - 1), offset(zone, change)
-        if (change + before) % HOUR == (change + after) % HOUR == 0:
-            key = (line, change, before, after)
-            if key not in known:
-                known[key] = by_cronsim(zone, line, change - DAY, change + DAY)
-            cases.append((zone, line, change - DAY, known[key]))
+        key = (line, change, offset(zone, change - 1), offset(zone, change))
+        if key not in known:
+            known[key] = by_cronsim(zone, line, change - DAY, change + DAY)
+        cases.append((zone, line, change - DAY, known[key]))
     check(cases)
 
 
