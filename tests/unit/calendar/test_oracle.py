@@ -1,8 +1,8 @@
 """The calendar against cronsim, and its zones against Python's zoneinfo.
 
 cronsim does as Debian's cron, which is not our rule where clocks are changed: there it takes a line
-with seconds, or with `*` as minute, for one that names no hour, and loses its way if the change is
-not of a whole hour at a whole hour. `model` judges those: a clock that is read minute by minute.
+with seconds, or with `*` as minute, for one that names no hour. `model` judges those: a clock that
+is read minute by minute.
 
 HEADRACE_ROUNDS: how many times the usual number of random lines. HEADRACE_SEED: which.
 """
@@ -33,7 +33,7 @@ AS_DEBIAN = [
     *(f"{minute} {hour} * * *" for hour in (23, 0, 1, 2, 3) for minute in (0, 30)),
     *("15,45 0-4 * * *", "50 2,3 * * sun", "0 * * * *", "*/20 * * * *", "30 */2 * * *"),
 ]
-NOT_AS_DEBIAN = ["*/20 2 * * *", "*/15 0-3,23 * * *", "0 30 1,2 * * *", "0 10 * * * sat,sun"]
+NOT_AS_DEBIAN = ["*/20 2 * * *", "*/15 0-3,23 * * *", "0 30 1,2 * * *", "0 10 * * * sat"]
 
 
 def new_year(year):
@@ -117,7 +117,7 @@ def around(zone, change, lines):
     for line in lines:
         times = model(line, change, offset(zone, change - 1), offset(zone, change))
         yield zone, line, change - DAY, times
-        for start in (change - 1, change, change + 601):
+        for start in (change - 30, change - 1, change + 601):
             yield zone, line, start, [at for at in times if at > start][:2]
 
 
@@ -183,12 +183,10 @@ def coming_changes():
 def test_each_change_of_the_coming_year_is_as_cronsim_has_it():
     cases, known = [], {}  # most zones change as others do
     for (zone, change), line in itertools.product(coming_changes(), AS_DEBIAN):
-        before, after = offset(zone, change - 1), offset(zone, change)
-        if (change + before) % HOUR == (change + after) % HOUR == 0:
-            key = (line, change, before, after)
-            if key not in known:
-                known[key] = by_cronsim(zone, line, change - DAY, change + DAY)
-            cases.append((zone, line, change - DAY, known[key]))
+        key = (line, change, offset(zone, change - 1), offset(zone, change))
+        if key not in known:
+            known[key] = by_cronsim(zone, line, change - DAY, change + DAY)
+        cases.append((zone, line, change - DAY, known[key]))
     check(cases)
 
 
