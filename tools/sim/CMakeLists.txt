@@ -7,7 +7,7 @@ target_link_libraries(headrace_sim_trace PUBLIC headrace_core_base PRIVATE headr
 add_subdirectory(members)
 
 set(durable_sources durable_faults.cc durable_ledger.cc durable_programs.cc durable_verdict.cc story.cc
-  ledger_travel.cc workload_travel.cc)
+  ledger_travel.cc workload_travel.cc schedule_ledger.cc schedule_programs.cc)
 add_library(headrace_sim_core STATIC
   describe.cc event_ledger.cc event_workload.cc faults.cc ledger.cc machine.cc machine_actions.cc machine_disk.cc
   machine_events.cc network.cc plan.cc plane.cc scenario.cc shadow.cc shared_records.cc workload.cc

@@ -1,6 +1,7 @@
 // What happens to a simulated world.
 #include <algorithm>
 
+#include "tools/sim/schedule_programs.h"
 #include "tools/sim/world.h"
 
 namespace headrace::sim {
@@ -23,7 +24,7 @@ void World::plan_faults() {
   plan(scenario_.power_cuts, [this] { end(some(0, scenario_.owners - 1), true); });
   plan(scenario_.cuts, [this] { cut(); });
   plan(scenario_.pauses, [this] { pause(); });
-  plan(scenario_.clock_jumps, [this, last] { machine(some(0, last)).set_clock(Millis{random_.between(-60'000, 60'000)}); });
+  plan(scenario_.clock_jumps, [this, last] { jump_clock(some(0, last)); });
   // The last one stays, so that there is somebody to take over.
   plan(scenario_.hand_backs, [this, last] { hand_back(some(scenario_.owners, last - 1)); });
   retry_adds();
@@ -56,6 +57,13 @@ void World::end(MachineNumber number, bool power) {
   events_.after(down, [this, number] {
     if (!machine(number).up() && !gone_[number]) machine(number).start();
   });
+}
+
+void World::jump_clock(MachineNumber number) {
+  const Millis by{random_.between(-60'000, 60'000)};
+  trace_.detail(events_.now(), "the clock of m" + std::to_string(number) + " jumps by " + std::to_string(by.count()) + " ms");
+  if (schedules_) schedules_->clock_jumps(number);
+  machine(number).set_clock(by);
 }
 
 // One machine from all, two halves, or one direction between two.

@@ -44,7 +44,10 @@ const char* name_of(Check check) {
                                                               "streams diverge only by a restore",
                                                               "attempts are charged where due",
                                                               "outboxes and inboxes drain",
-                                                              "limits hold over the cluster"};
+                                                              "limits hold over the cluster",
+                                                              "a time fires once",
+                                                              "a time fires when it may",
+                                                              "no time is missing"};
   return kNames.at(static_cast<std::size_t>(check));
 }
 
@@ -136,7 +139,7 @@ void Ledger::item_sent(MachineNumber owner, const NodeId& to, const wire::JobIte
     return broken(Check::kWhole, "an item without the parameters it was added with");
   }
   Tracked& tracked = job(tag);
-  if (!tracked.owner || travel_) tracked.owner = owner;
+  if (!tracked.owner || travel_ || tracked.plan.repeats) tracked.owner = owner;
   if (*tracked.owner != owner) {
     broken(Check::kOneOutcome, named(tag) + " is handed out by two owners");
   }
@@ -185,7 +188,7 @@ void Ledger::ack_sent(MachineNumber owner, const wire::JobDoneAck& ack) {
     const auto end = ends_.find(token);
     if (end == ends_.end()) {
       broken(Check::kOneOutcome, named(tracked.plan.tag) + " is accepted and never ended");
-    } else if (end->second != JobEnd::Kind::kFail) {
+    } else if (end->second != JobEnd::Kind::kFail && !tracked.plan.repeats) {
       tracked.ends.insert(token);
       if (tracked.ends.size() > 1 && !tracked.may_be_lost) {
         broken(Check::kOneOutcome, named(tracked.plan.tag) + " of level " +

@@ -48,8 +48,11 @@ enum class Check : unsigned {
   kAttempts,      // a row is charged for what failed or was refused, and for nothing else
   kDrains,        // all lines become empty once faults are over
   kLimits,        // a cluster's queue dispatches at one owner, within its concurrency and unique keys
+  kFiresOnce,     // a time has a second job only at a node that could not know of the first
+  kFiresInTime,   // ... none too soon, and none later than its catch-up rule allows
+  kFiresAll,      // ... and one wherever that wants one; all are counted
 };
-inline constexpr std::size_t kChecks = 28;
+inline constexpr std::size_t kChecks = 31;
 const char* name_of(Check check);
 
 class Ledger final {

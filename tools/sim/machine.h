@@ -62,6 +62,10 @@ enum class Plant : std::uint8_t {
   kInventsFailures,   // ... or reported as failed, and have not
   kHangsCallbacks,    // ... or never heard of again
   kForgetsScope,      // a queue of the cluster is one of each owner
+  kHidesFirings,      // nobody is told what schedules have fired
+  kForgetsCatchUp,    // all schedules catch one time up
+  kAlwaysCatchesUp,   // ... or all
+  kAlwaysFailsOver,   // all are stood in for
 };
 
 struct Disk {

@@ -176,6 +176,7 @@ void Machine::begin_run(const StartJob& action) {
     world_.ledger.run_started(*action.job);
   }
   if (world_.plant == Plant::kRunsTwice) world_.ledger.run_started(*action.job);
+  if (program_ != nullptr) program_->begins(*action.job);
   const Tag tag = tag_of(action.job->params);
   if (world_.trace.written()) {
     world_.trace.detail(world_.events.now(), named() + " runs job " + std::to_string(tag));

@@ -12,7 +12,10 @@ Bytes params_of(Tag tag) {
 
 Tag tag_of(BytesView params) {
   wire::Reader in(params);
-  in.map(1);
+  for (auto before = in.map(3); before > 1; --before) {  // what a schedule has added
+    in.skip();
+    in.skip();
+  }
   in.text(3);
   const auto tag = in.u64(UINT32_MAX);
   return in.ok() ? static_cast<Tag>(tag) : 0;

@@ -15,7 +15,7 @@ using Tag = std::uint32_t;  // from 1
 struct JobPlan {
   Tag tag = 0;
   std::string topic;
-  std::optional<JobId> id;
+  std::optional<JobId> id{};
   std::uint8_t priority = 4;
   Level level = Level::kDisk;
   std::size_t payload_bytes = 0;
@@ -30,6 +30,7 @@ struct JobPlan {
   bool poison = false;  // it ends its process
   bool notes = false;
   bool hangs = false;  // its first run ends only when it is told to stop, or the faults are over
+  bool repeats = false;  // stands for all jobs of a schedule
 };
 
 Bytes params_of(Tag tag);

@@ -22,6 +22,7 @@ class Program {
   virtual bool sends(MachineNumber at, Send& send) = 0;
   virtual void handle(MachineNumber at, const HandleRows& rows) = 0;
   virtual void removed(MachineNumber at, const std::string& name) = 0;
+  virtual void begins(const job::HeldJob&) {}
   // What a run that ends has published and added.
   virtual Bytes outputs(const job::HeldJob& job, bool succeeds) = 0;
 };

@@ -311,6 +311,34 @@ Scenario homes_forced() {
   return s;
 }
 
+Scenario schedules() {
+  Scenario s;
+  s.name = "schedules";
+  s.line = "schedules fire while their homes crash at commits or have full disks, others stand in, and clocks jump";
+  s.nodes = 4;
+  s.owners = 3;
+  s.jobs = 5;
+  s.schedules = 6;
+  s.span = std::chrono::seconds{40};
+  s.commit_crashes = 0.006;
+  s.full_disks = 1;
+  s.clock_jumps = 3;
+  return s;
+}
+
+Scenario schedules_apart() {
+  Scenario s = schedules();
+  s.name = "schedules-apart";
+  s.line = "likewise while the network is cut, machines stand still and disks fail";
+  s.weather = kStorm;
+  s.owners_consume = true;
+  s.disk.stall = 0.01;
+  s.disk.failure = 0.0005;
+  s.commit_crashes = 0.002;
+  s.cuts = s.pauses = 2;
+  return s;
+}
+
 }  // namespace
 
 const std::vector<Scenario>& scenarios() {
@@ -318,7 +346,7 @@ const std::vector<Scenario>& scenarios() {
       steady(),    lossy(),  consumer_crash(), owner_crash(), power_loss(), late_joiner(),
       partition(), stalls(), retries(),        hand_back(),   levels(),     storeless_producer(),
       settings(),  events(), upgrade(),      slow_disk(),   chaos(),      poison(),
-      queues(),    durable(), durable_restore(), homes(), homes_forced()};
+      queues(),    durable(), durable_restore(), homes(), homes_forced(), schedules(), schedules_apart()};
   return all;
 }
 

@@ -46,6 +46,13 @@ struct Scenario {
   unsigned moves = 0, forces = 0;
   double departing = 0;
 
+  unsigned schedules = 0;  // with these, too: full_disks and commit_crashes
+  struct Crash {
+    std::uint64_t boundary = 0;  // of the first machine's commits
+    bool power = false;
+  };
+  std::optional<Crash> crash_at;
+
   // The faults, how often each happens to some machine.
   unsigned late = 0;  // machines that start later
   unsigned consumer_kills = 0, owner_kills = 0, power_cuts = 0;

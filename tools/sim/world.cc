@@ -5,6 +5,7 @@
 #include "core/job/job_owner.h"
 #include "headrace/limits.h"
 #include "tools/sim/durable_programs.h"
+#include "tools/sim/schedule_programs.h"
 
 namespace headrace::sim {
 namespace {
@@ -50,6 +51,10 @@ World::World(const Scenario& scenario, std::uint64_t seed, Plant plant, std::ost
     machines_.push_back(std::make_unique<Machine>(around, plan_machine(i)));
   }
   gone_.resize(machines_.size());
+  if (scenario_.schedules > 0) {
+    schedules_ = std::make_unique<SchedulePrograms>(around, scenario_, machines_,
+                                                    [this](MachineNumber at, bool power) { end(at, power); });
+  }
   if (scenario_.publishes == 0) return;
   durable_ = std::make_unique<DurablePrograms>(around, scenario_, machines_, [this] { return plan_job(); });
 }
@@ -109,6 +114,7 @@ Report World::run() {
     });
   }
   if (durable_) durable_->prepare();
+  if (schedules_) schedules_->prepare();
   if (travels()) prepare_travel();
   plan_inherited();
   durable_ ? durable_->plan() : plan_adds();
@@ -119,7 +125,9 @@ Report World::run() {
   events_.run_until(events_.now() + scenario_.span);
   calm();
   if (durable_) durable_->drain();
+  if (schedules_) schedules_->stop();
   settle();
+  if (schedules_) schedules_->finish();
   if (durable_) durable_->drain();  // what the last jobs have published
   settle_records();
   check_events();
@@ -259,7 +267,7 @@ Report World::report() const {
   figures.dispatches = ledger_.dispatches();
   figures.runs = ledger_.total_runs();
   figures.callbacks = event_ledger_.deliveries();
-  figures.durable = durable_ ? durable_->seen() : ledger_.travelled();
+  figures.durable = durable_ ? durable_->seen() : schedules_ ? schedules_->seen() : ledger_.travelled();
   figures.seconds = static_cast<double>((events_.now() - EventQueue{}.now()).count()) / 1e9;
   report.hash = trace_.hash();
   return report;

@@ -14,6 +14,7 @@
 namespace headrace::sim {
 
 class DurablePrograms;
+class SchedulePrograms;
 
 struct Figures {
   std::uint64_t events = 0, turns = 0, frames = 0, frames_lost = 0;
@@ -98,6 +99,7 @@ class World final {
   void retry_adds();
   MachineNumber some(MachineNumber from, MachineNumber to);
   void end(MachineNumber number, bool power);
+  void jump_clock(MachineNumber number);
   void cut();
   void pause();
   void hand_back(MachineNumber number);
@@ -115,6 +117,7 @@ class World final {
   bool calm_ = false;
   std::vector<std::unique_ptr<Machine>> machines_;
   std::unique_ptr<DurablePrograms> durable_;  // if the scenario has any
+  std::unique_ptr<SchedulePrograms> schedules_;  // likewise
   std::vector<bool> gone_;  // left for good
   unsigned adds_waiting_ = 0;
 };
