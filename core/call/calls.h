@@ -226,8 +226,7 @@ struct ChangeSchedule {
   ScheduleDefinition definition{};
   std::vector<std::uint64_t> keep{};  // of kPrune: schedule::name_hash(), ascending
   NodeId at{};                        // who answers; zero: any with a store
-  WallTime time{};    // of kRun: `$due`. Of others: when the call came, as who answers notes it
-  bool held = false;  // its program has declared it in this run
+  WallTime time{};  // of kRun: `$due`. Of others: when the call came, as who answers notes it
   bool repeat = false;
 
   void fields(auto& f) {
@@ -236,7 +235,7 @@ struct ChangeSchedule {
         .id(change);
     f.one(by).one(definition).numbers(keep, limits::kSettings, UINT64_MAX).id(at);
     instant(f, time);
-    f.flag(held).flag(repeat);
+    f.flag(repeat);
   }
 };
 

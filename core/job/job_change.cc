@@ -90,11 +90,12 @@ void JobOwner::change(Turn& turn, const call::ChangeJobs& call, Adder by, Change
 
 void JobOwner::give_way(const JobId& id, std::function<void()> done) {
   const Seized use = [this, done](Turn& turn, const Result<JobPtr>& job) {
-    // In a queue of the cluster the other one may have given way to this one's unique key.
-    if (job && (*job)->adder.node.is_zero() && waits(**job) &&
-        !queues_.lane((*job)->lane).queue->spec.cluster)
-      end_waiting(turn, *job, JobState::kDropped,
-                  "another node has made it, too, while this one was away");
+    if (job && (*job)->adder.node.is_zero() && waits(**job)) {
+      end_waiting(turn, *job, JobState::kDropped, kGaveWay);
+    } else if (job && (*job)->adder.node.is_zero() && (*job)->dispatch) {
+      (*job)->course.edit().gives_way = true;
+      record(turn, **job);
+    }
     done();
   };
   lookups_.ask(

@@ -37,6 +37,7 @@
 namespace headrace::job {
 
 inline constexpr const char* kIsSent = "it was sent to another owner, which has not answered";
+inline constexpr const char* kGaveWay = "another node has made it, too, while this one was away";
 
 struct OwnerConfig {
   NodeId self;
@@ -83,7 +84,7 @@ class JobOwner final {
     journal_.attach(rows);
     journal_.cut(turn);
   }
-  // Another owner has a job of that id, too. This one's ends DROPPED, if it was added here and has not begun.
+  // Another owner has a job of that id, too. This one's ends DROPPED, if it was added here and no worker has it.
   void give_way(const JobId& id, std::function<void()> done);
   // What adds of new jobs are told from now on, if anything: the disk is full.
   void refuse_adds(std::optional<Error> why) { refusal_ = std::move(why); }

@@ -24,6 +24,7 @@ void JobOwner::take_back(Turn& turn, std::uint64_t number) {
   const NodeId runner = job->dispatch->consumer;
   ++counts_.taken_back;
   if (turn.mono < at->second.purged_until && !job->course->ends_as) job->course.edit().ends_as = JobState::kDropped;
+  if (job->course->gives_way) return cancel(turn, end_dispatch(number, Next::kElsewhere), JobState::kDropped, kGaveWay);
   if (job->course->ends_as || job->expired(turn.wall)) {
     const auto state = job->course->ends_as.value_or(JobState::kExpired);
     return cancel(turn, end_dispatch(number, Next::kElsewhere), state, why_ended(state));

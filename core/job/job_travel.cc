@@ -218,6 +218,7 @@ bool JobOwner::take_key(Turn& turn, Job& job, bool held_at_home) {
   if (queue.name != kDefaultQueue) job.course.edit().ended_in = queue.name;
   journal_.add(turn, job);
   notify(turn, News::kCancelled, job);
+  ended_(turn, job);
   return false;
 }
 

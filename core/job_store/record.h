@@ -64,9 +64,10 @@ struct Course {
 
   std::string ended_in{};  // this queue; empty: the default one
   std::optional<JobId> retried_as{};
-  bool removed = false;  // from the history
-  bool moved = false;    // ... since another owner has it
-  bool ahead = false;    // came with its queue, and goes before what waited here
+  bool removed = false;    // from the history
+  bool moved = false;      // ... since another owner has it
+  bool ahead = false;      // came with its queue, and goes before what waited here
+  bool gives_way = false;  // to another owner's of its id, if it comes back without an outcome
 
   bool asks() const { return fenced || alone; }
   bool on_probation() const { return silent_ends >= 2; }
@@ -82,7 +83,7 @@ struct Course {
         .flag(granted);
     f.number(ends_as, static_cast<std::uint64_t>(kLastJobState));
     f.text(ended_in, limits::kQueueNameBytes).id(retried_as).flag(removed);
-    f.later(moved, false).later(ahead, false);
+    f.later(moved, false).later(ahead, false).later(gives_way, false);
   }
 };
 

@@ -169,10 +169,9 @@ TurnOutput Peer::end_turn(const Now& now) {
     make_changes(now);
     follow_records(now);
     follow_relay(now);
-    const auto& conditions = relay_->conditions();
-    scheduler_->fire_due(at(now), {conditions.view, conditions.view && conditions.room && !conditions.held && !closing_});
+    follow_schedules(now);
     follow_queues(now);
-    porter_->plan(at(now));
+    if (!scheduler_->holds_jobs()) porter_->plan(at(now));
     owner_->end_turn(at(now));
     relay_->end_turn(turn_);  // behind what it has handed to the owner to write
     porter_->end_turn(turn_);
@@ -210,8 +209,9 @@ MonoTime Peer::next_timer(const Now& now) const {
   if (resumes_ || advert_due_) return now.mono;
   auto next = std::min({membership_.next_timer(), intake_.next_timer(), desk_.next_timer(), next_client_check_, tell_declared_at_});
   if (owner_) next = std::min({next, owner_->next_timer(now), std::max(relay_->next_timer(), now.mono), conditions_at_});
-  if (porter_) next = std::min(next, std::max(porter_->next_timer(), now.mono));
+  if (porter_ && !scheduler_->holds_jobs()) next = std::min(next, std::max(porter_->next_timer(), now.mono));
   if (scheduler_) next = std::min(next, scheduler_->next_timer(now));
+  if (!schedule_changes_.empty()) next = std::min(next, now.mono + Millis{100});  // what they wait for has no timer
   if (settings_) next = std::min(next, settings_->next_timer());
   if (!changes_.empty() || catching_up_) next = std::min(next, settings_->may_change_at());
   return next;

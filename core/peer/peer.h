@@ -232,6 +232,8 @@ class Peer final {
   // peer_schedules.cc
   Result<void> open_scheduler(const Snapshot& store);
   void tell_scheduler(const NodeId& member, bool restarted = false);
+  void follow_schedules(const Now& now);
+  bool knows_declarations(const Now& now) const;
   void stop_anywhere(const JobId& job);
   void make_change(Ticket ticket, const call::ChangeSchedule& call);
   void pass_on_warning(Ticket ticket, BytesView answer);
@@ -249,7 +251,6 @@ class Peer final {
   void follow_durables(std::string_view prefix);
   void follow_durable(const std::string& name);
   bool has_view(const Now& now) const;
-  bool may_be_found(const Now& now) const;
   void follow_conditions(const Now& now);
   void follow_relay(const Now& now);
   void make_change(Ticket ticket, const call::Declare& call);
@@ -306,6 +307,7 @@ class Peer final {
   std::unique_ptr<Porter> porter_;            // likewise
   schedule::Declared declared_;
   std::unique_ptr<schedule::Scheduler> scheduler_;  // with a store
+  std::vector<std::pair<Ticket, call::ChangeSchedule>> schedule_changes_;  // that wait for a view
   MonoTime tell_declared_at_ = kNever;
   bool closing_ = false;
   bool jobs_travel_ = false;                  // in this cluster: an id does not tell the owner
@@ -316,7 +318,7 @@ class Peer final {
   std::optional<MonoTime> held_until_;
   // That wait until this node has heard from another.
   using Change = std::variant<call::ChangeSetting, call::ChangeQueue, call::Declare, call::ChangeOutbox, call::MoveQueue,
-                              call::HandOver, call::ChangeSchedule>;
+                              call::HandOver>;
   std::vector<std::pair<Ticket, Change>> changes_;
   bool catching_up_ = false;  // and so do its dispatches
   struct {

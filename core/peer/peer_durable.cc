@@ -86,11 +86,6 @@ void Peer::follow_durable(const std::string& name) {
   relay_->set_registration(turn_, *node, rest.substr(dot + 1), std::move(record));
 }
 
-// By others, of whom it knows nothing yet.
-bool Peer::may_be_found(const Now& now) const {
-  return !settings_->caught_up() && now.mono - opened_ < kViewAlone;
-}
-
 bool Peer::has_view(const Now& now) const {
   if (settings_->caught_up()) return true;
   const auto since = now.mono - opened_;

@@ -112,7 +112,7 @@ void Peer::serve(const Now& now, Ticket ticket, call::WaitJob& call) {
 
 // Those who wait hear of the end as soon as it is as safe as the job.
 void Peer::ended(const job::Job& job) {
-  if (job.extras && scheduler_)
+  if (job.extras && scheduler_ && job.error != job::kGaveWay)
     scheduler_->ended(job.extras->tags, {job.id, job.state, job.added, turn_.wall});
   for (const auto ticket : desk_.take_waiters(job.id)) {
     if (job.stored() && (job.result_bytes > limits::kResultInRow || job.params_dropped)) {

@@ -92,7 +92,6 @@ void Peer::serve(const Now& now, Ticket ticket, call::ChangeSchedule& call) {
                                      "what a client sets stays until it is removed: only a node's "
                                      "own program declares and prunes"));
     call.by.kind = DeclaredBy::kPerson;
-    call.held = false;
   }
   if (from == Caller::Kind::kProgram && declared_.follow(call))
     tell_declared_at_ = std::min(tell_declared_at_, now.mono + kTellDeclaredAfter);
@@ -102,17 +101,37 @@ void Peer::serve(const Now& now, Ticket ticket, call::ChangeSchedule& call) {
   if (call.how == How::kPrune && !scheduler_->would_prune(call))
     return close_call(ticket, body_of(ScheduleAnswer{}));
   if (call.how != How::kRun) call.time = now.wall;
-  changes_.emplace_back(ticket, std::move(call));
+  schedule_changes_.emplace_back(ticket, std::move(call));
+}
+
+bool Peer::knows_declarations(const Now& now) const {
+  const auto has_told = [this](const auto& member) {
+    return !member.live() || !membership_.advert(member.id()).empty();
+  };
+  return now.mono - opened_ >= schedule::kDeclaredWithin ||
+         std::ranges::all_of(membership_.members(), has_told);
+}
+
+// Once a turn. Without a view a node would take a schedule for new that it has only not heard of.
+void Peer::follow_schedules(const Now& now) {
+  const auto& conditions = relay_->conditions();
+  for (auto& [ticket, call] : std::exchange(schedule_changes_, {})) {
+    if (desk_.find(ticket) == nullptr) continue;  // it was told that this did not happen in time
+    if (conditions.view &&
+        (call.how != call::ChangeSchedule::How::kPrune || knows_declarations(now))) {
+      make_change(ticket, call);
+    } else {
+      schedule_changes_.emplace_back(ticket, std::move(call));
+    }
+  }
+  scheduler_->fire_due(at(now), {conditions.view, conditions.view && conditions.room &&
+                                                      !conditions.held && !closing_});
 }
 
 void Peer::make_change(Ticket ticket, const call::ChangeSchedule& call) {
-  using How = call::ChangeSchedule::How;
-  if (!room_ && (call.how == How::kSet || call.how == How::kRun))
-    return close_call(ticket, fail(Code::kFull, "the disk of node " + config_.name +
-                                                    " is full: free some space and try again"));
   follow_records(turn_);
   desk_.set_deadline(ticket, kNever);  // the store knows in the end
-  scheduler_->change(turn_, call,
+  scheduler_->change(turn_, call, room_,
                      [this, ticket](Result<ScheduleAnswer> answer, const After& after) {
                        auto body = body_of(std::move(answer));
                        if (body) pass_on_warning(ticket, *body);

@@ -38,12 +38,8 @@ void Peer::tell_settings(const Now& now, const NodeId& member) {
 
 void Peer::make_changes(const Now& now) {
   if (!changes_.empty() && settings_->may_change(now.mono, membership_.ready())) {
-    for (auto& [ticket, change] : std::exchange(changes_, {})) {
+    for (const auto& [ticket, change] : std::exchange(changes_, {})) {
       if (desk_.find(ticket) == nullptr) continue;  // it was told that this did not happen in time
-      if (std::holds_alternative<call::ChangeSchedule>(change) && may_be_found(now)) {  // it would become a second home
-        changes_.emplace_back(ticket, std::move(change));
-        continue;
-      }
       std::visit([this, of = ticket](const auto& which) { make_change(of, which); }, change);
     }
   }

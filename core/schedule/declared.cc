@@ -9,7 +9,6 @@ bool Declared::follow(call::ChangeSchedule& call) {
   using How = call::ChangeSchedule::How;
   const auto before = own_->size();
   const auto name = name_hash(call.name), source = name_hash(call.by.source);
-  call.held = call.by.kind == DeclaredBy::kProgram && own_->contains(name);
   if (call.how == How::kSet && call.by.kind != DeclaredBy::kPerson) {
     if (before < limits::kSettings) (*own_)[name] = source;
   } else if (call.how == How::kSet || call.how == How::kRemove) {

@@ -11,6 +11,9 @@
 
 namespace headrace::schedule {
 
+// A program that has started takes a moment to declare, and its advert another to get around.
+inline constexpr Millis kDeclaredWithin{3'000};
+
 class Declared final {
  public:
   using Own = std::map<std::uint64_t, std::uint64_t>;  // to the hash of the declarer's source

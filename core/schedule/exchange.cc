@@ -11,19 +11,6 @@ constexpr Millis kAskAgain{250};
 constexpr Millis kAskInTurn{2'000};
 constexpr std::size_t kMarksAtOnce = 256;  // some 40 kB; with all that a mark may have, 800
 
-template <typename Message>
-Bytes encoded(Message message) {
-  Bytes bytes;
-  call::Put::message(bytes, Message::kKind, message.round, message, nullptr);
-  return bytes;
-}
-
-template <typename Message>
-bool decoded(wire::Reader& in, Message& message) {
-  message.round = in.u64();
-  return call::Get::rest(in, message, nullptr) && in.ok();
-}
-
 }  // namespace
 
 bool Exchange::set_there(const NodeId& node, bool there) {
@@ -73,11 +60,11 @@ void Exchange::receive(Turn& turn, const NodeId& from, wire::Kind kind, wire::Re
   const auto other = others_.find(from);
   if (other == others_.end())
     return;  // as long as it is not known to be there, it may be stood in for
-  if (AskMarks ask; kind == AskMarks::kKind && decoded(in, ask)) {
+  if (AskMarks ask; kind == AskMarks::kKind && read_message(in, ask)) {
     asked_[from] = ask;
     hears_.has(from, ask.after);
   }
-  if (TellMarks tell; kind == TellMarks::kKind && decoded(in, tell))
+  if (TellMarks tell; kind == TellMarks::kKind && read_message(in, tell))
     on(turn, from, other->second, tell);
 }
 
@@ -120,7 +107,7 @@ void Exchange::ask_those_due(Turn& turn) {
   ask_at_ = kNever;
   for (auto& [node, other] : others_) {
     if (other.ask_at <= turn.mono) {
-      turn.send(node, wire::Lane::kControl, encoded(AskMarks{round_, other.has}));
+      turn.send(node, wire::Lane::kControl, to_message(AskMarks{round_, other.has}));
       other.ask_at = turn.mono + (round_until_ ? kAskAgain : kAskInTurn);
     }
     ask_at_ = std::min(ask_at_, other.ask_at);
@@ -131,12 +118,12 @@ void Exchange::end_turn(Turn& turn, const After& stored) {
   auto news = marks_.take_news();
   for (std::size_t i = 0; i < news.size() && !others_.empty(); i += kMarksAtOnce) {
     const auto some = std::span(news).subspan(i, std::min(kMarksAtOnce, news.size() - i));
-    const auto message = encoded(TellMarks{.marks = {some.begin(), some.end()}});
+    const auto message = to_message(TellMarks{.marks = {some.begin(), some.end()}});
     for (const auto& other : others_)
       turn.send(other.first, wire::lane_of(message), message, stored);
   }
   for (const auto& [node, ask] : std::exchange(asked_, {})) {
-    const auto message = encoded(page(ask));
+    const auto message = to_message(page(ask));
     turn.send(node, wire::lane_of(message), message, stored);
   }
   if (digest_ != 0) ask_those_due(turn);

@@ -34,6 +34,20 @@ struct TellMarks {
   }
 };
 
+template <typename Message>
+Bytes to_message(Message message) {
+  Bytes bytes;
+  call::Put::message(bytes, Message::kKind, message.round, message, nullptr);
+  return bytes;
+}
+
+// `in`: behind the kind.
+template <typename Message>
+bool read_message(wire::Reader& in, Message& message) {
+  message.round = in.u64();
+  return call::Get::rest(in, message, nullptr) && in.ok();
+}
+
 class Exchange final {
  public:
   struct Hears {

@@ -19,7 +19,7 @@ Result<Bytes> with_occasion(BytesView params, const Occasion& occasion) {
 }
 
 // The overlap rule is kept by what any job may have: a key puts it in line, and a unique key lets
-// it give way. So it holds through crashes, and wherever the job goes.
+// it give way. So it holds through crashes, among the jobs of one owner or of a cluster's queue.
 void set_overlap(JobExtras& extras, const ScheduleDefinition& of, const Occasion& occasion,
                  const std::string& tag) {
   if (of.overlap == Overlap::kAllow) return;

@@ -8,14 +8,16 @@ namespace headrace::schedule {
 inline constexpr std::string_view kRecords = "$schedule.";  // and its name
 
 struct Record {
-  // Remembered where somebody might declare it again without knowing.
+  // Remembered, since somebody may declare it again without knowing.
   struct Ended {
     Declarer by{};
     WallTime at{};
+    bool pruned = false;  // it was no longer declared
 
     void fields(auto& f) {
       f.one(by);
       call::instant(f, at);
+      f.flag(pruned);
     }
   };
 

@@ -71,17 +71,31 @@ void Scheduler::follow(Turn& turn, const std::string& name, bool made_here) {
   const bool is_new = find(name, record.born) == nullptr;
   if (is_new && entries_.contains(name)) forget(name);
   Entry& entry = entries_[name];
-  exchange_.set_digest(digest_ += version - std::exchange(entry.version, version));
+  if (!is_new) count(entry, false);
+  entry.version = version;
   entry.mark = &marks_.of(name, record.born);
   entry.times = Times::make(name, record.definition, port_.find_zone);
   entry.record = std::move(record);
+  count(entry, true);
   entry.declared_at = turn.mono;
   entry.catches_up = {};
   entry.told_orphan = false;
-  if (is_new && made_here) std::tie(entry.role, entry.informed) = std::pair(Role::kHome, true);
+  if (is_new && made_here) {  // nobody has fired it
+    entry.role = Role::kHome;
+    entry.informed = true;
+  }
   assign(turn, entry);
   if (!entry.times && entry.role != Role::kNone)
     turn.note(entry.times.error().message + "; it does not fire");
+}
+
+void Scheduler::count(const Entry& entry, bool in) {
+  const auto& ended = entry.record.ended;
+  if (!ended) return exchange_.set_digest(in ? digest_ += entry.version : digest_ -= entry.version);
+  const auto bytes = entry.record.definition.item.size();
+  in ? void(ended_.emplace(ended->at, entry.name()))
+     : void(ended_.erase({ended->at, entry.name()}));
+  in ? ended_bytes_ += bytes : ended_bytes_ -= bytes;
 }
 
 void Scheduler::forget(const std::string& name) {
@@ -89,7 +103,7 @@ void Scheduler::forget(const std::string& name) {
   if (at == entries_.end()) return;
   at->second.role = Role::kNone;
   arm(at->second);
-  exchange_.set_digest(digest_ -= at->second.version);
+  count(at->second, false);
   entries_.erase(at);
   stood_in_.erase(name);
   marks_.erase(name);
@@ -127,9 +141,9 @@ void Scheduler::assign(const Now& now, Entry& entry) {
     const auto until = absent_.try_emplace(home, now.mono + kMetWithin).first->second;
     until <= now.mono ? void(away_.insert(home)) : void(assign_at_ = std::min(assign_at_, until));
   }
-  const auto role = who_fires(entry.record) != self_ ? Role::kNone
-                    : home == self_                  ? Role::kHome
-                                                     : Role::kStandIn;
+  const auto role = entry.record.ended || who_fires(entry.record) != self_ ? Role::kNone
+                    : home == self_                                        ? Role::kHome
+                                                                           : Role::kStandIn;
   if (std::exchange(entry.role, role) != role) {
     entry.informed = false;
     wants_round_ |= role != Role::kNone;
@@ -161,8 +175,8 @@ bool Scheduler::hear(const Mark& told) {
     // Only a home gives way, and only with what it has made as one: so never both do.
     if (entry->role != Role::kHome || due > mark.made || std::ranges::count(mark.stood_in, due) > 0)
       continue;
-    const auto job = dropping_.insert(firing_id(told.name, due));
-    port_.drop(*job, [this, job] { dropping_.erase(job); });
+    ++dropping_;
+    port_.drop(firing_id(told.name, due), [this] { --dropping_; });
   }
   if (!mark.merge(told)) return true;
   marks_.changed(mark, false);
@@ -181,16 +195,17 @@ void Scheduler::heard_by(const NodeId& node, std::uint64_t serial) {
 }
 
 void Scheduler::ended(const std::vector<std::string>& tags, const ScheduleOutcome& job) {
-  if (tags.empty() || !tags.back().starts_with(kTag) || dropping_.contains(job.job)) return;
+  if (tags.empty() || !tags.back().starts_with(kTag)) return;
   const auto at = entries_.find(std::string_view(tags.back()).substr(kTag.size()));
-  if (at != entries_.end() && at->second.mark->merge(job)) marks_.changed(*at->second.mark, true);
+  if (at != entries_.end() && !at->second.record.ended && at->second.mark->merge(job))
+    marks_.changed(*at->second.mark, true);
 }
 
 // --- A turn.
 
 void Scheduler::follow_clock(Turn& turn) {
   const auto before =
-      std::exchange(looked_at_, entries_.empty() ? std::nullopt : std::optional(turn.wall));
+      std::exchange(looked_at_, digest_ == 0 ? std::nullopt : std::optional(turn.wall));
   if (before && turn.wall > *before + kStoodStill) doubt();
   if (before && turn.wall >= *before) return;
   std::string ahead;
@@ -209,7 +224,8 @@ void Scheduler::fire_due(Turn& turn, Conditions conditions) {
   }
   follow_clock(turn);
   if (conditions.view && std::exchange(wants_round_, false)) exchange_.begin_round(turn.mono);
-  if (exchange_.end_round(turn.mono) || entries_.empty()) {
+  if (digest_ == 0) holds_jobs_ = false;
+  if (exchange_.end_round(turn.mono)) {
     holds_jobs_ = false;
     for (auto& [name, entry] : entries_) {
       if (entry.role != Role::kNone && !std::exchange(entry.informed, true)) arm(entry);
@@ -229,7 +245,7 @@ void Scheduler::end_turn(Turn& turn) {
 
 MonoTime Scheduler::next_timer(const Now& now) const {
   if (marks_.has_rows() || (wants_round_ && conditions_.view)) return now.mono;
-  if (entries_.empty()) return kNever;
+  if (digest_ == 0) return kNever;
   Micros wait = kLookAtClock;
   if (conditions_.open && !timers_.empty())
     wait = std::clamp(timers_.begin()->first, now.wall, now.wall + wait) - now.wall;

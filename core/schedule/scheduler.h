@@ -59,7 +59,7 @@ class Scheduler final {
   void ended(const std::vector<std::string>& tags, const ScheduleOutcome& job);
 
   // scheduler_calls.cc
-  void change(Turn& turn, const call::ChangeSchedule& call, const Answered& answered);
+  void change(Turn& turn, const call::ChangeSchedule& call, bool room, const Answered& answered);
   bool would_prune(const call::ChangeSchedule& call) const;
   // scheduler_view.cc
   Result<ScheduleAnswer> view(const Now& now, const call::ViewSchedules& call) const;
@@ -69,7 +69,7 @@ class Scheduler final {
   void end_turn(Turn& turn);
   MonoTime next_timer(const Now& now) const;
   // Some that wait here may have been made elsewhere, too.
-  bool holds_jobs() const { return holds_jobs_ || (holding_ && !dropping_.empty()); }
+  bool holds_jobs() const { return holds_jobs_ || (holding_ && dropping_ > 0); }
 
  private:
   enum class Role : std::uint8_t { kNone, kHome, kStandIn };
@@ -83,7 +83,7 @@ class Scheduler final {
     bool firing = false;    // and not done with that
     bool told_orphan = false;
     std::optional<WallTime> wakes{};  // as in timers_
-    WallTime catches_up{};            // through this time
+    WallTime catches_up{};            // all times through this one
     MonoTime declared_at{};
 
     const std::string& name() const { return mark->name; }
@@ -93,6 +93,7 @@ class Scheduler final {
   // scheduler.cc
   Entry* find(const std::string& name, std::uint64_t born);
   void follow(Turn& turn, const std::string& name, bool made_here = false);
+  void count(const Entry& entry, bool in);
   void forget(const std::string& name);
   NodeId who_fires(const Record& record) const;
   void assign(const Now& now, Entry& entry);
@@ -111,7 +112,7 @@ class Scheduler final {
   void warn(Turn& turn, Entry& entry);
 
   // scheduler_calls.cc
-  Result<ScheduleAnswer> set(Turn& turn, const call::ChangeSchedule& call);
+  Result<ScheduleAnswer> set(Turn& turn, const call::ChangeSchedule& call, bool room);
   Result<ScheduleAnswer> amend(Turn& turn, const call::ChangeSchedule& call);
   Result<ScheduleAnswer> remove(Turn& turn, const call::ChangeSchedule& call);
   Result<ScheduleAnswer> prune(Turn& turn, const call::ChangeSchedule& call);
@@ -119,7 +120,11 @@ class Scheduler final {
   Record begin_anew(Record record, WallTime now);
   Result<void> put(Turn& turn, const std::string& name, const std::optional<Record>& record,
                    const wire::ChangeId& change);
-  void forget_ended(Turn& turn);
+  Result<void> end(Turn& turn, const std::string& name, const call::ChangeSchedule& call);
+  std::string warning_for(const Record& before, const call::ChangeSchedule& call,
+                          bool changes) const;
+  bool stays_removed(const Record& before, const Declarer& by, bool changes) const;
+  Error no_room() const;
   bool is_same(const Declarer& one, const Declarer& other) const;
   bool is_pruned(const Entry& entry, const call::ChangeSchedule& call) const;
 
@@ -129,8 +134,6 @@ class Scheduler final {
   ScheduleRow row_of(const Now& now, const Entry& entry) const;
   static std::string is_ahead(const Entry& entry);
 
-  // A program that has started takes a moment to declare, and its advert another to get around.
-  static constexpr Millis kDeclaredWithin{3'000};
   static constexpr Millis kStoodStill{2'000};  // less than it takes to be taken for dead
   static constexpr Millis kFarAhead{60'000};   // more than the clocks of a network differ
 
@@ -142,7 +145,9 @@ class Scheduler final {
   Marks marks_;
   Exchange exchange_;
   std::map<std::string, Entry, std::less<>> entries_;
-  std::uint64_t digest_ = 0;  // the sum of their versions
+  std::uint64_t digest_ = 0;  // the sum of their versions, but of those that are ended
+  std::set<std::pair<WallTime, std::string>> ended_;
+  std::size_t ended_bytes_ = 0;
   std::set<std::pair<WallTime, std::string_view>> timers_;
 
   MonoTime opened_{};
@@ -152,7 +157,7 @@ class Scheduler final {
   MonoTime assign_at_ = kNever;
   bool wants_round_ = false;
   bool holds_jobs_ = false, holding_ = false;
-  std::multiset<JobId> dropping_;
+  std::size_t dropping_ = 0;
   std::map<std::string, std::uint64_t> stood_in_;  // the serial of its mark, when it last did
   std::optional<WallTime> looked_at_;              // the clock, in the last turn
   bool has_fired_ = false;                         // in this turn

@@ -29,9 +29,11 @@ void redefine(Record& record, const ScheduleDefinition& to, WallTime now) {
 
 }  // namespace
 
-void Scheduler::change(Turn& turn, const call::ChangeSchedule& call, const Answered& answered) {
-  if (call.how == How::kRun) return run(turn, call, answered);
-  auto answer = call.how == How::kSet      ? set(turn, call)
+void Scheduler::change(Turn& turn, const call::ChangeSchedule& call, bool room,
+                       const Answered& answered) {
+  if (call.how == How::kRun)
+    return room ? run(turn, call, answered) : answered(fail(no_room()), {});
+  auto answer = call.how == How::kSet      ? set(turn, call, room)
                 : call.how == How::kRemove ? remove(turn, call)
                 : call.how == How::kPrune  ? prune(turn, call)
                                            : amend(turn, call);
@@ -71,45 +73,59 @@ bool Scheduler::is_same(const Declarer& one, const Declarer& other) const {
   return !keeps(one.node) && one.source == other.source && one.host == other.host;
 }
 
-Result<ScheduleAnswer> Scheduler::set(Turn& turn, const call::ChangeSchedule& call) {
+Error Scheduler::no_room() const {
+  return {Code::kFull,
+          "the disk of node " + port_.name_of(self_) + " is full: free some space and try again"};
+}
+
+bool Scheduler::stays_removed(const Record& before, const Declarer& by, bool changes) const {
+  return before.ended && by.kind != DeclaredBy::kPerson && !changes &&
+         !is_same(before.ended->by, by);
+}
+
+// Where a declaration undoes what somebody else has done, or will be undone.
+std::string Scheduler::warning_for(const Record& before, const call::ChangeSchedule& call,
+                                   bool changes) const {
+  const auto declares = describe(call.by) + " declares schedule " + call.name;
+  const bool by_person = call.by.kind == DeclaredBy::kPerson;
+  if (const auto& ended = before.ended) {
+    if (by_person || (!ended->pruned && is_same(ended->by, call.by))) return {};
+    return declares + ", which " + describe(ended->by) + " removed at " +
+           format_rfc3339(ended->at) +
+           (stays_removed(before, call.by, changes) ? ": it stays removed until it is changed, or "
+                                                      "`headrace schedule resume` brings it back"
+                                                    : ": it is back");
+  }
+  if (!changes || is_same(before.declarer, call.by)) return {};
+  if (!by_person)
+    return declares + " otherwise than " + describe(before.declarer) + " did: it is changed";
+  if (before.declarer.kind == DeclaredBy::kPerson || before.declarer.source == call.by.source)
+    return {};
+  return describe(before.declarer) + " will change schedule " + call.name +
+         " back when it declares it again";
+}
+
+Result<ScheduleAnswer> Scheduler::set(Turn& turn, const call::ChangeSchedule& call, bool room) {
   const auto times = Times::make(call.name, call.definition, port_.find_zone);
   if (!times) return fail(times.error());
   auto definition = call.definition;
   definition.tz = times->zone();
   const auto at = entries_.find(call.name);
-  Record record = at != entries_.end() ? at->second.record : begin_anew({}, call.time);
-  const bool by_person = call.by.kind == DeclaredBy::kPerson,
-             changes = record.definition != definition;
-  const auto hash = name_hash(call.name);
-  const auto declares = describe(call.by) + " declares schedule " + call.name;
-  std::string warning;
-  bool stays_removed = false;
-  if (const auto ended = record.ended) {
-    const auto removed =
-        declares + ", which " + describe(ended->by) + " removed at " + format_rfc3339(ended->at);
-    stays_removed = !by_person && !changes && !call.held && !is_same(ended->by, call.by);
-    if (stays_removed) {
-      warning =
-          removed +
-          ": it stays removed until it is changed, or `headrace schedule resume` brings it back";
-    } else {
-      if (!by_person) warning = removed + ": it is back";
-      record = begin_anew({}, call.time);
-    }
-  } else if (at != entries_.end() && changes && !is_same(record.declarer, call.by)) {
-    if (!by_person) {
-      warning = declares + " otherwise than " + describe(record.declarer) + " did: it is changed";
-    } else if (declared_.anywhere(hash, call.by.node) ||
-               record.declarer.kind == DeclaredBy::kFile) {
-      warning = describe(record.declarer) + " will change schedule " + call.name +
-                " back when it declares it again";
-    }
-  }
-  if (!stays_removed) {
-    // Of several that declare the same, the first stays on record while it runs.
-    if (changes || by_person || !declared_.at(record.declarer.node, hash) ||
-        record.declarer.node == call.by.node || record.declarer.kind == DeclaredBy::kPerson)
-      record.declarer = call.by;
+  const bool known = at != entries_.end();
+  const bool changes = !known || at->second.record.definition != definition;
+  if (changes && !room) return fail(no_room());
+  const auto warning = known ? warning_for(at->second.record, call, changes) : "";
+  if (!known || !stays_removed(at->second.record, call.by, changes)) {
+    Record record =
+        known && !at->second.record.ended ? at->second.record : begin_anew({}, call.time);
+    // To write it for nothing could undo a change that is on its way here. So of several that
+    // declare the same, the first stays on record while it runs.
+    const Declarer& first = record.declarer;
+    const bool stays =
+        is_same(first, call.by) ||
+        (first.kind != DeclaredBy::kPerson && call.by.kind != DeclaredBy::kPerson &&
+         first.node != call.by.node && declared_.at(first.node, name_hash(call.name)));
+    if (record.definition != definition || !stays) record.declarer = call.by;
     redefine(record, definition, call.time);
     if (auto kept = put(turn, call.name, record, call.change); !kept) return fail(kept.error());
   }
@@ -139,15 +155,20 @@ Result<ScheduleAnswer> Scheduler::remove(Turn& turn, const call::ChangeSchedule&
     if (call.repeat) return ScheduleAnswer{};
     return fail(not_found(call.name));
   }
-  std::optional record = at->second.record;
-  record->ended = {call.by, call.time};
-  const bool declared =
-      record->declarer.kind != DeclaredBy::kPerson || declared_.anywhere(name_hash(call.name));
-  if (call.held || !declared) record.reset();
-  return put(turn, call.name, record, call.change).map([&] {
-    if (record) forget_ended(turn);
-    return ScheduleAnswer{};
-  });
+  return end(turn, call.name, call).map([] { return ScheduleAnswer{}; });
+}
+
+Result<void> Scheduler::end(Turn& turn, const std::string& name, const call::ChangeSchedule& call) {
+  constexpr std::size_t kEndedBytes = limits::kSettingsBytes / 16;
+  Record record = begin_anew(entries_.at(name).record, call.time);
+  record.ended = {call.by, call.time, call.how == How::kPrune};
+  auto ended = put(turn, name, record, call.change);
+  if (!ended) ended = put(turn, name, {}, call.change);  // there is no room to remember it
+  while (ended_.size() > limits::kEndedSchedules || ended_bytes_ > kEndedBytes) {
+    const auto oldest = ended_.begin()->second;
+    if (!put(turn, oldest, {}, random_id<wire::ChangeId>(random_))) break;
+  }
+  return ended;
 }
 
 bool Scheduler::is_pruned(const Entry& entry, const call::ChangeSchedule& call) const {
@@ -168,25 +189,12 @@ Result<ScheduleAnswer> Scheduler::prune(Turn& turn, const call::ChangeSchedule& 
     if (is_pruned(entry, call)) answer.ended.push_back(name);
   }
   for (const auto& name : answer.ended) {
-    Record record = entries_.at(name).record;
-    record.ended = {call.by, call.time};
-    if (auto kept = put(turn, name, record, call.change); !kept) return fail(kept.error());
+    if (auto ended = end(turn, name, call); !ended) return fail(ended.error());
     if (answer.warning.empty())
       answer.warning = describe(call.by) + " declares these schedules no more, and they are ended:";
     answer.warning.append(" ").append(name);
   }
-  forget_ended(turn);
   return answer;
-}
-
-void Scheduler::forget_ended(Turn& turn) {
-  std::vector<std::pair<WallTime, std::string>> ended;
-  for (const auto& [name, entry] : entries_) {
-    if (entry.record.ended) ended.emplace_back(entry.record.ended->at, name);
-  }
-  std::ranges::sort(ended);
-  for (std::size_t i = 0; i + limits::kEndedSchedules < ended.size(); ++i)
-    static_cast<void>(put(turn, ended[i].second, {}, random_id<wire::ChangeId>(random_)));
 }
 
 void Scheduler::run(Turn& turn, const call::ChangeSchedule& call, const Answered& answered) {

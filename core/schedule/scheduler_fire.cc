@@ -16,8 +16,7 @@ bool may_pass(const Error& error) {
 }  // namespace
 
 bool Scheduler::is_armed(const Entry& entry) {
-  return entry.role != Role::kNone && entry.informed && entry.times && !entry.record.suspended &&
-         !entry.record.ended;
+  return entry.role != Role::kNone && entry.informed && entry.times && !entry.record.suspended;
 }
 
 void Scheduler::arm(Entry& entry, WallTime not_before) {
@@ -25,8 +24,9 @@ void Scheduler::arm(Entry& entry, WallTime not_before) {
   const auto due =
       is_armed(entry) && !entry.firing ? entry.times->next(entry.floor()) : std::nullopt;
   if (!due) return;
-  const auto wakes =
-      std::max(*due + entry.times->jitter_of(firing_id(entry.name(), *due)), not_before);
+  auto wakes = *due + entry.times->jitter_of(firing_id(entry.name(), *due));
+  if (entry.floor() < kClockIsSet) wakes = std::min(wakes, kClockIsSet);
+  wakes = std::max(wakes, not_before);
   timers_.emplace(entry.wakes.emplace(wakes), entry.name());
 }
 
@@ -41,21 +41,26 @@ std::uint64_t Scheduler::step(Turn& turn, Entry& entry) {
     return 1;
   }
   const bool was_set = entry.floor() < kClockIsSet && turn.wall >= kClockIsSet;
-  if (due > entry.catches_up && (was_set || entry.times->is_missed(due, turn.wall))) {
-    const auto pause =
-        was_set ? Times::Pause{turn.wall, turn.wall} : entry.times->sort_out(due, turn.wall);
-    mark.through = std::max(mark.through, pause.passed);
+  Times::Pause pause;
+  if (was_set) {
+    pause.passed = turn.wall;
+  } else if (due > entry.catches_up && entry.times->is_missed(due, turn.wall)) {
+    pause = entry.times->sort_out(due, turn.wall);
+    if (entry.record.definition.catch_up == CatchUp::kAll) entry.catches_up = pause.through;
+  }
+  if (was_set || pause.passed >= due) {
+    mark.through = pause.passed;
     mark.counts.missed += pause.missed;
-    entry.catches_up = pause.through;
     marks_.changed(mark, true);
     arm(entry);
-    return 1 + pause.missed / kTimesAStep;
+  } else {
+    entry.firing = true;
+    arm(entry);
+    warn(turn, entry);
+    const bool caught_up = due <= std::max(pause.through, entry.catches_up);
+    fire(turn, entry, {mark.name, due, firing_id(mark.name, due), caught_up}, {});
   }
-  entry.firing = true;
-  arm(entry);
-  warn(turn, entry);
-  fire(turn, entry, {mark.name, due, firing_id(mark.name, due), due <= entry.catches_up}, {});
-  return 1;
+  return 1 + pause.cost / kTimesAStep;
 }
 
 void Scheduler::warn(Turn& turn, Entry& entry) {

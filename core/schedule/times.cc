@@ -7,6 +7,7 @@ namespace headrace::schedule {
 namespace {
 
 constexpr Micros kTick{1};
+constexpr std::uint64_t kSearch = 30;  // what before() costs
 constexpr Micros kLeastGrace = std::chrono::seconds{1}, kMostGrace = std::chrono::minutes{1};
 constexpr std::size_t kDefinitionBytes =
     60 << 10;  // leaves its record room for who declared and ended it
@@ -93,13 +94,16 @@ Times::Pause Times::sort_out(WallTime first, WallTime now) const {
   if (catch_up_ != CatchUp::kNone) {
     auto oldest = through;
     for (std::size_t n = 1; catch_up_ == CatchUp::kAll && n < limits::kCatchUp && oldest > first;
-         ++n)
+         ++n) {
       oldest = before(oldest, first);
+      pause.cost += kSearch;
+    }
     pause.passed = oldest - kTick;
   }
   for (std::optional time = first;
        time && *time <= pause.passed && pause.missed < limits::kCountedMisses; time = next(*time))
     ++pause.missed;
+  pause.cost += pause.missed + 2 * kSearch;
   return pause;
 }
 

@@ -27,6 +27,7 @@ class Times final {
     WallTime passed{};   // no time up to here fires,
     WallTime through{};  // and those from there up to here are caught up
     std::uint64_t missed = 0;
+    std::uint64_t cost = 0;  // of finding that out, in calls of next(), about
   };
   // `first`: the next one that has not been seen to, which is_missed().
   Pause sort_out(WallTime first, WallTime now) const;

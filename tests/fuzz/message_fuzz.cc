@@ -13,6 +13,9 @@
 #include "core/job/messages.h"
 #include "core/job_store/parcel.h"
 #include "core/peer/node_advert.h"
+#include "core/schedule/exchange.h"
+#include "core/schedule/record.h"
+#include "core/schedule/times.h"
 #include "core/value/value_codec.h"
 #include "core/wire/beacon.h"
 #include "core/wire/blob.h"
@@ -171,6 +174,31 @@ void parcel(const Bytes& body) {
     HEADRACE_CHECK(repacked(*once) == once);
 }
 
+void schedules(BytesView bytes) {
+  schedule::TellMarks once, again;
+  if (auto in = behind_kind(bytes); schedule::read_message(in, once)) {
+    const auto same = schedule::to_message(once);
+    auto second = behind_kind(same);
+    HEADRACE_CHECK(schedule::read_message(second, again) && schedule::to_message(again) == same);
+    for (auto& mark : again.marks) {
+      mark.merge(once.marks.front());
+      HEADRACE_CHECK(mark.through >= once.marks.front().through);
+    }
+  }
+  if (ScheduleAnswer answer; call::from_body(bytes, answer))
+    HEADRACE_CHECK(call::from_body(call::to_body(answer), answer));
+  schedule::Record record;
+  if (!call::from_bytes(bytes, record)) return;
+  static_cast<void>(to_spec(record.definition));
+  const auto times = schedule::Times::make("s", record.definition, {});
+  const auto first = times ? times->next(record.since) : std::nullopt;
+  const WallTime now{std::chrono::hours{24 * 365 * 60}};
+  if (!first || *first > now || !times->is_missed(*first, now)) return;
+  const auto pause = times->sort_out(*first, now);
+  HEADRACE_CHECK(pause.passed <= pause.through && *first <= pause.through &&
+                 times->is_missed(pause.through, now));
+}
+
 // --- Calls and their answers.
 
 const call::Terms kTerms{limits::kResultBytes, WallTime{std::chrono::hours{24 * 365 * 50}}};
@@ -248,6 +276,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   of_run<job::Fence>(input);
   question(input);
   parcel(input);
+  schedules(input);
   job::Terms terms;
   call::from_bytes(input, terms);
   static_cast<void>(read_items(input, limits::kOutputJobs));

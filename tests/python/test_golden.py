@@ -19,6 +19,9 @@ ABOUT = ["one", "c:1", "d:2", {"k": "v"}, True, False, 1, 1]
 ALIVE = [0, ONE, [1000, 0], 5, ABOUT]
 ROW = EVENT + b"\2" + ONE + bytes(7) + b"\5" + bytes(7) + b"\6\1\xa1a\xc4\4" + PARAMS + b"\xc4\0\xc4\1x"
 WINDOW = [1, "default"]
+DEFINITION = [["@daily"], "UTC", b"x", 2, 3, 5, 6, None, 0, True]
+DECLARER = [2, "f", ONE, "n", "h"]
+MARK = ["s", 8, 7, [7, 8, JOB, ONE], [JOB, 4, 8, 9], [1, 2, 3, 4, 5], "no", [7], 6]
 EXTRAS = ["q", "k", "u", "t", ["x"], 1, 1, 2, 3, 5, 4, None, None]
 
 
@@ -220,6 +223,11 @@ EXPECTED = {
     "job_fence": [[50, 7, "q"]],
     "call_move_queue": [[114, 5, ONE, "q", TWO, True]],
     "call_hand_over": [[115, 5]],
+    "call_change_schedule": [[116, 5, 5, "s", JOB, DECLARER, DEFINITION, [9], TWO, 7, True]],
+    "call_view_schedules": [[117, 5, "s", True]],
+    "schedule_body": [[DEFINITION, DECLARER, TWO, "t", 8, 7, True, [DECLARER, 9, True]]],
+    "marks_ask": [[55, 2, 3]],
+    "marks_tell": [[56, 2, [MARK], 3, 4, True, 9]],
     "verdicts_body": [{7: bytes.fromhex("b774dcfbbb5d90e3")}],
     "parcel_body": [
         [ONE, 1, "q", 2, [["a u", JOB, 9]], [30]],

@@ -19,6 +19,7 @@
 #include "tools/bench/mesh.h"
 #include "tools/bench/outbox.h"
 #include "tools/bench/relay.h"
+#include "tools/bench/schedules.h"
 #include "tools/bench/stall.h"
 #include "tools/bench/travel.h"
 #include "tools/bench/turns.h"
@@ -386,6 +387,21 @@ int run_travel(const cli::Arguments& arguments) {
   return finish(options, reader, checked(given), measure_travel);
 }
 
+int run_schedules(const cli::Arguments& arguments) {
+  Options options("bench schedules", "[OPTION...]",
+                  "Many schedules at two nodes: their memory, all due at once, and how late one fires.");
+  SchedulesOptions given;
+  add_number(options, "count", static_cast<Number>(given.count), "schedules");
+  add_number(options, "firings", static_cast<Number>(given.firings), "of one more, 20 ms apart");
+  add_directory(options);
+  if (const auto code = options.parse(arguments)) return *code;
+  Reader reader(options);
+  reader.number("count", given.count);
+  reader.number("firings", given.firings);
+  given.directory = options.text("dir");
+  return finish(options, reader, checked(given), measure_schedules);
+}
+
 int run_compare(const cli::Arguments& arguments) {
   Options options("bench compare", "WHAT [OPTION...]",
                   "Measures events, fanout, latency, jobs or outbox, and what the parts could do, in turn.");
@@ -413,6 +429,7 @@ const std::vector<cli::Command>& benches() {
       {"jobs", "durable jobs a second, and the time to their start", run_jobs},
       {"backlog", "what many waiting jobs cost", run_backlog},
       {"travel", "jobs that change their owner", run_travel},
+      {"schedules", "what many schedules cost, and how late they fire", run_schedules},
       {"turns", "what many topics and consumers of jobs cost", run_turns},
       {"outbox", "durable events a second: published, stored, handled", run_outbox},
       {"relay", "rows a second out of SQLite and PostgreSQL, and their time", run_relay},

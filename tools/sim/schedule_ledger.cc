@@ -109,7 +109,7 @@ void ScheduleLedger::made(MachineNumber at, Time& time) {
 
 void ScheduleLedger::begins(const job::HeldJob& job) {
   const auto found = times_.find(job.id);
-  if (!in_touch_ || found == times_.end() || job.deliveries > 1) return;
+  if (!in_touch_ || found == times_.end()) return;
   const Time& time = found->second;
   const auto home = time.plan->home;
   const auto held = time.made.find(home);

@@ -65,7 +65,7 @@ void SchedulePrograms::ask_until_all_know(How how, SchedulePlan& plan) {
     schedule::Record record;
     if (stored == nullptr || !stored->value || !call::from_bytes(*stored->value, record))
       return how == How::kRemove;
-    return how == How::kSet || (how == How::kSuspend && record.suspended);
+    return how == How::kSet || (how == How::kSuspend ? record.suspended : record.ended.has_value());
   };
   for (const auto latest = world_.events.now() + std::chrono::minutes{5};
        !std::ranges::all_of(machines_, knows);) {

@@ -21,7 +21,7 @@ class Schedules {
   explicit Schedules(std::weak_ptr<CallTarget> target) : target_(std::move(target)) {}
 
   // Makes it, or changes the one of that name. kInvalid changes nothing. What a node's program
-  // declared and somebody else has removed stays so when the next run declares the same: kRemoved.
+  // declared and somebody else has removed stays so when it declares the same again: kRemoved.
   Result<ScheduleInfo> set(std::string name, ScheduleSpec spec, Millis timeout = Millis{30000});
   // Ends those that earlier runs of this node's program have declared, and neither this one nor
   // another that runs does. Gives their names.
@@ -34,7 +34,7 @@ class Schedules {
 
   // What passes until resume() is never caught up.
   Result<ScheduleInfo> suspend(std::string name, Millis timeout = Millis{30000});
-  // Also one that was removed while a program or file declares it.
+  // Also one that was removed: it begins anew.
   Result<ScheduleInfo> resume(std::string name, Millis timeout = Millis{30000});
   // Fires now, by its overlap rule, also while it is suspended. Its times stay as they are.
   Result<ScheduleRun> run(std::string name, Millis timeout = Millis{30000});

@@ -172,6 +172,13 @@ def outbox():
     in_scratch(check)
 
 
+def schedules():
+    def check(folder):
+        report = measure("schedules", "--count", "21", "--firings", "5", "--dir", folder)
+        expect(report, {"count": 21, "firings": 5}, ["set_per_s", "next_us", "rss_mb", "all_added_s", "late_p99_ms"])
+    in_scratch(check)
+
+
 def travel():
     def check(folder):
         report = measure("travel", "--count", "300", "--dir", folder)
@@ -276,6 +283,6 @@ def bad_input():
 
 CHECKS = {check.__name__: check
           for check in (limits, events, stall, stall_in_the_background, killed, latency, jobs, jobs_by_client,
-                        jobs_standing, backlog, turns, outbox, relay, travel, idle, mesh, mesh_restart, compare, table,
-                        bad_input)}
+                        jobs_standing, backlog, turns, outbox, relay, travel, schedules, idle, mesh, mesh_restart,
+                        compare, table, bad_input)}
 CHECKS[sys.argv[2]]()

@@ -1,0 +1,185 @@
+// Schedules in whole Peers, on a clock of the test's.
+#include "tests/unit/peer/peer_world.h"
+
+namespace headrace {
+namespace {
+
+using namespace std::chrono_literals;
+using ScheduleHow = call::ChangeSchedule::How;
+
+struct ScheduleWorld : PeerWorld {
+  TestPeer& home = add(1, true);
+
+  ScheduleWorld() {
+    now.wall = std::chrono::sys_days{2027y / 1 / 1};
+    advance(1s);
+  }
+  Result<ScheduleAnswer> call_at(TestPeer& at, call::Any question) {
+    const auto number = next_call();
+    at.peer->ask(now_at(at), number, std::move(question), kNever);
+    settle();
+    REQUIRE(until([&] { return at.answers.contains(number); }));
+    return at.answers.extract(number).mapped().map([](const Answer& body) {
+      ScheduleAnswer answer;
+      REQUIRE(call::from_body(std::get<Bytes>(body), answer));
+      return answer;
+    });
+  }
+  Result<ScheduleAnswer> change(ScheduleHow how, const std::string& name, const Declarer& by = {}, const ScheduleDefinition& what = {}) {
+    return call_at(home, call::ChangeSchedule{how, name, wire::ChangeId::from_halves(1, next_call()), by, what});
+  }
+  Result<ScheduleAnswer> set(ScheduleSpec spec, const std::string& name = "s", const Declarer& by = {}) {
+    if (!spec.job) spec.job = JobSpec{"work"};
+    return change(ScheduleHow::kSet, name, by, to_definition(std::move(spec)).value());
+  }
+  ScheduleInfo show(TestPeer& at) { return call_at(at, call::ViewSchedules{"s"}).value().rows.at(0).info; }
+  ScheduleCounts counts() { return show(home).counts; }
+  void jump(Micros by) {
+    home.clock_ahead += by;
+    advance(1100ms);
+  }
+};
+
+TEST_CASE("After a pause a schedule catches up the last thousand times, and counts ten thousand") {
+  const auto [minutes, caught_up, missed] = GENERATE(table<int, std::uint64_t, std::uint64_t>(
+      {{1000, 1000, 0}, {1001, 1000, 1}, {11'000, 1000, 10'000}, {5'000'000, 1000, 10'000}}));
+  ScheduleWorld w;
+  REQUIRE(w.set({.when = {"every 1m"}, .catch_up = CatchUp::kAll}));
+  w.jump(std::chrono::minutes{minutes} + 30s);
+  const auto info = w.show(w.home);
+  CHECK(std::tie(info.counts.fired, info.counts.caught_up, info.counts.missed) == std::tie(caught_up, caught_up, missed));
+  CHECK(info.last.value().due == std::chrono::sys_days{2027y / 1 / 1} + std::chrono::minutes{minutes});
+}
+
+TEST_CASE("A time is in time for a tenth of the way to the next, and a minute at the most") {
+  const auto [every, late, fires] = GENERATE(table<std::chrono::seconds, std::chrono::seconds, bool>(
+      {{100s, 7s, true}, {100s, 11s, false}, {1h, 57s, true}, {1h, 61s, false}}));
+  ScheduleWorld w;
+  REQUIRE(w.set({.when = {"every " + std::to_string(every.count())}, .catch_up = CatchUp::kNone}));
+  w.jump(every + late - 1s);
+  CHECK(w.counts().fired == (fires ? 1 : 0));
+  CHECK(w.counts().missed == (fires ? 0 : 1));
+}
+
+TEST_CASE("A clock that began in 1970 has missed nothing, and one that goes back repeats nothing") {
+  ScheduleWorld w;
+  const auto today = w.now.wall.time_since_epoch();
+  w.home.clock_ahead = -today + 1s;
+  REQUIRE(w.set({.when = {"every 1h"}, .catch_up = CatchUp::kAll, .overlap = Overlap::kAllow}));
+  w.jump(today);
+  CHECK(w.counts().fired + w.counts().missed == 0);
+  w.jump(3h);
+  CHECK(w.counts().fired == 3);
+  w.jump(-2h);
+  CHECK_THAT(w.show(w.home).remark, Catch::Contains("nothing fires until 2027-01-01T03:00"));
+  w.jump(1h);
+  w.jump(1h);
+  CHECK(w.counts().fired == 3);
+  w.jump(1h);
+  CHECK(w.counts().fired == 4);
+}
+
+TEST_CASE("A date that was declared before the clock was set fires") {
+  ScheduleWorld w;
+  const auto today = w.now.wall.time_since_epoch();
+  w.home.clock_ahead = -today + 1s;
+  REQUIRE(w.set({{"at 2027-01-01 09:00"}}));
+  w.jump(today);
+  w.jump(9h);
+  CHECK(w.counts().fired == 1);
+}
+
+TEST_CASE("On a full disk the same is declared again, and nothing else") {
+  ScheduleWorld w;
+  REQUIRE(w.set({{"@daily"}}));
+  w.home.peer->set_room(false);
+  CHECK(w.set({{"@daily"}}).value().rows.at(0).info.name == "s");
+  CHECK(w.set({{"@hourly"}}).error().code == Code::kFull);
+  CHECK(w.change(ScheduleHow::kRemove, "s"));
+}
+
+TEST_CASE("What passed before a declaration or while it was suspended is never caught up") {
+  ScheduleWorld w;
+  const ScheduleSpec spec{.when = {"every 1h", "at 2026-12-31 23:30"}, .catch_up = CatchUp::kAll};
+  REQUIRE(w.set(spec));
+  REQUIRE(w.change(ScheduleHow::kSuspend, "s"));
+  w.jump(5h);
+  CHECK(w.set(spec).value().rows.at(0).info.state == ScheduleState::kSuspended);
+  REQUIRE(w.change(ScheduleHow::kResume, "s"));
+  w.advance(2s);
+  CHECK(w.counts().fired + w.counts().missed == 0);
+  w.jump(1h);
+  CHECK(w.counts().fired == 1);
+}
+
+TEST_CASE("A home that has slept does not fire what was removed meanwhile") {
+  ScheduleWorld w;
+  TestPeer& other = w.add(2, true);
+  w.meet();
+  REQUIRE(w.set({{"every 1h"}}));
+  w.advance(3s);
+  w.home.cut = true;
+  REQUIRE(w.call_at(other, call::ChangeSchedule{ScheduleHow::kRemove, "s", wire::ChangeId::from_halves(2, 2)}));
+  w.home.cut = false;
+  w.jump(2h);
+  REQUIRE(w.until([&] { return !w.call_at(w.home, call::ViewSchedules{"s"}); }));
+  w.home.peer->add_consumer(w.now, {TopicPattern::parse("work").value(), 1, {}});
+  w.advance(1s);
+  CHECK(w.home.started.empty());
+}
+
+TEST_CASE("A home gives way with the first hundred times that were fired for it, too") {
+  ScheduleWorld w;
+  TestPeer& other = w.add(2, true);
+  w.meet();
+  REQUIRE(w.set({.when = {"every 100ms"}, .catch_up = CatchUp::kAll, .overlap = Overlap::kAllow}));
+  w.advance(3s);
+  w.home.cut = true;
+  w.advance(30s);
+  REQUIRE(w.show(other).fires_at == other.id());
+  w.home.cut = false;
+  REQUIRE(w.until([&] { return w.show(other).fires_at == w.home.id(); }));
+  w.advance(3s);
+  const auto number = w.next_call();
+  w.home.peer->ask(w.now, number, call::FindJobs{{JobState::kDropped, "", 1000}}, kNever);
+  w.settle();
+  CHECK(std::get<FoundJobs>(w.home.answers.at(number).value()).jobs.size() == limits::kStoodIn);
+}
+
+TEST_CASE("A thousand removals of declared schedules are remembered") {
+  ScheduleWorld w;
+  const Declarer file{DeclaredBy::kFile, "node.toml"}, person{DeclaredBy::kPerson, "somebody"};
+  for (std::size_t i = 0; i <= limits::kEndedSchedules; ++i) {
+    REQUIRE(w.set({{"@yearly"}}, std::to_string(i), file));
+    REQUIRE(w.change(ScheduleHow::kRemove, std::to_string(i), person));
+    w.now.wall += 1us;
+  }
+  const auto remembered = w.set({{"@yearly"}}, "1", file).value();
+  CHECK(remembered.rows.at(0).info.state == ScheduleState::kRemoved);
+  CHECK_THAT(remembered.warning, Catch::Contains("somebody removed") && Catch::Contains("stays removed"));
+  CHECK(w.set({{"@yearly"}}, "0", file).value().rows.at(0).info.state == ScheduleState::kActive);
+  CHECK_THAT(w.set({{"@daily"}}, "1", file).value().warning, Catch::Contains("it is back"));
+}
+
+TEST_CASE("A schedule is taken at its limits, and refused past them") {
+  ScheduleWorld w;
+  for (const std::size_t more : {0U, 1U}) {
+    CHECK(w.set({{"@daily"}}, std::string(limits::kScheduleNameBytes + more, 'n')).has_value() == (more == 0));
+    JobSpec job{.topic = "work", .tags = std::vector<std::string>(limits::kJobTags - 1 + more, "t")};
+    CHECK(w.set({{"@daily"}, job}).has_value() == (more == 0));
+    job = {.topic = "work", .payload = Bytes(61'000 + 500 * more, 'x')};
+    CHECK(w.set({{"@daily"}, job}).has_value() == (more == 0));
+  }
+}
+
+TEST_CASE("A shared record that is no schedule is passed over") {
+  ScheduleWorld w;
+  w.home.peer->ask(w.now, w.next_call(), call::ChangeSetting{{}, "$schedule.s", Bytes("\xc3")}, kNever);
+  CHECK(w.call_at(w.home, call::ViewSchedules{"", true}).value().rows.empty());
+  REQUIRE(w.set({{"every 1s"}}));
+  w.advance(2s);
+  CHECK(w.counts().fired == 1);
+}
+
+}  // namespace
+}  // namespace headrace
