@@ -10,8 +10,8 @@ namespace {
 
 // In a child made by fork the C++ handle is the parent's: neither used nor freed.
 struct HandleObject {
-  explicit HandleObject(JobHandle job)
-      : forked(forks()), handle(std::make_unique<JobHandle>(std::move(job))) {}
+  HandleObject(JobHandle job, bool was_there)
+      : forked(forks()), existed(was_there || job.existed()), handle(std::make_unique<JobHandle>(std::move(job))) {}
   ~HandleObject() {
     if (forked != forks()) static_cast<void>(handle.release());
   }
@@ -24,6 +24,7 @@ struct HandleObject {
   }
 
   unsigned forked;
+  bool existed;
   std::unique_ptr<JobHandle> handle;
 };
 
@@ -50,7 +51,7 @@ void bind_handle(py::module_& module) {
           "level",
           [](const HandleObject& job) { return std::string(to_string(job.handle->level())); },
           "'disk', 'os' or 'memory': how safe it was when the add was acknowledged.")
-      .def_property_readonly("existed", [](const HandleObject& job) { return job.handle->existed(); },
+      .def_property_readonly("existed", [](const HandleObject& job) { return job.existed; },
                              "It held the unique key already, and nothing was added.")
       .def("info", info_of, py::arg("timeout") = 5.0, "The job as its owner has it now.")
       .def("result", result_of, py::arg("timeout") = py::none(),
@@ -97,8 +98,8 @@ py::object field(const JobInfo& job) {
 
 }  // namespace
 
-py::object to_job_handle(JobHandle handle) {
-  return py::cast(std::make_unique<HandleObject>(std::move(handle)));
+py::object to_job_handle(JobHandle handle, bool existed) {
+  return py::cast(std::make_unique<HandleObject>(std::move(handle), existed));
 }
 
 py::object to_job_info(JobInfo info) {

@@ -19,7 +19,7 @@ struct JobsObject {
 
 void bind_jobs(py::module_& module);
 void bind_job_info(py::module_& module);  // JobHandle and JobInfo
-py::object to_job_handle(JobHandle handle);
+py::object to_job_handle(JobHandle handle, bool existed = false);  // or as the handle says
 py::object to_job_info(JobInfo info);
 py::object to_result(const JobInfo& ended);  // raises JobFailed
 

@@ -20,6 +20,7 @@
 #include "bindings/python/jobs.h"
 #include "bindings/python/queues.h"
 #include "bindings/python/registrations.h"
+#include "bindings/python/schedules.h"
 #include "bindings/python/settings.h"
 #include "headrace/limits.h"
 
@@ -63,7 +64,7 @@ NodeObject open(const py::object& name, const std::optional<std::filesystem::pat
   if (!parallel.is_none()) options.parallel = static_cast<unsigned>(to_int(parallel, "parallel", 1, INT32_MAX));
   options.note = log_note;
   auto node = OpenNode::open(std::move(options));
-  return {node, py::cast(JobsObject{node}), py::cast(SettingsObject{node})};
+  return {node, py::cast(JobsObject{node}), py::cast(SettingsObject{node}), make_schedules(node)};
 }
 
 // Of a consumer, as Python gives them.
@@ -333,6 +334,7 @@ void bind_node(py::module_& module) {
   bind_durable(module, node);
   bind_database(module, node);
   bind_consumers(node);
+  bind_schedules(module, node);
 }
 
 }  // namespace headrace::python

@@ -16,6 +16,7 @@ struct NodeObject {
   std::shared_ptr<OpenNode> node;
   py::object jobs;
   py::object settings;
+  py::object schedules;
 };
 
 }  // namespace headrace::python

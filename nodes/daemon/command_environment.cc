@@ -49,6 +49,10 @@ std::vector<std::string> command_environment(const ClientEvent& event, const std
     const auto* text = value.get_if<std::string>();
     if (is_plain(name)) {
       add("HEADRACE_PARAM_" + name + "=" + (text != nullptr ? *text : line(to_json(value))));
+    } else if (name == "$schedule" && text != nullptr) {
+      add("HEADRACE_SCHEDULE=" + *text);
+    } else if (name == "$due" && value.as_time()) {
+      add("HEADRACE_DUE=" + format_rfc3339(*value.as_time()));
     } else {
       ++omitted;
     }

@@ -3,6 +3,7 @@
 //   HEADRACE_TOPIC  _ID  _PUBLISHER  _TIME  _SEQ    of the event
 //   HEADRACE_PARAMS                                 all parameters, as JSON
 //   HEADRACE_PARAM_name                             one of them: a text as it is, else JSON
+//   HEADRACE_SCHEDULE  _DUE                         the parameters `$schedule` and `$due`
 //   HEADRACE_NODE                                   where `headrace` reaches the daemon
 //
 // `exec` adds HEADRACE_EVENT: the file that has all of the event as JSON, whatever its size, until

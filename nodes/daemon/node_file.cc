@@ -14,6 +14,7 @@
 
 #include "core/base/utf8.h"
 #include "core/queue/queue_spec.h"
+#include "nodes/daemon/schedule_keys.h"
 
 namespace headrace::daemon {
 namespace {
@@ -142,6 +143,64 @@ Result<void> read_queues(const toml::node& node, const Places& places, NodeFile&
   return {};
 }
 
+template <typename Time>
+std::string as_written(const Time& time) {
+  std::ostringstream text;
+  text << time;
+  return text.str();
+}
+
+// A date and time with an offset is a time; other dates and times are texts, as TOML writes them.
+Value any_value(const toml::node& node) {
+  if (const auto* list = node.as_array()) {
+    Value::Array values;
+    for (const auto& one : *list) values.push_back(any_value(one));
+    return values;
+  }
+  if (const auto* table = node.as_table()) {
+    ParamSet values;
+    for (const auto& [key, one] : *table) values.set(std::string(key.str()), any_value(one));
+    return values;
+  }
+  if (const auto* date = node.as_date()) return as_written(date->get());
+  if (const auto* time = node.as_time()) return as_written(time->get());
+  if (const auto* both = node.as_date_time()) {
+    const auto time = parse_rfc3339(as_written(both->get()));
+    return time ? Value(*time) : Value(as_written(both->get()));
+  }
+  return option_value(node);
+}
+
+// Dates and times in the words of a schedule.
+Value when_value(const toml::node& node) {
+  if (const auto* list = node.as_array()) {
+    Value::Array values;
+    for (const auto& one : *list) values.push_back(when_value(one));
+    return values;
+  }
+  if (const auto* date = node.as_date()) return "at " + as_written(date->get()) + " 00:00";
+  if (const auto* time = node.as_time()) return "daily " + as_written(time->get());
+  if (const auto* both = node.as_date_time()) return "at " + as_written(both->get());
+  return any_value(node);
+}
+
+Result<void> read_schedules(const toml::node& node, const Places& places, NodeFile& file) {
+  if (!node.is_array_of_tables()) return wrong(places.of(node.source()), "schedule", "write it as [[schedule]]");
+  for (const auto& table : *node.as_array()) {
+    std::vector<ScheduleKey> keys;
+    for (const auto& [key, value] : in_order(*table.as_table())) {
+      keys.push_back({std::string(key->str()), key->str() == "when" ? when_value(*value) : any_value(*value),
+                      places.of(key->source())});
+    }
+    const auto where = places.of(table.source());
+    auto read = read_schedule(std::move(keys), where);
+    if (!read) return fail(read.error());
+    if (!file.schedules.emplace(read->name, std::move(read->spec)).second)
+      return wrong(where, read->name, "another schedule above has this name");
+  }
+  return {};
+}
+
 }  // namespace
 
 Result<NodeFile> parse_node_file(std::string_view text, const std::string& name) {
@@ -156,6 +215,10 @@ Result<NodeFile> parse_node_file(std::string_view text, const std::string& name)
     if (key->str() == "queue" || key->str() == "relay") {
       const auto read = (key->str() == "queue" ? read_queues : read_relays)(*node, places, file);
       if (!read) return fail(read.error());
+      continue;
+    }
+    if (key->str() == "schedule") {
+      if (const auto read = read_schedules(*node, places, file); !read) return fail(read.error());
       continue;
     }
     const bool consumes = key->str() == "consume";

@@ -5,6 +5,7 @@
 //   [[register]]                a registration: topic, action, and the settings of both
 //   [[consume]]                 a consumer of jobs, likewise
 //   [[relay]]                   a relay for a database: its settings alone
+//   [[schedule]]                a schedule: schedule_keys.h
 //   [queue.NAME]                the options of a queue
 //
 // What the keys mean is for others to say: they refuse what they don't know, with its line.
@@ -15,6 +16,7 @@
 #include <vector>
 
 #include "headrace/error.h"
+#include "headrace/schedule.h"
 #include "nodes/daemon/daemon.h"
 
 namespace headrace::daemon {
@@ -30,6 +32,7 @@ struct NodeFile {
   std::vector<FileOption> options;  // in the order of the file
   std::vector<Declared> registrations, consumers, relays;
   std::map<std::string, ParamSet> queues;  // valid
+  std::map<std::string, ScheduleSpec> schedules;  // likewise
 };
 
 // kInvalid for what is no TOML, or of another form, with the line.

@@ -61,6 +61,8 @@ Result<void> read(const Value& given, Headers& to) {
   return {};
 }
 
+}  // namespace
+
 Result<void> set_option(DurableEvent& event, const std::string& name, const Value& given) {
   if (name == "headers") return read(given, event.headers);
   if (name == "retain") return read(given, event.retain);
@@ -92,6 +94,8 @@ Result<void> set_option(JobSpec& job, const std::string& name, const Value& give
   if (name == "tags") return read(given, job.tags);
   return fail(Code::kInvalid, "a job has no such option");
 }
+
+namespace {
 
 Result<void> check(const DurableEvent& event) {
   Bytes encoded;

@@ -19,4 +19,8 @@ using Item = std::variant<DurableEvent, JobSpec>;
 // An error says why no node would ever take it.
 Result<Item> to_item(Written row);
 
+// One of its `options`, named as the fields are. kInvalid: no such option, or no such value.
+Result<void> set_option(DurableEvent& event, const std::string& name, const Value& given);
+Result<void> set_option(JobSpec& job, const std::string& name, const Value& given);
+
 }  // namespace headrace::database

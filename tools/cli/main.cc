@@ -16,6 +16,7 @@ int main(int argc, char** argv) {
        {"topics", "list what a node holds registered", run_topics},
        {"job", "add durable jobs, run them, and look after them", run_job},
        {"queue", "say how jobs run, and see how they stand", run_queue},
+       {"schedule", "make jobs and events at times by the clock", run_schedule},
        {"outbox", "see and steer the durable events that a node keeps", run_outbox},
        {"register", "let a daemon act on events", run_register},
        {"settings", "read and change what all nodes share", run_settings},

@@ -54,7 +54,7 @@ void declare(Options& options) {
       "sendmail", po::value<std::string>()->default_value("/usr/sbin/sendmail")->value_name("FILE"),
       "hands over mail where a registration names no server")(
       "config", po::value<std::string>()->value_name("FILE"),
-      "TOML: these options, registrations, queues, consumers; see docs/node.toml");
+      "TOML: these options, registrations, queues, consumers, schedules; see docs/node.toml");
   declare_worker(options);
   auto add = options.add();
   add("parallel", number_value(0), "jobs that its consumers run at once, together; 0: no limit");
@@ -199,6 +199,21 @@ Result<void> declare_queues(const Node& node, const daemon::NodeFile& file, bool
   return {};
 }
 
+// Also if it has none: those that it had are ended.
+Result<void> declare_schedules(const Node& node, const Options& options, const daemon::NodeFile& file) {
+  if (!options.has("config")) return {};
+  // Links are not followed: one may lead to each new version of the file.
+  std::error_code unknown;
+  const auto path = std::filesystem::absolute(options.text("config"), unknown).lexically_normal();
+  if (unknown) return fail(Code::kInvalid, "option --config: " + unknown.message());
+  const auto declared = node.schedules().declare_file(path.string(), file.schedules);
+  if (declared) return {};
+  const auto why = "the schedules of " + path.string() + ": " + declared.error().message;
+  if (!file.schedules.empty()) return fail(declared.error().code, why);
+  print_note(why);
+  return {};
+}
+
 bool are_alike(const std::vector<daemon::Declared>& some, const std::vector<daemon::Declared>& others) {
   const auto same_setting = [](const auto& a, const auto& b) { return a.key == b.key && a.text == b.text; };
   return std::ranges::equal(some, others, [&](const auto& a, const auto& b) {
@@ -206,7 +221,7 @@ bool are_alike(const std::vector<daemon::Declared>& some, const std::vector<daem
   });
 }
 
-// Its registrations and queues are then as the file says. All else is settled when the daemon starts.
+// Its registrations, queues and schedules are then as the file says. All else is settled when the daemon starts.
 void read_again(const Arguments& arguments, const daemon::NodeFile& first, daemon::Daemon& daemon, const Node& node) {
   Options options("node", "", "");
   declare(options);
@@ -225,6 +240,8 @@ void read_again(const Arguments& arguments, const daemon::NodeFile& first, daemo
   if (!are_alike(first.relays, file->relays))
     print_note("[[relay]] has changed: that counts when the daemon starts anew");
   if (const auto declared = declare_queues(node, *file, options.has("set")); !declared)
+    print_note(declared.error().message);
+  if (const auto declared = declare_schedules(node, options, *file); !declared)
     print_note(declared.error().message);
   daemon.declare_anew(std::move(file->registrations));
 }
@@ -261,7 +278,7 @@ bool stop_in_time(daemon::Daemon& daemon) {
 int run_node(const Arguments& arguments) {
   Options options("node", "[OPTION...]",
                   "Runs a node until SIGINT or SIGTERM; prints a line when it is ready, and where its data is.\n"
-                  "SIGHUP has it read the registrations of its file again.");
+                  "SIGHUP has it read the registrations, queues and schedules of its file again.");
   declare(options);
   if (const auto code = options.parse(arguments)) return *code;
   const auto file = read_config(options);
@@ -291,6 +308,7 @@ int run_node(const Arguments& arguments) {
   for (const auto& consumer : file->consumers) {
     if (started) started = consumers.add(consumer, of_daemon);
   }
+  if (started) started = declare_schedules(*node, options, *file);
   if (started) started = relays->start(*node, print_note);
   if (!started) {
     daemon->stop(Millis{0});

@@ -74,6 +74,9 @@ from ._reports import (
     Tally,
     Timing,
 )
+from ._schedule_info import Declarer, Firing, ScheduleCounts, ScheduleInfo, ScheduleOutcome
+from ._schedule_spec import ScheduleOptions
+from ._schedules import Schedule, Schedules
 from ._types import JobFilter, JobOptions, JobSpec
 
 __all__ = [
@@ -81,12 +84,14 @@ __all__ = [
     "Closed",
     "Committed",
     "Consumer",
+    "Declarer",
     "DestinationInfo",
     "Durable",
     "Error",
     "Evaluator",
     "Event",
     "Ext",
+    "Firing",
     "Forbidden",
     "Full",
     "GiveUp",
@@ -127,6 +132,12 @@ __all__ = [
     "RequestFailed",
     "Retry",
     "RunningJob",
+    "Schedule",
+    "ScheduleCounts",
+    "ScheduleInfo",
+    "ScheduleOptions",
+    "ScheduleOutcome",
+    "Schedules",
     "Settings",
     "Store",
     "Stored",

@@ -4,7 +4,7 @@ from datetime import datetime
 from types import TracebackType
 from typing import Any, Literal, TypeVar, final, overload
 
-from typing_extensions import Buffer, Self
+from typing_extensions import Buffer, Self, Unpack
 
 from ._durable import Durable, Stored, Transaction
 from ._evaluator import Evaluator
@@ -18,6 +18,8 @@ from ._records import JobInfo as JobInfo
 from ._records import Member as Member
 from ._records import Published as Published
 from ._records import RegistrationInfo as RegistrationInfo
+from ._schedule_spec import HandlerOptions, Whens
+from ._schedules import Schedules
 from ._types import JobState, Overflow, Params, Seconds
 from .outbox import Relay
 
@@ -291,6 +293,8 @@ class Node:
     @property
     def queues(self) -> Queues: ...
     @property
+    def schedules(self) -> Schedules: ...
+    @property
     def settings(self) -> Settings: ...
     def members(self) -> list[Member]:
         """This node and those it knows of."""
@@ -408,6 +412,14 @@ class Node:
         self, topics: str, parallel: int = 1, hwm: int | None = None, lwm: int | None = None
     ) -> Callable[[_OnJob], _OnJob]:
         """Decorator: consume(), for as long as the node lasts."""
+
+    def schedule(
+        self, when: Whens, **options: Unpack[HandlerOptions]
+    ) -> Callable[[_OnJob], _OnJob]:
+        """Decorator: sets the schedule NAME, whose jobs have the topic `schedule.NAME`, and
+        consumes these with the function. NAME is `name`, else the function's; it holds for the
+        whole cluster. The rest is as for schedules.set(). Invalid: a lambda without `name`, or a
+        name that a function of this node has already. What is refused leaves no consumer."""
 
     @overload
     def publish(

@@ -89,7 +89,8 @@ class JobHandle:
 
     @property
     def existed(self) -> bool:
-        """It held the unique key already, and nothing was added."""
+        """It held the unique key already, or its schedule skips while it has not ended: nothing
+        was added."""
 
     def info(self, timeout: Seconds = 5.0) -> JobInfo:
         """The job as its owner has it now. NotFound, Timeout, Unreachable."""

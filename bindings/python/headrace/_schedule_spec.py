@@ -1,0 +1,134 @@
+"""What schedules.set() and @node.schedule take, in the form that the module wants."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+from datetime import datetime, timedelta, timezone
+from typing import Any, Literal, TypedDict
+from zoneinfo import ZoneInfo
+
+from ._headrace import Invalid
+from ._schedule_info import CatchUp, Overlap
+from ._types import Params, Seconds
+
+When = str | datetime | timedelta
+Whens = When | Iterable[When]
+Made = str | tuple[str, Params | None]
+
+
+class _Timing(TypedDict, total=False):
+    tz: str | ZoneInfo | timezone | None  # UTC; "local": this machine's
+    catch_up: CatchUp | None  # of the times that were missed in a pause: "one"
+    overlap: Overlap | None  # while the job before has not ended: "skip"
+    jitter: Seconds | None  # each time fires up to so much later
+    first: datetime | None  # no time before; intervals count from it
+    last: datetime | None
+    suspended: bool | None  # None: it stays as suspend() or resume() left it
+    failover: bool | None  # another node with a store fires while its home is away: True
+    keep: bool | None  # this program will not declare it again, and it is no orphan for that
+
+
+class _OfJob(TypedDict, total=False):
+    payload: bytes | bytearray | memoryview | None
+    priority: int | None
+    max_attempts: int | Literal["unlimited"] | None
+    queue: str | None
+    key: str | None
+    expires: Seconds | None
+    time_limit: Seconds | None
+    soft_time_limit: Seconds | None
+    title: str | None
+    tags: Iterable[str] | None
+
+
+class _OfEvent(TypedDict, total=False):
+    payload: bytes | bytearray | memoryview | None
+    headers: dict[str, str] | None
+    retain: bool | None
+    require: int | None
+
+
+class ScheduleOptions(_Timing, _OfJob, _OfEvent, total=False):
+    """What schedules.set() takes by name; None is as if it were left out."""
+
+
+class HandlerOptions(_Timing, _OfJob, total=False):
+    """What @node.schedule takes by name."""
+
+    name: str | None
+    params: Params | None
+    parallel: int  # as for consume()
+    timeout: Seconds
+
+
+def _interval(span: timedelta) -> str:
+    if span > timedelta(0):
+        for unit, millis in ("d", 86_400_000), ("h", 3_600_000), ("m", 60_000), ("s", 1000):
+            count, rest = divmod(span, timedelta(milliseconds=millis))
+            if not rest:
+                return f"every {count}{unit}"
+        return f"every {-(-span // timedelta(milliseconds=1))}ms"
+    raise Invalid(f"when: give an interval of more than 0, not {span.total_seconds()} seconds")
+
+
+def _when(one: object) -> str:
+    if isinstance(one, str):
+        return one
+    if isinstance(one, timedelta):
+        return _interval(one)
+    if not isinstance(one, datetime):
+        raise Invalid(
+            'when: expected a text as "0 3 * * *" or "every 5m", an aware datetime, a timedelta, '
+            f"or a list of these, found {type(one).__name__}"
+        )
+    if one.utcoffset() is None:
+        raise Invalid(
+            "when: the datetime is naive; say its time zone, as in datetime.now(timezone.utc), "
+            'or write "at 2027-01-01 09:00" for a time in `tz`'
+        )
+    return "at " + one.astimezone(timezone.utc).isoformat().replace("+00:00", "Z")
+
+
+def when_texts(when: object) -> list[str]:
+    if isinstance(when, Iterable) and not isinstance(when, (str, bytes, Mapping)):
+        return [_when(one) for one in when]
+    return [_when(when)]
+
+
+def _zone_name(tz: object) -> str:
+    if isinstance(tz, str):
+        return tz
+    if isinstance(tz, ZoneInfo) and tz.key:
+        return tz.key
+    if tz == timezone.utc:
+        return "UTC"
+    raise Invalid(f'tz: expected a name as "Europe/Berlin", or the ZoneInfo of one, found {tz!r}')
+
+
+def schedule_fields(
+    when: object, job: object, event: object, options: Mapping[str, object]
+) -> dict[str, Any]:
+    if (job is None) == (event is None):
+        raise Invalid("say what it makes: either job= or event=, a topic or (topic, params)")
+    kind, made, own = ("job", job, _OfJob) if event is None else ("event", event, _OfEvent)
+    if isinstance(made, str):
+        made = made, None
+    if not isinstance(made, (tuple, list)) or len(made) != 2:
+        raise Invalid(f"{kind}: expected a topic or (topic, params), found {made!r}")
+    fields: dict[str, Any] = {"when": when_texts(when)}
+    rest: dict[str, object] = {}
+    for name, value in options.items():
+        if name not in ScheduleOptions.__optional_keys__:
+            raise TypeError(f"a schedule got an unexpected keyword argument '{name}'")
+        if value is None:
+            continue
+        if name in _Timing.__optional_keys__:
+            fields[name] = _zone_name(value) if name == "tz" else value
+        elif name in own.__optional_keys__:
+            rest[name] = value
+        else:
+            raise Invalid(f"{name}: the {kind} of a schedule has no such option")
+    if isinstance(tags := rest.get("tags"), Iterable) and not isinstance(tags, str):
+        rest["tags"] = list(tags)  # they may be read twice
+    fields[kind] = (*made, rest.pop("payload", b""), rest)
+    return fields

@@ -1,0 +1,15 @@
+// Schedules as text for people. Times are in the schedule's zone, with their offset; in UTC if this
+// machine does not know the zone.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "headrace/schedule.h"
+
+namespace headrace::cli {
+
+std::string schedules_text(const std::vector<ScheduleInfo>& all);  // a row for each
+std::string schedule_text(const ScheduleInfo& info);               // all of one
+
+}  // namespace headrace::cli
