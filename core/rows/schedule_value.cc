@@ -28,7 +28,8 @@ Value part_value(const JobSpec& job) {
                                    {"title", &job.title}}) {
     if (!text->empty()) row.set(name, *text);
   }
-  for (const auto& [name, span] : {std::pair{"expires", job.expires_in},
+  for (const auto& [name, span] : {std::pair{"delay", job.delay},
+                                   {"expires", job.expires_in},
                                    {"unique_for", job.unique_for},
                                    {"time_limit", job.time_limit},
                                    {"soft_time_limit", job.soft_time_limit}}) {

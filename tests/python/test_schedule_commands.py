@@ -78,9 +78,8 @@ def test_the_options_of_a_job_or_an_event_reach_it(node):
     made = node.jobs.get(say(node, "schedule run a").stdout.strip())
     assert (made.priority, node.jobs.payload(made.id)) == (9, b"load")
 
-    told = ask(
-        node, "schedule set b", NEVER_SOON, *["--event", "e", "n:=1", "-H", "h=x", "--retain"]
-    )
+    words = "--event e n:=1 -H h=x --retain"
+    told = ask(node, "schedule set b", NEVER_SOON, *words.split())
     assert told["event"] == dict(topic="e", params={"n": 1}, headers={"h": "x"}, retain=True)
     assert ask(node, "schedule run b")["event"]
 
@@ -219,7 +218,7 @@ def test_a_wrong_line_of_a_schedule_is_named_before_anything_starts(tmp_path):
         (good + 'colour = "red"', 5, "'colour'"),
         (good + 'tz = "Europe/Atlantis"', 5, "Atlantis"),
         (good + "priority = 10", 5, "priority"),
-        (good + 'delay = "1m"', 5, ""),
+        (good + 'not-before = "2096-01-01T00:00:00Z"', 5, "time"),
         (good + "retain = true", 5, "'retain'"),
         (good + 'failover = "maybe"', 5, "maybe"),
         (good + "first = 09:00:00", 5, "'first'"),

@@ -20,7 +20,7 @@ NEVER_SOON = "at 2096-01-01 00:00"
 
 def consumed(node):
     """The topics that have a consumer."""
-    return {one.topics for queue in node.queues.info().queues.values() for one in queue.consumers}
+    return {one.topics for one in node.queues["default"].info().consumers}
 
 
 def test_the_next_times_are_aware_and_in_the_zone_of_the_schedule(node):
@@ -45,6 +45,7 @@ def test_when_is_a_text_a_datetime_a_timedelta_or_a_list_of_these(node):
 
 def test_a_schedule_tells_what_it_was_given(node):
     job = dict(priority=4, max_attempts="unlimited", key="k", title="Emma", tags=["x"], expires=60)
+    job |= dict(delay=5, unique="u", unique_until="started")
     own = dict(catch_up="all", overlap="queue", jitter=1.5, failover=False)
     node.schedules.set(
         "a", NEVER_SOON, job=("work", {"n": 1}), payload=b"load", keep=True, **job, **own
@@ -77,12 +78,13 @@ def test_what_is_wrong_is_refused_with_the_form_that_is_wanted(node):
         (dict(job={"topic": "a"}), r"\(topic, params\)"),
         (dict(job="a..b"), "a..b"),
         (dict(retain=True), "retain"),
+        (dict(expires=FAR), "time"),
         (dict(job=None, event="b", priority=1), "priority"),
     ]:
         with pytest.raises(headrace.Invalid, match=named):
             node.schedules.set("a", **{"when": "@daily", "job": "a", **given})
-    with pytest.raises(TypeError, match="delay"):
-        node.schedules.set("a", "@daily", job="a", delay=5)
+    with pytest.raises(TypeError, match="not_before"):
+        node.schedules.set("a", "@daily", job="a", not_before=FAR)
     assert node.schedules.list() == []
 
 

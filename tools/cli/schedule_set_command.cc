@@ -36,10 +36,11 @@ void declare_schedule(Options& options) {
   add("last", text_value("TIME"), "none behind; a date counts to its end");
   add("suspended", "until `schedule resume`");
   add("no-failover", "no other node fires while its home is away");
-  add("queue", text_value("NAME"), "of the job, as for `job add`; so are the next eight");
+  add("queue", text_value("NAME"), "of the job, as for `job add`; so are the next nine");
   add("priority", number_value(4), "0 to 9; unless given, as its queue says");
   add("max-attempts", text_value("N")->default_value("10"), "or unlimited; likewise");
   add("key", text_value("KEY"), "jobs of one key run one by one, in order");
+  add("unique", text_value("KEY"), "none is added while a job of its topic holds this key");
   add("expires", text_value("DURATION"), "begin no later");
   add("time-limit", text_value("DURATION"), "an attempt that takes longer has failed");
   add("soft-time-limit", text_value("DURATION"), "its handler is told to stop then");
@@ -85,7 +86,7 @@ Result<void> read_made(const Options& options, const Arguments& parameters, Sche
         .map([&](JobSpec job) { spec.job = std::move(job); });
   }
   return refuse_given(options,
-                      {"overlap", "queue", "priority", "max-attempts", "key", "expires",
+                      {"overlap", "queue", "priority", "max-attempts", "key", "unique", "expires",
                        "time-limit", "soft-time-limit", "title", "tag"},
                       "--job")
       .and_then([&] { return scheduled_event(options, parameters); })

@@ -34,7 +34,11 @@ class _OfJob(TypedDict, total=False):
     max_attempts: int | Literal["unlimited"] | None
     queue: str | None
     key: str | None
+    delay: Seconds | None
     expires: Seconds | None
+    unique: str | None
+    unique_until: Literal["done", "started"] | None
+    unique_for: Seconds | None
     time_limit: Seconds | None
     soft_time_limit: Seconds | None
     title: str | None
