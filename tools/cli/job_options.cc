@@ -30,7 +30,8 @@ Result<void> read_extras(const Options& options, JobSpec& spec) {
                                    {"soft-time-limit", &spec.soft_time_limit}}) {
     const auto given = options.duration(name);
     if (!given) return fail(given.error());
-    if ((*span = *given) == Millis{} && options.has(name) && span != &spec.delay) {
+    *span = *given;
+    if (*span == Millis{} && options.has(name) && span != &spec.delay) {
       return fail(Code::kInvalid, std::string("option --") + name + ": give more than 0");
     }
   }

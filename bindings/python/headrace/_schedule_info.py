@@ -7,10 +7,7 @@ from datetime import datetime, timezone, tzinfo
 from typing import Any, Literal
 from zoneinfo import ZoneInfo, ZoneInfoNotFoundError
 
-from ._types import JobState
-
-CatchUp = Literal["none", "one", "all"]
-Overlap = Literal["skip", "queue", "allow", "cancel"]
+from ._types import CatchUp, JobState, Overlap
 
 
 @dataclass(frozen=True)

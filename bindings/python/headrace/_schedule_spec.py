@@ -8,8 +8,7 @@ from typing import Any, Literal, TypedDict
 from zoneinfo import ZoneInfo
 
 from ._headrace import Invalid
-from ._schedule_info import CatchUp, Overlap
-from ._types import Params, Seconds
+from ._types import CatchUp, Overlap, Params, Seconds
 
 When = str | datetime | timedelta
 Whens = When | Iterable[When]

@@ -16,6 +16,8 @@ JobState = Literal[
 ]
 MemberState = Literal["alive", "suspect", "dead", "left", "duplicate"]
 Overflow = Literal["newest", "oldest", "latest"]
+CatchUp = Literal["none", "one", "all"]
+Overlap = Literal["skip", "queue", "allow", "cancel"]
 
 
 class _JobSpecNeeded(TypedDict):
