@@ -14,10 +14,12 @@ endforeach()
 if(NOT HEADRACE_SANITIZE)
   enable_language(C)
   add_library(fault_shim MODULE shim.c)
-  add_test(NAME fault_owner COMMAND ${PROJECT_SOURCE_DIR}/tests/python/run tests/fault/test_owner.py
-           WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
-  set_tests_properties(fault_owner PROPERTIES LABELS fault TIMEOUT 600 SKIP_RETURN_CODE 77
-                       ENVIRONMENT HEADRACE_SHIM=$<TARGET_FILE:fault_shim>)
+  foreach(part owner schedules)
+    add_test(NAME fault_${part} COMMAND ${PROJECT_SOURCE_DIR}/tests/python/run tests/fault/test_${part}.py
+             WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
+    set_tests_properties(fault_${part} PROPERTIES LABELS fault TIMEOUT 600 SKIP_RETURN_CODE 77
+                         ENVIRONMENT HEADRACE_SHIM=$<TARGET_FILE:fault_shim>)
+  endforeach()
   foreach(part workers durable travel)
     add_test(NAME fault_${part} COMMAND ${PROJECT_SOURCE_DIR}/tests/python/run tests/fault/test_${part}.py
              WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})

@@ -5,12 +5,15 @@ A test is a function of a script's CHECKS; the script takes its name. Exit code 
 here, with the reason on stdout.
 """
 
+import ast
 import collections
+import contextlib
 import ctypes
 import json
 import os
 import pathlib
 import queue
+import random
 import signal
 import subprocess
 import sys
@@ -36,7 +39,7 @@ class Skip(Exception):
     """This machine does not allow the test."""
 
 
-def wait_for(what, holds, timeout):
+def wait_for(what, holds, timeout, pause=0.02):
     """Until holds() is true; returns what it gave. After `timeout` s it fails with `what`."""
     deadline = time.monotonic() + timeout
     while True:
@@ -45,7 +48,14 @@ def wait_for(what, holds, timeout):
             return held
         if time.monotonic() >= deadline:
             raise AssertionError(f"not within {timeout} s: {what() if callable(what) else what}")
-        time.sleep(0.02)
+        time.sleep(pause)
+
+
+def seeded():
+    """Chance by HEADRACE_SEED, or by a seed that is printed."""
+    seed = int(os.environ.get("HEADRACE_SEED", random.randrange(1 << 32)))
+    print(f"HEADRACE_SEED={seed}")
+    return random.Random(seed)
 
 
 class Process:
@@ -105,6 +115,45 @@ class Process:
             raise AssertionError(f"{self.name} did not end in {timeout} s") from None
         self.reader.join(10)
         return code
+
+
+class Refused(Exception):
+    """An error of Headrace's in the other process."""
+
+
+class Scripted(Process):
+    """A script that gets the folder and its node's options, says where it is, and then answers each
+    expression with a line: the repr() of its value, or `!` and an error."""
+
+    patience = 90
+
+    def __init__(self, script, folder, name, options, prefix=()):
+        path = folder / f"{options['name']}.py"  # nodes of one name are of one program
+        path.write_text(script)
+        super().__init__(name, [sys.executable, path, folder, repr(options)], folder, prefix)
+        self.endpoint = self.answer()
+
+    def tell(self, expression):
+        print(expression, file=self.process.stdin, flush=True)
+
+    def answer(self):
+        line = self.line(self.patience)
+        if line.startswith("!"):
+            raise Refused(line)
+        return ast.literal_eval(line)
+
+    def ask(self, expression):
+        self.tell(expression)
+        return self.answer()
+
+    def do(self, expression):
+        self.ask(f"({expression}) is None")
+
+    def kill(self):
+        super().kill()
+        self.process.stdout.close()
+        with contextlib.suppress(BrokenPipeError):
+            self.process.stdin.close()
 
 
 class Daemon(Process):

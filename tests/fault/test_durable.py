@@ -4,20 +4,17 @@ What was published and handled is noted in plain files, of which Headrace knows 
 HEADRACE_ROUNDS: how many kills. HEADRACE_SEED: which, and when.
 """
 
-import ast
 import contextlib
 import errno
 import os
-import random
 import shutil
 import signal
 import subprocess
-import sys
 import time
 
 import pytest
 from fault import at_rest, occupy
-from harness import LIBC, Process, wait_for
+from harness import LIBC, Refused, Scripted, seeded, wait_for
 
 CLONE_NEWNS = 0x20000
 
@@ -76,28 +73,7 @@ for line in sys.stdin:
 """
 
 
-class Refused(Exception):
-    """An error of Headrace's in the other process."""
-
-
-class Program(Process):
-    def __init__(self, folder, name, options):
-        super().__init__(name, [sys.executable, "-c", NODE, str(folder), repr(options)], folder)
-        self.endpoint = ast.literal_eval(self.line())
-
-    def tell(self, expression):
-        print(expression, file=self.process.stdin, flush=True)
-
-    def ask(self, expression):
-        self.tell(expression)
-        line = self.line(60)
-        if line.startswith("!"):
-            raise Refused(line)
-        return ast.literal_eval(line)
-
-    def do(self, expression):
-        self.ask(f"({expression}) is None")
-
+class Program(Scripted):
     def lines_kept(self):
         return self.ask("[vars(one) for one in box.info().destinations]")
 
@@ -113,12 +89,6 @@ class Program(Process):
             "not ((i := box.info()).unrouted or any(d.pending for d in i.destinations))", timeout
         )
 
-    def kill(self):
-        super().kill()
-        self.process.stdout.close()
-        with contextlib.suppress(BrokenPipeError):
-            self.process.stdin.close()
-
 
 class Site(contextlib.ExitStack):
     def __init__(self, folder):
@@ -128,7 +98,7 @@ class Site(contextlib.ExitStack):
     def start(self, name, *others):
         data = str(self.disks.get(name, self.folder) / name)
         options = {"name": name, "data": data, "join": [o.endpoint for o in others if o.alive()]}
-        program = Program(self.folder, name, options)
+        program = Program(NODE, self.folder, name, options)
         self.callback(program.kill)
         return program
 
@@ -205,9 +175,7 @@ def check_ledgers(site, shop, bank, crashes):
 
 
 def test_kills_at_either_end_lose_nothing_and_store_nothing_twice(site):
-    seed = int(os.environ.get("HEADRACE_SEED", random.randrange(1 << 32)))
-    print(f"HEADRACE_SEED={seed}")
-    dice, crashes = random.Random(seed), 0
+    dice, crashes = seeded(), 0
     shop, bank = site.two("bill", "audit")
     bank.do("listen('bill')")
     shop.do("flow(0)")

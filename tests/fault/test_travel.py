@@ -5,17 +5,14 @@ knows of neither. HEADRACE_ROUNDS: how many kills in each test; every third is o
 HEADRACE_SEED: when.
 """
 
-import ast
 import collections
 import contextlib
 import os
-import random
-import sys
 import time
 
 import headrace
 import pytest
-from harness import Process, wait_for
+from harness import Scripted, seeded, wait_for
 
 DEADLINE = 90
 ROUNDS = int(os.environ.get("HEADRACE_ROUNDS", "2"))
@@ -55,29 +52,15 @@ for line in sys.stdin:
 """
 
 
-class Owner(Process):
+class Owner(Scripted):
     """`endpoint` is the error instead, if its node does not open."""
 
     def __init__(self, folder, name, join):
         options = {"name": name, "data": str(folder / name), "join": join}
-        super().__init__(name, [sys.executable, "-c", NODE, str(folder), repr(options)], folder)
-        self.endpoint = ast.literal_eval(self.line(DEADLINE))
-
-    def tell(self, expression):
-        print(expression, file=self.process.stdin, flush=True)
-
-    def ask(self, expression):
-        self.tell(expression)
-        return ast.literal_eval(self.line(DEADLINE))
+        super().__init__(NODE, folder, name, options)
 
     def count(self):
         return self.ask("int(node.jobs.count(state='QUEUED'))")
-
-    def kill(self):
-        super().kill()
-        self.process.stdout.close()
-        with contextlib.suppress(BrokenPipeError):
-            self.process.stdin.close()
 
 
 class Site(contextlib.ExitStack):
@@ -88,9 +71,7 @@ class Site(contextlib.ExitStack):
         self.folder, self.owners, self.runs = folder, {}, []
         self.node = self.enter_context(headrace.Node(name="witness", data=folder / "witness"))
         self.queue = self.node.queues["work"]
-        seed = int(os.environ.get("HEADRACE_SEED", random.randrange(1 << 32)))
-        print(f"HEADRACE_SEED={seed}")
-        self.chance = random.Random(seed)
+        self.chance = seeded()
 
     def start(self, name):
         owner = self.owners[name] = Owner(self.folder, name, self.node.endpoint)
@@ -247,7 +228,7 @@ def test_jobs_are_handed_over_once_and_in_order_whichever_end_is_killed(site, re
         site.wait_until_on_the_way("heir", round * COUNT, COUNT)
         site.kill(round, name, "heir")
         if site.owners[name] is leaver:
-            assert ast.literal_eval(leaver.line(DEADLINE)) == COUNT
+            assert leaver.answer() == COUNT
         elif not (retire and "has retired" in site.owners[name].endpoint):
             site.owners[name].ask(leave)
         site.owners[name].kill()  # what it has answered holds without a close
