@@ -308,7 +308,7 @@ class Peer final {
   schedule::Declared declared_;
   std::unique_ptr<schedule::Scheduler> scheduler_;  // with a store
   std::vector<std::pair<Ticket, call::ChangeSchedule>> schedule_changes_;  // that wait for a view
-  MonoTime tell_declared_at_ = kNever;
+  MonoTime tell_declared_at_ = kNever, prune_at_{};
   bool closing_ = false;
   bool jobs_travel_ = false;                  // in this cluster: an id does not tell the owner
   bool retired_ = false;

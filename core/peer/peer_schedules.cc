@@ -9,6 +9,8 @@ namespace headrace {
 namespace {
 
 constexpr Millis kTellDeclaredAfter{100};  // a program may declare thousands, one by one
+// Of two files that drop a schedule at about the same time, each would leave it to the other.
+constexpr Millis kPruneAfter{1'000};
 
 Result<Bytes> body_of(Result<ScheduleAnswer> answer) {
   return std::move(answer).map([](ScheduleAnswer told) { return call::to_body(std::move(told)); });
@@ -55,6 +57,8 @@ Result<void> Peer::open_scheduler(const Snapshot& store) {
                          : member != nullptr ? member->about().name
                                              : "";
                 },
+            .has_queue =
+                [this](const std::string& name) { return owner_->queues().find(name) != nullptr; },
             .find_zone = config_.find_zone};
   scheduler_ = std::make_unique<schedule::Scheduler>(config_.id, *settings_, declared_, random_,
                                                      std::move(port));
@@ -93,12 +97,14 @@ void Peer::serve(const Now& now, Ticket ticket, call::ChangeSchedule& call) {
                                      "own program declares and prunes"));
     call.by.kind = DeclaredBy::kPerson;
   }
-  if (from == Caller::Kind::kProgram && declared_.follow(call))
-    tell_declared_at_ = std::min(tell_declared_at_, now.mono + kTellDeclaredAfter);
+  const bool changed = from == Caller::Kind::kProgram && declared_.follow(call);
+  if (changed) tell_declared_at_ = std::min(tell_declared_at_, now.mono + kTellDeclaredAfter);
+  if (changed && call.how == How::kPrune && settings_ && settings_->has_company())
+    prune_at_ = now.mono + kPruneAfter;
   if (call.change.is_zero())
     return close_call(ticket, fail(Code::kInvalid, "a change of a schedule needs an id"));
   if (!owns(call.at)) return forward(now, ticket, call, call.at.is_zero() ? any_owner() : call.at);
-  if (call.how == How::kPrune && !scheduler_->would_prune(call))
+  if (call.how == How::kPrune && !changed && !scheduler_->would_prune(call))
     return close_call(ticket, body_of(ScheduleAnswer{}));
   if (call.how != How::kRun) call.time = now.wall;
   schedule_changes_.emplace_back(ticket, std::move(call));
@@ -108,8 +114,8 @@ bool Peer::knows_declarations(const Now& now) const {
   const auto has_told = [this](const auto& member) {
     return !member.live() || !membership_.advert(member.id()).empty();
   };
-  return now.mono - opened_ >= schedule::kDeclaredWithin ||
-         std::ranges::all_of(membership_.members(), has_told);
+  return now.mono >= prune_at_ && (now.mono - opened_ >= schedule::kDeclaredWithin ||
+                                   std::ranges::all_of(membership_.members(), has_told));
 }
 
 // Once a turn. Without a view a node would take a schedule for new that it has only not heard of.

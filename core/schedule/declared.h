@@ -16,7 +16,10 @@ inline constexpr Millis kDeclaredWithin{3'000};
 
 class Declared final {
  public:
-  using Own = std::map<std::uint64_t, std::uint64_t>;  // to the hash of the declarer's source
+  struct Own {
+    using Names = std::map<std::uint64_t, std::uint64_t>;  // to the hash of the declarer's source
+    Names declared, removed;                               // the last: until it resumes them
+  };
 
   // `own` belongs to the process, which may have several Peers one after the other. Null: none yet.
   Declared(NodeId self, std::shared_ptr<Own> own)
@@ -28,7 +31,9 @@ class Declared final {
   void set(const NodeId& node, BytesView advert);
 
   bool at(const NodeId& node, std::uint64_t name) const;
-  bool anywhere(std::uint64_t name, const NodeId& but = {}) const;
+  // One that does; zero: none.
+  NodeId by_whom(std::uint64_t name, const NodeId& but = {}) const;
+  bool anywhere(std::uint64_t name) const { return !by_whom(name).is_zero(); }
 
  private:
   const NodeId self_;

@@ -13,9 +13,13 @@ std::uint64_t mixed(std::uint64_t x) {
 }
 
 Result<Bytes> with_occasion(BytesView params, const Occasion& occasion) {
-  return (params.empty() ? ParamSet{} : decode_params(params)).and_then([&](ParamSet all) {
-    return encode(all.set("$due", occasion.due).set("$schedule", occasion.name));
-  });
+  return (params.empty() ? ParamSet{} : decode_params(params))
+      .and_then([&](ParamSet all) -> Result<Bytes> {
+        if (all.contains("$due") || all.contains("$schedule"))
+          return fail(Code::kInvalid,
+                      "it sets the parameters $due and $schedule itself: give yours other names");
+        return encode(all.set("$due", occasion.due).set("$schedule", occasion.name));
+      });
 }
 
 // The overlap rule is kept by what any job may have: a key puts it in line, and a unique key lets

@@ -34,6 +34,7 @@ struct Port {
   std::function<void(const JobId& job, std::function<void()> done)> drop;
   std::function<NodeId(const NodeId& node)> successor;     // of one that has retired; else itself
   std::function<std::string(const NodeId& node)> name_of;  // empty: it is not known
+  std::function<bool(const std::string& name)> has_queue;
   calendar::FindZone find_zone;
 };
 

@@ -8,6 +8,9 @@ namespace {
 using How = call::ChangeSchedule::How;
 using Suspended = ScheduleDefinition::Suspended;
 
+// Of a declarer that is known from its advert alone, until it declares again.
+constexpr const char* kSomeSource = "(not known)";
+
 // What has passed by now is not caught up.
 void go_on_from(Record& record, WallTime now) {
   if (now >= kClockIsSet || record.since < kClockIsSet) record.since = now;
@@ -64,6 +67,7 @@ Record Scheduler::begin_anew(Record record, WallTime now) {
 
 // A node with a store is known again by its id. One without has another at each start.
 bool Scheduler::is_same(const Declarer& one, const Declarer& other) const {
+  if (one.source == kSomeSource) return one.node == other.node && other.kind != DeclaredBy::kPerson;
   if (one.kind != other.kind) return false;
   if (one.node == other.node) return one.kind == DeclaredBy::kProgram || one.source == other.source;
   const auto keeps = [&](const NodeId& node) {
@@ -125,7 +129,8 @@ Result<ScheduleAnswer> Scheduler::set(Turn& turn, const call::ChangeSchedule& ca
         is_same(first, call.by) ||
         (first.kind != DeclaredBy::kPerson && call.by.kind != DeclaredBy::kPerson &&
          first.node != call.by.node && declared_.at(first.node, name_hash(call.name)));
-    if (record.definition != definition || !stays) record.declarer = call.by;
+    const bool is_vague = first.source == kSomeSource && first.node == call.by.node;
+    if (record.definition != definition || !stays || is_vague) record.declarer = call.by;
     redefine(record, definition, call.time);
     if (auto kept = put(turn, call.name, record, call.change); !kept) return fail(kept.error());
   }
@@ -171,11 +176,11 @@ Result<void> Scheduler::end(Turn& turn, const std::string& name, const call::Cha
   return ended;
 }
 
+// By who is on record as its declarer.
 bool Scheduler::is_pruned(const Entry& entry, const call::ChangeSchedule& call) const {
-  const auto hash = name_hash(entry.name());
   return !entry.record.ended && call.by.kind != DeclaredBy::kPerson &&
-         !std::ranges::binary_search(call.keep, hash) && is_same(entry.record.declarer, call.by) &&
-         !declared_.anywhere(hash, call.by.node);
+         !std::ranges::binary_search(call.keep, name_hash(entry.name())) &&
+         is_same(entry.record.declarer, call.by);
 }
 
 bool Scheduler::would_prune(const call::ChangeSchedule& call) const {
@@ -184,12 +189,20 @@ bool Scheduler::would_prune(const call::ChangeSchedule& call) const {
 }
 
 Result<ScheduleAnswer> Scheduler::prune(Turn& turn, const call::ChangeSchedule& call) {
-  ScheduleAnswer answer;
+  std::vector<std::string> names;
   for (const auto& [name, entry] : entries_) {
-    if (is_pruned(entry, call)) answer.ended.push_back(name);
+    if (is_pruned(entry, call)) names.push_back(name);
   }
-  for (const auto& name : answer.ended) {
+  ScheduleAnswer answer;
+  for (const auto& name : names) {
+    if (const auto other = declared_.by_whom(name_hash(name), call.by.node); !other.is_zero()) {
+      Record record = entries_.at(name).record;  // it is that one's to end now
+      record.declarer = {call.by.kind, kSomeSource, other, port_.name_of(other)};
+      if (auto kept = put(turn, name, record, call.change); !kept) return fail(kept.error());
+      continue;
+    }
     if (auto ended = end(turn, name, call); !ended) return fail(ended.error());
+    answer.ended.push_back(name);
     if (answer.warning.empty())
       answer.warning = describe(call.by) + " declares these schedules no more, and they are ended:";
     answer.warning.append(" ").append(name);

@@ -32,6 +32,7 @@ void Scheduler::arm(Entry& entry, WallTime not_before) {
 
 // Gives what it has cost, in firings.
 std::uint64_t Scheduler::step(Turn& turn, Entry& entry) {
+  HEADRACE_CHECK(is_armed(entry) && !entry.firing);
   Mark& mark = *entry.mark;
   const auto due = entry.times->next(entry.floor()).value_or(WallTime::max());
   const bool starting = turn.mono - opened_ < kDeclaredWithin;

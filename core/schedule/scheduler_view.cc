@@ -25,7 +25,7 @@ Error Scheduler::not_found(const std::string& name) const {
 
 std::string Scheduler::is_ahead(const Entry& entry) {
   return "a clock was ahead, or this one is behind: nothing fires until " +
-         format_rfc3339(entry.floor()) + ", unless it is removed and set anew";
+         format_rfc3339(entry.floor()) + ", unless it is removed and resumed";
 }
 
 ScheduleRow Scheduler::row_of(const Now& now, const Entry& entry) const {
@@ -63,11 +63,16 @@ ScheduleRow Scheduler::row_of(const Now& now, const Entry& entry) const {
                   ? ""
                   : "it has had no time since it was declared or resumed, and has none to come");
   if (info.fires_at.is_zero())
-    return is(ScheduleState::kWaiting, "its home " + info.home_name + " is away");
+    return is(ScheduleState::kWaiting,
+              "its home " + info.home_name + " is away; if for good, remove and resume it");
   if (entry.role != Role::kNone && conditions_.view && !conditions_.open)
     return is(ScheduleState::kWaiting,
               "node " + info.fires_at_name +
                   " takes no new work: its disk is full, or it closes or is held");
+  if (const auto job = to_spec(record.definition).job;
+      job && !job->queue.empty() && !port_.has_queue(job->queue))
+    return is(ScheduleState::kActive,
+              "there is no queue " + job->queue + ": its times are lost until there is");
   if (!mark.refusal.empty())
     return is(ScheduleState::kActive, "its last time was lost: " + mark.refusal);
   return is(ScheduleState::kActive, entry.floor() > now.wall + kFarAhead ? is_ahead(entry) : "");

@@ -7,25 +7,34 @@
 #include <filesystem>
 #include <fstream>
 
-#include "core/call/schedule_codec.h"
+#include "core/schedule/firing.h"
 
 namespace headrace::control {
 namespace {
 
-// No further argument: one may be a secret.
-std::string program_path() {
-  std::error_code unknown;
-  const auto program = std::filesystem::read_symlink("/proc/self/exe", unknown);
-  if (!program.filename().string().starts_with("python")) return program;
+// Its path, or that of its script. What else it was started with tells it from others under the same
+// launcher, and may be a secret: of that only a short hash.
+std::string program_name() {
+  std::vector<std::string> words;
   std::ifstream line("/proc/self/cmdline");
-  std::string word;
-  std::getline(line, word, '\0');
-  while (std::getline(line, word, '\0') && word != "-c") {
-    if (word == "-m" && std::getline(line, word, '\0')) return "python -m " + word;
-    if (!word.starts_with('-')) return std::filesystem::absolute(word, unknown).lexically_normal();
-    if (word == "-W" || word == "-X") std::getline(line, word, '\0');
+  for (std::string word; std::getline(line, word, '\0');) words.push_back(word);
+  std::error_code unknown;
+  const auto binary = std::filesystem::read_symlink("/proc/self/exe", unknown);
+  std::string name = binary;
+  std::size_t next = 1;
+  for (bool found = !binary.filename().string().starts_with("python");
+       !found && next < words.size();) {
+    const auto& word = words[next++];
+    found = word == "-c" || word == "-m" || !word.starts_with('-');
+    if (word == "-m" && next < words.size()) name = "python -m " + words[next++];
+    if (!word.starts_with('-')) name = std::filesystem::absolute(word, unknown).lexically_normal();
+    if (word == "-W" || word == "-X") ++next;
   }
-  return program;
+  std::string rest;
+  for (; next < words.size(); ++next) rest.append(words[next]).push_back('\0');
+  if (rest.empty()) return name;
+  const auto hash = JobId::from_halves(schedule::name_hash(rest), 0).hex();
+  return name + " #" + hash.substr(0, 6);
 }
 
 std::string user_name() {
@@ -39,7 +48,7 @@ std::string user_name() {
 }  // namespace
 
 Declarer this_declarer(DeclaredBy kind, std::string_view path) {
-  static const std::string program = program_path();
+  static const std::string program = program_name();
   std::array<char, 256> host{};
   ::gethostname(host.data(), host.size() - 1);
   const auto source = kind == DeclaredBy::kFile      ? std::string(path)

@@ -82,9 +82,8 @@ Result<std::vector<std::string>> Schedules::prune(Millis timeout) {
   return change_schedule({target_, timeout}, {ScheduleChange::kPrune}).map(the_ended);
 }
 
-Result<std::vector<std::string>> Schedules::declare_file(const std::string& path,
-                                                         std::map<std::string, ScheduleSpec> specs,
-                                                         Millis timeout) {
+Result<std::vector<std::string>> Schedules::declare_file(
+    const std::string& path, const std::map<std::string, ScheduleSpec>& specs, Millis timeout) {
   if (specs.size() > limits::kSettings / limits::kSettingsShare) {
     return fail(Code::kFull, path + " has " + std::to_string(specs.size()) +
                                  " schedules; one node makes fewer than " +
@@ -93,8 +92,8 @@ Result<std::vector<std::string>> Schedules::declare_file(const std::string& path
   const auto by = control::this_declarer(DeclaredBy::kFile, path);
   std::vector<call::ChangeSchedule> sets;
   call::ChangeSchedule prune{.how = ScheduleChange::kPrune, .by = by};
-  for (auto& [name, spec] : specs) {
-    auto definition = checked(name, std::move(spec));
+  for (const auto& [name, spec] : specs) {
+    auto definition = checked(name, spec);
     if (!definition) return fail(definition.error());
     sets.push_back({.name = name, .by = by, .definition = std::move(*definition)});
     prune.keep.push_back(schedule::name_hash(name));

@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import shlex
 import signal
+import time
 
 import headrace
 import pytest
@@ -90,7 +91,7 @@ def test_an_operator_suspends_runs_resumes_and_removes(node):
     made = ask(node, "schedule run a")
     assert ID.fullmatch(made["id"]) and not made["skipped"]
     again = say(node, "schedule run a")
-    assert again.stdout == made["id"] + "\n" and "none was added" in again.stderr
+    assert again.stdout == made["id"] + "\n" and "skipped" in again.stderr
     assert ask(node, "schedule resume a")["state"] == "active"
     assert ask(node, "schedule remove a") == {"removed": "a"}
     assert names(node) == []
@@ -152,7 +153,7 @@ def test_a_file_gives_its_schedules_with_the_dates_and_times_of_toml(tmp_path):
     with Daemon(*with_file(tmp_path, text)) as node:
         times = rows(say(node, "schedule show a").stdout)["next"]
         expected = "01T13:00", "01T14:00", "02T00:00", "02T06:30", "02T23:00"
-        assert times == [f"2096-01-{time}:00+01:00" for time in expected]
+        assert times == [f"2096-01-{when}:00+01:00" for when in expected]
         told = ask(node, "schedule show a")
         params = {"n": 1, "deep": {"list": [True, 1.5]}}
         assert told["job"] == dict(
@@ -186,6 +187,26 @@ def test_a_schedule_that_is_dropped_from_the_file_is_ended(tmp_path):
         assert (declarer["kind"], declarer["source"]) == ("file", str(tmp_path / "node.toml"))
     with Daemon(*with_file(tmp_path, "")) as node:
         assert names(node) == ["own"]
+
+
+def test_a_schedule_of_two_files_is_ended_by_the_last_that_drops_it(tmp_path):
+    folders = tmp_path / "a", tmp_path / "b"
+    for folder in folders:
+        folder.mkdir()
+    with Daemon(*with_file(folders[0], table("both") + table("a")), "--name", "a") as a:
+        options = with_file(folders[1], table("both") + table("b"))
+        with Daemon(*options, "--name", "b", "--join", a.endpoint) as b:
+            # Once that is no orphan for longer than a declarer is waited for, a has b's advert.
+            since = time.monotonic()
+            wait_for(lambda: time.monotonic() > since + 3.2)
+            assert not ask(a, "schedule show b")["orphan"]
+            with_file(folders[0], "")
+            a.process.send_signal(signal.SIGHUP)
+            wait_for(lambda: ask(b, "schedule show both")["declarer"]["node_name"] == "b")
+            wait_for(lambda: names(b) == ["b", "both"])
+            with_file(folders[1], table("b"))
+            b.process.send_signal(signal.SIGHUP)
+            wait_for(lambda: names(a) == ["b"])
 
 
 def test_a_schedule_that_was_removed_does_not_come_back_from_the_same_file(tmp_path):

@@ -5,6 +5,8 @@ from __future__ import annotations
 import functools
 import gc
 import queue
+import subprocess
+import sys
 import weakref
 from datetime import datetime, timedelta, timezone
 from zoneinfo import ZoneInfo
@@ -190,3 +192,28 @@ def test_a_closed_node_lets_go_of_its_functions(tmp_path):
     wait_for(lambda: gc.collect() >= 0 and function() is None)
     with pytest.raises(headrace.Closed):
         node.schedules.list()
+
+
+def test_a_program_prunes_neither_what_it_has_resumed_nor_what_another_has_left(tmp_path):
+    def program(name):
+        text = (
+            "import headrace, sys\n"
+            "with headrace.Node(join=[sys.argv[1]]) as node:\n"
+            f"    node.schedules.set('{name}', '@yearly', job='work')\n"
+            f"    node.schedules['{name}'].remove()\n"
+            f"    node.schedules['{name}'].resume()\n"
+            "    print(node.schedules.prune())"
+        )
+        command = [sys.executable, "-c", text, owner.endpoint]
+        return subprocess.run(command, check=True, capture_output=True, text=True).stdout
+
+    with headrace.Node(data=tmp_path) as owner:
+        assert [program("one"), program("other")] == ["[]\n", "[]\n"]
+        assert list(owner.schedules) == ["one", "other"]
+
+
+def test_a_missing_queue_is_remarked_on_and_its_own_parameters_are_refused(tmp_path):
+    with headrace.Node(data=tmp_path) as node:
+        assert "no queue nope" in node.schedules.set("a", "@daily", job="w", queue="nope").remark
+        with pytest.raises(headrace.Invalid, match="parameters .due and"):
+            node.schedules.set("a", "@daily", job=("w", {"$due": 1}))

@@ -6,7 +6,7 @@
 namespace headrace::sim {
 namespace {
 
-bool shows(Plant plant, Check check) {
+bool is_caught(Plant plant, Check check) {
   for (std::uint64_t seed = 1; seed <= 30; ++seed) {
     const auto report = World(*find_scenario("schedules"), seed, plant, nullptr).run();
     if (!report.broken.at(static_cast<std::size_t>(check)).empty()) return true;
@@ -38,16 +38,16 @@ TEST_CASE("a home may crash at each beginning and end of each of its commits") {
 }
 
 TEST_CASE("nodes that do not tell what they have fired are caught") {
-  REQUIRE(shows(Plant::kHidesFirings, Check::kFiresOnce));
+  REQUIRE(is_caught(Plant::kHidesFirings, Check::kFiresOnce));
 }
 
 TEST_CASE("a stand-in for a schedule that wants none is caught") {
-  REQUIRE(shows(Plant::kAlwaysFailsOver, Check::kFiresOnce));
+  REQUIRE(is_caught(Plant::kAlwaysFailsOver, Check::kFiresOnce));
 }
 
 TEST_CASE("too few times that are caught up are caught, and too many") {
-  REQUIRE(shows(Plant::kForgetsCatchUp, Check::kFiresAll));
-  REQUIRE(shows(Plant::kAlwaysCatchesUp, Check::kFiresInTime));
+  REQUIRE(is_caught(Plant::kForgetsCatchUp, Check::kFiresAll));
+  REQUIRE(is_caught(Plant::kAlwaysCatchesUp, Check::kFiresInTime));
 }
 
 }  // namespace

@@ -35,7 +35,7 @@ double seconds_since(WallTime time) {
 
 class Keeper final {
  public:
-  static constexpr unsigned kSteps = 5;
+  static constexpr unsigned kSteps = 6;
 
   Keeper(const SchedulesOptions& options, const Scratch& scratch, SchedulesBoard& board,
          unsigned number)
@@ -58,12 +58,14 @@ class Keeper final {
     set_all({kNightly});
     result_.set_per_s = static_cast<double>(own()) / elapsed(began);
     meet();
-    const auto lead = Millis{500} + 3 * Micros{(now_ns() - began) / 1000};
+    const auto lead = Millis{2000} + 3 * Micros{(now_ns() - began) / 1000};
     if (first_) board_.moment = (runtime::wall_now() + lead).time_since_epoch().count();
     meet();
     fire_all(WallTime{Micros{board_.moment}});
     meet();
     if (first_) fire_one();
+    if (first_) add_by_hand();
+    meet();
     check();
     meet();
   }
@@ -93,15 +95,17 @@ class Keeper final {
   }
   void fire_one() {
     std::vector<std::pair<WallTime, double>> runs;
+    std::vector<double> fired;
     std::atomic<std::uint64_t> ran{0};
     {
       const auto consumer = must(node_.consume("bench.often", [&](RunningJob& job) {
         const auto due = job.params().get<WallTime>("$due").value();
         runs.emplace_back(due, 1e3 * seconds_since(due));
+        fired.push_back(std::chrono::duration<double, std::milli>(job.added() - due).count());
         ++ran;
         return JobOutcome::ok();
       }));
-      const auto first = runtime::wall_now() + Millis{500};
+      const auto first = runtime::wall_now() + Millis{1000};
       must(node_.schedules().set(
           "often", {.when = {"every " + format_duration(kApart)},
                     .job = JobSpec{"bench.often"},
@@ -117,8 +121,18 @@ class Keeper final {
         throw std::runtime_error("a time is missing, or came twice");
       late.push_back(millis);
     }
-    result_.late_p50_ms = percentile(late, 0.5);
-    result_.late_p99_ms = percentile(late, 0.99);
+    result_.fired_p99_ms = percentile(fired, 0.99);
+    result_.started_p50_ms = percentile(late, 0.5);
+    result_.started_p99_ms = percentile(late, 0.99);
+  }
+  void add_by_hand() {
+    std::vector<double> late;
+    for (auto due = runtime::wall_now(); late.size() < options_.firings;) {
+      std::this_thread::sleep_until(due += kApart);
+      const auto job = must(node_.jobs().add({"bench.by_hand"}));
+      late.push_back(1e3 * seconds_since(due));
+    }
+    result_.by_hand_p99_ms = percentile(late, 0.99);
   }
   void check() {
     const auto once = [](const ScheduleInfo& one) {
@@ -128,8 +142,7 @@ class Keeper final {
       return static_cast<std::uint64_t>(
                  std::ranges::count_if(must(node_.schedules().list()), once)) == options_.count;
     };
-    must(await_that([&] { return board_.results.front().late_p50_ms > 0 && all_once(); }, kCase,
-                    "one firing of each", Millis{200}));
+    must(await_that(all_once, kCase, "one firing of each", Millis{200}));
     if (must(node_.jobs().count({.topic = "bench.due"})).count != own())
       throw std::runtime_error("there are jobs too many");
   }
@@ -187,8 +200,10 @@ Result<SchedulesResult> measure_schedules(const SchedulesOptions& options,
                            next_us,
                            std::max(first.rss_mb, second.rss_mb),
                            std::max(first.all_added_s, second.all_added_s),
-                           first.late_p50_ms,
-                           first.late_p99_ms};
+                           first.fired_p99_ms,
+                           first.started_p50_ms,
+                           first.started_p99_ms,
+                           first.by_hand_p99_ms};
   });
 }
 
@@ -200,8 +215,10 @@ nlohmann::json to_json(const SchedulesOptions& options, const SchedulesResult& r
           {"next_us", result.next_us},
           {"rss_mb", result.rss_mb},
           {"all_added_s", result.all_added_s},
-          {"late_p50_ms", result.late_p50_ms},
-          {"late_p99_ms", result.late_p99_ms}};
+          {"fired_p99_ms", result.fired_p99_ms},
+          {"started_p50_ms", result.started_p50_ms},
+          {"started_p99_ms", result.started_p99_ms},
+          {"by_hand_p99_ms", result.by_hand_p99_ms}};
 }
 
 }  // namespace headrace::bench

@@ -20,10 +20,12 @@ struct SchedulesOptions {
 // Each of the slower or larger node.
 struct SchedulesResult {
   double set_per_s = 0;
-  double next_us = 0;                       // to find the next time of a cron line in a zone
-  double rss_mb = 0;                        // of the whole process, when it has all schedules
-  double all_added_s = 0;                   // from their moment until all its jobs are on disk
-  double late_p50_ms = 0, late_p99_ms = 0;  // from a time to the start of its handler
+  double next_us = 0;      // to find the next time of a cron line in a zone
+  double rss_mb = 0;       // of the whole process, when it has all schedules
+  double all_added_s = 0;  // from their moment until all its jobs are on disk
+  // From a time until its job is made; until its handler starts; and until a thread that sleeps as
+  // long has added a job itself, which is what the machine and its disk take.
+  double fired_p99_ms = 0, started_p50_ms = 0, started_p99_ms = 0, by_hand_p99_ms = 0;
 };
 
 Result<SchedulesOptions> checked(SchedulesOptions options);  // kInvalid

@@ -62,7 +62,8 @@ int resume_schedule(const Options& options, Schedules& schedules, const std::str
 int fire_schedule(const Options& options, Schedules& schedules, const std::string& name) {
   const auto run = schedules.run(name);
   if (!run) return ended(options, run.error());
-  if (run->skipped) std::cerr << "headrace: this job of it has not ended; none was added\n";
+  if (run->skipped)
+    std::cerr << "headrace: skipped: the job before, which is printed, has not ended\n";
   const Json told{{"id", run->id.hex()}, {"event", run->event}, {"skipped", run->skipped}};
   std::cout << (options.json() ? line(told) : run->id.hex()) << '\n';
   return kDone;

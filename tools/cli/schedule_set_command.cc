@@ -100,6 +100,11 @@ Result<ScheduleSpec> schedule_of(const Options& options) {
     (word.find('=') == std::string::npos ? spec.when : parameters).push_back(word);
   }
   if (spec.when.empty()) return fail(Code::kInvalid, "WHEN is missing");
+  const auto& first = spec.when.front();
+  if (spec.when.size() > 1 && (first.size() < 3 || first == "every" || first.starts_with("*/")) &&
+      first.find(' ') == std::string::npos)
+    return fail(Code::kInvalid,
+                "a WHEN of several words stands in quotes: '0 3 * * *', 'every 5m'");
   if (const auto read = read_made(options, parameters, spec); !read) return fail(read.error());
   for (const std::string name : {"tz", "catch-up", "overlap", "jitter", "first", "last"}) {
     if (!options.has(name)) continue;

@@ -42,7 +42,7 @@ class Schedule:
         return schedule_info(self._calls.suspend(self.name, timeout))
 
     def resume(self, timeout: Seconds = 30.0) -> ScheduleInfo:
-        """Also one that was removed while a program or file declares it."""
+        """Also one that was removed: it begins anew."""
         return schedule_info(self._calls.resume(self.name, timeout))
 
     def run(self, timeout: Seconds = 30.0) -> JobHandle | str:

@@ -29,7 +29,7 @@ class Schedules {
   // These are all that the file declares at this node: sets each, and ends the others that it had.
   // What cannot be a schedule is refused before anything changes. Gives the names of those ended.
   Result<std::vector<std::string>> declare_file(const std::string& path,
-                                                std::map<std::string, ScheduleSpec> specs,
+                                                const std::map<std::string, ScheduleSpec>& specs,
                                                 Millis timeout = Millis{30000});
 
   // What passes until resume() is never caught up.

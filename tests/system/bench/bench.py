@@ -175,7 +175,7 @@ def outbox():
 def schedules():
     def check(folder):
         report = measure("schedules", "--count", "21", "--firings", "5", "--dir", folder)
-        expect(report, {"count": 21, "firings": 5}, ["set_per_s", "next_us", "rss_mb", "all_added_s", "late_p99_ms"])
+        expect(report, {"count": 21, "firings": 5}, ["set_per_s", "next_us", "rss_mb", "all_added_s", "started_p99_ms"])
     in_scratch(check)
 
 

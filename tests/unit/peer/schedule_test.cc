@@ -25,14 +25,19 @@ struct ScheduleWorld : PeerWorld {
       return answer;
     });
   }
-  Result<ScheduleAnswer> change(ScheduleHow how, const std::string& name, const Declarer& by = {}, const ScheduleDefinition& what = {}) {
-    return call_at(home, call::ChangeSchedule{how, name, wire::ChangeId::from_halves(1, next_call()), by, what});
+  Result<ScheduleAnswer> change(ScheduleHow how, const std::string& name, const Declarer& by = {},
+                                const ScheduleDefinition& what = {}) {
+    return call_at(home, call::ChangeSchedule{
+                             how, name, wire::ChangeId::from_halves(1, next_call()), by, what});
   }
-  Result<ScheduleAnswer> set(ScheduleSpec spec, const std::string& name = "s", const Declarer& by = {}) {
+  Result<ScheduleAnswer> set(ScheduleSpec spec, const std::string& name = "s",
+                             const Declarer& by = {}) {
     if (!spec.job) spec.job = JobSpec{"work"};
     return change(ScheduleHow::kSet, name, by, to_definition(std::move(spec)).value());
   }
-  ScheduleInfo show(TestPeer& at) { return call_at(at, call::ViewSchedules{"s"}).value().rows.at(0).info; }
+  ScheduleInfo show(TestPeer& at) {
+    return call_at(at, call::ViewSchedules{"s"}).value().rows.at(0).info;
+  }
   ScheduleCounts counts() { return show(home).counts; }
   void jump(Micros by) {
     home.clock_ahead += by;
@@ -47,13 +52,16 @@ TEST_CASE("After a pause a schedule catches up the last thousand times, and coun
   REQUIRE(w.set({.when = {"every 1m"}, .catch_up = CatchUp::kAll}));
   w.jump(std::chrono::minutes{minutes} + 30s);
   const auto info = w.show(w.home);
-  CHECK(std::tie(info.counts.fired, info.counts.caught_up, info.counts.missed) == std::tie(caught_up, caught_up, missed));
-  CHECK(info.last.value().due == std::chrono::sys_days{2027y / 1 / 1} + std::chrono::minutes{minutes});
+  CHECK(std::tie(info.counts.fired, info.counts.caught_up, info.counts.missed) ==
+        std::tie(caught_up, caught_up, missed));
+  CHECK(info.last.value().due ==
+        std::chrono::sys_days{2027y / 1 / 1} + std::chrono::minutes{minutes});
 }
 
 TEST_CASE("A time is in time for a tenth of the way to the next, and a minute at the most") {
-  const auto [every, late, fires] = GENERATE(table<std::chrono::seconds, std::chrono::seconds, bool>(
-      {{100s, 7s, true}, {100s, 11s, false}, {1h, 57s, true}, {1h, 61s, false}}));
+  const auto [every, late, fires] =
+      GENERATE(table<std::chrono::seconds, std::chrono::seconds, bool>(
+          {{100s, 7s, true}, {100s, 11s, false}, {1h, 57s, true}, {1h, 61s, false}}));
   ScheduleWorld w;
   REQUIRE(w.set({.when = {"every " + std::to_string(every.count())}, .catch_up = CatchUp::kNone}));
   w.jump(every + late - 1s);
@@ -119,7 +127,8 @@ TEST_CASE("A home that has slept does not fire what was removed meanwhile") {
   REQUIRE(w.set({{"every 1h"}}));
   w.advance(3s);
   w.home.cut = true;
-  REQUIRE(w.call_at(other, call::ChangeSchedule{ScheduleHow::kRemove, "s", wire::ChangeId::from_halves(2, 2)}));
+  REQUIRE(w.call_at(
+      other, call::ChangeSchedule{ScheduleHow::kRemove, "s", wire::ChangeId::from_halves(2, 2)}));
   w.home.cut = false;
   w.jump(2h);
   REQUIRE(w.until([&] { return !w.call_at(w.home, call::ViewSchedules{"s"}); }));
@@ -156,7 +165,8 @@ TEST_CASE("A thousand removals of declared schedules are remembered") {
   }
   const auto remembered = w.set({{"@yearly"}}, "1", file).value();
   CHECK(remembered.rows.at(0).info.state == ScheduleState::kRemoved);
-  CHECK_THAT(remembered.warning, Catch::Contains("somebody removed") && Catch::Contains("stays removed"));
+  CHECK_THAT(remembered.warning,
+             Catch::Contains("somebody removed") && Catch::Contains("stays removed"));
   CHECK(w.set({{"@yearly"}}, "0", file).value().rows.at(0).info.state == ScheduleState::kActive);
   CHECK_THAT(w.set({{"@daily"}}, "1", file).value().warning, Catch::Contains("it is back"));
 }
@@ -164,8 +174,10 @@ TEST_CASE("A thousand removals of declared schedules are remembered") {
 TEST_CASE("A schedule is taken at its limits, and refused past them") {
   ScheduleWorld w;
   for (const std::size_t more : {0U, 1U}) {
-    CHECK(w.set({{"@daily"}}, std::string(limits::kScheduleNameBytes + more, 'n')).has_value() == (more == 0));
-    JobSpec job{.topic = "work", .tags = std::vector<std::string>(limits::kJobTags - 1 + more, "t")};
+    CHECK(w.set({{"@daily"}}, std::string(limits::kScheduleNameBytes + more, 'n')).has_value() ==
+          (more == 0));
+    JobSpec job{.topic = "work",
+                .tags = std::vector<std::string>(limits::kJobTags - 1 + more, "t")};
     CHECK(w.set({{"@daily"}, job}).has_value() == (more == 0));
     job = {.topic = "work", .payload = Bytes(61'000 + 500 * more, 'x')};
     CHECK(w.set({{"@daily"}, job}).has_value() == (more == 0));
@@ -174,7 +186,8 @@ TEST_CASE("A schedule is taken at its limits, and refused past them") {
 
 TEST_CASE("A shared record that is no schedule is passed over") {
   ScheduleWorld w;
-  w.home.peer->ask(w.now, w.next_call(), call::ChangeSetting{{}, "$schedule.s", Bytes("\xc3")}, kNever);
+  w.home.peer->ask(w.now, w.next_call(), call::ChangeSetting{{}, "$schedule.s", Bytes("\xc3")},
+                   kNever);
   CHECK(w.call_at(w.home, call::ViewSchedules{"", true}).value().rows.empty());
   REQUIRE(w.set({{"every 1s"}}));
   w.advance(2s);
