@@ -44,6 +44,10 @@ if(HEADRACE_SANITIZE)
 endif()
 
 include(parts)
+if(HEADRACE_QUICK)
+  # g++ then spends a tenth less on its garbage, and takes 1.4 GB instead of 1.1.
+  add_compile_options($<$<CXX_COMPILER_ID:GNU>:--param=ggc-min-heapsize=1000000>)
+endif()
 include(dependencies)
 include(headers)
 include_directories(${PROJECT_SOURCE_DIR})  # for our own parts: programs that link us see the public headers alone
