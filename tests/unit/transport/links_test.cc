@@ -1,8 +1,12 @@
 // Links to peers: both ways at once, full lanes, closing, the cap on DEALERs.
+#include <sys/socket.h>
+
+#include <filesystem>
 #include <set>
 #include <zmq.hpp>
 
 #include "tests/unit/transport/support.h"
+#include "transport/interfaces.h"
 
 using namespace headrace;
 using namespace headrace::transport;
@@ -235,8 +239,22 @@ TEST_CASE("connections from an address that is lost are made anew, and no others
   a.lost_addresses({"10.1.2.3"});
   CHECK(send("y"));
   CHECK(inbox.ended.empty());
+  const auto dialled_from = [&]() -> int {  // 0: there is no connection
+    for (const auto& file : std::filesystem::directory_iterator("/proc/self/fd")) {
+      const int fd = std::stoi(file.path().filename());
+      if (socket_end(fd, ::getpeername) == b.control_endpoint())
+        return socket_end(fd, ::getsockname).port;
+    }
+    return 0;
+  };
+  const int old_port = dialled_from();
   a.lost_addresses({"10.1.2.3", "127.0.0.1"});
   CHECK(turn_until(b, inbox, [&] { return !inbox.ended.empty(); }));
+  // b may see the end before a does, and what a sends until then goes with the old connection.
+  CHECK(turn_until(b, inbox, [&] {
+    const int port = dialled_from();
+    return port != 0 && port != old_port;
+  }));
   CHECK(send("z"));
   CHECK(a.stats().dealers == 1);
 }
