@@ -234,8 +234,7 @@ struct ChangeSchedule {
         .text(name, limits::kScheduleNameBytes)
         .id(change);
     f.one(by).one(definition).numbers(keep, limits::kSettings, UINT64_MAX).id(at);
-    instant(f, time);
-    f.flag(repeat);
+    f.time(time).flag(repeat);
   }
 };
 

@@ -292,6 +292,10 @@ class Get final {
     value = Millis{next().u64(kLongestDuration.count())};
     return *this;
   }
+  Get& time(WallTime& value) {
+    value = next().time();
+    return *this;
+  }
   Get& time(std::optional<WallTime>& value) {
     if (!next().try_nil()) value = in_.time();
     return *this;
@@ -405,6 +409,21 @@ template <typename T>
 bool from_bytes(BytesView bytes, T& value) {
   wire::Reader in(bytes);
   return Get::whole(in, value) && in.ok();
+}
+
+// A message between two nodes: [kKind, number, fields...].
+template <typename Message>
+Bytes to_message(Message message) {
+  Bytes bytes;
+  Put::message(bytes, Message::kKind, message.number, message, nullptr);
+  return bytes;
+}
+
+// `in`: behind the kind.
+template <typename Message>
+bool read_message(wire::Reader& in, Message& message) {
+  message.number = in.u64();
+  return Get::rest(in, message, nullptr) && in.ok();
 }
 
 }  // namespace headrace::call

@@ -51,13 +51,6 @@ struct ScheduleAnswer {
 
 namespace call {
 
-// A time that is always there.
-inline void instant(auto& f, WallTime& time) {
-  std::optional<WallTime> some = time;
-  f.time(some);
-  time = some.value_or(WallTime{});
-}
-
 template <>
 struct Row<Declarer> {
   static void fields(auto& f, Declarer& of) {
@@ -69,8 +62,7 @@ struct Row<Declarer> {
 template <>
 struct Row<Firing> {
   static void fields(auto& f, Firing& of) {
-    instant(f, of.due);
-    instant(f, of.at);
+    f.time(of.due).time(of.at);
     f.id(of.id).id(of.node);
   }
 };
@@ -79,8 +71,7 @@ template <>
 struct Row<ScheduleOutcome> {
   static void fields(auto& f, ScheduleOutcome& of) {
     f.id(of.job).number(of.state, static_cast<std::uint64_t>(kLastJobState));
-    instant(f, of.added);
-    instant(f, of.finished);
+    f.time(of.added).time(of.finished);
   }
 };
 

@@ -132,18 +132,7 @@ struct News {
   }
 };
 
-template <typename Message>
-Bytes to_message(Message message) {
-  Bytes bytes;
-  call::Put::message(bytes, Message::kKind, message.number, message, nullptr);
-  return bytes;
-}
-
-// `in`: behind the kind.
-template <typename Message>
-bool read_message(wire::Reader& in, Message& message) {
-  message.number = in.u64();
-  return call::Get::rest(in, message, nullptr) && in.ok();
-}
+using call::read_message;
+using call::to_message;
 
 }  // namespace headrace::job

@@ -72,11 +72,11 @@ void Exchange::on(Turn& turn, const NodeId& from, Other& other, const TellMarks&
   for (const Mark& mark : tell.marks) {
     if (!hears_.mark(mark)) other.again = std::min(other.has, other.again.value_or(other.has));
   }
-  if (tell.round == 0 || tell.after != other.has) return;
+  if (tell.number == 0 || tell.after != other.has) return;
   other.has = tell.through;
   if (tell.more) return ask_soon(other, turn.mono);
   if (tell.digest == digest_) {
-    other.answered = std::max(other.answered, tell.round);
+    other.answered = std::max(other.answered, tell.number);
   } else if (round_until_) {
     hears_.differs(turn.mono, from);
   }
@@ -84,7 +84,7 @@ void Exchange::on(Turn& turn, const NodeId& from, Other& other, const TellMarks&
 }
 
 TellMarks Exchange::page(const AskMarks& ask) const {
-  TellMarks tell{.round = ask.round, .after = ask.after, .through = ask.after, .digest = digest_};
+  TellMarks tell{.number = ask.number, .after = ask.after, .through = ask.after, .digest = digest_};
   const auto& all = marks_.by_serial();
   auto at = all.upper_bound(ask.after);
   for (; at != all.end() && tell.marks.size() < kMarksAtOnce; ++at) {

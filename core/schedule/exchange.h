@@ -15,15 +15,15 @@ namespace headrace::schedule {
 
 struct AskMarks {
   static constexpr wire::Kind kKind = wire::Kind::kMarksAsk;
-  std::uint64_t round = 0;  // stands in the place of a call's number
-  std::uint64_t after = 0;  // up to this serial the asker has them
+  std::uint64_t number = 0;  // of the round
+  std::uint64_t after = 0;   // up to this serial the asker has them
 
   void fields(auto& f) { f.number(after); }
 };
 
 struct TellMarks {
   static constexpr wire::Kind kKind = wire::Kind::kMarksTell;
-  std::uint64_t round = 0;  // of the question; 0: there was none
+  std::uint64_t number = 0;  // of the question; 0: there was none
   std::vector<Mark> marks{};
   std::uint64_t after = 0, through = 0;  // serials
   bool more = false;
@@ -34,19 +34,8 @@ struct TellMarks {
   }
 };
 
-template <typename Message>
-Bytes to_message(Message message) {
-  Bytes bytes;
-  call::Put::message(bytes, Message::kKind, message.round, message, nullptr);
-  return bytes;
-}
-
-// `in`: behind the kind.
-template <typename Message>
-bool read_message(wire::Reader& in, Message& message) {
-  message.round = in.u64();
-  return call::Get::rest(in, message, nullptr) && in.ok();
-}
+using call::read_message;
+using call::to_message;
 
 class Exchange final {
  public:

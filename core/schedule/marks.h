@@ -32,10 +32,9 @@ struct Mark {
 
   void fields(auto& f) {
     f.text(name, limits::kScheduleNameBytes).number(born);
-    call::instant(f, through);
-    f.maybe(last).maybe(outcome).one(counts).text(refusal, limits::kErrorBytes);
+    f.time(through).maybe(last).maybe(outcome).one(counts).text(refusal, limits::kErrorBytes);
     call::instants(f, stood_in, limits::kStoodIn);
-    call::instant(f, made);
+    f.time(made);
   }
 };
 

@@ -16,8 +16,7 @@ struct Record {
 
     void fields(auto& f) {
       f.one(by);
-      call::instant(f, at);
-      f.flag(pruned);
+      f.time(at).flag(pruned);
     }
   };
 
@@ -32,8 +31,7 @@ struct Record {
 
   void fields(auto& f) {
     f.one(definition).one(declarer).id(home).text(home_name, limits::kNameBytes).number(born);
-    call::instant(f, since);
-    f.flag(suspended).maybe(ended);
+    f.time(since).flag(suspended).maybe(ended);
   }
 };
 

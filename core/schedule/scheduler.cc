@@ -91,11 +91,17 @@ void Scheduler::follow(Turn& turn, const std::string& name, bool made_here) {
 
 void Scheduler::count(const Entry& entry, bool in) {
   const auto& ended = entry.record.ended;
-  if (!ended) return exchange_.set_digest(in ? digest_ += entry.version : digest_ -= entry.version);
   const auto bytes = entry.record.definition.item.size();
-  in ? void(ended_.emplace(ended->at, entry.name()))
-     : void(ended_.erase({ended->at, entry.name()}));
-  in ? ended_bytes_ += bytes : ended_bytes_ -= bytes;
+  if (!ended) {
+    digest_ = in ? digest_ + entry.version : digest_ - entry.version;
+    exchange_.set_digest(digest_);
+  } else if (in) {
+    ended_.emplace(ended->at, entry.name());
+    ended_bytes_ += bytes;
+  } else {
+    ended_.erase({ended->at, entry.name()});
+    ended_bytes_ -= bytes;
+  }
 }
 
 void Scheduler::forget(const std::string& name) {
@@ -121,7 +127,11 @@ void Scheduler::set_there(const NodeId& node, bool there) {
   if (!exchange_.set_there(node, there)) return;
   assign_at_ = {};
   absent_.erase(node);
-  there ? void(away_.erase(node)) : void(away_.insert(node));
+  if (there) {
+    away_.erase(node);
+  } else {
+    away_.insert(node);
+  }
 }
 
 // Zero: nobody.
@@ -139,7 +149,11 @@ void Scheduler::assign(const Now& now, Entry& entry) {
   const auto home = port_.successor(entry.record.home);
   if (home != self_ && !exchange_.is_there(home) && !away_.contains(home)) {
     const auto until = absent_.try_emplace(home, now.mono + kMetWithin).first->second;
-    until <= now.mono ? void(away_.insert(home)) : void(assign_at_ = std::min(assign_at_, until));
+    if (until <= now.mono) {
+      away_.insert(home);
+    } else {
+      assign_at_ = std::min(assign_at_, until);
+    }
   }
   const auto role = entry.record.ended || who_fires(entry.record) != self_ ? Role::kNone
                     : home == self_                                        ? Role::kHome
@@ -204,15 +218,15 @@ void Scheduler::ended(const std::vector<std::string>& tags, const ScheduleOutcom
 // --- A turn.
 
 void Scheduler::follow_clock(Turn& turn) {
-  const auto before =
-      std::exchange(looked_at_, digest_ == 0 ? std::nullopt : std::optional(turn.wall));
+  if (digest_ == 0) return looked_at_.reset();  // those that are removed have no times
+  const auto before = std::exchange(looked_at_, turn.wall);
   if (before && turn.wall > *before + kStoodStill) doubt();
   if (before && turn.wall >= *before) return;
   std::string ahead;
   for (auto& [name, entry] : entries_) {
     arm(entry);  // one that was put off would wait for the time to come again
     if (ahead.empty() && entry.role != Role::kNone && entry.floor() > turn.wall + kFarAhead)
-      turn.note(ahead = "schedule " + name + ", and any like it: " + is_ahead(entry));
+      turn.note(ahead = "schedule " + name + ", and any like it: " + clock_remark(entry));
   }
 }
 

@@ -133,7 +133,7 @@ class Scheduler final {
   static std::string describe(const Declarer& declarer);
   Error not_found(const std::string& name) const;
   ScheduleRow row_of(const Now& now, const Entry& entry) const;
-  static std::string is_ahead(const Entry& entry);
+  static std::string clock_remark(const Entry& entry);
 
   static constexpr Millis kStoodStill{2'000};  // less than it takes to be taken for dead
   static constexpr Millis kFarAhead{60'000};   // more than the clocks of a network differ

@@ -23,7 +23,7 @@ Error Scheduler::not_found(const std::string& name) const {
                                format_rfc3339(ended->at) + "; `resume` brings it back"};
 }
 
-std::string Scheduler::is_ahead(const Entry& entry) {
+std::string Scheduler::clock_remark(const Entry& entry) {
   return "a clock was ahead, or this one is behind: nothing fires until " +
          format_rfc3339(entry.floor()) + ", unless it is removed and resumed";
 }
@@ -75,7 +75,8 @@ ScheduleRow Scheduler::row_of(const Now& now, const Entry& entry) const {
               "there is no queue " + job->queue + ": its times are lost until there is");
   if (!mark.refusal.empty())
     return is(ScheduleState::kActive, "its last time was lost: " + mark.refusal);
-  return is(ScheduleState::kActive, entry.floor() > now.wall + kFarAhead ? is_ahead(entry) : "");
+  return is(ScheduleState::kActive,
+            entry.floor() > now.wall + kFarAhead ? clock_remark(entry) : "");
 }
 
 Result<ScheduleAnswer> Scheduler::view(const Now& now, const call::ViewSchedules& call) const {

@@ -15,13 +15,8 @@ namespace {
 using ScheduleChange = call::ChangeSchedule::How;
 
 Result<ScheduleDefinition> checked(std::string_view name, ScheduleSpec spec) {
-  if (plain_name(spec.tz) == "local") {
-    auto local = runtime::local_zone_name();
-    if (!local) return fail(local.error());
-    spec.tz = std::move(*local);
-  }
   return to_definition(std::move(spec)).and_then([&](ScheduleDefinition definition) {
-    return schedule::Times::make(name, definition, runtime::find_zone)
+    return schedule::Times::make(name, definition, runtime::given_zone)
         .map([&](const schedule::Times& times) {
           definition.tz = times.zone();
           return std::move(definition);
@@ -86,7 +81,7 @@ Result<std::vector<std::string>> Schedules::declare_file(
     const std::string& path, const std::map<std::string, ScheduleSpec>& specs, Millis timeout) {
   if (specs.size() > limits::kSettings / limits::kSettingsShare) {
     return fail(Code::kFull, path + " has " + std::to_string(specs.size()) +
-                                 " schedules; one node makes fewer than " +
+                                 " schedules; one node makes up to " +
                                  std::to_string(limits::kSettings / limits::kSettingsShare));
   }
   const auto by = control::this_declarer(DeclaredBy::kFile, path);

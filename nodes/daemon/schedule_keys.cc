@@ -38,17 +38,12 @@ Result<std::vector<std::string>> to_whens(const Value& value) {
   return all;
 }
 
-Result<calendar::ZonePtr> zone_of(const std::string& tz) {
-  return tz == "local" ? runtime::local_zone_name().and_then(runtime::find_zone)
-                       : runtime::find_zone(tz);
-}
-
 // `of_day`: what a date alone stands for.
 Result<WallTime> to_bound(const Value& value, const std::string& tz, const char* of_day) {
   if (value.as_time()) return value.as_time();
   const auto text = job::OptionValue(value).text();
   if (auto time = parse_rfc3339(text)) return time;
-  const auto zone = zone_of(tz);
+  const auto zone = runtime::given_zone(tz);
   if (!zone) return fail(zone.error());
   const bool date = text.find(':') == std::string::npos;
   const auto times = calendar::Calendar::parse({"at " + text + (date ? of_day : "")}, *zone);
@@ -96,7 +91,7 @@ Result<void> set_schedule_key(ScheduleSpec& spec, const std::string& name, const
   const auto key = plain_name(name);
   const auto text = job::OptionValue(value).text();
   if (key == "when") return put(to_whens(value), spec.when);
-  if (key == "tz") return zone_of(text).map([&](const auto&) { spec.tz = text; });
+  if (key == "tz") return runtime::given_zone(text).map([&](const auto&) { spec.tz = text; });
   if (key == "job") return put(value.as<std::string>(), spec.job.emplace().topic);
   if (key == "event") return put(value.as<std::string>(), spec.event.emplace().topic);
   if (key == "catch_up") return put(parse_catch_up(text), spec.catch_up);

@@ -131,4 +131,8 @@ Result<std::string> local_zone_name() {
   return std::string((*zone)->name());
 }
 
+Result<calendar::ZonePtr> given_zone(std::string_view name) {
+  return plain_name(name) == "local" ? local_zone_name().and_then(find_zone) : find_zone(name);
+}
+
 }  // namespace headrace::runtime

@@ -17,4 +17,7 @@ Result<calendar::ZonePtr> find_zone(std::string_view name);
 // /etc/timezone; UTC where there is none of them. kInvalid if it has no name of IANA's.
 Result<std::string> local_zone_name();
 
+// As people give it: a name as for find_zone(), or "local" for the zone of this machine.
+Result<calendar::ZonePtr> given_zone(std::string_view name);
+
 }  // namespace headrace::runtime

@@ -66,6 +66,13 @@ def test_set_shows_the_next_times_in_the_zone_with_their_offsets(node):
     assert names(node) == ["nightly"]
 
 
+def test_the_local_zone_is_that_of_the_command_in_any_letter_case(node, monkeypatch):
+    monkeypatch.setenv("TZ", "Asia/Tokyo")
+    for word in "local", "Local":
+        told = ask(node, "schedule set a @daily --job a --first 2096-01-01 --tz", word)
+        assert (told["tz"], told["next"][0]) == ("Asia/Tokyo", "2095-12-31T15:00:00.000000Z")
+
+
 def test_the_options_of_a_job_or_an_event_reach_it(node):
     words = "--job work n:=1 -p t=x --priority 9 --max-attempts unlimited --key k --time-limit 1m"
     words += " --title \x1b[2J --payload - --catch-up none --overlap allow --jitter 2s"
@@ -197,8 +204,7 @@ def test_a_schedule_of_two_files_is_ended_by_the_last_that_drops_it(tmp_path):
         options = with_file(folders[1], table("both") + table("b"))
         with Daemon(*options, "--name", "b", "--join", a.endpoint) as b:
             # Once that is no orphan for longer than a declarer is waited for, a has b's advert.
-            since = time.monotonic()
-            wait_for(lambda: time.monotonic() > since + 3.2)
+            time.sleep(3.2)
             assert not ask(a, "schedule show b")["orphan"]
             with_file(folders[0], "")
             a.process.send_signal(signal.SIGHUP)

@@ -99,7 +99,7 @@ int run_schedule(const Arguments& arguments) {
                         "Fires no more until it is resumed; what passes is never caught up.",
                         suspend_schedule),
        schedule_command("resume", "let it fire again",
-                        "Ends `schedule suspend`, or the removal of one that is declared still.",
+                        "Ends `schedule suspend`, or brings back one whose removal is remembered.",
                         resume_schedule),
        schedule_command("run", "fire it now",
                         "Fires now, by its overlap rule, and prints the id of the job or event.",

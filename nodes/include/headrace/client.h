@@ -91,7 +91,7 @@ class Client {
     bool existed = false;  // as JobHandle::existed()
   };
   Result<std::vector<AddedJob>> add_many(std::vector<JobSpec> specs, Millis timeout = Millis{30000});
-  JobControl jobs() const;  // these three live as long as the client
+  JobControl jobs() const;  // these four live as long as the client
   Queues queues() const;
   Schedules schedules() const;
   Outbox outbox() const;

@@ -3,8 +3,12 @@
 //   node.schedules().set("nightly", {.when = {"0 3 * * *"}, .job = JobSpec{"report.make"}});
 //
 // docs/SCHEDULES.md is the manual. A change is on one node's disk when its call returns, and with
-// the others a moment later. Threads and failures as in headrace/node.h; kNotFound: there is no such
-// schedule.
+// the others a moment later. After a node's start it waits until that has met the others or found
+// none, for up to ten seconds. `timeout` is for each question to a node: run() has two, list() one
+// for each page, declare_file() one for each schedule and one more.
+//
+// Threads and failures as in headrace/node.h. kNotFound: there is no such schedule. kFull: past a
+// limit, or the disk is full. kForbidden: prune() or declare_file() through a client.
 #pragma once
 
 #include <map>

@@ -1,4 +1,7 @@
 // Schedules in whole Peers, on a clock of the test's.
+#include "core/schedule/marks.h"
+#include "core/store/keys.h"
+#include "core/store/quarantine.h"
 #include "tests/unit/peer/peer_world.h"
 
 namespace headrace {
@@ -97,6 +100,48 @@ TEST_CASE("A date that was declared before the clock was set fires") {
   CHECK(w.counts().fired == 1);
 }
 
+TEST_CASE("Jitter spreads the firings over its span, and leaves out none") {
+  ScheduleWorld w;
+  REQUIRE(w.set({.when = {"every 10s"}, .overlap = Overlap::kAllow, .jitter = 4s}));
+  std::set<Micros> delays;
+  for (std::uint64_t times = 1; times <= 20; ++times) {
+    REQUIRE(w.until([&] { return w.counts().fired == times; }));
+    const auto last = w.show(w.home).last.value();
+    CHECK(last.due == std::chrono::sys_days{2027y / 1 / 1} + 10s * times);
+    delays.insert(last.at - last.due);
+  }
+  CHECK(*delays.begin() >= 0s);
+  CHECK(*delays.rbegin() <= 4s + 100ms);  // a step of the clock
+  CHECK(*delays.rbegin() - *delays.begin() > 2s);
+}
+
+TEST_CASE("No time before the first or behind the last fires, or is missed") {
+  ScheduleWorld w;
+  const WallTime midnight = std::chrono::sys_days{2027y / 1 / 1};
+  REQUIRE(w.set({.when = {"@hourly"},
+                 .catch_up = CatchUp::kAll,
+                 .first = midnight + 2h,
+                 .last = midnight + 4h}));
+  w.jump(9h);
+  const auto info = w.show(w.home);
+  CHECK(info.counts.fired == 3);
+  CHECK(info.counts.missed == 0);
+  CHECK(info.state == ScheduleState::kFinished);
+}
+
+TEST_CASE("Of large schedules that were removed the oldest is forgotten at a mebibyte") {
+  ScheduleWorld w;
+  const Declarer file{DeclaredBy::kFile, "node.toml"}, person{DeclaredBy::kPerson, "somebody"};
+  const ScheduleSpec spec{{"@yearly"}, JobSpec{.topic = "work", .payload = Bytes(60'000, 'x')}};
+  for (int i = 0; i < 18; ++i) {
+    REQUIRE(w.set(spec, std::to_string(i), file));
+    REQUIRE(w.change(ScheduleHow::kRemove, std::to_string(i), person));
+    w.now.wall += 1us;
+  }
+  CHECK(w.set(spec, "1", file).value().rows.at(0).info.state == ScheduleState::kRemoved);
+  CHECK(w.set(spec, "0", file).value().rows.at(0).info.state == ScheduleState::kActive);
+}
+
 TEST_CASE("On a full disk the same is declared again, and nothing else") {
   ScheduleWorld w;
   REQUIRE(w.set({{"@daily"}}));
@@ -182,6 +227,19 @@ TEST_CASE("A schedule is taken at its limits, and refused past them") {
     job = {.topic = "work", .payload = Bytes(61'000 + 500 * more, 'x')};
     CHECK(w.set({{"@daily"}, job}).has_value() == (more == 0));
   }
+}
+
+TEST_CASE("A mark that cannot be read is set aside, and those behind it are read") {
+  MemoryStore store;
+  auto rows = schedule::Marks::row_of({"b", 7});
+  rows.put(Bytes(keys::space(keys::Space::kFired).view()) + "a", "damaged");
+  REQUIRE(store.write(rows, true));
+  Turn turn;
+  schedule::Marks marks;
+  REQUIRE(marks.open(turn, *store.snapshot().value()));
+  CHECK(marks.names() == std::vector<std::string>{"b"});
+  REQUIRE(store.write(turn.batch(Level::kDisk), true));
+  CHECK(count_quarantined(*store.snapshot().value()).value() == 1);
 }
 
 TEST_CASE("A shared record that is no schedule is passed over") {
