@@ -48,6 +48,7 @@ struct Added {
   std::vector<JobId> ids{};
   Level level = Level::kDisk;
   std::vector<std::size_t> existing{};  // of these, ascending: that held their unique keys already
+  std::size_t repeats = 0;              // ids that had their jobs already; not sent
 
   bool existed(std::size_t i) const {
     return std::binary_search(existing.begin(), existing.end(), i);

@@ -175,6 +175,7 @@ Result<Added> JobOwner::admit(Turn& turn, Add add) {
     if (job.level != Level::kMemory) turn.batch(job.level);  // of a repeat the first add may not be on disk yet
     if (add.known.contains(added.ids.size())) {
       added.ids.push_back(*job.id);
+      ++added.repeats;
     } else if (const auto* holder = holder_of(turn, job, add)) {
       added.existing.push_back(added.ids.size());
       added.ids.push_back(holder->id);

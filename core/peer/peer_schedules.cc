@@ -24,19 +24,19 @@ Result<void> Peer::open_scheduler(const Snapshot& store) {
                           const Port::Done& done) {
     const auto admitted = [this, done](const Result<Added>& added) {
       done(turn_, added.map([](const Added& one) {
-        return ScheduleRun{one.ids.front(), false, one.existed(0)};
+        return Port::Run{{one.ids.front(), false, one.existed(0)}, one.repeats > 0};
       }));
     };
     owner_->add(turn_, {std::move(job)}, look_up, admitted, {}, beside);
   };
-  const auto publish = [this](BytesView event, const Port::Beside& beside) -> Result<ScheduleRun> {
+  const auto publish = [this](BytesView event, const Port::Beside& beside) -> Result<Port::Run> {
     auto mark = beside(turn_);
     if (!mark) return fail(mark.error());
     const auto stored = relay_->publish(turn_, {event}, true);
     if (stored) mark->append(relay_->seal(turn_));
     owner_->write(turn_, *mark);
     return stored.map([&](const auto&) {
-      return ScheduleRun{JobId::from_raw(EventRow::id_of(event).raw()), true};
+      return Port::Run{{JobId::from_raw(EventRow::id_of(event).raw()), true}};
     });
   };
   Port port{.make =

@@ -23,8 +23,11 @@ namespace headrace::schedule {
 struct Port {
   // When the job or event is sure to be taken: gives rows that are written with it, or refuses it.
   using Beside = std::function<Result<WriteBatch>(Turn& turn)>;
+  struct Run : ScheduleRun {
+    bool found = false;  // the job was there already: another node may have handed it over
+  };
   // Once, now or in a later turn.
-  using Done = std::function<void(Turn& turn, const Result<ScheduleRun>& run)>;
+  using Done = std::function<void(Turn& turn, const Result<Run>& run)>;
 
   // `look_up`: a job may have that id already, and is then the one.
   std::function<void(Turn& turn, Made made, bool look_up, Beside beside, Done done)> make;
@@ -109,7 +112,7 @@ class Scheduler final {
   void arm(Entry& entry, WallTime not_before = {});
   std::uint64_t step(Turn& turn, Entry& entry);
   void fire(Turn& turn, Entry& entry, const Occasion& occasion, Port::Done done);
-  void fired(Turn& turn, Entry& entry, const Occasion& occasion, const Result<ScheduleRun>& run);
+  void fired(Turn& turn, Entry& entry, const Occasion& occasion, const Result<Port::Run>& run);
   void warn(Turn& turn, Entry& entry);
 
   // scheduler_calls.cc

@@ -223,7 +223,7 @@ void Scheduler::run(Turn& turn, const call::ChangeSchedule& call, const Answered
     const bool event = to_spec(entry.record.definition).event.has_value();
     return answered(ScheduleAnswer{.run = {occasion.id, event}}, turn.after(Level::kDisk));
   }
-  fire(turn, entry, occasion, [answered](Turn& now, const Result<ScheduleRun>& made) {
+  fire(turn, entry, occasion, [answered](Turn& now, const Result<Port::Run>& made) {
     answered(made.map([](const ScheduleRun& one) { return ScheduleAnswer{.run = one}; }),
              made ? now.after(Level::kDisk) : After{});
   });

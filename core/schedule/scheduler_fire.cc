@@ -87,8 +87,8 @@ void Scheduler::fire(Turn& turn, Entry& entry, const Occasion& occasion, Port::D
     has_fired_ = true;
     return still != nullptr ? Marks::row_of(*still->mark) : WriteBatch{};
   };
-  Port::Done finish = [this, occasion, born, done = std::move(done)](
-                          Turn& now, const Result<ScheduleRun>& run) {
+  Port::Done finish = [this, occasion, born, done = std::move(done)](Turn& now,
+                                                                     const Result<Port::Run>& run) {
     if (Entry* still = find(occasion.name, born)) fired(now, *still, occasion, run);
     if (done) done(now, run);
   };
@@ -99,7 +99,7 @@ void Scheduler::fire(Turn& turn, Entry& entry, const Occasion& occasion, Port::D
 }
 
 void Scheduler::fired(Turn& turn, Entry& entry, const Occasion& occasion,
-                      const Result<ScheduleRun>& run) {
+                      const Result<Port::Run>& run) {
   Mark& mark = *entry.mark;
   if (!occasion.by_hand) entry.firing = false;
   if (!run && occasion.by_hand) return;  // its caller is told
@@ -122,7 +122,8 @@ void Scheduler::fired(Turn& turn, Entry& entry, const Occasion& occasion,
     mark.counts.caught_up += occasion.caught_up ? 1 : 0;
   }
   marks_.changed(mark, true);
-  if (run && !run->skipped && !run->event && !occasion.by_hand) {
+  // One that was only found may be the home's own, which would then give way to itself.
+  if (run && !run->skipped && !run->event && !run->found && !occasion.by_hand) {
     if (entry.role == Role::kHome) {
       mark.made = occasion.due;
     } else if (mark.stood_in.size() < limits::kStoodIn) {

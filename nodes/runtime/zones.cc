@@ -1,5 +1,7 @@
 #include "nodes/runtime/zones.h"
 
+#include <pthread.h>
+
 #include <cstdlib>
 #include <filesystem>
 #include <fstream>
@@ -16,6 +18,17 @@ namespace {
 // A name is only ever looked up in the listing of the folder, so none can lead out of it.
 class ZoneDatabase final {
  public:
+  // Never destroyed, as a node's threads may outlive main(). A fork waits for who looks a zone up:
+  // the child would else find the lock taken for ever, and Abseil's within it.
+  static ZoneDatabase& of_process() {
+    static auto& database = []() -> ZoneDatabase& {
+      const auto release = []() HEADRACE_UNCHECKED { of_process().mutex_.unlock(); };
+      ::pthread_atfork([]() HEADRACE_UNCHECKED { of_process().mutex_.lock(); }, release, release);
+      return *new ZoneDatabase;
+    }();
+    return database;
+  }
+
   Result<calendar::ZonePtr> find(std::string_view name) {
     const auto key = plain_name(name);
     const transport::MutexLock lock(mutex_);
@@ -115,8 +128,7 @@ std::optional<std::string> configured_zone_name() {
 
 Result<calendar::ZonePtr> find_zone(std::string_view name) {
   if (const auto key = plain_name(name); key.empty() || key == "utc") return calendar::utc();
-  static auto& database = *new ZoneDatabase;  // a node's threads may outlive main()
-  return database.find(name);
+  return ZoneDatabase::of_process().find(name);
 }
 
 Result<std::string> local_zone_name() {

@@ -1,4 +1,6 @@
 // The bytes of what is said and stored of schedules.
+#include "core/peer/node_advert.h"
+#include "core/schedule/declared.h"
 #include "core/schedule/exchange.h"
 #include "core/schedule/firing.h"
 #include "core/schedule/record.h"
@@ -41,6 +43,17 @@ TEST_CASE("Schedules have the bytes of the specification") {
                             micros(6)};
   same("marks_ask", schedule::to_message(schedule::AskMarks{2, 3}));
   same("marks_tell", schedule::to_message(schedule::TellMarks{2, {mark}, 3, 4, true, 9}));
+}
+
+TEST_CASE("What a node declares stands in its advert as the specification has it") {
+  const auto own = std::make_shared<schedule::Declared::Own>();
+  own->declared[9] = 0;
+  const auto declared = schedule::Declared(kOne, own).advert();
+  const auto advert = golden("advert_declared");
+  CHECK(to_hex(encode_advert({{}, {}, 2, false, false, {}, declared})) == to_hex(advert));
+  schedule::Declared elsewhere(kTwo, {});
+  elsewhere.set(kOne, decode_advert(advert).value().declared);
+  CHECK(elsewhere.by_whom(9) == kOne);
 }
 
 TEST_CASE("The job of a time has the id of the specification") {

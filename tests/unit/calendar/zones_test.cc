@@ -1,4 +1,9 @@
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include <atomic>
 #include <cstdlib>
+#include <thread>
 
 #include "tests/unit/calendar/times.h"
 
@@ -40,6 +45,25 @@ TEST_CASE("What is no zone of IANA's is refused with advice") {
        {"Mars/Olympus", "Europe", "zone.tab", "localtime", "right/UTC", "+01:00"})
     CHECK_THAT(name_or_refusal(name), Contains("is no time zone"));
   CHECK_THAT(name_or_refusal({"Europe/Berlin\0x", 15}), Contains("is no time zone"));
+}
+
+TEST_CASE("A child finds zones, though another thread was looking for one at its fork") {
+  REQUIRE(find_zone("Asia/Tokyo"));
+  std::atomic<unsigned> refused = 0;
+  const std::jthread seeker([&](const std::stop_token& stop) {
+    while (!stop.stop_requested()) refused += find_zone("Mars/Olympus") ? 0 : 1;
+  });
+  for (int i = 0; i < 20; ++i) {
+    for (const unsigned before = refused; refused == before;) std::this_thread::yield();
+    const pid_t child = fork();
+    if (child == 0) {
+      alarm(10);
+      _exit(find_zone("Asia/Tokyo") ? 0 : 1);
+    }
+    int status = -1;
+    REQUIRE(waitpid(child, &status, 0) == child);
+    REQUIRE(status == 0);
+  }
 }
 
 TEST_CASE("TZ names the zone of the machine") {

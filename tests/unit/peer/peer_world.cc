@@ -185,6 +185,27 @@ void PeerWorld::meet() {
   advance(Millis{1000});
 }
 
+Result<void> PeerWorld::restart(TestPeer& one) const {
+  auto config = one.peer->config();
+  ++config.incarnation;
+  one.peer = std::make_unique<Peer>(config, one.events);
+  one.reached.clear();
+  return one.peer->open(now, one.store.snapshot().value().get());
+}
+
+void PeerWorld::hand_over(TestPeer& from, bool retire) {
+  const auto is_done = [&](call::HandOver::Step step) {
+    const auto number = next_call();
+    from.peer->ask(now_at(from), number, call::HandOver{step, "", retire}, kNever);
+    settle();
+    Headway headway;
+    REQUIRE(call::from_bytes(std::get<Bytes>(from.answers.at(number).value()), headway));
+    return headway.awaited.empty();
+  };
+  REQUIRE(until([&] { return is_done(call::HandOver::Step::kGo); }));
+  if (!retire) is_done(call::HandOver::Step::kStay);
+}
+
 void PeerWorld::finish(TestPeer& at, std::size_t i, JobEnd end) {
   at.peer->on_job_ended(now, at.started.at(i).run, std::move(end), Millis{1});
   settle();

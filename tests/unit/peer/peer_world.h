@@ -64,6 +64,10 @@ class PeerWorld {
     return holds();
   }
   void meet();  // until all know each other and their adverts
+  // A new life on the same store.
+  Result<void> restart(TestPeer& one) const;
+  // As its program has it done, to the end. Unless it retires, it then stays.
+  void hand_over(TestPeer& from, bool retire = false);
 
   // The i-th started job of `at` ends.
   void finish(TestPeer& at, std::size_t i, JobEnd end = {});

@@ -200,6 +200,46 @@ TEST_CASE("A home gives way with the first hundred times that were fired for it,
   CHECK(std::get<FoundJobs>(w.home.answers.at(number).value()).jobs.size() == limits::kStoodIn);
 }
 
+TEST_CASE("A stand-in that finds the home's own job has made none for the home to give way to") {
+  ScheduleWorld w;
+  TestPeer& other = w.add(2, true);
+  w.meet();
+  REQUIRE(w.set({{"at 2027-01-01 00:01"}}));
+  w.advance(3s);
+  w.loses = [](BytesView message) { return kind_of(message) == wire::Kind::kMarksTell; };
+  REQUIRE(w.until([&] { return w.counts().fired == 1; }));
+  w.hand_over(w.home);
+  w.home.cut = true;
+  w.advance(60s);
+  REQUIRE(w.show(other).last.value().node == other.id());
+  w.home.cut = false;
+  REQUIRE(w.until([&] { return w.show(other).fires_at == w.home.id(); }));
+  w.hand_over(other);
+  w.loses = {};
+  w.advance(15s);
+  w.home.peer->add_consumer(w.now, {TopicPattern::parse("work").value(), 2, {}});
+  w.advance(1s);
+  CHECK(w.home.started.size() == 1);
+}
+
+TEST_CASE("For a home that is retired by hand another node fires, without failover too") {
+  ScheduleWorld w;
+  TestPeer& other = w.add(2, true);
+  w.meet();
+  REQUIRE(w.set({.when = {"every 1m"}, .overlap = Overlap::kAllow, .failover = false}));
+  w.advance(3s);
+  w.home.cut = true;
+  w.advance(200s);
+  CHECK(w.show(other).state == ScheduleState::kWaiting);
+  const auto name = "$store." + w.home.id().hex();
+  other.peer->ask(w.now, w.next_call(), call::ChangeSetting{{}, name, Bytes("\xc2")}, kNever);
+  w.advance(5s);
+  const auto info = w.show(other);
+  CHECK(info.fires_at == other.id());
+  CHECK(info.counts.caught_up == 1);
+  CHECK(info.counts.missed == 2);
+}
+
 TEST_CASE("A thousand removals of declared schedules are remembered") {
   ScheduleWorld w;
   const Declarer file{DeclaredBy::kFile, "node.toml"}, person{DeclaredBy::kPerson, "somebody"};

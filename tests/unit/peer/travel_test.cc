@@ -1,4 +1,6 @@
-// A queue of the cluster that is moved by force, while its old home is cut off from the new one.
+// A queue of the cluster that is moved by force, while its old home is cut off from the new one;
+// and what a restart leaves of a retirement.
+#include "core/store/keys.h"
 #include "tests/unit/peer/job_world.h"
 
 namespace headrace {
@@ -46,6 +48,35 @@ TEST_CASE("An ordered queue that is moved by force waits out the leases of its o
   CHECK(worker.started.size() == 1);
   w.advance(Millis{2000});
   CHECK(worker.started.size() == 2);
+}
+
+TEST_CASE("A node that can't read whether it has retired stays shut") {
+  JobWorld w;
+  w.settle();
+  WriteBatch damage;
+  damage.put(keys::meta("retired"), "damaged");
+  REQUIRE(w.owner.store.write(damage, true));
+  const auto opened = w.restart(w.owner);
+  REQUIRE_FALSE(opened);
+  CHECK(opened.error().code == Code::kStore);
+}
+
+TEST_CASE("An heir that has started anew takes on the guests of the node that has retired") {
+  JobWorld w;
+  TestPeer& guest = w.worker();
+  guest.peer->ask(w.now, w.next_call(), call::AddJobs{false, {new_job()}}, kNever);
+  TestPeer& heir = w.add(3, true);
+  w.meet();
+  w.finish(guest, 0);
+  guest.cut = true;
+  w.hand_over(w.owner, true);
+  REQUIRE(w.restart(heir));
+  w.advance(Millis{1000});
+  guest.cut = false;
+  w.advance(Millis{10'000});
+  guest.peer->ask(w.now, w.next_call(), call::AddJobs{false, {new_job()}}, kNever);
+  REQUIRE(w.until([&] { return guest.started.size() == 2; }));
+  CHECK(guest.started.back().job->from.node == heir.id());
 }
 
 }  // namespace
