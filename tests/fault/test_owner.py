@@ -185,7 +185,7 @@ def test_nodes_of_the_last_release_and_of_today_work_together(elsewhere, tmp_pat
     # The old one runs the jobs of a schedule, and its silence about it holds nothing up.
     new.do("node.schedules.set('tick', 'every 200ms', job='old')")
     wait_for(lambda: new.ask("len(node.jobs.find(state='SUCCEEDED', tag='schedule:tick'))") >= 3)
-    new.do("node.schedules.remove('tick')")
+    new.do("node.schedules['tick'].remove()")
 
     # The old owner is replaced while one of its jobs runs elsewhere: that run counts.
     with joined(new) as worker:
