@@ -149,7 +149,8 @@ void ScheduleLedger::check_gap(const Time& missing, const Time& next) {
 void ScheduleLedger::finish(const SchedulePlan& plan, WallTime until) {
   const ScheduleDefinition& rules = plan.definition;
   const schedule::Mark mark = marks_at(plan.home)[plan.name];
-  if (mark.through < until - plan.every - rules.jitter)
+  // A clock that was set far back may not have come to the first time yet.
+  if (std::max(mark.through, plan.answered) < until - plan.every - rules.jitter)
     ledger_.broken(Check::kFiresAll,
                    plan.name + " stands still at " + format_rfc3339(mark.through));
   const bool skips = rules.overlap == Overlap::kSkip;
