@@ -167,6 +167,7 @@ void Scheduler::assign(const Now& now, Entry& entry) {
 
 // Others may have taken this node for dead, and have fired or changed its schedules meanwhile.
 void Scheduler::doubt() {
+  ++doubts_;
   for (auto& [name, entry] : entries_) {
     if (entry.role == Role::kNone) continue;
     entry.informed = false;

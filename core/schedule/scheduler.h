@@ -160,6 +160,7 @@ class Scheduler final {
   std::set<NodeId> away_;              // those whose time has come
   MonoTime assign_at_ = kNever;
   bool wants_round_ = false;
+  std::uint64_t doubts_ = 0;  // so far: what was decided before the last is decided again
   bool holds_jobs_ = false, holding_ = false;
   std::size_t dropping_ = 0;
   std::map<std::string, std::uint64_t> stood_in_;  // the serial of its mark, when it last did

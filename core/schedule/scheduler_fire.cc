@@ -75,10 +75,11 @@ void Scheduler::warn(Turn& turn, Entry& entry) {
 // The job may have to be looked up first, and anything may happen meanwhile.
 void Scheduler::fire(Turn& turn, Entry& entry, const Occasion& occasion, Port::Done done) {
   const auto born = entry.record.born;
-  const auto beside = [this, occasion, born](Turn& now) -> Result<WriteBatch> {
+  const auto beside = [this, occasion, born, doubts = doubts_](Turn& now) -> Result<WriteBatch> {
     Entry* still = find(occasion.name, born);
     if (!occasion.by_hand) {
-      const bool stood_still = now.wall > looked_at_.value_or(now.wall) + kStoodStill;
+      const bool stood_still =
+          doubts != doubts_ || now.wall > looked_at_.value_or(now.wall) + kStoodStill;
       if (still == nullptr || !is_armed(*still) || still->floor() >= occasion.due || stood_still)
         return fail(Code::kClosed, "it is overtaken");
       still->mark->through = occasion.due;

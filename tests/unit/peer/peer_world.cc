@@ -140,10 +140,12 @@ bool PeerWorld::turn(TestPeer& one) {
     one.peer->on_commit(now, one.synced, one.synced);
     moved = true;
   }
-  if (!output.reads.empty()) {
+  for (auto& read : output.reads) one.reads.push_back(std::move(read));
+  if (!one.reads.empty() && !one.reads_stand_still) {
     auto snapshot = one.store.snapshot();
     REQUIRE(snapshot);
-    for (auto& read : output.reads) one.peer->on_read(now, read.task(**snapshot));
+    for (auto& read : std::exchange(one.reads, {})) one.peer->on_read(now_at(one), read.task(**snapshot));
+    moved = true;
   }
   return moved;
 }

@@ -39,7 +39,8 @@ struct TestPeer {
   std::vector<std::uint64_t> unsubscribed;
   std::vector<ClientPublish> published;
   std::vector<ServeCall> serves;
-  bool disk_stands_still = false;
+  bool disk_stands_still = false, reads_stand_still = false;
+  decltype(TurnOutput::reads) reads;  // that wait meanwhile
   bool cut = false;  // nothing comes in or goes out
   Micros clock_ahead{0};
   CommitNumber synced = 0, told = 0;

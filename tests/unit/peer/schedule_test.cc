@@ -61,6 +61,22 @@ TEST_CASE("After a pause a schedule catches up the last thousand times, and coun
         std::chrono::sys_days{2027y / 1 / 1} + std::chrono::minutes{minutes});
 }
 
+TEST_CASE("A slow disk delays a catch-up, and a second pause meanwhile makes no second one") {
+  const auto second_pause = GENERATE(0h, 3h);
+  ScheduleWorld w;
+  REQUIRE(w.set({.when = {"every 1h"}, .overlap = Overlap::kAllow}));
+  w.home.reads_stand_still = true;
+  w.jump(150min);
+  w.jump(second_pause);
+  w.advance(5s);
+  REQUIRE(w.counts().fired == 0);
+  w.home.reads_stand_still = false;
+  w.settle();
+  const auto info = w.show(w.home);
+  CHECK(info.counts.fired == 1);
+  CHECK(info.last.value().due == std::chrono::sys_days{2027y / 1 / 1} + 2h + second_pause);
+}
+
 TEST_CASE("A time is in time for a tenth of the way to the next, and a minute at the most") {
   const auto [every, late, fires] =
       GENERATE(table<std::chrono::seconds, std::chrono::seconds, bool>(
