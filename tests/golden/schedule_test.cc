@@ -49,7 +49,7 @@ TEST_CASE("What a node declares stands in its advert as the specification has it
   const auto own = std::make_shared<schedule::Declared::Own>();
   own->declared[9] = 0;
   const auto declared = schedule::Declared(kOne, own).advert();
-  const auto advert = golden("advert_declared");
+  const auto advert = golden("advert_declared_body");
   CHECK(to_hex(encode_advert({{}, {}, 2, false, false, {}, declared})) == to_hex(advert));
   schedule::Declared elsewhere(kTwo, {});
   elsewhere.set(kOne, decode_advert(advert).value().declared);

@@ -226,6 +226,7 @@ EXPECTED = {
     "call_change_schedule": [[116, 5, 5, "s", JOB, DECLARER, DEFINITION, [9], TWO, 7, True]],
     "call_view_schedules": [[117, 5, "s", True]],
     "schedule_body": [[DEFINITION, DECLARER, TWO, "t", 8, 7, True, [DECLARER, 9, True]]],
+    "advert_declared_body": [[[], b"", 2, False, False, [], (9).to_bytes(8, "big")]],
     "marks_ask": [[55, 2, 3]],
     "marks_tell": [[56, 2, [MARK], 3, 4, True, 9]],
     "verdicts_body": [{7: bytes.fromhex("b774dcfbbb5d90e3")}],
