@@ -182,7 +182,7 @@ def test_nodes_of_the_last_release_and_of_today_work_together(elsewhere, tmp_pat
     with joined(old) as guest, pytest.raises(headrace.Invalid, match="runs release 0.1"):
         guest.jobs.add("old", key="k")
 
-    # The old one runs the jobs of a schedule, and its silence about it holds nothing up.
+    # The old one runs the jobs of a schedule.
     new.do("node.schedules.set('tick', 'every 200ms', job='old')")
     wait_for(lambda: new.ask("len(node.jobs.find(state='SUCCEEDED', tag='schedule:tick'))") >= 3)
     new.do("node.schedules['tick'].remove()")

@@ -192,6 +192,7 @@ Result<void> PeerWorld::restart(TestPeer& one) const {
   ++config.incarnation;
   one.peer = std::make_unique<Peer>(config, one.events);
   one.reached.clear();
+  one.reads.clear();  // they lead into the Peer that has ended
   return one.peer->open(now, one.store.snapshot().value().get());
 }
 
