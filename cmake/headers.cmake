@@ -7,10 +7,12 @@ set(HEADRACE_OLD_NAMES headrace/of_0_1)  # in a folder of theirs: ours have the 
 set(of_release_0_1
   core/base/bytes core/base/endian core/base/error core/base/ids core/base/limits core/base/time core/base/version
   core/event/headers core/event/overflow core/event/overflow_queue core/job/job core/value/params core/value/value
-  core/wire/registration_calls nodes/node nodes/settings nodes/client/client nodes/client/event_queue)
+  core/topic/topic core/topic/topic_pattern core/wire/registration_calls
+  nodes/node nodes/settings nodes/client/client nodes/client/event_queue)
 foreach(header IN LISTS of_release_0_1)
   get_filename_component(name ${header} NAME)
   string(REPLACE registration_calls kept_registration name ${name})
+  string(REPLACE topic_pattern topic name ${name})
   foreach(folder headrace ${HEADRACE_OLD_NAMES})
     file(CONFIGURE OUTPUT ${old}/${folder}/${header}.h CONTENT "#pragma once\n#include <headrace/${name}.h>\n")
   endforeach()

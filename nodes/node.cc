@@ -4,9 +4,9 @@
 
 #include "core/base/check.h"
 #include "core/flow/marks.h"
-#include "core/topic/topic_pattern.h"
 #include "core/value/value_codec.h"
 #include "headrace/limits.h"
+#include "headrace/topic.h"
 #include "nodes/control/transaction.h"
 #include "nodes/job_failure.h"
 #include "nodes/on_options.h"

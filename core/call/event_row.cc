@@ -1,8 +1,8 @@
 #include "core/call/event_row.h"
 
 #include "core/call/fields.h"
-#include "core/topic/topic.h"
 #include "headrace/endian.h"
+#include "headrace/topic.h"
 
 namespace headrace {
 namespace {

@@ -7,9 +7,8 @@
 #include "core/base/words.h"
 #include "core/call/job_query.h"
 #include "core/queue/queue_spec.h"
-#include "core/topic/topic.h"
-#include "core/topic/topic_pattern.h"
 #include "core/value/value_codec.h"
+#include "headrace/topic.h"
 
 namespace headrace {
 namespace {

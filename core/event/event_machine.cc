@@ -6,6 +6,7 @@
 #include "core/base/utf8.h"
 #include "core/event/event_id.h"
 #include "core/event/slow_news.h"
+#include "core/topic/system_topics.h"
 #include "core/wire/event_extras.h"
 #include "core/wire/event_frame.h"
 #include "core/wire/kinds.h"

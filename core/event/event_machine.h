@@ -26,12 +26,12 @@
 #include "core/event/event_router.h"
 #include "core/event/event_sender.h"
 #include "core/event/open_requests.h"
-#include "core/topic/topic.h"
 #include "headrace/bytes.h"
 #include "headrace/error.h"
 #include "headrace/ids.h"
 #include "headrace/published.h"
 #include "headrace/time.h"
+#include "headrace/topic.h"
 
 namespace headrace {
 

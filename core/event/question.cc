@@ -1,11 +1,11 @@
 #include "core/event/question.h"
 
 #include "core/base/utf8.h"
-#include "core/topic/topic.h"
 #include "core/value/value_codec.h"
 #include "core/wire/frame.h"
 #include "headrace/ids.h"
 #include "headrace/limits.h"
+#include "headrace/topic.h"
 
 namespace headrace {
 namespace {

@@ -1,7 +1,7 @@
 #include "core/event/registration.h"
 
-#include "core/topic/topic.h"
 #include "headrace/limits.h"
+#include "headrace/topic.h"
 
 namespace headrace {
 namespace {

@@ -8,10 +8,10 @@
 
 #include "core/event/question.h"
 #include "core/selector/selector.h"
-#include "core/topic/topic_pattern.h"
 #include "headrace/error.h"
 #include "headrace/registration.h"
 #include "headrace/time.h"
+#include "headrace/topic.h"
 
 namespace headrace {
 

@@ -24,9 +24,9 @@
 #include "core/flow/auto_marks.h"
 #include "core/flow/window_receiver.h"
 #include "core/job/messages.h"
-#include "core/topic/topic_pattern.h"
 #include "core/turn/turn.h"
 #include "core/wire/job.h"
+#include "headrace/topic.h"
 
 namespace headrace::job {
 

@@ -4,7 +4,7 @@
 
 #include "core/call/event_row.h"
 #include "core/call/fields.h"
-#include "core/topic/topic.h"
+#include "headrace/topic.h"
 
 namespace headrace::job {
 namespace {

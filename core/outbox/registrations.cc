@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "core/base/utf8.h"
-#include "core/topic/topic.h"
+#include "headrace/topic.h"
 
 namespace headrace::outbox {
 namespace {

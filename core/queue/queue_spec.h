@@ -8,8 +8,8 @@
 #include <vector>
 
 #include "core/selector/selector.h"
-#include "core/topic/topic_pattern.h"
 #include "headrace/job.h"
+#include "headrace/topic.h"
 
 namespace headrace::job {
 

@@ -1,4 +1,4 @@
-#include "core/topic/topic.h"
+#include "headrace/topic.h"
 
 #include "core/topic/name_rules.h"
 

@@ -1,8 +1,9 @@
-#include "core/topic/topic_pattern.h"
+#include "headrace/topic.h"
 
 #include <algorithm>
 
 #include "core/topic/name_rules.h"
+#include "core/topic/system_topics.h"
 
 namespace headrace {
 namespace {

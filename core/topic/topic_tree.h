@@ -18,7 +18,7 @@
 #include <string_view>
 #include <unordered_map>
 
-#include "core/topic/topic_pattern.h"
+#include "headrace/topic.h"
 
 namespace headrace {
 

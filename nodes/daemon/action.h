@@ -12,10 +12,10 @@
 #include <stop_token>
 #include <string>
 
-#include "core/topic/topic_pattern.h"
 #include "headrace/error.h"
 #include "headrace/event_queue.h"
 #include "headrace/node.h"
+#include "headrace/topic.h"
 #include "nodes/daemon/key_values.h"
 
 namespace headrace::daemon {

@@ -3,6 +3,7 @@
 #include <cstdint>
 #include <random>
 
+#include "core/topic/system_topics.h"
 #include "nodes/daemon/action_table.h"
 #include "nodes/daemon/retry.h"
 

@@ -3,8 +3,8 @@
 #include <algorithm>
 
 #include "core/base/utf8.h"
-#include "core/topic/topic.h"
 #include "core/wire/event_extras.h"
+#include "headrace/topic.h"
 #include "nodes/events/answering.h"
 #include "nodes/threads/interrupt.h"
 

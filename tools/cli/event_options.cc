@@ -1,7 +1,7 @@
 #include "tools/cli/event_options.h"
 
-#include "core/topic/topic.h"
 #include "headrace/limits.h"
+#include "headrace/topic.h"
 #include "tools/cli/inputs.h"
 
 namespace headrace::cli {

@@ -1,8 +1,8 @@
 #include "tools/cli/job_options.h"
 
 #include "core/queue/option_value.h"
-#include "core/topic/topic.h"
 #include "headrace/limits.h"
+#include "headrace/topic.h"
 #include "tools/cli/inputs.h"
 
 namespace headrace::cli {

@@ -4,7 +4,7 @@
 #include <iostream>
 
 #include "core/base/utf8.h"
-#include "core/topic/topic_pattern.h"
+#include "headrace/topic.h"
 #include "nodes/daemon/action_table.h"
 #include "tools/cli/commands.h"
 #include "tools/cli/json.h"

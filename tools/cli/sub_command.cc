@@ -2,7 +2,7 @@
 #include <csignal>
 #include <iostream>
 
-#include "core/topic/topic_pattern.h"
+#include "headrace/topic.h"
 #include "tools/cli/commands.h"
 #include "tools/cli/json.h"
 #include "tools/cli/reach.h"

@@ -3,11 +3,11 @@
 #pragma once
 
 extern "C" {
-extern const char headrace_0_2_0;
+extern const char headrace_0_3_0;
 }
 
 namespace headrace {
 
-[[gnu::used]] inline const char* const kLibraryOfThisVersion = &headrace_0_2_0;
+[[gnu::used]] inline const char* const kLibraryOfThisVersion = &headrace_0_3_0;
 
 }  // namespace headrace

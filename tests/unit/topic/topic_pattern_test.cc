@@ -1,4 +1,4 @@
-#include "core/topic/topic_pattern.h"
+#include "headrace/topic.h"
 
 #include <catch2/catch.hpp>
 #include <vector>

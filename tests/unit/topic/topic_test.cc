@@ -1,4 +1,4 @@
-#include "core/topic/topic.h"
+#include "headrace/topic.h"
 
 #include <catch2/catch.hpp>
 
