@@ -228,6 +228,7 @@ struct ChangeSchedule {
   NodeId at{};                        // who answers; zero: any with a store
   WallTime time{};  // of kRun: `$due`. Of others: when the call came, as who answers notes it
   bool repeat = false;
+  std::uint64_t handler = 0;  // of kSet, for the advert of the caller's own node; not sent
 
   void fields(auto& f) {
     f.number(how, static_cast<std::uint64_t>(How::kRun))
@@ -243,8 +244,9 @@ struct ViewSchedules {
   using Answer = Bytes;
   std::string name{};
   bool page = false;  // of those behind that name
+  bool outdated = false;  // only those that the calling node has to correct: schedule::Redeclarer
 
-  void fields(auto& f) { f.text(name, limits::kScheduleNameBytes).flag(page); }
+  void fields(auto& f) { f.text(name, limits::kScheduleNameBytes).flag(page).later(outdated, false); }
 };
 
 // --- Durable events.

@@ -18,6 +18,7 @@ struct NodeAdvert {
   bool jobs_travel = false;  // between the owners of its cluster
   std::vector<NodeId> succeeds{};  // members that have retired, and whose heir it is
   BytesView declared{};            // schedules: core/schedule/declared.h
+  BytesView declared_hashes{};     // of their definitions and handlers
 };
 
 Bytes encode_advert(const NodeAdvert& advert);
