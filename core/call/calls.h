@@ -54,10 +54,11 @@ struct AddJobs {  // all or none
   std::vector<NewJob> jobs{};
   bool hears =
       false;  // the node that asks listens to $sys.job, which its advert may not have told yet
+  std::uint64_t follows = 0;  // the caller's previous unanswered add: see add_order.h
 
   template <typename Fields>
   void fields(Fields& f) {
-    f.flag(repeat).list(jobs, limits::kAddMany).later(hears, false);
+    f.flag(repeat).list(jobs, limits::kAddMany).later(hears, false).later(follows, std::uint64_t{0});
   }
 };
 
@@ -258,9 +259,11 @@ struct Transact {  // all or none
   bool repeat = false;         // its jobs may have been added before
   Level level = Level::kDisk;  // or, without jobs, kOs
   Bytes items{};               // see event_row.h
+  std::uint64_t follows = 0;   // as in AddJobs
 
   void fields(auto& f) {
     f.flag(repeat).number(level, static_cast<std::uint64_t>(Level::kOs)).payload(items);
+    f.later(follows, std::uint64_t{0});
   }
 };
 

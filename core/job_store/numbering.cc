@@ -4,6 +4,7 @@
 
 #include "core/job_store/record.h"
 #include "core/job_store/rows.h"
+#include "core/store/meta.h"
 
 namespace headrace::job {
 namespace {
@@ -21,6 +22,27 @@ Result<std::uint64_t> last_view(const Snapshot& snapshot) {
   return std::max(before, cursor->valid() ? keys::parse_view(cursor->key()).value_or(0) : 0);
 }
 
+// Skips between 1/1024 and 1/512 of the views that are left: at first half a million or more, which is more often
+// than the original will be opened. As the steps shrink, a store that moves at every start does not run out of views.
+// `share` is from 0 to 1.
+Result<void> skip_views(Store& store, double share) {
+  const auto snapshot = store.snapshot();
+  if (!snapshot) return fail(snapshot.error());
+  const auto last = last_view(**snapshot);
+  if (!last) return fail(last.error());
+  const auto counter = (*snapshot)->get(keys::format1::job_numbers());
+  if (!counter) return fail(counter.error());
+  const auto least = (kViews / 2 - std::min(*last, kViews / 2)) / 1024;
+  const auto view = *last + 1 + least + static_cast<std::uint64_t>(static_cast<double>(least) * share);
+  WriteBatch batch;
+  if (*counter) {  // the program that wrote it may be the one to open it
+    put_number(batch, keys::format1::job_numbers(), view << Numbering::kBits);
+  } else {
+    put_number(batch, keys::view(view), 0);
+  }
+  return store.write(batch, true);
+}
+
 }  // namespace
 
 Result<void> Numbering::open(Turn& turn, const Snapshot& snapshot, const NodeId& node) {
@@ -33,7 +55,7 @@ Result<void> Numbering::open(Turn& turn, const Snapshot& snapshot, const NodeId&
   const auto last = last_view(snapshot);
   if (!last) return fail(last.error());
   if (*last >= kViews / 2) {
-    return fail(Code::kStore, "the store has used up its numbers: it is a copy of some 500 copies");
+    return fail(Code::kStore, "the store has used up its numbers: it was copied or moved too often");
   }
   view_ = *last + 1;
   next_.fill(view_ << kBits);
@@ -53,21 +75,12 @@ std::uint64_t Numbering::take(Turn& turn, Of what) {
   return next_[what]++;
 }
 
-Result<void> renumber_copy(Store& copy) {
-  constexpr std::uint64_t kFarAhead = 1 << 20;  // more often than the original will be opened
-  const auto snapshot = copy.snapshot();
+Result<void> renumber_copy(Store& copy) { return skip_views(copy, 1); }
+
+Result<void> renumber_if_moved(Store& store, BytesView place, bool moved, Random& random) {
+  const auto snapshot = store.snapshot();
   if (!snapshot) return fail(snapshot.error());
-  const auto last = last_view(**snapshot);
-  if (!last) return fail(last.error());
-  const auto counter = (*snapshot)->get(keys::format1::job_numbers());
-  if (!counter) return fail(counter.error());
-  WriteBatch batch;
-  if (*counter) {  // the program that wrote it may be the one to open it
-    put_number(batch, keys::format1::job_numbers(), (*last + kFarAhead) << Numbering::kBits);
-  } else {
-    put_number(batch, keys::view(*last + kFarAhead), 0);
-  }
-  return copy.write(batch, true);
+  return meta::has_moved(**snapshot, place, moved) ? skip_views(store, random.unit()) : Result<void>{};
 }
 
 }  // namespace headrace::job

@@ -8,6 +8,7 @@
 #include <array>
 #include <cstdint>
 
+#include "core/base/random.h"
 #include "core/store/store.h"
 #include "core/turn/turn.h"
 #include "headrace/ids.h"
@@ -49,5 +50,8 @@ class Numbering final {
 // Before a copy of a store is used: the jobs that will be added there get other ids than those that were
 // added to the original since it was copied. kStore.
 Result<void> renumber_copy(Store& copy);
+// Before a node opens its store: does the same if meta::has_moved(). The step is random, so that two restores of
+// one backup give different ids, too. kStore.
+Result<void> renumber_if_moved(Store& store, BytesView place, bool moved, Random& random);
 
 }  // namespace headrace::job

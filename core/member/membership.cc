@@ -156,13 +156,28 @@ void Membership::moved(MonoTime now, const wire::Description& about) {
   there.control_endpoint = about.control_endpoint;
   there.data_endpoint = about.data_endpoint;
   there.hosts = about.hosts;
-  shared_.table.change(self, [&](MemberRecord& record) {
-    record.life =
-        shared_.lives.find_or_keep(shared_.self_id, record.life->incarnation,
-                                   std::make_shared<const wire::Description>(std::move(there)));
-  });
+  describe_self(std::move(there));
   refute(numbers());
   finish();
+}
+
+void Membership::set_generation(MonoTime now, std::uint64_t generation) {
+  auto about = shared_.self().about();
+  if (left_ || std::exchange(about.generation, generation) == generation) return;
+  generations_.raise(shared_.self_id, generation);
+  describe_self(std::move(about));
+  if (const bool started = sync_at_ != kNever; !started) return;
+  begin(now);
+  refute(numbers());
+  finish();
+}
+
+void Membership::describe_self(wire::Description about) {
+  shared_.table.change(shared_.self(), [&](MemberRecord& record) {
+    record.life =
+        shared_.lives.find_or_keep(shared_.self_id, record.life->incarnation,
+                                   std::make_shared<const wire::Description>(std::move(about)));
+  });
 }
 
 void Membership::set_advert(MonoTime now, Bytes advert) {
@@ -262,6 +277,7 @@ void Membership::outlive(const Numbers& lived) {
 void Membership::finish() {
   if (left_) return;
   if (!ready_) ready_ = joiner_.settled() && adverts_.complete();
+  if (!has_view_) has_view_ = compared_ && adverts_.complete();
   if (gossip_at_ == kNever && !shared_.gossip.empty()) {
     gossip_at_ = std::max<MonoTime>(shared_.now + shared_.profile.gossip_delay,
                                     last_gossip_ + shared_.profile.gossip_interval);

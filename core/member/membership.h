@@ -19,6 +19,7 @@
 #include <vector>
 
 #include "core/member/adverts.h"
+#include "core/member/generations.h"
 #include "core/member/joiner.h"
 #include "core/member/prober.h"
 #include "core/member/shared.h"
@@ -78,6 +79,11 @@ class Membership final {
   // This node is reached there from now on, at `about`'s endpoints and hosts. Tells everybody.
   void moved(MonoTime now, const wire::Description& about);
 
+  // The generation that this node states for its store from now on. Also before start().
+  void set_generation(MonoTime now, std::uint64_t generation);
+  // Another store is known in this generation. A node that states a lower one is refused.
+  void know_generation(NodeId store, std::uint64_t generation) { generations_.raise(store, generation); }
+
   // This node's public statement, at most limits::kAdvertBytes. The same bytes again change
   // nothing.
   void set_advert(MonoTime now, Bytes advert);
@@ -92,6 +98,9 @@ class Membership final {
   // at once. Does not wait for a seed that was tried and gave no answer while another one did, nor
   // for an advert that nobody gives. Stays true.
   bool ready() const { return ready_; }
+  // True once this node has compared its view with any member's, seed or not, and has the adverts.
+  // Stays true.
+  bool has_view() const { return has_view_; }
 
   // This node first, dead and left ones too while they are remembered.
   const std::vector<MemberRecord>& members() const { return shared_.table.all(); }
@@ -134,6 +143,7 @@ class Membership final {
   // membership_view.cc
   void learn(const std::vector<wire::Update>& updates);
   void learn(const wire::Update& update);
+  bool is_other_generation(const wire::Update& update);
   bool unexpected(const MemberRecord& member, const wire::Update& death) const;
   void learn_of_self(const wire::Update& update);
   void learn_advert(const MemberRecord& member, const wire::Update& update);
@@ -150,6 +160,7 @@ class Membership final {
   void forget_old();
 
   void begin(MonoTime now) { shared_.now = now; }
+  void describe_self(wire::Description about);
   void finish();
   void gossip_tick();
   void sync_with_somebody();
@@ -162,6 +173,7 @@ class Membership final {
   Adverts adverts_;
   Joiner joiner_;
   Twin twin_;
+  Generations generations_;
   std::vector<std::string> lived_at_;  // endpoints of this life, but the present one
   MonoTime gossip_at_ = kNever;
   MonoTime last_gossip_{};
@@ -171,6 +183,8 @@ class Membership final {
   bool full_ = false;
   bool warned_of_namesake_ = false;
   bool ready_ = false;
+  bool compared_ = false;  // its view with another's
+  bool has_view_ = false;
   bool left_ = false;
 };
 

@@ -14,7 +14,7 @@ bool Membership::lives_here(const std::string& endpoint) const {
 }
 
 void Membership::on(NodeId from, const Hello& hello) {
-  if (hello.self.id != from) return;
+  if (hello.self.id != from || is_other_generation(hello.self)) return;
   if (from == shared_.self_id) {
     const auto& there = hello.self.about->control_endpoint;
     if (lives_here(there)) return joiner_.was_self(hello.round);
@@ -48,7 +48,7 @@ void Membership::on(NodeId from, const Hello& hello) {
 }
 
 void Membership::on(NodeId from, const HelloAck& ack) {
-  if (ack.self.id != from) return;
+  if (ack.self.id != from || is_other_generation(ack.self)) return;
   if (from == shared_.self_id) {
     const auto& there = ack.self.about->control_endpoint;
     if (lives_here(there)) return;
@@ -74,7 +74,13 @@ void Membership::on(NodeId from, const HelloAck& ack) {
 }
 
 void Membership::on(NodeId from, const Reject& reject) {
-  note("node " + from.hex() + " refused our hello: " + reject.text);
+  if (reject.reason != RejectReason::kSuperseded) {
+    return note("node " + from.hex() + " refused our hello: " + reject.text);
+  }
+  // It went to an address, where another node may live by now.
+  if (reject.node == shared_.self_id && reject.generation > generations_.of(shared_.self_id)) {
+    shared_.outputs.push_back(GenerationSeen{reject.generation});
+  }
 }
 
 void Membership::on(NodeId from, const Ping& ping) {
@@ -113,7 +119,9 @@ void Membership::on(NodeId, const Gossip& gossip) { learn(gossip.updates); }
 
 void Membership::on(NodeId from, const SyncDigest& digest) {
   const MemberRecord* member = shared_.table.find(from);
-  if (member != nullptr) syncer_.on_digest(*member, digest);
+  if (member == nullptr) return;
+  compared_ = compared_ || digest.hash == view_hash();
+  syncer_.on_digest(*member, digest);
 }
 
 void Membership::on(NodeId from, const SyncNeed& need) {
@@ -124,13 +132,16 @@ void Membership::on(NodeId from, const SyncNeed& need) {
 void Membership::on(NodeId from, const SyncState& state) {
   learn(state.updates);
   const MemberRecord* member = shared_.table.find(from);
-  if (member == nullptr || !syncer_.on_state(*member, state)) return;
+  if (member == nullptr) return;
+  compared_ = compared_ || state.last;
+  if (!syncer_.on_state(*member, state)) return;
   joiner_.synced(from);
   const auto next = joiner_.next_to_sync();
   if (next && syncer_.idle()) syncer_.begin(*shared_.table.find(*next));
 }
 
 void Membership::on(NodeId from, const Leave& leave) {
+  if (from == shared_.self_id) return;  // another copy of its data directory, which gives way
   Update left;
   left.kind = UpdateKind::kLeft;
   left.id = from;

@@ -34,6 +34,7 @@ void Membership::learn(const std::vector<Update>& updates) {
 }
 
 void Membership::learn(const Update& update) {
+  if (is_other_generation(update)) return;
   if (update.id == shared_.self_id) return learn_of_self(update);
   const MemberRecord* member = shared_.table.find(update.id);
   if (member == nullptr) {
@@ -47,6 +48,31 @@ void Membership::learn(const Update& update) {
   if (update.numbers.incarnation > member->life->incarnation) return;
   if (update.kind == UpdateKind::kDead && unexpected(*member, update)) return prober_.check(update);
   learn_state(*member, update);
+}
+
+// Whether the update describes another generation of a store than the one that this node deals
+// with. Incarnations follow the clock, so an outdated store that starts late would otherwise
+// displace its restored copy. Whichever of the two is outdated is told so.
+bool Membership::is_other_generation(const Update& update) {
+  if (update.kind != UpdateKind::kAlive || !update.about->generation) return false;
+  const auto stated = *update.about->generation;
+  const auto known = generations_.of(update.id);
+  if (stated < known) {
+    const auto& there = update.about->control_endpoint;
+    if (!lives_here(there)) {
+      shared_.send(NodeId{}, there,
+                   wire::Reject{0, wire::RejectReason::kSuperseded,
+                                "a restored copy has replaced this node", update.id, known});
+    }
+    return true;
+  }
+  if (stated == known) return false;
+  if (update.id != shared_.self_id) {
+    generations_.raise(update.id, stated);
+    return false;
+  }
+  shared_.outputs.push_back(GenerationSeen{stated});
+  return shared_.self().about().generation.has_value();  // a held copy treats it as a twin
 }
 
 // A death without a sign of it before, or with a suspicion so new that its subject had no time to

@@ -58,6 +58,11 @@ struct IncarnationSeen {
   Incarnation seen = 0;
 };
 
+// Somebody knows this node's store in a higher generation than the one that this node states.
+struct GenerationSeen {
+  std::uint64_t seen = 0;
+};
+
 // The newest ping was answered. Nothing in the protocol uses it.
 struct RoundTrip {
   NodeId member;
@@ -70,6 +75,7 @@ struct MemberNote {
 };
 
 using MemberOutput = std::variant<SendMember, MemberChanged, MemberRestarted, MemberMoved,
-                                  AdvertChanged, IncarnationSeen, RoundTrip, MemberNote>;
+                                  AdvertChanged, IncarnationSeen, RoundTrip, MemberNote,
+                                  GenerationSeen>;
 
 }  // namespace headrace

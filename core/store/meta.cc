@@ -15,6 +15,8 @@ constexpr std::string_view kCommits = "commits";
 constexpr std::string_view kIdentity = "identity";
 constexpr std::string_view kPeers = "peers";
 constexpr std::string_view kPlace = "place";
+constexpr std::string_view kGeneration = "generation";
+constexpr std::string_view kHighestGeneration = "generation-seen";
 constexpr std::string_view kRetired = "retired";
 constexpr std::string_view kSettingsForgotten = "settings-forgotten";
 
@@ -98,6 +100,24 @@ Result<Bytes> place(const Snapshot& snapshot) { return get_or_empty(snapshot, kP
 void set_place(WriteBatch& batch, BytesView place) { put(batch, kPlace, place); }
 Result<Bytes> retired(const Snapshot& snapshot) { return get_or_empty(snapshot, kRetired); }
 void set_retired(WriteBatch& batch, BytesView heir) { put(batch, kRetired, heir); }
+
+bool has_moved(const Snapshot& snapshot, BytesView now, bool moved) {
+  if (now.empty()) return false;
+  const auto before = place(snapshot);
+  return !before || (before->empty() ? moved : *before != now);
+}
+
+Result<Generation> generation(const Snapshot& snapshot) {
+  const auto own = get_number(snapshot, kGeneration);
+  if (!own) return fail(own.error());
+  const auto highest = get_number(snapshot, kHighestGeneration);
+  if (!highest) return fail(highest.error());
+  return Generation{own->value_or(0), std::max(own->value_or(0), highest->value_or(0))};
+}
+void set_generation(WriteBatch& batch, const Generation& generation) {
+  put_number(batch, kGeneration, generation.own);
+  put_number(batch, kHighestGeneration, generation.highest);
+}
 
 Result<std::uint64_t> settings_forgotten(const Snapshot& snapshot) {
   const auto number = get_number(snapshot, kSettingsForgotten);

@@ -40,7 +40,17 @@ void set_peers(WriteBatch& batch, BytesView peers);
 // Likewise: where its directory lay.
 Result<Bytes> place(const Snapshot& snapshot);
 void set_place(WriteBatch& batch, BytesView place);
-// And its heir, once it has retired and another node knows that.
+// Whether the directory, now at `now`, has come from another place. If no place is on record, only
+// the operator's word `moved` tells.
+bool has_moved(const Snapshot& snapshot, BytesView now, bool moved);
+// The store's generation, and the highest that it has heard of for itself; 0 if never set.
+struct Generation {
+  std::uint64_t own = 0;
+  std::uint64_t highest = 0;
+};
+Result<Generation> generation(const Snapshot& snapshot);
+void set_generation(WriteBatch& batch, const Generation& generation);
+// Its heir, once it has retired and another node knows that.
 Result<Bytes> retired(const Snapshot& snapshot);
 void set_retired(WriteBatch& batch, BytesView heir);
 

@@ -34,16 +34,17 @@ std::uint64_t version(Reader& in) { return in.u64(limits::kAdvertVersions); }
 
 void put(Writer& out, const Description& about) {
   const bool anywhere = !about.hosts.empty() || about.loopback != 0;
-  out.array(anywhere ? 10 : 8);
+  out.array(about.generation ? 11 : anywhere ? 10 : 8);
   out.text(about.name).text(about.control_endpoint).text(about.data_endpoint);
   out.map(about.tags.size());
   for (const auto& [key, value] : about.tags) out.text(key).text(value);
   out.boolean(about.has_store).boolean(about.reopened);
   out.u64(about.protocol_min).u64(about.protocol_max);
-  if (!anywhere) return;
+  if (!anywhere && !about.generation) return;
   out.array(about.hosts.size());
   for (const auto& host : about.hosts) out.text(host);
   out.u64(about.loopback);
+  if (about.generation) out.u64(*about.generation);
 }
 
 void get(Reader& in, std::map<std::string, std::string>& tags) {
@@ -76,6 +77,10 @@ void get(Reader& in, Description& about) {
     }
     about.loopback = in.u64();
     read = 10;
+  }
+  if (count >= 11) {
+    about.generation = in.u64(limits::kIncarnations);
+    read = 11;
   }
   for (; read < count && in.ok(); ++read) in.skip();
 }
@@ -220,8 +225,10 @@ void write(Writer& out, const Hello& hello) { write_hello(out, Kind::kHello, hel
 void write(Writer& out, const HelloAck& ack) { write_hello(out, Kind::kHelloAck, ack); }
 
 void write(Writer& out, const Reject& reject) {
-  head(out, Kind::kReject, 3).u64(reject.round).u64(static_cast<std::uint64_t>(reject.reason));
-  out.text(reject.text);
+  const bool superseded = reject.reason == RejectReason::kSuperseded;
+  head(out, Kind::kReject, superseded ? 5 : 3).u64(reject.round);
+  out.u64(static_cast<std::uint64_t>(reject.reason)).text(reject.text);
+  if (superseded) out.id(reject.node).u64(reject.generation);
 }
 
 void write(Writer& out, const Ping& ping) {
@@ -293,6 +300,9 @@ void read(Reader& in, Reject& reject) {
   reject.round = in.u64();
   reject.reason = static_cast<RejectReason>(in.u64(UINT8_MAX));
   reject.text = in.text(kReasonBytes);
+  if (reject.reason != RejectReason::kSuperseded) return;
+  reject.node = in.id<NodeId>();
+  reject.generation = in.u64(limits::kIncarnations);
 }
 
 void read(Reader& in, Ping& ping) {

@@ -28,7 +28,7 @@ inline constexpr std::size_t kHosts = 8;       // addresses that a node tells of
 inline constexpr std::size_t kHostBytes = 64;  // a numeric address with its zone
 
 // What a node says of itself. Hence shared between all who speak of it: within one incarnation only
-// where it is reached may change, with a higher refutation.
+// where it is reached and its generation may change, with a higher refutation.
 struct Description {
   std::string name;              // for people; never an identity
   std::string control_endpoint;  // its address
@@ -42,6 +42,8 @@ struct Description {
   // and what is equal where its loopback is the reader's, too. 0: not told.
   std::vector<std::string> hosts{};
   std::uint64_t loopback = 0;
+  // Of its store. None: it has no store, it is a copy that is still held, or its release has none.
+  std::optional<std::uint64_t> generation{};
 
   bool operator==(const Description&) const = default;
 };
@@ -93,12 +95,15 @@ struct HelloAck {
   bool operator==(const HelloAck&) const = default;
 };
 
-enum class RejectReason : std::uint8_t { kVersion = 1, kFull = 2, kForbidden = 3 };
+enum class RejectReason : std::uint8_t { kVersion = 1, kFull = 2, kForbidden = 3, kSuperseded = 4 };
 
 struct Reject {
   std::uint64_t round = 0;
   RejectReason reason = RejectReason::kVersion;
   std::string text;
+  // kSuperseded: that node is known in this generation, which is higher than the one it has stated.
+  NodeId node{};
+  std::uint64_t generation = 0;
   bool operator==(const Reject&) const = default;
 };
 

@@ -136,7 +136,12 @@ Result<void> Connection::call(Request request) {
     due_.emplace(std::min(request.deadline, Steady::now() + kRepeat + request.patience), number);
     auto& pending = pending_.emplace(number, Pending{std::move(request), bytes}).first->second;
     give_ids(pending.request.call);
-    if (online_) send(number, pending);
+    if (call::follows_of(pending.request.call) != nullptr) {
+      adds_.open(number, pending.request.call);
+      send_adds();
+    } else if (online_) {
+      send(number, pending);
+    }
   }
   channel_.wake();
   return {};
@@ -201,6 +206,16 @@ wire::Lane Connection::send(std::uint64_t number, call::Any& call, bool repeat) 
   return which;
 }
 
+void Connection::send_adds() {
+  if (!online_ || adds_.empty()) return;
+  const auto now = to_mono(Steady::now());
+  while (const auto next = adds_.next(now)) {
+    Pending& pending = pending_.at(next->number);
+    *call::follows_of(pending.request.call) = next->follows;
+    send(next->number, pending);
+  }
+}
+
 void Connection::send_subscription(std::uint64_t number, const Subscribed& subscribed) {
   call::Any call(call::Subscribe{number, subscribed.wanted});
   send(++last_call_, call);
@@ -231,6 +246,7 @@ void Connection::say_alive(Steady::time_point now) {
 Connection::Pending Connection::remove(std::unordered_map<std::uint64_t, Pending>::iterator at) {
   Pending pending = std::move(at->second);
   pending_bytes_ -= pending.bytes;
+  adds_.give_up(at->first);
   pending_.erase(at);
   return pending;
 }

@@ -6,7 +6,7 @@
 // The node's answer to a hello says who it is and where its data ROUTER is. When the connection
 // broke, or calls stay unanswered, the client says hello again; if another life of the node
 // answers, everything that is open is asked again. Calls that were never answered are repeated each
-// second until their deadline.
+// second until their deadline. Adds are repeated in their order (core/call/add_order.h).
 #pragma once
 
 #include <condition_variable>
@@ -23,6 +23,7 @@
 #include <utility>
 #include <vector>
 
+#include "core/call/add_order.h"
 #include "core/wire/blob.h"
 #include "core/wire/call.h"
 #include "core/wire/frame.h"
@@ -87,6 +88,8 @@ class Connection final : public CallTarget {
 
   bool is_ours() const { return forks_ == transport::forks(); }  // not in a forked child
 
+  static MonoTime to_mono(Steady::time_point time) { return MonoTime{time.time_since_epoch()}; }
+
   // On the client's thread.
   void run();
   bool flush();
@@ -109,6 +112,7 @@ class Connection final : public CallTarget {
   void send(std::uint64_t number, Pending& pending);
   wire::Lane send(std::uint64_t number, call::Any& call, bool repeat = false);
   void send_subscription(std::uint64_t number, const Subscribed& subscribed);
+  void send_adds();
   void send_all_again();
   void look_at(Steady::time_point now, std::uint64_t number, bool& silent, Ended& ended);
   void end_sent(bool (*which)(const Request&), const std::string& why, Ended& ended);
@@ -132,6 +136,7 @@ class Connection final : public CallTarget {
   wire::FrameBuilder lanes_[2];
   Bytes scratch_;  // the message being written
   std::unordered_map<std::uint64_t, Pending> pending_;
+  call::AddOrder adds_;  // of those
   std::size_t pending_bytes_ = 0;
   std::priority_queue<Due, std::vector<Due>, std::greater<>> due_;
   std::map<std::uint64_t, Subscribed> subscriptions_;

@@ -73,6 +73,7 @@ Millis Connection::until_due() {
   auto next = Steady::now() + kLongest;
   if (!due_.empty()) next = std::min(next, due_.top().first);
   if (!online_) next = std::min(next, hello_at_ + kRepeat);
+  if (adds_.repeat_at() < to_mono(next)) next = Steady::time_point{adds_.repeat_at().time_since_epoch()};
   if (!pending_.empty() || !subscriptions_.empty()) next = std::min(next, alive_at_ + kRepeat);
   return std::max(Millis{0}, std::chrono::ceil<Millis>(next - Steady::now()));
 }
@@ -119,6 +120,7 @@ void Connection::on_reply(const wire::AnswerMessage& reply, bool from_node) {
     const std::lock_guard lock(mutex_);
     const auto at = pending_.find(reply.call);
     if (!from_node || at == pending_.end()) return;
+    adds_.answered(to_mono(Steady::now()), reply.call);
     request = std::move(remove(at).request);
   }
   room_.notify_one();
@@ -184,8 +186,12 @@ void Connection::send_all_again() {
   for (const auto& [number, subscribed] : subscriptions_) send_subscription(number, subscribed);
   std::vector<std::uint64_t> numbers;  // in the order of the calls
   numbers.reserve(pending_.size());
-  for (const auto& [number, pending] : pending_) numbers.push_back(number);
+  for (const auto& [number, pending] : pending_) {
+    if (!adds_.has(number)) numbers.push_back(number);
+  }
   std::sort(numbers.begin(), numbers.end());
+  adds_.start_over();
+  send_adds();
   for (const auto number : numbers) send(number, pending_.at(number));
 }
 
@@ -214,6 +220,11 @@ void Connection::on_time() {
       due_.pop();
       look_at(now, number, silent, ended);
     }
+    if (adds_.repeat_at() <= to_mono(now)) {
+      // A lane that holds frames back needs no more of them.
+      lane(wire::Lane::kData).empty() ? adds_.time_out() : adds_.keep_waiting(to_mono(now));
+    }
+    send_adds();
     if ((!online_ || silent) && now - hello_at_ >= kRepeat) say_hello(now);
     if (online_ && now - alive_at_ >= kRepeat) say_alive(now);
   }
@@ -239,7 +250,7 @@ void Connection::look_at(Steady::time_point now, std::uint64_t number, bool& sil
   if (online_ && request.repeatable() && !comes) {
     silent = true;
     // A lane that holds frames back needs no more of them.
-    if (lane(pending.lane).empty()) send(number, pending);
+    if (!adds_.has(number) && lane(pending.lane).empty()) send(number, pending);
   }
   due_.emplace(std::min(request.deadline, now + kRepeat + request.patience), number);
 }
@@ -293,6 +304,7 @@ void Connection::on_end() {
       ended.emplace_back(pending.request.done, std::move(error));
     }
     pending_.clear();
+    adds_ = {};
     for (const auto& [number, subscribed] : subscriptions_) subscribed.queue->close();
   }
   finish(ended);

@@ -64,6 +64,12 @@ TEST_CASE("Messages of membership have the bytes of the specification") {
   check_member("hello_from_anywhere", Hello{7, anywhere, {}});
   check_member("hello_ack", HelloAck{7, alive(), about_two(UpdateKind::kDead, 1)});
   check_member("reject", Reject{7, RejectReason::kFull, "full"});
+  auto restored = alive();
+  about = *restored.about;
+  about.generation = 8;
+  restored.about = std::make_shared<const Description>(about);
+  check_member("hello_with_generation", Hello{7, restored, {}});
+  check_member("reject_superseded", Reject{0, RejectReason::kSuperseded, "old", kTwo, 8});
   check_member("ping", Ping{256, "c:1", {about_two(UpdateKind::kSuspect)}});
   check_member("ack", Ack{256, {about_two(UpdateKind::kLeft)}});
   check_member("ack_with_clock", Ack{256, {}, kTime});

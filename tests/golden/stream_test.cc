@@ -29,6 +29,8 @@ TEST_CASE("Calls about durable events have the bytes of the specification") {
     CHECK(to_hex(test::encoded(5, call)) == to_hex(golden(name)));
   };
   same("call_transact", call::Transact{false, Level::kOs, "x"});
+  same("call_transact_follows", call::Transact{.level = Level::kOs, .items = "x", .follows = 4});
+  same("call_add_follows", call::AddJobs{.follows = 4});
   same("call_declare", call::Declare{"b"});
   same("call_view_outbox", call::ViewOutbox{"b", RowState::kDead, {}, 3, 9});
   same("call_change_outbox",

@@ -1,0 +1,76 @@
+#include "core/call/add_order.h"
+
+#include <algorithm>
+#include <iterator>
+#include <utility>
+
+namespace headrace::call {
+
+std::uint64_t* follows_of(Any& call) {
+  if (auto* add = std::get_if<AddJobs>(&call)) return &add->follows;
+  if (auto* transaction = std::get_if<Transact>(&call)) return &transaction->follows;
+  return nullptr;
+}
+
+void AddOrder::open(std::uint64_t number, const Any& call) {
+  const Add add{std::max(bytes_of(call), kLeastBytes), std::holds_alternative<AddJobs>(call)};
+  adds_.emplace_hint(adds_.end(), number, add);
+}
+
+std::optional<AddOrder::Next> AddOrder::next(MonoTime now) {
+  if (adds_.empty() || adds_.rbegin()->first <= cursor_) return {};
+  const auto at = adds_.upper_bound(cursor_);
+  Add& add = at->second;
+  if (in_flight_ > 0 && in_flight_ + add.bytes > window_) return {};
+  if (at->first > highest_sent_) {
+    // The receiver stores a new add at once, so it would overtake the adds that are looked up.
+    if (looked_up_ > 0) return {};
+    highest_sent_ = at->first;
+  } else if (add.is_job_add && !std::exchange(add.looked_up, true)) {
+    ++looked_up_;
+  }
+  cursor_ = at->first;
+  in_flight_ += add.bytes;
+  if (repeat_at_ == kNever) keep_waiting(now);
+  return Next{at->first, at == adds_.begin() ? 0 : std::prev(at)->first};
+}
+
+void AddOrder::answered(MonoTime now, std::uint64_t number) {
+  const auto at = adds_.find(number);
+  if (at == adds_.end()) return;
+  window_ = std::min(window_ + at->second.bytes, kWindowBytes);
+  if (at == adds_.begin()) keep_waiting(now);
+  give_up(number);
+}
+
+void AddOrder::give_up(std::uint64_t number) {
+  const auto at = adds_.find(number);
+  if (at == adds_.end()) return;
+  if (number <= cursor_) in_flight_ -= at->second.bytes;
+  if (at->second.looked_up) --looked_up_;
+  adds_.erase(at);
+  if (in_flight_ == 0) repeat_at_ = kNever;
+  if (adds_.empty()) window_ = kWindowBytes;
+}
+
+void AddOrder::go_back(std::size_t window) {
+  cursor_ = 0;
+  in_flight_ = 0;
+  window_ = window;
+  repeat_at_ = kNever;
+}
+
+bool AddGate::passes(const Bytes& source, std::uint64_t number, std::uint64_t follows) {
+  auto at = recent_.find(source);
+  if (at == recent_.end()) {
+    const auto old = older_.find(source);
+    const std::uint64_t passed = old == older_.end() ? 0 : old->second;
+    if (recent_.size() >= kCallers) older_ = std::exchange(recent_, {});
+    at = recent_.emplace(source, passed).first;
+  }
+  if (follows > at->second) return false;
+  at->second = std::max(at->second, number);
+  return true;
+}
+
+}  // namespace headrace::call
