@@ -157,6 +157,8 @@ class Put final {
     const auto needed = needed_, end = end_;
     if constexpr (std::is_same_v<T, bool>) {
       flag(value);
+    } else if constexpr (requires { value.is_zero(); }) {
+      id(value);
     } else {
       number(value);
     }
@@ -351,6 +353,8 @@ class Get final {
     if (!more()) return *this;
     if constexpr (std::is_same_v<T, bool>) {
       return flag(value);
+    } else if constexpr (requires { value.is_zero(); }) {
+      return id(value);
     } else {
       return number(value);
     }

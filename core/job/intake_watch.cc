@@ -1,7 +1,10 @@
-// Runs that are watched: they ask before they begin, have a time limit, or have notes for their owner.
+// Runs that are watched: they ask before they begin, have a time limit, have notes for their owner,
+// wait for another job, or have been out of touch with their owner.
 //
-// A fenced run is told to stop 0.8 of its lease after it sent the last report that was answered. The owner counts a
-// whole lease from when it got that, so it gives the job to no other before, whichever way the network has failed.
+// A run under an order or a limit is told to stop 0.8 of its lease after it sent the last report
+// that was answered. The owner counts 1.1 leases from when it got that report, so it gives the
+// place to no other job before, whichever way the network has failed. Any other run goes on until
+// its owner says that it is over.
 #include <algorithm>
 
 #include "core/base/words.h"
@@ -20,6 +23,21 @@ JobIntake::Watch& JobIntake::watch(const Now& now, RunId run) {
   if (is_new) at->second.answered = now.mono;
   next_watch_ = now.mono;
   return at->second;
+}
+
+// From now until the run ends. The answers tell whether the job is still this node's.
+void JobIntake::keep_reporting(RunId run) {
+  const Running& running = running_.at(run);
+  if (running.refused || !running.job->added) return;
+  Watch& watched = watched_[run];
+  watched.reports = true;
+  next_watch_ = watched.report_at = MonoTime{};
+}
+
+void JobIntake::set_awaited(RunId run, const JobId& awaited) {
+  if (!running_.contains(run)) return;
+  keep_reporting(run);
+  if (const auto at = watched_.find(run); at != watched_.end()) at->second.awaited = awaited;
 }
 
 void JobIntake::note(Turn& turn, RunId run, Notes newer, std::uint64_t serial) {
@@ -54,14 +72,17 @@ void JobIntake::refuse(Turn& turn, RunId run) {
 }
 
 void JobIntake::on_order(Turn& turn, const NodeId& from, Incarnation life, const Order& order) {
-  hear(turn, from, life);
+  hear(from, life);
   const Meant meant = [&](const HeldJob& job) {
     return job.token == order.token && job.from.node == from;
   };
   const auto runs = runs_that([&](const Running& running) { return meant(*running.job); });
   if (!runs.empty()) return obey(turn, runs.front(), order);
-  if (completions_.contains(order.token) || (order.say == Order::Say::kGoOn && !order.doubts))
+  if (const auto at = completions_.find(order.token); at != completions_.end()) {
+    if (order.doubts && at->second.blob == 0) send(turn, at->second);
     return;
+  }
+  if (order.say == Order::Say::kGoOn && !order.doubts) return;
   for (auto& [number, consumer] : consumers_) return_waiting(turn, consumer, meant);
   if (order.doubts) hand_back(turn, from, {{{order.number, order.token}}});
 }
@@ -73,12 +94,15 @@ void JobIntake::obey(Turn& turn, RunId run, const Order& order) {
     consumers_.at(running.consumer).window.on_over(running.job->from, running.job->item);
     return refuse(turn, run);
   }
+  if (order.doubts && !running.job->terms->asks()) keep_reporting(run);
   if (order.say == Order::Say::kStop) tell_to_stop(turn, run);
   const auto at = watched_.find(run);
   if (at == watched_.end() || order.sent == 0) return;
   Watch& watched = at->second;
   watched.answered = std::clamp(MonoTime{Nanos{order.sent - 1}}, watched.answered, turn.mono);
   if (order.serial > watched.noted) turn.act(JobNoted{run, watched.noted = order.serial});
+  if (!order.behind.is_zero() && order.behind == watched.awaited)
+    turn.act(WaitRefused{run, order.behind});
   if (!watched.asking || watched.answered + running.job->trusted_for() <= turn.mono) return;
   if (running.recalled || running.job->expired(turn.mono)) return tell_to_stop(turn, run);
   watched.asking = false;
@@ -105,16 +129,18 @@ void JobIntake::fail_overdue(Turn& turn, RunId run) {
 
 void JobIntake::report(Turn& turn, const HeldJob& job, Watch& watched) {
   const bool news = watched.serial > watched.noted;
+  const bool regular = job.terms->asks() || watched.reports;
   watched.report_at =
-      job.terms->asks() ? turn.mono + std::max<Millis>(job.terms->lease / 10, Millis{1}) : kNever;
-  if (!news && !job.terms->asks()) return;
-  if (news || watched.asking)
+      regular ? turn.mono + std::max<Millis>(job.terms->lease / 10, Millis{1}) : kNever;
+  if (!news && !regular) return;
+  if (news || watched.asking || !watched.awaited.is_zero())
     watched.report_at = std::min(watched.report_at, turn.mono + kReportAgain);
   watched.reported = turn.mono;
   Report report{job.number, job.token,
                 static_cast<std::uint64_t>(turn.mono.time_since_epoch().count()) + 1,
                 watched.serial};
   if (news) report.notes = watched.notes;
+  report.awaited = watched.awaited;
   turn.send(job.from.node, wire::Lane::kControl, to_message(std::move(report)));
 }
 
@@ -131,7 +157,8 @@ void JobIntake::check_watched(Turn& turn) {
     }
     if (watched.report_at <= turn.mono) report(turn, *running.job, watched);
     auto stop_at = running.stopping ? kNever : watched.stop_at;
-    if (!running.stopping && running.job->terms->asks())
+    const Terms& terms = *running.job->terms;
+    if (!running.stopping && (watched.asking || (terms.fenced && terms.in_order)))
       stop_at = std::min(stop_at, watched.answered + running.job->trusted_for());
     next_watch_ = std::min(
         {next_watch_, watched.report_at, watched.fail_at, stop_at > turn.mono ? stop_at : kNever});

@@ -113,9 +113,8 @@ std::vector<QueueConsumer> JobIntake::loads() const {
   return loads;
 }
 
-JobIntake::Owner& JobIntake::hear(Turn& turn, const NodeId& from, Incarnation life) {
+JobIntake::Owner& JobIntake::hear(const NodeId& from, Incarnation life) {
   Owner& owner = owners_[from];
-  owner.heard = turn.mono;
   if (owner.life < life) {
     if (owner.life != 0) on_incarnation(from, life);
     owner.life = life;
@@ -125,7 +124,7 @@ JobIntake::Owner& JobIntake::hear(Turn& turn, const NodeId& from, Incarnation li
 
 void JobIntake::on_item(Turn& turn, const NodeId& from, Incarnation life, const wire::JobItem& item,
                         Bytes payload) {
-  hear(turn, from, life);
+  hear(from, life);
   const auto at = consumers_.find(item.window.consumer);
   if (at == consumers_.end()) return hand_back(turn, from, {{{item.job_number, item.token}}});  // its handler is gone
   Rare<Terms> terms;
@@ -157,24 +156,25 @@ void JobIntake::on_item(Turn& turn, const NodeId& from, Incarnation life, const 
   consumer.waiting.push_back(std::move(job));
 }
 
-void JobIntake::on_mark(Turn& turn, const NodeId& from, Incarnation life, const wire::WindowId& window,
+void JobIntake::on_mark(Turn&, const NodeId& from, Incarnation life, const wire::WindowId& window,
                         const wire::Mark& mark) {
-  hear(turn, from, life);
+  hear(from, life);
   const auto at = consumers_.find(window.consumer);
   if (at != consumers_.end()) at->second.window.on_mark({from, window.queue}, life, mark);
 }
 
-void JobIntake::on_announce(Turn& turn, const NodeId& from, Incarnation life, const wire::WindowId& window,
+void JobIntake::on_announce(Turn&, const NodeId& from, Incarnation life, const wire::WindowId& window,
                             const wire::Announce& announce) {
-  hear(turn, from, life);
+  hear(from, life);
   const auto at = consumers_.find(window.consumer);
   if (at != consumers_.end()) at->second.window.on_announce({from, window.queue}, life, announce);
 }
 
-// The owner gave them to others while this node was away: what has not started must not, what runs is told to stop.
+// The owner took these jobs back while this node was unreachable. What has not started must not start. The owner may
+// have left a running job to this node: the answer to the run's report tells. Release 0.1 takes no reports.
 void JobIntake::on_over(Turn& turn, const NodeId& from, Incarnation life,
                         const wire::WindowId& window, const wire::WindowOver& over) {
-  hear(turn, from, life);
+  hear(from, life);
   const auto at = consumers_.find(window.consumer);
   if (at == consumers_.end() || over.receiver != self_) return;
   Consumer& consumer = at->second;
@@ -190,13 +190,12 @@ void JobIntake::on_over(Turn& turn, const NodeId& from, Incarnation life,
   });
   for (const auto run : runs) {
     const HeldJob& job = *running_.at(run).job;
-    // One that asks may have been left to it: the answer to its next report tells.
-    if (consumer.window.on_over(sender, job.item) && !job.terms->asks()) refuse(turn, run);
+    if (consumer.window.on_over(sender, job.item)) job.added ? keep_reporting(run) : refuse(turn, run);
   }
 }
 
 void JobIntake::on_done_ack(Turn& turn, const NodeId& from, Incarnation life, const wire::JobDoneAck& ack) {
-  hear(turn, from, life);
+  hear(from, life);
   for (const auto number : ack.accepted) answered(turn, {ack.life, number});
   for (const auto number : ack.refused) answered(turn, {ack.life, number});
 }
@@ -218,7 +217,7 @@ void JobIntake::answered(Turn& turn, const wire::Token& token) {
 
 void JobIntake::on_claims_ack(Turn& turn, const NodeId& from, Incarnation life,
                               const wire::JobClaimsAck& ack) {
-  Owner& owner = hear(turn, from, life);
+  Owner& owner = hear(from, life);
   std::unordered_set<wire::Token, TokenHash> refused;
   for (const auto& claim : ack.refused) {
     answered(turn, claim.token);
@@ -356,6 +355,9 @@ void JobIntake::on_dead(const NodeId& node) {
   for (auto& [run, watched] : watched_) {
     if (watched.asking && running_.at(run).job->from.node == node) next_watch_ = watched.stop_at = MonoTime{};
   }
+  for (const auto& [run, running] : running_) {
+    if (running.job->from.node == node) keep_reporting(run);
+  }
 }
 
 void JobIntake::on_incarnation(const NodeId& node, Incarnation life) {
@@ -472,7 +474,6 @@ void JobIntake::tick(Turn& turn) {
       consumer.quiet = quiet ? consumer.quiet + 1 : 0;
       at = consumer.quiet > kFarewell ? consumers_.erase(at) : std::next(at);
     }
-    watch_leases(turn);
   }
   if (next_repeat_ <= turn.mono) repeat_completions(turn);
 }
@@ -491,18 +492,8 @@ void JobIntake::repeat_completions(Turn& turn) {
   }
 }
 
-// An owner that has not been heard for most of a lease may have given the job to another.
-void JobIntake::watch_leases(Turn& turn) {
-  const auto doubtful = [&](const Running& running) {
-    if (running.stopping) return false;
-    const auto owner = owners_.find(running.job->from.node);
-    return owner == owners_.end() || turn.mono - owner->second.heard >= running.job->trusted_for();
-  };
-  for (const auto run : runs_that(doubtful)) tell_to_stop(turn, run);
-}
-
-void JobIntake::held_up(Nanos duration) {
-  for (auto& [node, owner] : owners_) owner.heard += duration;
+void JobIntake::held_up() {
+  for (const auto& [run, running] : running_) keep_reporting(run);
 }
 
 MonoTime JobIntake::next_timer() const { return std::min({next_period_, next_repeat_, next_watch_}); }

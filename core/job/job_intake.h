@@ -111,6 +111,8 @@ class JobIntake final {
   // The handler of `run` waits for another job, or does so no longer. While it does another run has its slot, and
   // with automatic marks its place in the window.
   void set_waiting(RunId run, bool waiting);
+  // Which job that is, for the owner, which lends the run's place under the queue's limits to it. Zero: none.
+  void set_awaited(RunId run, const JobId& awaited);
   // What the handler has noted since the last call. `serial` grows; JobNoted tells when the owner has it.
   void note(Turn& turn, RunId run, Notes newer, std::uint64_t serial);
   // The handler of `run` has returned after `took`.
@@ -126,8 +128,8 @@ class JobIntake final {
   void end_turn(Turn& turn);
   void tick(Turn& turn);
   MonoTime next_timer() const;
-  // The loop stood still that long: it is not the owners who were silent.
-  void held_up(Nanos duration);
+  // The loop stood still: owners may have taken jobs back meanwhile.
+  void held_up();
 
   // For tests and checkers: unfinished jobs of a consumer, and its marks.
   std::uint64_t occupancy(ConsumerNumber number) const { return consumers_.at(number).window.occupancy(); }
@@ -166,6 +168,8 @@ class JobIntake final {
   };
   struct Watch {
     bool asking = false;  // has not begun
+    bool reports = false;  // regularly, although its terms do not ask for that
+    JobId awaited{};
     MonoTime answered{};  // when the last report was sent that was
     MonoTime reported = MonoTime::min(), report_at = MonoTime::min();
     MonoTime stop_at = kNever, fail_at = kNever;
@@ -194,12 +198,11 @@ class JobIntake final {
   };
   struct Owner {
     Incarnation life = 0;
-    MonoTime heard{};
     bool claims_due = false;
     MonoTime claims_at{};
   };
 
-  Owner& hear(Turn& turn, const NodeId& from, Incarnation life);
+  Owner& hear(const NodeId& from, Incarnation life);
   static void set_marks(Consumer& consumer);
   void collect(Turn& turn, ConsumerNumber number, Consumer& consumer);
   std::vector<RunId> runs_that(const std::function<bool(const Running&)>& fits) const;
@@ -212,7 +215,6 @@ class JobIntake final {
   bool sends_large(const NodeId& to) const;
   void send_next_large(Turn& turn, const NodeId& to);
   void repeat_completions(Turn& turn);
-  void watch_leases(Turn& turn);
 
   // intake_start.cc
   using Meant = std::function<bool(const HeldJob&)>;
@@ -229,6 +231,7 @@ class JobIntake final {
 
   // intake_watch.cc
   Watch& watch(const Now& now, RunId run);
+  void keep_reporting(RunId run);
   void tell_to_stop(Turn& turn, RunId run);
   void refuse(Turn& turn, RunId run);
   void obey(Turn& turn, RunId run, const Order& order);

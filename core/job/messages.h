@@ -15,7 +15,7 @@ namespace headrace::job {
 struct Terms {
   bool fenced = false;    // runs only as long as its owner answers reports
   bool alone = false;     // nothing runs beside it
-  bool in_order = false;  // another begins when its owner hears of its end
+  bool in_order = false;  // under an order or a limit: another job begins when its owner hears of its end
   Millis lease = kLease;
   Millis start_within{}, time_limit{}, soft_time_limit{};  // 0: no matter
   std::uint64_t weight = 1;
@@ -56,10 +56,12 @@ struct Report {
   std::uint64_t sent = 0;    // by the consumer's clock; not 0
   std::uint64_t serial = 0;  // of the notes
   std::optional<Notes> notes{};
+  JobId awaited{};  // the job whose end its handler waits for; zero: none
 
   template <typename Fields>
   void fields(Fields& f) {
     f.number(token.life).number(token.number).number(sent, INT64_MAX).number(serial).maybe(notes);
+    f.later(awaited, JobId{});
   }
 };
 
@@ -71,6 +73,7 @@ struct Order {
   enum class Say : std::uint8_t { kGoOn, kStop, kOver } say = Say::kGoOn;
   std::uint64_t sent = 0, serial = 0;  // of the report
   bool doubts = false;                 // that it is there: if not, it is to be handed back
+  JobId behind{};                      // the awaited job, if it cannot begin before this run has ended
 
   template <typename Fields>
   void fields(Fields& f) {
@@ -79,7 +82,8 @@ struct Order {
         .number(say, 2)
         .number(sent, INT64_MAX)
         .number(serial)
-        .flag(doubts);
+        .flag(doubts)
+        .later(behind, JobId{});
   }
 };
 

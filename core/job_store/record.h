@@ -68,6 +68,9 @@ struct Course {
   bool moved = false;      // ... since another owner has it
   bool ahead = false;      // came with its queue, and goes before what waited here
   bool gives_way = false;  // to another owner's of its id, if it comes back without an outcome
+  // A dispatch that was taken back while its consumer may still run it (core/job/job_lapse.cc).
+  // Only its token, consumer and incarnation are stored. A zero token means that there is none.
+  Dispatch lapsed{};
 
   bool asks() const { return fenced || alone; }
   bool on_probation() const { return silent_ends >= 2; }
@@ -84,6 +87,8 @@ struct Course {
     f.number(ends_as, static_cast<std::uint64_t>(kLastJobState));
     f.text(ended_in, limits::kQueueNameBytes).id(retried_as).flag(removed);
     f.later(moved, false).later(ahead, false).later(gives_way, false);
+    f.later(lapsed.token.life, std::uint64_t{0}).later(lapsed.token.number, std::uint64_t{0});
+    f.later(lapsed.consumer, NodeId{}).later(lapsed.consumer_incarnation, Incarnation{0});
   }
 };
 

@@ -107,7 +107,7 @@ void Peer::held_up(const Now& now, Nanos duration) {
   membership_.held_up(now.mono, duration);
   events_.held_up(duration, now.mono);
   held_up_at_ = now.mono;
-  intake_.held_up(duration);
+  intake_.held_up();
   if (owner_) owner_->held_up(duration);
 }
 

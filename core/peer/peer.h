@@ -96,6 +96,7 @@ class Peer final {
   void on_job_ended(const Now& now, job::RunId run, JobEnd end, Nanos took);
   void on_job_notes(const Now& now, job::RunId run, job::Notes newer, std::uint64_t serial);
   void on_job_waiting(job::RunId run, bool waiting) { intake_.set_waiting(run, waiting); }
+  void on_job_awaits(job::RunId run, const JobId& awaited) { intake_.set_awaited(run, awaited); }
   void on_refused(const Now& now, const NodeId& node);  // its connection was redialled and refused
   void on_heard_of(const Now& now, const NodeId& node, const std::string& endpoint);  // by its beacon
   void on_moved(const Now& now, const wire::Description& about);  // see Membership::moved()

@@ -104,6 +104,10 @@ struct JobNoted {  // the owner has the run's notes up to these
   job::RunId run = 0;
   std::uint64_t serial = 0;
 };
+struct WaitRefused {  // the run awaits a job that is behind it in its order: fail that wait
+  job::RunId run = 0;
+  JobId awaited;
+};
 struct SystemEvent {  // for this node's own registrations
   std::string topic;
   Bytes params;
@@ -157,7 +161,7 @@ struct Note {
 };
 
 using Action = std::variant<Send, SendEndpoint, SendClient, Reach, Unreach, StartJob, StopJob, WithdrawJobs, JobNoted,
-                            SystemEvent, HandleRows, DurableEnded, AnswerCall,
+                            WaitRefused, SystemEvent, HandleRows, DurableEnded, AnswerCall,
                             ClientSubscribe, ClientUnsubscribe, ClientPublish, ServeCall,
                             MembersChanged, ReadyNow, IncarnationNeeded, Note>;
 

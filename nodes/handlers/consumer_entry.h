@@ -38,6 +38,9 @@ struct RunningJobState : std::enable_shared_from_this<RunningJobState> {
   MonoTime began{};
   std::atomic<bool> disowned{false}, over{false};
   std::atomic<RunDesk*> desk{nullptr};  // its own, once it is needed
+  // Of the handler's latest wait for another job. Only the loop's thread uses these two.
+  JobId awaited{};
+  CallNumber waiting_call = 0;
 
   ~RunningJobState() { delete desk.load(); }
   RunDesk& open_desk();

@@ -4,14 +4,13 @@
 #include <iterator>
 #include <utility>
 
-#include "core/base/check.h"
 #include "nodes/handlers/slots.h"
 
 namespace headrace::runtime {
 
 void Runs::add(const Now& now, Peer* peer, std::shared_ptr<const ConsumerEntry> consumer) {
   const auto key = consumer->key;
-  if (peer != nullptr) {
+  if (peer != nullptr && consuming_) {
     const auto number = peer->add_consumer(now, consumer->config);
     numbers_[key] = number;
     by_number_[number] = {consumer, {}};
@@ -33,9 +32,13 @@ void Runs::stop(const Now& now, Peer* peer, std::uint64_t key) {
   numbers_.erase(number);
 }
 
-void Runs::stop_consuming(const Now& now, Peer& peer) {
-  peer.stop_consuming(now);
-  for (auto& [number, bound] : by_number_) peer.not_started(now, withdraw(bound));
+void Runs::stop_consuming(const Now& now, Peer* peer) {
+  consuming_ = false;
+  if (peer != nullptr) peer->stop_consuming(now);
+  for (auto& [number, bound] : by_number_) {
+    const auto unstarted = withdraw(bound);
+    if (peer != nullptr) peer->not_started(now, unstarted);
+  }
 }
 
 std::vector<job::RunId> Runs::withdraw(Bound& bound) {
@@ -59,11 +62,15 @@ void Runs::bind(const Now& now, Peer& peer, std::uint64_t era) {
   by_number_.clear();
   era_ = era;
   for (const auto& [key, consumer] : std::exchange(consumers_, {})) add(now, &peer, consumer);
+  if (!consuming_) peer.stop_consuming(now);
 }
 
-void Runs::start(StartJob start) {
+bool Runs::start(const Now& now, Peer& peer, StartJob start) {
   const auto consumer = by_number_.find(start.consumer);
-  HEADRACE_CHECK(consumer != by_number_.end());  // a stopped one starts nothing
+  if (consumer == by_number_.end() || !consuming_) {
+    peer.not_started(now, {start.run});
+    return false;
+  }
   Bound& bound = consumer->second;
   auto state = std::make_shared<RunningJobState>();
   state->consumer = bound.entry;
@@ -73,6 +80,7 @@ void Runs::start(StartJob start) {
   runs_.emplace(start.run, state);
   if (bound.starts.empty()) dirty_.push_back(start.consumer);
   bound.starts.push_back(std::move(state));
+  return true;
 }
 
 void Runs::flush() {
@@ -116,6 +124,15 @@ bool Runs::in_grace(Nanos since) const {
 
 void Runs::waits(Peer& peer, std::uint64_t era, job::RunId run, bool waiting) {
   if (era == era_) peer.on_job_waiting(run, waiting);
+}
+
+void Runs::awaits(Peer& peer, std::uint64_t era, job::RunId run, const JobId& awaited) {
+  if (era == era_) peer.on_job_awaits(run, awaited);
+}
+
+CallNumber Runs::waiting_call(job::RunId run, const JobId& awaited) const {
+  const auto found = runs_.find(run);
+  return found != runs_.end() && found->second->awaited == awaited ? found->second->waiting_call : 0;
 }
 
 void Runs::ended(const Now& now, Peer& peer, JobEnded ended) {

@@ -22,11 +22,13 @@ class Runs final {
   void add(const Now& now, Peer* peer, std::shared_ptr<const ConsumerEntry> consumer);
   // Nothing of it begins any more.
   void stop(const Now& now, Peer* peer, std::uint64_t key);
-  void stop_consuming(const Now& now, Peer& peer);
+  void stop_consuming(const Now& now, Peer* peer);  // for good, and for consumers added later
   // A new Peer begins: what runs is told to stop, and the consumers are registered with it.
   void bind(const Now& now, Peer& peer, std::uint64_t era);
 
-  void start(StartJob start);  // leaves for the workers with flush()
+  // The run leaves for the workers with flush(). If its consumer has stopped since the Peer decided
+  // on the start, the job goes back to its owner, and the result is false.
+  bool start(const Now& now, Peer& peer, StartJob start);
   void stop(const StopJob& stop);
   void withdraw(const Now& now, Peer& peer, job::ConsumerNumber consumer);
   void take_notes(const Now& now, Peer& peer, std::uint64_t era, job::RunId run);
@@ -36,6 +38,9 @@ class Runs final {
   void stop_all();
   // Of a handler, for another job. To `peer`, if it is of its era, as is the next.
   void waits(Peer& peer, std::uint64_t era, job::RunId run, bool waiting);
+  void awaits(Peer& peer, std::uint64_t era, job::RunId run, const JobId& awaited);
+  // The call in which the run's handler waits for that job. 0: there is none.
+  CallNumber waiting_call(job::RunId run, const JobId& awaited) const;
   void ended(const Now& now, Peer& peer, JobEnded ended);
   void flush();
 
@@ -43,6 +48,7 @@ class Runs final {
 
  private:
   std::uint64_t era_ = 0;
+  bool consuming_ = true;
   std::map<std::uint64_t, std::shared_ptr<const ConsumerEntry>> consumers_;  // by key
   std::map<std::uint64_t, job::ConsumerNumber> numbers_;                     // by key
   struct Bound {

@@ -17,7 +17,7 @@ constexpr Millis kTogether{1};  // ends that come within it are reported togethe
 // What the calling thread runs.
 struct ThreadRun {
   Slots* slots = nullptr;
-  const RunningJobState* run = nullptr;
+  RunningJobState* run = nullptr;
 };
 thread_local ThreadRun thread_run;
 
@@ -215,7 +215,16 @@ Result<void> Absence::begin() {
   return {};
 }
 
+std::shared_ptr<RunningJobState> Absence::run() {
+  return thread_run.run != nullptr ? thread_run.run->shared_from_this() : nullptr;
+}
+
+void Absence::announce(const JobId& awaited) {
+  if (!std::exchange(announced_, true)) thread_run.slots->lending_.awaits(*thread_run.run, awaited);
+}
+
 Absence::~Absence() {
+  if (announced_) thread_run.slots->lending_.awaits(*thread_run.run, JobId{});
   if (begun_) thread_run.slots->take_back(*thread_run.run);
 }
 

@@ -37,6 +37,8 @@ struct Lending {
   unsigned most = 0;  // slots at a time
   // On a worker: that run waits for another job, or does so no longer.
   std::function<void(const RunningJobState&, bool waiting)> report{};
+  // Likewise: which job the run waits for, whether or not it could lend its slot. Zero: none.
+  std::function<void(const RunningJobState&, const JobId& awaited)> awaits{};
 };
 
 class Slots final : public std::enable_shared_from_this<Slots> {
@@ -102,6 +104,10 @@ class Absence final {
   Absence& operator=(const Absence&) = delete;
 
   bool possible() const;  // a handler runs here, and has not lent its slot
+  // The run whose handler the calling thread is in; null on other threads.
+  static std::shared_ptr<RunningJobState> run();
+  // Has the run's owner told which job it waits for, until this ends.
+  void announce(const JobId& awaited);
   // kFull: so many handlers of the consumer wait already, or there is no thread for another one.
   Result<void> begin();
   static bool over();  // the handler's consumer ends, and waits for it
@@ -110,7 +116,7 @@ class Absence final {
 
  private:
   Workers::Reservation thread_;  // of the run that has the slot
-  bool begun_ = false;
+  bool begun_ = false, announced_ = false;
 };
 
 }  // namespace headrace::runtime

@@ -341,10 +341,7 @@ void Loop::add_consumer(std::shared_ptr<const ConsumerEntry> consumer) {
 
 void Loop::stop_consumer(std::uint64_t key) { runs_.stop(now_, peer_.get(), key); }
 
-void Loop::stop_consuming() {
-  consuming_ = false;
-  if (peer_) runs_.stop_consuming(now_, *peer_);
-}
+void Loop::stop_consuming() { runs_.stop_consuming(now_, peer_.get()); }
 
 void Loop::stop_running() { runs_.stop_all(); }
 
@@ -355,6 +352,10 @@ void Loop::leave() {
 
 void Loop::job_waits(std::uint64_t era, job::RunId run, bool waiting) {
   if (peer_) runs_.waits(*peer_, era, run, waiting);
+}
+
+void Loop::job_awaits(std::uint64_t era, job::RunId run, const JobId& awaited) {
+  if (peer_) runs_.awaits(*peer_, era, run, awaited);
 }
 
 void Loop::job_has_notes(std::uint64_t era, job::RunId run) {

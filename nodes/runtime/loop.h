@@ -92,6 +92,7 @@ class Loop final : private transport::TransportEvents {
   void stop_consuming();  // for good
   void stop_running();    // tells the handlers
   void job_waits(std::uint64_t era, job::RunId run, bool waiting);
+  void job_awaits(std::uint64_t era, job::RunId run, const JobId& awaited);
   void job_has_notes(std::uint64_t era, job::RunId run);
   void follow_durable(const std::string& name);  // whether it has a callback
   void shut_events() { parts_.plane.refuse_events(); }
@@ -179,6 +180,7 @@ class Loop final : private transport::TransportEvents {
   void act(StopJob& action);
   void act(WithdrawJobs& action);
   void act(JobNoted& action) { runs_.noted(action); }
+  void act(WaitRefused& action);
   void act(SystemEvent& action) { parts_.plane.publish_system(action.topic, action.params); }
   void act(HandleRows& action);
   void act(DurableEnded& action);
@@ -243,7 +245,6 @@ class Loop final : private transport::TransportEvents {
   Calls calls_;
   std::shared_ptr<schedule::Declared::Own> declared_ = std::make_shared<schedule::Declared::Own>();
   Bytes registrations_;
-  bool consuming_ = true;
   std::vector<Condition> conditions_;
   std::vector<Submission> later_;  // their time to begin has not come
 

@@ -1,4 +1,5 @@
-// What a turn of the Peer asks for, carried out.
+// What a turn of the Peer asks for, carried out. An action was decided earlier in the turn, or turns
+// ago if it waited for a commit, so its consumer, run, registration, call or client may be gone.
 #include <utility>
 
 #include "nodes/runtime/loop.h"
@@ -62,13 +63,24 @@ void Loop::act(Reach& action) {
 
 void Loop::act(Unreach& action) { links_->unreach(action.node); }
 
-void Loop::act(StartJob& action) { runs_.start(std::move(action)); }
+void Loop::act(StartJob& action) { again_ |= !runs_.start(now_, *peer_, std::move(action)); }
 
 void Loop::act(StopJob& action) { runs_.stop(action); }
 
 void Loop::act(WithdrawJobs& action) {
   runs_.withdraw(now_, *peer_, action.consumer);
   again_ = true;
+}
+
+void Loop::act(WaitRefused& action) {
+  const auto call = runs_.waiting_call(action.run, action.awaited);
+  if (call == 0) return;
+  peer_->forget_call(call);
+  calls_.answer({call, fail(Code::kInvalid,
+                            "this handler cannot wait for job " + action.awaited.hex() +
+                                ": that job is in the same order (by its key, or an ordered or keyed queue) as a job "
+                                "that waits for it, and begins only after that one has ended; give it another key or "
+                                "queue, or return without waiting")});
 }
 
 void Loop::act(HandleRows& action) {

@@ -156,7 +156,6 @@ Result<void> Loop::begin_life(Incarnation incarnation) {
   runs_.bind(now_, *peer_, era_);
   for (const auto& name : parts_.durables.names()) follow_durable(name);
   if (!registrations_.empty()) peer_->set_registrations(now_, registrations_);
-  if (!consuming_) peer_->stop_consuming(now_);
   members_changed_ = true;
   return {};
 }

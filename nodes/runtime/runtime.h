@@ -107,7 +107,9 @@ class Runtime final : public CallTarget, public std::enable_shared_from_this<Run
   bool end_callbacks(MonoTime until);
   std::vector<std::string> running();
   std::vector<std::shared_ptr<Slots>> all_slots();
-  Result<Answer> ask_until(call::Any call, MonoTime deadline);
+  // `awaiting`: the run whose handler makes this WaitJob call.
+  Result<Answer> ask_until(call::Any call, MonoTime deadline,
+                           const std::shared_ptr<RunningJobState>& awaiting = {});
   Result<void> ask_async(call::Any call, std::function<void(Result<Answer>)> done);
   void hear_plain(const std::string& name, const Event& event);
   Result<void> step_aside(Absence& absence, const JobId& id, bool first);

@@ -31,13 +31,25 @@ BeginCall begin(call::Any call, MonoTime deadline) {
   };
 }
 
+// Likewise for a handler's wait, which the loop must be able to find (WaitRefused).
+BeginCall begin_wait(const call::WaitJob& wait, MonoTime deadline, std::weak_ptr<RunningJobState> by) {
+  return [wait, deadline, by = std::move(by)](Peer& peer, const Now& now, CallNumber number) {
+    if (const auto run = by.lock()) {
+      run->awaited = wait.id;
+      run->waiting_call = number;
+    }
+    peer.ask(now, number, wait, deadline);
+  };
+}
+
 }  // namespace
 
 Result<Answer> Runtime::ask(call::Any call, Millis timeout) {
   return ask_until(std::move(call), deadline_after(mono_now(), time_to_answer(timeout)));
 }
 
-Result<Answer> Runtime::ask_until(call::Any call, MonoTime deadline) {
+Result<Answer> Runtime::ask_until(call::Any call, MonoTime deadline,
+                                  const std::shared_ptr<RunningJobState>& awaiting) {
   if (auto ours = usable(); !ours) return fail(ours.error());
   const auto bytes = call::bytes_of(call);
   const bool changes = call::changes(call);
@@ -48,7 +60,9 @@ Result<Answer> Runtime::ask_until(call::Any call, MonoTime deadline) {
   Waiter waiter;
   waiter.callback = [promise](Result<Answer> answer) { promise->set_value(std::move(answer)); };
   waiter.adds = changes;
-  const bool begun = loop_->call(std::move(waiter), begin(std::move(call), deadline));
+  const bool begun = loop_->call(std::move(waiter),
+                                 awaiting ? begin_wait(std::get<call::WaitJob>(call), deadline, awaiting)
+                                          : begin(std::move(call), deadline));
   Result<Answer> answer = closed();
   if (begun) answer = wait_for(future) ? future.get() : interrupted_call(changes);
   places_.give_back(1, bytes);
@@ -103,7 +117,7 @@ Result<JobInfo> Runtime::wait(const JobId& id, std::optional<Millis> timeout) {
   const bool in_handler = absence.possible();
   for (Millis patience = in_handler ? kBeforeLending : kRound;;) {
     const auto round = std::min(deadline, mono_now() + patience);
-    auto info = to_info(ask_until(call::WaitJob{id}, round));
+    auto info = to_info(ask_until(call::WaitJob{id}, round, Absence::run()));
     const auto next = next_round(info);
     if (!next) return info;
     if (interrupted()) return interrupted_call(false);
@@ -125,6 +139,7 @@ Result<JobInfo> Runtime::wait(const JobId& id, std::optional<Millis> timeout) {
 // is left to other nodes for one round.
 Result<void> Runtime::step_aside(Absence& absence, const JobId& id, bool first) {
   if (Absence::over()) return fail(Code::kClosed, "the consumer of the handler that waits ends");
+  absence.announce(id);
   if (!absence.possible()) return {};
   auto begun = absence.begin();
   if (begun || first) return {};
@@ -147,6 +162,11 @@ Result<std::shared_ptr<ConsumerHandle>> Runtime::consume(job::ConsumerConfig con
       Lending{setup_.identity.id, most, [this](const RunningJobState& run, bool waiting) {
                 loop_->post([era = run.era, id = run.run, waiting](Loop& loop) {
                   loop.job_waits(era, id, waiting);
+                });
+              },
+              [this](const RunningJobState& run, const JobId& awaited) {
+                loop_->post([era = run.era, id = run.run, awaited](Loop& loop) {
+                  loop.job_awaits(era, id, awaited);
                 });
               }});
   // The loop lets go of it last.

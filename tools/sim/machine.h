@@ -201,6 +201,7 @@ class Machine final {
   void act(StopJob& action);
   void act(WithdrawJobs& action);
   void act(JobNoted&) {}
+  void act(WaitRefused&) {}
   void act(HandleRows& action) { program_->handle(plan_.number, action); }
   void act(DurableEnded& action) { program_->removed(plan_.number, action.name); }
   void act(SystemEvent&) {}

@@ -487,27 +487,21 @@ TEST_CASE("A job for a handler that never was goes back") {
 
 // --- Owners that fall silent, restart, or are gone.
 
-TEST_CASE(
-    "A handler is told to stop when its owner was silent for 0.8 of the lease, once and not "
-    "before") {
+TEST_CASE("A handler under no limit is not told to stop, however long its owner is silent") {
   IntakeWorld w;
   w.dispatch(1);
-  w.advance(60s);
-  CHECK(w.log().stopping.empty());
   w.deaf = true;
   w.sender = WindowSender(w.life);  // says nothing
-  w.advance(kLease * 8 / 10 - 500ms);
+  w.advance(3 * kLease);
   CHECK(w.log().stopping.empty());
-  w.advance(1s);
-  CHECK(w.log().stopping.size() == 1);
-  w.advance(10s);
+  CHECK(w.intake.running() == 1);
 }
 
 TEST_CASE("A node that stood still itself blames nobody's silence") {
   IntakeWorld w;
   w.dispatch(1);
   w.now.mono += 60s;
-  w.intake.held_up(60s);
+  w.intake.held_up();
   w.intake.tick(w.now);
   CHECK(w.log().stopping.empty());
 }
