@@ -76,6 +76,12 @@ Result<Calendar> Calendar::parse(const std::vector<std::string>& when, ZonePtr z
     }
     const auto one = parse_when(text, *calendar.zone_, anchor);
     if (!one) return fail(Code::kInvalid, "when " + shown(text) + ": " + one.error().message);
+    if (const auto* cron = std::get_if<Cron>(&*one); cron != nullptr && cron->quartz_weekdays) {
+      calendar.warning_ = "when " + shown(text) +
+                          " has weekday numbers beside a `?`. Here 1 is Monday, as in cron, but in "
+                          "Quartz 1 is Sunday, so a line from Quartz fires one day late. Write the "
+                          "names of the days, for example mon-fri";
+    }
     calendar.whens_.push_back(*one);
   }
   return calendar;

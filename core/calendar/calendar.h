@@ -25,9 +25,13 @@ class Calendar final {
   std::optional<WallTime> next(WallTime time) const;
   std::optional<WallTime> previous(WallTime time) const;
 
+  // Not empty if a text is valid but may not mean what its author intended.
+  const std::string& warning() const { return warning_; }
+
  private:
   std::vector<When> whens_;
   ZonePtr zone_;
+  std::string warning_;
 };
 
 }  // namespace headrace::calendar

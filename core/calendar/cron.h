@@ -17,6 +17,8 @@ struct Cron {
   std::uint64_t weekdays = 0;
   bool either_day = false;  // one of `days` and `weekdays` is enough
   bool names_hour = false;
+  bool is_periodic = false;      // its minute or its hour is a wildcard
+  bool quartz_weekdays = false;  // weekday numbers beside a `?`, which Quartz counts differently
 
   // The first reading from `from` on, which is of the years 0 to 10000. None if no date fits.
   std::optional<std::chrono::local_seconds> first_from(std::chrono::local_seconds from) const;

@@ -1,6 +1,8 @@
 #include "core/calendar/cron_line.h"
 
+#include <algorithm>
 #include <array>
+#include <bit>
 #include <string>
 
 #include "core/base/utf8.h"
@@ -124,6 +126,17 @@ Result<std::uint64_t> set_of(const Field& field, std::string_view text) {
 
 bool names_some(std::string_view field) { return !field.starts_with('*') && field != "?"; }
 
+bool is_wildcard(std::string_view field, std::uint64_t set, int values) {
+  return field.starts_with('*') || field.starts_with("0/") || std::popcount(set) == values;
+}
+
+// The numbers after `/` and `#` are counts, not weekdays.
+bool has_weekday_number(std::string_view field) {
+  return std::ranges::any_of(split(field, ','), [](std::string_view item) {
+    return item.find_first_of("0123456789") < item.find_first_of("/#");
+  });
+}
+
 }  // namespace
 
 Result<Cron> parse_cron(Words fields) {
@@ -144,6 +157,8 @@ Result<Cron> parse_cron(Words fields) {
     cron.*kFields[i].set = *set;
   }
   cron.names_hour = names_some(six[2]);
+  cron.is_periodic = is_wildcard(six[1], cron.minutes, 60) || is_wildcard(six[2], cron.hours, 24);
+  cron.quartz_weekdays = six[3] == "?" && has_weekday_number(six[5]);
   cron.either_day = names_some(six[3]) && names_some(six[5]);
   if (cron.first_from({})) return cron;
   return fail(Code::kInvalid, "it would never fire, since no day of month " + shown(six[3]) +

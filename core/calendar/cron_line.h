@@ -2,6 +2,8 @@
 //
 // As in Debian's cron, a field that begins with `*` names nothing, also with a step: a day must fit
 // either of the two fields of days if both name some, else both; `*/2` as hour names no hour.
+// A line is periodic if its minute or hour begins with `*`, or says the same in other words: `0/15`
+// is Quartz's spelling of `*/15`, and `0-23` is every hour.
 #pragma once
 
 #include "core/calendar/cron.h"

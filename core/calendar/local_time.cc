@@ -71,7 +71,10 @@ WallTime first_showing(const Zone& zone, std::chrono::local_time<Micros> reading
 }
 
 std::optional<sys_seconds> first_due(const Cron& cron, const Zone& zone, sys_seconds from) {
-  return cron.names_hour ? first_named(cron, zone, from) : first_shown(cron, zone, from);
+  if (!cron.names_hour) return first_shown(cron, zone, from);
+  const auto named = first_named(cron, zone, from);
+  const auto shown = cron.is_periodic ? first_shown(cron, zone, from) : std::nullopt;
+  return shown && (!named || *shown < *named) ? shown : named;
 }
 
 }  // namespace headrace::calendar

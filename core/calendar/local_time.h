@@ -2,7 +2,8 @@
 //
 // A time that names its hour is due when the clocks first show it or something later: at the end of
 // a gap, and in the first of two equal hours. A cron line that names no hour is due whenever the
-// clocks show what it says: not in a gap, and in both of two equal hours.
+// clocks show what it says: not in a gap, and in both of two equal hours. A periodic line that
+// names hours, such as `*/10 0-6 * * *`, is due by either rule, so it never pauses.
 #pragma once
 
 #include <chrono>

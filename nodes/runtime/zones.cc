@@ -9,11 +9,25 @@
 
 #include "core/base/utf8.h"
 #include "core/base/words.h"
+#include "core/calendar/text.h"
 #include "nodes/runtime/zone_file.h"
 #include "transport/mutex.h"
 
 namespace headrace::runtime {
 namespace {
+
+// The whole hours of "gmt+3", "utc_03:00" or "+3", as plain_name() spells them.
+std::optional<int> offset_hours(std::string_view key) {
+  if (key.starts_with("etc/")) key.remove_prefix(4);
+  if (key.starts_with("gmt") || key.starts_with("utc")) key.remove_prefix(3);
+  if (key.ends_with(":00")) key.remove_suffix(3);
+  if (!key.starts_with('+') && !key.starts_with('_')) return {};
+  const auto hours = calendar::whole_number(key.substr(1));
+  if (!hours || *hours > 24) return {};
+  return static_cast<int>(*hours) * (key.starts_with('+') ? 1 : -1);
+}
+
+std::string with_sign(int hours) { return (hours < 0 ? "" : "+") + std::to_string(hours); }
 
 // A name is only ever looked up in the listing of the folder, so none can lead out of it.
 class ZoneDatabase final {
@@ -85,6 +99,13 @@ class ZoneDatabase final {
     if (files_.empty())
       return " is not known, since " + shown(folder_) +
              " has no time zones: install tzdata, or give UTC";
+    if (const auto hours = offset_hours(key)) {
+      const auto fixed = files_.find(plain_name("Etc/GMT" + with_sign(-*hours)));
+      if (fixed != files_.end())
+        return " is no time zone: give IANA's name, such as Europe/Berlin, or " +
+               fixed->second.name + " for a fixed UTC" + with_sign(*hours) +
+               " (the Etc names have the opposite sign)";
+    }
     const auto city = "/" + key.substr(key.rfind('/') + 1);
     for (const auto& [other, file] : files_)
       if (other.ends_with(city)) return " is no time zone: did you mean " + file.name + "?";
@@ -139,6 +160,11 @@ Result<std::string> local_zone_name() {
                 "database: set TZ, as to Europe/Berlin");
   }
   const auto zone = find_zone(*name);
+  if (!zone && offset_hours(plain_name(*name))) {  // in TZ, POSIX counts westward
+    return fail(Code::kInvalid, "this machine's time zone: " + shown(*name) +
+                                    " is an offset, not a name: set TZ to IANA's name, such as "
+                                    "Europe/Berlin");
+  }
   if (!zone) return fail(Code::kInvalid, "this machine's time zone: " + zone.error().message);
   return std::string((*zone)->name());
 }

@@ -54,6 +54,9 @@ void try_when(std::string_view bytes) {
     HEADRACE_CHECK(fit_text(message, message.size()) == message);
     return;
   }
+  const auto& warning = calendar->warning();
+  HEADRACE_CHECK(fit_text(warning, warning.size()) == warning);
+  HEADRACE_CHECK(warning.empty() || bytes.find('?', 10) != std::string_view::npos);
   for (const auto part : {1, 64, 1 << 20}) try_time(*calendar, WallTime{Micros{micros / part}});
 }
 

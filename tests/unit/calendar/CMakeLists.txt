@@ -8,7 +8,7 @@ add_executable(calendar_driver driver.cc)
 target_compile_options(calendar_driver PRIVATE -Og)
 target_link_libraries(calendar_driver PRIVATE calendar_zones headrace_warnings)
 
-headrace_test(unit_calendar SOURCES calendar_test.cc when_test.cc zones_test.cc LIBRARIES calendar_zones)
+headrace_test(unit_calendar SOURCES calendar_test.cc foreign_habits_test.cc when_test.cc zones_test.cc LIBRARIES calendar_zones)
 target_compile_options(test_unit_calendar PRIVATE -O0)  # tables, which take long to optimize
 
 add_test(NAME calendar_oracle COMMAND ${PROJECT_SOURCE_DIR}/tests/python/run ${CMAKE_CURRENT_SOURCE_DIR}/test_oracle.py

@@ -19,7 +19,7 @@ TEST_CASE("An hour that comes twice fires in the first") {
   check_firings({"daily 02:30", "2027-10-31T00:30 2027-11-01T01:30", kBerlin, kAutumn});
   check_firings({"daily 02:30", "2027-11-01T01:30", kBerlin, "2027-10-31T01:10"});
   check_firings(
-      {"*/30 2-3 * * *", "2027-10-31T00:00 2027-10-31T00:30 2027-10-31T02:00", kBerlin, kAutumn});
+      {"0,30 2-3 * * *", "2027-10-31T00:00 2027-10-31T00:30 2027-10-31T02:00", kBerlin, kAutumn});
   check_firings({"at 2027-10-31 02:30", "2027-10-31T00:30 none", kBerlin, kAutumn});
 }
 

@@ -1,8 +1,9 @@
 """The calendar against cronsim, and its zones against Python's zoneinfo.
 
-cronsim does as Debian's cron, which is not our rule where clocks are changed: there it takes a line
-with seconds, or with `*` as minute, for one that names no hour. `model` judges those: a clock that
-is read minute by minute.
+cronsim does as Debian's cron, which is not quite our rule where clocks are changed. It leaves out
+the times in a gap if a line has `*` as minute, takes every line with seconds for a periodic one,
+and does not take `0/1` or `0-23` for `*`. `model` judges those: a clock that is read minute by
+minute.
 
 HEADRACE_ROUNDS: how many times the usual number of random lines. HEADRACE_SEED: which.
 """
@@ -32,8 +33,12 @@ WEEKDAYS = ["sun", "mon", "tue", "wed", "thu", "fri", "sat"]
 AS_DEBIAN = [
     *(f"{minute} {hour} * * *" for hour in (23, 0, 1, 2, 3) for minute in (0, 30)),
     *("15,45 0-4 * * *", "50 2,3 * * sun", "0 * * * *", "*/20 * * * *", "30 */2 * * *"),
+    "*/10 0-6 * * *",
 ]
-NOT_AS_DEBIAN = ["*/20 2 * * *", "*/15 0-3,23 * * *", "0 30 1,2 * * *", "0 10 * * * sat"]
+NOT_AS_DEBIAN = [
+    *("*/20 2 * * *", "*/15 0-3,23 * * *", "0 30 1,2 * * *", "0 10 * * * sat"),
+    *("0 0 0/1 * * *", "30 0-23 * * *", "0 0/20 1,2 * * *", "30 0/2 * * *"),
+]
 
 
 def new_year(year):
@@ -97,16 +102,24 @@ def by_cronsim(zone, line, start, end, most=None):
     return list(itertools.islice(itertools.takewhile(lambda at: at <= end, each_once), most))
 
 
+def is_periodic(line):
+    minute, hour = line.split()[-5:-3]
+    parsed = CronSim(f"{minute} {hour} * * *", datetime(2027, 1, 1))
+    has_all = len(parsed.minutes) == 60 or len(parsed.hours) == 24
+    return has_all or any(field.startswith(("*", "0/")) for field in (minute, hour))
+
+
 @functools.cache
 def model(line, change, before, after):
     """The times of a line, on whole minutes, within a day of a change between two offsets."""
     readings = set(by_cronsim("UTC", line, change - 2 * DAY, change + 2 * DAY))
     names_hour = not line.split()[-4].startswith("*")
+    periodic = is_periodic(line)
     times, latest = [], change - DAY + before
     for at in range(change - DAY + 60, change + DAY + 1, 60):
         reading = at + (before if at < change else after)
-        due = range(latest + 60, reading + 1, 60) if names_hour else [reading]
-        if not readings.isdisjoint(due):
+        first_shown = names_hour and not readings.isdisjoint(range(latest + 60, reading + 1, 60))
+        if first_shown or (periodic and reading in readings):
             times.append(at)
         latest = max(latest, reading)
     return times
@@ -158,11 +171,11 @@ def test_random_lines_give_what_cronsim_gives_over_five_years():
     begin, end = new_year(2027), new_year(2032)
     for _ in range(400 * ROUNDS):
         line = random_line(rng)
-        minute, hour = line.split()[:2]
+        hour = line.split()[1]
         zone = rng.choice(["Europe/Berlin", "America/New_York", "Australia/Adelaide"])
         if rng.random() < 0.3:
             line = f"{random_field(rng, 0, 59)} {line}"
-        if (minute[0] == "*" or len(line.split()) == 6) and hour[0] != "*" or rng.random() < 0.3:
+        if (is_periodic(line) or len(line.split()) == 6) and hour[0] != "*" or rng.random() < 0.3:
             zone = rng.choice(["UTC", "Asia/Kathmandu"])
         if never_fires(line):
             never.append((zone, begin, 1, line))
