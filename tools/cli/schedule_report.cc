@@ -1,5 +1,7 @@
 #include "tools/cli/schedule_report.h"
 
+#include <array>
+
 #include "core/base/utf8.h"
 #include "core/base/words.h"
 #include "core/rows/schedule_value.h"
@@ -11,11 +13,21 @@
 namespace headrace::cli {
 namespace {
 
+std::chrono::seconds utc_offset(WallTime time, const std::string& tz) {
+  const auto zone = runtime::find_zone(tz).value_or(calendar::utc());
+  return zone->period_at(std::chrono::floor<std::chrono::seconds>(time)).offset;
+}
+
+const char* weekday_in_zone(WallTime time, const std::string& tz) {
+  constexpr std::array<const char*, 7> kNames{"Sun", "Mon", "Tue", "Wed", "Thu", "Fri", "Sat"};
+  const auto day = std::chrono::floor<std::chrono::days>(time + utc_offset(time, tz));
+  return kNames.at(std::chrono::weekday{day}.c_encoding());
+}
+
 // 2027-01-01T03:00:00+01:00, with milliseconds if it has any.
 std::string in_zone(WallTime time, const std::string& tz) {
-  const auto zone = runtime::find_zone(tz).value_or(calendar::utc());
   const auto second = std::chrono::floor<std::chrono::seconds>(time);
-  const auto offset = zone->period_at(second).offset;
+  const auto offset = utc_offset(time, tz);
   const auto clock = format_rfc3339(time + offset);
   const auto shift = format_rfc3339(WallTime(std::chrono::abs(offset)));
   return clock.substr(0, clock.find('.') + (time - second < Millis{1} ? 0 : 4)) +
@@ -29,6 +41,16 @@ std::string declarer_text(const Declarer& who) {
 
 std::string state_text(const ScheduleInfo& info) {
   return std::string(to_string(info.state)) + (info.orphan ? " (orphan)" : "");
+}
+
+// `info.outcome` is of the newest job that has ended, which may be older than the last job.
+bool has_last_ended(const ScheduleInfo& info) {
+  return info.last && info.outcome && info.outcome->job == info.last->id;
+}
+
+std::string last_outcome_text(const ScheduleInfo& info) {
+  if (has_last_ended(info)) return std::string(to_string(info.outcome->state));
+  return info.last && info.spec.job ? "unfinished" : "-";
 }
 
 std::string counts_text(const ScheduleCounts& counts) {
@@ -67,8 +89,7 @@ std::string schedules_text(const std::vector<ScheduleInfo>& all) {
     const auto& tz = one.spec.tz;
     rows.push_back({printable(one.name), state_text(one), when_text(one.spec),
                     one.next.empty() ? "-" : in_zone(one.next.front(), tz),
-                    one.last ? in_zone(one.last->due, tz) : "-",
-                    std::string(one.outcome ? to_string(one.outcome->state) : "-"),
+                    one.last ? in_zone(one.last->due, tz) : "-", last_outcome_text(one),
                     counts_text(one.counts)});
     if (one.orphan) {
       below += printable(one.name) + ": an orphan of " + declarer_text(one.declarer) + '\n';
@@ -107,13 +128,17 @@ std::string schedule_text(const ScheduleInfo& info) {
   if (const auto& last = info.last) {
     row("last fired", time(last->due) + ' ' + kind + ' ' + last->id.hex());
   }
+  const bool ended = has_last_ended(info);
+  if (info.last && spec.job && !ended) row("outcome", last_outcome_text(info));
   if (const auto& end = info.outcome) {
-    row("outcome", std::string(to_string(end->state)) + " at " + time(end->finished) + " job " +
-                       end->job.hex());
+    row(ended ? "outcome" : "earlier run", std::string(to_string(end->state)) + " at " +
+                                               time(end->finished) + " job " + end->job.hex());
   }
   row("counts", counts_text(info.counts));
   if (info.next.empty()) row("next", "-");
-  for (const auto& next : info.next) row(next == info.next.front() ? "next" : "", time(next));
+  for (const auto& next : info.next) {
+    row(next == info.next.front() ? "next" : "", time(next) + ' ' + weekday_in_zone(next, spec.tz));
+  }
   return table(rows);
 }
 

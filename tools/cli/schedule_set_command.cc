@@ -1,4 +1,6 @@
 // `headrace schedule set`: makes a schedule, or replaces the one of that name.
+#include <iostream>
+
 #include "core/base/utf8.h"
 #include "headrace/limits.h"
 #include "nodes/daemon/schedule_keys.h"
@@ -132,7 +134,10 @@ int run_schedule_set(const char* command, const Arguments& arguments) {
   }
   auto client = reach(options);
   if (!client) return ended(options, client.error());
-  return tell_schedule(options, client->schedules().set(options.text("name"), std::move(*spec)));
+  const auto info = client->schedules().set(options.text("name"), std::move(*spec));
+  if (info && !info->remark.empty())
+    std::cerr << "headrace: warning: " << printable(info->remark) << '\n';
+  return tell_schedule(options, info);
 }
 
 }  // namespace headrace::cli
