@@ -164,6 +164,7 @@ TurnOutput Peer::end_turn(const Now& now) {
   follow_listening();
   if (advert_due_ || now.mono >= tell_declared_at_) publish_advert(now);
   follow_membership(now);
+  follow_declarations(now);
   intake_.end_turn(at(now));
   if (owner_) {
     make_changes(now);
@@ -211,6 +212,7 @@ MonoTime Peer::next_timer(const Now& now) const {
   if (owner_) next = std::min({next, owner_->next_timer(now), std::max(relay_->next_timer(), now.mono), conditions_at_});
   if (porter_ && !scheduler_->holds_jobs()) next = std::min(next, std::max(porter_->next_timer(), now.mono));
   if (scheduler_) next = std::min(next, scheduler_->next_timer(now));
+  next = std::min(next, std::max(redeclarer_.next_timer(), now.mono));
   if (!schedule_changes_.empty()) next = std::min(next, now.mono + Millis{100});  // what they wait for has no timer
   if (settings_) next = std::min(next, settings_->next_timer());
   if (!changes_.empty() || catching_up_) next = std::min(next, settings_->may_change_at());

@@ -31,7 +31,7 @@
 #include "core/peer/event_port.h"
 #include "core/peer/ping_figures.h"
 #include "core/queue/queue_table.h"
-#include "core/schedule/declared.h"
+#include "core/schedule/redeclarer.h"
 #include "core/turn/turn.h"
 #include "core/wire/blob.h"
 #include "core/wire/call.h"
@@ -239,6 +239,9 @@ class Peer final {
   void make_change(Ticket ticket, const call::ChangeSchedule& call);
   void pass_on_warning(Ticket ticket, BytesView answer);
 
+  // peer_declarations.cc
+  void follow_declarations(const Now& now);
+
   // peer_travel.cc
   Result<void> open_porter(const Snapshot& store);
   Error has_retired() const;
@@ -307,6 +310,7 @@ class Peer final {
   std::unique_ptr<outbox::Relay> relay_;      // likewise
   std::unique_ptr<Porter> porter_;            // likewise
   schedule::Declared declared_;
+  schedule::Redeclarer redeclarer_{config_.id, declared_};
   std::unique_ptr<schedule::Scheduler> scheduler_;  // with a store
   std::vector<std::pair<Ticket, call::ChangeSchedule>> schedule_changes_;  // that wait for a view
   MonoTime tell_declared_at_ = kNever, prune_at_{};

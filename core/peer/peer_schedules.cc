@@ -1,6 +1,7 @@
 // Schedules within a node: the calls about them, and what the Scheduler has done by the rest.
 #include "core/job/job_owner.h"
 #include "core/outbox/relay.h"
+#include "core/peer/node_advert.h"
 #include "core/peer/peer.h"
 #include "core/peer/porter.h"
 #include "core/schedule/scheduler.h"
@@ -14,6 +15,13 @@ constexpr Millis kPruneAfter{1'000};
 
 Result<Bytes> body_of(Result<ScheduleAnswer> answer) {
   return std::move(answer).map([](ScheduleAnswer told) { return call::to_body(std::move(told)); });
+}
+
+bool consumes(const std::vector<job::ConsumerAdvert>& consumers, const std::string& topic) {
+  return std::ranges::any_of(consumers, [&](const job::ConsumerAdvert& consumer) {
+    const auto pattern = TopicPattern::parse(consumer.topics);
+    return pattern && pattern->matches(std::string_view(topic));
+  });
 }
 
 }  // namespace
@@ -39,6 +47,14 @@ Result<void> Peer::open_scheduler(const Snapshot& store) {
       return Port::Run{{JobId::from_raw(EventRow::id_of(event).raw()), true}};
     });
   };
+  const auto has_consumer = [this](const std::string& topic) {
+    return std::ranges::any_of(membership_.members(), [&](const auto& member) {
+      if (member.id() == config_.id) return consumes(intake_.adverts(), topic);
+      const auto advert =
+          decode_advert(member.live() ? membership_.advert(member.id()) : BytesView{});
+      return advert && consumes(advert->consumers, topic);
+    });
+  };
   Port port{.make =
                 [add, publish](Turn& turn, schedule::Made made, bool look_up,
                                const Port::Beside& beside, const Port::Done& done) {
@@ -59,6 +75,7 @@ Result<void> Peer::open_scheduler(const Snapshot& store) {
                 },
             .has_queue =
                 [this](const std::string& name) { return owner_->queues().find(name) != nullptr; },
+            .has_consumer = has_consumer,
             .find_zone = config_.find_zone};
   scheduler_ = std::make_unique<schedule::Scheduler>(config_.id, *settings_, declared_, random_,
                                                      std::move(port));
@@ -156,7 +173,9 @@ void Peer::pass_on_warning(Ticket ticket, BytesView answer) {
 void Peer::serve(const Now& now, Ticket ticket, call::ViewSchedules& call) {
   if (!scheduler_) return forward(now, ticket, std::move(call), any_owner());
   follow_records(now);
-  close_call(ticket, body_of(scheduler_->view(now, call)), settings_->stored(turn_));
+  const Caller& caller = desk_.at(ticket).caller;
+  const auto asks = caller.kind == Caller::Kind::kNode ? caller.node : config_.id;
+  close_call(ticket, body_of(scheduler_->view(now, call, asks)), settings_->stored(turn_));
 }
 
 }  // namespace headrace

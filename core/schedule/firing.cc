@@ -49,6 +49,8 @@ Result<Made> make_job(NewJob job, const ScheduleDefinition& of, const Occasion& 
   }
   auto params = with_occasion(job.params, occasion);
   if (!params) return fail(params.error());
+  if (occasion.expires && extras.expires_in == Millis{})
+    extras.expires = *occasion.expires + extras.delay;
   job.id = occasion.id;
   job.params = std::move(*params);
   set_overlap(extras, of, occasion, extras.tags.emplace_back(std::string(kTag) + occasion.name));

@@ -18,6 +18,8 @@ struct Occasion {
   JobId id{};
   bool caught_up = false;
   bool by_hand = false;
+  bool may_repeat = false;            // a job may exist for this time already
+  std::optional<WallTime> expires{};  // for a job that has no expiry of its own; its delay is added
 };
 
 struct Made {

@@ -28,10 +28,15 @@ struct Record {
   WallTime since{};  // no time up to here fires: it was declared, resumed or given other times then
   bool suspended = false;
   std::optional<Ended> ended{};
+  // How far it had come before it was given a new `born`. Times up to here may have fired already.
+  WallTime reached{};
 
   void fields(auto& f) {
     f.one(definition).one(declarer).id(home).text(home_name, limits::kNameBytes).number(born);
     f.time(since).flag(suspended).maybe(ended);
+    auto micros = static_cast<std::uint64_t>(reached.time_since_epoch().count());
+    f.later(micros, std::uint64_t{0});
+    reached = WallTime{Micros{std::min<std::uint64_t>(micros, INT64_MAX)}};
   }
 };
 

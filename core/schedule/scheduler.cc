@@ -73,6 +73,7 @@ void Scheduler::follow(Turn& turn, const std::string& name, bool made_here) {
   Entry& entry = entries_[name];
   if (!is_new) count(entry, false);
   entry.version = version;
+  entry.definition = definition_hash(record.definition);
   entry.mark = &marks_.of(name, record.born);
   entry.times = Times::make(name, record.definition, port_.find_zone);
   entry.record = std::move(record);
@@ -217,19 +218,6 @@ void Scheduler::ended(const std::vector<std::string>& tags, const ScheduleOutcom
 }
 
 // --- A turn.
-
-void Scheduler::follow_clock(Turn& turn) {
-  if (digest_ == 0) return looked_at_.reset();  // those that are removed have no times
-  const auto before = std::exchange(looked_at_, turn.wall);
-  if (before && turn.wall > *before + kStoodStill) doubt();
-  if (before && turn.wall >= *before) return;
-  std::string ahead;
-  for (auto& [name, entry] : entries_) {
-    arm(entry);  // one that was put off would wait for the time to come again
-    if (ahead.empty() && entry.role != Role::kNone && entry.floor() > turn.wall + kFarAhead)
-      turn.note(ahead = "schedule " + name + ", and any like it: " + clock_remark(entry));
-  }
-}
 
 void Scheduler::fire_due(Turn& turn, Conditions conditions) {
   conditions_ = conditions;

@@ -38,6 +38,7 @@ struct Port {
   std::function<NodeId(const NodeId& node)> successor;     // of one that has retired; else itself
   std::function<std::string(const NodeId& node)> name_of;  // empty: it is not known
   std::function<bool(const std::string& name)> has_queue;
+  std::function<bool(const std::string& topic)> has_consumer;  // at any node that runs
   calendar::FindZone find_zone;
 };
 
@@ -66,7 +67,8 @@ class Scheduler final {
   void change(Turn& turn, const call::ChangeSchedule& call, bool room, const Answered& answered);
   bool would_prune(const call::ChangeSchedule& call) const;
   // scheduler_view.cc
-  Result<ScheduleAnswer> view(const Now& now, const call::ViewSchedules& call) const;
+  Result<ScheduleAnswer> view(const Now& now, const call::ViewSchedules& call,
+                              const NodeId& caller = {}) const;
 
   // Once a turn, before the jobs end theirs; and behind that.
   void fire_due(Turn& turn, Conditions conditions);
@@ -79,7 +81,8 @@ class Scheduler final {
   enum class Role : std::uint8_t { kNone, kHome, kStandIn };
   struct Entry {
     Record record{};
-    std::uint64_t version = 0;  // of that, as a hash
+    std::uint64_t version = 0;     // of that, as a hash
+    std::uint64_t definition = 0;  // definition_hash()
     Result<Times> times = fail(Code::kInvalid, "");
     Mark* mark = nullptr;
     Role role = Role::kNone;
@@ -102,15 +105,21 @@ class Scheduler final {
   NodeId who_fires(const Record& record) const;
   void assign(const Now& now, Entry& entry);
   void doubt();
-  void follow_clock(Turn& turn);
   bool hear(const Mark& told);
   void heard_by(const NodeId& node, std::uint64_t serial);
   bool is_orphan(const Now& now, const Entry& entry) const;
+
+  // scheduler_clock.cc
+  void follow_clock(Turn& turn);
+  static bool is_stranded(const Entry& entry, WallTime now);
+  void restart(Turn& turn, Entry& entry);
+  static std::string clock_remark(const Entry& entry, WallTime now);
 
   // scheduler_fire.cc
   static bool is_armed(const Entry& entry);
   void arm(Entry& entry, WallTime not_before = {});
   std::uint64_t step(Turn& turn, Entry& entry);
+  std::optional<WallTime> expiry_of(const Now& now, const Entry& entry, WallTime due) const;
   void fire(Turn& turn, Entry& entry, const Occasion& occasion, Port::Done done);
   void fired(Turn& turn, Entry& entry, const Occasion& occasion, const Result<Port::Run>& run);
   void warn(Turn& turn, Entry& entry);
@@ -136,7 +145,6 @@ class Scheduler final {
   static std::string describe(const Declarer& declarer);
   Error not_found(const std::string& name) const;
   ScheduleRow row_of(const Now& now, const Entry& entry) const;
-  static std::string clock_remark(const Entry& entry);
 
   static constexpr Millis kStoodStill{2'000};  // less than it takes to be taken for dead
   static constexpr Millis kFarAhead{60'000};   // more than the clocks of a network differ
@@ -165,6 +173,7 @@ class Scheduler final {
   std::size_t dropping_ = 0;
   std::map<std::string, std::uint64_t> stood_in_;  // the serial of its mark, when it last did
   std::optional<WallTime> looked_at_;              // the clock, in the last turn
+  MonoTime tell_restart_at_{};                     // thousands may restart together
   bool has_fired_ = false;                         // in this turn
   After stored_;
 };

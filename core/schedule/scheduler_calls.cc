@@ -8,9 +8,6 @@ namespace {
 using How = call::ChangeSchedule::How;
 using Suspended = ScheduleDefinition::Suspended;
 
-// Of a declarer that is known from its advert alone, until it declares again.
-constexpr const char* kSomeSource = "(not known)";
-
 // What has passed by now is not caught up.
 void go_on_from(Record& record, WallTime now) {
   if (now >= kClockIsSet || record.since < kClockIsSet) record.since = now;
@@ -20,13 +17,14 @@ void set_suspended(Record& record, bool suspended, WallTime now) {
   if (std::exchange(record.suspended, suspended) && !suspended) go_on_from(record, now);
 }
 
-void redefine(Record& record, const ScheduleDefinition& to, WallTime now) {
+void redefine(Record& record, const ScheduleDefinition& to, const Times& times, WallTime now) {
   const ScheduleDefinition& was = record.definition;
   if (std::tie(was.when, was.tz, was.first, was.last) !=
       std::tie(to.when, to.tz, to.first, to.last))
     go_on_from(record, now);
   if (to.suspended != Suspended::kAsItIs || was.suspended == Suspended::kYes)
     set_suspended(record, to.suspended == Suspended::kYes, now);
+  if (was.first != to.first && record.since == now) record.since = times.since_for_first(now);
   record.definition = to;
 }
 
@@ -57,15 +55,17 @@ Result<void> Scheduler::put(Turn& turn, const std::string& name,
 }
 
 Record Scheduler::begin_anew(Record record, WallTime now) {
-  return {std::move(record.definition),
-          std::move(record.declarer),
-          self_,
-          port_.name_of(self_),
-          random_.next(),
-          now};
+  return {.definition = std::move(record.definition),
+          .declarer = std::move(record.declarer),
+          .home = self_,
+          .home_name = port_.name_of(self_),
+          .born = random_.next(),
+          .since = now,
+          .reached = record.reached};
 }
 
-// A node with a store is known again by its id. One without has another at each start.
+// A node with a store is known again by its id. One without has another at each start. A file is
+// the same for all nodes of a host that read it.
 bool Scheduler::is_same(const Declarer& one, const Declarer& other) const {
   if (one.source == kSomeSource) return one.node == other.node && other.kind != DeclaredBy::kPerson;
   if (one.kind != other.kind) return false;
@@ -74,7 +74,8 @@ bool Scheduler::is_same(const Declarer& one, const Declarer& other) const {
     return settings_.find(std::string(kStoreNames) + node.hex()) != nullptr &&
            !settings_.is_retired(node);
   };
-  return !keeps(one.node) && one.source == other.source && one.host == other.host;
+  return (one.kind == DeclaredBy::kFile || !keeps(one.node)) && one.source == other.source &&
+         one.host == other.host;
 }
 
 Error Scheduler::no_room() const {
@@ -118,10 +119,10 @@ Result<ScheduleAnswer> Scheduler::set(Turn& turn, const call::ChangeSchedule& ca
   const bool known = at != entries_.end();
   const bool changes = !known || at->second.record.definition != definition;
   if (changes && !room) return fail(no_room());
-  const auto warning = known ? warning_for(at->second.record, call, changes) : "";
+  auto warning = known ? warning_for(at->second.record, call, changes) : "";
   if (!known || !stays_removed(at->second.record, call.by, changes)) {
-    Record record =
-        known && !at->second.record.ended ? at->second.record : begin_anew({}, call.time);
+    Record record = known ? at->second.record : Record{};
+    if (!known || record.ended) record = begin_anew({.reached = record.reached}, call.time);
     // To write it for nothing could undo a change that is on its way here. So of several that
     // declare the same, the first stays on record while it runs.
     const Declarer& first = record.declarer;
@@ -131,12 +132,14 @@ Result<ScheduleAnswer> Scheduler::set(Turn& turn, const call::ChangeSchedule& ca
          first.node != call.by.node && declared_.at(first.node, name_hash(call.name)));
     const bool is_vague = first.source == kSomeSource && first.node == call.by.node;
     if (record.definition != definition || !stays || is_vague) record.declarer = call.by;
-    redefine(record, definition, call.time);
+    redefine(record, definition, *times, call.time);
     if (auto kept = put(turn, call.name, record, call.change); !kept) return fail(kept.error());
   }
   const auto now = entries_.find(call.name);
   if (now == entries_.end()) return fail(not_found(call.name));  // a repeat, behind its removal
   now->second.declared_at = turn.mono;
+  if (!times->warning().empty())
+    warning += (warning.empty() ? "schedule " + call.name + ": " : "; ") + times->warning();
   ScheduleAnswer answer{.rows = {row_of(turn, now->second)}, .warning = warning};
   if (!warning.empty()) answer.rows.front().info.remark = fit_text(warning, limits::kErrorBytes);
   return answer;
@@ -166,6 +169,8 @@ Result<ScheduleAnswer> Scheduler::remove(Turn& turn, const call::ChangeSchedule&
 Result<void> Scheduler::end(Turn& turn, const std::string& name, const call::ChangeSchedule& call) {
   constexpr std::size_t kEndedBytes = limits::kSettingsBytes / 16;
   Record record = begin_anew(entries_.at(name).record, call.time);
+  record.reached = std::max(record.reached, entries_.at(name).mark->through);
+  if (call.how == How::kPrune) record.declarer = call.by;
   record.ended = {call.by, call.time, call.how == How::kPrune};
   auto ended = put(turn, name, record, call.change);
   if (!ended) ended = put(turn, name, {}, call.change);  // there is no room to remember it
@@ -176,11 +181,13 @@ Result<void> Scheduler::end(Turn& turn, const std::string& name, const call::Cha
   return ended;
 }
 
-// By who is on record as its declarer.
+// By who is on record as its declarer, unless that is another instance which still declares it.
 bool Scheduler::is_pruned(const Entry& entry, const call::ChangeSchedule& call) const {
+  const Declarer& declarer = entry.record.declarer;
+  const auto name = name_hash(entry.name());
   return !entry.record.ended && call.by.kind != DeclaredBy::kPerson &&
-         !std::ranges::binary_search(call.keep, name_hash(entry.name())) &&
-         is_same(entry.record.declarer, call.by);
+         !std::ranges::binary_search(call.keep, name) && is_same(declarer, call.by) &&
+         (declarer.node == call.by.node || !declared_.at(declarer.node, name));
 }
 
 bool Scheduler::would_prune(const call::ChangeSchedule& call) const {
@@ -196,7 +203,7 @@ Result<ScheduleAnswer> Scheduler::prune(Turn& turn, const call::ChangeSchedule& 
   ScheduleAnswer answer;
   for (const auto& name : names) {
     if (const auto other = declared_.by_whom(name_hash(name), call.by.node); !other.is_zero()) {
-      Record record = entries_.at(name).record;  // it is that one's to end now
+      Record record = entries_.at(name).record;  // that node's Redeclarer takes it from here
       record.declarer = {call.by.kind, kSomeSource, other, port_.name_of(other)};
       if (auto kept = put(turn, name, record, call.change); !kept) return fail(kept.error());
       continue;

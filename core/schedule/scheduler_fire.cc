@@ -21,10 +21,13 @@ bool Scheduler::is_armed(const Entry& entry) {
 
 void Scheduler::arm(Entry& entry, WallTime not_before) {
   if (const auto was = std::exchange(entry.wakes, {})) timers_.erase({*was, entry.name()});
-  const auto due =
-      is_armed(entry) && !entry.firing ? entry.times->next(entry.floor()) : std::nullopt;
-  if (!due) return;
-  auto wakes = *due + entry.times->jitter_of(firing_id(entry.name(), *due));
+  if (!is_armed(entry) || entry.firing) return;
+  WallTime wakes{};  // at once
+  if (!looked_at_ || !is_stranded(entry, *looked_at_)) {
+    const auto due = entry.times->next(entry.floor());
+    if (!due) return;
+    wakes = *due + entry.times->jitter_of(firing_id(entry.name(), *due));
+  }
   if (entry.floor() < kClockIsSet) wakes = std::min(wakes, kClockIsSet);
   wakes = std::max(wakes, not_before);
   timers_.emplace(entry.wakes.emplace(wakes), entry.name());
@@ -42,10 +45,19 @@ std::uint64_t Scheduler::step(Turn& turn, Entry& entry) {
     return 1;
   }
   const bool was_set = entry.floor() < kClockIsSet && turn.wall >= kClockIsSet;
+  if (!was_set && due > turn.wall) {  // it was stranded when it was armed
+    is_stranded(entry, turn.wall) ? restart(turn, entry) : arm(entry);
+    return 1;
+  }
+  const auto reached = entry.record.reached;
+  const bool is_missed =
+      !was_set && due > entry.catches_up && entry.times->is_missed(due, turn.wall);
   Times::Pause pause;
   if (was_set) {
     pause.passed = turn.wall;
-  } else if (due > entry.catches_up && entry.times->is_missed(due, turn.wall)) {
+  } else if (is_missed && due <= reached && reached - turn.wall <= kFarAhead) {
+    pause.passed = reached;  // the clock was behind and is right again: these times have fired
+  } else if (is_missed) {
     pause = entry.times->sort_out(due, turn.wall);
     if (entry.record.definition.catch_up == CatchUp::kAll) entry.catches_up = pause.through;
   }
@@ -59,9 +71,28 @@ std::uint64_t Scheduler::step(Turn& turn, Entry& entry) {
     arm(entry);
     warn(turn, entry);
     const bool caught_up = due <= std::max(pause.through, entry.catches_up);
-    fire(turn, entry, {mark.name, due, firing_id(mark.name, due), caught_up}, {});
+    fire(turn, entry,
+         {.name = mark.name,
+          .due = due,
+          .id = firing_id(mark.name, due),
+          .caught_up = caught_up,
+          .may_repeat = due <= reached || due == entry.record.definition.first,
+          .expires = expiry_of(turn, entry, due)},
+         {});
   }
   return 1 + pause.cost / kTimesAStep;
+}
+
+// While a schedule's program is down, another node goes on firing. If that program is also the only
+// consumer, the job would wait for its return, which is the catch-up that `none` rules out.
+std::optional<WallTime> Scheduler::expiry_of(const Now& now, const Entry& entry,
+                                             WallTime due) const {
+  const ScheduleDefinition& definition = entry.record.definition;
+  if (definition.catch_up != CatchUp::kNone) return {};
+  if (entry.role != Role::kStandIn && !is_orphan(now, entry)) return {};
+  const auto job = to_spec(definition).job;
+  if (!job || port_.has_consumer(job->topic)) return {};
+  return entry.times->missed_after(due);
 }
 
 void Scheduler::warn(Turn& turn, Entry& entry) {
@@ -95,8 +126,8 @@ void Scheduler::fire(Turn& turn, Entry& entry, const Occasion& occasion, Port::D
   };
   auto made = make(entry.record.definition, occasion);
   if (!made) return finish(turn, fail(made.error()));
-  port_.make(turn, std::move(*made), occasion.caught_up || occasion.by_hand, beside,
-             std::move(finish));
+  port_.make(turn, std::move(*made), occasion.caught_up || occasion.by_hand || occasion.may_repeat,
+             beside, std::move(finish));
 }
 
 void Scheduler::fired(Turn& turn, Entry& entry, const Occasion& occasion,

@@ -23,11 +23,6 @@ Error Scheduler::not_found(const std::string& name) const {
                                format_rfc3339(ended->at) + "; `resume` brings it back"};
 }
 
-std::string Scheduler::clock_remark(const Entry& entry) {
-  return "a clock was ahead, or this one is behind: nothing fires until " +
-         format_rfc3339(entry.floor()) + ", unless it is removed and resumed";
-}
-
 ScheduleRow Scheduler::row_of(const Now& now, const Entry& entry) const {
   const Record& record = entry.record;
   const Mark& mark = *entry.mark;
@@ -75,11 +70,13 @@ ScheduleRow Scheduler::row_of(const Now& now, const Entry& entry) const {
               "there is no queue " + job->queue + ": its times are lost until there is");
   if (!mark.refusal.empty())
     return is(ScheduleState::kActive, "its last time was lost: " + mark.refusal);
-  return is(ScheduleState::kActive,
-            entry.floor() > now.wall + kFarAhead ? clock_remark(entry) : "");
+  return is(ScheduleState::kActive, entry.floor() > now.wall + kFarAhead
+                                        ? clock_remark(entry, now.wall)
+                                        : entry.times->warning());
 }
 
-Result<ScheduleAnswer> Scheduler::view(const Now& now, const call::ViewSchedules& call) const {
+Result<ScheduleAnswer> Scheduler::view(const Now& now, const call::ViewSchedules& call,
+                                       const NodeId& caller) const {
   ScheduleAnswer answer;
   if (!call.page) {
     const auto at = entries_.find(call.name);
@@ -89,8 +86,12 @@ Result<ScheduleAnswer> Scheduler::view(const Now& now, const call::ViewSchedules
   }
   auto at = entries_.upper_bound(call.name);
   for (std::size_t bytes = 0; at != entries_.end() && bytes < limits::kBatchBytes; ++at) {
-    if (at->second.record.ended) continue;
-    bytes += kRowBytes + answer.rows.emplace_back(row_of(now, at->second)).definition.item.size();
+    const Entry& entry = at->second;
+    if (entry.record.ended) continue;
+    if (call.outdated && !declared_.is_outdated(caller, name_hash(entry.name()), entry.definition,
+                                                entry.record.declarer))
+      continue;
+    bytes += kRowBytes + answer.rows.emplace_back(row_of(now, entry)).definition.item.size();
   }
   answer.more = at != entries_.end();
   return answer;

@@ -77,8 +77,21 @@ Micros Times::jitter_of(const JobId& firing) const {
 bool Times::is_missed(WallTime time, WallTime now) const {
   const auto late = now - time - jitter_;
   if (late <= kLeastGrace || late > kMostGrace) return late > kMostGrace;
+  return now > missed_after(time);
+}
+
+WallTime Times::missed_after(WallTime time) const {
   const auto following = next(time);
-  return following && late > (*following - time) / 10;
+  return time + jitter_ +
+         (following ? std::clamp((*following - time) / 10, kLeastGrace, kMostGrace) : kMostGrace);
+}
+
+WallTime Times::since_for_first(WallTime now) const {
+  if (!first_ || *first_ > now || now - *first_ > kMostGrace) return now;
+  const auto due = next(*first_ - kTick);
+  const auto following = due ? next(*due) : std::nullopt;
+  const bool opens_backlog = following && *following <= now && now - *due > kLeastGrace;
+  return opens_backlog ? now : *first_ - kTick;
 }
 
 WallTime Times::before(WallTime time, WallTime first) const {

@@ -16,12 +16,18 @@ class Times final {
                             const calendar::FindZone& find_zone);
 
   const std::string& zone() const { return zone_; }
+  const std::string& warning() const { return calendar_.warning(); }
   std::optional<WallTime> next(WallTime after) const;
   Micros jitter_of(const JobId& firing) const;
 
   // It can't pass for being in time any more: later than a tenth of the way to the next, which
   // counts as a second at least and a minute at most.
   bool is_missed(WallTime time, WallTime now) const;
+  WallTime missed_after(WallTime time) const;
+
+  // The `since` of a schedule that gets its `first` at `now`. A caller who passes its present time
+  // as `first` always arrives a little later, and still expects that time to fire.
+  WallTime since_for_first(WallTime now) const;
 
   struct Pause {
     WallTime passed{};   // no time up to here fires,

@@ -12,9 +12,14 @@
 namespace headrace::control {
 namespace {
 
-// Its path, or that of its script. What else it was started with tells it from others under the same
-// launcher, and may be a secret: of that only a short hash.
-std::string program_name() {
+struct ThisProgram {
+  // Its path, or that of its script. What else it was started with tells it from others under the
+  // same launcher, and may be a secret: of that only a short hash.
+  std::string name;
+  std::string code;  // that path without arguments, or the text that follows `python -c`
+};
+
+ThisProgram read_this_program() {
   std::vector<std::string> words;
   std::ifstream line("/proc/self/cmdline");
   for (std::string word; std::getline(line, word, '\0');) words.push_back(word);
@@ -30,11 +35,18 @@ std::string program_name() {
     if (!word.starts_with('-')) name = std::filesystem::absolute(word, unknown).lexically_normal();
     if (word == "-W" || word == "-X") ++next;
   }
+  const bool is_inline = next > 1 && next < words.size() && words[next - 1] == "-c";
+  const auto code = is_inline ? words[next] : name;
   std::string rest;
   for (; next < words.size(); ++next) rest.append(words[next]).push_back('\0');
-  if (rest.empty()) return name;
+  if (rest.empty()) return {name, code};
   const auto hash = JobId::from_halves(schedule::name_hash(rest), 0).hex();
-  return name + " #" + hash.substr(0, 6);
+  return {name + " #" + hash.substr(0, 6), code};
+}
+
+const ThisProgram& this_program() {
+  static const ThisProgram program = read_this_program();
+  return program;
 }
 
 std::string user_name() {
@@ -48,15 +60,18 @@ std::string user_name() {
 }  // namespace
 
 Declarer this_declarer(DeclaredBy kind, std::string_view path) {
-  static const std::string program = program_name();
   std::array<char, 256> host{};
   ::gethostname(host.data(), host.size() - 1);
   const auto source = kind == DeclaredBy::kFile      ? std::string(path)
-                      : kind == DeclaredBy::kProgram ? program
+                      : kind == DeclaredBy::kProgram ? this_program().name
                                                      : user_name() + "@" + host.data();
   return {.kind = kind,
           .source = fit_text(source, kDeclarerBytes),
           .host = fit_text(host.data(), limits::kNameBytes)};
+}
+
+std::uint64_t handler_hash(std::string_view handler) {
+  return handler.empty() ? 0 : schedule::name_hash((this_program().code + '\n').append(handler));
 }
 
 }  // namespace headrace::control

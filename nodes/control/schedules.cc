@@ -66,10 +66,13 @@ Result<void> check_schedule(std::string_view name, const ScheduleSpec& spec) {
 
 Result<ScheduleInfo> Schedules::set(std::string name, ScheduleSpec spec, Millis timeout) {
   const bool keep = spec.keep;
+  const auto handler = control::handler_hash(spec.handler);
   auto definition = checked(name, std::move(spec));
   if (!definition) return fail(definition.error());
-  return change_schedule({target_, timeout},
-                         {.name = std::move(name), .definition = std::move(*definition)}, keep)
+  return change_schedule(
+             {target_, timeout},
+             {.name = std::move(name), .definition = std::move(*definition), .handler = handler},
+             keep)
       .and_then(the_schedule);
 }
 

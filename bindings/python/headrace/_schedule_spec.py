@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import inspect
+import zlib
 from collections.abc import Iterable, Mapping
 from datetime import datetime, timedelta, timezone
 from typing import Any, Literal, TypedDict
@@ -106,6 +108,19 @@ def _zone_name(tz: object) -> str:
     if tz == timezone.utc:
         return "UTC"
     raise Invalid(f'tz: expected a name as "Europe/Berlin", or the ZoneInfo of one, found {tz!r}')
+
+
+def handler_identity(function: Any) -> str:
+    """Tells two functions of one name apart, also where their programs have the same path, as in
+    two containers. It is the same in each process that runs the same code."""
+    function = inspect.unwrap(function)
+    named = function if hasattr(function, "__qualname__") else type(function)
+    parts: list[object] = [getattr(named, "__module__", None), named.__qualname__]
+    if code := getattr(function, "__code__", None):
+        # The repr() of other constants has addresses, or an order that varies between processes.
+        plain = [one for one in code.co_consts if isinstance(one, (str, bytes, int, float))]
+        parts += [code.co_code, code.co_names, plain]
+    return f"{zlib.crc32(ascii(parts).encode()):08x}"
 
 
 def schedule_fields(

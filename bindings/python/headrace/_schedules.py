@@ -10,7 +10,14 @@ from typing import TYPE_CHECKING, Any
 
 from ._headrace import Consumer, Invalid, JobHandle, Node, NotFound
 from ._schedule_info import ScheduleInfo, schedule_info
-from ._schedule_spec import Made, ScheduleOptions, Whens, schedule_fields, when_texts
+from ._schedule_spec import (
+    Made,
+    ScheduleOptions,
+    Whens,
+    handler_identity,
+    schedule_fields,
+    when_texts,
+)
 from ._types import Seconds
 
 if TYPE_CHECKING:
@@ -142,6 +149,7 @@ class Schedules:
                 raise Invalid(f"{function!r} has no name for its schedule: give one with name=")
         topic = f"schedule.{name}"
         fields = schedule_fields(whens, (topic, params), None, options)
+        fields["handler"] = handler_identity(function)
         # Before there is a consumer, which would begin with jobs that wait.
         self._calls.check(name, fields)
         with self._lock:

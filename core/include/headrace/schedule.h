@@ -68,6 +68,10 @@ struct ScheduleSpec {
   std::optional<bool> suspended{};  // nothing: it stays as suspend() or resume() left it
   bool failover = true;             // another node with a store fires while its home is away
   bool keep = false;  // its program will not declare it again, and it is no orphan for that
+  // Identifies the code with which this program handles the jobs, for example a function's name.
+  // Two running programs that give one for the same schedule are both warned if their handlers or
+  // their paths differ. It is not stored.
+  std::string handler{};
 };
 
 struct Declarer {
@@ -85,7 +89,7 @@ struct Firing {
   NodeId node{};
 };
 
-// How the newest of its jobs that have ended did so.
+// How the newest of its jobs that have ended did so. Compare `job` with ScheduleInfo::last.
 struct ScheduleOutcome {
   JobId job{};
   JobState state = JobState::kSucceeded;
