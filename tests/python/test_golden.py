@@ -231,6 +231,11 @@ EXPECTED = {
     "call_view_schedules": [[117, 5, "s", True]],
     "schedule_body": [[DEFINITION, DECLARER, TWO, "t", 8, 7, True, [DECLARER, 9, True]]],
     "advert_declared_body": [[[], b"", 2, False, False, [], (9).to_bytes(8, "big")]],
+    "call_view_outdated": [[117, 5, "s", True, True]],
+    "schedule_restarted_body": [[DEFINITION, DECLARER, TWO, "t", 8, 7, False, None, 9]],
+    "advert_declared_hashes_body": [
+        [[], b"", 2, False, False, [], (9).to_bytes(8, "big"), (3 << 64 | 4).to_bytes(16, "big")]
+    ],
     "marks_ask": [[55, 2, 3]],
     "marks_tell": [[56, 2, [MARK], 3, 4, True, 9]],
     "verdicts_body": [{7: bytes.fromhex("b774dcfbbb5d90e3")}],
