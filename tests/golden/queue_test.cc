@@ -22,6 +22,8 @@ TEST_CASE("Messages about runs have the bytes of the specification") {
   const job::Notes notes{job::Notes::Progress{2, 5, Millis{90}}, {"hi"}, 1, Bytes(kParams)};
   check_of_run("job_report", job::Report{30, {8, 9}, 77, 3, notes});
   check_of_run("job_order", job::Order{30, {8, 9}, job::Order::Say::kStop, 77, 3});
+  check_of_run("job_report_awaiting", job::Report{30, {8, 9}, 77, 0, {}, kJob});
+  check_of_run("job_order_behind", job::Order{.number = 30, .token = {8, 9}, .behind = kJob});
   check_of_run("job_recall", job::Recall{1, "q", "a.b", 100, 4});
   check_of_run("job_fence", job::Fence{7, "q"});
   check_of_run("job_news", job::News{job::News::kFinished, Bytes(kParams)});

@@ -209,6 +209,8 @@ EXPECTED = {
     "settings_body": [[["b", 2, TWO, b"*"]]],
     "job_report": [[46, 30, 8, 9, 77, 3, [[2, 5, 90], ["hi"], 1, PARAMS, None]]],
     "job_order": [[47, 30, 8, 9, 1, 77, 3, False]],
+    "job_report_awaiting": [[46, 30, 8, 9, 77, 0, None, JOB]],
+    "job_order_behind": [[47, 30, 8, 9, 0, 0, 0, False, JOB]],
     "job_recall": [[48, 1, "q", "a.b", 100, 4]],
     "job_news": [[49, 3, PARAMS]],
     "job_terms_body": [[True, False, True, 100, 1, 3, 2, 4, "k", b"no", [None, [], 0, None, None]]],

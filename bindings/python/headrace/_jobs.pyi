@@ -34,8 +34,9 @@ class RunningJob:
     def deliveries(self) -> int: ...
     @property
     def stopping(self) -> bool:
-        """End soon: it was stopped, has passed a time limit, its owner is out of touch, or its node
-        is closing. What is returned may still count: to break off, raise HandBack."""
+        """End soon: it was stopped, has passed a time limit, has gone to another worker, is under
+        an order or a limit and its owner is unreachable, or its node is closing. What is returned
+        may still count: to break off, raise HandBack."""
 
     @property
     def added(self) -> datetime: ...
@@ -99,6 +100,9 @@ class JobHandle:
         """Waits for the job's end and returns its result. JobFailed names the state it ended in
         and the reason; Timeout; NotFound if it ended longer ago than its owner keeps results
         (keep_results of Node). None: waits for ever.
+
+        A handler's place under the limits of its queue goes to the awaited job alone. Invalid, in a
+        handler: the job is behind the handler's own in an order, so it can never begin.
 
         In a handler it lends the slot to another job meanwhile, since that may be the one it waits
         for, and returns when there is a slot again, if need be after `timeout`. Full, in a handler:

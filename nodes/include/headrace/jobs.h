@@ -71,8 +71,9 @@ class RunningJob {
   WallTime added() const;
   std::string_view key() const;
   std::string_view last_error() const;  // of the attempt before
-  // It should end soon: it was stopped, has passed a time limit, its owner is out of touch, its node closes, or its
-  // Consumer is being destroyed. What it returns may still count: a handler that breaks off returns
+  // It should end soon: it was stopped, has passed a time limit, has gone to another worker, is under an order or
+  // a limit and its owner is unreachable, its node closes, or its Consumer is being destroyed.
+  // What it returns may still count: a handler that breaks off returns
   // JobOutcome::hand_back or fail.
   bool stopping() const;
   // Keeps what topic() and payload() show after the handler has returned.
@@ -121,6 +122,8 @@ class [[nodiscard]] JobHandle {
   Result<JobInfo> info(Millis timeout = Millis{5000}) const;
   // Waits for its end; no timeout: for ever. kTimeout; kJobFailed names the state and the reason.
   // kNotFound: it ended longer ago than its owner keeps results (NodeOptions::keep_results).
+  // kInvalid, in a handler: the job is behind the handler's own in an order, so it can never begin.
+  // A handler's place under the limits of its queue goes to the awaited job alone.
   // In a handler it lends the slot to another job meanwhile, since that may be the one it waits for,
   // and returns when there is a slot again, if need be after `timeout`. kFull, in a handler: the job
   // would need this slot, and it can't be lent, as limits::kWaitingHandlers of the consumer wait
