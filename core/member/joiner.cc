@@ -188,6 +188,14 @@ std::vector<std::string> Joiner::unanswered() const {
   return endpoints;
 }
 
+std::vector<std::string> Joiner::silent_seeds() const {
+  std::vector<std::string> endpoints;
+  for (const auto& contact : contacts_) {
+    if (contact.seed && !contact.self && contact.id.is_zero()) endpoints.push_back(contact.endpoint);
+  }
+  return endpoints;
+}
+
 void Joiner::stop() {
   contacts_.clear();
   reconnect_at_ = kNever;

@@ -44,6 +44,8 @@ class Joiner final {
   void stop();
   // Addresses that were greeted and gave no answer yet.
   std::vector<std::string> unanswered() const;
+  // Seeds at which nobody has ever answered.
+  std::vector<std::string> silent_seeds() const;
 
  private:
   struct Contact {

@@ -116,6 +116,7 @@ class Membership final {
   bool left() const { return left_; }
   // Who answered last at that seed or owner's endpoint; zero: nobody did.
   NodeId met_at(const std::string& endpoint) const { return joiner_.met_at(endpoint); }
+  std::vector<std::string> silent_seeds() const { return joiner_.silent_seeds(); }
   // Where another process lives under this node's identity; empty if none does. Others deal with
   // the one of the higher incarnation only.
   const std::string& twin() const { return twin_.endpoint(); }

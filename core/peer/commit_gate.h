@@ -20,6 +20,7 @@ class CommitGate final {
   // Nothing leaves before this commit is synced, whatever it waits for. For the first one of a node with a store: what
   // was found may never have been synced, and numbers given after it must not be given again.
   void hold_until_synced(CommitNumber commit) { opening_.synced = commit; }
+  bool is_open() const { return opening_.met(reached_); }
   // `node` is another process from now on, or gone: what waits was meant for the one before.
   void forget_mail(const NodeId& node);
   // Moves what may leave to the end of `out`.

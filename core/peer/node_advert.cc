@@ -8,7 +8,7 @@ namespace headrace {
 Bytes encode_advert(const NodeAdvert& advert) {
   Bytes bytes;
   wire::Writer out(bytes);
-  const std::size_t parts = advert.cores == 0 ? 2 : !advert.declared_hashes.empty() ? 8 : !advert.declared.empty() ? 7 : advert.jobs_travel ? 6 : 4;
+  const std::size_t parts = advert.cores == 0 ? 2 : !advert.durables.empty() ? 9 : !advert.declared_hashes.empty() ? 8 : !advert.declared.empty() ? 7 : advert.jobs_travel ? 6 : 4;
   out.array(parts).array(advert.consumers.size());
   for (const auto& consumer : advert.consumers) {
     out.array(3).u64(consumer.number).text(consumer.topics).u64(consumer.parallel);
@@ -20,6 +20,7 @@ Bytes encode_advert(const NodeAdvert& advert) {
   for (const auto& node : advert.succeeds) out.id(node);
   if (parts > 6) out.bin(advert.declared);
   if (parts > 7) out.bin(advert.declared_hashes);
+  if (parts > 8) out.bin(advert.durables);
   return bytes;
 }
 
@@ -48,6 +49,7 @@ Result<NodeAdvert> decode_advert(BytesView bytes) {
   for (auto left = parts >= 6 ? in.array(limits::kMembers) : 0; left > 0 && in.ok(); --left) advert.succeeds.push_back(in.id<NodeId>());
   if (parts >= 7) advert.declared = in.bin(limits::kSettings * sizeof(std::uint64_t));
   if (parts >= 8) advert.declared_hashes = in.bin(2 * advert.declared.size());
+  if (parts >= 9) advert.durables = in.bin(bytes.size());
   if (!in.ok()) return fail(Code::kProtocol, "an advert cannot be read");
   return advert;
 }

@@ -19,6 +19,7 @@ struct NodeAdvert {
   std::vector<NodeId> succeeds{};  // members that have retired, and whose heir it is
   BytesView declared{};            // schedules: core/schedule/declared.h
   BytesView declared_hashes{};     // of their definitions and handlers
+  BytesView durables{};            // the records of its durable registrations: advertised_durables.h
 };
 
 Bytes encode_advert(const NodeAdvert& advert);

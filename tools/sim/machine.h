@@ -61,6 +61,7 @@ enum class Plant : std::uint8_t {
   kRepeatsCallbacks,  // ... or not reported, and were
   kInventsFailures,   // ... or reported as failed, and have not
   kHangsCallbacks,    // ... or never heard of again
+  kTrustsAnyStore,    // every store claims that its shared records are up to date
   kForgetsScope,      // a queue of the cluster is one of each owner
   kHidesFirings,      // nobody is told what schedules have fired
   kForgetsCatchUp,    // all schedules catch one time up

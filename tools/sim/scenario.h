@@ -39,6 +39,7 @@ struct Scenario {
 
   // Durable events. With these, `jobs` counts the transactions that have jobs.
   unsigned publishes = 0, outbox_operations = 0, full_disks = 0;
+  unsigned latecomers = 0;    // the last stores, which start together: durable_start.cc
   unsigned restores = 0;      // at most; with them rows are dropped and expire, too
   double commit_crashes = 0;  // chance of each beginning and end of a commit
 

@@ -124,6 +124,8 @@ void PeerWorld::carry(TestPeer& one, Action& action) {
     one.published.push_back(*publish);
   } else if (auto* serve = std::get_if<ServeCall>(&action)) {
     one.serves.push_back(*serve);
+  } else if (auto* note = std::get_if<Note>(&action)) {
+    one.notes.push_back(note->text);
   }
 }
 
@@ -193,7 +195,7 @@ Result<void> PeerWorld::restart(TestPeer& one) const {
   one.peer = std::make_unique<Peer>(config, one.events);
   one.reached.clear();
   one.reads.clear();  // they lead into the Peer that has ended
-  return one.peer->open(now, one.store.snapshot().value().get());
+  return one.peer->open(now_at(one), one.store.snapshot().value().get());
 }
 
 void PeerWorld::hand_over(TestPeer& from, bool retire) {

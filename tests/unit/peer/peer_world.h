@@ -39,6 +39,7 @@ struct TestPeer {
   std::vector<std::uint64_t> unsubscribed;
   std::vector<ClientPublish> published;
   std::vector<ServeCall> serves;
+  std::vector<std::string> notes;
   bool disk_stands_still = false, reads_stand_still = false;
   decltype(TurnOutput::reads) reads;  // that wait meanwhile
   bool cut = false;  // nothing comes in or goes out
