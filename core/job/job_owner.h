@@ -156,6 +156,8 @@ class JobOwner final {
     std::uint64_t refused_completions = 0, dispatched = 0, taken_back = 0;
   };
   Counts counts() const;
+  // The unfinished jobs whose topics other live nodes consume. A look at all lanes.
+  std::uint64_t unfinished_for_others();
 
  private:
   struct Active {

@@ -39,6 +39,11 @@ const Error* Desk::refused(const Caller& caller) const {
   return at == refused_.end() ? nullptr : &at->second;
 }
 
+bool Desk::is_in_order(const Caller& caller, call::Any& call) {
+  const auto* follows = call::follows_of(call);
+  return follows == nullptr || add_gate_.passes(caller.source(), caller.call, *follows);
+}
+
 Ticket Desk::open(Caller caller, MonoTime deadline) {
   const auto ticket = ++last_;
   if (caller.kind != Caller::Kind::kProgram) open_[caller.source()].emplace(caller.call, ticket);
@@ -56,6 +61,7 @@ std::optional<Desk::Entry> Desk::close(Ticket ticket) {
   const auto at = calls_.find(ticket);
   if (at == calls_.end()) return {};
   wait_no_longer(ticket);
+  adds_.give_up(ticket);
   Entry call = std::move(at->second);
   calls_.erase(at);  // its times find nothing and are passed over
   if (call.caller.kind == Caller::Kind::kProgram) return call;
@@ -80,7 +86,26 @@ std::vector<Desk::Entry> Desk::close_all() {
   calls_.clear();
   open_.clear();
   waiters_.clear();
+  adds_ = {};
   return calls;
+}
+
+std::vector<Ticket> Desk::forwarded() const {
+  std::vector<Ticket> tickets;
+  for (const auto& [ticket, call] : calls_) {
+    if (call.state != State::kHere) tickets.push_back(ticket);
+  }
+  std::sort(tickets.begin(), tickets.end());
+  return tickets;
+}
+
+std::vector<Ticket> Desk::changing_or_waiting() const {
+  std::vector<Ticket> tickets;
+  for (const auto& [ticket, call] : calls_) {
+    if (call.changes || call.waits) tickets.push_back(ticket);
+  }
+  std::sort(tickets.begin(), tickets.end());
+  return tickets;
 }
 
 void Desk::wait_for(Ticket ticket, const JobId& job) {
@@ -137,7 +162,7 @@ MonoTime Desk::next_timer() const {
   const auto first = [](const Times& times) {
     return times.empty() ? kNever : times.begin()->first;
   };
-  return std::min(first(deadlines_), first(asks_));
+  return std::min({first(deadlines_), first(asks_), adds_.repeat_at()});
 }
 
 }  // namespace headrace

@@ -14,6 +14,7 @@
 #include <unordered_map>
 #include <vector>
 
+#include "core/call/add_order.h"
 #include "core/call/calls.h"
 #include "core/peer/caller.h"
 #include "headrace/error.h"
@@ -62,6 +63,9 @@ class Desk final {
   void refuse(const Caller& caller, const Error& why);
   const Error* refused(const Caller& caller) const;
 
+  // False for an add that has overtaken an earlier one of its caller, who will repeat both.
+  bool is_in_order(const Caller& caller, call::Any& call);
+
   Ticket open(Caller caller, MonoTime deadline);
   Entry* find(Ticket ticket);  // null: it is over
   Entry& at(Ticket ticket) { return calls_.at(ticket); }
@@ -69,6 +73,12 @@ class Desk final {
   std::optional<Entry> close(Ticket ticket);
   void close_of_program(std::uint64_t number);
   std::vector<Entry> close_all();
+
+  // The calls that another node is to answer, oldest first.
+  std::vector<Ticket> forwarded() const;
+  std::vector<Ticket> changing_or_waiting() const;
+  // The forwarded adds, which share one timer instead of ask_at().
+  call::AddOrder& adds() { return adds_; }
 
   void wait_for(Ticket ticket, const JobId& job);
   void wait_no_longer(Ticket ticket);
@@ -92,6 +102,8 @@ class Desk final {
   using Refused = std::map<std::pair<Bytes, std::uint64_t>, Error>;
   Refused refused_;
   std::deque<Refused::iterator> refusals_;  // the newest limits::kClientCalls
+  call::AddGate add_gate_;
+  call::AddOrder adds_;
   Times deadlines_;
   Times asks_;
   std::unordered_map<JobId, std::vector<Ticket>> waiters_;

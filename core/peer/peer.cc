@@ -54,6 +54,7 @@ Result<void> Peer::open(const Now& now, const Snapshot* store) {
     meta::set_format_version(turn_.batch(Level::kDisk), meta::kFormatVersion);
     gate_.hold_until_synced(turn_.commit());
     if (auto opened = open_settings(now, *store); !opened) return opened;
+    if (auto opened = open_generation(now, *store); !opened) return opened;
     job::OwnerConfig owner{config_.id, config_.incarnation, config_.jobs, read_queues(), config_.reopened};
     owner_ = std::make_unique<job::JobOwner>(random_, owner, [this](Turn&, const job::Job& job) { ended(job); });
     if (auto opened = owner_->open(at(now), *store); !opened) return opened;
@@ -61,7 +62,8 @@ Result<void> Peer::open(const Now& now, const Snapshot* store) {
     if (auto opened = open_porter(*store); !opened) return opened;
     if (auto opened = open_scheduler(*store); !opened) return opened;
   }
-  membership_.start(now.mono);
+  if (store == nullptr && config_.discovery > Millis{0}) owner_choice_.discover_until(now.mono + config_.discovery);
+  if (!generation_.is_superseded()) membership_.start(now.mono);
   publish_advert(now);
   return {};
 }
@@ -147,6 +149,7 @@ void Peer::not_started(const Now& now, const std::vector<job::RunId>& runs) {
 }
 
 void Peer::leave(const Now& now) {
+  warn_of_stranded_jobs();
   intake_.give_up_runs(at(now));
   if (relay_) relay_->leave(turn_);
   membership_.leave(now.mono);
@@ -164,11 +167,13 @@ TurnOutput Peer::end_turn(const Now& now) {
   follow_listening();
   if (advert_due_ || now.mono >= tell_declared_at_) publish_advert(now);
   follow_membership(now);
+  follow_owners(now);
   follow_declarations(now);
   intake_.end_turn(at(now));
   if (owner_) {
     make_changes(now);
     follow_records(now);
+    follow_generation(now);
     follow_relay(now);
     follow_schedules(now);
     follow_queues(now);
@@ -183,7 +188,7 @@ TurnOutput Peer::end_turn(const Now& now) {
   if (settings_) settings_->end_turn(at(now));
 
   if (std::exchange(members_changed_, false)) turn_.act(MembersChanged{});
-  if (!was_ready_ && membership_.ready()) {
+  if (!was_ready_ && ready()) {
     was_ready_ = true;
     turn_.act(ReadyNow{});
   }
@@ -211,6 +216,7 @@ MonoTime Peer::next_timer(const Now& now) const {
   auto next = std::min({membership_.next_timer(), intake_.next_timer(), desk_.next_timer(), next_client_check_, tell_declared_at_});
   if (owner_) next = std::min({next, owner_->next_timer(now), std::max(relay_->next_timer(), now.mono), conditions_at_});
   if (porter_ && !scheduler_->holds_jobs()) next = std::min(next, std::max(porter_->next_timer(), now.mono));
+  next = std::min({next, owner_choice_.next_timer(), generation_.next_timer(now.mono), early_adds_.empty() ? kNever : adds_wait_until_});
   if (scheduler_) next = std::min(next, scheduler_->next_timer(now));
   next = std::min(next, std::max(redeclarer_.next_timer(), now.mono));
   if (!schedule_changes_.empty()) next = std::min(next, now.mono + Millis{100});  // what they wait for has no timer

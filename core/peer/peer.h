@@ -14,6 +14,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <unordered_map>
 #include <vector>
@@ -29,7 +30,9 @@
 #include "core/peer/commit_gate.h"
 #include "core/peer/desk.h"
 #include "core/peer/event_port.h"
+#include "core/peer/owner_choice.h"
 #include "core/peer/ping_figures.h"
+#include "core/peer/store_generation.h"
 #include "core/queue/queue_table.h"
 #include "core/schedule/redeclarer.h"
 #include "core/turn/turn.h"
@@ -76,6 +79,7 @@ struct PeerConfig {
   bool moved = false;                    // ... but is none
   calendar::FindZone find_zone{};        // empty: it knows UTC alone
   std::shared_ptr<schedule::Declared::Own> declared{};  // by its program, also to Peers before this one
+  Millis discovery{0};                   // within which nodes answer its beacon; 0: it has none
 };
 
 class Peer final {
@@ -137,6 +141,7 @@ class Peer final {
   bool relayed(const Now& now) const;  // durable events and jobs are at all destinations that take them
   bool inboxes_empty(const Now& now) const;  // ... and handled here, as far as can be
   bool told() const { return intake_.told(); }  // owners know how the jobs that it ran have ended
+  bool knows_consumers(const Now& now) const;  // well enough for leave() to warn of the jobs that stay here
   void leave(const Now& now);
 
   // --- Once after the inputs of a turn.
@@ -144,7 +149,7 @@ class Peer final {
   MonoTime next_timer(const Now& now) const;
 
   // --- What it knows.
-  bool ready() const { return membership_.ready(); }
+  bool ready() const { return membership_.ready() || generation_.is_superseded(); }
   std::size_t live_members() const { return membership_.live(); }  // this one included
   std::vector<Member> members(const Now& now) const;
   bool queues_refuse_adds() const;  // some may, with a store
@@ -180,6 +185,7 @@ class Peer final {
   void follow(const Now& now, const MemberChanged& change);
   void follow(const Now& now, const MemberRestarted& restart);
   void follow(const Now& now, const AdvertChanged& change);
+  void note_known_by(const NodeId& sender, Incarnation life);
   void reach(const NodeId& node, bool moved = false);
   void publish_advert(const Now& now);
   void remember_peers();
@@ -260,6 +266,19 @@ class Peer final {
   void make_change(Ticket ticket, const call::Declare& call);
   void make_change(Ticket ticket, const call::ChangeOutbox& call);
 
+  // peer_generation.cc
+  Result<void> open_generation(const Now& now, const Snapshot& store);
+  void follow_generation_record(const std::string& name);
+  void record_generation();
+  void follow_generation(const Now& now);
+  bool adds_wait(const Now& now) const;
+  bool hold_early_add(const Now& now, Ticket ticket, call::Any& call);
+  void stand_down(const Now& now);
+  Error superseded() const;
+
+  // peer_stranded.cc
+  void warn_of_stranded_jobs();
+
   // peer_served.cc
   void drop_silent_clients(const Now& now);
 
@@ -288,11 +307,14 @@ class Peer final {
   NodeId any_owner();
   bool is_live(const NodeId& node) const;
   bool is_as_released(const NodeId& node) const;
+  Error why_not_asked() const;
+  void send_adds(const Now& now);
+  void follow_owners(const Now& now);
+  void resume_calls(const Now& now);
   void ask_owner(const Now& now, Ticket ticket);
+  void send_call(const Now& now, Ticket ticket);
   void part_arrived(const Now& now, Ticket ticket, BytesView body);
   void ask_again(const Now& now, Ticket ticket);
-  std::optional<NodeId> owner_node();
-  std::optional<NodeId> choose_owner() const;
 
   // peer_settings.cc
   Result<void> open_settings(const Now& now, const Snapshot& store);
@@ -332,6 +354,10 @@ class Peer final {
     std::optional<WallTime> since;
   } backlog_;  // as the other owners are told
   bool hears_jobs_ = false;
+  StoreGeneration generation_;
+  std::optional<std::uint64_t> stated_generation_;
+  std::vector<std::pair<Ticket, call::Any>> early_adds_;  // that wait while the node asks for its generation
+  MonoTime adds_wait_until_{};
   CommitGate gate_;
 
   Turn turn_;
@@ -353,7 +379,9 @@ class Peer final {
   std::uint64_t last_subscription_ = 0;
   std::map<Bytes, Pieces> blobs_;  // by source
   MonoTime next_client_check_ = kNever;
-  std::optional<NodeId> chosen_owner_;    // who takes this node's durable calls
+  OwnerChoice owner_choice_{membership_, config_.owner, config_.seeds};
+  std::set<NodeId> newly_reachable_;  // in this turn: calls to them are sent again
+  bool had_view_ = false;
 
   std::uint64_t bad_frames_ = 0;
   std::uint64_t unknown_kinds_ = 0;

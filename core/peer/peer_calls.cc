@@ -32,16 +32,17 @@ bool Peer::on_call(const Now& now, Caller caller, wire::Kind kind, wire::Reader&
     reply(caller, fail(*why));
     return true;
   }
+  auto call = call::decode(in, kind, [&](std::uint64_t blob) { return payload_of(source, {{}, blob}); });
+  if (!in.ok()) reply(caller, fail(Code::kProtocol, "the call is malformed, or beyond a limit"));
+  if (!call) return true;  // or a piece was lost on the way, and the caller repeats the whole
+  if (call::adds(*call) && for_adds_.used_up()) return true;  // it waits with its caller, who repeats it
+  if (!desk_.is_in_order(caller, *call)) return true;         // likewise
   if (!asked) {
     if (auto room = desk_.has_room(caller); !room) {
       reply(caller, fail(room.error()));
       return true;
     }
   }
-  auto call = call::decode(in, kind, [&](std::uint64_t blob) { return payload_of(source, {{}, blob}); });
-  if (!in.ok()) reply(caller, fail(Code::kProtocol, "the call is malformed, or beyond a limit"));
-  if (!call) return true;  // or a piece was lost on the way, and the caller repeats the whole
-  if (call::adds(*call) && for_adds_.used_up()) return true;  // it waits with its caller, who repeats it
   auto deadline = now.mono + kRemoteWait;
   if (const auto* wait = std::get_if<call::WaitJob>(&*call)) {
     deadline = now.mono + std::clamp<Millis>(wait->patience, Millis{0}, kRemoteWait);
@@ -63,6 +64,7 @@ void Peer::begin(const Now& now, Caller caller, call::Any call, MonoTime deadlin
   auto& open = desk_.at(ticket);
   open.changes = call::changes(call);
   if (auto may = admit(open.caller.kind, call); !may) return close_call(ticket, fail(may.error()));
+  if (hold_early_add(now, ticket, call)) return;
   std::visit([&](auto& which) { serve(now, ticket, which); }, call);
 }
 
@@ -87,6 +89,9 @@ Result<void> Peer::admit(Caller::Kind caller, const call::Any& call) const {
     return fail(Code::kForbidden, "only a node's own program has it hand its jobs over");
   }
   if (retired_ && call::changes(call)) return fail(has_retired());
+  if (generation_.is_superseded() && (call::changes(call) || is.operator()<call::WaitJob, call::Publish, call::Subscribe>())) {
+    return fail(superseded());
+  }
   if (is.operator()<call::AddPart>() && !owner_) {
     return fail(Code::kNoStore, "node " + config_.name + " has no data directory: ask one that has");
   }
@@ -100,6 +105,9 @@ Result<void> Peer::admit(Caller::Kind caller, const call::Any& call) const {
 void Peer::close_call(Ticket ticket, Result<Answer> answer, const After& after) {
   const auto call = desk_.close(ticket);
   if (!call) return;
+  if (auto* job = answer && generation_.is_superseded() ? std::get_if<JobInfo>(&*answer) : nullptr) {
+    if (!is_terminal(job->state)) job->why = "its node is superseded by a restored copy";
+  }
   if (call->then) {
     if (answer) turn_.when(after, [then = call->then, told = std::move(*answer)](Turn&) { then(told); });
     return;
@@ -148,15 +156,13 @@ void Peer::reply(const Caller& caller, const Result<Bytes>& body, const After& a
 void Peer::check_calls(const Now& now) {
   for (const auto ticket : desk_.take_overdue(now.mono)) overdue(now, ticket);
   for (const auto ticket : desk_.take_to_ask(now.mono)) ask_again(now, ticket);
+  if (desk_.adds().repeat_at() <= now.mono) desk_.adds().time_out();
 }
 
 void Peer::overdue(const Now& now, Ticket ticket) {
   const Desk::Entry& call = desk_.at(ticket);
   const bool asked = call.state == Desk::State::kAsked;
-  if (call.state == Desk::State::kToAsk) {
-    return close_call(ticket, fail(Code::kUnreachable, "no node with a store was met in time: is the node that this "
-                                                       "one joins through running, with a data directory?"));
-  }
+  if (call.state == Desk::State::kToAsk) return close_call(ticket, fail(why_not_asked()));
   if (call.adds) return close_call(ticket, fail(unknown_outcome(call.ids, "no answer in time")));
   if (asked && call.changes) {
     return close_call(ticket, fail(unknown_change("no answer in time")));

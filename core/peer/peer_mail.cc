@@ -44,7 +44,9 @@ void Peer::on_frame(const Now& now, wire::Lane, BytesView client, BytesView fram
   const wire::FrameHead& head = reader.head();
   const bool for_me = head.receiver.is_zero() || head.receiver == config_.id;
   const bool ours = for_me && head.cluster == wire::cluster_hash(config_.cluster);
-  if (!ours && client.empty()) {
+  // A superseded node must not even answer pings, which may be meant for its copy.
+  const bool stood_down = generation_.is_superseded() && head.sender != config_.id;
+  if ((!ours || stood_down) && client.empty()) {
     ++strange_mail_;
     return;
   }
@@ -64,6 +66,7 @@ void Peer::on_frame(const Now& now, wire::Lane, BytesView client, BytesView fram
     } else if (is_member_kind(kind)) {
       membership_.set_clock(now.wall.time_since_epoch() - now.mono.time_since_epoch());
       if (!membership_.receive(now.mono, head.sender, *message)) ++bad_frames_;
+      if (this_life) note_known_by(head.sender, head.sender_incarnation);
     } else if (!known || !this_life) {
       ++strange_mail_;
     } else if (is_event_kind(kind)) {

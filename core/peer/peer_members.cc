@@ -36,12 +36,22 @@ void Peer::follow_membership(const Now& now) {
       follow(now, *advert);
     } else if (const auto* seen = std::get_if<IncarnationSeen>(&output)) {
       turn_.act(IncarnationNeeded{seen->seen});
+    } else if (const auto* higher = std::get_if<GenerationSeen>(&output)) {
+      if (owner_) generation_.learn(at(now), higher->seen);
     } else if (const auto* trip = std::get_if<RoundTrip>(&output)) {
       pings_[trip->member].answered(now.mono, trip->took, trip->clock, now.wall);
       intake_.on_round_trip(trip->member, trip->took);
     } else if (auto* text = std::get_if<MemberNote>(&output)) {
       turn_.note(std::move(text->text));
     }
+  }
+}
+
+// A membership message has come that was addressed to this very life, so its sender knows this node.
+void Peer::note_known_by(const NodeId& sender, Incarnation life) {
+  const auto* member = owner_ ? nullptr : membership_.find(sender);
+  if (member != nullptr && member->about().has_store && owner_choice_.is_known_by(sender, life)) {
+    newly_reachable_.insert(sender);
   }
 }
 
@@ -70,6 +80,7 @@ void Peer::follow(const Now& now, const MemberChanged& change) {
   tell_scheduler(change.id);
   if (change.what == MemberChanged::What::kForgotten) {
     pings_.erase(change.id);
+    owner_choice_.forget(change.id);
     intake_.forget(at(now), change.id);
     if (owner_) owner_->forget(at(now), change.id);
     turn_.act(Unreach{change.id});
@@ -79,9 +90,10 @@ void Peer::follow(const Now& now, const MemberChanged& change) {
   const bool is = change.after <= MemberState::kSuspect;
   if (relay_ && is != was) relay_->meet(change.id, is);
   if (porter_ && is != was) porter_->reconsider();
-  if (porter_ && change.what == MemberChanged::What::kJoined && settings_->has_retired_itself(change.id)) follow_whereabouts();
+  if (porter_ && is != was && settings_->is_retired(change.id)) follow_whereabouts();
   if (is && !was) {
     reach(change.id);
+    if (membership_.find(change.id)->about().has_store) newly_reachable_.insert(change.id);
     remember_peers();
     if (owner_) {
       // A node that is met for the first time in this life may have begun anew since the last one.
@@ -107,7 +119,9 @@ void Peer::follow(const Now& now, const MemberRestarted& restart) {
   if (relay_) relay_->meet(restart.id, is_live(restart.id));
   blobs_.erase(Bytes(restart.id.raw()));  // the next life numbers them anew
   const auto* member = membership_.find(restart.id);
-  if (member != nullptr && member->live()) reach(restart.id);
+  if (member == nullptr || !member->live()) return;
+  reach(restart.id);
+  newly_reachable_.insert(restart.id);
 }
 
 void Peer::follow(const Now& now, const AdvertChanged& change) {
@@ -121,7 +135,7 @@ void Peer::follow(const Now& now, const AdvertChanged& change) {
   declared_.set(change.id, advert->declared);
   tell_scheduler(change.id);
   if (!owner_) jobs_travel_ |= advert->jobs_travel;
-  if (chosen_owner_ && std::ranges::count(advert->succeeds, *chosen_owner_) > 0) chosen_owner_ = change.id;
+  if (owner_choice_.follow_successor(change.id, advert->succeeds)) newly_reachable_.insert(change.id);
   if (owner_) {
     owner_->set_consumers(at(now), change.id, life, advert->consumers,
                           {member->about().name, member->about().tags, advert->cores});
@@ -164,7 +178,7 @@ std::vector<Member> Peer::members(const Now& now) const {
     row.id = member.id();
     row.name = about.name;
     row.state = std::string(member_state_name(member.state));
-    if (row.id == config_.id && !membership_.twin().empty()) row.state = "duplicate";
+    if (row.id == config_.id && (!membership_.twin().empty() || generation_.is_superseded())) row.state = "duplicate";
     row.endpoint = about.control_endpoint;
     row.incarnation = member.life->incarnation;
     row.tags = about.tags;

@@ -25,44 +25,6 @@ bool has_made(const NodeId& owner, const JobId& job) { return owner.high() == jo
 
 }  // namespace
 
-// One owner for as long as this node runs, and then its heir: asked elsewhere, a repeated add would be another job,
-// and a job unknown.
-std::optional<NodeId> Peer::owner_node() {
-  if (!chosen_owner_) chosen_owner_ = choose_owner();
-  return chosen_owner_;
-}
-
-std::optional<NodeId> Peer::choose_owner() const {
-  const auto with_store = [](const auto& member) {
-    return member.live() && member.about().has_store;
-  };
-  const auto& members = membership_.members();
-  // Whoever answers there, since a node may tell another of its addresses; or says that it is there.
-  const auto at = [&](const std::string& endpoint) {
-    const auto met = membership_.met_at(endpoint);
-    return std::find_if(members.begin(), members.end(), [&](const auto& member) {
-      return with_store(member) &&
-             (member.id() == met || member.about().control_endpoint == endpoint);
-    });
-  };
-  if (!config_.owner.empty()) {
-    const auto owner = at(config_.owner);
-    return owner == members.end() ? std::nullopt : std::optional(owner->id());
-  }
-  for (const auto& seed : config_.seeds) {
-    if (const auto owner = at(seed); owner != members.end()) return owner->id();
-  }
-  // No seed has a store: then one of those that the seeds know, the same one each time, and not before all of them are
-  // known.
-  if (!membership_.ready()) return {};
-  std::optional<NodeId> best;
-  for (const auto& member : members) {
-    const auto id = member.id();
-    if (with_store(member) && id != config_.id && (!best || id < *best)) best = id;
-  }
-  return best;
-}
-
 bool Peer::is_live(const NodeId& node) const {
   const auto* member = membership_.find(node);
   return member != nullptr && member->live();
@@ -76,7 +38,7 @@ bool Peer::is_as_released(const NodeId& node) const {
 
 // For what each of them knows: zero, this node's own, unless another can answer and that can't.
 NodeId Peer::any_owner() {
-  const auto own = owner_node();
+  const auto own = owner_choice_.choose();
   if (!own || (is_live(*own) && !is_as_released(*own))) return {};
   for (const auto& member : membership_.members()) {
     if (member.live() && member.about().has_store && !is_as_released(member.id())) return member.id();
@@ -89,7 +51,7 @@ void Peer::seek(const Now& now, Ticket ticket, call::Any question, const JobId& 
   desk_.at(ticket).searched.emplace();
   const auto& members = membership_.members();
   const auto maker = std::find_if(members.begin(), members.end(), [&](const auto& one) { return has_made(one.id(), job); });
-  const auto own = owner_node();  // comes first: a caller may have given it any id
+  const auto own = owner_choice_.choose();  // comes first: a caller may have given it any id
   const bool other = maker != members.end() && maker->live() && maker->about().has_store && own && !is_live(*own);
   forward(now, ticket, std::move(question), other ? maker->id() : NodeId{});
 }
@@ -149,22 +111,83 @@ void Peer::forward(const Now& now, Ticket ticket, call::Any question, const Node
   if (call.caller.kind == Caller::Kind::kNode) {
     return close_call(ticket, fail(Code::kNoStore, "node " + config_.name + " has no data directory: ask one that has"));
   }
-  if (to.is_zero() && config_.owner.empty() && config_.seeds.empty() && !owner_node()) {
-    return close_call(ticket, fail(Code::kNoStore, "this node has no data directory and knows no node that has one: "
-                                                   "give it `data`, or `join` a node that has"));
+  if (to.is_zero() && !owner_choice_.choose() && !owner_choice_.may_find_owner()) {
+    return close_call(ticket, fail(why_not_asked()));
   }
   call.question = std::make_unique<call::Any>(std::move(question));
   call.state = Desk::State::kToAsk;
   call.to = to;
   call.asked = 0;
   call.seeks_anew = false;
+  if (to.is_zero() && !call.part && call::follows_of(*call.question) != nullptr) {
+    desk_.adds().open(ticket, *call.question);
+    return send_adds(now);
+  }
   ask_owner(now, ticket);
+}
+
+Error Peer::why_not_asked() const {
+  if (owner_choice_.knows_nobody()) {
+    return {Code::kNoStore, "this node has no data directory and knows no node that has one: "
+                            "give it `data`, or `join` a node that has"};
+  }
+  const auto& owner = owner_choice_.chosen();
+  if (!owner) {
+    return {Code::kUnreachable, "no node with a store was met in time: is the node that this "
+                                "one joins through running, with a data directory?"};
+  }
+  const auto* member = membership_.find(*owner);
+  return {Code::kUnreachable, "the call was not sent, because this node's owner, node " +
+                                  (member != nullptr ? member->about().name : owner->hex()) +
+                                  ", is offline or has not answered earlier calls: check that it runs, and try again"};
+}
+
+void Peer::send_adds(const Now& now) {
+  const auto& owner = owner_choice_.chosen();
+  if (!owner || !is_live(*owner)) return;
+  while (const auto next = desk_.adds().next(now.mono)) {
+    *call::follows_of(*desk_.at(next->number).question) = next->follows;
+    send_call(now, next->number);
+  }
+}
+
+// Once a turn, after membership. A call leaves as soon as its node can take it, not at its next repeat.
+void Peer::follow_owners(const Now& now) {
+  const bool discovered = owner_choice_.end_discovery(now.mono);
+  const bool more_is_known = discovered || members_changed_ || was_ready_ != membership_.ready() ||
+                             std::exchange(had_view_, membership_.has_view()) != membership_.has_view();
+  const bool may_choose = more_is_known && !owner_ && !owner_choice_.chosen();
+  if (may_choose || !newly_reachable_.empty()) resume_calls(now);
+  if (!desk_.adds().empty()) send_adds(now);
+}
+
+void Peer::resume_calls(const Now& now) {
+  auto reachable = std::exchange(newly_reachable_, {});
+  const auto tickets = desk_.forwarded();
+  if (tickets.empty()) return;
+  const auto& owner = owner_choice_.chosen();
+  if (!owner_ && !owner && owner_choice_.choose()) reachable.insert(*owner);
+  if (owner && reachable.contains(*owner)) desk_.adds().start_over();
+  for (const auto ticket : tickets) {
+    const Desk::Entry* call = desk_.find(ticket);
+    if (call == nullptr || call->seeks_anew) continue;
+    const NodeId to = call->to.is_zero() ? owner.value_or(NodeId{}) : call->to;
+    if (to.is_zero() && !owner_choice_.may_find_owner()) {
+      close_call(ticket, fail(why_not_asked()));
+    } else if (reachable.contains(to) && is_live(to) && !desk_.adds().has(ticket)) {
+      ask_owner(now, ticket);
+    }
+  }
 }
 
 void Peer::ask_owner(const Now& now, Ticket ticket) {
   desk_.ask_at(ticket, now.mono + kAskAgain);
+  send_call(now, ticket);
+}
+
+void Peer::send_call(const Now& now, Ticket ticket) {
   Desk::Entry& call = desk_.at(ticket);
-  const auto owner = call.to.is_zero() ? owner_node() : call.to;
+  const auto owner = call.to.is_zero() ? owner_choice_.choose() : call.to;
   // Its own is not met, or away: asked again until the deadline.
   if (!owner || !is_live(*owner)) return call.to.is_zero() ? void() : is_away(now, ticket);
   if (std::exchange(call.asked_of, *owner) != *owner && call.changes && call.state == Desk::State::kAsked) {
@@ -204,7 +227,7 @@ void Peer::ask_again(const Now& now, Ticket ticket) {
   if (std::exchange(call.seeks_anew, false)) {
     return seek_on(now, ticket, {Code::kNotFound, "no owner has job " + job_of(*call.question).hex()});
   }
-  const auto owner = call.to.is_zero() ? chosen_owner_ : call.to;
+  const auto owner = call.to.is_zero() ? owner_choice_.chosen() : call.to;
   const auto from = owner && !call.adds ? blobs_.find(Bytes(owner->raw())) : blobs_.end();
   const bool comes = from != blobs_.end() && now.mono - from->second.piece_at < kAskAgain;
   const bool guessed = call.searched && !call.waits && !call.to.is_zero() && !has_made(call.to, job_of(*call.question));
@@ -235,12 +258,13 @@ void Peer::on_reply(const Now& now, wire::Reader& in, const Bytes& source) {
   Desk::Entry* call = desk_.find(reply.call);
   if (call == nullptr || call->question == nullptr) return;
   const NodeId from = NodeId::from_raw(source);
-  if (from != (call->to.is_zero() ? chosen_owner_ : call->to)) return;  // of one that was asked before
+  if (from != (call->to.is_zero() ? owner_choice_.chosen() : call->to)) return;  // of one that was asked before
   if (call->searched && reply.code == static_cast<std::uint8_t>(Code::kNotFound)) {
     call->searched->insert(from);
     return seek_on(now, reply.call, {Code::kNotFound, std::string(reply.message)});
   }
   if (reply.code != 0) {
+    desk_.adds().answered(now.mono, reply.call);
     return close_call(reply.call, fail(static_cast<Code>(reply.code), std::string(reply.message)));
   }
   const auto body = payload_of(source, reply.body);
@@ -267,6 +291,7 @@ void Peer::on_reply(const Now& now, wire::Reader& in, const Bytes& source) {
             return forward(now, reply.call, call::WaitJob{answer.id}, answer.owner);
           }
         }
+        desk_.adds().answered(now.mono, reply.call);
         close_call(reply.call, std::move(answer));
       },
       *call->question);

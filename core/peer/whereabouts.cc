@@ -113,8 +113,16 @@ NodeId Whereabouts::successor(NodeId node) const {
 
 std::vector<NodeId> Whereabouts::succeeded() const {
   std::vector<NodeId> retired;
-  for (const auto& member : members_.members()) {
-    if (member.id() != self_ && successor(member.id()) == self_) retired.push_back(member.id());
+  if (settings_.is_retired(self_)) return retired;
+  // From the records, since a node that has restarted does not know the members that left before.
+  const auto& all = settings_.table().all();
+  for (auto at = all.lower_bound(kStoreNames); at != all.end() && at->first.starts_with(kStoreNames); ++at) {
+    const auto node = NodeId::parse(at->first.substr(kStoreNames.size()));
+    if (!node || !settings_.is_retired(*node) || retired.size() == limits::kMembers) continue;
+    const auto last = successor(*node);
+    const auto* member = members_.find(last);
+    const bool without_heir = settings_.is_retired(last) && (member == nullptr || !member->live());
+    if (last == self_ || without_heir) retired.push_back(*node);
   }
   return retired;
 }

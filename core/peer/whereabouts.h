@@ -39,7 +39,8 @@ class Whereabouts final {
 
   // The last of the heirs of one that has retired; else itself.
   NodeId successor(NodeId node) const;
-  std::vector<NodeId> succeeded() const;  // members whose successor this node is
+  // The retired stores whose successor this node is, and those that are gone without an heir.
+  std::vector<NodeId> succeeded() const;
   bool has_taken(const NodeId& retired, std::uint64_t receipt) const;
 
  private:

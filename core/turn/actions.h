@@ -153,8 +153,9 @@ struct ServeCall {
 
 struct MembersChanged {};          // Peer::members() has changed
 struct ReadyNow {};                // Peer::ready() has become true
-struct IncarnationNeeded {         // a peer knows a higher one of this node: open anew above it
+struct IncarnationNeeded {         // open anew above it: a peer knows a higher one of this node, unless `why` says otherwise
   Incarnation above = 0;
+  std::string why = "this node was known in a later incarnation; it starts anew above it";
 };
 struct Note {
   std::string text;

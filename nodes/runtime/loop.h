@@ -99,6 +99,7 @@ class Loop final : private transport::TransportEvents {
   void leave();
   bool jobs_idle() const { return !peer_ || (runs_.idle() && peer_->idle()); }  // and answered
   bool relayed() const { return !peer_ || peer_->relayed(now_); }
+  bool knows_consumers() const { return !peer_ || peer_->knows_consumers(now_); }
   bool inboxes_empty() const { return !peer_ || peer_->inboxes_empty(now_); }
   bool ends_told() const { return !peer_ || peer_->told(); }
   bool adds_idle() const { return !peer_ || calls_.adds() == 0; }

@@ -124,8 +124,7 @@ void Loop::act(ServeCall& action) {
 
 void Loop::act(IncarnationNeeded& action) {
   above_ = std::max(above_, action.above);
-  life_ends_ =
-      Error{Code::kStore, "this node was known in a later incarnation; it starts anew above it"};
+  life_ends_ = Error{Code::kStore, std::move(action.why)};
 }
 
 void Loop::flush() {

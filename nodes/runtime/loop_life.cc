@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "core/job_store/numbering.h"
 #include "core/job_store/upgrade.h"
 #include "nodes/runtime/clock.h"
 #include "nodes/runtime/loop.h"
@@ -20,6 +21,8 @@ namespace {
 
 constexpr Millis kOpenAgain{100};  // doubling
 constexpr Millis kOpenAgainMax{10'000};
+// Covers the answers to a second beacon, since the first may be lost or answered by nobody.
+constexpr Millis kDiscovery{2'000};
 
 unsigned usable_cores() {
   cpu_set_t cores;
@@ -89,6 +92,7 @@ PeerConfig Loop::peer_config(Incarnation incarnation) const {
     config.disk_bytes = setup.internal.store.space(setup.options.data).value_or(DiskSpace{}).total;
     config.place = place_of_store(setup.options.data);
   }
+  if (setup.beacon_port != 0) config.discovery = kDiscovery;
   config.find_zone = find_zone;
   config.declared = declared_;
   config.moved = setup.options.moved;
@@ -117,6 +121,8 @@ Result<void> Loop::begin_life(Incarnation incarnation) {
   std::unique_ptr<Snapshot> snapshot;
   if (storage_) {
     if (auto moved = job::upgrade(storage_->store(), config.id, now_, parts_.note); !moved) return moved;
+    Random random(new_seed());
+    if (auto done = job::renumber_if_moved(storage_->store(), config.place, config.moved, random); !done) return done;
     now_ = now();
     auto taken = storage_->store().snapshot();
     if (!taken) return fail(taken.error());

@@ -4,6 +4,7 @@
 
 #include "core/job/job_owner.h"
 #include "core/base/check.h"
+#include "core/job_store/numbering.h"
 #include "core/store/meta.h"
 #include "headrace/limits.h"
 #include "tools/sim/process.h"
@@ -97,6 +98,7 @@ void Machine::start() {
   config.moved = moved_;
   std::unique_ptr<Snapshot> snapshot;
   if (store_) {
+    HEADRACE_CHECK(job::renumber_if_moved(*store_, config.place, config.moved, world_.random));
     snapshot = std::move(*store_->snapshot());
     config.remembered = remembered_peers(*snapshot);
   }
