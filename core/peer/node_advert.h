@@ -16,7 +16,7 @@ struct NodeAdvert {
   unsigned cores = 0;       // 0: it is of release 0.1
   bool hears_jobs = false;  // has registrations in `$sys.job`
   bool jobs_travel = false;  // between the owners of its cluster
-  std::vector<NodeId> succeeds{};  // members that have retired, and whose heir it is
+  std::vector<NodeId> succeeds{};  // retired stores whose callers it takes over
   BytesView declared{};            // schedules: core/schedule/declared.h
   BytesView declared_hashes{};     // of their definitions and handlers
   BytesView durables{};            // the records of its durable registrations: advertised_durables.h

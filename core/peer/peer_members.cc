@@ -20,10 +20,9 @@ Now Peer::by_clock_of(const NodeId& node, const Now& now) const {
 }
 
 void Peer::follow_membership(const Now& now) {
-  for (auto& output : membership_.take_outputs()) {
-    if (auto* mail = std::get_if<SendMember>(&output)) {
-      follow(now, *mail);
-    } else if (const auto* change = std::get_if<MemberChanged>(&output)) {
+  auto outputs = membership_.take_outputs();
+  for (auto& output : outputs) {
+    if (const auto* change = std::get_if<MemberChanged>(&output)) {
       follow(now, *change);
     } else if (const auto* restart = std::get_if<MemberRestarted>(&output)) {
       follow(now, *restart);
@@ -44,6 +43,10 @@ void Peer::follow_membership(const Now& now) {
     } else if (auto* text = std::get_if<MemberNote>(&output)) {
       turn_.note(std::move(text->text));
     }
+  }
+  // Last, since an answer may go to a node that became a member later in this turn, and needs its link.
+  for (auto& output : outputs) {
+    if (auto* mail = std::get_if<SendMember>(&output)) follow(now, *mail);
   }
 }
 
