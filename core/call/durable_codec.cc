@@ -60,7 +60,7 @@ template <>
 struct Row<OutboxInfo> {
   static void fields(auto& f, OutboxInfo& of) {
     f.flag(of.running).flag(of.held).number(of.unrouted);
-    f.list(of.destinations, limits::kValueElements);
+    f.list(of.destinations, limits::kValueElements).later(of.no_destination, std::uint64_t{0});
   }
 };
 

@@ -21,7 +21,7 @@ class StoreClock final {
 
   StoreClock() = default;
   StoreClock(const Reading& last, const Now& now)
-      : opened_(now.mono), at_open_(last.time + std::max(now.wall - last.wall, Micros{1})) {}
+      : opened_(now.mono), at_open_(last.time + std::max(closed_for(last, now), Micros{1})) {}
 
   StoreTime at(MonoTime now) const { return at_open_ + std::chrono::floor<Micros>(now - opened_); }
   Reading read(const Now& now) const { return {at(now.mono), now.wall}; }
@@ -30,6 +30,15 @@ class StoreClock final {
   }
 
  private:
+  // A machine that has lost its time starts in 1970 or 2000. When its clock has been set since, the
+  // difference is not the time for which the store was closed. A new store has no reading.
+  static Micros closed_for(const Reading& last, const Now& now) {
+    constexpr WallTime kYear2010{std::chrono::seconds{1'262'304'000}};
+    const bool was_unset =
+        last.time != StoreTime{} && last.wall < kYear2010 && now.wall >= kYear2010;
+    return was_unset ? Micros{0} : now.wall - last.wall;
+  }
+
   MonoTime opened_{};
   StoreTime at_open_{};
 };

@@ -214,11 +214,15 @@ void Line::charge(Turn& turn, std::string_view error, bool for_good) {
 }
 
 // Of the first row.
-const char* Line::why_expired(MonoTime now) {
+const char* Line::why_expired(Turn& turn) {
   if (present_ || name_.name == kParcels) return nullptr;
   const bool heavy =
       lines_.disk_bytes_ > 0 && head_.bytes > lines_.disk_bytes_ / 100 * options_.disk_percent;
-  const auto age = std::clamp<Micros>(lines_.time(now) - front_stamp(), {}, options_.expires);
+  const MonoTime now = turn.mono;
+  const Micros time = lines_.time(now);
+  lines_.uptime().keep_saved(turn, time);
+  const auto age =
+      std::clamp<Micros>(lines_.uptime().since(front_stamp(), time), {}, options_.expires);
   const auto due =
       std::max<MonoTime>(*absent_since_ + std::clamp(options_.expires, kLeastGrace, kGrace),
                          heavy ? now : now + (options_.expires - age));
@@ -226,19 +230,19 @@ const char* Line::why_expired(MonoTime now) {
     return heavy ? "dropped, as nobody took them and they exceeded `disk_percent`"
                  : "dropped, as nobody took them within `expires`";
   }
-  wake_at(due);
+  wake_at(std::min<MonoTime>(due, now + Uptime::kSaveEvery));
   return nullptr;
 }
 
 void Line::shed(Turn& turn) {
   if (!present_ && !absent_since_) absent_since_ = turn.mono;
-  if (stamp_) shedding_ = head_.done < head_.drop_to || why_expired(turn.mono) != nullptr;
+  if (stamp_) shedding_ = head_.done < head_.drop_to || why_expired(turn) != nullptr;
   while (!hand_.empty()) {
     const Chunk& chunk = hand_.front();
     const char* why = !chunk.readable() ? "lost to damage in the store"
                       : head_.done < head_.drop_to
                           ? "dropped by an operator, or with their registration"
-                          : why_expired(turn.mono);
+                          : why_expired(turn);
     shedding_ = why != nullptr;
     if (!shedding_) return;
     const auto count = chunk.readable() ? 1 : chunk.last - head_.done;

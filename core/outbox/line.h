@@ -90,7 +90,7 @@ class Line {
   void forget(const Chunk& chunk);
   void read_ahead(Turn& turn);
   void advance(Turn& turn, Number done);
-  const char* why_expired(MonoTime now);
+  const char* why_expired(Turn& turn);
   void shed(Turn& turn);
   void tell(Turn& turn);
   // line_shelves.cc

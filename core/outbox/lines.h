@@ -12,6 +12,7 @@
 
 #include "core/base/random.h"
 #include "core/outbox/line_rows.h"
+#include "core/outbox/uptime.h"
 #include "core/turn/turn.h"
 
 namespace headrace::outbox {
@@ -26,6 +27,7 @@ class Lines final {
 
   Epoch life() const { return life_; }
   Micros time(MonoTime now) const { return std::chrono::floor<Micros>(now - zero_); }
+  Uptime& uptime() { return uptime_; }
 
   // For what counts together with the heads.
   WriteBatch& closing(Turn& turn, Level level) {
@@ -48,6 +50,7 @@ class Lines final {
   const Epoch life_;
   const MonoTime zero_;
   const std::uint64_t disk_bytes_;
+  Uptime uptime_;
   WriteBatch closing_;
   std::vector<Line*> changed_, woken_;
   std::multimap<MonoTime, Line*> timers_;

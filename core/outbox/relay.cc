@@ -13,40 +13,6 @@ bool all_idle(const auto& lines) {
 
 }  // namespace
 
-// Events that were published before the node knew the registrations, and all behind them.
-class Relay::Unrouted final : public Line {
- public:
-  Unrouted(Relay& relay, const FoundLine& found) : Line(relay.lines_, found), relay_(relay) {
-    set_options("unrouted", {});
-    set_present(true);
-  }
-
- private:
-  void move(Turn& turn) override {
-    std::size_t bytes = 0;
-    while (!writing_ && head().done < last_free(turn.mono)) {
-      const auto first = row(head().done + 1);
-      if (first.empty()) return;
-      if (const auto event = EventRow::read(first)) {
-        const auto& route = relay_.registrations_.route(*event);
-        Bytes copy(first);
-        fan_out(turn, route, copy);
-        bytes += route.to.size() * first.size();
-      }
-      pass(turn, RowState::kSent);
-      writing_ = bytes >= limits::kJoinedBytes;
-      if (!writing_) continue;
-      turn.when(turn.after(Level::kOs), [this](Turn&) {
-        writing_ = false;
-        wake();
-      });
-    }
-  }
-
-  Relay& relay_;
-  bool writing_ = false;  // so much that it waits for the disk
-};
-
 Relay::Relay(MonoTime now, Config config)
     : config_(std::move(config)),
       lines_(config_.seed, now, config_.time, config_.disk_bytes),
@@ -68,9 +34,10 @@ Result<void> Relay::open(Turn& turn, const Snapshot& store) {
       add_inbox(found).take_back(turn, !config_.reopened);
     if (found.name == unrouted.name) unrouted = found;
   }
-  unrouted_ = std::make_unique<Unrouted>(*this, unrouted);
+  unrouted_ = std::make_unique<Unrouted>(lines_, unrouted, registrations_);
   set_conditions({});
   return marks_.open(turn, store)
+      .and_then([&] { return lines_.uptime().open(store, lines_.time(turn.mono)); })
       .and_then([&] { return ids_.open(turn.mono, store); })
       .and_then([&] { return open_retained(turn, store); });
 }
@@ -126,7 +93,7 @@ void Relay::set_conditions(const Conditions& conditions) {
     for (const auto& [to, stream] : streams_)
       stream->meet(there_.contains(to.first), conditions.held);
   }
-  unrouted_->set_bound(conditions.view ? kLastNumber : 0);
+  unrouted_->set_bound(conditions.routes() ? kLastNumber : 0);
   marks_.tell_all();
 }
 
@@ -251,6 +218,7 @@ void Relay::diverged(Turn& turn, const NodeId& from, const std::string& name, st
 // --- Turns.
 
 void Relay::leave(Turn& turn) {
+  lines_.uptime().save_last(turn, lines_.time(turn.mono));
   for (const auto& [name, inbox] : inboxes_) {
     inbox->set_present(false);
     inbox->take_back(turn, false);

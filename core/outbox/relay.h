@@ -10,6 +10,7 @@
 #include "core/outbox/marks.h"
 #include "core/outbox/recent_ids.h"
 #include "core/outbox/stream.h"
+#include "core/outbox/unrouted.h"
 
 namespace headrace::outbox {
 
@@ -26,9 +27,12 @@ class Relay final : private Marks::Taker {
     std::function<void(const EventRow&, std::optional<unsigned> depth)> stored;
   };
   struct Conditions {
-    bool view = false;  // it knows the registrations, as well as can be
+    bool view = false;  // SharedSettings::up_to_date()
     bool room = true;
     bool held = false;
+    bool lacks_record = false;  // that an advert names
+
+    bool routes() const { return view && !lacks_record; }
     bool operator==(const Conditions&) const = default;
   };
 
@@ -90,7 +94,6 @@ class Relay final : private Marks::Taker {
   MonoTime next_timer() const;
 
  private:
-  class Unrouted;
   struct Pass {  // of relay_once
     std::vector<std::pair<Stream*, Number>> until;
     std::uint64_t sent_before = 0;
@@ -111,7 +114,6 @@ class Relay final : private Marks::Taker {
   // relay_publish.cc
   Result<void> open_retained(Turn& turn, const Snapshot& store);
   Result<void> check(const Now& now, const std::vector<BytesView>& rows, bool of_job);
-  static void fan_out(Turn& turn, const Registrations::Route& route, Bytes& row);
   void retain(Turn& turn, const EventRow& event, BytesView row);
   void tell_stored(Turn& turn);
 
@@ -128,7 +130,7 @@ class Relay final : private Marks::Taker {
   RecentIds ids_;
   std::map<std::pair<NodeId, std::string>, std::unique_ptr<Stream>> streams_;
   std::map<std::string, std::unique_ptr<Inbox>> inboxes_;
-  std::unique_ptr<Line> unrouted_;
+  std::unique_ptr<Unrouted> unrouted_;
   std::set<NodeId> there_;
   Carrier* carrier_ = nullptr;
   Conditions conditions_;

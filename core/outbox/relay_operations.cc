@@ -68,6 +68,7 @@ std::vector<Line*> Relay::named(const std::string& destination) const {
 
 OutboxInfo Relay::info(MonoTime now, const std::string& only) const {
   OutboxInfo all{running_, conditions_.held, unrouted_->pending()};
+  all.no_destination = unrouted_->no_destination();
   for (const Line* line : named(only)) {
     auto info = info_of(*line, now);
     if (!info.topic.empty() || info.pending + info.dead > 0)

@@ -70,28 +70,21 @@ Result<std::vector<Stored>> Relay::publish(Turn& turn, const std::vector<BytesVi
     const auto event = *EventRow::read(row_);
     const auto& route = registrations_.route(event);
     stored.push_back({event.id, Level::kDisk, static_cast<std::uint32_t>(route.to.size()),
-                      conditions_.view, !of_job && ids_.has(event.id)});
+                      conditions_.routes(), !of_job && ids_.has(event.id)});
     if (stored.back().repeated) continue;
     if (!of_job) ids_.add(turn.mono, event.id);
     ++seq_;
     turn.batch(Level::kDisk);
-    if (!conditions_.view || unrouted_->pending() > 0) {
+    if (!conditions_.routes() || unrouted_->pending() > 0) {
       unrouted_->append(turn, row_);
     } else {
-      fan_out(turn, route, row_);
+      unrouted_->fan_out(turn, event, route, row_);
     }
     if (event.has(EventRow::kRetain)) retain(turn, event, row_);
     wire::Writer(stored_).u64(route.depth).bin(row_);
   }
   if (row_.capacity() > limits::kChunkBytes) Bytes().swap(row_);
   return stored;
-}
-
-void Relay::fan_out(Turn& turn, const Registrations::Route& route, Bytes& row) {
-  for (const Registered* to : route.to) {
-    EventRow::set(row, EventRow::kChosen, !to->sees_all());
-    to->stream->append(turn, row);
-  }
 }
 
 void Relay::tell_stored(Turn& turn) {

@@ -3,6 +3,7 @@
 #include "core/base/utf8.h"
 #include "core/job/job_owner.h"
 #include "core/outbox/relay.h"
+#include "core/peer/advertised_durables.h"
 #include "core/peer/peer.h"
 #include "core/peer/porter.h"
 #include "core/settings/shared_settings.h"
@@ -13,14 +14,10 @@ namespace headrace {
 namespace {
 
 constexpr Millis kHeldFor{10'000};  // two suspicions: by then whoever has this identity has spoken
-// From the start until a node goes by the registrations that it knows, without having compared them.
-constexpr Millis kViewAlone{500};         // it has never met another store: a beacon is answered
-constexpr Millis kViewAllAway{2'000};     // those that it knows are away
-constexpr Millis kViewInCompany{10'000};  // their records change all the time
 constexpr Millis kLookAtConditions{100};
 
 std::string durable_record(const NodeId& node, const std::string& name) {
-  return std::string(outbox::kDurableRecords) + node.hex() + "." + name;
+  return durable_records_of(node) + name;
 }
 
 Bytes counted(std::uint64_t count) {
@@ -76,6 +73,8 @@ void Peer::follow_durable(const std::string& name) {
   const auto dot = rest.find('.');
   const auto node = NodeId::parse(rest.substr(0, dot));
   if (!node || dot == std::string::npos) return;
+  if (*node == config_.id)  // the advert names the record once other stores can get it
+    turn_.when(settings_->stored(turn_), [this](Turn&) { advert_due_ = true; });
   const bool retired = settings_->is_retired(*node);
   std::optional<DurableRecord> record;
   if (const StoredSetting* found = settings_->find(name); found != nullptr && !retired) {
@@ -86,14 +85,6 @@ void Peer::follow_durable(const std::string& name) {
   relay_->set_registration(turn_, *node, rest.substr(dot + 1), std::move(record));
 }
 
-bool Peer::has_view(const Now& now) const {
-  if (settings_->caught_up()) return true;
-  const auto since = now.mono - opened_;
-  if (settings_->has_company()) return since >= kViewInCompany;
-  if (settings_->knows_keepers()) return since >= kViewAllAway;
-  return since >= kViewAlone && membership_.ready();
-}
-
 void Peer::follow_conditions(const Now& now) {
   if (held_until_ && !membership_.twin().empty()) held_until_ = now.mono + kHeldFor;
   if (held_until_ && now.mono >= *held_until_) {
@@ -101,14 +92,15 @@ void Peer::follow_conditions(const Now& now) {
     meta::set_place(turn_.batch(Level::kDisk), config_.place);
   }
   const outbox::Relay::Conditions conditions{
-      relay_->conditions().view || has_view(now), room_,
-      held_until_ || settings_->has_retired_itself(config_.id)};
+      .view = settings_->up_to_date(),
+      .room = room_,
+      .held = held_until_ || settings_->has_retired_itself(config_.id),
+      .lacks_record = settings_->up_to_date() && !settings_->is_complete()};
   if (conditions != relay_->conditions()) {
     relay_->set_conditions(conditions);
     if (porter_) porter_->reconsider();
   }
-  const bool starting = !conditions.view && now.mono - opened_ < kViewInCompany;
-  conditions_at_ = starting || held_until_ ? now.mono + kLookAtConditions : kNever;
+  conditions_at_ = held_until_ ? now.mono + kLookAtConditions : kNever;
 }
 
 // Once a turn, after the shared records.
@@ -121,7 +113,7 @@ void Peer::follow_relay(const Now& now) {
   follow_conditions(now);
   // The first one waits for the view, unless its time is over.
   if (for_view_.empty() ||
-      (!relay_->conditions().view && desk_.find(for_view_.front().first) != nullptr))
+      (!relay_->conditions().routes() && desk_.find(for_view_.front().first) != nullptr))
     return;
   for (auto& [ticket, call] : std::exchange(for_view_, {})) {
     if (desk_.find(ticket) != nullptr) serve(now, ticket, call);
@@ -149,9 +141,9 @@ bool Peer::inboxes_empty(const Now& now) const {
   return !relay_ || (relayed(now) && relay_->inboxes_idle());
 }
 
-bool Peer::relayed(const Now& now) const {
+bool Peer::relayed(const Now&) const {
   if (!relay_) return true;
-  const bool will_route = relay_->conditions().view || now.mono - opened_ < kViewAllAway;
+  const bool will_route = !settings_->freshness().overdue();
   return relay_->streams_idle() && porter_->idle() && (relay_->unrouted() == 0 || !will_route);
 }
 
@@ -171,8 +163,8 @@ void Peer::serve(const Now& now, Ticket ticket, call::Transact& call) {
         ticket, fail(Code::kNoStore,
                      "a durable event that is `local` needs a data directory in this program"));
   if (!relay_) return forward(now, ticket, std::move(call));
-  if (!for_view_.empty() ||
-      (!relay_->conditions().view && any([](const EventRow& event) { return event.require > 0; })))
+  if (!for_view_.empty() || (!relay_->conditions().routes() &&
+                             any([](const EventRow& event) { return event.require > 0; })))
     return void(for_view_.emplace_back(ticket, std::move(call)));
   if (!own) {
     for_adds_.take(call.items.size());

@@ -15,10 +15,22 @@ Result<Setting> to_setting(const wire::SettingRecord& record) {
   return Setting{std::string(record.name), std::move(*value), record.counter, record.node};
 }
 
+// Membership forgets a node at a restart. The records may still have its name.
+std::string last_name_of(const SharedSettings& settings, const NodeId& node) {
+  const auto* owner = settings.find("$owner." + node.hex());
+  if (owner == nullptr) return {};
+  return decode_params(*owner->value).value_or(ParamSet{}).get<std::string>("name").value_or("");
+}
+
 }  // namespace
 
 Result<void> Peer::open_settings(const Now& now, const Snapshot& store) {
-  settings_ = std::make_unique<SharedSettings>(config_.id, random_);
+  settings_ = std::make_unique<SharedSettings>(config_.id, random_, [this](const NodeId& node) {
+    const auto* member = membership_.find(node);
+    const auto name = member != nullptr ? member->about().name : last_name_of(*settings_, node);
+    return name.empty() ? node.hex() : name + " [" + node.hex() + "]";
+  });
+  settings_->set_discovery({.begun = false});
   const auto unreadable = settings_->open(now.mono, store);
   if (!unreadable) return fail(unreadable.error());
   if (*unreadable > 0) {
@@ -37,6 +49,10 @@ void Peer::tell_settings(const Now& now, const NodeId& member) {
 }
 
 void Peer::make_changes(const Now& now) {
+  if (!settings_->up_to_date())
+    settings_->set_discovery({gate_.is_open(), membership_.ready(), membership_.silent_seeds()});
+  settings_->review(now.mono);
+  for (auto& text : settings_->take_notes()) turn_.note(std::move(text));
   if (!changes_.empty() && settings_->may_change(now.mono, membership_.ready())) {
     for (const auto& [ticket, change] : std::exchange(changes_, {})) {
       if (desk_.find(ticket) == nullptr) continue;  // it was told that this did not happen in time

@@ -42,7 +42,8 @@ Value to_value(const OutboxInfo& info) {
   return {{"running", info.running},
           {"held", info.held},
           {"unrouted", info.unrouted},
-          {"destinations", destinations}};
+          {"destinations", destinations},
+          {"no_destination", info.no_destination}};
 }
 
 Value to_value(const OutboxRow& row) {

@@ -1,5 +1,6 @@
 // How the tables of two nodes become equal: digests, and pulls of what is newer.
 #include <algorithm>
+#include <type_traits>
 #include <utility>
 
 #include "core/settings/shared_settings.h"
@@ -10,9 +11,10 @@ namespace {
 
 constexpr std::chrono::seconds kSyncEvery{10};
 constexpr Nanos kSoon{std::chrono::seconds{1}};
-constexpr Millis kAgain{200};             // before anybody has answered after a start
+constexpr Millis kAgain{200};             // between two requests that somebody waits for
 constexpr Millis kAnswerTime{2000};       // for each step of a pull
 constexpr unsigned kSteps = 8'192;        // of one pull: a full table takes some two thousand
+constexpr unsigned kIgnoredPulls = 2;     // in a row; a single one may just have been lost
 constexpr std::size_t kRangeBytes = 16 << 10;
 constexpr std::int64_t kServedBytes = 8'000'000;  // a second, to all together
 constexpr std::size_t kEntryHead = 32;            // what a name comes with
@@ -25,7 +27,8 @@ void SharedSettings::set_live(MonoTime now, const NodeId& node, bool live) {
   const auto at = others_.find(node);
   if (!live) {
     if (at == others_.end()) return;
-    at->second.live = false;
+    if (std::exchange(at->second.live, false)) expected_.gone(now, node);
+    if (pull_ && pull_->from == node) pull_->deadline = now;
     if (at->second.keeper == Keeper::kUnknown) others_.erase(at);
     return;
   }
@@ -38,7 +41,7 @@ void SharedSettings::set_live(MonoTime now, const NodeId& node, bool live) {
 // Of many that see the same node come back some do so at once, the others a little later.
 void SharedSettings::sync_soon(MonoTime now, std::optional<NodeId> with) {
   if (with) sync_with_ = with;
-  const auto wait = caught_up_ ? Nanos{random_.between(0, kSoon.count())} : Nanos{0};
+  const auto wait = compared_ && is_complete() ? Nanos{random_.between(0, kSoon.count())} : Nanos{0};
   sync_at_ = std::min(sync_at_, now + wait);
 }
 
@@ -66,13 +69,13 @@ std::optional<NodeId> SharedSettings::choose() const {
 void SharedSettings::sync(MonoTime now) {
   const Nanos period = kSyncEvery;
   sync_at_ = now + period + Nanos{random_.between(-period.count() / 4, period.count() / 4)};
+  if (!is_complete()) return ask_around(now);
   if (pull_) return;
   const auto with = choose();
   sync_with_.reset();
   if (!with) return;
   others_.at(*with).asked = ++syncs_;
   send_digest(*with, floor_, 0);
-  if (!caught_up_ && now < may_change_at()) sync_at_ = now + kAgain;
 }
 
 bool SharedSettings::share_with(MonoTime now, const NodeId& node, std::uint64_t counter) {
@@ -92,7 +95,7 @@ bool SharedSettings::tell_retirement(MonoTime now) {
   if (retirement_known_ || now < urged_at_ + kAgain) return retirement_known_;
   urged_at_ = now;
   for (const auto& [id, other] : others_) {
-    if (other.live) send_retirement(self_, id);
+    if (other.live) send_store_record(self_, id);
   }
   return false;
 }
@@ -106,7 +109,13 @@ void SharedSettings::tick(MonoTime now) {
     beyond_ = false;
     reach_at_ = now + kSyncEvery;
   }
+  review(now);
   if (pull_ && now >= pull_->deadline) {
+    // A store of release 0.2 that has removed this node's record compares digests, but ignores pulls
+    // until the node registers with a higher version.
+    const auto from = others_.find(pull_->from);
+    const bool ignored = pull_->steps == 0 && from != others_.end() && from->second.live;
+    if (ignored && ++unanswered_pulls_ == kIgnoredPulls && !is_retired(self_)) unregistered_ = true;
     pull_.reset();
     sync_soon(now, {});
   }
@@ -116,7 +125,8 @@ void SharedSettings::tick(MonoTime now) {
 }
 
 MonoTime SharedSettings::next_timer() const {
-  return pull_ ? std::min(sync_at_, pull_->deadline) : sync_at_;
+  return std::min({sync_at_, pull_ ? pull_->deadline : kNever, freshness_.next_timer(),
+                   expected_.next_timer()});
 }
 
 // --- Messages.
@@ -127,7 +137,7 @@ void SharedSettings::send(const NodeId& to, const Message& message) {
 }
 
 void SharedSettings::send_digest(const NodeId& to, std::uint64_t floor, std::uint8_t turn) {
-  send(to, wire::SettingDigest{table_.hash(floor), floor, table_.top(), turn});
+  send(to, wire::SettingDigest{table_.hash(floor), floor, table_.top(), turn, is_complete()});
 }
 
 bool SharedSettings::receive(MonoTime now, const NodeId& from, wire::Kind kind, wire::Reader& in) {
@@ -138,8 +148,11 @@ bool SharedSettings::receive(MonoTime now, const NodeId& from, wire::Kind kind, 
     if (at != others_.end() && at->second.live && at->second.keeper != Keeper::kRetired) {
       on(now, from, message);
     } else if (has_retired_itself(from) && !is_retired(self_)) {
-      send_retirement(from, from);
+      send_store_record(from, from);
+    } else if constexpr (std::is_same_v<decltype(message), wire::SettingDigest>) {
+      if (message.turn != wire::kLastTurn) tell_written_off(from);
     }
+    review(now);
     return true;
   };
   switch (kind) {
@@ -152,6 +165,8 @@ bool SharedSettings::receive(MonoTime now, const NodeId& from, wire::Kind kind, 
 }
 
 void SharedSettings::on(MonoTime now, const NodeId& from, const wire::SettingDigest& digest) {
+  if (digest.written_off) return void(refusers_.insert(from));
+  refusers_.erase(from);
   if (digest.top <= reach_) clock_ = std::max(clock_, digest.top);
   const bool last = digest.turn == wire::kLastTurn;
   // Only the one with the lower floor can compare. An echo counts as long as the floor is what it
@@ -160,14 +175,17 @@ void SharedSettings::on(MonoTime now, const NodeId& from, const wire::SettingDig
   if (comparable && table_.hash(digest.floor) == digest.hash) {
     auto& equal = others_.at(from).equal;
     equal = std::max(equal, std::min(table_.top(), digest.top));
-    caught_up_ = true;
+    compared_ = true;
+    pulled(now, from, digest);
     if (!last) send_digest(from, digest.floor, wire::kLastTurn);
     return;
   }
   if (last) return;
-  if (!comparable && digest.turn == 0) return send_digest(from, floor_, 1);
+  // A sender that is behind need not wait until this node is free to pull from it.
+  const bool pulls_first = !comparable || (pull_ && !digest.up_to_date);
+  if (pulls_first && digest.turn == 0) return send_digest(from, floor_, 1);
   if (pull_) return;
-  pull_ = Pull{from, ++last_pull_, digest.turn, {}, 0, false, {}};
+  pull_ = Pull{from, ++last_pull_, digest, {}, 0, false, {}};
   pull_more(now);
 }
 
@@ -197,7 +215,11 @@ void SharedSettings::pull_more(MonoTime now) {
 void SharedSettings::on(MonoTime now, const NodeId& from, const wire::SettingRange& range) {
   // Whoever gets records is known as a keeper first: the rows of this turn precede its mail.
   if (range.self.name == std::string(kStoreNames) + from.hex()) accept(range.self, false);
-  if (others_.at(from).keeper != Keeper::kKeeps) return;
+  if (others_.at(from).keeper != Keeper::kKeeps) {
+    // Its record was removed, which takes a written-off node back. Told so, it registers again.
+    const bool removed = !is_retired(from) && table_.find(std::string(kStoreNames) + from.hex());
+    return removed ? send_store_record(from, from) : void();
+  }
   if (served_until_ > now + kSoon / 2) return;  // it asks somebody else
   wire::SettingRecords answer;
   answer.pass = range.pass;
@@ -232,6 +254,7 @@ void SharedSettings::on(MonoTime now, const NodeId& from, const wire::SettingRan
 
 void SharedSettings::on(MonoTime now, const NodeId& from, const wire::SettingRecords& records) {
   if (!pull_ || pull_->from != from || pull_->number != records.pass) return;
+  unanswered_pulls_ = 0;
   for (const auto& record : records.records) {
     if (accept(record, false)) pull_->found = true;
   }
@@ -239,18 +262,20 @@ void SharedSettings::on(MonoTime now, const NodeId& from, const wire::SettingRec
     pull_->after = *records.upto;
     return pull_more(now);
   }
-  const auto turn = pull_->turn;
+  const auto cause = pull_->cause;
   const bool found = pull_->found;
   pull_.reset();
-  send_digest(from, floor_, static_cast<std::uint8_t>(turn + 1));
+  if (!records.upto) pulled(now, from, cause);
+  send_digest(from, floor_, static_cast<std::uint8_t>(cause.turn + 1));
   if (found) sync_soon(now, {});  // others may lack it as well
 }
 
-void SharedSettings::on(MonoTime, const NodeId&, const wire::SettingChanges& changes) {
+void SharedSettings::on(MonoTime now, const NodeId&, const wire::SettingChanges& changes) {
   for (const auto& record : changes.records) {
     accept(record, true);
     retirement_known_ |= has_retired_itself(self_) && record.name == std::string(kStoreNames) + self_.hex();
   }
+  if (missed_records_ && pull_) pull_->deadline = now;  // it was refused
 }
 
 }  // namespace headrace

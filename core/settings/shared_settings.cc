@@ -28,7 +28,7 @@ wire::SettingRecord record_of(std::string_view name, const StoredSetting& settin
 Result<std::size_t> SharedSettings::open(MonoTime now, const Snapshot& store) {
   auto unreadable = table_.load(store);
   if (!unreadable) return unreadable;
-  opened_ = now;
+  freshness_.restart(now);
   clock_ = table_.top();
   reach_ = clock_ + limits::kSettingStride;
   for (auto at = table_.all().lower_bound(kStoreNames);
@@ -105,11 +105,6 @@ std::vector<wire::SettingRecord> SharedSettings::page(std::string_view prefix,
   return records;
 }
 
-bool SharedSettings::may_change(MonoTime now, bool members_known) const {
-  if (caught_up_ || now >= may_change_at()) return true;
-  return members_known && !has_company() && !knows_keepers();
-}
-
 bool SharedSettings::knows_keepers() const {
   return std::any_of(others_.begin(), others_.end(), [](const auto& other) { return other.second.keeper == Keeper::kKeeps; });
 }
@@ -135,11 +130,14 @@ void SharedSettings::follow_keeper(std::string_view name) {
   is_map || value == kFalse ? void(retired_[*id] = is_map) : void(retired_.erase(*id));
   if (*id == self_) {
     unregistered_ = !value;
+    missed_records_ = missed_records_ || !value;
     return;
   }
   auto& other = others_[*id];
   const auto before = other.keeper;
   other.keeper = !value ? Keeper::kUnknown : is_retired(*id) ? Keeper::kRetired : Keeper::kKeeps;
+  if (other.keeper == Keeper::kRetired) expected_.forget(*id);
+  if (before != Keeper::kRetired) tell_written_off(*id);
   if (other.keeper != Keeper::kKeeps || before == Keeper::kKeeps) return;
   // What was removed and forgotten without it may have to reach it.
   other.equal = 0;
@@ -200,9 +198,18 @@ void SharedSettings::end_turn(Turn& turn) {
   }
 }
 
-void SharedSettings::send_retirement(const NodeId& of, const NodeId& to) {
+void SharedSettings::send_store_record(const NodeId& of, const NodeId& to) {
   const auto name = store_name(of);
-  encode(mail_.emplace_back(to, Bytes{}).second, wire::SettingChanges{{record_of(name, *find(name))}});
+  encode(mail_.emplace_back(to, Bytes{}).second, wire::SettingChanges{{record_of(name, *table_.find(name))}});
+}
+
+// The node is not sent the record itself. It would keep the record, and bring it back after the
+// others have forgotten its removal. A store that is behind may have missed that removal.
+void SharedSettings::tell_written_off(const NodeId& node) {
+  const auto at = others_.find(node);
+  if (!up_to_date() || !is_written_off(node) || at == others_.end() || !at->second.live) return;
+  encode(mail_.emplace_back(node, Bytes{}).second,
+         wire::SettingDigest{.turn = wire::kLastTurn, .written_off = true});
 }
 
 void SharedSettings::push_news() {

@@ -35,6 +35,8 @@
 #include <vector>
 
 #include "core/base/random.h"
+#include "core/settings/expected_records.h"
+#include "core/settings/freshness.h"
 #include "core/settings/settings_table.h"
 #include "core/turn/turn.h"
 #include "core/wire/kinds.h"
@@ -48,7 +50,8 @@ inline constexpr std::string_view kStoreNames = "$store.";  // and the node's id
 class SharedSettings final {
  public:
   // `random` must outlive this.
-  SharedSettings(NodeId self, Random& random) : self_(self), random_(random) {}
+  SharedSettings(NodeId self, Random& random, const NameOfNode& name_of = &NodeId::hex)
+      : self_(self), random_(random), freshness_(self, name_of), expected_(name_of) {}
 
   // Once, first. Gives how many rows could not be read and were set aside. kStore.
   Result<std::size_t> open(MonoTime now, const Snapshot& store);
@@ -63,15 +66,33 @@ class SharedSettings final {
   // Headrace's own, which begin with `$`, only if `prefix` does.
   std::vector<wire::SettingRecord> page(std::string_view prefix, std::string_view after) const;
 
-  // After a start this node may have missed changes; a version that it gives before it has heard
-  // from another keeper could lose against an older one. So changes wait for that, two seconds at
-  // the most. `members_known`: there is nobody else to hear of.
+  // The one flag for which routing, schedules and changes of records wait: core/settings/freshness.h.
+  // It turns false again only if the node learns that it is, or was, written off.
+  bool up_to_date() const { return freshness_.up_to_date(); }
+  // Up to date, and no advert names a record that is missing here.
+  bool is_complete() const { return up_to_date() && expected_.empty(); }
+  std::string why_incomplete() const;  // empty if is_complete()
+  const Freshness& freshness() const { return freshness_; }
+  // A version given before the node is up to date could lose against an older change. Two kinds of
+  // node change records all the same: one that knows no other store (`members_known`: and expects
+  // to meet none), and one that is cut off, whose program could otherwise never start.
   bool may_change(MonoTime now, bool members_known) const;
-  MonoTime may_change_at() const { return opened_ + kCatchUp; }
+  MonoTime may_change_at() const { return freshness_.next_timer(); }
+  // It has just started, and a live store is about to send its records.
+  bool catches_up(MonoTime now) const;
   bool has_company() const;  // of a member with a store
   bool knows_keepers() const;  // others, there or not
-  bool caught_up() const { return caught_up_; }  // has been equal with one since its start
-  bool catches_up(MonoTime now) const { return !caught_up_ && now < may_change_at() && has_company(); }
+
+  // Inputs of the flag. review() takes them into account; tick() and receive() include it.
+  void set_discovery(Freshness::Discovery state) { freshness_.set_discovery(std::move(state)); }
+  void held_up(Nanos duration) { freshness_.held_up(duration); }
+  // The records that the advert of a live store names: see ExpectedRecords::set().
+  void expect(MonoTime now, const NodeId& node, std::vector<RecordVersion> named,
+              std::uint64_t unnamed = 0);
+  void restarted(MonoTime now, const NodeId& node) { expected_.gone(now, node); }
+  void review(MonoTime now);
+  std::vector<std::string> take_notes();  // for the log
+
   // The names of Headrace's own that have changed since the last call.
   std::set<std::string> take_own_changed() { return std::exchange(own_changed_, {}); }
 
@@ -101,8 +122,6 @@ class SharedSettings final {
   std::uint64_t refused() const { return refused_; }  // records of others: bad, or over a limit
 
  private:
-  static constexpr std::chrono::seconds kCatchUp{2};
-
   enum class Keeper : std::uint8_t { kUnknown, kKeeps, kRetired };
   struct Other {
     Keeper keeper = Keeper::kUnknown;
@@ -113,7 +132,7 @@ class SharedSettings final {
   struct Pull {
     NodeId from;
     std::uint64_t number = 0;
-    std::uint8_t turn = 0;
+    wire::SettingDigest cause;  // of `from`, sent before the pull began
     std::string after;
     unsigned steps = 0;
     bool found = false;  // something newer
@@ -124,10 +143,16 @@ class SharedSettings final {
   void register_self();
   void changed(std::string_view name, const wire::SettingStamp& stamp);
   void follow_keeper(std::string_view name);
-  void send_retirement(const NodeId& of, const NodeId& to);
+  bool is_written_off(const NodeId& node) const { return is_retired(node) && !retired_.at(node); }
+  void send_store_record(const NodeId& of, const NodeId& to);
+  void tell_written_off(const NodeId& node);
   bool accept(const wire::SettingRecord& record, bool pushed);
   void forget_removed();
   void push_news();
+
+  // settings_catch_up.cc
+  void ask_around(MonoTime now);
+  void pulled(MonoTime now, const NodeId& from, const wire::SettingDigest& digest);
 
   // settings_sync.cc
   void on(MonoTime now, const NodeId& from, const wire::SettingDigest& digest);
@@ -161,8 +186,15 @@ class SharedSettings final {
   std::vector<std::pair<NodeId, Bytes>> mail_;
   After stored_;  // all that stands here
 
-  MonoTime opened_{};
-  bool caught_up_ = false;
+  Freshness freshness_;
+  ExpectedRecords expected_;
+  std::set<NodeId> refusers_;    // stores that have said that this node is written off
+  bool missed_records_ = false;  // it has just learnt that others did not count it as a keeper
+  bool behind_ = false;          // at the last review
+  unsigned rounds_ = 0;          // of ask_around(), since it fell behind
+  unsigned unanswered_pulls_ = 0;
+
+  bool compared_ = false;  // it has been equal with another store since its start
   MonoTime sync_at_ = kNever;
   std::optional<NodeId> sync_with_;  // next
   std::uint64_t syncs_ = 0;

@@ -56,6 +56,9 @@ struct SettingDigest {
   std::uint64_t floor = 0;  // up to there the sender has forgotten what was removed
   std::uint64_t top = 0;    // the highest counter in the sender's store
   std::uint8_t turn = 0;    // of an exchange, which ends with kLastTurn
+  // Later fields, which are left out while they are false.
+  bool up_to_date = false;   // the sender's records are, so a node that pulls them is, too
+  bool written_off = false;  // the receiver is, at the sender; the fields before mean nothing then
   bool operator==(const SettingDigest&) const = default;
 };
 inline constexpr std::uint8_t kLastTurn = 5;

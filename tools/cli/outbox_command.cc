@@ -44,6 +44,11 @@ std::string outbox_text(const OutboxInfo& info) {
   auto text = info.destinations.empty() ? "no durable registrations\n" : table(rows);
   if (info.unrouted > 0)
     text += std::to_string(info.unrouted) + " events wait until the node knows the registrations\n";
+  if (info.no_destination > 0) {
+    text += std::to_string(info.no_destination) +
+            (info.no_destination == 1 ? " event had no destination and was not kept\n"
+                                      : " events had no destination and were not kept\n");
+  }
   if (info.held) text += "the node is held: its data directory may be a copy\n";
   return text + (info.running ? "" : "the relay is stopped\n");
 }

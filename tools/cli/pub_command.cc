@@ -9,6 +9,16 @@
 namespace headrace::cli {
 namespace {
 
+void warn_of_no_destination(const DurableEvent& event, const Stored& stored) {
+  if (stored.destinations > 0 || stored.repeated || event.retain) return;
+  std::cerr << "headrace: warning: "
+            << (stored.routed ? "the event was not kept, because no durable registration wants it"
+                              : "the node is still learning the durable registrations, and the "
+                                "event will not be kept unless one of them wants it")
+            << ". Register the consumer for '" << event.topic
+            << "' first. With --require 1 the command fails instead.\n";
+}
+
 int pub_durable(const Options& options, DurableEvent event) {
   const auto require = options.number("require", 0, UINT32_MAX);
   if (!require) return options.wrong(require.error().message);
@@ -21,6 +31,7 @@ int pub_durable(const Options& options, DurableEvent event) {
   }
   const auto stored = reach(options).and_then([&](Client client) { return client.publish_durable(event); });
   if (!stored) return ended(options, stored.error());
+  warn_of_no_destination(event, *stored);
   if (options.json()) {
     std::cout << line(cli::to_json(to_value(*stored))) << '\n';
   } else {

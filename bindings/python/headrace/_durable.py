@@ -87,12 +87,17 @@ class DestinationInfo:
 
 @dataclass(frozen=True)
 class OutboxInfo:
-    """What one node keeps for durable registrations."""
+    """What one node keeps for durable registrations.
+
+    `no_destination` counts the events that were published here and not kept, because no durable
+    registration wanted them.
+    """
 
     running: bool
     held: bool
     unrouted: int
     destinations: list[DestinationInfo]
+    no_destination: int = 0
 
 
 @dataclass(frozen=True)

@@ -28,7 +28,7 @@ struct Stored {
   EventId id{};
   Level level = Level::kDisk;
   std::uint32_t destinations = 0;  // durable registrations
-  // False: the node has just started, and may not know them all. It keeps the event until it does.
+  // False: the node may not know them all yet, as after its start. It keeps the event until it does.
   bool routed = true;
   bool repeated = false;  // its id was known: nothing was done, and `destinations` are those of now
 };
@@ -82,6 +82,8 @@ struct OutboxInfo {
   bool held = false;  // the data directory may be a copy
   std::uint64_t unrouted = 0;
   std::vector<DestinationInfo> destinations{};
+  // Events that were ever published here and not kept, because no durable registration wanted them.
+  std::uint64_t no_destination = 0;
 };
 
 enum class RowState : std::uint8_t { kPending, kSent, kDead };

@@ -1,0 +1,34 @@
+// Unrouted is the line of the events that wait until the node knows the durable registrations.
+//
+// Every published event passes through fan_out(), at once or when it leaves this line. An event
+// that no registration wants is counted in this line's head and logged once for its topic.
+//
+// Owned by the Relay and called by one thread. Nothing blocks.
+#pragma once
+
+#include <set>
+
+#include "core/outbox/line.h"
+#include "core/outbox/registrations.h"
+
+namespace headrace::outbox {
+
+class Unrouted final : public Line {
+ public:
+  // `registrations` must outlive this.
+  Unrouted(Lines& lines, const FoundLine& found, Registrations& registrations);
+
+  // Appends `row`, which holds `event`, to the stream of each destination.
+  void fan_out(Turn& turn, const EventRow& event, const Registrations::Route& route, Bytes& row);
+  std::uint64_t no_destination() const { return head().counts.skipped; }
+
+ private:
+  void move(Turn& turn) override;
+  void count_unwanted(Turn& turn, std::string_view topic);
+
+  Registrations& registrations_;
+  bool writing_ = false;                       // so much that it waits for the disk
+  std::set<std::string, std::less<>> warned_;  // topics, since the start
+};
+
+}  // namespace headrace::outbox

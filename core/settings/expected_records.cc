@@ -1,0 +1,73 @@
+#include "core/settings/expected_records.h"
+
+#include <algorithm>
+
+namespace headrace {
+namespace {
+
+constexpr Millis kWarnOfLackAfter{2'000};   // a record usually follows within a round trip
+constexpr Millis kLackOutlastsNode{2'000};  // time for several rounds with the other stores
+
+}  // namespace
+
+void ExpectedRecords::set(MonoTime now, const NodeId& node, std::vector<RecordVersion> named,
+                          std::uint64_t unnamed) {
+  const bool hinted = std::exchange(seen_[node].unnamed, unnamed) != unnamed && unnamed != 0;
+  if (named.empty() && !hinted && !awaits(node)) return;
+  Lack& lack = lacking_.try_emplace(node, Lack{now + kWarnOfLackAfter}).first->second;
+  lack.give_up_at = kNever;
+  lack.named = std::move(named);
+  lack.needs_pull = lack.needs_pull || hinted;
+}
+
+void ExpectedRecords::pulled(const NodeId& node, std::uint64_t top) {
+  auto& known = seen_[node].top;
+  known = std::max(known, top);
+  if (const auto at = lacking_.find(node); at != lacking_.end()) at->second.needs_pull = false;
+}
+
+void ExpectedRecords::gone(MonoTime now, const NodeId& node) {
+  seen_.erase(node);
+  if (const auto at = lacking_.find(node); at != lacking_.end())
+    at->second.give_up_at = std::min<MonoTime>(at->second.give_up_at, now + kLackOutlastsNode);
+}
+
+void ExpectedRecords::review(MonoTime now, const SettingsTable& table) {
+  for (auto at = lacking_.begin(); at != lacking_.end();) {
+    const NodeId& node = at->first;
+    Lack& lack = at->second;
+    const auto seen = seen_.find(node);
+    const std::uint64_t top = seen == seen_.end() ? 0 : seen->second.top;
+    std::erase_if(lack.named, [&](const RecordVersion& record) {
+      const StoredSetting* here = table.find(record.name);
+      return record.counter <= top || (here != nullptr && here->stamp.counter >= record.counter);
+    });
+    const bool lacks = lack.needs_pull || !lack.named.empty();
+    if (lacks && now >= lack.give_up_at) {
+      notes_.push_back(lack_text(node) +
+                       ". That node is gone, so durable events are routed without the registration "
+                       "until the node returns");
+    } else if (lacks && now >= lack.warn_at) {
+      lack.warn_at = kNever;
+      notes_.push_back("durable events stay unrouted, because " + lack_text(node));
+    }
+    at = lacks && now < lack.give_up_at ? std::next(at) : lacking_.erase(at);
+  }
+}
+
+MonoTime ExpectedRecords::next_timer() const {
+  MonoTime next = kNever;
+  for (const auto& [node, lack] : lacking_) next = std::min({next, lack.warn_at, lack.give_up_at});
+  return next;
+}
+
+std::string ExpectedRecords::lack_text(const NodeId& node) const {
+  return "node " + name_of_(node) +
+         " has announced a durable registration whose shared record has not arrived here";
+}
+
+std::string ExpectedRecords::why() const {
+  return empty() ? std::string() : lack_text(lacking_.begin()->first);
+}
+
+}  // namespace headrace
