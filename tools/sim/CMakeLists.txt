@@ -6,7 +6,7 @@ target_include_directories(headrace_sim_trace PUBLIC ${PROJECT_SOURCE_DIR})
 target_link_libraries(headrace_sim_trace PUBLIC headrace_core_base PRIVATE headrace_warnings)
 add_subdirectory(members)
 
-set(durable_sources durable_faults.cc durable_ledger.cc durable_programs.cc durable_verdict.cc story.cc
+set(durable_sources durable_faults.cc durable_ledger.cc durable_programs.cc durable_start.cc durable_verdict.cc story.cc
   ledger_travel.cc workload_travel.cc schedule_ledger.cc schedule_programs.cc)
 add_library(headrace_sim_core STATIC
   describe.cc event_ledger.cc event_workload.cc faults.cc ledger.cc machine.cc machine_actions.cc machine_disk.cc

@@ -56,8 +56,7 @@ bool DurablePrograms::sends(MachineNumber at, Send& send) {
   in.array(UINT32_MAX);
   const auto kind = static_cast<wire::Kind>(in.u64(UINT8_MAX));
   if (kind >= wire::Kind::kSettingDigest && kind <= wire::Kind::kSettingChanges)
-    return world_.calm ||
-           world_.events.now() >= sites_[world_.ledger.machine_of(send.to)].no_records_until;
+    return sends_records(at, send, kind, in);
   if (kind == outbox::Rows::kKind) ledger_.acts(at);
   if (outbox::Ack ack; kind == outbox::Ack::kKind && read_message(in, ack)) {
     ledger_.ack_sent(at, send.to, ack);

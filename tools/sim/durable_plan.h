@@ -40,8 +40,9 @@ struct Bundle {
   MonoTime acknowledged = kNever;
   unsigned asks = 0;
   bool open = false;
-  bool refused = false;      // for certain, or its run has failed
-  bool may_be_lost = false;  // by its level, or with its owner's store
+  bool refused = false;       // for certain, or its run has failed
+  bool may_be_lost = false;   // by its level, or with its owner's store
+  bool at_latecomer = false;  // whose store may know no registration when it answers
 };
 
 struct DurablePlan {

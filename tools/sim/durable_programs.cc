@@ -29,7 +29,10 @@ DurablePrograms::DurablePrograms(Surroundings world, const Scenario& scenario,
   const auto first = some_store();
   for (unsigned i = 0; i < kStaying + kFickle; ++i) {
     // Each name stands at two nodes. The first takes all, so that every event leaves a row.
-    Destination to{(first + i) % scenario_.owners, "r" + std::to_string(i / 2), {}, i >= kStaying};
+    // With latecomers the first store has none, and always runs.
+    const auto hosts = scenario_.owners - scenario_.latecomers;
+    const auto at = scenario_.latecomers > 0 ? 1 + (first + i) % (hosts - 1) : (first + i) % hosts;
+    Destination to{at, "r" + std::to_string(i / 2), {}, i >= kStaying};
     to.record.wanted = {i == 0 || random.chance(0.5) ? "order.>" : kDurableTopics[random.below(2)],
                         true};
     DurableOptions& options = to.record.options;
@@ -54,8 +57,9 @@ void DurablePrograms::sometimes(unsigned times, const std::function<void()>& wha
 // --- The course of a run.
 
 void DurablePrograms::prepare() {
+  if (scenario_.latecomers > 0) run_latecomers_early();
   const auto knows = [this](const auto& one) {
-    if (!one->plan().has_store) return true;
+    if (!one->plan().has_store || is_latecomer(one->plan().number)) return true;
     const auto records = one->records();
     const auto durable = [](const auto& record) {
       return record.first.starts_with(outbox::kDurableRecords);
@@ -73,6 +77,7 @@ void DurablePrograms::prepare() {
 }
 
 void DurablePrograms::plan() {
+  if (scenario_.latecomers > 0) plan_latecomers();
   for (const auto& to : plan_.destinations) {
     if (to.fickle) declare_soon(to, up_to(10'000));
   }
@@ -139,8 +144,9 @@ void DurablePrograms::ended(MachineNumber at, bool power) {
 // --- Registrations.
 
 void DurablePrograms::declare_soon(const Destination& destination, Nanos delay) {
+  delay += std::max(declare_from_ - world_.events.now(), Nanos{0});
   world_.events.after(delay, [this, &to = destination, life = sites_[destination.at].life] {
-    if (life != sites_[to.at].life) return;
+    if (life != sites_[to.at].life || !machine(to.at).up()) return;
     machine(to.at).request(
         call::Declare{to.name, to.record}, [this, &to](const Result<Answer>& answer) {
           answer ? machine(to.at).attend(to.name, true) : declare_soon(to, Millis{500});
@@ -191,6 +197,7 @@ Bundle& DurablePrograms::make_bundle(MachineNumber caller, std::uint64_t events,
   Bundle bundle{.caller = caller,
                 .owner = named.empty() ? caller : machine_at(named),
                 .born = world_.events.now()};
+  bundle.at_latecomer = is_latecomer(bundle.owner);
   while (bundle.events.size() < events) {
     const Serial serial = bundle.events.emplace_back(plan_.events.size());
     // Most ids count up, as those that a node makes.

@@ -17,6 +17,7 @@ class DurablePrograms final : public Program {
 
   void prepare();  // runs until all stores know the registrations that stay
   void plan();
+  bool is_latecomer(MachineNumber at) const;  // a store that the World must not start
   void drain();
   void finish();
   const std::map<std::string, std::uint64_t>& seen() const { return ledger_.seen(); }
@@ -60,6 +61,11 @@ class DurablePrograms final : public Program {
   void copy(MachineNumber at);
   void restore(MachineNumber at);
 
+  // durable_start.cc
+  void run_latecomers_early();
+  void plan_latecomers();
+  bool sends_records(MachineNumber at, Send& send, wire::Kind kind, wire::Reader& in);
+
   Surroundings world_;
   const Scenario& scenario_;
   const std::vector<std::unique_ptr<Machine>>& machines_;
@@ -69,6 +75,7 @@ class DurablePrograms final : public Program {
   std::vector<Site> sites_;
   std::map<Tag, std::size_t> bundles_;  // of jobs
   unsigned repeats_ = 0;                // that wait
+  MonoTime declare_from_{};
   bool prepared_ = false;
 };
 

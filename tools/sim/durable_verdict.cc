@@ -18,6 +18,10 @@ void DurableLedger::acknowledged(const Bundle& bundle, const Committed& answer) 
       least += to.fickle ? 0 : 1;
     }
     const Stored& told = answer.events[i];
+    if (bundle.at_latecomer && !told.routed) {
+      ++seen_["unrouted at latecomers"];
+      least = 0;
+    }
     if (told.id != plan.id || told.level != bundle.level || told.destinations > most ||
         told.destinations < std::max(least, plan.event.require))
       ledger_.broken(Check::kAnswers, name + " is acknowledged with what is not so");

@@ -284,6 +284,19 @@ Scenario durable_restore() {
   return s;
 }
 
+Scenario durable_start() {
+  Scenario s;
+  s.name = "durable-start";
+  s.line = "stores start together, new or with stale records, and publish in their first moments";
+  s.nodes = 7;
+  s.owners = 6;
+  s.latecomers = 3;
+  s.span = std::chrono::seconds{5};
+  s.jobs = 8;
+  s.publishes = 10;
+  return s;
+}
+
 Scenario homes() {
   Scenario s = chaos();
   s.name = "homes";
@@ -346,7 +359,7 @@ const std::vector<Scenario>& scenarios() {
       steady(),    lossy(),  consumer_crash(), owner_crash(), power_loss(), late_joiner(),
       partition(), stalls(), retries(),        hand_back(),   levels(),     storeless_producer(),
       settings(),  events(), upgrade(),      slow_disk(),   chaos(),      poison(),
-      queues(),    durable(), durable_restore(), homes(), homes_forced(), schedules(), schedules_apart()};
+      queues(),    durable(), durable_restore(), durable_start(), homes(), homes_forced(), schedules(), schedules_apart()};
   return all;
 }
 

@@ -107,6 +107,7 @@ MonoTime World::moment() {
 Report World::run() {
   const auto begin = events_.now();
   for (MachineNumber i = 0; i < scenario_.nodes; ++i) {
+    if (durable_ && durable_->is_latecomer(i)) continue;
     const bool late = i >= scenario_.owners && i < scenario_.owners + scenario_.late;
     const auto when = late ? moment() : begin + Millis{random_.between(0, 300)};
     events_.at(when, [this, i] {

@@ -1,0 +1,109 @@
+"""A node that has just started loses no durable event, and says what it waits for."""
+
+from __future__ import annotations
+
+import socket
+from concurrent.futures import ThreadPoolExecutor
+
+import headrace
+import pytest
+from conftest import wait_for
+from durable_site import Heard, Site, listen, send
+from test_cli import BIN
+from test_job_commands import ask, say
+
+needs_program = pytest.mark.skipif(not BIN, reason="HEADRACE_BIN does not name the program")
+
+
+@pytest.fixture
+def site(tmp_path):
+    with Site(tmp_path) as opened:
+        yield opened
+
+
+@pytest.fixture
+def nobody():
+    """An address at which no node answers."""
+    with socket.socket() as unused:
+        unused.bind(("127.0.0.1", 0))
+        yield f"tcp://127.0.0.1:{unused.getsockname()[1]}"
+
+
+def test_publishers_that_start_together_wait_for_the_store_that_they_join(site, nobody):
+    shop = site.open("shop", join=nobody)
+    till = site.open("till", shop)
+    wait_for(lambda: till.settings.get(f"$store.{shop.id}") and shop.settings.get(f"$store.{till.id}"))
+    assert not send(shop, 1)[0].routed
+
+
+def test_new_publishers_lose_none_of_their_first_events(site):
+    bank = site.open("bank")
+    heard = listen(bank)
+
+    def start(number):
+        send(site.open(f"shop{number}", join=bank.endpoint), number)
+
+    with ThreadPoolExecutor(4) as pool:
+        list(pool.map(start, range(8)))
+    wait_for(lambda: len(heard) == 8)
+    assert sorted(heard.numbers) == list(range(8))
+
+
+def test_an_event_after_wait_listener_reaches_the_new_registration(site):
+    hub = site.open("hub")
+    shop = site.open("shop", hub)
+    for number in range(6):
+        heard = Heard()
+        site.open(f"bank{number}", join=hub.endpoint).register(f"t{number}", heard, durable="bill")
+        shop.wait_listener(f"t{number}", 20)
+        send(shop, number, topic=f"t{number}")
+        heard.expect(number)
+
+
+def test_a_written_off_node_names_the_remedy_and_loses_no_event(site, caplog):
+    hub = site.open("hub")
+    shop = site.open("shop", hub)
+    record = f"$store.{shop.id}"
+    wait_for(lambda: hub.settings.get(record))
+    shop.close()
+    hub.settings[record] = False
+    heard = listen(hub)
+    shop = site.open("shop", hub)
+    wait_for(lambda: f"headrace settings remove '{record}'" in caplog.text)
+    send(shop, 1)
+    del hub.settings[record]
+    heard.expect(1)
+
+
+def test_events_without_a_destination_are_counted_and_logged_once_for_each_topic(node, caplog):
+    send(node, 1, 2, topic="order.paid")
+    send(node, 3, topic="kept", retain=True)
+    send(node, 4, topic="order.lost")
+    wait_for(lambda: "order.lost" in caplog.text)
+    assert caplog.text.count("order.paid") == 1
+    assert node.outbox.info().no_destination == 3
+
+
+@needs_program
+def test_a_shell_is_warned_of_an_event_that_was_not_kept(node):
+    wait_for(lambda: send(node, 0, retain=True)[0].routed)
+    assert "was not kept" in say(node, "pub order.paid --durable").stderr
+    assert "1 event had no destination" in say(node, "outbox list").stdout
+    listen(node)
+    assert say(node, "pub order.paid --durable").stderr == ""
+    assert ask(node, "outbox list")["no_destination"] == 1
+
+
+@pytest.mark.parametrize("caller", ["program", "client", "node without a store"])
+def test_a_call_that_times_out_names_the_seeds_that_are_down(site, nobody, caller):
+    first = site.open("first", join=nobody)
+    if caller == "client":
+        if not BIN:
+            pytest.skip("HEADRACE_BIN does not name the program")
+        told = say(first, "schedule set nightly @daily --job report --timeout 2.5").stderr
+    else:
+        at = first if caller == "program" else site.open("guest", first, data=None)
+        with pytest.raises((headrace.Timeout, headrace.OutcomeUnknown)) as raised:
+            send(at, 1, require=1, timeout=2.5)
+        told = str(raised.value)
+    assert f"none of the nodes in `join` has answered ({nobody})" in told

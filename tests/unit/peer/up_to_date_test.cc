@@ -1,0 +1,290 @@
+// When a node takes its shared records for up to date, and what waits until then.
+#include "core/call/event_row.h"
+#include "core/event/registration_advert.h"
+#include "core/outbox/relay.h"
+#include "core/settings/shared_settings.h"
+#include "tests/unit/peer/peer_world.h"
+
+namespace headrace {
+namespace {
+
+using namespace std::chrono_literals;
+using Catch::Contains;
+
+struct StartWorld : PeerWorld {
+  TestPeer& hub = add(1, true);
+
+  CallNumber begin(TestPeer& at, call::Any question, Nanos patience = 60s) {
+    const auto number = next_call();
+    at.peer->ask(now_at(at), number, std::move(question), now.mono + patience);
+    settle();
+    return number;
+  }
+  Result<Answer> call(TestPeer& at, call::Any question, Nanos patience = 60s) {
+    const auto number = begin(at, std::move(question), patience);
+    REQUIRE(until([&] { return at.answers.contains(number); }));
+    return at.answers.at(number);
+  }
+  void declare(TestPeer& at, const DurableOptions& options = {}) {
+    REQUIRE(call(at, call::Declare{"billing", {{"order"}, options}}));
+  }
+  call::Transact event(const std::string& topic = "order.paid", unsigned require = 0) {
+    Bytes items;
+    REQUIRE(append_item(items, {.topic = topic, .require = require},
+                        EventId::from_halves(1, next_call())));
+    return {false, Level::kDisk, items};
+  }
+  Stored publish(TestPeer& at, const std::string& topic = "order.paid") {
+    return std::get<Committed>(call(at, event(topic)).value()).events.at(0);
+  }
+  void set_store_record(const TestPeer& of, const std::optional<Bytes>& value) {
+    REQUIRE(call(hub, call::ChangeSetting{{}, "$store." + of.id().hex(), value}));
+  }
+  OutboxInfo outbox(const TestPeer& at) const { return at.peer->relay()->info(now.mono); }
+  std::uint64_t received(const TestPeer& at) const {
+    return outbox(at).destinations.back().pending;  // of the inbox, which has no callback
+  }
+  void silence_records(bool silent) {
+    loses = [silent](BytesView message) {
+      return silent && kind_of(message) >= wire::Kind::kSettingDigest &&
+             kind_of(message) <= wire::Kind::kSettingChanges;
+    };
+  }
+  static bool up_to_date(const TestPeer& one) { return one.peer->settings()->up_to_date(); }
+  static std::string log(const TestPeer& one) {
+    std::string text;
+    for (const auto& note : one.notes) text += note + "\n";
+    return text;
+  }
+};
+
+TEST_CASE("A lone node changes settings at once and routes after half a second") {
+  StartWorld w;
+  const auto change = w.begin(w.hub, call::ChangeSetting{{}, "x", Bytes("\x01")});
+  CHECK(w.hub.answers.contains(change));
+  w.advance(490ms);
+  CHECK_FALSE(w.up_to_date(w.hub));
+  w.advance(20ms);
+  CHECK(w.up_to_date(w.hub));
+  CHECK(w.hub.notes.empty());
+}
+
+TEST_CASE("One up-to-date store is enough, without any wait for absent ones") {
+  StartWorld w;
+  TestPeer& away = w.add(2, true);
+  w.meet();
+  away.cut = true;
+  w.advance(30s);
+  const TestPeer& late = w.add(3, true);
+  w.advance(100ms);
+  CHECK(w.up_to_date(late));
+  CHECK(late.notes.empty());
+}
+
+TEST_CASE("Stale stores that start together do not convince each other") {
+  StartWorld w;
+  TestPeer &one = w.add(2, true), &two = w.add(3, true);
+  w.meet();
+  one.cut = two.cut = true;
+  w.declare(w.hub);
+  w.hub.cut = true;
+  one.cut = two.cut = false;
+  REQUIRE(w.restart(one));
+  REQUIRE(w.restart(two));
+  one.peer->on_heard_of(w.now, two.id(), "c3");
+  w.advance(600ms);
+  REQUIRE(one.peer->settings()->table().hash(0) == two.peer->settings()->table().hash(0));
+  CHECK_FALSE(w.publish(one).routed);
+  const auto change = w.begin(one, call::ChangeSetting{{}, "x", Bytes("\x01")});
+  CHECK_FALSE(one.answers.contains(change));
+
+  SECTION("the store with the registration comes in time") {
+    w.hub.cut = false;
+    one.peer->on_heard_of(w.now, w.hub.id(), "c1");
+    w.advance(500ms);
+    CHECK(w.received(w.hub) == 1);
+  }
+  SECTION("it stays away, and the log names it") {
+    w.advance(1500ms);
+    CHECK(w.up_to_date(one));
+    CHECK_THAT(w.log(one), Contains("not reachable: ") && Contains(w.hub.id().hex()));
+    CHECK(w.outbox(one).no_destination == 1);
+  }
+  CHECK(one.answers.contains(change));
+}
+
+TEST_CASE("A silent store is awaited for ten seconds, and a call that times out names it") {
+  StartWorld w;
+  w.advance(1s);
+  w.silence_records(true);
+  TestPeer& late = w.add(2, true);
+  const auto told = w.call(late, w.event("order", 1), 3s);
+  REQUIRE_FALSE(told);
+  CHECK_THAT(told.error().message, Contains("running but silent: node-1"));
+  w.advance(6s);
+  CHECK_FALSE(w.up_to_date(late));
+  w.advance(2s);
+  CHECK(w.up_to_date(late));
+  CHECK_THAT(w.log(late), Contains("stopped waiting") && Contains("node-1"));
+}
+
+TEST_CASE("The wait for other stores begins when the first sync lets messages out") {
+  StartWorld w;
+  w.hub.disk_stands_still = true;
+  w.advance(5s);
+  w.hub.disk_stands_still = false;
+  w.advance(400ms);
+  CHECK_FALSE(w.up_to_date(w.hub));
+  w.advance(200ms);
+  CHECK(w.up_to_date(w.hub));
+}
+
+TEST_CASE("A node whose seeds are down keeps its events, says why, and then waits in full") {
+  StartWorld w;
+  w.declare(w.hub);
+  w.hub.cut = true;
+  TestPeer& first = w.add(2, true);
+  CHECK_FALSE(w.publish(first).routed);
+  const auto told = w.call(first, w.event("order", 1), 20s);
+  REQUIRE_FALSE(told);
+  CHECK_THAT(told.error().message, Contains("none of the nodes in `join` has answered (c1)"));
+  CHECK_THAT(w.log(first), Contains("none of the nodes in `join`"));
+  CHECK(w.call(first, call::ChangeSetting{{}, "x", Bytes("\x01")}, 1s));
+  w.hub.cut = false;
+  REQUIRE(w.until([&] { return w.received(w.hub) == 1; }));
+}
+
+TEST_CASE("Events stay unrouted while an advert names a record that has not arrived") {
+  StartWorld w;
+  TestPeer& consumer = w.add(2, true);
+  w.meet();
+  w.silence_records(true);
+  w.declare(consumer);
+  w.advance(30s);
+  CHECK_FALSE(w.publish(w.hub).routed);
+  CHECK_THAT(w.log(w.hub), Contains("node-2") && Contains("has not arrived"));
+
+  SECTION("the record arrives") {
+    w.silence_records(false);
+    w.advance(1500ms);
+    CHECK(w.received(consumer) == 1);
+  }
+  SECTION("its node dies") {
+    consumer.cut = true;
+    REQUIRE(w.until([&] { return w.outbox(w.hub).unrouted == 0; }));
+    CHECK_THAT(w.log(w.hub), Contains("That node is gone"));
+  }
+  CHECK(w.publish(w.hub).routed);
+}
+
+TEST_CASE("An advert that only hints at a durable registration makes the publisher pull first") {
+  StartWorld w;
+  TestPeer& consumer = w.add(2, true);
+  w.meet();
+  w.silence_records(true);
+  Bytes advert;
+  wire::Writer out(advert);
+  encode(out, RegistrationAdvert{1, {{"order", false, true, "$header.headrace_durable IS NULL"}}});
+  consumer.peer->set_registrations(w.now, advert);
+  w.advance(1s);
+  CHECK_FALSE(w.publish(w.hub).routed);
+  w.silence_records(false);
+  w.advance(1s);
+  CHECK(w.publish(w.hub).routed);
+}
+
+TEST_CASE("A written-off node says so, keeps its events, and catches up when it is taken back") {
+  StartWorld w;
+  TestPeer& shop = w.add(2, true);
+  w.meet();
+  const bool returns = GENERATE(false, true);
+  shop.cut = returns;
+  w.set_store_record(shop, Bytes("\xc2"));
+  w.declare(w.hub);
+  shop.cut = false;
+  if (returns) REQUIRE(w.restart(shop));
+  w.advance(30s);
+  CHECK_THAT(w.log(shop), Contains("headrace settings remove '$store." + shop.id().hex() + "'"));
+  CHECK_FALSE(w.publish(shop).routed);
+
+  const bool away = GENERATE(false, true);  // until the hub has forgotten the removal
+  shop.cut = away;
+  w.advance(away ? 60s : 0s);
+  w.set_store_record(shop, {});
+  w.advance(away ? 60s : 0s);
+  shop.cut = false;
+  REQUIRE(w.until([&] { return w.received(w.hub) == 1; }));
+  CHECK_FALSE(w.hub.peer->settings()->is_retired(shop.id()));
+}
+
+TEST_CASE("A node that was taken back catches up with a store that does not tell it so") {
+  StartWorld w;
+  TestPeer& shop = w.add(2, true);
+  w.meet();
+  shop.cut = true;
+  w.set_store_record(shop, Bytes("\xc2"));
+  w.set_store_record(shop, {});
+  w.declare(w.hub);
+  shop.cut = false;
+  w.loses = [](BytesView message) { return kind_of(message) == wire::Kind::kSettingChanges; };
+  REQUIRE(w.restart(shop));
+  w.publish(shop);
+  REQUIRE(w.until([&] { return w.received(w.hub) == 1; }));
+}
+
+TEST_CASE("A written-off store is not awaited") {
+  StartWorld w;
+  TestPeer& gone = w.add(2, true);
+  w.meet();
+  gone.cut = true;
+  w.set_store_record(gone, Bytes("\xc2"));
+  REQUIRE(w.restart(w.hub));
+  w.advance(600ms);
+  CHECK(w.up_to_date(w.hub));
+}
+
+TEST_CASE("Events without a destination are counted through restarts and logged once a topic") {
+  StartWorld w;
+  CHECK_FALSE(w.publish(w.hub, "early").routed);
+  w.advance(1s);
+  for (int i = 0; i < 2 * 1'001; ++i) w.publish(w.hub, "topic" + std::to_string(i / 2));
+  REQUIRE(w.hub.notes.size() == 1'000);
+  CHECK_THAT(w.hub.notes.front(), Contains("early") && Contains("not kept"));
+  CHECK_THAT(w.hub.notes.back(), Contains("no further topic"));
+  REQUIRE(w.restart(w.hub));
+  CHECK(w.outbox(w.hub).no_destination == 2'003);
+}
+
+TEST_CASE("Waiting events expire by the time for which the node has run, whatever the clock says") {
+  StartWorld w;
+  w.declare(w.hub, {.expires = 10h});
+  w.publish(w.hub);
+  w.advance(4h);
+  const Micros jump = GENERATE_COPY(-w.now.wall.time_since_epoch(), Micros{24h * 365 * 70},
+                                    Micros{24h}, Micros{-24h});
+  for (const auto ahead : {jump, Micros{0}}) {
+    w.hub.clock_ahead = ahead;
+    REQUIRE(w.restart(w.hub));
+    w.begin(w.hub, call::AddJobs{false, {new_job()}});  // which writes the clocks to the store
+    w.advance(2h);
+    CHECK(w.received(w.hub) == 1);
+  }
+  w.advance(jump < 0s ? 10h : 2h + 10min);
+  CHECK(w.received(w.hub) == 0);
+}
+
+TEST_CASE("Waiting events expire at a node that restarts more often than it remembers") {
+  StartWorld w;
+  w.declare(w.hub, {.expires = 10h});
+  w.publish(w.hub);
+  for (int lives = 0; lives < 150; ++lives) {
+    if (lives <= 100) REQUIRE(w.received(w.hub) == 1);
+    w.advance(5min + 1s);
+    w.now.wall += 24h;
+    REQUIRE(w.restart(w.hub));
+  }
+  CHECK(w.received(w.hub) == 0);
+}
+
+}  // namespace
+}  // namespace headrace
