@@ -78,7 +78,7 @@ void Peer::follow_generation(const Now& now) {
                 turn_.after(Level::kDisk));
     }
   }
-  generation_.advance(at(now), settings_->caught_up(), !membership_.twin().empty());
+  generation_.advance(at(now), settings_->up_to_date(), !membership_.twin().empty());
   if (const auto stated = generation_.stated(); stated && stated != stated_generation_) {
     stated_generation_ = stated;
     record_generation();
