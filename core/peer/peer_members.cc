@@ -135,7 +135,7 @@ void Peer::follow(const Now& now, const AdvertChanged& change) {
   const auto advert = decode_advert(bytes);
   if (!advert) return turn_.note(advert.error().message + ": of node " + change.id.hex());
   const auto life = member->life->incarnation;
-  declared_.set(change.id, advert->declared);
+  declared_.set(change.id, advert->declared, advert->declared_hashes);
   tell_scheduler(change.id);
   if (!owner_) jobs_travel_ |= advert->jobs_travel;
   if (owner_choice_.follow_successor(change.id, advert->succeeds)) newly_reachable_.insert(change.id);
@@ -151,8 +151,8 @@ void Peer::publish_advert(const Now& now) {
   advert_due_ = false;
   tell_declared_at_ = kNever;
   const auto consumers = intake_.adverts();
-  const auto declared = declared_.advert();
-  membership_.set_advert(now.mono, encode_advert({consumers, registrations_, config_.cores, hears_jobs_, jobs_travel_, succeeds_, declared}));
+  const auto declared = declared_.advert(), hashes = declared_.advert_hashes();
+  membership_.set_advert(now.mono, encode_advert({consumers, registrations_, config_.cores, hears_jobs_, jobs_travel_, succeeds_, declared, hashes}));
   if (!owner_) return;
   owner_->set_consumers(at(now), config_.id, config_.incarnation, consumers, {config_.name, config_.tags, config_.cores});
 }
