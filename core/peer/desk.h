@@ -52,6 +52,7 @@ class Desk final {
     MonoTime ask_at = kNever;  // again
     unsigned asked = 0;        // times, of `to`
     unsigned put_off = 0;      // repeats, for a large answer that comes
+    std::string wait_cause{};  // as the node that answers it has last told
     std::function<void(const Answer&)> then{};  // of a call that the node makes itself
   };
 

@@ -111,6 +111,7 @@ void Peer::held_up(const Now& now, Nanos duration) {
   held_up_at_ = now.mono;
   intake_.held_up();
   if (owner_) owner_->held_up(duration);
+  if (settings_) settings_->held_up(duration);
 }
 
 void Peer::tick(const Now& now) {
@@ -221,7 +222,6 @@ MonoTime Peer::next_timer(const Now& now) const {
   next = std::min(next, std::max(redeclarer_.next_timer(), now.mono));
   if (!schedule_changes_.empty()) next = std::min(next, now.mono + Millis{100});  // what they wait for has no timer
   if (settings_) next = std::min(next, settings_->next_timer());
-  if (!changes_.empty() || catching_up_) next = std::min(next, settings_->may_change_at());
   return next;
 }
 

@@ -260,7 +260,6 @@ class Peer final {
   Result<void> open_relay(const Now& now, const Snapshot& store);
   void follow_durables(std::string_view prefix);
   void follow_durable(const std::string& name);
-  bool has_view(const Now& now) const;
   void follow_conditions(const Now& now);
   void follow_relay(const Now& now);
   void make_change(Ticket ticket, const call::Declare& call);
@@ -316,6 +315,12 @@ class Peer final {
   void part_arrived(const Now& now, Ticket ticket, BytesView body);
   void ask_again(const Now& now, Ticket ticket);
 
+  // peer_wait_cause.cc
+  std::string wait_cause(const Desk::Entry& call) const;
+  std::string no_answer(const Desk::Entry& call) const;
+  void tell_wait_cause(const Desk::Entry& call);
+  void on_wait_cause(const NodeId& from, wire::Reader& in);
+
   // peer_settings.cc
   Result<void> open_settings(const Now& now, const Snapshot& store);
   void make_changes(const Now& now);
@@ -347,7 +352,6 @@ class Peer final {
   using Change = std::variant<call::ChangeSetting, call::ChangeQueue, call::Declare, call::ChangeOutbox, call::MoveQueue,
                               call::HandOver>;
   std::vector<std::pair<Ticket, Change>> changes_;
-  bool catching_up_ = false;  // and so do its dispatches
   struct {
     MonoTime look_at{};
     std::optional<std::pair<std::uint64_t, std::uint64_t>> seen;  // unfinished and dispatched then

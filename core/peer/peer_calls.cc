@@ -27,7 +27,10 @@ bool Peer::on_call(const Now& now, Caller caller, wire::Kind kind, wire::Reader&
   caller.call = in.u64();
   if (!in.ok()) return true;
   const auto asked = desk_.repeated(caller);
-  if (asked && kind != call::WaitJob::kKind) return true;
+  if (asked && kind != call::WaitJob::kKind) {
+    tell_wait_cause(desk_.at(*asked));
+    return true;
+  }
   if (const Error* why = desk_.refused(caller)) {
     reply(caller, fail(*why));
     return true;
@@ -163,11 +166,11 @@ void Peer::overdue(const Now& now, Ticket ticket) {
   const Desk::Entry& call = desk_.at(ticket);
   const bool asked = call.state == Desk::State::kAsked;
   if (call.state == Desk::State::kToAsk) return close_call(ticket, fail(why_not_asked()));
-  if (call.adds) return close_call(ticket, fail(unknown_outcome(call.ids, "no answer in time")));
+  if (call.adds) return close_call(ticket, fail(unknown_outcome(call.ids, no_answer(call))));
   if (asked && call.changes) {
-    return close_call(ticket, fail(unknown_change("no answer in time")));
+    return close_call(ticket, fail(unknown_change(no_answer(call))));
   }
-  if (!call.waits) return close_call(ticket, fail(Code::kTimeout, "no answer in time"));
+  if (!call.waits) return close_call(ticket, fail(Code::kTimeout, no_answer(call)));
   const auto job = *call.waits;
   if (call.caller.kind == Caller::Kind::kProgram) {
     return close_call(ticket, fail(Code::kTimeout, "job " + job.hex() + " has not ended in time"));

@@ -92,6 +92,8 @@ void Peer::on_node_mail(const Now& now, const NodeId& from, Incarnation life, By
     known = take_blob(now, source, in);
   } else if (kind == wire::Kind::kAnswer) {
     on_reply(now, in, source);
+  } else if (kind == wire::Kind::kWaitCause) {
+    on_wait_cause(from, in);
   } else if (is_setting_kind(kind)) {
     if (settings_) known = settings_->receive(now.mono, from, kind, in);
   } else if (kind == wire::Kind::kMarksAsk || kind == wire::Kind::kMarksTell) {

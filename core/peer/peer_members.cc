@@ -3,6 +3,7 @@
 
 #include "core/job/job_owner.h"
 #include "core/outbox/relay.h"
+#include "core/peer/advertised_durables.h"
 #include "core/peer/node_advert.h"
 #include "core/peer/peer.h"
 #include "core/peer/porter.h"
@@ -119,6 +120,7 @@ void Peer::follow(const Now& now, const MemberRestarted& restart) {
   events_.remove_member(restart.id);
   pings_.erase(restart.id);
   tell_scheduler(restart.id, true);
+  if (settings_) settings_->restarted(now.mono, restart.id);
   if (relay_) relay_->meet(restart.id, is_live(restart.id));
   blobs_.erase(Bytes(restart.id.raw()));  // the next life numbers them anew
   const auto* member = membership_.find(restart.id);
@@ -144,6 +146,7 @@ void Peer::follow(const Now& now, const AdvertChanged& change) {
                           {member->about().name, member->about().tags, advert->cores});
     owner_->set_listening(change.id, advert->hears_jobs);
   }
+  if (settings_ && member->about().has_store) expect_durables(*settings_, now.mono, change.id, *advert);
   events_.set_member(change.id, life, advert->registrations);
 }
 
@@ -152,7 +155,8 @@ void Peer::publish_advert(const Now& now) {
   tell_declared_at_ = kNever;
   const auto consumers = intake_.adverts();
   const auto declared = declared_.advert(), hashes = declared_.advert_hashes();
-  membership_.set_advert(now.mono, encode_advert({consumers, registrations_, config_.cores, hears_jobs_, jobs_travel_, succeeds_, declared, hashes}));
+  const auto durables = settings_ ? advertise_durables(*settings_, config_.id) : Bytes{};
+  membership_.set_advert(now.mono, encode_advert({consumers, registrations_, config_.cores, hears_jobs_, jobs_travel_, succeeds_, declared, hashes, durables}));
   if (!owner_) return;
   owner_->set_consumers(at(now), config_.id, config_.incarnation, consumers, {config_.name, config_.tags, config_.cores});
 }

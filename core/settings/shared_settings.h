@@ -77,7 +77,6 @@ class SharedSettings final {
   // node change records all the same: one that knows no other store (`members_known`: and expects
   // to meet none), and one that is cut off, whose program could otherwise never start.
   bool may_change(MonoTime now, bool members_known) const;
-  MonoTime may_change_at() const { return freshness_.next_timer(); }
   // It has just started, and a live store is about to send its records.
   bool catches_up(MonoTime now) const;
   bool has_company() const;  // of a member with a store

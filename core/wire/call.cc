@@ -18,6 +18,16 @@ PayloadRef read_payload(Reader& in) {
 
 void encode(Bytes& bytes, const ClientAlive&) { Writer(bytes).array(1).u64(number(Kind::kClientAlive)); }
 
+void encode(Bytes& bytes, const WaitCause& cause) {
+  Writer(bytes).array(3).u64(number(Kind::kWaitCause)).u64(cause.call).bin(cause.text);
+}
+
+bool decode(Reader& in, WaitCause& cause) {
+  cause.call = in.u64();
+  cause.text = in.bin(limits::kErrorBytes);
+  return in.ok();
+}
+
 void encode(Bytes& bytes, const AnswerMessage& reply) {
   Writer out(bytes);
   out.array(6).u64(number(Kind::kAnswer)).u64(reply.call).u64(reply.code).bin(reply.message);

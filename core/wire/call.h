@@ -27,6 +27,12 @@ struct AnswerMessage {
   PayloadRef body;            // large ones come as blobs ahead of the reply, on the same lane
 };
 
+// Why a call has no answer yet. A caller that gives up puts it into its error.
+struct WaitCause {
+  std::uint64_t call = 0;
+  BytesView text;
+};
+
 struct ClientEventMessage {
   std::uint64_t subscription = 0;
   NodeId node;
@@ -42,6 +48,8 @@ struct ClientEventMessage {
 void encode(Bytes& out, const ClientAlive& alive);
 void encode(Bytes& out, const AnswerMessage& reply);
 bool decode(Reader& in, AnswerMessage& reply);
+void encode(Bytes& out, const WaitCause& cause);
+bool decode(Reader& in, WaitCause& cause);
 void encode(Bytes& out, const ClientEventMessage& event);
 bool decode(Reader& in, ClientEventMessage& event);
 

@@ -71,6 +71,7 @@ class Connection final : public CallTarget {
     wire::Lane lane = wire::Lane::kControl;  // where it was sent
     bool sent = false;  // it may have reached the node
     unsigned put_off = 0;  // repeats, for a large answer that comes
+    std::string wait_cause{};  // as the node has last told
   };
   struct Subscribed {
     Wanted wanted;

@@ -95,6 +95,11 @@ void Connection::take(const transport::Frame& frame) {
       wire::BlobPiece piece;
       if (decode(in, piece)) blobs_.add(piece);
       piece_at_ = Steady::now();
+    } else if (kind == wire::number(wire::Kind::kWaitCause)) {
+      wire::WaitCause cause;
+      if (!decode(in, cause)) continue;
+      const std::lock_guard lock(mutex_);
+      if (const auto at = pending_.find(cause.call); at != pending_.end()) at->second.wait_cause = cause.text;
     } else if (kind == wire::number(wire::Kind::kClientEvent)) {
       wire::ClientEventMessage event;
       if (decode(in, event)) on_event(event);
@@ -240,7 +245,8 @@ void Connection::look_at(Steady::time_point now, std::uint64_t number, bool& sil
   if (now >= request.deadline) {
     const auto why = "the node at " + node_.text() +
                      (online_ ? " did not answer in the time given"
-                              : " went away and did not come back in the time given");
+                              : " went away and did not come back in the time given") +
+                     (online_ && !pending.wait_cause.empty() ? ": " + pending.wait_cause : "");
     ended.emplace_back(request.done, given_up(pending, why));
     remove(at);
     return;

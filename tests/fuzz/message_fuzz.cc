@@ -258,6 +258,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   whole<wire::JobClaimsAck>(input);
   whole<wire::BlobPiece>(input);
   whole<wire::AnswerMessage>(input);
+  whole<wire::WaitCause>(input);
   whole<wire::ClientEventMessage>(input);
   whole<wire::EventGone>(input);
   part<wire::WindowId>(input);

@@ -174,6 +174,7 @@ EXPECTED = {
     "call_subscribe": [[97, 5, 8, ["a.b", True, "", True, 0, 0, "", False, 0, 0]]],
     "call_unsubscribe": [[98, 5, 8]],
     "client_event": [[99, 8, ONE, EVENT, TIME, 1, "a.b", b"", b"hi", 0, HEADERS]],
+    "wait_cause": [[199, 5, b"no"]],
     "client_alive": [[100]],
     "call_hello": [[101, 5]],
     "call_add_registration": [[140, 5, b"\x66" * 16, ["a.b", "log", {"file": "x"}]]],
@@ -200,6 +201,9 @@ EXPECTED = {
         ]
     ],
     "setting_digest": [[120, 0x0123456789ABCDEF, 7, 256, 1]],
+    "setting_digest_up_to_date": [[120, 9, 7, 8, 1, True]],
+    "setting_digest_written_off": [[120, 0, 0, 0, 5, False, True]],
+    "advert_durables_body": [[[], b"", 2, False, False, [], b"", b"", b"\xa1b\x07"]],
     "setting_range": [[121, 3, 7, "a", "c", ["s", 1, ONE, b"\xc3"], [["b", 2, TWO, 257]]]],
     "setting_records": [[122, 3, None, [["b", 2, TWO, b"*"]]]],
     "setting_changes": [[123, [["b", 3, ONE, None]]]],

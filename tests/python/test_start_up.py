@@ -29,13 +29,6 @@ def nobody():
         yield f"tcp://127.0.0.1:{unused.getsockname()[1]}"
 
 
-def test_publishers_that_start_together_wait_for_the_store_that_they_join(site, nobody):
-    shop = site.open("shop", join=nobody)
-    till = site.open("till", shop)
-    wait_for(lambda: till.settings.get(f"$store.{shop.id}") and shop.settings.get(f"$store.{till.id}"))
-    assert not send(shop, 1)[0].routed
-
-
 def test_new_publishers_lose_none_of_their_first_events(site):
     bank = site.open("bank")
     heard = listen(bank)
@@ -94,16 +87,11 @@ def test_a_shell_is_warned_of_an_event_that_was_not_kept(node):
     assert ask(node, "outbox list")["no_destination"] == 1
 
 
-@pytest.mark.parametrize("caller", ["program", "client", "node without a store"])
-def test_a_call_that_times_out_names_the_seeds_that_are_down(site, nobody, caller):
+@pytest.mark.parametrize("has_store", [True, False])
+def test_a_schedule_that_times_out_names_the_seeds_that_are_down(site, nobody, has_store):
     first = site.open("first", join=nobody)
-    if caller == "client":
-        if not BIN:
-            pytest.skip("HEADRACE_BIN does not name the program")
-        told = say(first, "schedule set nightly @daily --job report --timeout 2.5").stderr
-    else:
-        at = first if caller == "program" else site.open("guest", first, data=None)
-        with pytest.raises((headrace.Timeout, headrace.OutcomeUnknown)) as raised:
-            send(at, 1, require=1, timeout=2.5)
-        told = str(raised.value)
+    caller = first if has_store else site.open("guest", first, data=None)
+    with pytest.raises((headrace.Timeout, headrace.OutcomeUnknown)) as raised:
+        caller.schedules.set("nightly", "0 3 * * *", job="report", timeout=2.5)
+    told = str(raised.value)
     assert f"none of the nodes in `join` has answered ({nobody})" in told

@@ -260,8 +260,8 @@ TEST_CASE("Waiting events expire by the time for which the node has run, whateve
   w.declare(w.hub, {.expires = 10h});
   w.publish(w.hub);
   w.advance(4h);
-  const Micros jump = GENERATE_COPY(-w.now.wall.time_since_epoch(), Micros{24h * 365 * 70},
-                                    Micros{24h}, Micros{-24h});
+  const Micros to_1970 = -w.now.wall.time_since_epoch();
+  const Micros jump = GENERATE_COPY(as<Micros>{}, to_1970, 24h * 365 * 70, 24h, -24h);
   for (const auto ahead : {jump, Micros{0}}) {
     w.hub.clock_ahead = ahead;
     REQUIRE(w.restart(w.hub));
