@@ -9,6 +9,7 @@ std::uint32_t parked_as(std::chrono::seconds later, std::uint64_t job) {
   return static_cast<std::uint32_t>(std::min<std::int64_t>(later.count(), UINT32_MAX >> 8) << 8 | slot_of(job));
 }
 std::chrono::seconds later_of(std::uint32_t parked) { return std::chrono::seconds{parked >> 8}; }
+std::chrono::seconds second_of(Micros time) { return std::chrono::floor<std::chrono::seconds>(time); }
 
 }  // namespace
 
@@ -18,14 +19,13 @@ void DelayedSet::add(const Entry& entry, bool stored, Micros now) {
 }
 
 void DelayedSet::park(std::uint64_t job, Micros due) {
-  const auto second = std::chrono::floor<std::chrono::seconds>(due);
   auto& [soonest, jobs] = parked_[chapter_of(job)];
-  if (jobs.empty() || second < soonest) {
-    for (auto& other : jobs) other = parked_as(soonest - second + later_of(other), other);
+  if (jobs.empty() || due < soonest) {
+    for (auto& other : jobs) other = parked_as(second_of(soonest) - second_of(due) + later_of(other), other);
     by_time_.erase({soonest, chapter_of(job)});
-    by_time_.emplace(soonest = second, chapter_of(job));
+    by_time_.emplace(soonest = due, chapter_of(job));
   }
-  jobs.push_back(parked_as(second - soonest, job));
+  jobs.push_back(parked_as(second_of(due) - second_of(soonest), job));
 }
 
 bool DelayedSet::remove(std::uint64_t job, Micros due) {
@@ -40,6 +40,20 @@ bool DelayedSet::remove(std::uint64_t job, Micros due) {
   by_time_.erase({at->second.soonest, at->first});
   parked_.erase(at);
   return true;
+}
+
+bool DelayedSet::looked_up(std::uint64_t job) {
+  const auto entry = unparked_.extract(job);
+  if (entry) unparked_by_time_.erase({entry.mapped(), job});
+  return !entry.empty();
+}
+
+DelayedSet::Front DelayedSet::front() const {
+  Front first;
+  if (!timers_.empty()) first = {timers_.begin()->due, timers_.begin()->job, true};
+  if (const auto at = by_time_.begin(); at != by_time_.end()) first = std::min(first, {at->first, job_at(at->second, 0)});
+  if (const auto at = unparked_by_time_.begin(); at != unparked_by_time_.end()) first = std::min(first, {at->first, at->second});
+  return first;
 }
 
 std::optional<DelayedSet::Entry> DelayedSet::pop_due(Micros now) {
@@ -59,10 +73,16 @@ std::vector<std::uint64_t> DelayedSet::unpark(Micros now) {
   const auto chapter = parked_.extract(by_time_.extract(by_time_.begin()).value().second);
   for (const auto parked : chapter.mapped().jobs) {
     const auto job = job_at(chapter.key(), slot_of(parked));
-    const Micros due = chapter.mapped().soonest + later_of(parked);
-    due <= now + kLookBefore ? jobs.push_back(job) : park(job, due);
+    const Micros soonest = chapter.mapped().soonest;
+    const Micros due = std::max<Micros>(soonest, second_of(soonest) + later_of(parked));
+    if (due > now + kLookBefore) {
+      park(job, due);
+      continue;
+    }
+    jobs.push_back(job);
+    unparked_.emplace(job, due);
+    unparked_by_time_.emplace(due, job);
   }
-  unparked_.insert(jobs.begin(), jobs.end());
   return jobs;
 }
 

@@ -46,7 +46,7 @@ void Dispatcher::open(Window window, const TopicPattern& topics) {
 void Dispatcher::retire(Window& window) {
   if (window.feed == nullptr) return;
   unlist(window);
-  const Feed& feed = *std::exchange(window.feed, nullptr);
+  Feed& feed = *std::exchange(window.feed, nullptr);
   changed(window);
   Takers& takers = takers_.at(feed.number);
   takers.idle.erase(window.key);
@@ -92,9 +92,10 @@ Window* Dispatcher::idle_at(const NodeId& node, const Lane& lane) {
   return nullptr;
 }
 
-Dispatcher::Are Dispatcher::takers(const Lane& lane, Are enough) const {
+Dispatcher::Are Dispatcher::takers(const Bundle& bundle, Are enough) const {
   Are best = Are::kNone;
-  for (const Feed* feed : lane.feeds) {
+  for (const Feed* feed : bundle.feeds) {
+    if (feed->closed) continue;
     for (const Window* window : takers_.at(feed->number).windows) {
       if (!window->open()) continue;
       best = std::max(best, window->share->most == 0 ? Are::kBarred
@@ -160,7 +161,8 @@ void Dispatcher::ask(Window& window) {
 
 Window* Dispatcher::best(const Lane& lane) {
   Window* best = nullptr;
-  for (const Feed* feed : lane.feeds) {
+  for (const Feed* feed : lane.bundle.feeds) {
+    if (feed->closed) continue;
     const auto& free = takers_.at(feed->number).free;
     if (!free.empty() && (best == nullptr || free.begin()->first < best->order))
       best = free.begin()->second;
@@ -178,7 +180,9 @@ void Dispatcher::ask_idle(Takers& takers) {
 }
 
 bool Dispatcher::has_credit_to_spare(const Lane& lane) {
-  for (const Feed* feed : lane.feeds) ask_idle(takers_.at(feed->number));
+  for (const Feed* feed : lane.bundle.feeds) {
+    if (!feed->closed) ask_idle(takers_.at(feed->number));
+  }
   return lane.offered == 0 && best(lane) != nullptr;
 }
 

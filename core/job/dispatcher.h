@@ -105,9 +105,9 @@ class Dispatcher final {
   // which window got the job; if none, the feed is left alone until resume().
   void serve(const std::function<Window*(Feed&, Lane&, Window&)>& give);
   Window* idle_at(const NodeId& node, const Lane& lane);  // with a free slot for it
-  // The best that can be said of one of those who consume a lane, or as much as is `enough`.
+  // The best that can be said of one of those who consume a bundle, or as much as is `enough`.
   enum class Are : std::uint8_t { kNone, kBarred, kAtLimit, kThere };
-  Are takers(const Lane& lane, Are enough = Are::kThere) const;
+  Are takers(const Bundle& bundle, Are enough = Are::kThere) const;
   std::uint64_t offered(
       const Window& window) const;  // jobs that it could get now, if it gave credit
   void resume();

@@ -234,7 +234,7 @@ void JobOwner::enter(Turn& turn, Job&& job, Lane& lane) {
   } else if (job.course && job.course->ahead) {
     queues_.push_ahead(lane, job.number);
   } else {
-    queues_.push(lane, {job.number, job.number});
+    line_up(turn, job, lane);
   }
   if (!job.stored()) return unstored_.add(std::make_shared<Job>(std::move(job)));
   if (!std::exchange(lane.stored, true)) Journal::put_lane(turn, lane.number, lane.name());

@@ -61,7 +61,8 @@ Window* JobOwner::dispatch(Turn& turn, Feed& feed, Lane& lane, Window& best) {
   } else if (!job->extras || !end_if_outranked(turn, job)) {
     Window* near = lane.queue->spec.prefer_adder ? dispatcher_.idle_at(adder_of(*job, viewpoint(turn)), lane) : nullptr;
     Window& window = near != nullptr ? *near : best;
-    give(turn, std::move(job), queues_.start(lane), lane, window);
+    const auto urgency = feed.ready.begin()->second->priority;
+    give(turn, std::move(job), queues_.start(lane), lane, window, urgency);
     return &window;
   }
   return &best;
@@ -100,7 +101,7 @@ bool JobOwner::may_leave_early(const Job& job, const Lane& lane, const Window& w
          queue.concurrency == kNoLimit && window.share->most == kNoLimit && job.extras->unique.empty();
 }
 
-void JobOwner::give(Turn& turn, JobPtr taken, const Place& place, const Lane& lane, Window& window) {
+void JobOwner::give(Turn& turn, JobPtr taken, const Place& place, const Lane& lane, Window& window, std::uint8_t urgency) {
   Job& job = *taken;
   const wire::Token token{life_, journal_.numbers().take(turn, Numbering::kDispatches)};
   job.dispatch = {token, window.key.node, window.life, window.key.consumer, job.deliveries + 1, turn.wall};
@@ -113,6 +114,7 @@ void JobOwner::give(Turn& turn, JobPtr taken, const Place& place, const Lane& la
   const auto bytes = job.params.size() + job.payload_bytes + (job.notes ? job.notes->bytes() : 0);
   Active& active = active_[job.number] = {
       std::move(taken), place.place, Stage::kLeaving, &window, bytes, window.share, ready};
+  active.urgency = urgency;
   leaving_bytes_ += bytes;
   window.bytes += bytes;
   if (window.leaving++ == window.recorded.size()) window.left = turn.mono;

@@ -1,4 +1,4 @@
-// How the queues stand, and why their jobs wait. A look at all lanes, and a lookup for each age that is told.
+// How the queues stand, and why their jobs wait. A census, and a lookup for each age that is told.
 #include <algorithm>
 
 #include "core/base/words.h"
@@ -6,37 +6,6 @@
 
 namespace headrace::job {
 namespace {
-
-// Some lanes, added up.
-struct LaneSum {
-  JobFigures figures;
-  const Lane *first = nullptr, *first_unconsumed = nullptr;
-
-  void add(const Lane& lane, bool consumed) {
-    figures.queued += lane.waiting.size();
-    figures.active += lane.running;
-    figures.delayed += lane.unfinished - lane.running - lane.waiting.size();
-    if (lane.waiting.empty()) return;
-    const auto older = [&](const Lane* other) {
-      return other == nullptr || lane.waiting.front() < other->waiting.front();
-    };
-    if (older(first)) first = &lane;
-    if (consumed) return;
-    figures.unconsumed += lane.waiting.size();
-    if (older(first_unconsumed)) first_unconsumed = &lane;
-  }
-};
-
-struct QueueSum {
-  LaneSum all;
-  std::map<std::string_view, LaneSum> topics;
-
-  LaneSum& at(std::string_view topic) {
-    return topics[topics.contains(topic) || topics.size() < limits::kQueueTopics
-                      ? topic
-                      : Queues::kOtherTopics];
-  }
-};
 
 bool takes_part(const Window& window) {
   const auto& topics = window.queue->spec.shape.topics;
@@ -53,7 +22,9 @@ std::string JobOwner::why_waits(const Lane& lane) {
   const std::string queue = "queue " + spec.name;
   if (!lane.queue->halted.empty()) return lane.queue->halted;
   if (spec.suspended) return queue + " is suspended";
-  const auto takers = dispatcher_.takers(lane);
+  if (queues_.reshaping() || lane.queue->outdated > 0)
+    return "the options of the queues have changed, and the waiting jobs are being sorted again";
+  const auto takers = dispatcher_.takers(lane.bundle);
   if (takers == Dispatcher::Are::kNone) return "no node consumes " + lane.topic;
   if (takers == Dispatcher::Are::kBarred)
     return "the nodes that consume " + lane.topic + " are suspended, or not among those of " +
@@ -98,15 +69,15 @@ struct JobOwner::Viewing {
   }
 };
 
-void JobOwner::find_age(Turn& turn, const std::shared_ptr<Viewing>& viewing, const Lane* lane,
+void JobOwner::find_age(Turn& turn, const std::shared_ptr<Viewing>& viewing,
+                        const std::optional<QueueCensus::Oldest>& oldest,
                         std::optional<Micros>& age) {
-  if (lane == nullptr) return;
+  if (!oldest) return;
   ++viewing->open;
-  seize(turn, lane->waiting.front().job, false,
-        [viewing, &age](Turn& later, const Result<JobPtr>& job) {
-          if (job) age = std::max(later.wall - (*job)->due.value_or((*job)->added), Micros{0});
-          viewing->close_one();
-        });
+  seize(turn, oldest->place.job, false, [viewing, &age](Turn& later, const Result<JobPtr>& job) {
+    if (job) age = std::max(later.wall - (*job)->due.value_or((*job)->added), Micros{0});
+    viewing->close_one();
+  });
 }
 
 void JobOwner::view(Turn& turn, const std::string& only, Viewed done) {
@@ -116,17 +87,27 @@ void JobOwner::view(Turn& turn, const std::string& only, Viewed done) {
     queues_.use(queues_.of(*table.find(only)));  // so that its consumers are known
     open_new_windows(turn);
   }
-  std::vector<QueueSum> sums(queues_.all().size());
-  queues_.each_lane([&](const Lane& lane) {
-    if (lane.unfinished == 0) return;
-    const bool consumed =
-        lane.waiting.empty() ||
-        dispatcher_.takers(lane, Dispatcher::Are::kAtLimit) >= Dispatcher::Are::kAtLimit;
-    sums[lane.queue->number].all.add(lane, consumed);
-    if (lane.queue->spec.name == only) sums[lane.queue->number].at(lane.topic).add(lane, consumed);
+  const auto joinable = std::ranges::find_if(censuses_, [&](const auto& one) {
+    return !one.first.begun() && one.first.detailed() == only;
   });
+  if (joinable != censuses_.end()) return joinable->second.push_back(std::move(done));
+  censuses_.emplace_back(QueueCensus(only), std::vector{std::move(done)});
+  if (censuses_.size() == 1 && queues_.settled()) continue_census(turn);
+}
+
+void JobOwner::continue_census(Turn& turn) {
+  if (queues_.reshaping() || !censuses_.front().first.count_some(queues_, dispatcher_)) return;
+  auto [census, callers] = std::move(censuses_.front());
+  censuses_.pop_front();
+  for (Viewed& done : callers) report(turn, census, std::move(done));
+}
+
+void JobOwner::report(Turn& turn, const QueueCensus& census, Viewed done) {
+  const QueueTable& table = *queues_.table();
+  const std::string& only = census.detailed();
+  if (!only.empty() && table.find(only) == nullptr) return done(fail(no_such_queue(only)));
   const auto viewing = std::make_shared<Viewing>(Viewing{{}, std::move(done)});
-  const auto tell = [&](JobFigures& figures, const LaneSum& sum) {
+  const auto tell = [&](JobFigures& figures, const QueueCensus::Sum& sum) {
     figures = sum.figures;
     find_age(turn, viewing, sum.first, figures.oldest);
     find_age(turn, viewing, sum.first_unconsumed, figures.oldest_unconsumed);
@@ -137,19 +118,18 @@ void JobOwner::view(Turn& turn, const std::string& only, Viewed done) {
   for (const auto& [name, spec] : table.all()) {
     if (!only.empty() && name != only) continue;
     const Queue& queue = queues_.of(spec);
-    QueueSum& sum = sums[queue.number];
-    for (const auto& [topic, figures] : queue.figures) {
-      sum.all.figures.merge(figures);
-      if (name == only) sum.at(topic).figures.merge(figures);
-    }
+    const auto sum = census.of(queue);
     QueueInfo& info = viewing->view.queues.emplace_back(
         QueueInfo{name, std::string(type_name(spec.shape.type)), spec.given});
-    if (sum.all.first != nullptr) info.why = why_waits(*sum.all.first);
-    tell(info.figures, sum.all);
-    info.topics.reserve(sum.topics.size());
-    for (const auto& [topic, part] : sum.topics)
-      tell(info.topics.emplace_back(QueuePart{std::string(topic)}).figures, part);
-    if (name == only) info.consumers = consumers_of(queue);
+    if (const Lane* first = sum.first ? queues_.find(sum.first->lane) : nullptr)
+      info.why = why_waits(*first);
+    tell(info.figures, sum);
+    if (name != only) continue;
+    const auto topics = census.topics_of(queue);
+    info.topics.reserve(topics.size());
+    for (const auto& [topic, part] : topics)
+      tell(info.topics.emplace_back(QueuePart{topic}).figures, part);
+    info.consumers = consumers_of(queue);
   }
   viewing->close_one();
 }

@@ -115,6 +115,7 @@ void JobOwner::end_turn(Turn& turn) {
   dispatcher_.serve([&](Feed& feed, Lane& lane, Window& window) { return dispatch(turn, feed, lane, window); });
   let_leave(turn);
   shorten_queues(turn);
+  if (!censuses_.empty()) continue_census(turn);
   send_orders(turn);
   dispatcher_.end_turn(turn);
   flush_answers(turn);
@@ -130,10 +131,11 @@ void JobOwner::end_turn(Turn& turn) {
 
 void JobOwner::tick(Turn& turn) {
   if (dispatcher_.tick(turn) || next_lease_ <= turn.mono) check_leases(turn);
-  for (DelayedSet* set : {&by_wall_, &by_store_clock_, &expiring_}) wake_delayed(turn, *set);
+  wake_delayed(turn);
 }
 
 MonoTime JobOwner::next_timer(const Now& now) const {
+  if (!censuses_.empty()) return now.mono;
   return std::min({next_lease_, dispatcher_.next_timer(now.mono), journal_.next_timer(now), at_hand_.next_timer(),
                    queues_.next_timer(), orders_at_, next_wake(by_wall_, now), next_wake(by_store_clock_, now),
                    next_wake(expiring_, now)});

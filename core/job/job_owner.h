@@ -26,6 +26,7 @@
 #include "core/job/dispatcher.h"
 #include "core/job/job_intake.h"
 #include "core/job/owner_options.h"
+#include "core/job/queue_census.h"
 #include "core/job/read_ahead.h"
 #include "core/job_store/journal.h"
 #include "core/job_store/lookup.h"
@@ -180,6 +181,7 @@ class JobOwner final {
     MonoTime heard{};     // once it is detached
     std::uint64_t notes_serial = 0;
     MonoTime purged_until{};  // is dropped if it is handed back before
+    std::uint8_t urgency = 0;  // its priority; of a job that has aged, the priority of the jobs that it passes
     bool revoked = false;     // is told that it is over, and its lease is not renewed
   };
   using Stage = Active::Stage;
@@ -242,15 +244,19 @@ class JobOwner final {
   std::pair<DelayedSet&, Micros> timer_of(const Standing& job);
   void delay(const Now& now, const Standing& job, bool stored);
   void set_aside(const Now& now, std::uint64_t job, Lane& lane, Millis pause);
+  void hold_until(const Now& now, const DelayedSet::Entry& timer);
+  void line_up(const Now& now, const Standing& job, Lane& lane);  // a new job that is not delayed
+  const DelayedSet* most_overdue(const Now& now) const;
   bool undelay(const Standing& job);
   void watch_expiry(const Now& now, const Standing& job, bool stored);
-  void wake(Turn& turn, const DelayedSet& set, const DelayedSet::Entry& due);
-  void wake_delayed(Turn& turn, DelayedSet& set);
+  void wake(Turn& turn, const DelayedSet::Entry& due);
+  void wake_delayed(Turn& turn);
+  void unpark(const Now& now, DelayedSet& set);
   MonoTime next_wake(const DelayedSet& set, const Now& now) const;
 
   // job_dispatch.cc
   Window* dispatch(Turn& turn, Feed& feed, Lane& lane, Window& best);
-  void give(Turn& turn, JobPtr taken, const Place& place, const Lane& lane, Window& window);
+  void give(Turn& turn, JobPtr taken, const Place& place, const Lane& lane, Window& window, std::uint8_t urgency);
   void set_course(Turn& turn, Job& job, const Lane& lane, const Window& window);
   bool may_leave_early(const Job& job, const Lane& lane, const Window& window) const;
   void let_leave(Turn& turn);
@@ -274,6 +280,7 @@ class JobOwner final {
   void measure(const Now& now, const Active& active, const wire::JobDone& done);
   void accept(Turn& turn, const JobPtr& job, const wire::JobDone& done);
   Result<void> succeed(Turn& turn, const JobPtr& job, const wire::JobDone& done);
+  void handed_back(Turn& turn, const JobPtr& job, std::optional<Millis> after);
   void failed(Turn& turn, const JobPtr& job, std::optional<Millis> retry_after);
   static const char* why_ended(JobState state);
   void cancel(Turn& turn, const JobPtr& job, JobState state, std::string why);
@@ -316,7 +323,10 @@ class JobOwner final {
   std::string why_waits(const Lane& lane);
   void tell_why(std::vector<JobInfo>& jobs);
   std::vector<QueueConsumer> consumers_of(const Queue& queue);
-  void find_age(Turn& turn, const std::shared_ptr<Viewing>& viewing, const Lane* lane, std::optional<Micros>& age);
+  void find_age(Turn& turn, const std::shared_ptr<Viewing>& viewing,
+                const std::optional<QueueCensus::Oldest>& oldest, std::optional<Micros>& age);
+  void continue_census(Turn& turn);
+  void report(Turn& turn, const QueueCensus& census, Viewed done);
 
   Random& random_;
   const OwnerConfig config_;
@@ -331,7 +341,8 @@ class JobOwner final {
   Dispatcher dispatcher_{queues_};
   ReadAhead at_hand_;
   DelayedSet by_wall_, by_store_clock_, expiring_;
-  std::map<std::uint64_t, StoreTime> aside_;  // until then
+  std::map<std::uint64_t, DelayedSet::Entry> aside_;  // timers of which their jobs' records know nothing
+  std::deque<std::pair<QueueCensus, std::vector<Viewed>>> censuses_;  // each with its callers
   ByNumber<Sought> sought_;
   ByNumber<bool> sent_;  // to other owners, who have not answered; true: it has left its lane
   std::optional<std::set<std::uint64_t>> changed_while_packing_;

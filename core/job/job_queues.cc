@@ -61,9 +61,10 @@ void JobOwner::set_queues(Turn& turn, const QueueTablePtr& table) {
   const bool reshaped = queues_.follow(table);
   for (auto at = active_.begin(); reshaped && at != active_.end(); ++at) {
     Active& active = at.value();
+    Lane& lane = queues_.lane(active.job->lane);
+    queues_.settle(lane);
     --active.share->held;
-    active.share =
-        &dispatcher_.share(active.job->dispatch->consumer, *queues_.lane(active.job->lane).queue);
+    active.share = &dispatcher_.share(active.job->dispatch->consumer, *lane.queue);
     ++active.share->held;
   }
   for (const auto& [id, node] : nodes_) open_windows(turn, id, node);
@@ -84,13 +85,16 @@ void JobOwner::set_queues(Turn& turn, const QueueTablePtr& table) {
 // Drops the oldest of queues that are too long, some at a time.
 void JobOwner::shorten_queues(Turn& turn) {
   if (shortening_ > 0 || !queues_.table()->shapes_adds() || turn.mono < shorten_at_) return;
+  if (queues_.reshaping()) return;
   for (Queue& queue : queues_.all()) {
     const auto excess = [&queue] {
       return queue.spec.drop_oldest ? queue.waiting - std::min(queue.waiting, queue.spec.max_length)
                                     : 0;
     };
     if (excess() == 0) continue;
-    for (const auto number : queues_.take_oldest(queue, std::min(excess(), limits::kChangedJobs))) {
+    const auto is_sent = [this](std::uint64_t number) { return sent_.contains(number); };
+    for (const auto number :
+         Queues::oldest(queue, std::min(excess(), limits::kChangedJobs), is_sent)) {
       ++shortening_;
       seize(turn, number, false, [this, &queue, excess](Turn& later, const Result<JobPtr>& job) {
         --shortening_;

@@ -17,17 +17,11 @@ std::uint64_t JobOwner::unfinished_for_others() {
   }
   if (patterns.empty()) return 0;
   std::uint64_t jobs = 0;
-  // Each ordering key has a lane, so there may be far more lanes than topics.
-  std::unordered_map<std::string_view, bool> consumed;
-  queues_.each_lane([&](const Lane& lane) {
-    if (lane.unfinished == 0) return;
-    const auto [topic, is_new] = consumed.try_emplace(lane.topic);
-    if (is_new) {
-      topic->second = std::ranges::any_of(
-          patterns, [&](const auto& pattern) { return pattern.second.matches(lane.topic); });
-    }
-    if (topic->second) jobs += lane.unfinished;
-  });
+  for (const auto& [name, bundle] : queues_.bundles()) {
+    const std::string& topic = name.topic;
+    const auto takes = [&](const auto& pattern) { return pattern.second.matches(topic); };
+    if (bundle.unfinished > 0 && std::ranges::any_of(patterns, takes)) jobs += bundle.unfinished;
+  }
   return jobs;
 }
 

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "core/job/place_list.h"
+#include "core/job/sorted_lanes.h"
 #include "core/job_store/record.h"
 #include "core/queue/queue_spec.h"
 #include "headrace/queue.h"
@@ -27,6 +28,8 @@ struct Rank {
 
 // Lanes whose jobs start in one order, and only so many at a time: all of an ordered queue, or those of a key.
 struct Group {
+  Queue* queue = nullptr;
+  std::string_view name;         // its key in queue->groups
   std::map<Place, Lane*> heads;  // of those in which jobs wait
   Lane* next = nullptr;          // the first, if it may start
   std::uint64_t busy = 0;
@@ -38,10 +41,12 @@ struct Feed {
   FeedNumber number = 0;
   Queue* queue = nullptr;
   TopicPattern topics;
-  std::map<Rank, Lane*> ready{};  // the lanes that have a job to start
+  std::map<Rank, Lane*> ready{};  // of each bundle, the first lane that has a job to start
   std::uint64_t offered = 0;      // jobs
   std::uint64_t starts = 0;
   bool grown = false;
+  unsigned sweeps = 0;  // under way for it: until they end, it lacks bundles and offers nothing
+  bool closed = false;  // it is kept until no bundle refers to it
   // Kept by ReadAhead: how many of its next jobs it has seen to, and how many the last time.
   std::size_t ahead = 0, stride = 0;
   bool runs_short = false;
@@ -54,7 +59,10 @@ struct Queue {
   std::string halted{};       // why it starts nothing at this owner
   std::uint64_t version = 0;  // of its home
   std::uint64_t unfinished = 0, waiting = 0, running = 0;
-  std::size_t grouped = 0;  // lanes
+  std::size_t bundles = 0;
+  std::size_t grouped = 0;   // lanes
+  std::size_t outdated = 0;  // lanes that may be in the wrong group; nothing starts meanwhile
+  std::uint64_t layout = 0;  // a new number whenever its lanes must be grouped or indexed anew
   std::map<std::string, Group, std::less<>> groups{};
   std::set<FeedNumber> feeds{};
   MonoTime paid = MonoTime::min();  // by its rate, starts are used up until then
@@ -63,9 +71,35 @@ struct Queue {
   std::uint64_t old_below = 0, aging_below = 0;
   MonoTime ages_at{};
   std::map<std::string, JobFigures, std::less<>> figures{};  // since the owner started, by topic
-  std::vector<std::uint64_t> next_oldest{};  // as the last look found them, the oldest last
+  std::map<Place, Lane*> oldest{};  // only with drop_oldest: the first head of each bundle
 
   std::uint64_t length() const { return unfinished - running; }
+};
+
+struct BundleName {
+  std::string topic{};
+  std::string queue{};  // that its jobs asked for
+  std::uint8_t priority = 0;
+  auto operator<=>(const BundleName&) const = default;
+};
+
+// The lanes that differ only in their key. They share a queue and its feeds, so feeds and
+// statistics deal with one bundle instead of a million keys.
+struct Bundle {
+  const BundleName* name = nullptr;
+  std::uint64_t serial = 0;
+  Queue* queue = nullptr;
+  std::uint64_t shapes = 0;  // the version of the queues' shapes by which `queue` was chosen
+  std::uint64_t layout = 0;  // of the queue, when the bundle joined it
+  std::vector<Lane*> lanes;
+  std::size_t outdated = 0;  // the first so many lanes may be in the wrong group
+  std::vector<Feed*> feeds;
+  JobFigures* figures = nullptr;
+
+  std::uint64_t unfinished = 0, waiting = 0, running = 0, offered = 0;  // sums over its lanes
+  SortedLanes<Rank> ready;   // the lanes that have a job to start
+  SortedLanes<Place> heads;  // the lanes in which jobs wait, by their first job
+  bool in_oldest = false;    // its first head is listed in queue->oldest
 };
 
 // The jobs of one LaneName. They leave in their order.
@@ -79,7 +113,13 @@ struct Lane {
     std::uint64_t busy = 0;     // likewise
   };
 
-  std::string topic;
+  explicit Lane(Bundle& its) : bundle(its), topic(its.name->topic), queue(its.queue) {}
+
+  Bundle& bundle;
+  const std::string& topic;  // the bundle's
+  Queue* const& queue;       // the bundle's
+  std::size_t index = 0;     // in bundle.lanes
+
   Rare<Names> asked;
   LaneNumber number = 0;
   std::uint8_t priority = 0;
@@ -89,12 +129,10 @@ struct Lane {
   std::uint64_t unfinished = 0;  // with those whose time has not come
   PlaceList waiting;
 
-  Queue* queue = nullptr;
+  Place head;  // of its first waiting job, as bundle.heads has it; zero if none waits
   std::unique_ptr<Membership> in;
   std::uint64_t offered = 0;  // to its feeds, under `rank`
   Rank rank;
-  std::vector<Feed*> feeds;
-  JobFigures* figures = nullptr;
 
   LaneName name() const { return {topic, priority, asked->queue, asked->key}; }
   // None of its group begins before the one ahead has ended for good.

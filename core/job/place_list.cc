@@ -1,5 +1,7 @@
 #include "core/job/place_list.h"
 
+#include <algorithm>
+
 #include "core/base/check.h"
 
 namespace headrace::job {
@@ -8,6 +10,7 @@ namespace {
 // Below a run's step: what follows it.
 constexpr std::uint64_t kHasCount = 1, kHasBehind = 2;
 constexpr std::size_t kLongestRun = 30;
+constexpr std::size_t kMarkBytes = 48;  // of a node in a std::set
 
 }  // namespace
 
@@ -41,7 +44,18 @@ void PlaceList::write(const Run& run) {
 
 void PlaceList::push(const Place& last) {
   HEADRACE_CHECK(last.place >= last_place_ && last.place >= last.job);
-  Run run{last.place - last_place_, 1, last.place - last.job};
+  append({last.place - last_place_, 1, last.place - last.job});
+  ++size_;
+}
+
+// `count` jobs from `first` on, `step` apart.
+void PlaceList::append(const Place& first, std::uint64_t step, std::uint64_t count) {
+  if (count > 0) append({first.place - last_place_, 1, first.place - first.job});
+  if (count > 1) append({step, count - 1, first.place - first.job});
+}
+
+void PlaceList::append(Run run) {
+  last_place_ += run.step * run.count;
   if (auto at = last_run_; !bytes_.empty()) {
     if (const Run before = read(at); before.step == run.step && before.behind == run.behind) {
       run.count += before.count;
@@ -49,8 +63,6 @@ void PlaceList::push(const Place& last) {
     }
   }
   write(run);
-  last_place_ = last.place;
-  ++size_;
 }
 
 void PlaceList::put_back(const Place& taken) {
@@ -93,7 +105,34 @@ void PlaceList::remove(std::uint64_t job) {
     pop();
   } else {
     HEADRACE_CHECK(--size_ > 0 && odd_.edit().removed.insert(job).second);
+    if (odd_->removed.size() * kMarkBytes >= bytes_.size() + odd_->back.size()) repack();
   }
+}
+
+// Takes time for each run and each mark, not for each job.
+void PlaceList::repack() {
+  auto [back, removed] = std::move(odd_.edit());
+  std::erase_if(back, [&marks = removed](const Place& place) { return marks.contains(place.job); });
+  PlaceList packed;
+  for (Position at = front_; at.run < bytes_.size(); at.passed = 0) {
+    const Run run = read(at.run);
+    auto next = at.place + run.step - run.behind;  // the first job that is not copied yet
+    auto left = run.count - at.passed;
+    at.place += run.step * left;
+    const auto last = at.place - run.behind;
+    const auto step = std::max<std::uint64_t>(run.step, 1);
+    for (auto mark = removed.lower_bound(next); mark != removed.end() && *mark <= last; ++mark) {
+      if ((*mark - next) % step != 0) continue;
+      const auto before = (*mark - next) / step;
+      packed.append({next + run.behind, next}, step, before);
+      left -= before + 1;
+      next = *mark + step;
+    }
+    packed.append({next + run.behind, next}, step, left);
+  }
+  if (!back.empty()) packed.odd_.edit().back = std::move(back);
+  packed.size_ = size_;
+  *this = std::move(packed);
 }
 
 Place PlaceList::take_first() {

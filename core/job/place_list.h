@@ -49,12 +49,14 @@ class PlaceList final {
   void put_back(const Place& taken);
   Place front() const { return Walk(*this).next(); }
   Place pop();
-  void remove(
-      std::uint64_t job);  // one that is in it; it takes memory until those before it have left
+  // The job must be in the list. It is marked as removed, and the list is packed anew once the
+  // marks take more memory than the list itself.
+  void remove(std::uint64_t job);
 
   std::uint64_t size() const { return size_; }
   bool empty() const { return size_ == 0; }
   std::size_t packed_bytes() const { return bytes_.capacity(); }
+  std::size_t removal_marks() const { return odd_->removed.size(); }
 
  private:
   struct Run {
@@ -66,7 +68,11 @@ class PlaceList final {
   void write(const Run& run);
   Place pass(Position& at) const;
 
+  void append(const Place& first, std::uint64_t step, std::uint64_t count);
+  void append(Run run);
+
   Place take_first();
+  void repack();
 
   struct Odd {
     std::set<Place> back;

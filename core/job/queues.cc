@@ -9,10 +9,6 @@
 namespace headrace::job {
 namespace {
 
-bool takes(const TopicPattern& topics, const Lane& lane) {
-  return !lane.topic.empty() && topics.matches(lane.topic);
-}
-
 std::size_t hash_of(const LaneName& name) {
   const std::hash<std::string_view> hash;
   return hash(name.topic) + (name.queue.empty() ? 0 : 31 * hash(name.queue)) +
@@ -30,85 +26,86 @@ std::optional<std::string_view> group_of(const Lane& lane) {
 
 }  // namespace
 
-bool Queues::follow(QueueTablePtr table) {
-  const auto alike = [](const auto& a, const auto& b) {
-    return a.first == b.first && a.second.shape == b.second.shape;
-  };
-  const bool reshaped = !table_ || !std::ranges::equal(table_->all(), table->all(), alike);
-  if (reshaped) each_lane([this](Lane& lane) { leave_queue(lane); });
-  table_ = std::move(table);
-  for (Queue& queue : queues_) {
-    queue.next_oldest.clear();
-    queue.used &= table_->find(queue.spec.name) != nullptr;
+Queues::Queues(QueueTablePtr table) {
+  // Shards fill evenly. With equal load factors they would all rehash in the same turn.
+  float load = 0.75F;
+  for (LanesByHash& lanes : by_hash_) {
+    lanes.max_load_factor(load);
+    load += 0.75F / static_cast<float>(by_hash_.size());
   }
-  for (const auto& [name, spec] : table_->all()) {
-    Queue*& queue = by_name_[name];
-    if (queue == nullptr)
-      queue = &queues_.emplace_back(Queue{static_cast<QueueNumber>(queues_.size())});
-    if (queue->spec.aging != spec.aging) {
-      queue->ages_at = {};
-      queue->aging_below = 0;
-    }
-    queue->spec = spec;
-    if (name == kDefaultQueue) use(*queue);
-    reopen(*queue);
-  }
-  ages_at_ = {};
-  if (reshaped) each_lane([this](Lane& lane) { join_queue(lane); });
-  return reshaped;
+  follow(std::move(table));
 }
 
-void Queues::join_queue(Lane& lane) {
-  Queue& queue = *(lane.queue = &of(table_->of(lane.topic, lane.asked->queue)));
-  use(queue);
-  queue.unfinished += lane.unfinished;
-  queue.waiting += lane.waiting.size();
-  queue.running += lane.running;
-  if (const auto name = group_of(lane)) {
+// Puts the lane into the group that its queue gives it now, and ranks it anew.
+void Queues::regroup(Lane& lane) {
+  const auto name = group_of(lane);
+  offer(lane, 0);
+  if (lane.in && (lane.in->group->queue != lane.queue || name != lane.in->group->name))
+    leave_group(lane);
+  if (name && !lane.in) {
+    auto& [key, group] = *lane.queue->groups.try_emplace(std::string(*name)).first;
+    group.queue = lane.queue;
+    group.name = key;
+    ++group.lanes;
+    ++lane.queue->grouped;
     lane.in = std::make_unique<Lane::Membership>();
-    lane.in->group = &queue.groups[std::string(*name)];
-    ++lane.in->group->lanes;
-    ++queue.grouped;
-  }
-  if (!queue.feeds.empty()) {
-    by_pattern_.walk(lane.topic, [&](std::size_t, const std::vector<Feed*>& feeds) {
-      for (Feed* feed : feeds) {
-        if (feed->queue == &queue && takes(feed->topics, lane)) lane.feeds.push_back(feed);
-      }
-    });
+    lane.in->group = &group;
   }
   changed(lane);
 }
 
-// One that has no jobs, or all of them: what it leaves in its group goes with that.
-void Queues::leave_queue(Lane& lane) {
-  Queue& queue = *lane.queue;
-  offer(lane, 0);
-  lane.feeds.clear();
-  lane.figures = nullptr;
-  queue.unfinished -= lane.unfinished;
-  queue.waiting -= lane.waiting.size();
-  queue.running -= lane.running;
-  if (const auto name = group_of(lane)) {
-    --queue.grouped;
-    if (--lane.in->group->lanes == 0) queue.groups.erase(queue.groups.find(*name));
-    lane.in.reset();
+void Queues::leave_group(Lane& lane) {
+  const auto in = std::move(lane.in);
+  Group& group = *in->group;
+  Queue& queue = *group.queue;
+  --queue.grouped;
+  if (--group.lanes == 0) {
+    queue.groups.erase(queue.groups.find(group.name));
+    return;
   }
+  group.busy -= in->busy;
+  if (in->head) group.heads.erase(*in->head);
+  offer_next(group);
 }
 
 Lane& Queues::make_lane(LaneNumber number, const LaneName& name) {
-  if (number >= lanes_.size()) lanes_.resize(std::size_t{number} + 1);
-  Lane& lane = *(lanes_[number] = std::make_unique<Lane>());
-  lane.number = number;
-  lane.topic = name.topic;
-  lane.priority = name.priority;
-  if (lane.name() != name) {
-    lane.asked.edit() = {std::string(name.queue), std::string(name.key)};
-    ++asking_lanes_;
+  const auto [at, is_new] =
+      bundles_.try_emplace({std::string(name.topic), std::string(name.queue), name.priority});
+  Bundle& bundle = at->second;
+  if (is_new) {
+    bundle.name = &at->first;
+    bundle.serial = ++last_bundle_;
   }
-  by_hash_.emplace(hash_of(name), &lane);
-  join_queue(lane);
+  if (bundle.shapes != shapes_) refresh(bundle);
+  if (number >= lanes_.size()) lanes_.resize(std::size_t{number} + 1);
+  Lane& lane = *(lanes_[number] = std::make_unique<Lane>(bundle));
+  lane.number = number;
+  lane.priority = name.priority;
+  if (lane.name() != name) lane.asked.edit() = {std::string(name.queue), std::string(name.key)};
+  lane.index = bundle.lanes.size();
+  bundle.lanes.push_back(&lane);
+  const auto hash = hash_of(name);
+  shard(hash).emplace(hash, &lane);
+  regroup(lane);
   return lane;
+}
+
+// The lane has no unfinished job.
+void Queues::erase_lane(Lane& lane) {
+  if (lane.in) leave_group(lane);
+  const auto hash = hash_of(lane.name());
+  const auto [first, end] = shard(hash).equal_range(hash);
+  shard(hash).erase(std::find_if(first, end, [&](const auto& one) { return one.second == &lane; }));
+  Bundle& bundle = lane.bundle;
+  bundle.lanes.back()->index = lane.index;
+  bundle.lanes[lane.index] = bundle.lanes.back();
+  bundle.lanes.pop_back();
+  set_outdated(bundle, std::min(bundle.outdated, bundle.lanes.size()));
+  free_.push_back(lane.number);
+  lanes_[lane.number].reset();
+  if (!bundle.lanes.empty()) return;
+  leave_queue(bundle);
+  bundles_.erase(bundles_.find(*bundle.name));
 }
 
 Lane& Queues::restore(LaneNumber number, const LaneName& name) {
@@ -153,6 +150,9 @@ void Queues::restored() {
     if (Lane* lane = find(number)) {
       waiting_ += lane->waiting.size();
       if (lane->unfinished == 0) idle_.insert(number);
+      lane->bundle.unfinished += lane->unfinished;
+      lane->bundle.waiting += lane->waiting.size();
+      lane->bundle.running += lane->running;
       lane->queue->unfinished += lane->unfinished;
       lane->queue->waiting += lane->waiting.size();
       lane->queue->running += lane->running;
@@ -164,7 +164,8 @@ void Queues::restored() {
 }
 
 Lane* Queues::find(const LaneName& name) {
-  for (auto [at, end] = by_hash_.equal_range(hash_of(name)); at != end; ++at) {
+  const auto hash = hash_of(name);
+  for (auto [at, end] = shard(hash).equal_range(hash); at != end; ++at) {
     if (at->second->name() == name) return at->second;
   }
   return nullptr;
@@ -176,20 +177,25 @@ Lane& Queues::admit(const LaneName& name) {
     if (free_.empty()) free_.push_back(static_cast<LaneNumber>(lanes_.size()));
     lane = &make_lane(free_.back(), name);
     free_.pop_back();
+  } else if (!settled()) {
+    settle(*lane);
   }
   if (lane->unfinished++ == 0) idle_.erase(lane->number);
+  ++lane->bundle.unfinished;
   ++lane->queue->unfinished;
   return *lane;
 }
 
 void Queues::came(Lane& lane) {
   ++waiting_;
+  ++lane.bundle.waiting;
   ++lane.queue->waiting;
   changed(lane);
 }
 
 void Queues::went(Lane& lane) {
   --waiting_;
+  --lane.bundle.waiting;
   --lane.queue->waiting;
   changed(lane);
 }
@@ -213,6 +219,7 @@ Place Queues::start(Lane& lane) {
   HEADRACE_CHECK(lane.offered > 0 && (!lane.strict() || lane.in->group->busy == 0));
   const Place first = lane.waiting.pop();
   ++lane.running;
+  ++lane.bundle.running;
   HEADRACE_CHECK(++lane.queue->running <= lane.queue->spec.concurrency);
   if (lane.queue->spec.interval != Nanos{}) pay(*lane.queue);
   went(lane);
@@ -221,6 +228,7 @@ Place Queues::start(Lane& lane) {
 
 void Queues::stop(Lane& lane, std::optional<Place> back) {
   HEADRACE_CHECK(lane.running-- > 0);
+  --lane.bundle.running;
   if (lane.queue->running-- == lane.queue->spec.concurrency) reopen(*lane.queue);
   if (back) {
     lane.waiting.put_back(*back);
@@ -244,6 +252,7 @@ void Queues::end_pause(Lane& lane, std::optional<Place> last) {
 
 void Queues::finish(Lane& lane) {
   HEADRACE_CHECK(lane.unfinished > lane.running + lane.pausing + lane.waiting.size());
+  --lane.bundle.unfinished;
   --lane.queue->unfinished;
   if (--lane.unfinished == 0) idle_.insert(lane.number);
 }
@@ -251,67 +260,17 @@ void Queues::finish(Lane& lane) {
 void Queues::forget_idle(const std::function<void(const Lane&)>& forgotten) {
   if (idle_.size() <= kIdleLanes) return;
   for (const auto number : std::exchange(idle_, {})) {
-    const auto lane = std::move(lanes_[number]);
-    forgotten(*lane);
-    leave_queue(*lane);
-    const auto [first, end] = by_hash_.equal_range(hash_of(lane->name()));
-    by_hash_.erase(
-        std::find_if(first, end, [&](const auto& one) { return one.second == lane.get(); }));
-    if (lane->asked) --asking_lanes_;
-    free_.push_back(number);
+    forgotten(lane(number));
+    erase_lane(lane(number));
   }
 }
 
 JobFigures& Queues::figures_of(Lane& lane) {
-  if (lane.figures != nullptr) return *lane.figures;
+  JobFigures*& figures = lane.bundle.figures;
+  if (figures != nullptr) return *figures;
   auto& all = lane.queue->figures;
   const bool own = all.size() < limits::kQueueTopics || all.contains(lane.topic);
-  return *(lane.figures = &all[own ? lane.topic : std::string(kOtherTopics)]);
-}
-
-void Queues::each_lane(const std::function<void(Lane&)>& use) {
-  for (const auto& lane : lanes_) {
-    if (lane) use(*lane);
-  }
-}
-
-void Queues::each_lane(const Feed& feed, const std::function<void(Lane&)>& use) {
-  const auto offer = [&](Lane& lane) {
-    if (lane.queue == feed.queue && takes(feed.topics, lane)) use(lane);
-  };
-  if (feed.topics.form() != TopicPattern::Form::kTopic || asking_lanes_ > 0)
-    return each_lane(offer);
-  for (auto [at, end] = by_hash_.equal_range(hash_of({feed.topics.text()})); at != end; ++at)
-    offer(*at->second);
-}
-
-Feed& Queues::open_feed(Queue& queue, const TopicPattern& topics) {
-  auto& open = by_pattern_.at(topics);
-  for (Feed* feed : open) {
-    if (feed->queue == &queue) return *feed;
-  }
-  queue.feeds.insert(++last_feed_);
-  Feed& feed = feeds_.emplace(last_feed_, Feed{last_feed_, &queue, topics}).first->second;
-  open.push_back(&feed);
-  each_lane(feed, [&](Lane& lane) {
-    lane.feeds.push_back(&feed);
-    feed.offered += lane.offered;
-    if (lane.offered > 0) feed.ready.emplace(lane.rank, &lane);
-  });
-  return feed;
-}
-
-void Queues::close_feed(const Feed& feed) {
-  each_lane(feed, [&](Lane& lane) { std::erase(lane.feeds, &feed); });
-  std::erase(by_pattern_.at(feed.topics), &feed);
-  by_pattern_.prune(feed.topics);
-  feed.queue->feeds.erase(feed.number);
-  feeds_.erase(FeedNumber{feed.number});
-}
-
-Feed* Queues::feed(FeedNumber number) {
-  const auto at = feeds_.find(number);
-  return at == feeds_.end() ? nullptr : &at->second;
+  return *(figures = &all[own ? lane.topic : std::string(kOtherTopics)]);
 }
 
 }  // namespace headrace::job

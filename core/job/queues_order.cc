@@ -54,41 +54,103 @@ class Merge final {
   std::priority_queue<Next> begun_;
 };
 
+// Yields the lanes of several bundles in the order of their keys. `firsts` has the first lane of
+// each bundle, and `member` names the set in which a bundle has the others.
+template <typename Key>
+class LaneWalk final {
+ public:
+  LaneWalk(const std::map<Key, Lane*>& firsts, SortedLanes<Key> Bundle::*member)
+      : first_(firsts.begin()), end_(firsts.end()), member_(member) {}
+
+  // Null at the end.
+  const Lane* next() {
+    const bool of_new_bundle =
+        first_ != end_ && (others_.empty() || first_->first < others_.begin()->first);
+    if (!of_new_bundle && others_.empty()) return nullptr;
+    const auto [key, lane] = of_new_bundle ? *first_++ : *others_.begin();
+    if (!of_new_bundle) others_.erase(others_.begin());
+    if (const auto after = (lane->bundle.*member_).after(key); after.lane != nullptr)
+      others_.emplace(after.key, after.lane);
+    return lane;
+  }
+
+ private:
+  typename std::map<Key, Lane*>::const_iterator first_, end_;
+  SortedLanes<Key> Bundle::*member_;
+  std::map<Key, Lane*> others_;  // the next lane of each bundle that has been entered
+};
+
+// A bundle's first lane has changed. As a rule, the first of the index goes to its end.
+template <typename Key, typename Entry>
+void replace_first(std::map<Key, Lane*>& index, const Entry& before, const Entry& now) {
+  if (before.lane == nullptr) {
+    index.emplace_hint(index.end(), now.key, now.lane);
+    return;
+  }
+  auto node =
+      index.extract(index.begin()->second == before.lane ? index.begin() : index.find(before.key));
+  if (now.lane == nullptr) return;
+  node.key() = now.key;
+  node.mapped() = now.lane;
+  index.insert(index.end(), std::move(node));
+}
+
+void update_head(Lane& lane) {
+  const Place head = lane.waiting.empty() ? Place{} : lane.waiting.front();
+  if (head == lane.head) return;
+  Bundle& bundle = lane.bundle;
+  const auto before = bundle.heads.first();
+  if (lane.head != Place{}) bundle.heads.erase(lane.head);
+  if (head != Place{}) bundle.heads.insert({head, &lane});
+  lane.head = head;
+  if (bundle.in_oldest && bundle.heads.first() != before)
+    replace_first(bundle.queue->oldest, before, bundle.heads.first());
+}
+
 }  // namespace
 
 void Queues::changed(Lane& lane) {
+  update_head(lane);
   if (!lane.in) return offer(lane, lane.waiting.size());
   auto& [group, head, busy] = *lane.in;
   group->busy -= busy;
   group->busy += busy = lane.running + (lane.strict() ? lane.pausing : 0);
-  if (const auto first = lane.waiting.empty() ? std::nullopt : std::optional(lane.waiting.front());
+  if (const auto first = lane.waiting.empty() ? std::nullopt : std::optional(lane.head);
       first != head) {
     if (head) group->heads.erase(*head);
     if (first) group->heads.emplace(*first, &lane);
     head = first;
   }
-  const auto most = std::max<std::uint64_t>(lane.queue->spec.shape.per_key, 1);
-  Lane* next = group->busy < most && !group->heads.empty() ? group->heads.begin()->second : nullptr;
-  if (group->next != nullptr && group->next != next) offer(*group->next, 0);
-  if (next != nullptr) offer(*next, std::min(most - group->busy, next->waiting.size()));
-  group->next = next;
+  offer_next(*group);
+}
+
+void Queues::offer_next(Group& group) {
+  const auto most = std::max<std::uint64_t>(group.queue->spec.shape.per_key, 1);
+  Lane* next = group.busy < most && !group.heads.empty() ? group.heads.begin()->second : nullptr;
+  if (group.next != nullptr && group.next != next) offer(*group.next, 0);
+  if (next != nullptr) offer(*next, std::min(most - group.busy, next->waiting.size()));
+  group.next = next;
 }
 
 void Queues::offer(Lane& lane, std::uint64_t jobs) {
   Rank rank = jobs > 0 ? lane.rank : Rank{};
-  if (const Place first = jobs > 0 ? lane.waiting.front() : Place{}; first != rank.place) {
+  if (jobs > 0 && lane.head != rank.place) {
     const bool in_turns = lane.queue->spec.shape.type == QueueType::kRoundRobin;
-    rank = {9U - lane.priority, in_turns ? ++rounds_ : 0, first};
+    rank = {9U - lane.priority, in_turns ? ++rounds_ : 0, lane.head};
   }
-  for (Feed* feed : lane.feeds) {
+  Bundle& bundle = lane.bundle;
+  if (rank != lane.rank) {
+    const auto before = bundle.ready.first();
+    if (lane.offered > 0) bundle.ready.erase(lane.rank);
+    if (jobs > 0) bundle.ready.insert({rank, &lane});
+    if (bundle.ready.first() != before) {
+      for (Feed* feed : bundle.feeds) replace_first(feed->ready, before, bundle.ready.first());
+    }
+  }
+  bundle.offered += jobs - lane.offered;
+  for (Feed* feed : bundle.feeds) {
     feed->offered += jobs - lane.offered;
     if (jobs > lane.offered) grow(*feed);
-    if (rank == lane.rank) continue;
-    auto& ready = feed->ready;
-    // The first one goes to the end, as a rule.
-    if (lane.offered > 0)
-      ready.erase(ready.begin()->second == &lane ? ready.begin() : ready.find(lane.rank));
-    if (jobs > 0) ready.emplace_hint(ready.end(), rank, &lane);
   }
   lane.offered = jobs;
   lane.rank = rank;
@@ -109,6 +171,7 @@ std::uint64_t Queues::room(const Queue& queue) const {
   const QueueSpec& spec = queue.spec;
   if (held_ || !queue.halted.empty() || spec.suspended || queue.running >= spec.concurrency)
     return 0;
+  if (reshaping() || queue.outdated > 0) return 0;
   const auto free = spec.concurrency - queue.running;
   if (spec.interval == Nanos{}) return free;
   return std::min(free,
@@ -130,9 +193,12 @@ void Queues::reopen(Queue& queue) {
   }
 }
 
-void Queues::hold(bool held) {
-  if (std::exchange(held_, held) == held) return;
+void Queues::reopen_all() {
   for (Queue& queue : queues_) reopen(queue);
+}
+
+void Queues::hold(bool held) {
+  if (std::exchange(held_, held) != held) reopen_all();
 }
 
 void Queues::halt(Queue& queue, std::string why) {
@@ -143,6 +209,7 @@ void Queues::halt(Queue& queue, std::string why) {
 
 void Queues::advance(MonoTime now, std::uint64_t next_job) {
   now_ = now;
+  if (!settled()) sweep_some();
   if (now < opens_at_ && now < ages_at_) return;
   opens_at_ = ages_at_ = kNever;
   for (Queue& queue : queues_) {
@@ -175,10 +242,11 @@ std::vector<std::uint64_t> Queues::upcoming(const Feed& feed, std::size_t most) 
   const auto in_group = std::clamp<std::size_t>(most / (feed.queue->grouped + 1), 1, kGroupAhead);
   Merge merge;
   auto rounds = rounds_;
-  for (auto other = feed.ready.begin(); jobs.size() < most;) {
-    if (other != feed.ready.end() && (merge.empty() || other->first < merge.first())) {
-      const Lane& lane = *other++->second;
-      merge.add({lane.rank, PlaceList::Walk(lane.waiting), lane.strict() ? in_group : most});
+  LaneWalk lanes(feed.ready, &Bundle::ready);
+  for (const Lane* lane = lanes.next(); jobs.size() < most;) {
+    if (lane != nullptr && (merge.empty() || lane->rank < merge.first())) {
+      merge.add({lane->rank, PlaceList::Walk(lane->waiting), lane->strict() ? in_group : most});
+      lane = lanes.next();
     }
     if (merge.empty()) break;
     auto first = merge.take();
@@ -189,21 +257,21 @@ std::vector<std::uint64_t> Queues::upcoming(const Feed& feed, std::size_t most) 
   return jobs;
 }
 
-// A look at all lanes finds enough to be worth it.
-std::vector<std::uint64_t> Queues::take_oldest(Queue& queue, std::size_t most) {
-  auto& known = queue.next_oldest;
-  if (known.empty()) {
-    const auto sought = most + lanes() / 64;
-    Merge merge;
-    each_lane([&](const Lane& lane) {
-      if (lane.queue == &queue) merge.add({{}, PlaceList::Walk(lane.waiting), sought});
-    });
-    for (; known.size() < sought && !merge.empty(); merge.add(merge.take()))
-      known.push_back(merge.first().place.job);
-    std::reverse(known.begin(), known.end());
-  }
+std::vector<std::uint64_t> Queues::oldest(const Queue& queue, std::size_t most,
+                                          const std::function<bool(std::uint64_t)>& spared) {
   std::vector<std::uint64_t> jobs;
-  for (; jobs.size() < most && !known.empty(); known.pop_back()) jobs.push_back(known.back());
+  Merge merge;
+  LaneWalk lanes(queue.oldest, &Bundle::heads);
+  for (const Lane* lane = lanes.next(); jobs.size() < most;) {
+    if (lane != nullptr && (merge.empty() || lane->head < merge.first().place)) {
+      merge.add({{}, PlaceList::Walk(lane->waiting), SIZE_MAX});
+      lane = lanes.next();
+    }
+    if (merge.empty()) break;
+    const auto first = merge.take();
+    if (!spared(first.rank.place.job)) jobs.push_back(first.rank.place.job);
+    merge.add(first);
+  }
   return jobs;
 }
 

@@ -28,7 +28,8 @@ class ReadAhead final {
 
   // Not if nobody takes it, or more wait before it than there is room for.
   bool worth_keeping(const Lane& lane, const Job& added) const {
-    return !lane.feeds.empty() && (lane.waiting.size() - 1) * added.memory() < bytes_ * 9 / 10;
+    const auto ahead = std::max<std::uint64_t>(lane.waiting.size(), 1) - 1;
+    return !lane.bundle.feeds.empty() && ahead * added.memory() < bytes_ * 9 / 10;
   }
   // Until the end of this turn at least.
   void keep(JobPtr added);
