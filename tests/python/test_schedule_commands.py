@@ -51,7 +51,7 @@ def test_set_shows_the_next_times_in_the_zone_with_their_offsets(node):
     words = "nightly '0 3 * * *' --tz Europe/Berlin --first 2096-03-24 --job report.make kind=full"
     text = say(node, "schedule set", *shlex.split(words)).stdout
     shown = rows(text)
-    assert shown["next"][:2] == ["2096-03-24T03:00:00+01:00", "2096-03-25T03:00:00+02:00"]
+    assert shown["next"][:2] == ["2096-03-24T03:00:00+01:00 Sat", "2096-03-25T03:00:00+02:00 Sun"]
     assert len(shown["next"]) == 12
     assert (shown["job"], shown["params"]) == (["report.make"], ['{"kind":"full"}'])
     assert shown["declared by"][0].startswith("person ")
@@ -61,7 +61,8 @@ def test_set_shows_the_next_times_in_the_zone_with_their_offsets(node):
     words = "nightly 'daily 09:00' 'daily 21:00' --tz America/St_Johns --job a"
     words += " --first '2096-01-01 10:00' --last 2096-01-02"
     assert rows(say(node, "schedule add", *shlex.split(words)).stdout)["next"] == [
-        f"2096-01-{time}:00:00-03:30" for time in ("01T21", "02T09", "02T21")
+        f"2096-01-{time}:00:00-03:30 {day}"
+        for time, day in (("01T21", "Sun"), ("02T09", "Mon"), ("02T21", "Mon"))
     ]
     assert names(node) == ["nightly"]
 
@@ -112,6 +113,8 @@ def test_the_list_tells_what_became_of_each_and_whose_orphan_it_is(node):
     node.schedules.set("ticks", "* * * * * *", job="work")
     wait_for(lambda: node.schedules["ticks"].info().outcome)
     wait_for(lambda: node.schedules["left"].info().orphan)
+    last = node.schedules["ticks"].suspend().last_firing  # or a new job may be unfinished below
+    wait_for(lambda: node.schedules["ticks"].info().outcome.job == last.id)
     head, left, ticks, *below = say(node, "schedule list").stdout.splitlines()
     assert head.split() == ["SCHEDULE", "STATE", "WHEN", "NEXT", "LAST", "OUTCOME", "COUNTS"]
     assert "(orphan)" in left and "2096-01-01T00:00:00+00:00" in left
@@ -158,7 +161,7 @@ def test_a_file_gives_its_schedules_with_the_dates_and_times_of_toml(tmp_path):
         [queue.work]
     """
     with Daemon(*with_file(tmp_path, text)) as node:
-        times = rows(say(node, "schedule show a").stdout)["next"]
+        times = [one.split()[0] for one in rows(say(node, "schedule show a").stdout)["next"]]
         expected = "01T13:00", "01T14:00", "02T00:00", "02T06:30", "02T23:00"
         assert times == [f"2096-01-{when}:00+01:00" for when in expected]
         told = ask(node, "schedule show a")

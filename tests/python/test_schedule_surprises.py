@@ -1,0 +1,114 @@
+"""Schedules do what their declarers expect, or say why not."""
+
+from __future__ import annotations
+
+import contextlib
+import queue
+import signal
+import subprocess
+import sys
+from datetime import datetime, timedelta, timezone
+
+import headrace
+import pytest
+from conftest import wait_for
+from test_cli import BIN, Daemon
+from test_job_commands import say, with_file
+from test_schedule_commands import NEVER_SOON, names, rows, table
+
+needs_program = pytest.mark.skipif(BIN is None, reason="HEADRACE_BIN names no folder of programs")
+
+CLEANUP = """
+import sys, headrace
+with headrace.Node(name=sys.argv[2], join=[sys.argv[1]]) as node:
+    @node.schedule("@yearly")
+    def cleanup(job):
+        return {result!r}
+    print("declared", flush=True)
+    sys.stdin.read()
+"""
+
+
+def test_a_running_instance_restores_its_times_when_an_old_one_has_ended(pair, caplog):
+    owner, new = pair
+    new.schedules.set("report", "daily 05:00", job="report")
+    with headrace.Node(name="old", join=[owner.endpoint]) as old:
+        assert old.schedules.set("report", "daily 03:00", job="report").when == ["daily 03:00"]
+    wait_for(lambda: owner.schedules["report"].info().when == ["daily 05:00"])
+    wait_for(lambda: "schedule report is changed back" in caplog.text)
+
+
+@pytest.mark.parametrize("path", ["shop.py", "mail.py"], ids=["other code", "other path"])
+def test_two_programs_with_functions_of_one_name_are_both_warned(node, tmp_path, path):
+    def log(name):
+        return (tmp_path / f"{name}.log").read_text()
+
+    def start(name, script, result):
+        (tmp_path / script).write_text(CLEANUP.format(result=result))
+        command = [sys.executable, tmp_path / script, node.endpoint, name]
+        errors = stack.enter_context((tmp_path / f"{name}.log").open("w"))
+        pipes = dict(stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=errors, text=True)
+        assert stack.enter_context(subprocess.Popen(command, **pipes)).stdout.readline(), log(name)
+
+    with contextlib.ExitStack() as stack:
+        start("shop1", "shop.py", "carts")
+        start("shop2", "shop.py", "carts")
+        start("mail", path, "mails" if path == "shop.py" else "carts")
+        warning = "schedule cleanup is also declared by a different program, at node "
+        wait_for(lambda: all(warning + "mail" in log(name) for name in ("shop1", "shop2")))
+        wait_for(lambda: warning + "shop" in log("mail"))
+    assert [log(name).count(warning) for name in ("shop1", "shop2", "mail")] == [1, 1, 1]
+
+
+@needs_program
+def test_a_schedule_leaves_a_shared_file_while_its_first_daemon_is_down(tmp_path):
+    options = with_file(tmp_path, table("gone") + table("stays"))
+    with contextlib.ExitStack() as stack:
+        with Daemon(*options) as first:
+            own = "--data", str(tmp_path / "second"), "--join", first.endpoint
+            second = stack.enter_context(Daemon(*options[:2], *own))
+            assert names(second) == ["gone", "stays"]
+        with_file(tmp_path, table("stays"))
+        second.process.send_signal(signal.SIGHUP)
+        wait_for(lambda: names(second) == ["stays"])
+
+
+def test_an_interval_that_begins_now_fires_at_once(node):
+    runs, now = queue.Queue(), datetime.now(timezone.utc) - timedelta(milliseconds=20)
+    node.schedule("every 1h", name="soon", first=now)(lambda job: runs.put(job.params["$due"]))
+    assert runs.get(timeout=20) == now
+
+
+def test_an_orphan_without_catch_up_leaves_no_job_for_the_return_of_its_program(node):
+    with headrace.Node(join=[node.endpoint]) as program:
+        program.schedule("every 1s", name="tick", catch_up="none", overlap="allow")(lambda job: 0)
+    wait_for(lambda: node.jobs.count(state=["EXPIRED"]))
+
+
+@needs_program
+def test_a_line_from_quartz_is_warned_of_and_shown_with_its_weekdays(node, caplog):
+    # The 1st of January 2096 is a Sunday. In UTC these times are a day earlier.
+    options = ["--job", "work", "--tz", "Pacific/Auckland", "--first", "2096-01-01"]
+    done = say(node, "schedule set a", "0 0 9 ? * 2-6", *options)
+    days = [time.split()[1] for time in rows(done.stdout)["next"]]
+    assert days[:6] == ["Tue", "Wed", "Thu", "Fri", "Sat", "Tue"]
+    assert "Quartz" in done.stderr and "Quartz" in say(node, "schedule list").stdout
+    assert say(node, "schedule set a", "0 0 9 ? * mon-fri", *options).stderr == ""
+    assert "Quartz" in node.schedules.set("b", "0 0 9 ? * 2-6", job="work").remark
+    wait_for(lambda: "Quartz" in caplog.text)
+
+
+@needs_program
+def test_the_outcome_beside_the_last_time_is_that_of_the_last_job(node):
+    def listed():
+        return say(node, "schedule list").stdout
+
+    node.schedules.set("nightly", NEVER_SOON, job="backup")
+    worker = node.consume("backup", lambda job: None)
+    node.schedules["nightly"].run().result(20)
+    assert "SUCCEEDED" in listed()
+    worker.stop()
+    node.schedules["nightly"].run()
+    assert "unfinished" in listed() and "SUCCEEDED" not in listed()
+    shown = rows(say(node, "schedule show nightly").stdout)
+    assert shown["outcome"] == ["unfinished"] and "SUCCEEDED" in shown["earlier run"][0]
