@@ -108,6 +108,7 @@ void Peer::on_moved(const Now& now, const wire::Description& about) {
 void Peer::held_up(const Now& now, Nanos duration) {
   membership_.held_up(now.mono, duration);
   events_.held_up(duration, now.mono);
+  generation_.held_up(duration);
   held_up_at_ = now.mono;
   intake_.held_up();
   if (owner_) owner_->held_up(duration);
@@ -215,9 +216,9 @@ TurnOutput Peer::end_turn(const Now& now) {
 MonoTime Peer::next_timer(const Now& now) const {
   if (resumes_ || advert_due_) return now.mono;
   auto next = std::min({membership_.next_timer(), intake_.next_timer(), desk_.next_timer(), next_client_check_, tell_declared_at_});
-  if (owner_) next = std::min({next, owner_->next_timer(now), std::max(relay_->next_timer(), now.mono), conditions_at_});
+  if (owner_) next = std::min({next, owner_->next_timer(now), std::max(relay_->next_timer(), now.mono)});
   if (porter_ && !scheduler_->holds_jobs()) next = std::min(next, std::max(porter_->next_timer(), now.mono));
-  next = std::min({next, owner_choice_.next_timer(), generation_.next_timer(now.mono), early_adds_.empty() ? kNever : adds_wait_until_});
+  next = std::min({next, owner_choice_.next_timer(), generation_.next_timer(), early_adds_.empty() ? kNever : adds_wait_until_});
   if (scheduler_) next = std::min(next, scheduler_->next_timer(now));
   next = std::min(next, std::max(redeclarer_.next_timer(), now.mono));
   if (!schedule_changes_.empty()) next = std::min(next, now.mono + Millis{100});  // what they wait for has no timer

@@ -260,7 +260,7 @@ class Peer final {
   Result<void> open_relay(const Now& now, const Snapshot& store);
   void follow_durables(std::string_view prefix);
   void follow_durable(const std::string& name);
-  void follow_conditions(const Now& now);
+  void follow_conditions();
   void follow_relay(const Now& now);
   void make_change(Ticket ticket, const call::Declare& call);
   void make_change(Ticket ticket, const call::ChangeOutbox& call);
@@ -346,8 +346,7 @@ class Peer final {
   bool retired_ = false;
   std::vector<NodeId> succeeds_;              // see NodeAdvert
   std::vector<std::pair<Ticket, call::Transact>> for_view_;  // one that requires destinations, and all behind it
-  MonoTime opened_{}, conditions_at_ = kNever;
-  std::optional<MonoTime> held_until_;
+  MonoTime opened_{};
   // That wait until this node has heard from another.
   using Change = std::variant<call::ChangeSetting, call::ChangeQueue, call::Declare, call::ChangeOutbox, call::MoveQueue,
                               call::HandOver>;
@@ -361,7 +360,7 @@ class Peer final {
   StoreGeneration generation_;
   std::optional<std::uint64_t> stated_generation_;
   std::vector<std::pair<Ticket, call::Any>> early_adds_;  // that wait while the node asks for its generation
-  MonoTime adds_wait_until_{};
+  MonoTime adds_wait_until_ = kNever;
   CommitGate gate_;
 
   Turn turn_;

@@ -13,9 +13,6 @@
 namespace headrace {
 namespace {
 
-constexpr Millis kHeldFor{10'000};  // two suspicions: by then whoever has this identity has spoken
-constexpr Millis kLookAtConditions{100};
-
 std::string durable_record(const NodeId& node, const std::string& name) {
   return durable_records_of(node) + name;
 }
@@ -41,18 +38,7 @@ Result<void> Peer::open_relay(const Now& now, const Snapshot& store) {
     return relay_->publish(turn, events, true).map([&](const auto&) { return relay_->seal(turn); });
   });
   follow_durables(outbox::kDurableRecords);
-  const auto place = meta::place(store);
-  if (config_.moved || config_.place.empty() || place == Bytes{} || place == config_.place) {
-    if (!config_.place.empty()) meta::set_place(turn_.batch(Level::kDisk), config_.place);
-  } else {
-    held_until_ = now.mono + kHeldFor;
-    turn_.note(
-        "the data directory was copied, restored or moved: jobs and durable events are held until "
-        "no other "
-        "node has had its identity for " +
-        format_duration(kHeldFor) + "; the option `moved` spares that");
-  }
-  follow_conditions(now);
+  follow_conditions();
   return {};
 }
 
@@ -85,22 +71,16 @@ void Peer::follow_durable(const std::string& name) {
   relay_->set_registration(turn_, *node, rest.substr(dot + 1), std::move(record));
 }
 
-void Peer::follow_conditions(const Now& now) {
-  if (held_until_ && !membership_.twin().empty()) held_until_ = now.mono + kHeldFor;
-  if (held_until_ && now.mono >= *held_until_) {
-    held_until_.reset();
-    meta::set_place(turn_.batch(Level::kDisk), config_.place);
-  }
+void Peer::follow_conditions() {
   const outbox::Relay::Conditions conditions{
       .view = settings_->up_to_date(),
       .room = room_,
-      .held = held_until_ || settings_->has_retired_itself(config_.id),
+      .held = generation_.is_held() || settings_->has_retired_itself(config_.id),
       .lacks_record = settings_->up_to_date() && !settings_->is_complete()};
   if (conditions != relay_->conditions()) {
     relay_->set_conditions(conditions);
     if (porter_) porter_->reconsider();
   }
-  conditions_at_ = held_until_ ? now.mono + kLookAtConditions : kNever;
 }
 
 // Once a turn, after the shared records.
@@ -110,7 +90,7 @@ void Peer::follow_relay(const Now& now) {
                                         random_id<wire::ChangeId>(random_)));
     follow_records(now);
   }
-  follow_conditions(now);
+  follow_conditions();
   // The first one waits for the view, unless its time is over.
   if (for_view_.empty() ||
       (!relay_->conditions().routes() && desk_.find(for_view_.front().first) != nullptr))

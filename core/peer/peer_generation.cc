@@ -26,7 +26,6 @@ std::uint64_t recorded_generation(const SharedSettings& settings, const std::str
 Result<void> Peer::open_generation(const Now& now, const Snapshot& store) {
   const StoreGeneration::Start start{config_.place, config_.moved, settings_->knows_keepers()};
   if (auto opened = generation_.open(at(now), store, start); !opened) return opened;
-  adds_wait_until_ = now.mono + kAddsWaitFor;
   const auto& records = settings_->table().all();
   for (auto one = records.lower_bound(kGenerationRecords);
        one != records.end() && one->first.starts_with(kGenerationRecords); ++one) {
@@ -68,8 +67,7 @@ void Peer::record_generation() {
 
 // Once a turn, after the shared records and before anything is dispatched, fired or acknowledged.
 void Peer::follow_generation(const Now& now) {
-  if (membership_.left() && generation_.is_superseded()) return;
-  if (generation_.is_superseded()) {
+  if (generation_.is_superseded() && !membership_.left()) {
     // A node that has been at work starts again, which ends its runs and links as a crash would.
     const bool has_worked = !generation_.is_asking() || membership_.members().size() > 1;
     stand_down(now);
@@ -78,7 +76,10 @@ void Peer::follow_generation(const Now& now) {
                 turn_.after(Level::kDisk));
     }
   }
-  generation_.advance(at(now), settings_->up_to_date(), !membership_.twin().empty());
+  if (gate_.is_open()) {
+    generation_.advance(at(now), settings_->up_to_date(), !membership_.twin().empty());
+    adds_wait_until_ = std::min<MonoTime>(adds_wait_until_, now.mono + kAddsWaitFor);
+  }
   if (const auto stated = generation_.stated(); stated && stated != stated_generation_) {
     stated_generation_ = stated;
     record_generation();

@@ -11,7 +11,6 @@ namespace {
 
 // Two suspicions. By then, any other node with this identity has spoken.
 constexpr Millis kCopyHeldFor{10'000};
-constexpr Millis kLookForTwin{100};
 
 }  // namespace
 
@@ -21,14 +20,14 @@ Result<void> StoreGeneration::open(Turn& turn, const Snapshot& store, Start star
   if (!stored) return fail(stored.error());
   own_ = stored->own;
   highest_ = stored->highest;
-  asks_until_ = turn.mono + kAskFor;
+  asks_ = true;
   if (!meta::has_moved(store, start_.place, start_.moved)) {
     if (!start_.place.empty()) meta::set_place(turn.batch(Level::kDisk), start_.place);
   } else if (start_.moved) {
     just_moved_ = true;
     take_new_generation(turn);
   } else {
-    held_until_ = turn.mono + kCopyHeldFor;
+    held_copy_ = true;
     turn.note(
         "the data directory was copied, restored or moved: jobs and durable events are held until "
         "no other node has had its identity for " +
@@ -49,25 +48,34 @@ void StoreGeneration::learn(Turn& turn, std::uint64_t generation) {
   if (generation <= highest_) return;
   highest_ = generation;
   // An earlier restore has had that generation, and the backup is too old to know it.
-  if (just_moved_ && asks_until_ != kNever) return take_new_generation(turn);
+  if (just_moved_ && asks_) return take_new_generation(turn);
   meta::set_generation(turn.batch(Level::kDisk), {own_, highest_});
 }
 
 void StoreGeneration::advance(Turn& turn, bool informed, bool has_twin) {
-  const bool answered = informed && start_.knows_stores;
-  if (answered || is_superseded() || turn.mono >= asks_until_) asks_until_ = kNever;
-  if (is_held_copy() && has_twin) held_until_ = turn.mono + kCopyHeldFor;
+  if (asks_) {
+    asks_until_ = std::min<MonoTime>(asks_until_, turn.mono + kAskFor);
+    const bool answered = informed && start_.knows_stores;
+    asks_ = !answered && !is_superseded() && turn.mono < asks_until_;
+    if (!asks_) asks_until_ = kNever;
+  }
+  if (!held_copy_) return;
+  const bool had_twin = std::exchange(has_twin_, has_twin);
+  if (has_twin || had_twin || held_until_ == kNever) held_until_ = turn.mono + kCopyHeldFor;
   if (turn.mono < held_until_) return;
+  held_copy_ = false;
   held_until_ = kNever;
   take_new_generation(turn);
 }
 
-MonoTime StoreGeneration::next_timer(MonoTime now) const {
-  return std::min(asks_until_, is_held_copy() ? now + kLookForTwin : kNever);
+void StoreGeneration::held_up(Nanos duration) {
+  for (MonoTime* until : {&asks_until_, &held_until_}) {
+    if (*until != kNever) *until += duration;
+  }
 }
 
 std::optional<std::uint64_t> StoreGeneration::stated() const {
-  return is_held_copy() ? std::nullopt : std::optional(own_);
+  return is_held() ? std::nullopt : std::optional(own_);
 }
 
 }  // namespace headrace

@@ -13,6 +13,7 @@
 // Owned by the Peer and called by its thread. Changes go into the turn's batch.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <optional>
 
@@ -35,17 +36,21 @@ class StoreGeneration final {
   Result<void> open(Turn& turn, const Snapshot& store, Start start);
   // Somebody knows this store in that generation.
   void learn(Turn& turn, std::uint64_t generation);
-  // Once a turn, after learn(). `informed`: the node's shared records are up to date.
+  // Once a turn, after learn(), from the first turn in which the node can send messages. All waits
+  // count from then, since a large store takes long to open. `informed`: the node's shared records
+  // are up to date.
   void advance(Turn& turn, bool informed, bool has_twin);
-  MonoTime next_timer(MonoTime now) const;
+  // The node's loop was stalled, so it has heard nothing for that long.
+  void held_up(Nanos duration);
+  MonoTime next_timer() const { return std::min(asks_until_, held_until_); }
 
-  // What the node tells others. Nothing while it is a held copy.
+  // What the node tells others. Nothing while it is held.
   std::optional<std::uint64_t> stated() const;
   // It has not heard yet whether a copy has replaced it.
-  bool is_asking() const { return start_.knows_stores && asks_until_ != kNever; }
+  bool is_asking() const { return start_.knows_stores && asks_; }
   // Nothing may be dispatched, sent, handled or fired.
   bool is_held() const { return is_held_copy() || is_superseded(); }
-  bool is_held_copy() const { return held_until_ != kNever; }
+  bool is_held_copy() const { return held_copy_; }
   bool is_superseded() const { return !is_held_copy() && highest_ > own_; }
 
  private:
@@ -55,6 +60,10 @@ class StoreGeneration final {
   std::uint64_t own_ = 0;
   std::uint64_t highest_ = 0;  // That it has had or heard of.
   bool just_moved_ = false;
+  bool asks_ = false;
+  bool held_copy_ = false;
+  bool has_twin_ = false;
+  // Each is kNever unless that wait is being timed.
   MonoTime asks_until_ = kNever;
   MonoTime held_until_ = kNever;
 };

@@ -98,8 +98,8 @@ class Loop final : private transport::TransportEvents {
   void shut_events() { parts_.plane.refuse_events(); }
   void leave();
   bool jobs_idle() const { return !peer_ || (runs_.idle() && peer_->idle()); }  // and answered
-  bool relayed() const { return !peer_ || peer_->relayed(now_); }
-  bool knows_consumers() const { return !peer_ || peer_->knows_consumers(now_); }
+  // Also waits until the node can tell whether it strands jobs.
+  bool relayed() const { return !peer_ || (peer_->relayed(now_) && peer_->knows_consumers(now_)); }
   bool inboxes_empty() const { return !peer_ || peer_->inboxes_empty(now_); }
   bool ends_told() const { return !peer_ || peer_->told(); }
   bool adds_idle() const { return !peer_ || calls_.adds() == 0; }

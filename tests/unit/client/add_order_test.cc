@@ -30,7 +30,8 @@ TEST_CASE("A client's adds arrive in order when one of them is lost on the way")
   for (unsigned number = 0; number < kAdds; ++number) {
     JobSpec spec;
     spec.topic = std::to_string(number);
-    REQUIRE(client->add_async(std::move(spec), [](const Result<JobId>&) {}, test::kDeadline));
+    REQUIRE(client->add_async(
+        std::move(spec), [](const Result<JobId>&) {}, test::kDeadline));
   }
   REQUIRE(all_stored.get_future().wait_for(test::kDeadline) == std::future_status::ready);
   std::vector<unsigned long> expected(kAdds);
