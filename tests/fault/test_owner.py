@@ -160,9 +160,15 @@ def test_the_ids_of_waiting_jobs_take_no_memory(elsewhere):
         owner.do(f"[{add} for _ in range(60)]")
 
 
-@pytest.mark.skipif("HEADRACE_RELEASED" not in os.environ, reason="tools/test-released runs it")
-def test_nodes_of_the_last_release_and_of_today_work_together(elsewhere, tmp_path):
-    released = {"PYTHONPATH": os.environ["HEADRACE_RELEASED"]}
+# tools/test-released sets HEADRACE_RELEASED_0_1 and _0_2 to the folders of those Python packages.
+def environment_of(release):
+    package = os.environ.get(f"HEADRACE_RELEASED_{release.replace('.', '_')}")
+    return {"PYTHONPATH": package} if package else pytest.skip("tools/test-released runs it")
+
+
+@pytest.mark.parametrize("release", ["0.1", "0.2"])
+def test_nodes_of_a_release_and_of_today_work_together(elsewhere, tmp_path, release):
+    released = environment_of(release)
     old = elsewhere(released)
     assert old.ask("headrace.__file__").startswith(released["PYTHONPATH"])
     new = elsewhere(data=str(tmp_path / "new"), join=[old.endpoint])
@@ -179,8 +185,9 @@ def test_nodes_of_the_last_release_and_of_today_work_together(elsewhere, tmp_pat
             jobs = f"node.jobs.add_many([dict(topic='{name}', payload=b'x' * n) for n in {sizes}])"
             assert node.ask(f"[job.result(30) for job in {jobs}]") == sizes
             assert node.ask(f"bytes(node.request('ask.{name}').payload)") == name.encode()
-    with joined(old) as guest, pytest.raises(headrace.Invalid, match="runs release 0.1"):
-        guest.jobs.add("old", key="k")
+    if release == "0.1":
+        with joined(old) as guest, pytest.raises(headrace.Invalid, match="runs release 0.1"):
+            guest.jobs.add("old", key="k")
 
     # The old one runs the jobs of a schedule.
     new.do("node.schedules.set('tick', 'every 200ms', job='old')")
@@ -200,3 +207,42 @@ def test_nodes_of_the_last_release_and_of_today_work_together(elsewhere, tmp_pat
         wait_for(lambda: upgraded.ask(f"node.jobs.get('{job}').state == 'SUCCEEDED'"))
         assert runs == [job]
         assert upgraded.ask("len(node.jobs.find(state='SUCCEEDED'))") == 17
+
+
+@pytest.mark.parametrize("older", ["a", "b"])
+def test_queues_events_and_schedules_cross_between_release_0_2_and_today(
+    elsewhere, tmp_path, older
+):
+    env = {older: environment_of("0.2")}
+    a = elsewhere(env.get("a"), name="a", data=str(tmp_path / "a"))
+    b = elsewhere(env.get("b"), name="b", data=str(tmp_path / "b"), join=[a.endpoint])
+    for node in (a, b):
+        node.do("globals().update(ran=[], got=[])")
+
+    # An ordered queue of the cluster moves there and back, and a consumer at `b` runs it.
+    a.do("node.queues['line'].set(topics='line', type='ordered', scope='cluster', suspended=True)")
+    wait_for(lambda: b.ask("'line' in list(node.queues)"))
+    b.do("[node.jobs.add('line', {'n': n}, id=f'{n + 1:032x}', unique=str(n)) for n in range(50)]")
+    for home in ("b", "a"):
+        a.do(f"node.queues['line'].move('{home}', timeout=30)")
+    b.do("node.consume('line', lambda job: ran.append(job.params['n']))")
+    a.do("node.queues['line'].resume()")
+    wait_for(lambda: len(b.ask("ran")) >= 50)
+    assert b.ask("ran") == list(range(50))
+
+    # Durable events, those of a schedule among them.
+    b.do("node.register('order', lambda event: got.append(event.params.get('n')), durable='bill')")
+    wait_for(lambda: a.ask("len(node.outbox.info().destinations)"))
+    a.do("[node.publish('order', {'n': n}, durable=True) for n in range(50)]")
+    a.do("node.schedules.set('tick', 'every 200ms', event='order')")
+    wait_for(lambda: len(b.ask("got")) >= 53)
+    assert b.ask("got[:50]") == list(range(50))
+    wait_for(lambda: b.ask("node.schedules['tick'].info().counts.fired") >= 3)
+
+    # The other node inherits the jobs, the queue and the schedule.
+    job = a.ask("node.jobs.add('left').id")
+    a.do("node.close(retire=True)")
+    assert b.ask(f"node.jobs.get('{job}').owner == node.id")
+    assert b.ask("node.queues['line'].info().home") == "b"
+    fired = len(b.ask("got"))
+    wait_for(lambda: len(b.ask("got")) >= fired + 3)

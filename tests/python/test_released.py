@@ -1,4 +1,4 @@
-"""Programs and data of the released version go on working (tests/golden/released)."""
+"""Programs and data of each release go on working (tests/golden/released)."""
 
 import json
 import os
@@ -22,13 +22,20 @@ def run(*command):
     assert done.stdout.endswith("still right\n")
 
 
-def test_a_python_program_of_the_release_runs():
-    run(sys.executable, str(RELEASED / "program.py"))
+each_release = pytest.mark.parametrize(
+    "release", [RELEASED, RELEASED / "0.2.0"], ids=["0.1", "0.2"]
+)
+
+
+@each_release
+def test_a_python_program_of_the_release_runs(release):
+    run(sys.executable, str(release / "program.py"))
 
 
 @pytest.mark.skipif(BIN is None, reason="HEADRACE_BIN names no folder of programs")
-def test_a_script_of_the_release_runs():
-    run(str(RELEASED / "program.sh"), str(pathlib.Path(BIN or ".") / "headrace"))
+@each_release
+def test_a_script_of_the_release_runs(release):
+    run(str(release / "program.sh"), str(pathlib.Path(BIN or ".") / "headrace"))
 
 
 @pytest.fixture
@@ -87,3 +94,67 @@ def test_a_daemon_keeps_the_registrations_of_the_release(data):
     settings = {"file": "alarms.log", "where": "celsius > 40", "sink": "true"}
     assert row["settings"] == settings
     assert row["error"] is None
+
+
+@pytest.fixture
+def format_2(tmp_path):
+    """The node of tests/golden/released/0.2.0/make_data.py, as it was killed."""
+    with tarfile.open(RELEASED / "0.2.0" / "data.tar.gz") as archive:
+        archive.extractall(tmp_path)
+    century = 100 * 365 * 86400
+    with headrace.Node(
+        name="kept", data=tmp_path / "data", moved=True, keep_results=century
+    ) as node:
+        yield node
+
+
+def test_the_queues_and_jobs_of_a_format_2_store_open_whole(format_2):
+    node = format_2
+    assert node.settings["colours"] == {"names": ["red", "grün"], "raw": b"\x00\xff"}
+    queues = node.queues.info().queues
+    assert (queues["ledger"].type, queues["ledger"].queued) == ("ordered", 300)
+    assert (queues["images"].options["concurrency"], queues["images"].queued) == (2, 30)
+    assert (queues["render"].home, queues["paused"].options["suspended"]) == ("kept", True)
+    (paused,) = node.jobs.find(tag="old")
+    assert (paused.title, paused.priority, paused.not_before.year) == ("Grün", 9, 2999)
+    assert node.jobs.handle("cd" * 16).result(0) == {"holes": 4}
+    later = node.jobs.get("cf" * 16)
+    assert (later.state, later.kept, later.attempt) == ("DELAYED", {"page": 7}, 1)
+    assert node.jobs.add("render.frame", unique="frame-1").id == "ab" * 16
+
+    booked, resized = [], {f"camera-{n}": [] for n in range(3)}
+    node.consume("ledger.book", lambda job: booked.append(job.params["n"]), parallel=4)
+    node.consume("image.resize", lambda job: resized[job.key].append(job.params["n"]), parallel=4)
+    node.consume("render.frame", lambda job: bytes(job.payload) == b"p" * 400_000)
+    node.consume("part.polish", lambda job: job.params["grit"])  # it ran at the kill
+    assert node.jobs.handle("ab" * 16).result(30) is True
+    assert node.jobs.handle("ef" * 16).result(30) == 400
+    wait_for(lambda: len(booked) + sum(map(len, resized.values())) == 330, 60)
+    assert booked == list(range(300))
+    assert resized == {f"camera-{n}": list(range(n, 30, 3)) for n in range(3)}
+
+
+def test_the_schedules_of_a_format_2_store_open_whole(format_2):
+    beat, nightly, once = format_2.schedules.list()
+    assert (nightly.when, nightly.tz, nightly.catch_up) == (["0 3 * * *"], "Europe/Berlin", "none")
+    assert (nightly.job["params"], nightly.next[0].hour) == ({"kind": "full"}, 3)
+    assert (once.event["topic"], once.next[0].year) == ("year.begun", 2999)
+    assert (beat.state, beat.home) == ("suspended", format_2.id)
+    assert beat.counts.fired == format_2.jobs.count(tag="schedule:beat") >= 3
+    format_2.schedules["beat"].resume()
+    wait_for(lambda: format_2.jobs.count(tag="schedule:beat") > beat.counts.fired)
+
+
+def test_the_durable_events_of_a_format_2_store_open_whole(format_2, tmp_path):
+    node, billed, archived, prices = format_2, [], [], []
+    (dead,) = node.outbox.rows("billing")
+    assert (dead.id, dead.params) == ("da" * 16, {"order": -1})
+    node.register("price.gold", lambda event: prices.append(event.params), latest=True)
+    node.register("order.>", lambda event: billed.append(event.params["order"]), durable="billing")
+    with headrace.Node(data=tmp_path / "away", join=node.endpoint, moved=True) as away:
+        away.register(
+            "order.>", lambda event: archived.append(event.params["order"]), durable="archive"
+        )
+        wait_for(lambda: len(billed) == len(archived) == 50 and prices)
+    assert billed == archived == list(range(50))
+    assert prices == [{"euro": 71.5}]
