@@ -27,10 +27,6 @@ constexpr int kKeepAliveIdleSeconds = 30;
 constexpr int kKeepAliveEverySeconds = 5;
 constexpr int kRetransmitMs = 30'000;
 
-int queue_limit(wire::Lane lane) {
-  return lane == wire::Lane::kControl ? limits::kControlFrames : limits::kDataFrames;
-}
-
 tl::unexpected<Error> socket_failed(const char* what) {
   const int error = errno;
   const char* way_out =
@@ -87,6 +83,7 @@ tl::unexpected<Error> bind_failed(const Endpoint& at, int error) {
 struct Lent {
   Bytes bytes;
   std::shared_ptr<SpareFrames> spare;
+  std::shared_ptr<const void> token;
 };
 
 // A call of libzmq, made again as long as a signal breaks it off: each looks first for what libzmq's
@@ -110,8 +107,9 @@ Put outcome_of_failed_send() {
   return error == EAGAIN ? Put::kFull : Put::kNoRoute;
 }
 
-Put lend_frame(void* socket, Bytes& frame, const std::shared_ptr<SpareFrames>& spare) {
-  auto lent = std::make_unique<Lent>(Lent{std::move(frame), spare});
+Put lend_frame(void* socket, Bytes& frame, const std::shared_ptr<SpareFrames>& spare,
+               const std::shared_ptr<const void>& token) {
+  auto lent = std::make_unique<Lent>(Lent{std::move(frame), spare, token});
   zmq_msg_t message;
   if (zmq_msg_init_data(&message, lent->bytes.data(), lent->bytes.size(), free_lent, lent.get()) !=
       0) {
@@ -134,6 +132,10 @@ int send_copy(void* socket, BytesView bytes, int flags) {
 }
 
 }  // namespace
+
+int queue_limit(wire::Lane lane) {
+  return lane == wire::Lane::kControl ? limits::kControlFrames : limits::kDataFrames;
+}
 
 Result<zmq::socket_t> bind_router(zmq::context_t& context, wire::Lane lane, Endpoint& at) {
   auto router = make_socket(context, zmq::socket_type::router, lane);
@@ -176,9 +178,11 @@ void close_socket(zmq::socket_t& socket, Millis linger) {
   socket.close();
 }
 
-Put put_frame(zmq::socket_t& socket, Bytes& frame, const std::shared_ptr<SpareFrames>& spare) {
+Put put_frame(zmq::socket_t& socket, Bytes& frame, const std::shared_ptr<SpareFrames>& spare,
+              const std::shared_ptr<const void>& token) {
   HEADRACE_CHECK(frame.size() <= limits::kFrameBytes);
-  if (frame.size() >= kLendFrom) return lend_frame(socket.handle(), frame, spare);
+  if (frame.size() >= kLendFrom) return lend_frame(socket.handle(), frame, spare, token);
+  if (token) return lend_frame(socket.handle(), frame, nullptr, token);
   if (send_copy(socket.handle(), frame, 0) < 0) return outcome_of_failed_send();
   frame.clear();
   return Put::kDone;

@@ -17,6 +17,7 @@
 #include "transport/file_limit.h"
 #include "transport/forks.h"
 #include "transport/lost_addresses.h"
+#include "transport/redial_watch.h"
 #include "transport/sockets.h"
 #include "transport/waker.h"
 #include "transport/zones.h"
@@ -46,6 +47,8 @@ struct Dealer {
   Endpoint at{};
   MonoTime used{};
   bool full = false;
+  MonoTime opened{};
+  RedialWatch watch;
 };
 
 struct Link {
@@ -127,6 +130,7 @@ class Transport::Impl {
   bool has_room();
   bool has_untold();
   void meet(zmq::message_t& first);
+  void drop_given_up();
   void tell_room(TransportEvents& events);
   bool drain(Lane lane, TransportEvents& events);
 
@@ -292,7 +296,8 @@ Result<void> Transport::Impl::open_dealer(Link& link, Lane lane) {
   if (!socket) return fail(socket.error());
   auto at = zones_.here(*link.endpoints[index(lane)]);
   if (auto dialled = dial(*socket, at); !dialled) return dialled;
-  link.dealers[index(lane)].emplace(Dealer{std::move(*socket), std::move(at), now_, false});
+  link.dealers[index(lane)].emplace(
+      Dealer{std::move(*socket), std::move(at), now_, false, now_, RedialWatch(lane)});
   ++dealers_[index(lane)];
   ++stats_.dealers;
   return {};
@@ -309,10 +314,13 @@ Sent Transport::Impl::send(LinkId id, Lane lane, Bytes& frame) {
   const auto found = links_.find(id);
   if (found == links_.end() || !found->second.endpoints[index(lane)]) return Sent::kClosed;
   auto& dealer = found->second.dealers[index(lane)];
+  if (dealer && !dealer->full && dealer->watch.never_connected(now_ - dealer->opened)) {
+    drop_dealer(dealer, lane, Millis{0});
+  }
   if (!dealer && !open_dealer(found->second, lane)) return Sent::kClosed;
   if (dealer->full) return Sent::kFull;
   const auto size = frame.size();
-  const auto outcome = put_frame(dealer->socket, frame, spare_);
+  const auto outcome = dealer->watch.put(dealer->socket, frame, spare_);
   if (outcome == Put::kDone) {
     dealer->used = now_;
     count_sent(size);
@@ -373,6 +381,7 @@ Turn Transport::Impl::poll(Nanos at_most, TransportEvents& events) {
   const auto fixed = items_.size();
   const bool room = has_room();
   if (has_untold() || room) at_most = Nanos{0};
+  if (!full_.empty()) at_most = std::min<Nanos>(at_most, kRedialAfterError);
   events.on_wait();
   const int ready = ::poll(items_.data(), items_.size(), wait_ms(at_most));
   events.on_waited();
@@ -411,9 +420,19 @@ void Transport::Impl::meet(zmq::message_t& first) {
   }
 }
 
+// A DEALER that libzmq no longer redials looks full. The next send opens a new one.
+void Transport::Impl::drop_given_up() {
+  for (const auto& lane : full_) {
+    auto* dealer = dealer_of(lane);
+    if (!dealer || !dealer->watch.has_given_up(dealer->socket, now_ - dealer->opened)) continue;
+    drop_dealer(links_.at(lane.link).dealers[index(lane.lane)], lane.lane, Millis{0});
+  }
+}
+
 // Asks each socket anew, since the callbacks before may have closed some. Room found is taken off
 // the list before its owner is told: the owner may fill it again at once.
 void Transport::Impl::tell_room(TransportEvents& events) {
+  drop_given_up();
   std::vector<LaneOf> roomy;
   std::erase_if(full_, [&](const LaneOf& lane) {
     auto* dealer = dealer_of(lane);

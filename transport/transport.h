@@ -10,7 +10,8 @@
 //
 // What a send means: the frame is queued, no more. It may be lost with the connection, and it may
 // reach another process that took over the address: the head of the frame says whom it is for.
-// libzmq redials for ever; close the link of a peer that is gone or has a new incarnation.
+// A link is redialled for ever, with a new DEALER after a protocol error (RedialWatch). Close the
+// link of a peer that is gone or has a new incarnation.
 //
 // Limits. limits::kFrameBytes a frame, both ways: a larger one cuts the connection. Queues are
 // counted in frames: control 1,000 each way (small frames); data 64, some 4 MiB of full batches, so

@@ -1,3 +1,3 @@
 headrace_test(unit_transport SOURCES beacon_test.cc client_channel_test.cc endings_test.cc endpoint_test.cc file_limit_test.cc
-              knocker_test.cc links_test.cc names_test.cc transport_test.cc
+              knocker_test.cc links_test.cc names_test.cc redial_test.cc transport_test.cc
               waker_test.cc zones_test.cc LIBRARIES headrace::transport)
