@@ -1,6 +1,7 @@
 #include "nodes/daemon/node_file.h"
 
 #define TOML_EXCEPTIONS 0
+#define TOML_MAX_NESTED_VALUES 40
 #include <toml++/toml.h>
 
 #include <algorithm>
@@ -14,10 +15,13 @@
 
 #include "core/base/utf8.h"
 #include "core/queue/queue_spec.h"
+#include "nodes/daemon/node_file_limits.h"
 #include "nodes/daemon/schedule_keys.h"
 
 namespace headrace::daemon {
 namespace {
+
+static_assert(TOML_MAX_NESTED_VALUES == kNodeFileDepth);
 
 class Places final {
  public:
@@ -204,6 +208,7 @@ Result<void> read_schedules(const toml::node& node, const Places& places, NodeFi
 }  // namespace
 
 Result<NodeFile> parse_node_file(std::string_view text, const std::string& name) {
+  if (const auto within = check_node_file_limits(text, name); !within) return fail(within.error());
   const Places places(name);
   const toml::parse_result parsed = toml::parse(text);
   if (!parsed) {
@@ -246,7 +251,8 @@ Result<NodeFile> read_node_file(const std::filesystem::path& path) {
                                                              std::fclose);
   std::string text;
   std::array<char, 16 << 10> bytes{};
-  while (file != nullptr && std::ferror(file.get()) == 0 && std::feof(file.get()) == 0) {
+  while (file != nullptr && std::ferror(file.get()) == 0 && std::feof(file.get()) == 0 &&
+         text.size() <= kNodeFileBytes) {
     text.append(bytes.data(), std::fread(bytes.data(), 1, bytes.size(), file.get()));
   }
   if (file != nullptr && std::ferror(file.get()) == 0) return parse_node_file(text, path.string());

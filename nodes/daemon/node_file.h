@@ -35,7 +35,7 @@ struct NodeFile {
   std::map<std::string, ScheduleSpec> schedules;  // likewise
 };
 
-// kInvalid for what is no TOML, or of another form, with the line.
+// kInvalid for what is no TOML, of another form or past node_file_limits.h, with the line.
 Result<NodeFile> read_node_file(const std::filesystem::path& path);
 Result<NodeFile> parse_node_file(std::string_view text, const std::string& name);
 

@@ -2,6 +2,8 @@
 
 #include <catch2/catch.hpp>
 
+#include "nodes/daemon/node_file_limits.h"
+
 using namespace headrace;
 using namespace headrace::daemon;
 
@@ -65,4 +67,50 @@ TEST_CASE("what is no file that can be read is named with the reason") {
     REQUIRE_FALSE(file);
     CHECK(file.error().message.starts_with("cannot read " + std::string(path) + ": "));
   }
+}
+
+namespace {
+
+std::string dotted_key(std::size_t parts, const std::string& part = "a") {
+  std::string key = part;
+  for (std::size_t i = 1; i < parts; ++i) key += "." + part;
+  return key;
+}
+
+std::string refusal_of(const std::string& text) {
+  const auto file = parse_node_file(text, "f");
+  return file ? "" : file.error().message;
+}
+
+}  // namespace
+
+TEST_CASE("a node's file is accepted at each limit, and refused one past it") {
+  using Catch::StartsWith;
+  const auto line = "#" + std::string(kNodeFileLineBytes - 1, 'x');
+  CHECK(refusal_of(line + "\r\n" + line) == "");
+  CHECK_THAT(refusal_of("\n" + line + "x"), StartsWith("f:2: the line is longer"));
+  CHECK(check_node_file_limits(std::string(kNodeFileBytes, '\n'), "f"));
+  CHECK_THAT(refusal_of(std::string(kNodeFileBytes + 1, '\n')), StartsWith("f: the file is larger"));
+  CHECK_THAT(read_node_file("/dev/zero").error().message, Catch::Contains("limit of 16 MiB"));
+  CHECK(check_node_file_limits(dotted_key(kNodeFileDepth) + " = 1.5", "f"));
+  for (const auto* part : {"a", " a ", "\"=\"", "'#'", "\"\\\"\"", "''"}) {
+    const auto key = dotted_key(kNodeFileDepth + 1, part);
+    for (const auto& text : {key + " = 1", "[" + key + "]", "x = {y = '''a'''', " + key + " = 1}"}) {
+      CHECK_THAT(refusal_of("# it's\n" + text), StartsWith("f:2: the key has more dotted parts"));
+    }
+  }
+}
+
+TEST_CASE("dots in strings, comments and numbers do not count as parts of a key") {
+  const auto dots = dotted_key(100);
+  std::string numbers;
+  for (int i = 0; i < 100; ++i) numbers += "1.5, ";
+  CHECK(refusal_of("a = \"\\\"" + dots + "\" # " + dots + "\nb = '''\n'" + dots + "\n'''\nc = [" +
+                   numbers + "]\n\"" + dots + "\" = 1") == "");
+}
+
+TEST_CASE("keys within the limit cannot be nested until the stack overflows") {
+  std::string text = "[[schedule]]\n";
+  for (int i = 0; i < 10'000; ++i) text += dotted_key(kNodeFileDepth) + " = [\n{";
+  CHECK_THAT(refusal_of(text), Catch::Contains("nested"));
 }
