@@ -12,7 +12,7 @@ namespace {
 
 constexpr std::size_t kAddressBytes = 254;
 constexpr std::size_t kPlainSubject = 60;  // longer ones are folded
-constexpr std::size_t kWordBytes = 42;     // of an encoded word, which may have 75 characters
+constexpr std::size_t kWordBytes = 39;     // encoded, after "Subject: ": a line of at most 76
 constexpr std::size_t kLineDigits = 76;
 
 // Of the form that mail wants: Thu, 17 Dec 2026 05:57:38 +0000.

@@ -7,6 +7,7 @@
 #include <cstdlib>
 #include <cstring>
 #include <new>
+#include <utility>
 
 #include "nodes/daemon/proxy.h"
 #include "nodes/daemon/secrets.h"
@@ -161,6 +162,7 @@ Result<void> Transfer::perform(const std::string& url, const std::string& proxy,
   // This one or none, whatever the environment says.
   curl_easy_setopt(curl, CURLOPT_PROXY, proxy.c_str());
   curl_easy_setopt(curl, CURLOPT_NOPROXY, "");
+  curl_easy_setopt(curl, CURLOPT_FRESH_CONNECT, std::exchange(stale_, false) ? 1L : 0L);
   const auto result = static_cast<CURLcode>(run(stop));
   curl_easy_setopt(curl, CURLOPT_ERRORBUFFER, nullptr);
   if (result == CURLE_OK) return {};
@@ -172,7 +174,25 @@ Result<void> Transfer::perform(const std::string& url, const std::string& proxy,
               without_secrets(text) + by_way_of(proxy));
 }
 
+bool Transfer::reused_connection() const {
+  long opened = 0;
+  curl_easy_getinfo(handle_.get(), CURLINFO_NUM_CONNECTS, &opened);
+  return opened == 0;
+}
+
+// A server says 408 or 421 when it closes an idle connection. libcurl takes such a connection for
+// alive, since there is something to read, and takes these words for the answer to the next request.
 Result<void> Transfer::post(const HttpPost& post, const std::stop_token& stop, Millis& pause) {
+  auto done = try_post(post, stop, pause);
+  return stale_ ? try_post(post, stop, pause) : done;
+}
+
+Result<std::vector<Refusal>> Transfer::send(const SmtpMail& mail, const std::stop_token& stop) {
+  auto done = try_send(mail, stop);
+  return stale_ ? try_send(mail, stop) : done;
+}
+
+Result<void> Transfer::try_post(const HttpPost& post, const std::stop_token& stop, Millis& pause) {
   auto* curl = handle_.get();
   const List headers(post.headers);
   curl_easy_reset(curl);
@@ -189,6 +209,7 @@ Result<void> Transfer::post(const HttpPost& post, const std::stop_token& stop, M
   curl_easy_getinfo(curl, CURLINFO_RESPONSE_CODE, &status);
   if (status < 200) return done;
   if (status < 300) return {};
+  stale_ = status == 408 && reused_connection();
   const char* elsewhere = nullptr;
   curl_easy_getinfo(curl, CURLINFO_REDIRECT_URL, &elsewhere);
   const bool passes = status == 408 || status == 429 || status >= 500;
@@ -201,7 +222,7 @@ Result<void> Transfer::post(const HttpPost& post, const std::stop_token& stop, M
                   by_way_of(proxy));
 }
 
-Result<std::vector<Refusal>> Transfer::send(const SmtpMail& mail, const std::stop_token& stop) {
+Result<std::vector<Refusal>> Transfer::try_send(const SmtpMail& mail, const std::stop_token& stop) {
   auto* curl = handle_.get();
   const List to(mail.to);
   BytesView left = mail.message;
@@ -233,6 +254,7 @@ Result<std::vector<Refusal>> Transfer::send(const SmtpMail& mail, const std::sto
   const auto done = perform(url, proxy_to(url), stop, mail.timeout);
   curl_easy_setopt(curl, CURLOPT_VERBOSE, 0L);  // the connection outlives `talk`
   if (!done && done.error().code == Code::kClosed) return fail(done.error());
+  stale_ = !done && talk.recipients().empty() && talk.last().status == 421 && reused_connection();
   std::vector<Refusal> refused;
   for (std::size_t i = 0; i < std::min(talk.recipients().size(), mail.to.size()); ++i) {
     const auto& answer = talk.recipients()[i];

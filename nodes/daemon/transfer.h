@@ -1,7 +1,8 @@
 // Transfer: HTTP and SMTP, by libcurl, which only transfer.cc knows.
 //
 // Owned by an action and used by its thread, which waits for each call. Connections are kept for
-// the next one. A request to stop ends it at once. Redirections are not followed. A proxy that the
+// the next one. If the server has closed a kept connection, the call is repeated at once on a new one.
+// A request to stop ends it at once. Redirections are not followed. A proxy that the
 // environment names is used, but never to this machine.
 //
 // Errors: kUnreachable and kTimeout may pass; kClosed if stopped; anything else would fail again.
@@ -65,12 +66,17 @@ class Transfer final {
   struct CloseAll {
     void operator()(void* connections) const;
   };
+  // Each makes one try, and sets `stale_`.
+  Result<void> try_post(const HttpPost& post, const std::stop_token& stop, Millis& pause);
+  Result<std::vector<Refusal>> try_send(const SmtpMail& mail, const std::stop_token& stop);
+  bool reused_connection() const;
   Result<void> perform(const std::string& url, const std::string& proxy,
                        const std::stop_token& stop, Millis timeout);
   int run(const std::stop_token& stop);
 
   std::unique_ptr<void, CloseAll> connections_;
   std::unique_ptr<void, Close> handle_;  // goes first
+  bool stale_ = false;  // the last try met a kept connection that the server had closed
 };
 
 }  // namespace headrace::daemon

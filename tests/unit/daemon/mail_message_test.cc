@@ -85,3 +85,15 @@ TEST_CASE("an address is one plain word that no program takes for an option") {
   CHECK(check_mail_address(std::string(254, 'a')));
   CHECK_FALSE(check_mail_address(std::string(255, 'a')));
 }
+
+// RFC 2047, section 2.
+TEST_CASE("no line of an encoded subject is longer than 76 characters") {
+  for (const auto* letter : {"x", "ü", "€", "😀"}) {
+    std::string subject = "ü";
+    for (int length = 0; length < 100; ++length, subject += letter) {
+      for (const auto& line : lines_of(mail_message({"a@b", {"c@d"}, subject}, event_at("a")))) {
+        REQUIRE(line.size() <= 76);
+      }
+    }
+  }
+}
