@@ -29,6 +29,7 @@
 #include <string_view>
 #include <thread>
 #include <unordered_map>
+#include <unordered_set>
 #include <vector>
 
 #include "core/event/event_machine.h"
@@ -285,6 +286,8 @@ class EventPlane final : public EventPort {
   MonoTime few_at_{};     // the last send_few()
   bool shut_ HEADRACE_GUARDED_BY(mutex_) = false;
   bool closed_ HEADRACE_GUARDED_BY(mutex_) = false;
+  // Ended by close(). The first unregister() of each still returns true.
+  std::unordered_set<RegistrationId> ended_by_close_ HEADRACE_GUARDED_BY(mutex_);
   std::size_t waiting_ HEADRACE_GUARDED_BY(mutex_) = 0;         // in `room_`
   std::uint64_t told_changes_ HEADRACE_GUARDED_BY(mutex_) = 0;  // of the machine's
   std::atomic<std::uint64_t> delivered_{0}, failed_{0};

@@ -79,8 +79,9 @@ std::vector<RegistrationInfo> EventPlane::registrations() const {
 bool EventPlane::remove_registration(RegistrationId id) {
   std::shared_ptr<Runner> runner;  // ends after the lock, as what it holds may call the plane
   Lock lock(mutex_);
+  const bool ended_by_close = ended_by_close_.erase(id) != 0;
   const auto at = runners_.find(id);
-  if (at == runners_.end()) return false;
+  if (at == runners_.end()) return ended_by_close;
   runner = at->second;
   runner->removed.store(true, std::memory_order_relaxed);
   runners_.erase(at);
@@ -129,6 +130,7 @@ void EventPlane::close() {
   std::vector<std::shared_ptr<Runner>> over_now;  // what they hold ends here, without the lock
   for (auto& [id, runner] : runners_) {
     runner->removed.store(true, std::memory_order_relaxed);
+    ended_by_close_.insert(id);
     if (!runner->running) over_now.push_back(std::move(runner));
   }
   std::erase_if(runners_, [](const auto& entry) { return !entry.second; });

@@ -30,6 +30,21 @@ TEST_CASE("closing ends what others wait for with kClosed, and handles find a cl
   consumer.stop();
 }
 
+TEST_CASE("unregister returns true once, also after the node has closed") {
+  TemporaryDirectory directory;
+  auto node = open_owner(directory);
+  auto before = must(node.on("a", [](const Event&) {}));
+  auto after = must(node.on("b", [](const Event&) {}));
+  auto durable = must(node.on("c", [](const Event&) {}, {.durable = "c"}));
+  CHECK(before.unregister());
+  must(node.close());
+  CHECK_FALSE(before.unregister());
+  for (auto* registration : {&after, &durable}) {
+    CHECK(registration->unregister());
+    CHECK_FALSE(registration->unregister());
+  }
+}
+
 TEST_CASE("handles may outlive their node") {
   TemporaryDirectory directory;
   std::optional<JobHandle> handle;
