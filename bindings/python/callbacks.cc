@@ -90,8 +90,7 @@ JobOutcome succeeded(const py::object& result) {
   try {
     return JobOutcome::ok(to_value(result, "result"));
   } catch (py::error_already_set& error) {
-    // The same handler would return the same again, so this is the end of it.
-    return JobOutcome::cancel("its result cannot be kept: " + why_of(error.value()));
+    return JobOutcome::bad_result(why_of(error.value()));
   }
 }
 

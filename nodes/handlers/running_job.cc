@@ -10,16 +10,29 @@
 #include "transport/thread.h"
 
 namespace headrace {
+namespace {
+
+JobEnd unintended_end(JobEnd::Kind kind, std::string error) {
+  JobEnd end{kind, {}, std::move(error), {}};
+  end.unintended = true;
+  return end;
+}
+
+}  // namespace
 
 JobOutcome JobOutcome::ok(Value result) {
   JobEnd end;
   end.kind = JobEnd::Kind::kOk;
   if (result.is_nil()) return JobOutcome(std::move(end));
   auto bytes = encode(result, limits::kResultBytes);
-  // The same handler would return the same again, so this is the end of it.
-  if (!bytes) return cancel("its result cannot be kept: " + bytes.error().message);
+  if (!bytes) return bad_result(bytes.error().message);
   end.result = std::move(*bytes);
   return JobOutcome(std::move(end));
+}
+
+// The same handler would return the same again, so the job is not retried.
+JobOutcome JobOutcome::bad_result(const std::string& why) {
+  return JobOutcome(unintended_end(JobEnd::Kind::kCancel, "its result cannot be kept: " + why));
 }
 
 JobOutcome JobOutcome::cancel(std::string why, std::string traceback) {
@@ -78,7 +91,7 @@ DeferredJob RunningJob::defer() {
   params();  // so that any thread may ask
   state_.open_desk().defer();
   return DeferredJob({&state_, [held = state_.shared_from_this()](runtime::RunningJobState* state) {
-                        state->open_desk().finish(JobOutcome::fail("it was put off, and let go of unfinished").end());
+                        state->open_desk().finish(unintended_end(JobEnd::Kind::kFail, "it was put off, and let go of unfinished"));
                       }});
 }
 
@@ -106,12 +119,12 @@ std::optional<JobEnd> run_handler(RunningJobState& state) {
     RunningJob job(state);
     if (const auto outcome = state.consumer->handler(job); !outcome.is_later()) end = outcome.end();
   } catch (const std::exception& error) {
-    end = {JobEnd::Kind::kFail, {}, std::string("the handler threw: ") + error.what(), {}};
+    end = unintended_end(JobEnd::Kind::kFail, std::string("the handler threw: ") + error.what());
   } catch (...) {
-    end = {JobEnd::Kind::kFail, {}, "the handler threw what is no std::exception", {}};
+    end = unintended_end(JobEnd::Kind::kFail, "the handler threw what is no std::exception");
   }
   // A handler that was shown no parameters where there were some has not seen its job.
-  if (state.unreadable) end = {JobEnd::Kind::kCancel, {}, "its parameters cannot be read", {}};
+  if (state.unreadable) end = unintended_end(JobEnd::Kind::kCancel, "its parameters cannot be read");
   return end;
 }
 

@@ -86,3 +86,18 @@ TEST_CASE("what a node says before it fails to open is told before the error") {
   REQUIRE(warnings.get().size() == 1);
   CHECK(warnings.get().front().starts_with("a power loss took the end of the last record"));
 }
+
+TEST_CASE("a handler that throws is a warning at its node, and one that gives up is not") {
+  TemporaryDirectory directory;
+  Slot<Texts> warnings;
+  auto node = must(Node::open({.data = directory.path(), .note = keep(warnings)}));
+  const auto consumer = must(node.consume("*", [](RunningJob& job) {
+    if (job.topic() == "throws") throw std::runtime_error("blunt drill");
+    return JobOutcome::give_up("on purpose");
+  }));
+  must(must(node.jobs().add(spec("gives_up"))).wait(kLong));
+  const auto job = must(node.jobs().add({.topic = "throws", .max_attempts = 1}));
+  warnings.wait([](const Texts& all) { return !all.empty(); });
+  CHECK(warnings.get() ==
+        Texts{"job " + job.id().hex() + " at throws failed: the handler threw: blunt drill"});
+}

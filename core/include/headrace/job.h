@@ -178,6 +178,7 @@ struct JobEnd {
   std::optional<Millis> retry_after;  // kFail: instead of the backoff
   std::string traceback{};            // where `error` comes from; cut to wire::kTracebackBytes
   Bytes outputs{};                    // the jobs that it added, encoded
+  bool unintended = false;            // the handler did not ask for this end, so its node warns
 };
 
 }  // namespace headrace

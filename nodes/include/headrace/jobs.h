@@ -46,6 +46,8 @@ class JobOutcome {
   static JobOutcome give_up(std::string why, std::string traceback = {});
   // Of a handler that breaks off because it is told to: the job waits again, and this was no attempt.
   static JobOutcome hand_back();
+  // The handler's result cannot be encoded: the job ends in ERROR, and the node warns.
+  static JobOutcome bad_result(const std::string& why);
   static JobOutcome later();  // after RunningJob::defer()
   bool is_later() const { return later_; }
   const JobEnd& end() const { return end_; }
