@@ -16,6 +16,7 @@
 #include "nodes/storage/incarnation.h"
 #include "nodes/threads/interrupt.h"
 #include "nodes/threads/signals.h"
+#include "transport/standard_streams.h"
 
 namespace headrace::runtime {
 
@@ -37,6 +38,7 @@ Runtime::Runtime(Setup setup)
       done_(callbacks_, places_, [this](const std::string& text) { note(text); }) {}
 
 Result<std::shared_ptr<Runtime>> Runtime::open(NodeOptions options, InternalOptions internal) {
+  transport::fill_standard_streams();
   auto setup = make_setup(std::move(options), std::move(internal));
   if (!setup) return fail(setup.error());
   // In a child made by fork there are none of the threads: what is here is the parent's, and is

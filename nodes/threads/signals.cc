@@ -1,5 +1,6 @@
 #include "nodes/threads/signals.h"
 
+#include <pthread.h>
 #include <sys/eventfd.h>
 #include <unistd.h>
 
@@ -24,8 +25,15 @@ std::mutex mutex;
 unsigned watches = 0;         // guarded by mutex
 std::array<bool, 2> taken{};  // guarded by mutex: ours for now
 std::atomic<int> descriptor{-1};
+std::atomic<pid_t> watcher{0};
 
-void on_signal(int) {
+void on_signal(int signum) {
+  // A child can get the signal before forget_in_child() has run.
+  if (::getpid() != watcher.load()) {
+    ::signal(signum, SIG_DFL);
+    ::raise(signum);
+    return;
+  }
   const int error = errno;
   const std::uint64_t one = 1;
   static_cast<void>(!::write(descriptor.load(), &one, sizeof one));
@@ -55,9 +63,19 @@ void give_back_signals() {
   }
 }
 
+void forget_in_child() {
+  if (std::exchange(watches, 0) > 0) {
+    give_back_signals();
+    ::close(descriptor.exchange(-1));
+  }
+  mutex.unlock();
+}
+
 }  // namespace
 
 Result<SignalWatch> SignalWatch::start() {
+  [[maybe_unused]] static const int registered =
+      ::pthread_atfork([] { mutex.lock(); }, [] { mutex.unlock(); }, forget_in_child);
   const std::lock_guard lock(mutex);
   if (watches == 0) {
     const int fd = ::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
@@ -65,6 +83,7 @@ Result<SignalWatch> SignalWatch::start() {
       return fail(Code::kFull, std::string("cannot wait for signals: ") + std::strerror(errno));
     }
     descriptor = fd;
+    watcher = ::getpid();
     take_signals();
   }
   ++watches;
@@ -72,10 +91,10 @@ Result<SignalWatch> SignalWatch::start() {
 }
 
 SignalWatch::SignalWatch(SignalWatch&& other) noexcept
-    : active_(std::exchange(other.active_, false)) {}
+    : active_(std::exchange(other.active_, false)), forks_(other.forks_) {}
 
 SignalWatch::~SignalWatch() {
-  if (!active_) return;
+  if (!active_ || forks_ != transport::forks()) return;
   const std::lock_guard lock(mutex);
   if (--watches > 0) return;
   give_back_signals();

@@ -4,10 +4,11 @@
 // for it, and puts that back at its end, so that a second Ctrl-C during a long close ends the
 // program as it always does. A program that handles these signals itself calls Node::stop(), or
 // not, as it likes. Handlers are the process's, so watches share one descriptor: a signal ends all
-// of them.
+// of them. A child made by fork has no watch, and these signals end the child as usual.
 #pragma once
 
 #include "headrace/error.h"
+#include "transport/forks.h"
 
 namespace headrace::runtime {
 
@@ -25,6 +26,7 @@ class SignalWatch final {
   SignalWatch() = default;
 
   bool active_ = true;
+  unsigned forks_ = transport::forks();
 };
 
 }  // namespace headrace::runtime

@@ -43,6 +43,7 @@ int take(const sigset_t& signals, Millis patience) {
 
 DaemonSignals::DaemonSignals() : terminal_(!is_ignored(SIGHUP) && has_terminal()) {
   std::signal(SIGCHLD, SIG_DFL);
+  std::signal(SIGPIPE, SIG_IGN);  // the reader of the log may end before the daemon does
   sigemptyset(&taken_);
   sigaddset(&taken_, SIGHUP);
   for (const int signum : std::array{SIGINT, SIGTERM}) {

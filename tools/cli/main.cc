@@ -3,9 +3,11 @@
 
 #include "tools/bench/bench_command.h"
 #include "tools/cli/commands.h"
+#include "transport/standard_streams.h"
 
 int main(int argc, char** argv) {
   using namespace headrace::cli;
+  headrace::transport::fill_standard_streams();
   const int code = dispatch(
       "", "Events and durable jobs between programs on a LAN, with no broker to run.",
       {{"node", "run a node until interrupted", run_node},

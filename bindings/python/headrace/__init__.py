@@ -14,6 +14,7 @@ Durations are seconds or a timedelta; times are aware datetimes; ids are str of 
 Whatever fails raises a subclass of Error.
 """
 
+from . import _forks  # noqa: F401 - registers its hook
 from ._durable import (
     Committed,
     DestinationInfo,
