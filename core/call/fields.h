@@ -176,9 +176,14 @@ class Put final {
     out_.push_back('\0');
   }
   void close() {
-    HEADRACE_CHECK(needed_ < 16);  // else the head takes more than a byte
     out_.resize(end_);
-    out_[head_] = static_cast<char>(0x90 | needed_);
+    if (needed_ < 16) {
+      out_[head_] = static_cast<char>(0x90 | needed_);
+      return;
+    }
+    Bytes head;  // it takes more than the byte that was left for it
+    wire::Writer(head).array(needed_);
+    out_.replace(head_, 1, head);
   }
   Put& wrote(const wire::Writer&) {
     needed_ = ++count_;

@@ -71,6 +71,11 @@ void Dispatcher::limit(Turn& turn, const NodeId& node, const Queue& queue, std::
   }
 }
 
+void Dispatcher::hold(Share& share) {
+  ++share.held;
+  for (Window* window : share.windows) changed(*window);
+}
+
 void Dispatcher::release(Share& share) {
   if (share.held-- != share.most) return;
   for (Window* window : share.windows) changed(*window);
@@ -242,8 +247,9 @@ void Dispatcher::speak(Turn& turn, Window& window) {
       window.leaving == window.recorded.size() || turn.mono - window.left < kLeavesWithin;
   const bool passed_over =
       std::exchange(window.passed_over, false) && window.credit() == 0 && window.room() > 0;
+  const bool borrows = std::exchange(window.borrows, false);
   window.sender.set_want(std::max<std::uint64_t>(
-      (moves ? offered(window) : 0) + window.recorded.size(), passed_over && moves));
+      (moves ? offered(window) : 0) + window.recorded.size(), (passed_over || borrows) && moves));
   const auto credit = window.sender.credit();
   const auto outgoing = window.sender.collect(moves ? window.leaving : 0);
   if (outgoing.announce) {

@@ -67,6 +67,7 @@ struct Window {
     auto operator<=>(const Order&) const = default;
   } order{};
   bool free = false, changed = false, passed_over = false;
+  bool borrows = false;        // is asked for credit in this turn, whatever its room: for an awaited job
   bool full = false;           // by the queue's marks
   MonoTime crowded_until{};    // it has handed jobs back, so others are served first
   MonoTime recall_at{};        // not before
@@ -98,6 +99,7 @@ class Dispatcher final {
   // Lasts while it has windows or holds jobs.
   Share& share(const NodeId& node, const Queue& queue) { return shares_[{node, queue.number}]; }
   void limit(Turn& turn, const NodeId& node, const Queue& queue, std::uint64_t most);
+  void hold(Share& share);  // one more job, which did not come through serve()
   void release(Share& share);
   void forget_shares();
 

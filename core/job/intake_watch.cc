@@ -95,14 +95,13 @@ void JobIntake::obey(Turn& turn, RunId run, const Order& order) {
     return refuse(turn, run);
   }
   if (order.doubts && !running.job->terms->asks()) keep_reporting(run);
+  if (!order.behind.is_zero()) turn.act(WaitRefused{run, order.behind});
   if (order.say == Order::Say::kStop) tell_to_stop(turn, run);
   const auto at = watched_.find(run);
   if (at == watched_.end() || order.sent == 0) return;
   Watch& watched = at->second;
   watched.answered = std::clamp(MonoTime{Nanos{order.sent - 1}}, watched.answered, turn.mono);
   if (order.serial > watched.noted) turn.act(JobNoted{run, watched.noted = order.serial});
-  if (!order.behind.is_zero() && order.behind == watched.awaited)
-    turn.act(WaitRefused{run, order.behind});
   if (!watched.asking || watched.answered + running.job->trusted_for() <= turn.mono) return;
   if (running.recalled || running.job->expired(turn.mono)) return tell_to_stop(turn, run);
   watched.asking = false;

@@ -54,6 +54,8 @@ void JobOwner::seize(Turn& turn, std::uint64_t number, bool payload, Seized use)
 
 void JobOwner::tell_seekers(const JobPtr& changed) {
   if (changed_while_packing_) changed_while_packing_->insert(changed->number);
+  if (!lapsed_.empty()) lapsed_.erase(changed->number);
+  if (!waits_.empty()) waits_.on_changed(changed->number);
   if (sought_.empty()) return;
   if (const auto at = sought_.find(changed->number); at != sought_.end())
     at.value().newest = changed;

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "core/job/job_owner.h"
+#include "core/job/limited.h"
 #include "core/wire/blob.h"
 #include "headrace/limits.h"
 
@@ -18,14 +19,14 @@ constexpr std::size_t kLargeItem = limits::kWindowBytes / limits::kHighWaterMark
 Bytes terms_of(const Job& job, const Lane& lane, WallTime now) {
   const QueueSpec& queue = lane.queue->spec;
   const bool timed = queue.time_limit + queue.soft_time_limit != Millis{};
-  if (!job.course && !job.extras && !job.notes && job.error.empty() && !timed && queue.weight == 1 && !lane.in &&
+  if (!job.course && !job.extras && !job.notes && job.error.empty() && !timed && queue.weight == 1 && !is_limited(lane) &&
       !queue.cluster) {
     return {};
   }
   const auto either = [](Millis own, Millis usual) { return own != Millis{} ? own : usual; };
   Terms terms{.fenced = job.course->fenced,
               .alone = job.course->alone,
-              .in_order = lane.strict(),
+              .in_order = is_limited(lane),
               .lease = job.course->lease,
               .time_limit = either(job.extras->time_limit, queue.time_limit),
               .soft_time_limit = either(job.extras->soft_time_limit, queue.soft_time_limit),
@@ -71,7 +72,7 @@ Window* JobOwner::dispatch(Turn& turn, Feed& feed, Lane& lane, Window& best) {
 void JobOwner::set_course(Turn& turn, Job& job, const Lane& lane, const Window& window) {
   const QueueSpec& queue = lane.queue->spec;
   const bool frees_key = job.extras->unique_until == UniqueUntil::kStarted;  // so its start must be heard of
-  const bool fenced = window.takes_orders && (frees_key || (lane.strict() && window.key.node != config_.self));
+  const bool fenced = window.takes_orders && (frees_key || (is_limited(lane) && window.key.node != config_.self));
   if (fenced || job.course || queue.lease != kLease) {
     Course& course = job.course.edit();
     course.fenced = fenced;
@@ -96,9 +97,8 @@ bool JobOwner::may_leave_early(const Job& job, const Lane& lane, const Window& w
            journal_.numbers().of_this_view(job.number);
   }
   // The record shares the fate of the add, of which nobody has been told. No limit may rest on it.
-  const QueueSpec& queue = lane.queue->spec;
   return std::binary_search(single_adds_.begin(), single_adds_.end(), job.number) && window.leaving == 1 &&
-         queue.concurrency == kNoLimit && window.share->most == kNoLimit && job.extras->unique.empty();
+         !is_limited(lane) && window.share->most == kNoLimit && job.extras->unique.empty();
 }
 
 void JobOwner::give(Turn& turn, JobPtr taken, const Place& place, const Lane& lane, Window& window, std::uint8_t urgency) {

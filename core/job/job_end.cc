@@ -8,6 +8,7 @@ namespace headrace::job {
 
 void JobOwner::on_done(Turn& turn, const NodeId& from, Incarnation, const wire::JobDone& done) {
   warm(done.job_number + kWarmAhead);
+  if (!lapsed_.empty()) resume_lapsed(turn, from, {done.job_number, done.token});
   if (Active* active = current({done.job_number, done.token}); active && active->job->dispatch->consumer == from) {
     if (active->window != nullptr) heard(turn, *active->window);
     measure(turn, *active, done);
@@ -26,10 +27,12 @@ void JobOwner::on_done(Turn& turn, const NodeId& from, Incarnation, const wire::
 }
 
 JobPtr JobOwner::end_dispatch(std::uint64_t number, Next next) {
+  if (!waits_.empty()) leave_waits(number);
   Active active = std::move(active_.at(number));
   active_.erase(number);
   end_stage(active);
   active.job->dispatch.reset();
+  if (active.job->course) active.job->course.edit().lapsed = {};
   dispatcher_.release(*active.share);
   ordered_.erase(number);
   tell_seekers(active.job);

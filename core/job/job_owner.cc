@@ -72,7 +72,8 @@ Result<void> JobOwner::open(Turn& turn, const Snapshot& snapshot) {
 void JobOwner::restore(Turn& turn, JobReader& reader, const Standing& job) {
   Lane* lane = queues_.find(job.lane);
   JobPtr whole;
-  if (lane == nullptr || job.dispatch) {
+  const bool lapsed = !job.dispatch && job.course->lapsed.token != wire::Token{};
+  if (lane == nullptr || job.dispatch || lapsed) {
     auto read = reader.job(job.number);
     if (!read) turn.note(read.error().message);  // one that cannot be read must not stop the others
     whole = read.value_or(nullptr);
@@ -82,6 +83,10 @@ void JobOwner::restore(Turn& turn, JobReader& reader, const Standing& job) {
     if (whole) Journal::put_lane(turn, lane->number, lane->name());
   }
   if (job.course) watch_expiry(turn, job, true);
+  if (lapsed && whole) {
+    whole->drop_bulk();
+    lapsed_[job.number] = whole;
+  }
   if (job.dispatch && whole) {
     ++lane->unfinished;
     ++lane->running;
@@ -112,6 +117,7 @@ void JobOwner::record(Turn& turn, const Job& job) {
 void JobOwner::end_turn(Turn& turn) {
   queues_.advance(turn.mono, journal_.numbers().next(Numbering::kJobs));
   open_new_windows(turn);
+  if (!waits_.empty()) lend_places(turn);
   dispatcher_.serve([&](Feed& feed, Lane& lane, Window& window) { return dispatch(turn, feed, lane, window); });
   let_leave(turn);
   shorten_queues(turn);

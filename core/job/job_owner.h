@@ -28,6 +28,7 @@
 #include "core/job/owner_options.h"
 #include "core/job/queue_census.h"
 #include "core/job/read_ahead.h"
+#include "core/job/waits.h"
 #include "core/job_store/journal.h"
 #include "core/job_store/lookup.h"
 #include "core/job_store/parcel.h"
@@ -100,6 +101,9 @@ class JobOwner final {
   std::uint64_t next_number() const { return journal_.numbers().next(Numbering::kJobs); }
   // With a `why` nothing of it starts, and what has not begun is recalled.
   void halt(Turn& turn, const QueueSpec& spec, std::string why, std::uint64_t version);
+  // The queue is halted only so that its jobs can leave: a job that one of its runs waits for may still start.
+  void set_departing(const QueueSpec& spec, bool departs) { queues_.of(spec).departs = departs; }
+  bool awaits_absent_job(const Queue& queue);  // one of its runs waits for a job that this owner does not have
   void revoke_runs(Turn& turn);
   // Of a queue that is halted and has nothing running. One at a time, after end_turn().
   void pack(Turn& turn, Packing wanted, Packed done);
@@ -118,7 +122,7 @@ class JobOwner final {
   void on_refused(const Now& now, const NodeId& node);   // a connection to it was: its process is gone
   void on_dead(Turn& turn, const NodeId& node);
   void forget(Turn& turn, const NodeId& node);  // it is no member any more
-  void on_alive(const NodeId& node);
+  void on_alive(Turn& turn, const NodeId& node);
   // A new incarnation: what the earlier one held is over. `reopened`: in the same process, so nothing has crashed.
   void on_restarted(Turn& turn, const NodeId& node, Incarnation life, bool reopened = false);
 
@@ -303,6 +307,28 @@ class JobOwner final {
   void drop_window(Turn& turn, Window& window, Proof proof);
   void check_leases(Turn& turn);
 
+  // job_lapse.cc
+  void remember_lapsed(Turn& turn, const JobPtr& job, const Dispatch& dispatch);
+  void forget_lapsed(const NodeId& node, Incarnation below);
+  void resume_lapsed(Turn& turn, const NodeId& node);
+  void resume_lapsed(Turn& turn, const NodeId& node, const wire::JobClaim& claim);
+
+  // job_lend.cc. A `run` is the number of an active job.
+  using Found = void (JobOwner::*)(Turn& turn, std::uint64_t run, const JobPtr& job);
+  using Lender = std::pair<const Share*, const Window*>;  // where a waiting run has its place
+  using Lenders = std::vector<Lender>;
+  void follow_wait(std::uint64_t run, const JobId& awaited);
+  void look_for_awaited(Turn& turn, std::uint64_t run);
+  Seized while_waiting(std::uint64_t run, Found use);
+  void found_awaited(Turn& turn, std::uint64_t run, const JobPtr& job);
+  void found_borrower(Turn& turn, std::uint64_t run, const JobPtr& job);
+  void lend_places(Turn& turn);
+  void lend(Turn& turn, std::uint64_t run, const JobPtr& job);
+  Window* window_for(const Lane& lane, const Lenders& lenders);
+  void end_loans(std::uint64_t run);
+  void end_wait(std::uint64_t run);
+  void leave_waits(std::uint64_t run);
+
   // job_change.cc
   // `use` gets the job as it stands then, now or in a later turn, and may change it. kNotFound, kStore.
   void seize(Turn& turn, std::uint64_t number, bool payload, Seized use);
@@ -353,6 +379,9 @@ class JobOwner final {
   std::set<NodeId> listeners_;
   std::optional<Error> refusal_;
   ByNumber<Active> active_;
+  std::map<std::uint64_t, JobPtr> lapsed_;  // queued jobs whose last consumer may still run them
+  Waits waits_;
+  bool lending_due_ = false;  // a borrower has been found, or a consumer may have given credit
   std::map<std::pair<NodeId, std::uint64_t>, MonoTime> detached_;   // until when, by consumer and job
   std::map<Level, Leaving> leaving_;                                // with this turn's batch
   std::size_t leaving_bytes_ = 0;

@@ -2,11 +2,12 @@
 //
 // What comes back with a word leaves no trace. The second end without one puts a job on probation: from then on it
 // runs alone, and only such an end is charged as a crash. Where the consumer may be running it still, and that would
-// break an order or make the charge unjust, the job stays ACTIVE, detached from its window, until the consumer speaks,
-// its process is known to have ended, or the time is over.
+// break an order or a limit or make the charge unjust, the job stays ACTIVE, detached from its window, until the consumer speaks,
+// its process is known to have ended, or the time is over. Any other job is queued again at once: see job_lapse.cc.
 #include <algorithm>
 
 #include "core/job/job_owner.h"
+#include "core/job/limited.h"
 #include "headrace/limits.h"
 
 namespace headrace::job {
@@ -44,13 +45,20 @@ void JobOwner::lose(Turn& turn, std::uint64_t number, Proof proof) {
   active.purged_until = {};
   if (active.window != nullptr) active.heard = active.window->heard;
   if (proof == Proof::kReopened) job->course.edit().alone = false;
+  const bool may_still_run = proof < Proof::kRestarted;  // a refusal may be a firewall's
+  const bool limited = is_limited(queues_.lane(job->lane));
   auto until = turn.mono;
-  if (job->course->alone && proof == Proof::kNone) until = active.heard + std::max<Millis>(kDoubt, job->course->lease);
-  // A refusal may be a firewall's.
-  if (proof < Proof::kRestarted && queues_.lane(job->lane).strict()) {
-    until = std::max(until, active.heard + job->course->lease * 11 / 10);
+  if (may_still_run && limited) {
+    until = active.heard + place_is_kept_for(job->course->lease);
+  } else if (job->course->alone && proof == Proof::kNone) {
+    until = active.heard + std::max<Millis>(kDoubt, job->course->lease);
   }
-  until > turn.mono ? detach(turn, active, until) : charge(turn, job);
+  if (until > turn.mono) return detach(turn, active, until);
+  const Dispatch dispatch = *job->dispatch;
+  const bool reports = active.window == nullptr || active.window->takes_orders;  // release 0.1 does not
+  // A dispatch that has lapsed before was counted then.
+  job->course->lapsed.token == dispatch.token ? take_back(turn, number) : charge(turn, job);
+  if (may_still_run && !limited && reports && waits(*job)) remember_lapsed(turn, job, dispatch);
 }
 
 void JobOwner::charge(Turn& turn, const JobPtr& job) {
@@ -94,6 +102,8 @@ void JobOwner::on_state(Turn& turn, const NodeId& from, Incarnation life, const 
   const auto queue = window_names_.find(id.queue);
   Window* window = queue == window_names_.end() ? nullptr : dispatcher_.find({from, id.consumer, queue->second});
   if (window == nullptr || window->life != life) return;
+  if (window->silent || window->sender.away()) resume_lapsed(turn, from);  // before its credit is used
+  lending_due_ = true;
   heard(turn, *window);
   std::vector<std::uint64_t> back;
   window->sender.on_state(state, back);
@@ -124,6 +134,7 @@ void JobOwner::on_claims(Turn& turn, const NodeId& from, Incarnation life, const
   wire::JobClaimsAck ack;
   std::set<std::uint64_t> claimed;
   for (const auto& claim : claims.jobs) {
+    resume_lapsed(turn, from, claim);
     if (current(claim) == nullptr) {
       ack.refused.push_back(claim);
     } else {
@@ -192,7 +203,8 @@ void JobOwner::forget(Turn& turn, const NodeId& node) {
   dispatcher_.forget_shares();
 }
 
-void JobOwner::on_alive(const NodeId& node) {
+void JobOwner::on_alive(Turn& turn, const NodeId& node) {
+  resume_lapsed(turn, node);
   for (Window* window : dispatcher_.of(node)) dispatcher_.ask(*window);
   for (const auto number : detached_of(node)) {
     const Active& active = active_.at(number);
@@ -203,6 +215,7 @@ void JobOwner::on_alive(const NodeId& node) {
 
 void JobOwner::on_restarted(Turn& turn, const NodeId& node, Incarnation life, bool reopened) {
   const auto proof = reopened ? Proof::kReopened : Proof::kRestarted;
+  forget_lapsed(node, life);
   for (Window* window : dispatcher_.of(node)) {
     if (window->life < life) drop_window(turn, *window, proof);
   }

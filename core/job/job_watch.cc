@@ -14,6 +14,7 @@ Order order_for(const Job& job) {
 }  // namespace
 
 void JobOwner::on_report(Turn& turn, const NodeId& from, Report report) {
+  resume_lapsed(turn, from, {report.number, report.token});
   Active* active = current({report.number, report.token});
   if (active == nullptr || active->revoked || active->job->dispatch->consumer != from) {
     return turn.send(from, wire::Lane::kControl,
@@ -36,6 +37,7 @@ void JobOwner::on_report(Turn& turn, const NodeId& from, Report report) {
     record(turn, job);  // for a repeat, too: its answer must not pass the first one's commit
     after = turn.after(job.level);
   }
+  follow_wait(job.number, report.awaited);
   Order order = order_for(job);
   order.sent = report.sent;
   order.serial = report.notes ? report.serial : 0;

@@ -59,6 +59,8 @@ struct Queue {
   std::string halted{};       // why it starts nothing at this owner
   std::uint64_t version = 0;  // of its home
   std::uint64_t unfinished = 0, waiting = 0, running = 0;
+  std::uint64_t borrowers = 0;  // running jobs that use the place of a waiting run
+  bool departs = false;         // it is halted only so that its jobs can leave
   std::size_t bundles = 0;
   std::size_t grouped = 0;   // lanes
   std::size_t outdated = 0;  // lanes that may be in the wrong group; nothing starts meanwhile
@@ -73,6 +75,7 @@ struct Queue {
   std::map<std::string, JobFigures, std::less<>> figures{};  // since the owner started, by topic
   std::map<Place, Lane*> oldest{};  // only with drop_oldest: the first head of each bundle
 
+  std::uint64_t places_taken() const { return running - borrowers; }  // of its concurrency
   std::uint64_t length() const { return unfinished - running; }
 };
 

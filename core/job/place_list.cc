@@ -43,6 +43,7 @@ void PlaceList::write(const Run& run) {
 }
 
 void PlaceList::push(const Place& last) {
+  unmark(last.job);
   HEADRACE_CHECK(last.place >= last_place_ && last.place >= last.job);
   append({last.place - last_place_, 1, last.place - last.job});
   ++size_;
@@ -65,7 +66,13 @@ void PlaceList::append(Run run) {
   write(run);
 }
 
+// A job that was removed to start out of turn comes back: its mark would remove it again.
+void PlaceList::unmark(std::uint64_t job) {
+  if (odd_ && odd_->removed.contains(job)) repack();
+}
+
 void PlaceList::put_back(const Place& taken) {
+  unmark(taken.job);
   HEADRACE_CHECK(odd_.edit().back.insert(taken).second);
   ++size_;
 }

@@ -73,6 +73,7 @@ class PlaceList final {
 
   Place take_first();
   void repack();
+  void unmark(std::uint64_t job);
 
   struct Odd {
     std::set<Place> back;

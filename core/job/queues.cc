@@ -220,16 +220,31 @@ Place Queues::start(Lane& lane) {
   const Place first = lane.waiting.pop();
   ++lane.running;
   ++lane.bundle.running;
-  HEADRACE_CHECK(++lane.queue->running <= lane.queue->spec.concurrency);
+  ++lane.queue->running;
+  HEADRACE_CHECK(lane.queue->places_taken() <= lane.queue->spec.concurrency);
   if (lane.queue->spec.interval != Nanos{}) pay(*lane.queue);
   went(lane);
   return first;
 }
 
+void Queues::start_out_of_turn(Lane& lane) {
+  ++lane.running;
+  ++lane.bundle.running;
+  ++lane.queue->running;
+  changed(lane);
+}
+
+void Queues::borrow(Lane& lane) {
+  ++lane.queue->borrowers;
+  if (lane.queue->spec.interval != Nanos{}) pay(*lane.queue);
+  start_out_of_turn(lane);
+}
+
 void Queues::stop(Lane& lane, std::optional<Place> back) {
   HEADRACE_CHECK(lane.running-- > 0);
   --lane.bundle.running;
-  if (lane.queue->running-- == lane.queue->spec.concurrency) reopen(*lane.queue);
+  --lane.queue->running;
+  if (lane.queue->places_taken() + 1 == lane.queue->spec.concurrency) reopen(*lane.queue);
   if (back) {
     lane.waiting.put_back(*back);
     came(lane);

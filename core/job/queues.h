@@ -60,6 +60,10 @@ class Queues final {
   void push_ahead(Lane& lane, std::uint64_t job);
   void remove(Lane& lane, std::uint64_t waiting);
   Place start(Lane& lane);
+  void start_out_of_turn(Lane& lane);  // a job that has been removed from the lane
+  // Likewise, in the place of a waiting run: until repay() it does not count for the concurrency.
+  void borrow(Lane& lane);
+  void repay(Lane& lane) { --lane.queue->borrowers; }
   // With a place it waits there again.
   void stop(Lane& lane, std::optional<Place> back = {});
   void pause(Lane& lane);
@@ -84,6 +88,8 @@ class Queues final {
   void halt(Queue& queue, std::string why);
   // How many of its jobs may start now, as far as the queue as a whole is concerned.
   std::uint64_t room(const Queue& queue) const;
+  // Whether that waiting job may borrow a place now. `in_group`: the lender is in the job's group.
+  bool may_borrow(const Lane& lane, std::uint64_t job, bool in_group) const;
   std::uint64_t offered(const Feed& feed) const {
     return feed.sweeps > 0 ? 0 : std::min(feed.offered, room(*feed.queue));
   }
@@ -141,6 +147,7 @@ class Queues final {
   void grow(Feed& feed);
   void reopen(Queue& queue);
   void reopen_all();
+  std::uint64_t room_by_rate(const Queue& queue) const;
   void pay(Queue& queue);
 
   QueueTablePtr table_;

@@ -169,13 +169,25 @@ std::vector<FeedNumber> Queues::take_grown() {
 
 std::uint64_t Queues::room(const Queue& queue) const {
   const QueueSpec& spec = queue.spec;
-  if (held_ || !queue.halted.empty() || spec.suspended || queue.running >= spec.concurrency)
+  if (held_ || !queue.halted.empty() || spec.suspended || queue.places_taken() >= spec.concurrency)
     return 0;
   if (reshaping() || queue.outdated > 0) return 0;
-  const auto free = spec.concurrency - queue.running;
-  if (spec.interval == Nanos{}) return free;
-  return std::min(free,
-                  static_cast<std::uint64_t>((now_ - paid_until(queue, now_)) / spec.interval));
+  return std::min(spec.concurrency - queue.places_taken(), room_by_rate(queue));
+}
+
+std::uint64_t Queues::room_by_rate(const Queue& queue) const {
+  if (queue.spec.interval == Nanos{}) return kNoLimit;
+  return static_cast<std::uint64_t>((now_ - paid_until(queue, now_)) / queue.spec.interval);
+}
+
+bool Queues::may_borrow(const Lane& lane, std::uint64_t job, bool in_group) const {
+  const Queue& queue = *lane.queue;
+  if (held_ || queue.spec.suspended || (!queue.halted.empty() && !queue.departs)) return false;
+  if (reshaping() || queue.outdated > 0 || room_by_rate(queue) == 0) return false;
+  if (!lane.in) return true;
+  const Group& group = *lane.in->group;
+  if (lane.strict()) return group.next == &lane && lane.head.job == job;
+  return in_group || group.busy < queue.spec.shape.per_key;
 }
 
 void Queues::pay(Queue& queue) {

@@ -102,7 +102,7 @@ void Peer::follow(const Now& now, const MemberChanged& change) {
     if (owner_) {
       // A node that is met for the first time in this life may have begun anew since the last one.
       owner_->on_restarted(at(now), change.id, membership_.find(change.id)->life->incarnation);
-      owner_->on_alive(change.id);
+      owner_->on_alive(at(now), change.id);
     }
     follow(now, AdvertChanged{change.id, 0});
   } else if (was && !is) {

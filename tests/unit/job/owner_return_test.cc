@@ -97,7 +97,7 @@ TEST_CASE("A consumer that was dead by mistake gets jobs again once it is alive"
   w.owner->on_dead(w.now, consumer.node);
   const auto id = w.add(spec());
   CHECK(w.state(id) == JobState::kQueued);
-  w.owner->on_alive(consumer.node);
+  w.owner->on_alive(w.now, consumer.node);
   w.settle();
   CHECK(w.state(id) == JobState::kActive);
 }
@@ -181,7 +181,7 @@ TEST_CASE("A job is given up after kDeliveries dispatches of which nobody said h
     w.settle();
     consumer.window.on_dead(w.self);
     consumer.held.clear();
-    w.owner->on_alive(consumer.node);
+    w.owner->on_alive(w.now, consumer.node);
     w.settle();
     w.advance(1s);
   }

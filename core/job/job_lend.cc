@@ -1,0 +1,218 @@
+// A run that waits for another job lends its place under its queue's limits to that job.
+//
+// The awaited job starts out of turn, although the queue is at its `concurrency`, `per_key`,
+// `parallel` or `hwm`, or is halted because its jobs are about to leave. If the awaited job is in
+// an order, the jobs ahead of it borrow the place first, one at a time. No other job gets the
+// place. When the wait ends before the borrower does, the borrower counts like any other run.
+#include <algorithm>
+
+#include "core/job/job_owner.h"
+#include "headrace/limits.h"
+
+namespace headrace::job {
+namespace {
+
+constexpr std::uint8_t kAwaitedUrgency = 9;  // the highest priority: no other job displaces it
+
+// Whether a run in this lane can keep another job from starting.
+bool can_block(const Lane& lane, const Share& share) {
+  const QueueSpec& spec = lane.queue->spec;
+  return lane.in || spec.concurrency != kNoLimit || share.most != kNoLimit ||
+         spec.hwm != kNoLimit || spec.interval != Nanos{} || lane.queue->departs;
+}
+
+bool in_one_group(const Lane& one, const Lane& other) {
+  return one.in && other.in && one.in->group == other.in->group;
+}
+
+// Lower is better.
+double load_of(const Window& window) {
+  const double load = static_cast<double>(window.held()) / window.slots;
+  return window.crowded_until == MonoTime{} ? load : load + limits::kHighWaterMark;
+}
+
+}  // namespace
+
+// --- What a run waits for.
+
+void JobOwner::follow_wait(std::uint64_t run, const JobId& awaited) {
+  if (const auto* wait = waits_.find(run); wait != nullptr && wait->awaited != awaited)
+    end_wait(run);
+  if (awaited.is_zero()) return;
+  waits_.begin(run, awaited);
+  waits_.set_due(run);
+}
+
+void JobOwner::look_for_awaited(Turn& turn, std::uint64_t run) {
+  auto& wait = *waits_.find(run);
+  if (wait.looking || wait.runner != 0 || waits_.borrowers().contains(run)) return;
+  const Active& active = active_.at(run);
+  if (!can_block(queues_.lane(active.job->lane), *active.share) && waits_.waiting_for(run).empty())
+    return;
+  const JobId id = wait.awaited;
+  const Seized use = while_waiting(run, &JobOwner::found_awaited);
+  if (const auto job = find_unstored(id)) return use(turn, job);
+  lookups_.ask({Lookups::Depth::kContents, journal_.numbers().number_in(id), id},
+               [this, use](Turn& later, const Result<Lookups::Found>& found) {
+                 if (found && found->job) return seize(later, found->job->number, false, use);
+                 use(later, fail(Code::kNotFound, "it is not here"));
+               });
+}
+
+// Calls `use` with the job that was read, or with null, unless the wait has ended meanwhile.
+JobOwner::Seized JobOwner::while_waiting(std::uint64_t run, Found use) {
+  auto& wait = *waits_.find(run);
+  wait.looking = true;
+  return [this, run, use, id = wait.awaited](Turn& turn, const Result<JobPtr>& job) {
+    auto* still = waits_.find(run);
+    if (still == nullptr || still->awaited != id || !std::exchange(still->looking, false)) return;
+    (this->*use)(turn, run, job.value_or(nullptr));
+  };
+}
+
+void JobOwner::found_awaited(Turn& turn, std::uint64_t run, const JobPtr& job) {
+  waits_.find(run)->absent = job == nullptr;
+  if (job == nullptr || is_terminal(job->state)) return;
+  const Lane& lane = queues_.lane(job->lane);
+  const bool runs = active_.contains(job->number);
+  const auto holds_up = [&](std::uint64_t other) {
+    return runs ? other == job->number
+                : in_one_group(lane, queues_.lane(active_.at(other).job->lane));
+  };
+  if (lane.strict() && std::ranges::any_of(waits_.chain_above(run), holds_up)) {
+    const Dispatch& dispatch = *active_.at(run).job->dispatch;
+    return turn.send(dispatch.consumer, wire::Lane::kControl,
+                     to_message(Order{.number = run, .token = dispatch.token, .behind = job->id}));
+  }
+  if (runs || !lane.strict()) return found_borrower(turn, run, job);
+  const Lane* first = lane.in->group->next;
+  if (first == nullptr || job->delayed(turn.wall, journal_.time(turn))) return;
+  const auto number = first->waiting.front().job;
+  if (number == job->number) return found_borrower(turn, run, job);
+  seize(turn, number, false, while_waiting(run, &JobOwner::found_borrower));
+}
+
+void JobOwner::found_borrower(Turn& turn, std::uint64_t run, const JobPtr& job) {
+  if (job == nullptr) return;
+  if (active_.contains(job->number)) return waits_.set_runner(run, job->number);
+  if (!waits(*job) || job->delayed(turn.wall, journal_.time(turn))) return;
+  waits_.set_borrower(run, job);
+  lending_due_ = true;
+}
+
+bool JobOwner::awaits_absent_job(const Queue& queue) {
+  return std::ranges::any_of(waits_.all(), [&](const auto& one) {
+    return one.second.absent && queues_.lane(active_.at(one.first).job->lane).queue == &queue;
+  });
+}
+
+// --- Lending.
+
+void JobOwner::lend_places(Turn& turn) {
+  for (const auto run : waits_.take_due()) {
+    look_for_awaited(turn, run);
+    lending_due_ = true;
+  }
+  if (!std::exchange(lending_due_, false)) return;
+  for (const auto& [run, job] : std::map(waits_.borrowers())) {
+    if (waits_.borrowers().contains(run)) lend(turn, run, job);
+  }
+}
+
+// The borrower is kept only while it waits for a consumer's credit. In any other case the run's
+// next report leads to another look.
+void JobOwner::lend(Turn& turn, std::uint64_t run, const JobPtr& job) {
+  waits_.set_borrower(run, nullptr);
+  if (!waits(*job)) return found_borrower(turn, run, job);
+  Lane& lane = queues_.lane(job->lane);
+  Lenders lenders;
+  bool lends_in_group = false;
+  for (const auto number : waits_.chain_above(run)) {
+    const Active& active = active_.at(number);
+    const Lane& its = queues_.lane(active.job->lane);
+    if (its.queue == lane.queue && can_block(its, *active.share))
+      lenders.emplace_back(active.share, active.window);
+    lends_in_group |= in_one_group(lane, its);
+  }
+  if (lenders.empty() || aside_.contains(job->number) || leaving_bytes_ >= limits::kLeavingBytes ||
+      !queues_.may_borrow(lane, job->number, lends_in_group)) {
+    return;
+  }
+  if (job->expired(turn.wall))
+    return end_waiting(turn, job, JobState::kExpired, why_ended(JobState::kExpired));
+  if (job->extras && end_if_outranked(turn, job)) return;
+  Window* window = window_for(lane, lenders);
+  if (window == nullptr) return waits_.set_borrower(run, job);
+
+  at_hand_.forget(job->number);
+  const Place place = lane.head.job == job->number ? lane.head : Place{job->number, job->number};
+  if (!undelay(*job)) queues_.remove(lane, job->number);
+  queues_.borrow(lane);
+  dispatcher_.resume();  // a feed may have been waiting for this job to be read
+  give(turn, job, place, lane, *window, kAwaitedUrgency);
+  waits_.set_runner(run, job->number);
+  auto& wait = *waits_.find(run);
+  wait.lends_in_queue = true;
+  wait.lends_at_node = std::ranges::count(lenders, window->share, &Lender::first) > 0;
+  if (wait.lends_at_node) --window->share->held;
+  for (Window* each : window->share->windows) dispatcher_.changed(*each);
+}
+
+// Null if none has credit. Then those that could take the job are asked for credit.
+Window* JobOwner::window_for(const Lane& lane, const Lenders& lenders) {
+  Window* best = nullptr;
+  std::vector<Window*> without_credit;
+  for (auto& [key, window] : dispatcher_.all()) {
+    if (window.queue != lane.queue || !window.open() || window.share->most == 0 ||
+        !window.feed->topics.matches(lane.topic)) {
+      continue;
+    }
+    const bool at_node = std::ranges::count(lenders, window.share, &Lender::first) > 0;
+    const bool has_place = window.room() > 0 ||
+                           std::ranges::count(lenders, &window, &Lender::second) > 0 ||
+                           (at_node && window.held() < lane.queue->spec.hwm);
+    if (!has_place) continue;
+    if (window.sender.credit() <= window.leaving || window.bytes >= limits::kWindowBytes) {
+      without_credit.push_back(&window);
+    } else if (best == nullptr || load_of(window) < load_of(*best)) {
+      best = &window;
+    }
+  }
+  if (best != nullptr) return best;
+  for (Window* window : without_credit) {
+    window->borrows = true;
+    dispatcher_.changed(*window);
+  }
+  return nullptr;
+}
+
+// --- The end of a loan.
+
+// The runner of `run`, and the runners below that one, count like any other run from now on.
+void JobOwner::end_loans(std::uint64_t run) {
+  std::set<std::uint64_t> seen;
+  for (auto* wait = waits_.find(run);
+       wait != nullptr && wait->runner != 0 && seen.insert(wait->runner).second;
+       wait = waits_.find(wait->runner)) {
+    const Active& runner = active_.at(wait->runner);
+    if (std::exchange(wait->lends_in_queue, false)) queues_.repay(queues_.lane(runner.job->lane));
+    if (std::exchange(wait->lends_at_node, false)) dispatcher_.hold(*runner.share);
+  }
+}
+
+void JobOwner::end_wait(std::uint64_t run) {
+  end_loans(run);
+  waits_.end(run);
+}
+
+// Of a dispatch that is about to end.
+void JobOwner::leave_waits(std::uint64_t run) {
+  for (const auto waiter : waits_.waiting_for(run)) {
+    end_loans(waiter);
+    waits_.set_runner(waiter, 0);
+    waits_.set_due(waiter);
+  }
+  if (waits_.find(run) != nullptr) end_wait(run);
+}
+
+}  // namespace headrace::job

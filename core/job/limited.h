@@ -1,0 +1,28 @@
+// The one rule for whether a job is under an order or a limit.
+//
+// Such a job occupies a place that no other job may use while it runs, on whichever node. So its
+// handler is told to stop after 0.8 of the lease without an answer from the owner, and the place is
+// not reused for 1.1 leases. Any other job keeps running while its owner is unreachable.
+#pragma once
+
+#include "core/job/lane.h"
+
+namespace headrace::job {
+
+// `per_key` counts only jobs that have a key, so it needs no case of its own.
+inline bool is_limited(const QueueSpec& queue, bool has_key) {
+  return has_key || queue.shape.type == QueueType::kOrdered ||
+         queue.shape.type == QueueType::kKeyed || queue.concurrency != kNoLimit;
+}
+
+inline bool is_limited(const Lane& lane) {
+  return is_limited(lane.queue->spec, !lane.asked->key.empty());
+}
+
+// Whether that may be true of any job that this owner has in the queue.
+inline bool is_limited(const Queue& queue) { return is_limited(queue.spec, queue.grouped > 0); }
+
+// For how long after the last word of its consumer such a job keeps its place.
+inline Millis place_is_kept_for(Millis lease) { return lease * 11 / 10; }
+
+}  // namespace headrace::job

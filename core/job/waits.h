@@ -1,0 +1,60 @@
+// Waits: the runs whose handlers wait for another job, and which run each of them depends on.
+//
+// A run is named by the number of its job. A run waits for one job at a time, so of a chain of runs
+// that wait for each other only the last one works. That is why the whole chain needs only one
+// place under a limit. Memory alone, one thread: consumers repeat their reports while they wait.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <set>
+#include <vector>
+
+#include "core/job_store/record.h"
+
+namespace headrace::job {
+
+class Waits final {
+ public:
+  struct Wait {
+    JobId awaited{};
+    bool looking = false;  // the awaited job is being read
+    bool absent = false;   // this owner did not have it at the last look
+    // The run that it depends on: that of the awaited job, or of a job ahead of it in its order.
+    std::uint64_t runner = 0;
+    bool lends_in_queue = false;  // the runner is not counted for the queue's `concurrency`
+    bool lends_at_node = false;   // the runner is not counted for the queue's `parallel`
+  };
+
+  bool empty() const { return waits_.empty(); }
+  const std::map<std::uint64_t, Wait>& all() const { return waits_; }
+  Wait* find(std::uint64_t run);
+  Wait& begin(std::uint64_t run, const JobId& awaited);  // or the one that it has
+  void end(std::uint64_t run);
+
+  void set_runner(std::uint64_t run, std::uint64_t runner);  // 0: none
+  std::vector<std::uint64_t> waiting_for(std::uint64_t runner) const;
+  // `run`, followed by all runs that wait for it, directly or through others.
+  std::vector<std::uint64_t> chain_above(std::uint64_t run) const;
+
+  // Queued jobs that are to start in the place of a waiting run, by that run.
+  const std::map<std::uint64_t, JobPtr>& borrowers() const { return borrowers_; }
+  void set_borrower(std::uint64_t run, JobPtr job);  // null: none
+  // The copies of that job among the borrowers are outdated.
+  void on_changed(std::uint64_t job);
+
+  // Runs whose awaited job is to be looked at without waiting for their next report.
+  std::set<std::uint64_t> take_due() { return std::exchange(due_, {}); }
+  void set_due(std::uint64_t run) { due_.insert(run); }
+
+ private:
+  using Pairs = std::set<std::pair<std::uint64_t, std::uint64_t>>;  // (job, run that waits)
+  static std::vector<std::uint64_t> runs_at(const Pairs& pairs, std::uint64_t job);
+
+  std::map<std::uint64_t, Wait> waits_;
+  std::map<std::uint64_t, JobPtr> borrowers_;
+  Pairs by_runner_, by_borrower_;
+  std::set<std::uint64_t> due_;
+};
+
+}  // namespace headrace::job
