@@ -133,6 +133,7 @@ TEST_CASE("The wait for other stores begins when the first sync lets messages ou
   w.hub.disk_stands_still = true;
   w.advance(5s);
   w.hub.disk_stands_still = false;
+  w.settle();
   w.advance(400ms);
   CHECK_FALSE(w.up_to_date(w.hub));
   w.advance(200ms);
@@ -277,6 +278,7 @@ TEST_CASE("Waiting events expire at a node that restarts more often than it reme
   StartWorld w;
   w.declare(w.hub, {.expires = 10h});
   w.publish(w.hub);
+  w.advance(1s);
   for (int lives = 0; lives < 150; ++lives) {
     if (lives <= 100) REQUIRE(w.received(w.hub) == 1);
     w.advance(5min + 1s);
