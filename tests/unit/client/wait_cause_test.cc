@@ -13,7 +13,7 @@ TEST_CASE("A client's timeout quotes why the node has not answered") {
   });
   auto client = Client::connect({.endpoint = node.endpoint(), .timeout = test::kDeadline});
   REQUIRE(client);
-  const auto stored = client->publish_durable({.topic = "order"}, Millis{1500});
+  const auto stored = client->settings().set("x", 1, Millis{1500});
   REQUIRE_FALSE(stored);
   CHECK(stored.error().code == Code::kOutcomeUnknown);
   CHECK_THAT(stored.error().message, Catch::Contains("in the time given: its seeds are down"));
