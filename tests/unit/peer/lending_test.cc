@@ -1,0 +1,170 @@
+// A run that waits for another job lends its place under its queue's limits to that job alone.
+#include "tests/unit/peer/job_world.h"
+
+namespace headrace {
+namespace {
+
+using namespace std::chrono_literals;
+
+struct LendingWorld : JobWorld {
+  JobId add_job(const std::string& topic, const std::string& key = "") {
+    auto job = new_job(topic);
+    if (!key.empty()) job.extras.edit().key = key;
+    return add_jobs(1, job).at(0);
+  }
+  // The handler of the i-th run begins to wait for a job, or with a zero id goes on.
+  void await(TestPeer& at, std::size_t i, const JobId& awaited) {
+    at.peer->on_job_awaits(at.started.at(i).run, awaited);
+    at.peer->on_job_waiting(at.started.at(i).run, !awaited.is_zero());
+    advance(1200ms);
+  }
+};
+
+using StartedTopics = std::vector<std::string>;
+
+StartedTopics topics_started(const TestPeer& at) {
+  StartedTopics topics;
+  for (const auto& start : at.started) topics.push_back(start.job->topic);
+  return topics;
+}
+
+TEST_CASE("Only the awaited job gets the place of a waiting run, at every kind of limit") {
+  const std::string limit = GENERATE("concurrency", "parallel", "per_key", "hwm");
+  const std::string key = limit == "per_key" ? "k" : "";
+  CAPTURE(limit);
+  LendingWorld w;
+  w.set({{limit, 1}});
+  auto& worker = w.worker(GENERATE(1U, 4U));
+  w.add_job("parent", key);
+  w.add_job("unrelated", key);
+  w.await(worker, 0, w.add_job("child", key));
+  w.await(worker, 1, w.add_job("grandchild", key));
+  REQUIRE(topics_started(worker) == StartedTopics{"parent", "child", "grandchild"});
+  for (const std::size_t run : {2U, 1U}) {
+    w.finish(worker, run);
+    w.await(worker, run - 1, {});
+    CHECK(worker.started.size() == 3);
+  }
+  w.finish(worker, 0);
+  CHECK(topics_started(worker).back() == "unrelated");
+}
+
+TEST_CASE("A parent and its child take one place together") {
+  LendingWorld w;
+  w.set({{GENERATE("concurrency", "parallel"), 2}});
+  auto& worker = w.worker(8);
+  for (const auto* topic : {"parent", "first", "second", "third"}) w.add_job(topic);
+  w.await(worker, 0, w.add_job("child"));
+  w.finish(worker, 1);
+  w.advance(1s);
+  CHECK(topics_started(worker) == StartedTopics{"parent", "first", "child", "second"});
+}
+
+TEST_CASE("A child that outlasts the wait of its parent counts for the limit") {
+  LendingWorld w;
+  w.set({{GENERATE("concurrency", "parallel"), 1}});
+  auto& worker = w.worker(8);
+  w.add_job("parent");
+  w.add_job("unrelated");
+  w.await(worker, 0, w.add_job("child"));
+  if (GENERATE(false, true)) w.await(worker, 0, {});
+  w.finish(worker, 0);
+  w.advance(1s);
+  CHECK(topics_started(worker) == StartedTopics{"parent", "child"});
+  w.finish(worker, 1);
+  CHECK(topics_started(worker).back() == "unrelated");
+}
+
+TEST_CASE("An awaited job that fails, or is handed back, borrows the place again") {
+  LendingWorld w;
+  w.set({{"concurrency", 1}});
+  auto& worker = w.worker();
+  w.add_job("parent");
+  w.add_job("unrelated");
+  const auto child = w.add_job("child");
+  w.add_job("last");
+  w.await(worker, 0, child);
+  JobEnd end;
+  end.kind = GENERATE(JobEnd::Kind::kFail, JobEnd::Kind::kHandBack);
+  w.finish(worker, 1, end);
+  w.advance(3s);
+  REQUIRE(topics_started(worker) == StartedTopics{"parent", "child", "child"});
+  SECTION("and succeeds") { w.finish(worker, 2); }
+  SECTION("and runs in its turn when its parent has given up") {
+    w.await(worker, 0, {});
+    w.finish(worker, 2, end);
+  }
+  w.finish(worker, 0);
+  for (std::size_t run = 3; w.count(JobState::kSucceeded) < 4; ++run) {
+    REQUIRE(w.until([&] { return worker.started.size() == run + 1; }));
+    w.finish(worker, run);
+  }
+}
+
+TEST_CASE("The jobs ahead of an awaited job in its order borrow the place first") {
+  LendingWorld w;
+  w.set({{"concurrency", 1}});
+  auto& worker = w.worker(8);
+  w.add_job("parent");
+  w.add_job("unrelated");
+  w.add_job("ahead", "k");
+  w.await(worker, 0, w.add_job("child", "k"));
+  CHECK(topics_started(worker) == StartedTopics{"parent", "ahead"});
+  w.finish(worker, 1);
+  CHECK(topics_started(worker) == StartedTopics{"parent", "ahead", "child"});
+}
+
+TEST_CASE("A place is lent through a run of another queue") {
+  LendingWorld w;
+  w.set({{"concurrency", 1}});
+  w.set({{"topics", "child"}}, "other");
+  auto& worker = w.worker(8);
+  w.add_job("parent");
+  w.add_job("unrelated");
+  w.await(worker, 0, w.add_job("child"));
+  w.await(worker, 1, w.add_job("grandchild"));
+  CHECK(topics_started(worker) == StartedTopics{"parent", "child", "grandchild"});
+}
+
+TEST_CASE("A place is lent again after the owner's restart, and not in a suspended queue") {
+  LendingWorld w;
+  w.set({{"concurrency", 1}});
+  auto& worker = w.worker();
+  w.add_job("parent");
+  w.set({{"suspended", true}});
+  w.await(worker, 0, w.add_job("child"));
+  REQUIRE(w.restart(w.owner));
+  w.advance(8s);
+  CHECK(worker.started.size() == 1);
+  w.set({{"suspended", false}});
+  w.advance(2s);
+  CHECK(topics_started(worker) == StartedTopics{"parent", "child"});
+}
+
+TEST_CASE("A queue moves although a run waits for a child, wherever that was added") {
+  LendingWorld w;
+  TestPeer& next = w.add(2, true);
+  TestPeer& third = w.add(3, true);
+  auto& worker = w.worker(4);
+  w.set({{"scope", "cluster"}, {"concurrency", GENERATE(1, 5)}});
+  w.add_job("parent");
+  REQUIRE(w.until([&] { return worker.started.size() == 1; }));
+  w.request(call::MoveQueue{{}, "default", next.id(), false}).value();
+  w.advance(1s);
+
+  TestPeer& adder = *std::array{&w.owner, &next, &third}.at(GENERATE(0U, 1U, 2U));
+  const auto add = w.next_call();
+  adder.peer->ask(w.now, add, call::AddJobs{false, {new_job("unrelated"), new_job("child")}},
+                  kNever);
+  w.settle();
+  w.await(worker, 0, std::get<Added>(adder.answers.at(add).value()).ids.at(1));
+  w.advance(3s);
+  REQUIRE(topics_started(worker) == StartedTopics{"parent", "child"});
+  w.finish(worker, 1);
+  w.finish(worker, 0);
+  REQUIRE(w.until([&] { return worker.started.size() == 3; }));
+  CHECK(worker.started.back().job->from.node == next.id());
+}
+
+}  // namespace
+}  // namespace headrace
