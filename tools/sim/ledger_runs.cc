@@ -1,4 +1,6 @@
-// The checkers of what runs beside what: the order of keys, and probation.
+// The checkers of what runs beside what: the order of keys, concurrency, and probation.
+#include <algorithm>
+
 #include "tools/sim/ledger.h"
 
 namespace headrace::sim {
@@ -23,7 +25,15 @@ void Ledger::check_company(MachineNumber machine, const job::HeldJob& held) {
       ++tracked.lone_crashes > job::QueueSpec{}.max_crashes && exact_) {
     broken(Check::kProbation, name + " crashes more often than it may");
   }
-  if (is_promised(tracked)) check_shared(tracked);
+  if (is_promised(tracked)) {
+    check_shared(tracked);
+    // Handlers count, whatever their owner has on record: one that is cut off must have stopped.
+    const auto running = std::ranges::count_if(runs_, [this](const auto& run) {
+      return !run.second.stood_still && is_shared(job(run.second.tag));
+    });
+    if (static_cast<std::uint64_t>(running) > travel_->concurrency)
+      broken(Check::kLimits, name + " makes " + std::to_string(running) + " handlers run at once");
+  }
   if (key.second.empty() || is_shared(tracked) || tracked.handed_over) return;
   // What an owner's own handlers ran ahead of its disk, they may run again after its end.
   Latest& latest = latest_[key];
