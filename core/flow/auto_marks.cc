@@ -46,10 +46,11 @@ unsigned AutoMarks::starts_within(Nanos time) const {
   return static_cast<unsigned>(std::min({starts, fit, double{limits::kHighWaterMark}}));
 }
 
-bool AutoMarks::update() {
+bool AutoMarks::update(Nanos stalled) {
   if (runs_ == 0) return false;
   const Nanos horizon{static_cast<Nanos::rep>(std::max(kHorizon, 2 * round_trip_))};
-  const unsigned starts = starts_within(horizon);
+  unsigned starts = starts_within(horizon);
+  if (stalled >= horizon) starts = std::min(starts, static_cast<unsigned>(horizon * parallel_ / stalled));
   if (starts >= kUp * (ahead_ + 1) || starts < kDown * ahead_)
     ahead_ = starts;
   const Marks before = marks_;

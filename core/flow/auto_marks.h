@@ -22,8 +22,9 @@ class AutoMarks final {
   void on_item(std::size_t bytes);
   void on_round_trip(Nanos round_trip);
 
-  // True if the marks are others than before.
-  bool update();
+  // True if the marks are others than before. `stalled`: for how long all slots have been busy
+  // without a run ending. The marks then fall without waiting for the end of those runs.
+  bool update(Nanos stalled = {});
   Marks marks() const { return marks_; }
   Nanos mean_run() const { return Nanos{static_cast<Nanos::rep>(mean_run_)}; }
   // Jobs that the slots are likely to start within `time`; 0 while nothing is known.

@@ -39,7 +39,7 @@ void Dispatcher::open(Window window, const TopicPattern& topics) {
   opened.share = &share(key.node, *opened.queue);
   opened.share->windows.push_back(&opened);
   opened.order.served = ++servings_;
-  takers_[opened.feed->number].windows.insert(&opened);
+  takers_[opened.feed->number].windows.emplace(key, &opened);
   changed(opened);
 }
 
@@ -50,7 +50,7 @@ void Dispatcher::retire(Window& window) {
   changed(window);
   Takers& takers = takers_.at(feed.number);
   takers.idle.erase(window.key);
-  takers.windows.erase(&window);
+  takers.windows.erase(window.key);
   if (!takers.windows.empty()) return;
   takers_.erase(feed.number);
   queues_.close_feed(feed);
@@ -101,7 +101,7 @@ Dispatcher::Are Dispatcher::takers(const Bundle& bundle, Are enough) const {
   Are best = Are::kNone;
   for (const Feed* feed : bundle.feeds) {
     if (feed->closed) continue;
-    for (const Window* window : takers_.at(feed->number).windows) {
+    for (const auto& [key, window] : takers_.at(feed->number).windows) {
       if (!window->open()) continue;
       best = std::max(best, window->share->most == 0 ? Are::kBarred
                             : window->room() == 0    ? Are::kAtLimit
@@ -203,7 +203,8 @@ void Dispatcher::served(Window& window) {
 }
 
 void Dispatcher::serve(const std::function<Window*(Feed&, Lane&, Window&)>& give) {
-  for (const auto feed : queues_.take_grown()) {
+  const auto grown = queues_.take_grown();
+  for (const auto feed : grown) {
     const auto at = takers_.find(feed);
     if (at != takers_.end() && queues_.offered(*queues_.feed(feed)) > 0) ask_idle(at->second);
     due_.insert(feed);
@@ -240,6 +241,9 @@ void Dispatcher::serve(const std::function<Window*(Feed&, Lane&, Window&)>& give
     line_up(feed);
   }
   for (; !heads.empty(); heads.pop()) due_.insert(heads.top().second);
+  for (const auto number : grown) {
+    if (const Feed* feed = queues_.feed(number)) notice_urgent(*feed);
+  }
 }
 
 void Dispatcher::speak(Turn& turn, Window& window) {
@@ -272,6 +276,7 @@ void Dispatcher::end_turn(Turn& turn) {
       continue;
     }
     speak(turn, *window);
+    tell_urgent(turn, *window);
     const WindowSender& sender = window->sender;
     surplus_ |= sender.flights() > window->slots;
     if (window->needs_period()) next_period_ = std::min(next_period_, turn.mono + kWindowPeriod);

@@ -67,13 +67,15 @@ struct Window {
     auto operator<=>(const Order&) const = default;
   } order{};
   bool free = false, changed = false, passed_over = false;
-  bool borrows = false;        // is asked for credit in this turn, whatever its room: for an awaited job
-  bool full = false;           // by the queue's marks
+  bool borrows = false;  // is asked for credit in this turn, whatever its room: for an awaited job
+  bool full = false;     // by the queue's marks
   MonoTime crowded_until{};    // it has handed jobs back, so others are served first
   MonoTime recall_at{};        // not before
   std::size_t partner = 0;     // of the idle ones, for the next recall
   std::uint64_t outdated = 0;  // `newest`, when all was recalled
-  unsigned repeats = 0;        // periods for which that is said again: it may be lost
+  int told_priority = -1;      // of the next waiting job, as the consumer was last told
+  MonoTime tell_again_at{};
+  unsigned repeats = 0;  // periods for which that is said again: it may be lost
 
   bool open() const { return feed != nullptr && !silent && !sender.away(); }
   std::uint64_t held() const { return sender.flights() + leaving; }
@@ -131,7 +133,8 @@ class Dispatcher final {
 
  private:
   struct Takers {
-    std::set<const Window*> windows;
+    std::map<WindowKey, Window*> windows;
+    int priority = -1;  // of the feed's next job, as last seen; -1: none
     std::map<Window::Order, Window*> free;
     std::set<WindowKey> idle;  // without credit, and not asking for any
   };
@@ -143,6 +146,8 @@ class Dispatcher final {
   void speak(Turn& turn, Window& window);
   void served(Window& window);
   static void recall_again(Turn& turn, Window& from);
+  void notice_urgent(const Feed& feed);
+  void tell_urgent(Turn& turn, Window& window);
   void balance(Turn& turn);
   void recall_for(Turn& turn, Window& idle, Window& from);
 

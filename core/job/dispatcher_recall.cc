@@ -1,5 +1,6 @@
 // Jobs that wait at one consumer while another is idle. The owner sees who is idle; how long its jobs will wait, only
-// the one who holds them knows, and so that one decides.
+// the one who holds them knows, and so that one decides. Likewise, the owner only says that
+// an urgent job waits, and the consumer decides which jobs make way (prefetch.h).
 #include "core/job/dispatcher.h"
 #include "core/job/messages.h"
 
@@ -13,6 +14,11 @@ constexpr Millis kRecallAgain{10};
 constexpr Millis kMayWaitAfter{200}, kMayWaitAgain{1000};
 constexpr std::size_t kPartnersTried = 16;
 constexpr unsigned kRepeatFor = 300, kRepeatEvery = 5;  // periods
+constexpr Millis kTellUrgentAgain{500};                 // the message may be lost
+
+int next_priority(const Feed& feed) {
+  return feed.ready.empty() ? -1 : feed.ready.begin()->second->priority;
+}
 
 bool is_idle(const Window& window, MonoTime now) {
   return window.open() && window.feed->offered == 0 && window.held() < window.slots &&
@@ -50,6 +56,31 @@ void Dispatcher::recall_again(Turn& turn, Window& from) {
 void Dispatcher::handed_back(Window& window, MonoTime now) {
   window.crowded_until = now + kMayWaitAgain;
   window.recall_at = now;
+}
+
+void Dispatcher::notice_urgent(const Feed& feed) {
+  Takers& takers = takers_.at(feed.number);
+  const auto priority = next_priority(feed);
+  if (priority <= std::exchange(takers.priority, priority)) return;
+  for (const auto& [key, window] : takers.windows) {
+    if (window->held() > 0 || offered(*window) > 0) changed(*window);
+  }
+}
+
+void Dispatcher::tell_urgent(Turn& turn, Window& window) {
+  if (!window.open() || !window.takes_orders) return;
+  const auto priority = next_priority(*window.feed);
+  int& seen = takers_.at(window.feed->number).priority;
+  seen = std::min(seen, priority);
+  window.told_priority = std::min(window.told_priority, priority);
+  const bool lacks_credit = window.credit() == 0 && offered(window) > 0;
+  const bool at_limit = offered(window) == 0 && window.held() > 0;
+  if (priority <= 0 || (!lacks_credit && !at_limit)) return;
+  if (priority == window.told_priority && turn.mono < window.tell_again_at) return;
+  window.told_priority = priority;
+  window.tell_again_at = turn.mono + kTellUrgentAgain;
+  send_recall(turn, window,
+              {.urgent = static_cast<std::uint64_t>(priority), .lacks_credit = lacks_credit});
 }
 
 void Dispatcher::recall_for(Turn& turn, Window& idle, Window& from) {

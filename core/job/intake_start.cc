@@ -97,6 +97,7 @@ bool JobIntake::start_first(Turn& turn, Consumer& consumer) {
   }
   if (consumer.running++ < consumer.config.parallel) consumer.moved = turn.mono;
   consumer.window.on_started(job->from, job->item);
+  consumer.prefetch.on_start(*job);
   const RunId run = consumer.last_run = ++last_run_;
   Running& running = running_.emplace(run, Running{consumer.number, job, turn.mono}).first->second;
   if (terms.alone) lone_.push_back({run, job->token});
@@ -158,6 +159,10 @@ void JobIntake::on_recall(Turn& turn, const NodeId& from, const Recall& recall) 
   if (at == consumers_.end() || !topics) return;
   Consumer& consumer = at->second;
   const SenderKey sender{from, recall.queue};
+  if (recall.urgent > 0) {
+    const auto priority = static_cast<std::uint8_t>(std::min<std::uint64_t>(recall.urgent, 9));
+    return consumer.prefetch.on_urgent(sender, priority, recall.lacks_credit);
+  }
   const Meant meant = [&](const HeldJob& job) {
     return job.from == sender &&
            (recall.topics.empty() ? job.token.number <= recall.most : topics->matches(job.topic));

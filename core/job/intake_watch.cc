@@ -103,8 +103,20 @@ void JobIntake::obey(Turn& turn, RunId run, const Order& order) {
   watched.answered = std::clamp(MonoTime{Nanos{order.sent - 1}}, watched.answered, turn.mono);
   if (order.serial > watched.noted) turn.act(JobNoted{run, watched.noted = order.serial});
   if (!watched.asking || watched.answered + running.job->trusted_for() <= turn.mono) return;
+  if (watched.begin_at != kNever) return;
+  if (order.wait == 0) return begin_asked(turn, run);
+  if (order.wait > static_cast<std::uint64_t>(Micros{kLongestStartWait}.count()))
+    return tell_to_stop(turn, run);
+  watched.begin_at = turn.mono + Micros{order.wait};
+  next_watch_ = std::min(next_watch_, watched.begin_at);
+}
+
+void JobIntake::begin_asked(Turn& turn, RunId run) {
+  const Running& running = running_.at(run);
   if (running.recalled || running.job->expired(turn.mono)) return tell_to_stop(turn, run);
+  Watch& watched = watched_.at(run);
   watched.asking = false;
+  watched.begin_at = kNever;
   begin(turn, run, running);
 }
 
@@ -140,6 +152,7 @@ void JobIntake::report(Turn& turn, const HeldJob& job, Watch& watched) {
                 watched.serial};
   if (news) report.notes = watched.notes;
   report.awaited = watched.awaited;
+  report.asks_start = watched.asking && watched.begin_at == kNever;
   turn.send(job.from.node, wire::Lane::kControl, to_message(std::move(report)));
 }
 
@@ -161,7 +174,13 @@ void JobIntake::check_watched(Turn& turn) {
       stop_at = std::min(stop_at, watched.answered + running.job->trusted_for());
     next_watch_ = std::min(
         {next_watch_, watched.report_at, watched.fail_at, stop_at > turn.mono ? stop_at : kNever});
-    if (stop_at <= turn.mono) tell_to_stop(turn, run);
+    if (stop_at <= turn.mono) {
+      tell_to_stop(turn, run);
+    } else if (watched.begin_at <= turn.mono) {
+      begin_asked(turn, run);
+    } else {
+      next_watch_ = std::min(next_watch_, watched.begin_at);
+    }
   }
 }
 

@@ -72,7 +72,8 @@ Window* JobOwner::dispatch(Turn& turn, Feed& feed, Lane& lane, Window& best) {
 void JobOwner::set_course(Turn& turn, Job& job, const Lane& lane, const Window& window) {
   const QueueSpec& queue = lane.queue->spec;
   const bool frees_key = job.extras->unique_until == UniqueUntil::kStarted;  // so its start must be heard of
-  const bool fenced = window.takes_orders && (frees_key || (is_limited(lane) && window.key.node != config_.self));
+  const bool paced = queue.interval != Nanos{};  // so its start must be allowed
+  const bool fenced = window.takes_orders && (frees_key || paced || (is_limited(lane) && window.key.node != config_.self));
   if (fenced || job.course || queue.lease != kLease) {
     Course& course = job.course.edit();
     course.fenced = fenced;
@@ -248,6 +249,7 @@ void JobOwner::send_item(Turn& turn, Active& active) {
   const auto terms = window.takes_orders ? terms_of(job, queues_.lane(job.lane), turn.wall) : Bytes{};
   item.terms = terms;
   item.added = job.added;
+  item.priority = active.urgency;
   if (job.payload.size() > limits::kChunkBytes) {
     item.payload.blob = turn.next_blob();
     wire::cut_blob(item.payload.blob, job.payload, limits::kChunkBytes,

@@ -148,11 +148,14 @@ void JobIntake::on_item(Turn& turn, const NodeId& from, Incarnation life, const 
   job->result_bytes = item.result_bytes;
   job->added = item.added;
   job->arrived = turn.mono;
+  job->priority = item.priority;
   consumer.weighted |= terms->weight > 1;
   if (consumer.weighted) consumer.window.set_weight(sender, std::max<std::uint64_t>(terms->weight, 1));
   job->terms = std::move(terms);
   if (job->terms->home != 0 && !passes_fence(turn, consumer, job)) return;
   if (consumer.waiting.empty() && consumer.running < consumer.config.parallel) consumer.moved = turn.mono;
+  const bool first = consumer.waiting.empty() && consumer.running <= consumer.config.parallel;
+  consumer.prefetch.on_arrival(*job, first, item.head.announce.want > 0);
   consumer.waiting.push_back(std::move(job));
 }
 
@@ -402,7 +405,8 @@ void JobIntake::end_turn(Turn& turn) {
 }
 
 void JobIntake::collect(Turn& turn, ConsumerNumber number, Consumer& consumer) {
-  if (!consumer.config.marks && !consumer.stopped) set_marks(consumer);
+  if (!consumer.config.marks && !consumer.stopped) set_marks(consumer, turn.mono);
+  trim_prefetch(turn, consumer);
   std::vector<WindowReceiver::Outgoing> states;
   std::vector<WindowReceiver::Dropped> dropped;
   consumer.window.collect(states, dropped);
@@ -420,8 +424,8 @@ void JobIntake::collect(Turn& turn, ConsumerNumber number, Consumer& consumer) {
   if (consumer.window.period_needed()) next_period_ = std::min(next_period_, turn.mono + kWindowPeriod);
 }
 
-void JobIntake::set_marks(Consumer& consumer) {
-  consumer.automatic.update();
+void JobIntake::set_marks(Consumer& consumer, MonoTime now) {
+  consumer.automatic.update(consumer.stalled_for(now));
   auto marks = consumer.automatic.marks();
   marks.high = std::min(marks.high + consumer.lent, limits::kHighWaterMark);
   marks.low = std::min(marks.low + consumer.lent, marks.high - 1);

@@ -24,6 +24,7 @@
 #include "core/flow/auto_marks.h"
 #include "core/flow/window_receiver.h"
 #include "core/job/messages.h"
+#include "core/job/prefetch.h"
 #include "core/turn/turn.h"
 #include "core/wire/job.h"
 #include "headrace/topic.h"
@@ -47,6 +48,8 @@ struct HeldJob {
   std::optional<WallTime> added{};  // none: its owner is of release 0.1
   MonoTime arrived{};
   Rare<Terms> terms{};
+  std::optional<std::uint8_t> priority{};  // none: its owner is of release 0.2 or older
+  bool displaces_others = false;           // see Prefetch
 
   bool expired(MonoTime now) const { return terms->start_within != Millis{} && arrived + terms->start_within <= now; }
   Millis trusted_for() const { return terms->lease * 8 / 10; }  // without a word of its owner
@@ -150,8 +153,11 @@ class JobIntake final {
     RunId last_run = 0;
     bool weighted = false;   // some of its senders are
     bool withdraws = false;  // what was handed ahead, at the end of this turn
+    Prefetch prefetch{};
+    bool reviews_next = false;  // the waiting jobs, once those that were handed ahead are back
 
     bool stuck(MonoTime now) const;
+    Nanos stalled_for(MonoTime now) const { return stuck(now) ? now - moved : Nanos{}; }
   };
   struct Running {
     ConsumerNumber consumer = 0;
@@ -173,6 +179,7 @@ class JobIntake final {
     MonoTime answered{};  // when the last report was sent that was
     MonoTime reported = MonoTime::min(), report_at = MonoTime::min();
     MonoTime stop_at = kNever, fail_at = kNever;
+    MonoTime begin_at = kNever;  // it has its answer, and waits for its queue's rate
     Notes notes;
     std::uint64_t serial = 0, noted = 0;  // of these, and of those that the owner has
   };
@@ -203,7 +210,7 @@ class JobIntake final {
   };
 
   Owner& hear(const NodeId& from, Incarnation life);
-  static void set_marks(Consumer& consumer);
+  static void set_marks(Consumer& consumer, MonoTime now);
   void collect(Turn& turn, ConsumerNumber number, Consumer& consumer);
   std::vector<RunId> runs_that(const std::function<bool(const Running&)>& fits) const;
   void complete(Turn& turn, RunId run, const Running& running, JobEnd end, Nanos took);
@@ -225,6 +232,9 @@ class JobIntake final {
   void begin(Turn& turn, RunId run, const Running& running);
   void return_waiting(Turn& turn, Consumer& consumer, const Meant& meant, std::size_t most = SIZE_MAX);
 
+  // intake_prefetch.cc
+  void trim_prefetch(Turn& turn, Consumer& consumer);
+
   // intake_homes.cc
   std::uint64_t later_home(const HeldJob& job) const;  // its version; 0: none
   bool passes_fence(Turn& turn, Consumer& consumer, const std::shared_ptr<HeldJob>& job);
@@ -235,6 +245,7 @@ class JobIntake final {
   void tell_to_stop(Turn& turn, RunId run);
   void refuse(Turn& turn, RunId run);
   void obey(Turn& turn, RunId run, const Order& order);
+  void begin_asked(Turn& turn, RunId run);
   static JobEnd too_late(const HeldJob& job);
   void fail_overdue(Turn& turn, RunId run);
   static void report(Turn& turn, const HeldJob& job, Watch& watched);

@@ -22,6 +22,14 @@ void JobOwner::on_report(Turn& turn, const NodeId& from, Report report) {
   }
   Job& job = *active->job;
   active->window != nullptr ? heard(turn, *active->window) : renew(turn, *active);
+  Order order = order_for(job);
+  order.sent = report.sent;
+  if (Queue& queue = *queues_.lane(job.lane).queue;
+      report.asks_start && queue.spec.interval != Nanos{}) {
+    const auto wait = std::chrono::ceil<Micros>(queues_.book_start(queue, turn.mono));
+    order.wait = static_cast<std::uint64_t>(wait.count());
+    if (wait > kLongestStartWait) return turn.send(from, wire::Lane::kControl, to_message(order));
+  }
   active->may_run = true;
   active->purged_until = {};
   const bool news = report.notes && report.serial > active->notes_serial;
@@ -38,8 +46,6 @@ void JobOwner::on_report(Turn& turn, const NodeId& from, Report report) {
     after = turn.after(job.level);
   }
   follow_wait(job.number, report.awaited);
-  Order order = order_for(job);
-  order.sent = report.sent;
   order.serial = report.notes ? report.serial : 0;
   turn.send(from, wire::Lane::kControl, to_message(order), after);
 }

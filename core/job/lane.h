@@ -69,6 +69,7 @@ struct Queue {
   std::set<FeedNumber> feeds{};
   MonoTime paid = MonoTime::min();  // by its rate, starts are used up until then
   MonoTime opens_at = kNever;
+  MonoTime granted = MonoTime::min();  // the time of the last start that a handler was allowed
   // Jobs below the one have waited for `aging`, and those below the other will have at `ages_at`.
   std::uint64_t old_below = 0, aging_below = 0;
   MonoTime ages_at{};

@@ -13,9 +13,10 @@ namespace headrace::job {
 
 // Of a dispatch, where they are not as they begin here.
 struct Terms {
-  bool fenced = false;    // runs only as long as its owner answers reports
-  bool alone = false;     // nothing runs beside it
-  bool in_order = false;  // under an order or a limit: another job begins when its owner hears of its end
+  bool fenced = false;  // runs only as long as its owner answers reports
+  bool alone = false;   // nothing runs beside it
+  bool in_order =
+      false;  // under an order or a limit: another job begins when its owner hears of its end
   Millis lease = kLease;
   Millis start_within{}, time_limit{}, soft_time_limit{};  // 0: no matter
   std::uint64_t weight = 1;
@@ -56,12 +57,13 @@ struct Report {
   std::uint64_t sent = 0;    // by the consumer's clock; not 0
   std::uint64_t serial = 0;  // of the notes
   std::optional<Notes> notes{};
-  JobId awaited{};  // the job whose end its handler waits for; zero: none
+  JobId awaited{};          // the job whose end its handler waits for; zero: none
+  bool asks_start = false;  // the run has a slot, and begins when this report is answered
 
   template <typename Fields>
   void fields(Fields& f) {
     f.number(token.life).number(token.number).number(sent, INT64_MAX).number(serial).maybe(notes);
-    f.later(awaited, JobId{});
+    f.later(awaited, JobId{}).later(asks_start, false);
   }
 };
 
@@ -73,7 +75,9 @@ struct Order {
   enum class Say : std::uint8_t { kGoOn, kStop, kOver } say = Say::kGoOn;
   std::uint64_t sent = 0, serial = 0;  // of the report
   bool doubts = false;                 // that it is there: if not, it is to be handed back
-  JobId behind{};                      // the awaited job, if it cannot begin before this run has ended
+  JobId behind{};  // the awaited job, if it cannot begin before this run has ended
+  // Microseconds until the queue's rate lets the run begin. Beyond kLongestStartWait the job goes back.
+  std::uint64_t wait = 0;
 
   template <typename Fields>
   void fields(Fields& f) {
@@ -83,7 +87,8 @@ struct Order {
         .number(sent, INT64_MAX)
         .number(serial)
         .flag(doubts)
-        .later(behind, JobId{});
+        .later(behind, JobId{})
+        .later(wait, std::uint64_t{0});
   }
 };
 
@@ -95,10 +100,14 @@ struct Recall {
   std::string topics{};      // that the other takes; empty: there is none, and all is to come back
   std::uint64_t pace = 0;    // its nanoseconds for a job; 0: not known
   std::uint64_t most = 0;    // so many; without topics, up to this number in their tokens
+  // Instead of all that: a job of this priority waits, and less urgent ones are to make way. 0: none.
+  std::uint64_t urgent = 0;
+  bool lacks_credit = false;  // and no limit of its queue holds that job back
 
   template <typename Fields>
   void fields(Fields& f) {
     f.text(queue, limits::kNameBytes).text(topics, limits::kTopicBytes).number(pace).number(most);
+    f.later(urgent, std::uint64_t{0}).later(lacks_credit, false);
   }
 };
 

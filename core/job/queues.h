@@ -93,6 +93,9 @@ class Queues final {
   std::uint64_t offered(const Feed& feed) const {
     return feed.sweeps > 0 ? 0 : std::min(feed.offered, room(*feed.queue));
   }
+  // A job of a queue with a rate is about to reach its handler. Returns how long the job must wait.
+  // The start is booked, unless the wait is longer than kLongestStartWait.
+  Nanos book_start(Queue& queue, MonoTime now);
   // Those that have more to start since the last call.
   std::vector<FeedNumber> take_grown();
   bool has_grown() const { return !grown_.empty(); }

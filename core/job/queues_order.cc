@@ -196,6 +196,22 @@ void Queues::pay(Queue& queue) {
   opens_at_ = std::min(opens_at_, queue.opens_at);
 }
 
+// Dispatches keep to the rate, but jobs may then wait for slots and reach their handlers together.
+// Starts may be a sixteenth closer than dispatches, so that a delay does not last for ever.
+Nanos Queues::book_start(Queue& queue, MonoTime now) {
+  const auto interval = queue.spec.interval;
+  const auto start = std::max(queue.granted + (interval - interval / 16), now);
+  const auto wait = std::max<Nanos>(start - kRateSlack - now, {});
+  if (wait > kLongestStartWait) return wait;
+  queue.granted = start;
+  // After a late start the next dispatch waits too, or its job would only be handed back.
+  if (const auto paid = start - kLongestStartWait / 2; paid > queue.paid) {
+    queue.paid = paid;
+    reopen(queue);
+  }
+  return wait;
+}
+
 void Queues::reopen(Queue& queue) {
   const auto next = queue.paid + queue.spec.interval;
   queue.opens_at = next > now_ ? next : kNever;

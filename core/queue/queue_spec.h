@@ -17,6 +17,8 @@ inline constexpr std::string_view kDefaultQueue = "default";
 inline constexpr std::uint64_t kNoLimit = UINT64_MAX;
 // How long an owner waits for a word of a job it gave away.
 inline constexpr std::chrono::seconds kLease{30};
+// How long a job may keep a slot idle while it waits for its queue's rate.
+inline constexpr Millis kLongestStartWait{100};
 
 enum class QueueType : std::uint8_t { kUnordered, kOrdered, kRoundRobin, kKeyed };
 std::string_view type_name(QueueType type);

@@ -56,13 +56,14 @@ void read_numbers(Reader& in, std::vector<std::uint64_t>& numbers) {
 void encode(Bytes& bytes, const JobItem& item) {
   Writer out(bytes);
   const bool large = item.added || item.result_bytes != limits::kResultInRow;
-  out.array(item.added ? 16 : large ? 14 : 13).u64(number(Kind::kJobItem));
+  out.array(item.added ? (item.priority ? 17 : 16) : large ? 14 : 13).u64(number(Kind::kJobItem));
   encode(out, item.window);
   encode(out, item.head);
   out.u64(item.token.life).u64(item.token.number).u64(item.job_number).id(item.id).text(item.topic);
   out.u64(item.attempt).u64(item.deliveries).bin(item.params).bin(item.payload.inlined).u64(item.payload.blob);
   if (large) out.u64(item.result_bytes);
   if (item.added) out.time(*item.added).bin(item.terms);
+  if (item.added && item.priority) out.u64(*item.priority);
 }
 
 bool decode(Reader& in, JobItem& item) {
@@ -81,6 +82,7 @@ bool decode(Reader& in, JobItem& item) {
   if (!in.at_end()) item.result_bytes = in.u64();
   if (!in.at_end()) item.added = in.time();
   if (!in.at_end()) item.terms = in.bin(2 * kNotesBytes);
+  if (!in.at_end()) item.priority = static_cast<std::uint8_t>(in.u64(9));
   return in.ok();
 }
 
@@ -104,7 +106,7 @@ bool decode(Reader& in, JobDone& done) {
   done.token.life = in.u64();
   done.token.number = in.u64();
   done.job_number = in.u64();
-  done.end = static_cast<std::uint8_t>(in.u64(3));
+  done.end = static_cast<std::uint8_t>(in.u64(4));
   done.result = in.bin(limits::kResultInRow);
   done.error = in.bin(limits::kErrorBytes);
   if (!in.try_nil()) done.retry_after = Millis{in.u64(UINT32_MAX)};

@@ -45,6 +45,8 @@ struct JobItem {
   std::uint64_t result_bytes = limits::kResultInRow;  // the largest result that its owner takes
   std::optional<WallTime> added{};                    // none: its owner is of release 0.1
   BytesView terms{};                                  // job::Terms, if they are not the usual ones
+  // Only with `added`. None: its owner is of release 0.2 or older, and takes no JobDone that hands back.
+  std::optional<std::uint8_t> priority{};
 };
 void encode(Bytes& out, const JobItem& item);
 bool decode(Reader& in, JobItem& item);
