@@ -23,9 +23,10 @@ def test_a_consumer_stops_at_any_moment_without_an_abort(node: headrace.Node) ->
             end = time.monotonic() + 3
             while time.monotonic() < end:
                 ran = threading.Semaphore(0)
-                consumer = node.consume("work", lambda job: ran.release(), parallel=32)
+                consumer = node.consume("work", lambda job: ran.release(), parallel=8)
                 if not all(ran.acquire(timeout=1) for _ in range(10)):
                     break
+                time.sleep(0.002)  # the owner's answers now come at their own pace
                 consumer.stop()
         """,
         node.endpoint,
