@@ -52,6 +52,12 @@ void move_queue(const QueueObject& self, const py::object& to, bool force,
   waiting([&] { return queues.move(self.name, home, force, wait); });
 }
 
+bool cancel_queue_move(const QueueObject& self, const py::object& timeout) {
+  auto queues = self.node->get().queues();
+  const auto wait = to_millis_or_none(timeout, "timeout");
+  return waiting([&] { return queues.cancel_move(self.name, wait); });
+}
+
 py::object purge_queue(const QueueObject& self, const py::object& timeout) {
   return to_tally(with_name<&Queues::purge>(self, timeout));
 }
@@ -86,6 +92,8 @@ void bind_queues(py::module_& module) {
       .def("move", move_queue, py::arg("to"), py::kw_only(), py::arg("force").noconvert() = false,
            py::arg("timeout") = py::none(),
            "Of scope cluster: waits until that node is its home, with all its jobs.")
+      .def("cancel_move", cancel_queue_move, py::arg("timeout") = py::none(),
+           "Undoes the move that is under way. Returns False if the queue was not moving.")
       .def("purge", purge_queue, timeout, "What waits ends DROPPED.")
       .def("remove", with_name<&Queues::remove>, timeout,
            "Its jobs go on in the queues that take their topics then.")

@@ -67,8 +67,12 @@ struct Headway {
   std::string awaited{};   // empty: it is done
   NodeId node{};           // the queue's home; the heir
   std::uint64_t jobs = 0;  // that have left
+  // How the move that was asked about stands. Release 0.2 does not say.
+  enum class Move : std::uint8_t { kUnknown, kNone, kUnderWay, kUndone } move = Move::kUnknown;
 
-  void fields(auto& f) { f.text(awaited, limits::kErrorBytes).id(node).number(jobs); }
+  void fields(auto& f) {
+    f.text(awaited, limits::kErrorBytes).id(node).number(jobs).later(move, Move::kUnknown);
+  }
 };
 
 struct FoundJobs {

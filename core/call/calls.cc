@@ -95,7 +95,8 @@ wire::Lane lane_of(const Any& call, BytesView message) {
   if (adds(call) || std::holds_alternative<Publish>(call)) {
     return wire::Lane::kData;
   }
-  const bool may_be_large = std::holds_alternative<ChangeSetting>(call) || is_of_schedules(call);
+  const bool may_be_large = std::holds_alternative<ChangeSetting>(call) ||
+                            std::holds_alternative<FindIds>(call) || is_of_schedules(call);
   return may_be_large ? wire::lane_of(message) : wire::Lane::kControl;
 }
 

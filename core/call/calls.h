@@ -58,7 +58,10 @@ struct AddJobs {  // all or none
 
   template <typename Fields>
   void fields(Fields& f) {
-    f.flag(repeat).list(jobs, limits::kAddMany).later(hears, false).later(follows, std::uint64_t{0});
+    f.flag(repeat)
+        .list(jobs, limits::kAddMany)
+        .later(hears, false)
+        .later(follows, std::uint64_t{0});
   }
 };
 
@@ -194,8 +197,16 @@ struct MoveQueue {
   std::string name{};
   NodeId to{};
   bool force = false;
+  enum class Step : std::uint8_t {
+    kBegin,   // unless it is under way
+    kFollow,  // it has begun, and is not to begin again if it was undone
+    kCancel,  // whichever move is under way; `to` is zero
+  };
+  Step step = Step::kBegin;
 
-  void fields(auto& f) { f.id(at).text(name, limits::kQueueNameBytes).id(to).flag(force); }
+  void fields(auto& f) {
+    f.id(at).text(name, limits::kQueueNameBytes).id(to).flag(force).later(step, Step::kBegin);
+  }
 };
 
 struct HandOver {  // only a node's own program asks for it
@@ -211,6 +222,22 @@ struct HandOver {  // only a node's own program asks for it
   bool retire = false;
 
   void fields(auto&) {}
+};
+
+// Which of the jobs that came to an owner from elsewhere it still remembers.
+struct FindIds {
+  static constexpr Kind kKind{118};
+  using Answer = Bytes;  // a Found
+  struct Found {
+    std::vector<std::size_t> indexes{};  // into `ids`
+
+    void fields(auto& f) { f.numbers(indexes, limits::kIdsInQuestion, limits::kIdsInQuestion - 1); }
+  };
+  NodeId at{};  // who answers
+  std::vector<JobId> ids{};
+  bool tombstones = true;  // a job that has moved on counts as well
+
+  void fields(auto& f) { f.id(at).ids(ids, limits::kIdsInQuestion).flag(tombstones); }
 };
 
 // --- Schedules. Both are answered by a ScheduleAnswer.
@@ -244,10 +271,12 @@ struct ViewSchedules {
   static constexpr Kind kKind{117};
   using Answer = Bytes;
   std::string name{};
-  bool page = false;  // of those behind that name
+  bool page = false;      // of those behind that name
   bool outdated = false;  // only those that the calling node has to correct: schedule::Redeclarer
 
-  void fields(auto& f) { f.text(name, limits::kScheduleNameBytes).flag(page).later(outdated, false); }
+  void fields(auto& f) {
+    f.text(name, limits::kScheduleNameBytes).flag(page).later(outdated, false);
+  }
 };
 
 // --- Durable events.
@@ -456,7 +485,7 @@ using Any = std::variant<Hello, AddJobs, AddPart, GetJob, FindJobs, WaitJob, Cha
                          ChangeQueue, ViewQueues, ListMembers, ListRegistrations, Publish,
                          Subscribe, Unsubscribe, ChangeSetting, ReadSettings, KeepRegistration,
                          ListKept, RemoveKept, Transact, Declare, ViewOutbox, ChangeOutbox,
-                         MoveQueue, HandOver, ChangeSchedule, ViewSchedules>;
+                         MoveQueue, HandOver, ChangeSchedule, ViewSchedules, FindIds>;
 
 // A node of release 0.1 would leave it without an answer; and what its caller is told instead.
 bool needs_queues(const Any& call);

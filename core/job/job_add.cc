@@ -4,6 +4,8 @@
 //   made here before              the store: its add may have been lost, and then it counts as a caller's
 //   a caller's, of level memory   Unstored
 //   a caller's otherwise          the store, if the add may be a repeat (CallerIds)
+//
+// A job that has moved to another owner is in the store as a tombstone (core/job_store/tombstones.h).
 #include <algorithm>
 #include <unordered_map>
 
@@ -32,14 +34,24 @@ Result<void> check_same(const NewJob& job, const Meant& known) {
                                   "each job an id of its own");
 }
 
-Result<void> takes_more(const Queue& queue, std::uint64_t jobs) {
+Result<void> check_same(const NewJob& job, const Job& stored) {
+  if (!stored.purged) return check_same(job, meant(stored));
+  if (!has_moved_away(stored) || fingerprint(job.topic, job.params, job.payload.size()) == fingerprint(stored)) return {};
+  return fail(Code::kInvalid, "the id " + job.id->hex() +
+                                  " belongs to a job that has moved to another node, and that job has another topic, "
+                                  "other parameters or another payload: give each job an id of its own");
+}
+
+// `reserved`: the room that is kept free for the jobs of other nodes.
+Result<void> takes_more(const Queue& queue, std::uint64_t jobs, std::uint64_t reserved) {
   const QueueSpec& spec = queue.spec;
   if (spec.draining)
     return fail(Code::kFull,
                 "queue " + spec.name + " is being drained, and takes no jobs until it is resumed");
-  if (spec.drop_oldest || queue.length() + jobs <= spec.max_length) return {};
+  if (spec.drop_oldest || queue.length() + jobs + reserved <= spec.max_length) return {};
+  const auto others = reserved == 0 ? "" : ", and " + std::to_string(reserved) + " jobs of another node wait for room";
   return fail(Code::kFull, std::to_string(queue.length()) + " jobs wait in queue " + spec.name + ", whose max_length is " +
-                               std::to_string(spec.max_length) + ": add when some have begun");
+                               std::to_string(spec.max_length) + others + ": add when some have begun");
 }
 
 void set_times(Job& job, WallTime now, StoreTime time) {
@@ -84,7 +96,7 @@ void JobOwner::look_up(const std::shared_ptr<Adding>& add) {
                    if (!found) add->good = fail(found.error());
                    if (add->good && found->job) {
                      add->known.insert(i);
-                     if (!found->job->purged) add->good = check_same(add->jobs[i], meant(*found->job));
+                     add->good = check_same(add->jobs[i], *found->job);
                    }
                    if (i == add->sought.back()) looked_up(turn, add);
                  });
@@ -156,8 +168,11 @@ Result<void> JobOwner::check_room(const Now& now, Add& add) {
     if (!table.shapes_adds()) continue;
     const QueueSpec& queue = table.of(job.topic, extras.queue);
     if (!job.has_own_priority()) job.priority = static_cast<std::uint8_t>(queue.priority);
-    if (auto taken = takes_more(queues_.of(queue), ++more[&queue]); !taken && add.parent == 0) return taken;
+    const Queue& state = queues_.of(queue);
+    const auto taken = takes_more(state, ++more[&queue], claims_.reserved(now.mono, state));
+    if (!taken && add.parent == 0) return taken;
   }
+  for (const auto& [queue, jobs] : more) claims_.added_here(queues_.of(*queue), jobs);
   return unique_.has_room(key_bytes).and_then([&] { return unstored_.has_room(unstored, bytes); });
 }
 
@@ -232,7 +247,7 @@ void JobOwner::enter(Turn& turn, Job&& job, Lane& lane) {
   if (job.due) {
     delay(turn, job, job.stored());
   } else if (job.course && job.course->ahead) {
-    queues_.push_ahead(lane, job.number);
+    queues_.push_ahead(lane, place_ahead(job));
   } else {
     line_up(turn, job, lane);
   }

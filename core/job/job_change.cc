@@ -166,7 +166,7 @@ Result<void> JobOwner::retry(Turn& turn, const JobPtr& job, Adder by) {
             " is kept no more, as of any that succeeded or is of level memory: add it anew");
   }
   const auto* holder = unique_.find(UniqueKeys::name_of(job->topic, job->extras->unique), turn);
-  if (holder != nullptr && holder->number != job->number) {
+  if (holder != nullptr && holder->id != job->id) {
     return fail(Code::kInvalid, "job " + holder->id.hex() + " holds the unique key of job " +
                                     job->id.hex() + " now");
   }

@@ -91,7 +91,7 @@ void JobOwner::restore(Turn& turn, JobReader& reader, const Standing& job) {
     ++lane->unfinished;
     ++lane->running;
     whole->drop_bulk();
-    Active& active = active_[job.number] = {whole, job.course->ahead ? ahead_of_all(job.number).place : job.number, Stage::kDetached};
+    Active& active = active_[job.number] = {whole, job.course->ahead ? place_ahead(job).place : job.number, Stage::kDetached};
     active.share = &dispatcher_.share(job.dispatch->consumer, *lane->queue);
     ++active.share->held;
     active.ready = whole->added;
@@ -104,7 +104,7 @@ void JobOwner::restore(Turn& turn, JobReader& reader, const Standing& job) {
     delay(turn, job, true);
   } else if (job.course && job.course->ahead) {
     ++lane->unfinished;
-    lane->waiting.put_back(ahead_of_all(job.number));
+    lane->waiting.put_back(place_ahead(job));
   } else {
     queues_.restore_waiting(job.lane, job.number);
   }

@@ -27,7 +27,9 @@
 #include "core/job/job_intake.h"
 #include "core/job/owner_options.h"
 #include "core/job/queue_census.h"
+#include "core/job/pack_order.h"
 #include "core/job/read_ahead.h"
+#include "core/job/room_claims.h"
 #include "core/job/waits.h"
 #include "core/job_store/journal.h"
 #include "core/job_store/lookup.h"
@@ -105,15 +107,31 @@ class JobOwner final {
   void set_departing(const QueueSpec& spec, bool departs) { queues_.of(spec).departs = departs; }
   bool awaits_absent_job(const Queue& queue);  // one of its runs waits for a job that this owner does not have
   void revoke_runs(Turn& turn);
+  PackOrder::Step advance(PackOrder& order, const Queue& queue, std::uint64_t end) {
+    return order.advance(queues_, queue, next_number(), std::min(end, next_number()));
+  }
   // Of a queue that is halted and has nothing running. One at a time, after end_turn().
   void pack(Turn& turn, Packing wanted, Packed done);
-  std::vector<TravellingKey> pack_keys(const Now& now, const std::string& queue, const std::string& after) const;
+  std::vector<TravellingKey> pack_keys(const Now& now, const std::string& queue, const std::string& after,
+                                       std::uint64_t below) const;
   bool lacks_key(const Now& now, const Job& job) const;  // it has a unique one, and does not hold it
   // One that is sent is then kept, or parted with, which is written at once.
-  void send(std::uint64_t packed) { HEADRACE_CHECK(sent_.emplace(packed, false).second); }
+  void send(const Standing& packed);
   void keep(Turn& turn, const std::vector<JobPtr>& sent);
-  void part_with(Turn& turn, const std::vector<JobPtr>& sent);
+  void part_with(Turn& turn, const std::vector<JobPtr>& sent, const NodeId& to);
+  // Below the max_length of the parcel's queue, which must exist. If not, room is reserved for it.
+  bool has_room_for(const Now& now, const Parcel& parcel);
   void receive(Turn& turn, Parcel parcel, const WriteBatch& beside);
+
+  // One id is one job, wherever the job is: job_ids.cc.
+  using Screened = std::function<void(Turn& turn, Parcel parcel)>;
+  using MayMerge = bool (*)(const Job& arriving);
+  // Gives the parcel back without the jobs that are here already, now or in a later turn.
+  void drop_duplicates(Turn& turn, Parcel parcel, MayMerge may_merge, Screened done);
+  MonoTime next_tombstones(const Now& now) const;
+  // Reads some of those that are due. They are due again ten minutes later, unless they are erased.
+  void read_tombstones(Turn& turn, std::function<void(Turn&, std::vector<Job>)> done);
+  void erase_tombstones(Turn& turn, std::vector<Job> tombstones);
 
   // The consumers of a node, all of them, whenever its advert or incarnation changes.
   void set_consumers(Turn& turn, const NodeId& node, Incarnation life, const std::vector<ConsumerAdvert>& consumers,
@@ -209,6 +227,7 @@ class JobOwner final {
     JobPtr newest;  // if it has changed since
   };
   struct Adding;
+  struct Screening;
   struct Viewing;
 
   // job_owner.cc
@@ -239,9 +258,17 @@ class JobOwner final {
 
   // job_travel.cc
   void end_damaged(Turn& turn, std::uint64_t number);
-  void take_in(Turn& turn, Job job, const ParcelLabel& label);
+  std::vector<std::uint64_t> begin_range(Packing& packing, const Viewpoint& view);
+  void begin_listed(Packing& packing, const Viewpoint& view);
+  bool end_sending(const Standing& job);
+  std::uint64_t excess_of(const Queue& queue);  // jobs that drop_oldest is to drop
+  void take_in(Turn& turn, Job job, const Parcel& parcel);
   bool take_key(Turn& turn, Job& job, bool held_at_home);
   bool end_if_outranked(Turn& turn, const JobPtr& job);
+
+  // job_ids.cc
+  void screen(const std::shared_ptr<Screening>& screening);
+  void screened(Turn& turn, const std::shared_ptr<Screening>& screening);
 
   // job_delay.cc
   Micros time_of(const DelayedSet& set, const Now& now) const;
@@ -371,6 +398,8 @@ class JobOwner final {
   std::deque<std::pair<QueueCensus, std::vector<Viewed>>> censuses_;  // each with its callers
   ByNumber<Sought> sought_;
   ByNumber<bool> sent_;  // to other owners, who have not answered; true: it has left its lane
+  std::map<LaneNumber, std::uint64_t> sent_by_lane_;  // how many of them
+  RoomClaims claims_;
   std::optional<std::set<std::uint64_t>> changed_while_packing_;
 
   std::uint64_t life_ = 0;  // of tokens

@@ -88,10 +88,7 @@ void JobOwner::shorten_queues(Turn& turn) {
   if (shortening_ > 0 || !queues_.table()->shapes_adds() || turn.mono < shorten_at_) return;
   if (queues_.reshaping()) return;
   for (Queue& queue : queues_.all()) {
-    const auto excess = [&queue] {
-      return queue.spec.drop_oldest ? queue.waiting - std::min(queue.waiting, queue.spec.max_length)
-                                    : 0;
-    };
+    const auto excess = [this, &queue] { return excess_of(queue); };
     if (excess() == 0) continue;
     const auto is_sent = [this](std::uint64_t number) { return sent_.contains(number); };
     for (const auto number :

@@ -9,7 +9,7 @@ namespace {
 
 constexpr std::size_t kParcelChapters = limits::kParcelJobs / kChapterJobs + 1;
 
-// For how long its unique key is still its own; max(): until it is released.
+// For how long the job holds its unique key, if it holds the key now. max(): until it is released.
 Millis key_is_held_for(const Job& job, WallTime now) {
   const JobExtras& extras = *job.extras;
   if (extras.unique.empty()) return {};
@@ -17,12 +17,26 @@ Millis key_is_held_for(const Job& job, WallTime now) {
     const auto added = std::clamp<WallTime>(job.added, now - extras.unique_for, now);
     return std::chrono::ceil<Millis>(added + extras.unique_for - now);
   }
-  const bool freed = extras.unique_until == UniqueUntil::kStarted && job.deliveries > 0;
-  return freed ? Millis{} : Millis::max();
+  return Millis::max();
 }
 
 std::string held_by(const JobId& holder) {
   return "job " + holder.hex() + " holds its unique key at the home of its queue";
+}
+
+// Whether a job that arrives with its queue goes before the jobs that wait here.
+bool goes_ahead(const Job& job, const Lane& lane, const Parcel& parcel) {
+  if (parcel.label.purpose != ParcelLabel::Purpose::kMove) return false;
+  if (job.due && !(job.attempts > 0 && lane.strict())) return false;  // it will join the end
+  // An undone move also brings the jobs that were added at its target, and those were never ahead.
+  if (parcel.undo_rank != 0) return !lane.in || job.course->ahead;
+  return lane.in != nullptr;
+}
+
+// Whether a job that arrives with its queue has been at a home of that queue.
+bool was_at_home(const Job& job, const Parcel& parcel) {
+  if (parcel.label.purpose != ParcelLabel::Purpose::kMove) return false;
+  return parcel.undo_rank == 0 || job.course->ahead || !job.adder.node.is_zero();
 }
 
 }  // namespace
@@ -72,27 +86,20 @@ void JobOwner::pack(Turn& turn, Packing wanted, Packed done) {
   changed_while_packing_.emplace();
   const auto packing = std::make_shared<Packing>(std::move(wanted));
   const auto view = viewpoint(turn);
-  JobQuery query;
-  query.above = packing->from.next;
-  auto chapters = journal_.chapters().after(
-      {}, *Filter::make({.states = {JobState::kQueued}}, query), kParcelChapters);
-  if (chapters.size() == kParcelChapters)
-    packing->end = std::min(packing->end, job_at(chapters.back() + 1, 0));
-  std::size_t bytes = 0;
-  unstored_.walk(packing->from.next, [&](const JobPtr& job) {
-    if (packing->takes(*job) && queue_of(*job, view) == packing->queue)
-      bytes += packing->jobs.emplace_back(pack_job(job, view.time)).bytes.size();
-    if (bytes >= limits::kParcelBytes || packing->jobs.size() >= packing->most)
-      packing->end = job->number + 1;
-    return job->number + 1 < packing->end;
-  });
+  std::vector<std::uint64_t> chapters;
+  if (packing->listed.empty()) {
+    chapters = begin_range(*packing, view);
+  } else {
+    begin_listed(*packing, view);
+  }
   turn.read([this, packing, view, chapters = std::move(chapters),
              done = std::move(done)](const Snapshot& store) -> Continuation {
     return [this, packing, done, read = packing->read(store, chapters, view)](Turn& later) {
       const auto changed = *std::exchange(changed_while_packing_, {});
       if (!read) return done(later, fail(read.error()));
       std::erase_if(packing->jobs, [&](const PackedJob& one) {
-        return changed.contains(one.job->number) || !waits(*one.job);
+        return changed.contains(one.job->number) || !waits(*one.job) ||
+               (packing->retries_only && !queues_.lane(one.job->lane).strict());
       });
       std::erase_if(packing->jobs,
                     [&](const PackedJob& one) { return end_if_outranked(later, one.job); });
@@ -102,6 +109,36 @@ void JobOwner::pack(Turn& turn, Packing wanted, Packed done) {
   });
 }
 
+// Packs the jobs of level memory, and returns the chapters that have the other jobs.
+std::vector<std::uint64_t> JobOwner::begin_range(Packing& packing, const Viewpoint& view) {
+  JobQuery query;
+  query.above = packing.from;
+  auto chapters = journal_.chapters().after(
+      {}, *Filter::make({.states = {JobState::kQueued}}, query), kParcelChapters);
+  if (chapters.size() == kParcelChapters)
+    packing.end = std::min(packing.end, job_at(chapters.back() + 1, 0));
+  std::size_t bytes = 0;
+  unstored_.walk(packing.from, [&](const JobPtr& job) {
+    if (packing.takes(*job) && queue_of(*job, view) == packing.queue)
+      bytes += packing.jobs.emplace_back(pack_job(job, view.time)).bytes.size();
+    if (bytes >= limits::kParcelBytes || packing.jobs.size() >= packing.most)
+      packing.end = job->number + 1;
+    return job->number + 1 < packing.end;
+  });
+  return chapters;
+}
+
+// Packs the jobs of level memory.
+void JobOwner::begin_listed(Packing& packing, const Viewpoint& view) {
+  std::size_t count = 0;
+  for (std::size_t bytes = 0; count < packing.listed.size() && bytes < limits::kParcelBytes;) {
+    const auto job = unstored_.find(packing.listed[count++]);
+    if (job && !is_terminal(job->state))
+      bytes += packing.jobs.emplace_back(pack_job(job, view.time)).bytes.size();
+  }
+  packing.listed.resize(count);
+}
+
 void JobOwner::end_damaged(Turn& turn, std::uint64_t number) {
   seize(turn, number, false, [this](Turn& later, const Result<JobPtr>& job) {
     if (job && waits(**job)) end_waiting(later, *job, JobState::kError, "its payload is damaged");
@@ -109,13 +146,15 @@ void JobOwner::end_damaged(Turn& turn, std::uint64_t number) {
 }
 
 std::vector<TravellingKey> JobOwner::pack_keys(const Now& now, const std::string& queue,
-                                               const std::string& after) const {
+                                               const std::string& after,
+                                               std::uint64_t below) const {
   std::vector<TravellingKey> keys;
   const auto& all = unique_.all();
   for (auto at = all.upper_bound(after); at != all.end() && keys.size() < limits::kParcelJobs;
        ++at) {
     const auto& [name, holder] = *at;
-    if (holder.until == StoreTime::max() || holder.until <= time(now)) continue;
+    if (holder.until == StoreTime::max() || holder.until <= time(now) || holder.number >= below)
+      continue;
     if (queues().of(UniqueKeys::topic_of(name), holder.queue).name == queue)
       keys.push_back({name, holder.id, std::chrono::ceil<Millis>(holder.until - time(now))});
   }
@@ -128,31 +167,60 @@ bool JobOwner::lacks_key(const Now& now, const Job& job) const {
   return holder == nullptr || holder->id != job.id;
 }
 
+void JobOwner::send(const Standing& packed) {
+  HEADRACE_CHECK(sent_.emplace(packed.number, false).second);
+  ++sent_by_lane_[packed.lane];
+}
+
+// Returns whether the job has left its lane meanwhile.
+bool JobOwner::end_sending(const Standing& job) {
+  const bool left_lane = sent_.at(job.number);
+  sent_.erase(job.number);
+  if (--sent_by_lane_.at(job.lane) == 0) sent_by_lane_.erase(job.lane);
+  return left_lane;
+}
+
+// Jobs that are sent cannot be dropped. They count up to the size of a parcel that is packed under
+// this max_length, so that the newest jobs always have room.
+std::uint64_t JobOwner::excess_of(const Queue& queue) {
+  const auto most = queue.spec.max_length;
+  if (!queue.spec.drop_oldest || queue.waiting <= most) return 0;
+  std::uint64_t sent = 0;
+  for (const auto& [lane, jobs] : sent_by_lane_)
+    sent += queues_.lane(lane).queue == &queue ? jobs : 0;
+  const auto uncounted = sent - std::min(sent, most / 4);
+  return queue.waiting - std::min(queue.waiting, most + uncounted);
+}
+
 void JobOwner::keep(Turn& turn, const std::vector<JobPtr>& sent) {
   for (const auto& job : sent) {
-    if (sent_.at(job->number)) queues_.push(queues_.lane(job->lane), {next_number(), job->number});
-    sent_.erase(job->number);
+    if (end_sending(*job)) queues_.push(queues_.lane(job->lane), {next_number(), job->number});
     if (!job->course->expires) continue;
     expiring_.remove(job->number, job->course->expires->time_since_epoch());
     watch_expiry(turn, *job, job->stored());  // it may have passed meanwhile
   }
 }
 
-void JobOwner::part_with(Turn& turn, const std::vector<JobPtr>& sent) {
+void JobOwner::part_with(Turn& turn, const std::vector<JobPtr>& sent, const NodeId& to) {
   for (const auto& one : sent) {
     Job& job = *one;
     Lane& lane = queues_.lane(job.lane);
     at_hand_.forget(job.number);
-    if (!sent_.at(job.number) && !undelay(job)) queues_.remove(lane, job.number);
-    sent_.erase(job.number);
+    if (!end_sending(job) && !undelay(job)) queues_.remove(lane, job.number);
     Course& course = job.course.edit();
     if (course.expires) expiring_.remove(job.number, course.expires->time_since_epoch());
     if (!job.extras->unique.empty()) unique_.release(job);
     course.removed = course.moved = true;
+    course.travel = {to};
     job.state = JobState::kDropped;
     job.due.reset();
     queues_.finish(lane);
-    job.stored() ? journal_.end(turn, job) : unstored_.end(job, turn.mono);
+    if (job.stored()) {
+      journal_.end(turn, job);
+    } else {
+      journal_.add_tombstone(turn, job);  // the job is stored now, so its id must be as well
+      unstored_.end(job, turn.mono);
+    }
     tell_seekers(one);
   }
   journal_.flush(turn);
@@ -161,9 +229,14 @@ void JobOwner::part_with(Turn& turn, const std::vector<JobPtr>& sent) {
 
 // --- Arriving. Nothing here lets the journal cut its batch.
 
+bool JobOwner::has_room_for(const Now& now, const Parcel& parcel) {
+  const Queue& queue = queues_.of(*queues().find(parcel.label.queue));
+  return claims_.admit_parcel(now.mono, queue, parcel.label.from, parcel.jobs.size());
+}
+
 void JobOwner::receive(Turn& turn, Parcel parcel, const WriteBatch& beside) {
   journal_.attach(beside);
-  for (Job& job : parcel.jobs) take_in(turn, std::move(job), parcel.label);
+  for (Job& job : parcel.jobs) take_in(turn, std::move(job), parcel);
   for (auto& key : parcel.label.keys) {
     unique_.hold(turn, std::move(key.name),
                  {key.holder, journal_.numbers().take(turn, Numbering::kJobs), Level::kDisk,
@@ -172,9 +245,12 @@ void JobOwner::receive(Turn& turn, Parcel parcel, const WriteBatch& beside) {
   journal_.flush(turn);
 }
 
-void JobOwner::take_in(Turn& turn, Job job, const ParcelLabel& label) {
-  const bool held_at_home = label.purpose == ParcelLabel::Purpose::kMove &&
-                            !std::ranges::binary_search(label.keyless, job.number);
+void JobOwner::take_in(Turn& turn, Job job, const Parcel& parcel) {
+  const ParcelLabel& label = parcel.label;
+  const bool keyless = std::ranges::binary_search(label.keyless, job.number);
+  const bool held_at_home = !keyless && was_at_home(job, parcel);
+  // Only the sender knows whether the job has started: a job that was handed back shows no trace.
+  const bool freed_key = keyless && job.extras->unique_until == UniqueUntil::kStarted;
   job.number = journal_.numbers().take(turn, Numbering::kJobs);
   job.foreign_id = true;
   job.erred = false;
@@ -184,11 +260,12 @@ void JobOwner::take_in(Turn& turn, Job job, const ParcelLabel& label) {
   if (!job.delayed(turn.wall, time(turn))) job.due.reset();
   if (job.notes) journal_.put_notes(job);
   journal_.chapters().arrived(job.id);
-  if (!take_key(turn, job, held_at_home)) return;
+  if (job.course) job.course.edit().travel = {};
+  if (!freed_key && !take_key(turn, job, held_at_home)) return;
   Lane& lane = queues_.admit(job.lane_name());
-  // Here may wait what this node has added since.
-  const bool ahead = label.purpose == ParcelLabel::Purpose::kMove && lane.in;
+  const bool ahead = goes_ahead(job, lane, parcel);
   if (ahead || job.course) job.course.edit().ahead = ahead;
+  if (ahead) job.course.edit().travel.rank = parcel.undo_rank;
   if (job.due && job.attempts > 0) queues_.pause(lane);
   watch_expiry(turn, job, true);
   enter(turn, std::move(job), lane);

@@ -18,6 +18,13 @@ using FeedNumber = std::uint64_t;   // never given again
 struct Lane;
 struct Queue;
 
+// The place of a job that came with its queue: after a job that waits for its retry, and before all
+// jobs that were added here.
+inline Place place_ahead(const Standing& job) {
+  return {Travel::kHighestRank + 1 - std::min(job.course->travel.rank, Travel::kHighestRank),
+          job.number};
+}
+
 // The lowest runs first.
 struct Rank {
   std::uint64_t tier = 0;

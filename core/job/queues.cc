@@ -205,8 +205,8 @@ void Queues::push(Lane& lane, const Place& place) {
   came(lane);
 }
 
-void Queues::push_ahead(Lane& lane, std::uint64_t job) {
-  lane.waiting.put_back(ahead_of_all(job));
+void Queues::push_ahead(Lane& lane, const Place& place) {
+  lane.waiting.put_back(place);
   came(lane);
 }
 

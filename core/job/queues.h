@@ -51,13 +51,14 @@ class Queues final {
   Lane* find(LaneNumber number) { return number < lanes_.size() ? lanes_[number].get() : nullptr; }
   Lane* find(const LaneName& name);
   Lane& lane(LaneNumber number) { return *lanes_[number]; }
+  std::size_t lane_numbers() const { return lanes_.size(); }  // all are below this
   std::size_t lanes() const { return lanes_.size() - free_.size(); }
   const std::map<BundleName, Bundle>& bundles() const { return bundles_; }
 
   // A job's way: it is admitted, then waits, runs and pauses any number of times, and finishes.
   Lane& admit(const LaneName& name);
   void push(Lane& lane, const Place& place);
-  void push_ahead(Lane& lane, std::uint64_t job);
+  void push_ahead(Lane& lane, const Place& place);
   void remove(Lane& lane, std::uint64_t waiting);
   Place start(Lane& lane);
   void start_out_of_turn(Lane& lane);  // a job that has been removed from the lane

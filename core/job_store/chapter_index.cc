@@ -34,8 +34,9 @@ void ChapterIndex::ended(const Standing& job) {
   Summary& chapter = summary(number);
   HEADRACE_CHECK(chapter.unfinished-- > 0);
   last_stamp_ = std::max(last_stamp_, job.stamp);
+  if (has_moved_away(job)) tombstones_.add(number, job.stamp + kIdKept);
   if (job.purged) {
-    set_oldest_id(number, std::min(chapter.oldest_id, job.stamp));
+    if (!has_moved_away(job)) set_oldest_id(number, std::min(chapter.oldest_id, job.stamp));
   } else if (job.course->removed) {
     make_stale(number);
   } else {

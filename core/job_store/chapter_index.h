@@ -10,6 +10,7 @@
 
 #include "core/job_store/filter.h"
 #include "core/job_store/fold.h"
+#include "core/job_store/tombstones.h"
 #include "core/turn/turn.h"
 
 namespace headrace::job {
@@ -36,6 +37,10 @@ class ChapterIndex final {
     if (folding_) arrived_.push_back(id);
   }
   const Horizon& horizon(StoreTime now);
+  TombstoneTimes& tombstones() { return tombstones_; }
+  const TombstoneTimes& tombstones() const { return tombstones_; }
+  // The tombstone has become a plain id, which the next fold erases.
+  void tombstone_lifted(std::uint64_t job) { make_stale(chapter_of(job)); }
 
   bool has(std::uint64_t chapter) const { return chapters_.contains(chapter); }
   // The next `most` that may have jobs for `filter`, in its order.
@@ -62,6 +67,7 @@ class ChapterIndex final {
   void folded(Turn& turn, std::uint64_t chapter, const Result<Folded>& result);
 
   History history_;
+  TombstoneTimes tombstones_;
   std::map<std::uint64_t, Summary> chapters_;
   std::set<std::pair<StoreTime, std::uint64_t>> by_oldest_id_;
   std::set<std::uint64_t> to_fold_;

@@ -4,6 +4,7 @@
 #include <bitset>
 
 #include "core/job_store/rows.h"
+#include "core/job_store/tombstones.h"
 
 namespace headrace::job {
 namespace {
@@ -22,11 +23,12 @@ class Folder final {
   Folder(JobReader& reader, const Horizon& horizon) : reader_(reader), horizon_(horizon) {}
 
   void take(const Standing& job, BytesView tail) {
-    if (job.purged ? job.stamp > horizon_.ids_gone : horizon_.shows(job)) return keep(job, tail);
+    if (job.purged ? job.stamp > horizon_.ids_gone || has_moved_away(job) : horizon_.shows(job))
+      return keep(job, tail);
     if (job.purged) return forget_id(job, JobId::from_raw(tail));
     erase_own_rows(folded_.batch, job);
     left_[job.row] = true;
-    if (job.foreign_id) keep_id(job);
+    if (job.foreign_id || has_moved_away(job)) keep_id(job);
   }
 
   Result<Folded> finish(const Chapter& chapter) {
@@ -55,7 +57,8 @@ class Folder final {
     encode_standing(entry_, job, tail);
     append_entry(row_, job.number, entry_);
     if (!job.purged) used_[job.row] = true;
-    if (job.purged) folded_.oldest_id = std::min(folded_.oldest_id, job.stamp);
+    if (job.purged && !has_moved_away(job))
+      folded_.oldest_id = std::min(folded_.oldest_id, job.stamp);
   }
 
   void forget_id(const Standing& job, const JobId& id) {
@@ -68,14 +71,9 @@ class Folder final {
     if (const auto topic = reader_.topic(ended); topic && !*topic)
       return;  // damaged: the id's row stays
     Job job;
-    job.number = ended.number;
-    job.row = ended.row;
+    static_cast<Standing&>(job) = ended;
     if (read_) read_ = reader_.contents(job);
-    job.state = ended.state;
-    job.stamp = ended.stamp;
-    job.purged = true;
-    if (ended.course->moved) job.course.edit().moved = true;
-    take(job, job.id.raw());
+    take(id_standing(job), job.id.raw());
   }
 
   JobReader& reader_;

@@ -160,6 +160,26 @@ void Journal::remove(Turn& turn, Job& job) {
   change(turn, job);
 }
 
+void Journal::add_tombstone(Turn& turn, const Job& moved) {
+  Job tombstone = id_standing(moved);
+  tombstone.stamp = chapters_.next_stamp(time(turn));
+  if (moved.foreign_id) put_number(closing_, keys::job_id(moved.id), moved.number);
+  chapters_.add(tombstone);
+  put_id_standing(turn, tombstone);
+}
+
+void Journal::lift_tombstone(Turn& turn, Job& tombstone) {
+  tombstone.course.edit().travel = {};
+  put_id_standing(turn, tombstone);
+  chapters_.tombstone_lifted(tombstone.number);
+}
+
+void Journal::put_id_standing(Turn& turn, Job& purged) {
+  purged.level = Level::kOs;
+  purged.result = purged.id.raw();
+  change(turn, purged);
+}
+
 void Journal::put_notes(Job& job) {
   job.course.edit().noted = true;
   record::put(closing_, keys::notes(job.number), kRecordVersion, call::to_bytes(*job.notes));

@@ -42,6 +42,10 @@ class Journal final {
   void failed(Turn& turn, Job& job);
   void end(Turn& turn, Job& job);
   void remove(Turn& turn, Job& ended);
+  // For a job of level memory that has moved away. A stored job becomes a tombstone in a fold.
+  void add_tombstone(Turn& turn, const Job& moved);
+  // The id is no longer needed, and goes with the next fold.
+  void lift_tombstone(Turn& turn, Job& tombstone);
   // Before one of these: it has other notes.
   void put_notes(Job& job);
   // Together with the standings that are being collected.
@@ -69,6 +73,7 @@ class Journal final {
  private:
   Result<void> read_chapters(Turn& turn, const Snapshot& snapshot, const Found& found);
   void put_standing(Turn& turn, const Job& job);
+  void put_id_standing(Turn& turn, Job& purged);
   void put_outcome(Turn& turn, Job& job);
   void put_contents(Turn& turn);
 

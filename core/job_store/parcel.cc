@@ -44,6 +44,41 @@ void cut_to_size(Packing& packing) {
   jobs.resize(count);
 }
 
+// Gives nothing if the job has finished since it was listed, or is damaged.
+Result<std::optional<PackedJob>> read_listed_job(JobReader& reader, std::uint64_t number,
+                                                 Packing& packing, StoreTime now) {
+  const auto job = reader.standing(number).value_or(nullptr);
+  if (auto read = reader.status(); !read) return fail(read.error());
+  if (!job || is_terminal(job->state)) return std::nullopt;
+  const auto topic = reader.topic(*job);
+  if (!topic) return fail(topic.error());
+  const auto whole = *topic && reader.contents(*job) ? read_rest(reader, *job) : false;
+  if (!whole) return fail(whole.error());
+  if (!*whole) packing.damaged.push_back(number);
+  if (!*whole || job->topic.empty()) return std::nullopt;
+  return pack_job(job, now);
+}
+
+Result<void> read_listed(JobReader& reader, Packing& packing, StoreTime now) {
+  auto unstored = std::exchange(packing.jobs, {});
+  auto next_unstored = unstored.begin();
+  std::size_t count = 0;
+  for (std::size_t bytes = 0; count < packing.listed.size() && bytes < limits::kParcelBytes;
+       ++count) {
+    const auto number = packing.listed[count];
+    auto one = next_unstored != unstored.end() && next_unstored->job->number == number
+                   ? std::optional(std::move(*next_unstored++))
+                   : read_listed_job(reader, number, packing, now);
+    if (!one) return fail(one.error());
+    if (!*one) continue;
+    bytes += (*one)->bytes.size();
+    if (bytes > limits::kParcelBytes && !packing.jobs.empty()) break;
+    packing.jobs.push_back(std::move(**one));
+  }
+  packing.listed.resize(count);
+  return {};
+}
+
 }  // namespace
 
 PackedJob pack_job(JobPtr job, StoreTime now) {
@@ -99,6 +134,7 @@ std::optional<Parcel> read_parcel(BytesView row) {
 Result<void> Packing::read(const Snapshot& store, const std::vector<std::uint64_t>& chapters,
                            const Viewpoint& view) {
   JobReader reader(store);
+  if (!listed.empty()) return read_listed(reader, *this, view.time);
   std::unordered_set<LaneNumber> of_others;
   const auto unstored = jobs.size();
   std::size_t bytes = 0;

@@ -49,30 +49,29 @@ struct Parcel {
   ParcelLabel label{};
   // With the numbers that they had; a stamp is what is left of a pause.
   std::vector<Job> jobs{};
+  // Set by the receiver if the jobs come back because their move is undone: see Travel::rank.
+  std::uint32_t undo_rank = 0;
 };
 std::optional<Parcel> read_parcel(BytesView row);
 
-// Jobs leave in the order of their numbers, those that stand `ahead` first.
-struct PackCursor {
-  bool ahead = true;
-  std::uint64_t next = 0;
-};
-
-// What is read for one parcel.
+// What is read for one parcel: the `listed` jobs in that order, or else the jobs with numbers from
+// `from` up to, but not including, `end`. core/job/pack_order.h chooses.
 struct Packing {
   std::string queue;
-  PackCursor from;
-  std::uint64_t end = 0;  // it has all jobs below this number
+  std::uint64_t from = 0, end = 0;
+  bool retries_only = false;  // of that range, only the jobs that wait for a retry
+  std::vector<std::uint64_t> listed{};
   std::size_t most = limits::kParcelJobs;
   std::vector<PackedJob> jobs{};
   std::vector<std::uint64_t> damaged{};
 
-  // Adds those of `chapters` to the jobs that it has, and lowers `end` to what fits. kStore.
+  // Adds the stored jobs to the `jobs` that it has, and cuts `listed` or `end` to what fits.
+  // `chapters` are the chapters of the range that have unfinished jobs. Fails with kStore.
   Result<void> read(const Snapshot& store, const std::vector<std::uint64_t>& chapters,
                     const Viewpoint& view);
   bool takes(const Standing& job) const {
-    return !is_terminal(job.state) && job.number >= from.next && job.number < end &&
-           job.course->ahead == from.ahead;
+    return !is_terminal(job.state) && job.number >= from && job.number < end &&
+           (!retries_only || (job.due && job.attempts > 0));
   }
 };
 

@@ -48,6 +48,18 @@ struct Dispatch {
   WallTime started{};
 };
 
+// What a standing says about its job's way between owners.
+struct Travel {
+  static constexpr std::uint32_t kHighestRank = 1U << 30;
+
+  // These two make a tombstone (tombstones.h).
+  NodeId went_to{};
+  std::uint32_t fingerprint = 0;
+  // Of jobs that are `ahead`, the higher rank goes first. It is 0 unless a move was undone: the jobs
+  // that come back go before the jobs that had not left yet.
+  std::uint32_t rank = 0;
+};
+
 // What few standings have.
 struct Course {
   std::optional<WallTime> expires{};
@@ -71,6 +83,7 @@ struct Course {
   // A dispatch that was taken back while its consumer may still run it (core/job/job_lapse.cc).
   // Only its token, consumer and incarnation are stored. A zero token means that there is none.
   Dispatch lapsed{};
+  Travel travel{};
 
   bool asks() const { return fenced || alone; }
   bool on_probation() const { return silent_ends >= 2; }
@@ -89,6 +102,7 @@ struct Course {
     f.later(moved, false).later(ahead, false).later(gives_way, false);
     f.later(lapsed.token.life, std::uint64_t{0}).later(lapsed.token.number, std::uint64_t{0});
     f.later(lapsed.consumer, NodeId{}).later(lapsed.consumer_incarnation, Incarnation{0});
+    f.later(travel.rank, 0U).later(travel.went_to, NodeId{}).later(travel.fingerprint, 0U);
   }
 };
 

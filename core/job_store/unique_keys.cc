@@ -67,7 +67,12 @@ void UniqueKeys::hold(Turn& turn, std::string name, const Holder& holder) {
 
 bool UniqueKeys::release(const Job& job) {
   const auto at = holders_.find(name_of(job.topic, job.extras->unique));
-  if (at == holders_.end() || at->second.number != job.number) return false;
+  if (at == holders_.end()) return false;
+  const Holder& holder = at->second;
+  // The key of a finished job travels without the job, and gets another number at each arrival.
+  const bool travelled =
+      is_terminal(job.state) && holder.id == job.id && holder.until != StoreTime::max();
+  if (holder.number != job.number && !travelled) return false;
   erase(at);
   return true;
 }

@@ -139,7 +139,10 @@ bool Relay::receive(Turn& turn, const NodeId& from, wire::Kind kind, wire::Reade
   if (kind == Open::kKind) {
     if (Open open; read_message(in, open)) marks_.on_open(turn, from, open);
   } else if (kind == Rows::kKind) {
-    if (Rows rows; read_message(in, rows, &join)) marks_.on_rows(turn, from, rows);
+    Rows rows;
+    if (!read_message(in, rows, &join)) return true;
+    const bool carried = rows.name == kParcels && carrier_ != nullptr;
+    carried ? carrier_->on_rows(turn, from, std::move(rows)) : take_rows(turn, from, rows);
   } else if (kind != Ack::kKind) {
     return false;
   } else if (Ack ack; read_message(in, ack)) {
@@ -155,7 +158,8 @@ std::string_view Relay::closed(const NodeId& from, const std::string& name,
   const Registered* registration = registrations_.find(config_.self, name);
   if (registration != nullptr && generation != 0 && generation < registration->record.generation)
     return "it was removed, and registered anew";
-  if (conditions_.room) return {};
+  // A parcel is refused instead: a closed window would keep its jobs frozen at their sender.
+  if (conditions_.room || name == kParcels) return {};
   // This node's own rows give their space back only by way of the callback.
   const Inbox* inbox =
       from == config_.self && registration != nullptr ? inboxes_.at(name).get() : nullptr;
@@ -165,7 +169,7 @@ std::string_view Relay::closed(const NodeId& from, const std::string& name,
 }
 
 std::optional<Refusal> Relay::take(Turn& turn, const std::string& name, BytesView row) {
-  if (name == kParcels && carrier_ != nullptr) return carrier_->take_parcel(row);
+  if (name == kParcels && carrier_ != nullptr) return carrier_->take_parcel(turn, row);
   const auto at = inboxes_.find(name);
   const bool known = at != inboxes_.end();
   if (known && at->second->head().inbox.spent) return {};

@@ -40,7 +40,9 @@ class Relay final : private Marks::Taker {
   class Carrier {
    public:
     virtual ~Carrier() = default;
-    virtual std::optional<Refusal> take_parcel(BytesView row) = 0;
+    // Rows that have arrived. The carrier passes them to take_rows(), now or in a later turn.
+    virtual void on_rows(Turn& turn, const NodeId& from, Rows rows) = 0;
+    virtual std::optional<Refusal> take_parcel(const Now& now, BytesView row) = 0;
     virtual void settled(Turn& turn, const NodeId& to,
                          const std::optional<std::string>& refusal) = 0;
   };
@@ -72,6 +74,9 @@ class Relay final : private Marks::Taker {
 
   // Right after open(). Gives the last row that waits for each node; empty if it is damaged. kStore.
   Result<std::map<NodeId, Bytes>> carry_for(Carrier& carrier, const Snapshot& store);
+  void take_rows(Turn& turn, const NodeId& from, const Rows& rows) {
+    marks_.on_rows(turn, from, rows);
+  }
   Stream& parcels_to(const NodeId& node) {
     return add_stream({{LineName::Kind::kStream, node, kParcels}});
   }

@@ -30,6 +30,7 @@
 #include "core/peer/commit_gate.h"
 #include "core/peer/desk.h"
 #include "core/peer/event_port.h"
+#include "core/peer/held_adds.h"
 #include "core/peer/owner_choice.h"
 #include "core/peer/ping_figures.h"
 #include "core/peer/store_generation.h"
@@ -233,6 +234,7 @@ class Peer final {
   void serve(const Now& now, Ticket ticket, call::ChangeOutbox& call);
   void serve(const Now& now, Ticket ticket, call::MoveQueue& call);
   void serve(const Now& now, Ticket ticket, call::HandOver& call);
+  void serve(const Now& now, Ticket ticket, call::FindIds& call);
   void serve(const Now& now, Ticket ticket, call::ChangeSchedule& call);
   void serve(const Now& now, Ticket ticket, call::ViewSchedules& call);
 
@@ -252,6 +254,8 @@ class Peer final {
   Result<void> open_porter(const Snapshot& store);
   Error has_retired() const;
   void follow_whereabouts();
+  bool hold_add(Ticket ticket, call::Any& call);  // false: the call is to be served now
+  void follow_hand_over(const Now& now);
   void left(const job::Job& job, const NodeId& to);
   void make_change(Ticket ticket, const call::MoveQueue& call);
   void make_change(Ticket ticket, const call::HandOver& call);
@@ -344,6 +348,8 @@ class Peer final {
   bool closing_ = false;
   bool jobs_travel_ = false;                  // in this cluster: an id does not tell the owner
   bool retired_ = false;
+  bool holds_adds_ = false;                   // for a hand-over
+  HeldAdds held_adds_;
   std::vector<NodeId> succeeds_;              // see NodeAdvert
   std::vector<std::pair<Ticket, call::Transact>> for_view_;  // one that requires destinations, and all behind it
   MonoTime opened_{};

@@ -67,6 +67,7 @@ void Peer::begin(const Now& now, Caller caller, call::Any call, MonoTime deadlin
   auto& open = desk_.at(ticket);
   open.changes = call::changes(call);
   if (auto may = admit(open.caller.kind, call); !may) return close_call(ticket, fail(may.error()));
+  if (holds_adds_ && hold_add(ticket, call)) return;
   if (hold_early_add(now, ticket, call)) return;
   std::visit([&](auto& which) { serve(now, ticket, which); }, call);
 }

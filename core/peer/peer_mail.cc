@@ -102,7 +102,6 @@ void Peer::on_node_mail(const Now& now, const NodeId& from, Incarnation life, By
     const auto join = [&](std::uint64_t blob) { return payload_of(source, {{}, blob}); };
     if (!relay_ || settings_->has_retired_itself(from)) return;
     known = relay_->receive(at(now), from, kind, in, join);
-    porter_->unpack(turn_);
   } else if (is_call_kind(kind)) {
     known = on_call(now, {Caller::Kind::kNode, 0, from, {}, life}, kind, in, source);
   } else {

@@ -73,7 +73,9 @@ void Peer::follow_records(const Now& now) {
 
 void Peer::follow_queues(const Now& now) {
   // It may have missed that a queue was suspended, or keeps an order now.
-  owner_->hold_dispatches(settings_->catches_up(now.mono) || generation_.is_asking() || generation_.is_held() || scheduler_->holds_jobs());
+  owner_->hold_dispatches(settings_->catches_up(now.mono) || generation_.is_asking() ||
+                          generation_.is_held() || scheduler_->holds_jobs());
+  follow_hand_over(now);
   if (now.mono >= backlog_.look_at) look_at_backlog(now);
 }
 

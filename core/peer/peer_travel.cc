@@ -6,10 +6,16 @@
 namespace headrace {
 
 Result<void> Peer::open_porter(const Snapshot& store) {
+  const auto ask = [this](call::FindIds question, std::function<void(Turn&, BytesView)> then) {
+    ask_own(std::move(question), [this, then = std::move(then)](const Answer& answer) {
+      then(turn_, std::get<Bytes>(answer));
+    });
+  };
   porter_ = std::make_unique<Porter>(
-      config_.id, Porter::Parts{*owner_, intake_, *relay_, *settings_,
-                                Whereabouts(config_.id, *settings_, membership_, random_),
-                                [this](const job::Job& job, const NodeId& to) { left(job, to); }});
+      config_.id,
+      Porter::Parts{*owner_, intake_, *relay_, *settings_,
+                    Whereabouts(config_.id, *settings_, membership_, random_),
+                    [this](const job::Job& job, const NodeId& to) { left(job, to); }, ask});
   const auto retired = meta::retired(store);
   if (!retired || !retired->empty()) return fail(retired ? has_retired() : retired.error());
   follow_whereabouts();
@@ -45,6 +51,43 @@ void Peer::left(const job::Job& job, const NodeId& to) {
       forward(turn_, ticket, call::WaitJob{job.id}, to);
     }
   }
+}
+
+// A node that closes after a hand-over would strand the jobs that others still add through it.
+// Its own program's adds go on, since closing waits for them.
+bool Peer::hold_add(Ticket ticket, call::Any& call) {
+  const bool of_program = desk_.at(ticket).caller.kind == Caller::Kind::kProgram;
+  if (!call::adds(call) || (of_program && !porter_->holds_adds())) return false;
+  if (held_adds_.hold(ticket, call, of_program)) return true;
+  close_call(ticket, fail(Code::kFull, "node " + config_.name +
+                                           " is handing over its last jobs, and too many adds wait "
+                                           "for that to end: add again in a moment"));
+  return true;
+}
+
+void Peer::follow_hand_over(const Now& now) {
+  const bool holds = porter_->holds_adds() || (closing_ && porter_->has_heir());
+  if (!std::exchange(holds_adds_, holds) || holds) return;
+  for (auto& held : held_adds_.release()) {
+    const Desk::Entry* open = desk_.find(held.ticket);
+    if (open == nullptr) continue;  // its caller was told that nothing was done in time
+    if (auto may = admit(open->caller.kind, held.call); !may) {
+      close_call(held.ticket, fail(may.error()));
+    } else {
+      std::visit([&](auto& which) { serve(now, held.ticket, which); }, held.call);
+    }
+  }
+}
+
+void Peer::serve(const Now& now, Ticket ticket, call::FindIds& call) {
+  if (!owns(call.at)) return forward(now, ticket, call, call.at);
+  at(now).search([this, ticket, asked = std::move(call)](const Snapshot& store) -> Continuation {
+    const auto body = job::find_remembered(store, asked.ids, asked.tombstones)
+                          .map([](const std::vector<std::size_t>& indexes) {
+                            return call::to_bytes(call::FindIds::Found{indexes});
+                          });
+    return [this, ticket, body](Turn&) { close_call(ticket, body); };
+  });
 }
 
 void Peer::serve(const Now& now, Ticket ticket, call::MoveQueue& call) {

@@ -1,4 +1,4 @@
-// Porter: the parcels.
+// Porter: the parcels that leave.
 #include "core/peer/porter.h"
 
 namespace headrace {
@@ -21,33 +21,19 @@ Result<void> Porter::open(const Snapshot& store) {
       static_cast<job::Standing&>(job) = *here;
       job.payload_bytes = job.payload.size();
       job.drop_bulk();
-      parts_.owner.send(job.number);
+      parts_.owner.send(job);
       sent.jobs.push_back(std::make_shared<job::Job>(std::move(job)));
     }
   }
   return {};
 }
 
-// --- Receiving.
-
-std::optional<outbox::Refusal> Porter::take_parcel(BytesView row) {
-  auto parcel = job::read_parcel(row);
-  auto why = parcel ? why_refused(*parcel) : "it cannot read them";
-  if (!why.empty()) return outbox::Refusal{true, std::move(why)};
-  taken_.push_back(std::move(*parcel));
-  return {};
-}
-
-// With the stream's mark, in one batch.
-void Porter::unpack(Turn& turn) {
-  for (auto& parcel : std::exchange(taken_, {}))
-    parts_.owner.receive(turn, std::move(parcel), parts_.relay.seal(turn));
-}
-
-// --- Sending.
-
 void Porter::end_turn(Turn& turn) {
-  send_at_ = kNever;
+  send_at_ = sweep_at_ = kNever;
+  if (parts_.relay.conditions().view && !parts_.relay.conditions().held) {
+    sweeper_.end_turn(turn);
+    sweep_at_ = sweeper_.next_timer(turn);
+  }
   if (plan_at_ <= turn.mono) return;
   auto at = routes_.upper_bound(served_);
   for (auto left = routes_.size(); left > 0 && read_ == Read::kNone; --left, ++at) {
@@ -57,35 +43,63 @@ void Porter::end_turn(Turn& turn) {
 }
 
 void Porter::advance(Turn& turn, const std::string& queue, Route& route) {
-  const auto end = std::min(route.end, parts_.owner.next_number());
-  if (route.queue->unfinished == 0) route.cursor = {false, end};
+  using Step = job::PackOrder::Step;
   if (!route.open || route.queue->running > 0 || under_way_.contains(route.aim.to)) return;
   if (turn.mono < route.retry_at) return void(send_at_ = std::min(send_at_, route.retry_at));
-  if (route.cursor.ahead && route.cursor.next >= end) route.cursor = {false, 0};
-  if (route.cursor.next < end) {
-    // Several fit into a queue of limited length.
-    const auto most =
-        std::clamp<std::uint64_t>(route.queue->spec.max_length / 4, 1, limits::kParcelJobs);
+  if (route.aim.purpose == Purpose::kMove) {
+    // From here on, undoing the move means bringing jobs back.
+    if (Home home = where().home(queue); std::exchange(home.untouched, false))
+      return set_home(turn, queue, home);
+  }
+  const auto step = parts_.owner.advance(route.order, *route.queue, route.end);
+  if (step == Step::kList) {
+    send_at_ = turn.mono;
+  } else if (step != Step::kCaughtUp) {
+    served_ = queue;
     read_ = Read::kUnderWay;
-    return parts_.owner.pack(turn, {served_ = queue, route.cursor, end, most},
-                             [this](Turn& later, Result<job::Packing> packing) {
-                               if (std::exchange(read_, Read::kNone) == Read::kOutdated) return;
-                               Route& served = routes_.at(served_);
-                               if (!packing) return put_off(later, served, packing.error().message);
-                               packed(later, served, std::move(*packing));
-                             });
+    step == Step::kSort ? sort_places(turn, route) : pack(turn, route);
+  } else if (route.aim.purpose == Purpose::kMove) {
+    finish_move(turn, queue, route);
   }
-  if (route.aim.purpose != Purpose::kMove) return;
-  if (auto keys = parts_.owner.pack_keys(turn, queue, route.last_key); !keys.empty()) {
-    route.last_key = keys.back().name;
-    return send(turn, route, {}, std::move(keys));
-  }
-  set_home(turn, queue, {.node = route.aim.to, .forces = where().home(queue).forces});
+}
+
+void Porter::sort_places(Turn& turn, const Route& route) {
+  turn.search([this, places = route.order.places()](const Snapshot&) -> Continuation {
+    std::ranges::sort(*places);
+    return [this](Turn&) {
+      if (std::exchange(read_, Read::kNone) != Read::kOutdated) routes_.at(served_).order.sorted();
+    };
+  });
+}
+
+void Porter::pack(Turn& turn, const Route& route) {
+  // Several fit into a queue of limited length.
+  const auto most =
+      std::clamp<std::uint64_t>(route.queue->spec.max_length / 4, 1, limits::kParcelJobs);
+  parts_.owner.pack(turn, route.order.next(served_, most),
+                    [this](Turn& later, Result<job::Packing> packing) {
+                      if (std::exchange(read_, Read::kNone) == Read::kOutdated) return;
+                      Route& served = routes_.at(served_);
+                      if (!packing) return put_off(later, served, packing.error().message);
+                      packed(later, served, std::move(*packing));
+                    });
+}
+
+// The jobs have left. The unique keys that outlast their jobs follow, and then the home changes.
+void Porter::finish_move(Turn& turn, const std::string& queue, Route& route) {
+  if (route.keys_below == 0) route.keys_below = parts_.owner.next_number();
+  auto keys = parts_.owner.pack_keys(turn, queue, route.last_key, route.keys_below);
+  if (keys.empty())
+    return set_home(turn, queue, {.node = route.aim.to, .forces = where().home(queue).forces});
+  route.last_key = keys.back().name;
+  route.before_parcel = route.order;
+  send(turn, route, {}, std::move(keys));
 }
 
 void Porter::packed(Turn& turn, Route& route, job::Packing packing) {
   if (!route.open) return;
-  route.cursor.next = packing.end;
+  if (!packing.jobs.empty()) route.before_parcel = route.order;
+  route.order.packed(packing);
   if (!packing.jobs.empty()) send(turn, route, std::move(packing.jobs));
 }
 
@@ -99,9 +113,10 @@ void Porter::send(Turn& turn, Route& route, std::vector<job::PackedJob> jobs,
   for (const auto& one : jobs) {
     if (parts_.owner.lacks_key(turn, *one.job)) label.keyless.push_back(one.job->number);
   }
+  std::ranges::sort(label.keyless);
   parts_.relay.parcels_to(route.aim.to).append(turn, job::parcel_row(std::move(label), jobs));
   for (auto& one : jobs) {
-    parts_.owner.send(one.job->number);
+    parts_.owner.send(*one.job);
     at->second.jobs.push_back(std::move(one.job));
   }
   route.open = false;
@@ -121,24 +136,31 @@ void Porter::settled(Turn& turn, const NodeId& to, const std::optional<std::stri
   if (!over) return;
   reconsider();
   const auto& [label, jobs] = over.mapped();
+  bool rewound = false;
   if (const auto at = routes_.find(label.queue); at != routes_.end() && at->second.aim.to == to) {
-    at->second.trouble.clear();
-    refusal ? put_off(turn, at->second, "node " + where().name_of(to) + " refuses: " + *refusal)
-            : void(at->second.pause = {});
+    Route& route = at->second;
+    const auto before = std::exchange(route.before_parcel, {});
+    route.trouble.clear();
+    if (refusal) {
+      put_off(turn, route, "node " + where().name_of(to) + " refuses: " + *refusal);
+      route.last_key.clear();
+      rewound = before.has_value();
+      if (rewound) route.order = *before;
+    } else {
+      route.pause = {};
+    }
   }
   if (!refusal) {
     for (const auto& job : jobs) parts_.left(*job, to);
-    handed_over_ += jobs.size();
-    return parts_.owner.part_with(turn, jobs);
+    count_handed_over(jobs);
+    return parts_.owner.part_with(turn, jobs, to);
   }
   parts_.owner.keep(turn, jobs);
   if (read_ == Read::kUnderWay) read_ = Read::kOutdated;
-  for (auto& [queue, route] : routes_) {  // whichever takes them by now
-    if (queue == label.queue) route.last_key.clear();
-    if (jobs.empty()) continue;
-    const job::Job& first = *jobs.front();
-    if (first.course->ahead && !route.cursor.ahead) route.cursor = {true, first.number};
-    route.cursor.next = std::min(route.cursor.next, first.number);
+  if (rewound || jobs.empty()) return;
+  for (auto& [queue, route] : routes_) {  // any of them may take these jobs by now
+    route.order = {};
+    route.before_parcel.reset();
   }
 }
 
@@ -164,7 +186,7 @@ bool Porter::idle() const {
   return std::ranges::none_of(routes_, [&](const auto& one) {
     const Route& route = one.second;
     return route.queue->unfinished > 0 && route.queue->running == 0 &&
-           route.pause < kLongestPause && where().is_there(route.aim.to);
+           route.pause < kLongestPause && where().takes_jobs(route.aim.to);
   });
 }
 

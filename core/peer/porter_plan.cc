@@ -10,9 +10,12 @@ constexpr Millis kPlanAgain{1000};
 }  // namespace
 
 void Porter::on_queues_changed() {
+  reconsider();
+  std::map<std::string, job::QueueSpec::Shape> shapes;
+  for (const auto& [name, queue] : parts_.owner.queues().all()) shapes.emplace(name, queue.shape);
+  if (std::exchange(shapes_, shapes) == shapes) return;
   routes_.clear();  // other jobs may be theirs now
   if (read_ == Read::kUnderWay) read_ = Read::kOutdated;
-  reconsider();
 }
 
 void Porter::on_fence(const Now& now, const job::Fence& fence) {
@@ -23,8 +26,12 @@ void Porter::on_fence(const Now& now, const job::Fence& fence) {
 
 void Porter::plan(Turn& turn) {
   if (turn.mono < plan_at_) return;
-  if (!parts_.relay.conditions().held) settle_unanswered(turn);
+  const auto& conditions = parts_.relay.conditions();
+  if (!conditions.held) settle_unanswered(turn);
   plan_at_ = under_way_.empty() ? kNever : turn.mono + kPlanAgain;
+  // If the record cannot be written, other nodes learn of a full disk from refused parcels.
+  if (conditions.view && !conditions.held && where().is_full(self_) == conditions.room)
+    static_cast<void>(parts_.where.set_full(!conditions.room));
   for (const auto& [name, queue] : parts_.owner.queues().all()) follow(turn, queue);
 }
 
@@ -35,18 +42,21 @@ void Porter::follow(Turn& turn, const job::QueueSpec& queue) {
   Aim aim = aim_of(turn, queue, home);
   auto trouble = awaited(queue, home);
   auto at = routes_.find(queue.name);
+  // While the other node takes nothing, places change here: the route is made again afterwards.
+  const bool reaches = where().takes_jobs(aim.to);
   if (at != routes_.end() &&
-      (at->second.aim.to != aim.to || at->second.aim.purpose != aim.purpose)) {
+      (at->second.aim.to != aim.to || at->second.aim.purpose != aim.purpose || !reaches)) {
     routes_.erase(at);
     if (read_ == Read::kUnderWay && served_ == queue.name) read_ = Read::kOutdated;
   }
-  if (!aim.to.is_zero()) {
+  if (reaches) {
     const auto end = aim.purpose == Purpose::kMove ? parts_.owner.next_number() : UINT64_MAX;
     at = routes_.try_emplace(queue.name, Route{aim, &parts_.owner.queue(queue), end}).first;
     const auto& conditions = parts_.relay.conditions();
-    at->second.open =
-        trouble.empty() && where().is_there(aim.to) && conditions.view && !conditions.held;
+    at->second.open = trouble.empty() && conditions.view && !conditions.held;
     if (trouble.empty()) trouble = at->second.trouble;
+  } else if (trouble.empty() && where().is_there(aim.to)) {
+    trouble = "the disk of node " + where().name_of(aim.to) + " is full";
   }
   if (!trouble.empty()) aim.halt += (aim.halt.empty() ? "" : "; ") + trouble;
   parts_.owner.halt(turn, queue, fit_text(aim.halt, limits::kErrorBytes), home.version);
@@ -72,18 +82,43 @@ Home Porter::mend_home(Turn& turn, const job::QueueSpec& queue) {
   }
   const bool moves =
       !home.next.is_zero() && home.next != self_ && !parts_.settings.is_retired(home.next);
-  const NodeId next = moves ? home.next : where().is_there(heir()) ? heir() : NodeId{};
-  if (home.node == self_ && home.next == next && !home.waits) return home;
-  set_home(turn, queue.name, {.node = self_, .next = next, .forces = home.forces});
+  if (moves && home.node == self_ && move_has_failed(queue.name, home)) {
+    plan_at_ = std::min(plan_at_, undo_move(queue.name, home) ? turn.mono : turn.mono + kPlanAgain);
+    return where().home(queue.name);
+  }
+  Home mended{.node = self_, .forces = home.forces};
+  if (moves) {
+    mended.next = home.next;
+    mended.untouched = home.untouched;
+    mended.undo_rank = home.undo_rank;
+  } else if (where().may_inherit(heir())) {
+    mended.next = heir();
+    mended.untouched = true;
+    bequeathed_.insert(queue.name);
+  } else {
+    bequeathed_.erase(queue.name);
+  }
+  if (home.node == self_ && home.next == mended.next && !home.waits) return home;
+  set_home(turn, queue.name, mended);
   return where().home(queue.name);
+}
+
+// Its target has no room, or it was part of a hand-over that has failed or has another heir now.
+bool Porter::move_has_failed(const std::string& queue, const Home& home) const {
+  if (!may_undo(home)) return false;
+  const bool abandoned = !leaving_ || (!leaving_->heir.is_zero() && leaving_->heir != home.next);
+  return where().is_full(home.next) || (abandoned && bequeathed_.contains(queue));
 }
 
 Porter::Aim Porter::aim_of(const Now& now, const job::QueueSpec& queue, const Home& home) {
   if (parts_.settings.has_retired_itself(self_)) return {"its owner has retired"};
   if (home.node == self_) return aim_at_home(now, queue, home);
   const auto its_home = "node " + home.name + ", the home of queue " + queue.name;
-  if (home.next == self_) return {"queue " + queue.name + " moves here from node " + home.name};
-  if (where().is_there(home.node)) {
+  if (home.next == self_) {
+    return {"queue " + queue.name + (home.undo_rank != 0 ? " comes back" : " moves here") +
+            " from node " + home.name};
+  }
+  if (has_heir() ? where().takes_jobs(home.node) : where().is_there(home.node)) {
     if (home.next.is_zero()) return {"its jobs go to " + its_home, home.node};
     return {"queue " + queue.name + " moves to node " + where().name_of(home.next)};
   }
@@ -125,20 +160,6 @@ std::string Porter::awaited(const job::QueueSpec& queue, const Home& home) const
            (why.empty() ? "" : " (" + why + ")");
   }
   return {};
-}
-
-std::string Porter::why_refused(const job::Parcel& parcel) const {
-  const job::ParcelLabel& label = parcel.label;
-  if (parts_.settings.is_retired(self_)) return "it has retired";
-  if (label.purpose == Purpose::kBequest) return leaving_ ? "it is leaving itself" : "";
-  const job::QueueSpec* queue = parts_.owner.queues().find(label.queue);
-  if (queue == nullptr || !queue->cluster) return "it knows no such queue of the cluster";
-  const Home home = where().home(label.queue);
-  if (label.purpose == Purpose::kMove)
-    return home.node == label.from && home.next == self_ ? "" : "it knows of no such move";
-  if (home.node != self_ || !home.next.is_zero()) return "it is not the home";
-  const auto length = parts_.owner.queue(*queue).length() + parcel.jobs.size();
-  return length > queue->max_length && !queue->drop_oldest ? "the queue is at its max_length" : "";
 }
 
 }  // namespace headrace

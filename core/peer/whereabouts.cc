@@ -11,6 +11,7 @@ namespace {
 
 constexpr std::string_view kHomeRecords = "$home.";  // and a queue's name
 constexpr std::string_view kHeirRecords = "$heir.";  // and the id of who has handed over
+constexpr std::string_view kFullRecords = "$full.";  // and the id of a node whose disk is full
 
 NodeId node_at(const ParamSet& record, std::string_view field) {
   return NodeId::parse(record.get<std::string>(field).value_or("")).value_or(NodeId{});
@@ -33,7 +34,7 @@ Result<void> Whereabouts::write(std::string_view kind, const std::string& name,
 
 bool Whereabouts::concerns(std::string_view record) {
   return record.starts_with(kHomeRecords) || record.starts_with(kHeirRecords) ||
-         record.starts_with(kStoreNames);
+         record.starts_with(kFullRecords) || record.starts_with(kStoreNames);
 }
 
 bool Whereabouts::jobs_travel() const {
@@ -57,8 +58,30 @@ bool Whereabouts::is_there(const NodeId& node) const {
          !settings_.is_retired(node);
 }
 
+bool Whereabouts::is_full(const NodeId& node) const {
+  return settings_.find(std::string(kFullRecords) + node.hex()) != nullptr;
+}
+
+Result<void> Whereabouts::set_full(bool full) {
+  if (full) return write(kFullRecords, self_.hex(), {});
+  return settings_
+      .change(std::string(kFullRecords) + self_.hex(), {}, random_id<wire::ChangeId>(random_))
+      .map([](const auto&) {});
+}
+
+std::vector<NodeId> Whereabouts::other_owners() const {
+  std::vector<NodeId> owners;
+  const auto& all = settings_.table().all();
+  for (auto at = all.lower_bound(kStoreNames);
+       at != all.end() && at->first.starts_with(kStoreNames); ++at) {
+    const auto id = NodeId::parse(at->first.substr(kStoreNames.size()));
+    if (at->second.value && id && *id != self_ && !is_retired(*id)) owners.push_back(*id);
+  }
+  return owners;
+}
+
 bool Whereabouts::may_inherit(const NodeId& node) const {
-  if (node == self_ || !is_there(node)) return false;
+  if (node == self_ || !takes_jobs(node)) return false;
   const auto advert = decode_advert(members_.advert(node));
   const bool as_released = !advert || advert->cores == 0;
   return !as_released && read(kHeirRecords, node.hex()).get<std::uint64_t>("leaving") !=
@@ -84,13 +107,17 @@ Home Whereabouts::home(const std::string& queue) const {
           node_at(record, "next"),
           record.get<std::uint64_t>("forces").value_or(0),
           record.contains("waits"),
-          settings_.find(std::string(kHomeRecords) + queue)->stamp.counter};
+          settings_.find(std::string(kHomeRecords) + queue)->stamp.counter,
+          record.contains("untouched"),
+          static_cast<std::uint32_t>(record.get<std::uint64_t>("undo").value_or(0))};
 }
 
 Result<void> Whereabouts::set_home(const std::string& queue, const Home& home) {
   ParamSet record{{"node", home.node.hex()}, {"name", name_of(home.node)}, {"forces", home.forces}};
   if (!home.next.is_zero()) record.set("next", home.next.hex());
   if (home.waits) record.set("waits", true);
+  if (home.untouched) record.set("untouched", true);
+  if (home.undo_rank != 0) record.set("undo", std::uint64_t{home.undo_rank});
   return write(kHomeRecords, queue, record);
 }
 
@@ -116,7 +143,8 @@ std::vector<NodeId> Whereabouts::succeeded() const {
   if (settings_.is_retired(self_)) return retired;
   // From the records, since a node that has restarted does not know the members that left before.
   const auto& all = settings_.table().all();
-  for (auto at = all.lower_bound(kStoreNames); at != all.end() && at->first.starts_with(kStoreNames); ++at) {
+  for (auto at = all.lower_bound(kStoreNames);
+       at != all.end() && at->first.starts_with(kStoreNames); ++at) {
     const auto node = NodeId::parse(at->first.substr(kStoreNames.size()));
     if (!node || !settings_.is_retired(*node) || retired.size() == limits::kMembers) continue;
     const auto last = successor(*node);

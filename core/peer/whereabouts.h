@@ -15,6 +15,10 @@ struct Home {
   std::uint64_t forces = 0;   // moves by force, so far
   bool waits = false;         // for the leases of the one before
   std::uint64_t version = 0;  // of its record
+  bool untouched = false;     // no job has left for `next` yet
+  // Not 0: `node` is the target of a move that was undone, and sends the jobs back to `next`. They
+  // get this job::Travel::rank there.
+  std::uint32_t undo_rank = 0;
 };
 
 class Whereabouts final {
@@ -27,12 +31,17 @@ class Whereabouts final {
 
   std::string name_of(const NodeId& node) const;
   bool is_there(const NodeId& node) const;  // with a store, and not retired
+  bool is_retired(const NodeId& node) const { return settings_.is_retired(node); }
+  bool is_full(const NodeId& node) const;  // its disk, as that node has last said
+  bool takes_jobs(const NodeId& node) const { return is_there(node) && !is_full(node); }
   bool may_inherit(const NodeId& node) const;
+  std::vector<NodeId> other_owners() const;  // there or away, and not retired
   // Of those that may: the one with that name or id, or if empty the one that has run longest.
   NodeId find_heir(const std::string& wanted) const;
 
   Home home(const std::string& queue) const;
-  // These three: kFull.
+  // These four: kFull.
+  Result<void> set_full(bool full);
   Result<void> set_home(const std::string& queue, const Home& home);
   Result<void> set_heir(const NodeId& heir, bool leaving);
   Result<void> retire(const NodeId& heir, const std::vector<std::uint64_t>& receipts);

@@ -127,18 +127,23 @@ Result<std::vector<OwnerInfo>> Queues::drain(const std::string& name,
   const control::Line ask{target_, Millis{30000}};
   if (auto set = change_queue(ask, QueueChange::kAmend, name, {{"draining", true}}); !set)
     return fail(set.error());
+  const auto continues =
+      ". The queue goes on draining and refuses adds. To end that, run "
+      "`headrace queue resume " +
+      name + "` or call resume()";
   for (;;) {
     std::this_thread::sleep_for(
         kDrainLook);  // before the first look, too: the other owners hear of it meanwhile
     auto report = gather(ask, name);
-    if (!report) return fail(report.error());
+    if (!report && report.error().code == Code::kNotFound) return fail(report.error());
+    if (!report) return fail(report.error().code, report.error().message + continues);
     const auto left = report->figures.queued + report->figures.delayed + report->figures.active;
     if (left == 0) return std::move(report->away);
     if (runtime::mono_now() < deadline && !runtime::interrupted()) continue;
     const auto& why = report->queues.front().why;
     return fail(Code::kTimeout, "queue " + name + " takes no more jobs, and has " +
                                     std::to_string(left) + " left" +
-                                    (why.empty() ? "" : ": " + why));
+                                    (why.empty() ? "" : ": " + why) + continues);
   }
 }
 

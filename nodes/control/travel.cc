@@ -45,6 +45,20 @@ Result<NodeId> owner_named(const control::Line& ask, const std::string& name) {
   return fail(Code::kInvalid, "several nodes are called " + shown(name) + ": give an id");
 }
 
+Error home_cannot_be_asked(const std::string& queue, const Error& why) {
+  return {Code::kUnreachable, "the home of queue " + queue + " can't be asked: " + why.message +
+                                  "; `force` moves the queue without the jobs that are there"};
+}
+
+Error has_not_moved(const std::string& queue, const Headway& headway, bool begun) {
+  return {Code::kTimeout,
+          "queue " + queue + " has not moved yet: " + headway.awaited +
+              (begun ? ". The move continues, and the queue starts no job until it has ended. To "
+                       "undo it, run `headrace queue move " +
+                           queue + " --cancel` or call cancel_move()"
+                     : ". This move has not begun, and nothing was changed")};
+}
+
 }  // namespace
 
 Result<void> Queues::move(const std::string& name, const std::string& to, bool force,
@@ -55,21 +69,50 @@ Result<void> Queues::move(const std::string& name, const std::string& to, bool f
                         .and_then([&] { return control::check_queue(ask, {.queue = name}, false); })
                         .and_then([&] { return owner_named(ask, to); });
   if (!next) return fail(next.error());
+  using Step = call::MoveQueue::Step;
   for (call::MoveQueue call{*next, name, *next, force};;) {
     const auto headway = ask(call).and_then(read_headway);
     if (!headway && headway.error().code == Code::kNotFound && may_wait_on(heard_by)) continue;
-    if (!headway && headway.error().code == Code::kUnreachable && call.at != *next) {
-      return fail(Code::kUnreachable,
-                  "the home of queue " + name + " can't be asked: " + headway.error().message +
-                      "; `force` moves the queue without the jobs that are there");
-    }
+    if (!headway && headway.error().code == Code::kUnreachable && call.at != *next)
+      return fail(home_cannot_be_asked(name, headway.error()));
     if (!headway) return fail(headway.error());
     if (headway->awaited.empty()) return {};
+    if (headway->move == Headway::Move::kUndone)
+      return fail(Code::kUnreachable, "queue " + name + " has not moved: " + headway->awaited);
     if (headway->node.is_zero() && runtime::mono_now() >= heard_by)
       return fail(Code::kNotFound, headway->awaited);
-    if (!may_wait_on(deadline))
-      return fail(Code::kTimeout, "queue " + name + " has not moved yet: " + headway->awaited);
+    // Once the home has begun, asking again must not begin the move anew after it was undone.
+    if (headway->move == Headway::Move::kUnderWay && headway->node == call.at)
+      call.step = Step::kFollow;
+    if (!may_wait_on(deadline)) {
+      return fail(has_not_moved(
+          name, *headway, call.step == Step::kFollow || headway->move != Headway::Move::kNone));
+    }
     if (!headway->node.is_zero()) call.at = headway->node;
+  }
+}
+
+Result<bool> Queues::cancel_move(const std::string& name, std::optional<Millis> timeout) {
+  if (auto good = job::check_queue_name(name); !good) return fail(good.error());
+  const auto deadline = after_or_never(timeout);
+  const control::Line ask{target_, kHeadwayAnswers};
+  bool cancelled = false;
+  for (call::MoveQueue call{.name = name, .step = call::MoveQueue::Step::kCancel};;) {
+    const auto headway = ask(call).and_then(read_headway);
+    if (!headway) return fail(headway.error());
+    if (headway->move == Headway::Move::kUnknown && headway->node == call.at) {
+      return fail(Code::kUnreachable, "the home of queue " + name +
+                                          " runs release 0.2, which cannot cancel a move: move the "
+                                          "queue back when it has arrived");
+    }
+    cancelled |= headway->move == Headway::Move::kUndone;
+    if (headway->awaited.empty()) return cancelled;
+    const bool redirected = std::exchange(call.at, headway->node).is_zero();
+    if (redirected || may_wait_on(deadline)) continue;
+    return fail(Code::kTimeout, "the move of queue " + name +
+                                    " is not undone yet: " + headway->awaited +
+                                    (cancelled ? ". That continues, and then the queue runs again"
+                                               : ". Nothing was changed"));
   }
 }
 
@@ -80,7 +123,9 @@ Result<std::uint64_t> Node::hand_over(const HandOverOptions& options) {
   const auto stay = [&](const Error& why) {
     static_cast<void>(ask(call::HandOver{Step::kStay}));
     return fail(why.code,
-                "not all was handed over, and the rest stays in the store: " + why.message);
+                "not all was handed over, and the rest stays in the store: " + why.message +
+                    ". The hand-over has ended. Jobs that have left stay with the heir, and queues "
+                    "that were moving come back");
   };
   auto since = drained;
   for (std::uint64_t jobs = 0;;) {

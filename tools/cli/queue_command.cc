@@ -113,22 +113,45 @@ int run_queue_drain(const Arguments& arguments) {
   });
 }
 
+int tell_cancelled(const Options& options, const Result<bool>& cancelled, const std::string& name) {
+  if (!cancelled) {
+    const int code = ended(options, cancelled.error());
+    return cancelled.error().code == Code::kTimeout ? kNotInTime : code;
+  }
+  const auto text =
+      *cancelled ? "cancelled the move of " + name : "queue " + name + " is not moving";
+  std::cout << (options.json() ? line({{"name", name}, {"cancelled", *cancelled}}) : text) << '\n';
+  return kDone;
+}
+
 int run_queue_move(const Arguments& arguments) {
-  Options options("queue move", "NAME HOME [OPTION...]",
+  Options options("queue move", "NAME (HOME | --cancel) [OPTION...]",
                   "Makes the node HOME the home of a queue of scope cluster, and waits until the "
                   "jobs are there.");
   options.positional("name");
-  options.positional("home");
+  options.rest("home");
   options.add()("force", "without its home, which is away, and the jobs there")(
-      "timeout", text_value("DURATION"), "wait no longer: exit code 3");
-  return with_queues(options, arguments, [&](Queues& queues) -> int {
-    const auto timeout = options.duration("timeout");
-    if (!timeout) return options.wrong(timeout.error().message);
-    const auto moved = queues.move(options.text("name"), options.text("home"), options.has("force"),
-                                   options.has("timeout") ? std::optional(*timeout) : std::nullopt);
-    const int code = tell_done(options, moved, "moved", options.text("name"));
-    return !moved && moved.error().code == Code::kTimeout ? kNotInTime : code;
-  });
+      "cancel", "undo the move that is under way, and wait until the jobs are back")(
+      "timeout", text_value("DURATION"), "wait no longer: exit code 3, and the move goes on");
+  options.reaches_node();
+  if (const auto code = options.parse(arguments)) return *code;
+  const auto homes = options.all("home");
+  const bool cancel = options.has("cancel");
+  if (cancel && (!homes.empty() || options.has("force")))
+    return options.wrong("--cancel takes neither HOME nor --force");
+  if (!cancel && homes.size() != 1)
+    return options.wrong(homes.empty() ? "HOME is missing" : "takes one HOME");
+  const auto duration = options.duration("timeout");
+  if (!duration) return options.wrong(duration.error().message);
+  const auto timeout = options.has("timeout") ? std::optional(*duration) : std::nullopt;
+  const auto client = reach(options);
+  if (!client) return ended(options, client.error());
+  auto queues = client->queues();
+  const auto name = options.text("name");
+  if (cancel) return tell_cancelled(options, queues.cancel_move(name, timeout), name);
+  const auto moved = queues.move(name, homes.front(), options.has("force"), timeout);
+  const int code = tell_done(options, moved, "moved", name);
+  return !moved && moved.error().code == Code::kTimeout ? kNotInTime : code;
 }
 
 int run_queue_purge(const Arguments& arguments) {
@@ -162,19 +185,20 @@ int run_queue_remove(const Arguments& arguments) {
 }  // namespace
 
 int run_queue(const Arguments& arguments) {
-  return dispatch("queue", "Queues: in which order, how fast and where jobs run.",
-                  {{"list", "list them, and how they stand", run_queue_list},
-                   {"show", "show one, and why its jobs wait", run_queue_show},
-                   {"set", "make one, or change its options", run_queue_set},
-                   {"suspend", "let no job begin, in a queue or at a node",
-                    [](const Arguments& rest) { return run_suspension(rest, true); }},
-                   {"resume", "let them begin again",
-                    [](const Arguments& rest) { return run_suspension(rest, false); }},
-                   {"drain", "take no more jobs, and wait for the rest", run_queue_drain},
-                   {"move", "give one of scope cluster another home", run_queue_move},
-                   {"purge", "drop the jobs that wait", run_queue_purge},
-                   {"remove", "remove one; its jobs stay", run_queue_remove}},
-                  arguments);
+  return dispatch(
+      "queue", "Queues: in which order, how fast and where jobs run.",
+      {{"list", "list them, and how they stand", run_queue_list},
+       {"show", "show one, and why its jobs wait", run_queue_show},
+       {"set", "make one, or change its options", run_queue_set},
+       {"suspend", "let no job begin, in a queue or at a node",
+        [](const Arguments& rest) { return run_suspension(rest, true); }},
+       {"resume", "let them begin again",
+        [](const Arguments& rest) { return run_suspension(rest, false); }},
+       {"drain", "take no more jobs, and wait for the rest", run_queue_drain},
+       {"move", "give one of scope cluster another home, or cancel that", run_queue_move},
+       {"purge", "drop the jobs that wait", run_queue_purge},
+       {"remove", "remove one; its jobs stay", run_queue_remove}},
+      arguments);
 }
 
 }  // namespace headrace::cli

@@ -211,14 +211,22 @@ class Queue:
         """What runs goes on, and nothing begins."""
 
     def drain(self, timeout: Seconds | None = None) -> list[OwnerInfo]:
-        """Refuses adds, and waits until it is empty but for the owners that are away. Timeout."""
+        """Refuses adds, and waits until it is empty but for the owners that are away. After
+        Timeout the queue goes on draining, until resume()."""
 
     def resume(self, timeout: Seconds = 30.0) -> None:
         """Ends both of these."""
 
     def move(self, to: str, *, force: bool = False, timeout: Seconds | None = None) -> None:
         """Of scope cluster: waits until the node of that name or id is its home, with all its
-        jobs. Unreachable: its home is away; `force` moves it without the jobs there."""
+        jobs. Unreachable: its home is away; `force` moves it without the jobs there. It also means
+        that the move was cancelled. Full: the disk of that node is full, and the queue stays.
+        After Timeout the move goes on, until it ends or cancel_move() undoes it."""
+
+    def cancel_move(self, timeout: Seconds | None = None) -> bool:
+        """Undoes the move that is under way, and waits until the old home has its jobs back.
+        Returns False if the queue was not moving. Unreachable: the home is away, or the target is
+        away and may have jobs. After Timeout the jobs go on coming back."""
 
     def purge(self, timeout: Seconds = 30.0) -> Tally:
         """What waits ends DROPPED."""

@@ -67,6 +67,7 @@ inline constexpr std::size_t kQueueNameBytes = 64;          // leaves a window's
 inline constexpr std::size_t kQueuePatterns = 64;           // of one queue
 inline constexpr std::size_t kQueueTopics = 1'000;          // of one queue, with figures of their own: up to 5 kB each
 inline constexpr std::size_t kParcelJobs = 4'096;           // that go to another owner at a time: some 10 ms of its loop
+inline constexpr std::size_t kIdsInQuestion = 1'024;        // that an owner looks up for another at a time: some 10 ms of reading
 inline constexpr std::size_t kParcelBytes = 1 << 20;        // of these, unless it is one
 
 // Inside a node.

@@ -30,16 +30,22 @@ class Queues {
   // What runs goes on, and nothing begins.
   Result<void> suspend(std::string name, Millis timeout = Millis{30000});
   // Adds are refused, but those of handlers. Waits until the owners that are there have none of its jobs left, and names
-  // the others. kTimeout; it goes on draining.
+  // the others. After kTimeout the queue goes on draining, until resume().
   Result<std::vector<OwnerInfo>> drain(const std::string& name, std::optional<Millis> timeout = {});
   // Ends both of these.
   Result<void> resume(std::string name, Millis timeout = Millis{30000});
   // What waits ends DROPPED.
   Result<JobTally> purge(const std::string& name, Millis timeout = Millis{30000});
   // Of scope cluster: waits until the node of that name or id is its home, with all its jobs. kUnreachable: its home is
-  // away; `force` then moves it without the jobs there. kTimeout; the move goes on.
+  // away; `force` then moves it without the jobs there. After kTimeout the move goes on, until it ends or
+  // cancel_move() undoes it. kFull: the disk of that node is full, and the queue stays at its home. kUnreachable also
+  // means that somebody has cancelled the move.
   Result<void> move(const std::string& name, const std::string& to, bool force = false,
                     std::optional<Millis> timeout = {});
+  // Undoes the move that is under way, and waits until the old home has its jobs back. Returns false if the queue was
+  // not moving. kUnreachable: the home is away, or the target is away and may have jobs. After kTimeout the jobs go on
+  // coming back.
+  Result<bool> cancel_move(const std::string& name, std::optional<Millis> timeout = {});
 
   // For all queues at one node, by its name or id; a name holds for whichever node has it, now or later. kNotFound: no
   // such node is known, or it is not suspended.

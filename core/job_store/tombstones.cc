@@ -1,0 +1,84 @@
+#include "core/job_store/tombstones.h"
+
+namespace headrace::job {
+
+// 32-bit FNV-1a.
+std::uint32_t fingerprint(std::string_view topic, BytesView params, std::uint64_t payload_bytes) {
+  std::uint32_t hash = 2'166'136'261;
+  const auto size = std::to_string(payload_bytes);
+  for (const std::string_view part : {topic, std::string_view(params), std::string_view(size)}) {
+    for (const char byte : part) hash = (hash ^ static_cast<std::uint8_t>(byte)) * 16'777'619U;
+    hash *= 16'777'619U;  // a zero byte ends each part
+  }
+  return hash;
+}
+
+std::uint32_t fingerprint(const Job& job) {
+  return job.purged ? job.course->travel.fingerprint
+                    : fingerprint(job.topic, job.params, job.payload_bytes);
+}
+
+Job id_standing(const Job& finished) {
+  Job kept;
+  kept.id = finished.id;
+  kept.number = finished.number;
+  kept.row = finished.row;
+  kept.state = finished.state;
+  kept.stamp = finished.stamp;
+  kept.purged = true;
+  if (finished.course->moved) kept.course.edit().moved = true;
+  if (has_moved_away(finished))
+    kept.course.edit().travel = {finished.course->travel.went_to, fingerprint(finished)};
+  return kept;
+}
+
+Result<std::vector<Job>> read_moved_away(const Snapshot& store,
+                                         const std::vector<std::uint64_t>& chapters) {
+  JobReader reader(store);
+  std::vector<Job> jobs;
+  for (const auto chapter : chapters) {
+    reader.chapter(chapter).each([&](const Standing& standing, BytesView tail) {
+      if (!has_moved_away(standing)) return;
+      Job& job = jobs.emplace_back();
+      static_cast<Standing&>(job) = standing;
+      if (job.purged) job.id = JobId::from_raw(tail);
+    });
+    if (auto read = reader.status(); !read) return fail(read.error());
+  }
+  return jobs;
+}
+
+// Every job that came from another owner has a row under its id, and that row names the latest stay
+// of the job here. So tombstones that count always point forward in time, and never form a cycle.
+Result<std::vector<std::size_t>> find_remembered(const Snapshot& store,
+                                                 const std::vector<JobId>& ids, bool tombstones) {
+  JobReader reader(store);
+  std::vector<std::size_t> remembered;
+  for (std::size_t i = 0; i < ids.size(); ++i) {
+    const auto number = reader.number_of(ids[i]);
+    if (!number) return fail(number.error());
+    if (*number == 0) continue;
+    if (!tombstones) {
+      const auto job = reader.standing(*number);
+      if (!job) return fail(job.error());
+      if (!*job || (*job)->course->moved) continue;
+    }
+    remembered.push_back(i);
+  }
+  return remembered;
+}
+
+void TombstoneTimes::add(std::uint64_t chapter, StoreTime due) {
+  if (chapters_.insert(chapter).second) by_time_.emplace(due, chapter);
+}
+
+std::vector<std::uint64_t> TombstoneTimes::take_due(StoreTime now, std::size_t most) {
+  std::vector<std::uint64_t> due;
+  while (due.size() < most && next_due() <= now) {
+    due.push_back(by_time_.extract(by_time_.begin()).value().second);
+    chapters_.erase(due.back());
+  }
+  return due;
+}
+
+}  // namespace headrace::job

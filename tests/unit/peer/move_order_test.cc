@@ -1,0 +1,180 @@
+// A move keeps each job's place and the unique keys, and a move that fails or is cancelled is undone.
+#include "tests/unit/peer/travel_world.h"
+
+namespace headrace {
+namespace {
+
+const call::MoveQueue kCancelMove{.name = "default", .step = call::MoveQueue::Step::kCancel};
+
+NewJob delayed_job(Millis delay) {
+  NewJob job = new_job();
+  job.extras.edit().delay = delay;
+  return job;
+}
+
+NewJob unique_job(UniqueUntil until, Millis window = {}) {
+  NewJob job = new_job();
+  job.extras.edit().unique = "u";
+  job.extras.edit().unique_until = until;
+  job.extras.edit().unique_for = window;
+  return job;
+}
+
+// Only one of these fits into a parcel.
+std::vector<JobId> add_large_jobs(TravelWorld& w, std::size_t count) {
+  NewJob job = new_job();
+  job.payload = Bytes(limits::kParcelBytes / 2 + 1, 'x');
+  return w.add_jobs(count, job);
+}
+
+TEST_CASE("Delayed jobs and a job that waits for its retry keep their places at another owner") {
+  const bool by_move = GENERATE(true, false);
+  const bool pause_is_over = GENERATE(true, false);
+  TravelWorld w;
+  TestPeer& worker = w.worker();
+  by_move ? w.share({{"type", "ordered"}}) : w.set({{"type", "ordered"}});
+  const auto late = w.add_at(w.owner, delayed_job(Millis{40'000}));
+  const auto woken = w.add_at(w.owner, delayed_job(Millis{2000}));
+  const auto failed = w.add_at(w.owner);
+  const auto before = w.add_at(w.owner);
+  REQUIRE(w.until([&] { return worker.started.size() == 1; }));
+  w.set({{"suspended", true}});
+  JobEnd failure{JobEnd::Kind::kFail, {}, {}, {}};
+  failure.retry_after = Millis{pause_is_over ? 1000 : 20'000};
+  w.finish(worker, 0, failure);
+  w.advance(Millis{3000});
+  const auto after = w.add_at(w.owner);
+
+  by_move ? w.move(w.owner, w.other) : w.hand_over(w.owner);
+  REQUIRE(w.unfinished(w.other) == 5);
+  if (GENERATE(false, true)) w.start_again(w.other);
+  w.advance(Millis{40'000});
+  w.set({{"suspended", false}});
+  CHECK(w.run(worker, 5, 1) == std::vector{failed, before, woken, after, late});
+}
+
+TEST_CASE("A job that was handed back has started, and does not take its unique key again") {
+  TravelWorld w;
+  TestPeer& worker = w.worker();
+  w.share();
+  const auto first = w.add_at(w.owner, unique_job(UniqueUntil::kStarted));
+  REQUIRE(w.until([&] { return worker.started.size() == 1; }));
+  w.set({{"suspended", true}});
+  w.finish(worker, 0, {JobEnd::Kind::kHandBack, {}, {}, {}});
+  const auto second = w.add_at(w.owner, unique_job(UniqueUntil::kStarted));
+  REQUIRE(second != first);
+  w.move(w.owner, w.other);
+  CHECK(w.unfinished(w.other) == 2);
+  CHECK(w.add_at(w.other, unique_job(UniqueUntil::kStarted)) == second);
+}
+
+TEST_CASE("A unique key that has travelled there and back still belongs to its finished job") {
+  using How = call::ChangeJobs::How;
+  TravelWorld w;
+  w.share();
+  const auto job = unique_job(UniqueUntil::kDone, std::chrono::hours{24});
+  const auto id = w.add_at(w.owner, job);
+  const auto change = [&, number = w.info(id).number](How how) {
+    return w.request(call::ChangeJobs{{}, how, {number}}).value().count;
+  };
+  REQUIRE(change(How::kStop) == 1);
+  w.move(w.owner, w.other);
+  w.move(w.other, w.owner);
+  CHECK(w.add_at(w.owner, job) == id);
+  CHECK(change(How::kRetry) == 1);
+  CHECK(change(How::kErase) == 1);
+  CHECK(w.add_at(w.owner, job) != id);
+}
+
+TEST_CASE("A move that is cancelled or meets a full disk halfway is undone, in order") {
+  const bool disk_fills = GENERATE(false, true);
+  TravelWorld w;
+  w.share({{"type", "ordered"}});
+  auto expected = add_large_jobs(w, 5);
+  w.move(w.owner, w.other);  // so that the jobs which stay are ahead as well
+  expected.push_back(w.add_at(w.other));
+  for (const std::size_t leaving : {3U, 2U}) {
+    w.pass_parcels(leaving);
+    w.begin_move(w.other, w.owner);
+    REQUIRE(w.until([&] { return w.unfinished(w.owner) == leaving; }));
+    expected.push_back(w.add_at(w.owner));
+    if (disk_fills) {
+      w.owner.peer->set_room(false);
+    } else {
+      CHECK(w.headway(w.other, kCancelMove).value().move == Headway::Move::kUndone);
+    }
+    w.advance(Millis{100});
+    w.loses = {};
+    REQUIRE(w.until([&] { return w.is_home(w.other) && w.unfinished(w.owner) == 0; }));
+    const call::MoveQueue follow{
+        {}, "default", w.owner.id(), false, call::MoveQueue::Step::kFollow};
+    const auto told = w.headway(w.other, follow);
+    CHECK((disk_fills ? told.error().code == Code::kFull : told->move == Headway::Move::kUndone));
+    w.owner.peer->set_room(true);
+    w.advance(Millis{5000});
+  }
+  if (GENERATE(false, true)) w.start_again(w.other);
+  CHECK(w.run(w.worker(), expected.size()) == expected);
+}
+
+TEST_CASE("A move to a node that is away can be cancelled only while no job may be there") {
+  const bool jobs_left = GENERATE(false, true);
+  TravelWorld w;
+  TestPeer& worker = w.worker();
+  w.share({{"type", "ordered"}});
+  add_large_jobs(w, 3);
+  REQUIRE(w.until([&] { return worker.started.size() == 1; }));
+  w.pass_parcels(1);
+  w.begin_move(w.owner, w.other);
+  if (jobs_left) w.finish(worker, 0);
+  w.advance(Millis{1000});
+  w.other.cut = true;
+  w.advance(Millis{20'000});
+  const auto told = w.headway(w.owner, kCancelMove);
+  if (jobs_left) {
+    CHECK_THAT(told.error().message, Catch::Contains("move default node-1 --force"));
+  } else {
+    CHECK(told.value().awaited.empty());
+    CHECK(w.run(worker, 3).size() == 3);
+  }
+}
+
+TEST_CASE("A hand-over passes over an heir whose disk is full, or becomes full") {
+  const std::size_t parcels_before = GENERATE(0U, 1U);
+  TravelWorld w;
+  TestPeer& third = w.add(3, true);
+  w.meet();
+  w.share({{"type", "ordered"}});
+  const auto jobs = add_large_jobs(w, 3);
+  if (parcels_before > 0) {
+    w.pass_parcels(parcels_before);
+    REQUIRE(w.until([&] {
+      w.headway(w.owner, call::HandOver{}).value();
+      return w.unfinished(w.other) == parcels_before;
+    }));
+  }
+  w.other.peer->set_room(false);
+  w.loses = {};
+  w.hand_over(w.owner);
+  CHECK(w.unfinished(third) == 3);
+  CHECK(w.run(w.worker(), 3) == jobs);
+}
+
+TEST_CASE("A hand-over that is given up takes its queue back") {
+  TravelWorld w;
+  w.share({{"type", "ordered"}});
+  const auto jobs = add_large_jobs(w, 3);
+  w.pass_parcels(1);
+  REQUIRE(w.until([&] {
+    w.headway(w.owner, call::HandOver{}).value();
+    return w.unfinished(w.other) == 1;
+  }));
+  w.headway(w.owner, call::HandOver{call::HandOver::Step::kStay}).value();
+  w.advance(Millis{100});
+  w.loses = {};
+  REQUIRE(w.until([&] { return w.is_home(w.owner); }));
+  CHECK(w.run(w.worker(), 3) == jobs);
+}
+
+}  // namespace
+}  // namespace headrace
