@@ -26,7 +26,9 @@ PyObject* also(Code code) {  // the built-in exception that it is as well
 const char* meaning(Code code) {
   switch (code) {
     case Code::kInvalid: return "An argument breaks a rule.";
-    case Code::kTimeout: return "Not done in the time given; nothing was changed.";
+    case Code::kTimeout:
+      return "Not done in the time given. What a call has begun may continue, such as a drain, a "
+             "move or a job that was awaited. The message then says so, and how to cancel it.";
     case Code::kNotFound: return "No such job, node or registration.";
     case Code::kFull: return "A limit is reached; try again later.";
     case Code::kUnreachable: return "Nobody answers at that address.";

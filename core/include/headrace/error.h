@@ -19,7 +19,7 @@ namespace headrace {
 // Append only: the numbers are part of the wire and of the Python API.
 enum class Code : std::uint8_t {
   kInvalid = 1,         // an argument or a message breaks a rule
-  kTimeout = 2,         // not done in the time given; nothing was changed
+  kTimeout = 2,         // not done in the time given; the message names what continues, if anything
   kNotFound = 3,        // no such job, node, registration
   kFull = 4,            // a limit is reached; try again later
   kUnreachable = 5,     // nobody answers at that address
