@@ -13,7 +13,7 @@ std::uint64_t* follows_of(Any& call) {
 }
 
 void AddOrder::open(std::uint64_t number, const Any& call) {
-  const Add add{std::max(bytes_of(call), kLeastBytes), std::holds_alternative<AddJobs>(call)};
+  const Add add{sizeof call + bytes_of(call), std::holds_alternative<AddJobs>(call)};
   adds_.emplace_hint(adds_.end(), number, add);
 }
 
@@ -21,7 +21,8 @@ std::optional<AddOrder::Next> AddOrder::next(MonoTime now) {
   if (adds_.empty() || adds_.rbegin()->first <= cursor_) return {};
   const auto at = adds_.upper_bound(cursor_);
   Add& add = at->second;
-  if (in_flight_ > 0 && in_flight_ + add.bytes > window_) return {};
+  if (calls_in_flight_ == limits::kClientCalls) return {};  // A node refuses more.
+  if (calls_in_flight_ > 0 && bytes_in_flight_ + add.bytes > window_) return {};
   if (at->first > highest_sent_) {
     // The receiver stores a new add at once, so it would overtake the adds that are looked up.
     if (looked_up_ > 0) return {};
@@ -30,7 +31,8 @@ std::optional<AddOrder::Next> AddOrder::next(MonoTime now) {
     ++looked_up_;
   }
   cursor_ = at->first;
-  in_flight_ += add.bytes;
+  ++calls_in_flight_;
+  bytes_in_flight_ += add.bytes;
   if (repeat_at_ == kNever) keep_waiting(now);
   return Next{at->first, at == adds_.begin() ? 0 : std::prev(at)->first};
 }
@@ -38,7 +40,7 @@ std::optional<AddOrder::Next> AddOrder::next(MonoTime now) {
 void AddOrder::answered(MonoTime now, std::uint64_t number) {
   const auto at = adds_.find(number);
   if (at == adds_.end()) return;
-  window_ = std::min(window_ + at->second.bytes, kWindowBytes);
+  if (window_ != kNoWindow) window_ = std::min(window_ + at->second.bytes, kWindowBytes);
   if (at == adds_.begin()) keep_waiting(now);
   give_up(number);
 }
@@ -46,16 +48,19 @@ void AddOrder::answered(MonoTime now, std::uint64_t number) {
 void AddOrder::give_up(std::uint64_t number) {
   const auto at = adds_.find(number);
   if (at == adds_.end()) return;
-  if (number <= cursor_) in_flight_ -= at->second.bytes;
+  if (number <= cursor_) {
+    --calls_in_flight_;
+    bytes_in_flight_ -= at->second.bytes;
+  }
   if (at->second.looked_up) --looked_up_;
   adds_.erase(at);
-  if (in_flight_ == 0) repeat_at_ = kNever;
-  if (adds_.empty()) window_ = kWindowBytes;
+  if (calls_in_flight_ == 0) repeat_at_ = kNever;
+  if (adds_.empty()) window_ = kNoWindow;
 }
 
 void AddOrder::go_back(std::size_t window) {
   cursor_ = 0;
-  in_flight_ = 0;
+  calls_in_flight_ = bytes_in_flight_ = 0;
   window_ = window;
   repeat_at_ = kNever;
 }

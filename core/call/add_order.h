@@ -48,11 +48,11 @@ class AddOrder final {
 
  private:
   static constexpr Millis kRepeatAfter{1'000};
-  // A full link drops its oldest frames, which are the ones that all later adds wait for.
+  // A full link drops its oldest frames, which are the ones that all later adds wait for. So from
+  // a repeat on, until all adds are answered, no more is in flight than a link holds.
   static constexpr std::size_t kWindowBytes = limits::kLinkBytes / 2;
   static constexpr std::size_t kProbeBytes = 256 << 10;
-  // Each add counts as at least this large, so that a window has no more calls than a node accepts.
-  static constexpr std::size_t kLeastBytes = kWindowBytes / limits::kClientCalls;
+  static constexpr std::size_t kNoWindow = SIZE_MAX;
 
   struct Add {
     std::size_t bytes = 0;
@@ -65,8 +65,8 @@ class AddOrder final {
   std::map<std::uint64_t, Add> adds_;  // The unanswered adds.
   std::uint64_t cursor_ = 0;           // The last add that was sent since go_back().
   std::uint64_t highest_sent_ = 0;
-  std::size_t in_flight_ = 0;  // The bytes of the adds up to the cursor.
-  std::size_t window_ = kWindowBytes;
+  std::size_t calls_in_flight_ = 0, bytes_in_flight_ = 0;  // Of the adds up to the cursor.
+  std::size_t window_ = kNoWindow;
   std::size_t looked_up_ = 0;
   MonoTime repeat_at_ = kNever;
 };

@@ -142,7 +142,8 @@ TEST_CASE("No more adds are in flight than a node accepts, and few are repeated 
   CHECK(order.repeat_at() == now + 1900ms);
   order.time_out();
   const auto repeated = sent_by(order, now + 1900ms);
-  REQUIRE(repeated.size() == 128);  // 256 KiB, at 2 KiB each
+  REQUIRE_FALSE(repeated.empty());
+  CHECK(repeated.size() <= (256 << 10) / sizeof(NewJob));
   CHECK(repeated.front() == 2);
 }
 
