@@ -65,6 +65,7 @@ class Line {
   void pass(Turn& turn, RowState as);
   void charge(Turn& turn, std::string_view error, bool for_good);
 
+  Number last_sealed() const { return sealed_; }  // written with a head, though perhaps not synced
   Lines& lines() const { return lines_; }
   const std::string& label() const { return label_; }
   bool present() const { return present_; }

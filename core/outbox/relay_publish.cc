@@ -63,6 +63,7 @@ Result<void> Relay::check(const Now& now, const std::vector<BytesView>& rows, bo
 Result<std::vector<Stored>> Relay::publish(Turn& turn, const std::vector<BytesView>& rows,
                                            bool of_job) {
   if (auto good = check(turn, rows, of_job); !good) return fail(good.error());
+  if (conditions_.routes() && unrouted_->pending() > 0) unrouted_->catch_up(turn);
   std::vector<Stored> stored;
   stored.reserve(rows.size());
   for (const auto row : rows) {

@@ -17,9 +17,9 @@ Unrouted::Unrouted(Lines& lines, const FoundLine& found, Registrations& registra
   set_present(true);
 }
 
-void Unrouted::move(Turn& turn) {
+void Unrouted::route_up_to(Turn& turn, Number last) {
   std::size_t bytes = 0;
-  while (!writing_ && head().done < last_free(turn.mono)) {
+  while (!writing_ && head().done < last) {
     const auto first = row(head().done + 1);
     if (first.empty()) return;
     if (const auto event = EventRow::read(first)) {

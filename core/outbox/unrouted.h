@@ -20,10 +20,14 @@ class Unrouted final : public Line {
 
   // Appends `row`, which holds `event`, to the stream of each destination.
   void fan_out(Turn& turn, const EventRow& event, const Registrations::Route& route, Bytes& row);
+  // Routes the waiting events without waiting for their sync. Under steady load some event always
+  // awaits its sync, so the line would never empty and every event would be written twice.
+  void catch_up(Turn& turn) { route_up_to(turn, last_sealed()); }
   std::uint64_t no_destination() const { return head().counts.skipped; }
 
  private:
-  void move(Turn& turn) override;
+  void move(Turn& turn) override { route_up_to(turn, last_free(turn.mono)); }
+  void route_up_to(Turn& turn, Number last);
   void count_unwanted(Turn& turn, std::string_view topic);
 
   Registrations& registrations_;

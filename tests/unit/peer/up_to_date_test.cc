@@ -233,6 +233,20 @@ TEST_CASE("A node that was taken back catches up with a store that does not tell
   REQUIRE(w.until([&] { return w.received(w.hub) == 1; }));
 }
 
+TEST_CASE("The unrouted events drain though publishing never pauses for a sync") {
+  StartWorld w;
+  w.declare(w.hub);
+  w.hub.disk_stands_still = true;
+  w.begin(w.hub, w.event());
+  w.advance(1s);
+  REQUIRE(w.outbox(w.hub).unrouted == 1);
+  w.begin(w.hub, w.event());
+  CHECK(w.outbox(w.hub).unrouted == 0);
+  w.hub.disk_stands_still = false;
+  w.advance(1s);
+  CHECK(w.received(w.hub) == 2);
+}
+
 TEST_CASE("A written-off store is not awaited") {
   StartWorld w;
   TestPeer& gone = w.add(2, true);
