@@ -40,17 +40,18 @@ std::vector<Redeclarer::Change> Redeclarer::on_answer(MonoTime now, const Schedu
       prunes = true;
       continue;
     }
+    const auto& ours = own.declarations.at(key.first);
+    const bool differs = ours.hashes.definition != key.second;
     const auto since = earlier.contains(key) ? earlier.at(key) : now;
-    if (now - since < kAdvertWithin) {
+    if (differs && now - since < kAdvertWithin) {
       suspects_[key] = since;
       continue;
     }
-    const auto& ours = own.declarations.at(key.first);
     changes.push_back({{.name = ours.name,
                         .by = ours.by,
                         .definition = ours.definition,
                         .handler = ours.hashes.handler}});
-    if (ours.hashes.definition != key.second) {
+    if (differs) {
       changes.back().note = "schedule " + ours.name +
                             " is changed back to this node's declaration, because " +
                             info.declarer.source + " of node " + info.declarer.node_name +

@@ -7,7 +7,7 @@ namespace {
 constexpr std::chrono::days kUntil2098{71 * 365};
 
 TEST_CASE("A schedule resumes after one start in 2098, though another node has copied its mark") {
-  const auto ahead = GENERATE(kUntil2098, std::chrono::days{31});
+  const std::chrono::days ahead{GENERATE(71 * 365, 31)};
   const bool home_returns = GENERATE(true, false);
   ScheduleWorld w;
   TestPeer& other = w.add(2, true);
@@ -104,6 +104,7 @@ TEST_CASE("Without catch-up, a stand-in's job does not wait for a consumer that 
   REQUIRE(w.set({.when = {"every 100s"}, .catch_up = rule}));
   w.advance(3s);
   w.home.cut = true;
+  w.home.peer->set_room(false);  // so that it fires nothing, like a node that is down
   w.advance(110s);
   REQUIRE(w.show(other).last.value().node == other.id());
   w.home.cut = false;
