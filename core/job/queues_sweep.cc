@@ -111,16 +111,22 @@ Queues::Sweep& Queues::plan_sweep(TopicRange range) {
 }
 
 void Queues::sweep_some() {
+  // This allocation has a second purpose. glibc merges small freed blocks only at the next large
+  // allocation, and would otherwise merge the blocks of a whole sweep in one later turn.
+  std::vector<Bundle*> slice;
+  slice.reserve(kSlice);
   std::size_t left = kSlice;
   for (; !sweeps_.empty(); sweeps_.pop_front()) {
     Sweep& sweep = sweeps_.front();
-    for (auto at = bundles_.lower_bound(sweep.next.value_or(BundleName{sweep.range.prefix}));
-         at != bundles_.end() && sweep.range.covers(at->first.topic); ++at) {
-      if (left-- == 0) {
-        sweep.next = at->first;
-        return;
-      }
-      refresh(at->second);
+    auto at = bundles_.lower_bound(sweep.next.value_or(BundleName{sweep.range.prefix}));
+    const auto in_range = [&] {
+      return at != bundles_.end() && sweep.range.covers(at->first.topic);
+    };
+    for (slice.clear(); left > 0 && in_range(); --left, ++at) slice.push_back(&at->second);
+    for (Bundle* bundle : slice) refresh(*bundle);
+    if (in_range()) {
+      sweep.next = at->first;
+      return;
     }
     for (const auto number : sweep.feeds) swept(feeds_.at(number));
     if (sweep.reshapes && --reshapes_ == 0) reopen_all();

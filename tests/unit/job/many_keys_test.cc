@@ -29,16 +29,17 @@ Millis time_taken(const std::function<void()>& work) {
   return Millis{(std::clock() - began) * 1000 / CLOCKS_PER_SEC};
 }
 
-// Does `first`, then runs turns until the owner is at rest. Returns the longest turn.
+// Does `first`, then runs turns until the owner is at rest. Returns the longest turn, without
+// the time of the store, which has threads of its own in a node.
 Millis longest_turn(OwnerWorld& w, const std::function<void()>& first) {
   auto longest = time_taken([&] {
     first();
-    w.turn();
+    w.owner->end_turn(w.now);
   });
   while (w.owner->next_timer(w.now) <= w.now.mono) {
     longest = std::max(longest, time_taken([&] {
                          w.owner->tick(w.now);
-                         w.turn();
+                         w.owner->end_turn(w.now);
                        }));
     w.settle();
   }
