@@ -56,7 +56,10 @@ JobOutcome failed(const py::object& exception, const Failure& failure) {
     return JobOutcome::cancel(why_of(exception), failure.traceback);
   }
   if (py::isinstance(exception, outcome.attr("GiveUp"))) return JobOutcome::give_up(why_of(exception), failure.traceback);
-  if (py::isinstance(exception, outcome.attr("HandBack"))) return JobOutcome::hand_back();
+  if (py::isinstance(exception, outcome.attr("HandBack"))) {
+    const auto after = to_millis_or_none(exception.attr("after"), "HandBack: after");
+    return after ? JobOutcome::hand_back(*after) : JobOutcome::hand_back();
+  }
   if (py::isinstance(exception, outcome.attr("Retry"))) {
     return JobOutcome::fail(why_of(exception),
                             to_millis_or_none(exception.attr("after"), "Retry: after"),

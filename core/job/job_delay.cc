@@ -25,7 +25,7 @@ std::pair<DelayedSet&, Micros> JobOwner::timer_of(const Standing& job) {
 
 void JobOwner::delay(const Now& now, const Standing& job, bool stored) {
   const auto [set, due] = timer_of(job);
-  set.add({due, job.number, job.lane, job.attempts > 0}, stored, time_of(set, now));
+  set.add({due, job.number, job.lane, job.pauses()}, stored, time_of(set, now));
 }
 
 // It can't be read just now, and is to hold up no other, unless they keep an order.
@@ -40,8 +40,8 @@ void JobOwner::hold_until(const Now& now, const DelayedSet::Entry& timer) {
 }
 
 void JobOwner::line_up(const Now& now, const Standing& job, Lane& lane) {
-  const bool may_overtake =
-      lane.in && (lane.in->group->lanes > 1 || lane.unfinished > lane.running + lane.waiting.size() + 1);
+  const bool may_overtake = lane.in && (lane.in->group->lanes > 1 ||
+                                        lane.unfinished > lane.running + lane.waiting.size() + 1);
   if (may_overtake && most_overdue(now) != nullptr)
     return hold_until(now, {journal_.time(now), job.number, lane.number});
   queues_.push(lane, {job.number, job.number});
@@ -70,7 +70,7 @@ bool JobOwner::undelay(const Standing& job) {
   } else if (const auto [set, due] = timer_of(job); !job.due || !set.remove(job.number, due)) {
     return false;
   }
-  if (aside ? aside.mapped().pause : job.attempts > 0) queues_.end_pause(queues_.lane(job.lane));
+  if (aside ? aside.mapped().pause : job.pauses()) queues_.end_pause(queues_.lane(job.lane));
   return true;
 }
 
@@ -84,8 +84,10 @@ void JobOwner::wake(Turn& turn, const DelayedSet::Entry& due) {
   Lane& lane = queues_.lane(due.lane);
   // Equal places are sorted by job number. Between the lanes of one order that would undo the order
   // of the times, so there each job uses up a number.
-  const bool needs_own_place = lane.in && lane.in->group->lanes > 1 && !(due.pause && lane.strict());
-  const Place last{needs_own_place ? journal_.numbers().take(turn, Numbering::kJobs) : next_number(), due.job};
+  const bool needs_own_place =
+      lane.in && lane.in->group->lanes > 1 && !(due.pause && lane.strict());
+  const Place last{
+      needs_own_place ? journal_.numbers().take(turn, Numbering::kJobs) : next_number(), due.job};
   due.pause ? queues_.end_pause(lane, last) : queues_.push(lane, last);
 }
 

@@ -43,6 +43,10 @@ JobPtr JobOwner::end_dispatch(std::uint64_t number, Next next) {
 }
 
 void JobOwner::measure(const Now& now, const Active& active, const wire::JobDone& done) {
+  if (static_cast<JobEnd::Kind>(done.end) == JobEnd::Kind::kHandBack) {
+    if (active.window != nullptr) Dispatcher::handed_back(*active.window, now.mono);
+    return;
+  }
   const auto took = done.took.value_or(now.wall - active.job->dispatch->started);
   JobFigures& figures = Queues::figures_of(queues_.lane(active.job->lane));
   figures.wait.add(now.wall - took - active.ready);
@@ -58,12 +62,13 @@ void JobOwner::accept(Turn& turn, const JobPtr& job, const wire::JobDone& done) 
   job->answered = done.token;
   answer(*job->consumer, done.token, true, turn.after(job->level));
   if (Notes notes; !done.notes.empty() && call::from_bytes(done.notes, notes)) take_notes(turn, *job, std::move(notes));
+  const auto kind = static_cast<JobEnd::Kind>(done.end);
+  if (kind == JobEnd::Kind::kHandBack) return handed_back(turn, job, done.retry_after);
   if (job->course) {
     Course& course = job->course.edit();
-    course.silent_ends = course.crashes = 0;
+    course.silent_ends = course.crashes = course.hand_backs = 0;
     if (course.ends_as) return cancel(turn, job, *course.ends_as, why_ended(*course.ends_as));
   }
-  const auto kind = static_cast<JobEnd::Kind>(done.end);
   const auto added = kind == JobEnd::Kind::kOk ? succeed(turn, job, done) : Result<void>{};
   if (is_terminal(job->state)) return;
   ++job->attempts;

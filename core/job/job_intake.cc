@@ -266,8 +266,11 @@ void JobIntake::ended(Turn& turn, RunId run, JobEnd end, Nanos took) {
   }
   if (running.late) end = too_late(*running.job);
   WindowReceiver& window = consumer->second.window;
+  // A hand-back that nobody asked the handler for is a completion: the owner may have to delay the job.
+  const bool may_pause = running.job->priority && (end.retry_after || !(running.stopping || consumer->second.stopped));
+  const bool goes_back = end.kind == JobEnd::Kind::kHandBack && !may_pause;
   // On the window's list stays only what an answer will take off.
-  if (running.refused ? !completions_.contains(running.job->token) : end.kind == JobEnd::Kind::kHandBack) {
+  if (running.refused ? !completions_.contains(running.job->token) : goes_back) {
     window.hand_back(running.job->from, running.job->item);
     if (watched != watched_.end()) report(turn, *running.job, watched->second);
     if (!running.refused) hand_back(turn, {running.job});

@@ -100,7 +100,7 @@ void JobOwner::restore(Turn& turn, JobReader& reader, const Standing& job) {
     detach(turn, active, turn.mono + std::min<Millis>(kMetWithin, job.course->lease));
   } else if (job.due && job.delayed(turn.wall, journal_.time(turn))) {
     ++lane->unfinished;
-    if (job.attempts > 0) ++lane->pausing;
+    if (job.pauses()) ++lane->pausing;
     delay(turn, job, true);
   } else if (job.course && job.course->ahead) {
     ++lane->unfinished;

@@ -71,7 +71,7 @@ struct Packing {
                     const Viewpoint& view);
   bool takes(const Standing& job) const {
     return !is_terminal(job.state) && job.number >= from && job.number < end &&
-           (!retries_only || (job.due && job.attempts > 0));
+           (!retries_only || (job.due && job.pauses()));
   }
 };
 

@@ -83,6 +83,7 @@ struct Course {
   // A dispatch that was taken back while its consumer may still run it (core/job/job_lapse.cc).
   // Only its token, consumer and incarnation are stored. A zero token means that there is none.
   Dispatch lapsed{};
+  std::uint32_t hand_backs = 0;  // by its handlers, since its last attempt
   Travel travel{};
 
   bool asks() const { return fenced || alone; }
@@ -103,6 +104,7 @@ struct Course {
     f.later(lapsed.token.life, std::uint64_t{0}).later(lapsed.token.number, std::uint64_t{0});
     f.later(lapsed.consumer, NodeId{}).later(lapsed.consumer_incarnation, Incarnation{0});
     f.later(travel.rank, 0U).later(travel.went_to, NodeId{}).later(travel.fingerprint, 0U);
+    f.later(hand_backs, std::uint32_t{0});
   }
 };
 
@@ -137,6 +139,8 @@ struct Standing {
   bool expired(WallTime wall) const {
     return course && course->expires.value_or(WallTime::max()) <= wall;
   }
+  // Whether a delay of this job lies between two runs, so that the job keeps its place in an order.
+  bool pauses() const { return attempts > 0 || course->hand_backs > 0; }
   // Whether its time is still to come.
   bool delayed(WallTime wall, StoreTime time) const {
     return due && (stamp != StoreTime{} ? stamp > time : *due > wall);

@@ -50,6 +50,8 @@ JobOutcome JobOutcome::give_up(std::string why, std::string traceback) {
 
 JobOutcome JobOutcome::hand_back() { return JobOutcome({JobEnd::Kind::kHandBack, {}, {}, {}}); }
 
+JobOutcome JobOutcome::hand_back(Millis after) { return JobOutcome({JobEnd::Kind::kHandBack, {}, {}, after}); }
+
 JobOutcome JobOutcome::later() {
   auto outcome = fail("it was finished with later(), which is no end");
   outcome.later_ = true;

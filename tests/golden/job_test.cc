@@ -114,6 +114,12 @@ TEST_CASE("A dispatch has the bytes of the specification") {
   in = check_bytes("job_item_results", Kind::kJobItem, item);
   REQUIRE(decode(in, read));
   CHECK(read.result_bytes == limits::kResultBytes);
+  CHECK_FALSE(read.priority);
+  item.added = WallTime{Micros{5}};
+  item.priority = 9;
+  in = check_bytes("job_item_priority", Kind::kJobItem, item);
+  REQUIRE(decode(in, read));
+  CHECK(read.priority == 9);
 }
 
 TEST_CASE("Completions and their answers have the bytes of the specification") {
@@ -141,6 +147,9 @@ TEST_CASE("Completions and their answers have the bytes of the specification") {
   in = check_bytes("job_done_large", Kind::kJobDone, JobDone{kToken, 300, 0, {}, {}, {}, {}, 7});
   REQUIRE(decode(in, done));
   CHECK(done.blob == 7);
+  in = check_bytes("job_done_handed_back", Kind::kJobDone, JobDone{kToken, 300, 4, {}, {}, Millis{5000}});
+  REQUIRE(decode(in, done));
+  CHECK(done.end == 4);
   in = check_bytes("job_done_ack", Kind::kJobDoneAck, JobDoneAck{kToken.life, {9, 10}, {11}});
   JobDoneAck ack;
   REQUIRE(decode(in, ack));

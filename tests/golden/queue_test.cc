@@ -25,6 +25,12 @@ TEST_CASE("Messages about runs have the bytes of the specification") {
   check_of_run("job_report_awaiting", job::Report{30, {8, 9}, 77, 0, {}, kJob});
   check_of_run("job_order_behind", job::Order{.number = 30, .token = {8, 9}, .behind = kJob});
   check_of_run("job_recall", job::Recall{1, "q", "a.b", 100, 4});
+  check_of_run("job_report_asking",
+               job::Report{.number = 30, .token = {8, 9}, .sent = 77, .asks_start = true});
+  check_of_run("job_order_wait",
+               job::Order{.number = 30, .token = {8, 9}, .sent = 77, .wait = 5000});
+  check_of_run("job_recall_urgent",
+               job::Recall{.number = 1, .queue = "q", .urgent = 9, .lacks_credit = true});
   check_of_run("job_fence", job::Fence{7, "q"});
   check_of_run("job_news", job::News{job::News::kFinished, Bytes(kParams)});
   const job::Terms terms{true,      false,     true, Millis{100}, Millis{1},

@@ -131,6 +131,11 @@ EXPECTED = {
         [40, WINDOW, [5, 2000, 2, 16, 12, 3, 64, False], LIFE, 9, 300, JOB, "a.b", 2, 3, PARAMS, b"hi", 0,
          (16 << 20) + 1024]
     ],
+    "job_item_priority": [
+        [40, WINDOW, [5, 2000, 2, 16, 12, 3, 64, False], LIFE, 9, 300, JOB, "a.b", 2, 3, PARAMS, b"hi", 0,
+         (16 << 20) + 1024, 5, b"", 9]
+    ],
+    "job_done_handed_back": [[41, LIFE, 9, 300, 4, b"", b"", 5000]],
     "job_done": [[41, LIFE, 9, 300, 0, b"\x2a", b"", None]],
     "job_done_failed": [[41, LIFE, 9, 300, 1, b"", b"nope", 5000]],
     "job_done_traceback": [[41, LIFE, 9, 300, 2, b"", b"nope", None, b"at"]],
@@ -215,6 +220,9 @@ EXPECTED = {
     "job_order": [[47, 30, 8, 9, 1, 77, 3, False]],
     "job_report_awaiting": [[46, 30, 8, 9, 77, 0, None, JOB]],
     "job_order_behind": [[47, 30, 8, 9, 0, 0, 0, False, JOB]],
+    "job_report_asking": [[46, 30, 8, 9, 77, 0, None, bytes(16), True]],
+    "job_order_wait": [[47, 30, 8, 9, 0, 77, 0, False, bytes(16), 5000]],
+    "job_recall_urgent": [[48, 1, "q", "", 0, 0, 9, True]],
     "job_recall": [[48, 1, "q", "a.b", 100, 4]],
     "job_news": [[49, 3, PARAMS]],
     "job_terms_body": [[True, False, True, 100, 1, 3, 2, 4, "k", b"no", [None, [], 0, None, None]]],

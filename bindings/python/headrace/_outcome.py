@@ -25,10 +25,21 @@ class GiveUp(Exception):
 
 
 class HandBack(Exception):
-    """The handler breaks off because of `job.stopping`: the job waits again, and this was no attempt.
+    """The handler breaks off: the job waits again, and this was no attempt.
 
-    At a soft time limit it was one, and has failed.
+    With `after` (seconds or a timedelta) the job is DELAYED for that long. Without it the job may
+    run again at once. If a handler hands the same job back repeatedly although `job.stopping` is
+    not set, the job pauses for 0.1 s, then twice as long each time, up to 30 s.
+
+    At a soft time limit, breaking off is a failed attempt.
     """
+
+    after: float | timedelta | None = None
+
+    def __init__(self, *args: object, after: float | timedelta | None = None) -> None:
+        super().__init__(*args)
+        if after is not None:
+            self.after = after
 
 
 class Retry(Exception):

@@ -45,7 +45,11 @@ class JobOutcome {
   // It has failed, and no further attempt is to be made: GIVEN_UP.
   static JobOutcome give_up(std::string why, std::string traceback = {});
   // Of a handler that breaks off because it is told to: the job waits again, and this was no attempt.
+  // If a handler hands the same job back repeatedly without being told to stop, the job pauses for
+  // 100 ms, then twice as long each time, up to 30 s.
   static JobOutcome hand_back();
+  // Likewise no attempt, but the job is DELAYED for exactly `after`. It keeps its place in an order.
+  static JobOutcome hand_back(Millis after);
   // The handler's result cannot be encoded: the job ends in ERROR, and the node warns.
   static JobOutcome bad_result(const std::string& why);
   static JobOutcome later();  // after RunningJob::defer()
