@@ -277,6 +277,10 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   of_run<job::Fence>(input);
   question(input);
   parcel(input);
+  if (Headway headway; call::from_bytes(input, headway))
+    HEADRACE_CHECK(call::from_bytes(call::to_bytes(headway), headway));
+  if (call::FindIds::Found found; call::from_bytes(input, found))
+    HEADRACE_CHECK(found.indexes.size() <= limits::kIdsInQuestion);
   schedules(input);
   job::Terms terms;
   call::from_bytes(input, terms);

@@ -3,7 +3,7 @@
 if(NOT HEADRACE_SANITIZE)
   # In two parts, which run side by side.
   set(later tests/python/test_cluster_queues.py tests/python/test_hand_over.py tests/python/test_evaluators.py
-            tests/python/test_database.py tests/python/test_database_proof.py
+            tests/python/test_travel_under_load.py tests/python/test_database.py tests/python/test_database_proof.py
             tests/python/test_schedules.py tests/python/test_schedule_commands.py)
   list(TRANSFORM later PREPEND --ignore= OUTPUT_VARIABLE without_later)
   add_test(NAME python COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run ${without_later} WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
