@@ -316,6 +316,16 @@ Scenario homes() {
   return s;
 }
 
+Scenario homes_undone() {
+  Scenario s = homes();
+  s.name = "homes-undone";
+  s.line = "likewise, while moves are cancelled, disks become full, and acknowledged adds are repeated";
+  s.cancelled_moves = 8;
+  s.repeated_adds = 30;
+  s.full_disks = 3;
+  return s;
+}
+
 Scenario homes_forced() {
   Scenario s = homes();
   s.name = "homes-forced";
@@ -359,7 +369,8 @@ const std::vector<Scenario>& scenarios() {
       steady(),    lossy(),  consumer_crash(), owner_crash(), power_loss(), late_joiner(),
       partition(), stalls(), retries(),        hand_back(),   levels(),     storeless_producer(),
       settings(),  events(), upgrade(),      slow_disk(),   chaos(),      poison(),
-      queues(),    durable(), durable_restore(), durable_start(), homes(), homes_forced(), schedules(), schedules_apart()};
+      queues(),    durable(), durable_restore(), durable_start(), homes(), homes_undone(), homes_forced(),
+      schedules(), schedules_apart()};
   return all;
 }
 

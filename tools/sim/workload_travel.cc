@@ -48,6 +48,49 @@ void World::prepare_travel() {
     ++adds_waiting_;
     events_.at(moment(), [this, number] { depart(number, random_.chance(0.6), 0); });
   }
+  plan_setbacks();
+}
+
+void World::plan_setbacks() {
+  for (unsigned i = 0; i < scenario_.cancelled_moves; ++i) {
+    const auto to = some(0, scenario_.owners - 1);
+    const auto begins = moment();
+    events_.at(begins, [this, to] { move_queue(to, to, false); });
+    // Some are cancelled before a job has left, some while a parcel is under way.
+    events_.at(begins + Millis{random_.between(1, random_.chance(0.5) ? 100 : 2000)}, [this] {
+      for (MachineNumber asked = 0; asked < scenario_.owners; ++asked) cancel_move(asked);
+    });
+  }
+  for (unsigned i = 0; i < scenario_.full_disks; ++i) {
+    Machine& full = machine(some(0, scenario_.owners - 1));
+    const auto from = moment();
+    events_.at(from, [&full] { full.set_room(false); });
+    events_.at(from + Millis{random_.between(1, 5000)}, [&full] { full.set_room(true); });
+  }
+  for (unsigned i = 0; i < scenario_.repeated_adds; ++i)
+    events_.at(moment(), [this] { repeat_some_add(); });
+}
+
+void World::cancel_move(MachineNumber asked) {
+  if (!machine(asked).up()) return;
+  machine(asked).request(
+      call::MoveQueue{.name = kSharedQueue, .step = call::MoveQueue::Step::kCancel},
+      [](const auto&) {});
+}
+
+// At the node that took it. The ledger finds a second job as one id that is stored twice.
+void World::repeat_some_add() {
+  if (ledger_.jobs().empty()) return;
+  const auto& tracked = ledger_.jobs().at(random_.below(ledger_.jobs().size()));
+  Machine& at = machine(tracked.adder);
+  if (tracked.call != Ledger::AddState::kAdded || !at.plan().has_store || !at.up()) return;
+  NewJob job = new_job(tracked.plan, {});
+  job.id = tracked.id;
+  at.request(call::AddJobs{true, {job}}, [this, id = *job.id](const Result<Answer>& answer) {
+    if (answer ? std::get<Added>(*answer).repeats == 1 : answer.error().code != Code::kInvalid)
+      return;
+    ledger_.broken(Check::kAnswers, "the repeated add of " + id.hex() + " is not the same job");
+  });
 }
 
 void World::move_queue(MachineNumber asked, MachineNumber to, bool force) {

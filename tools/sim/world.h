@@ -72,6 +72,9 @@ class World final {
   // workload_travel.cc
   bool travels() const { return scenario_.moves > 0; }
   void prepare_travel();
+  void plan_setbacks();
+  void cancel_move(MachineNumber asked);
+  void repeat_some_add();
   void move_queue(MachineNumber asked, MachineNumber to, bool force);
   void depart(MachineNumber number, bool retire, unsigned asked);
   bool ended_at_retired(const JobId& id);
