@@ -48,6 +48,11 @@ TEST_CASE("Calls that change jobs and queues have the bytes of the specification
            ChangeId::from_raw(kJob.raw()), call::ChangeQueue::How::kAmend, "q", {{"k", 1}}});
   same("call_view_queues", call::ViewQueues{call::ViewQueues::Part::kQueues, kOne, "q"});
   same("call_move_queue", call::MoveQueue{kOne, "q", kTwo, true});
+  same("call_cancel_move", call::MoveQueue{kOne, "q", {}, false, call::MoveQueue::Step::kCancel});
+  CHECK(to_hex(call::to_bytes(Headway{"w", kOne, 0, Headway::Move::kUndone})) ==
+        to_hex(golden("headway_body")));
+  same("call_find_ids", call::FindIds{kOne, {kJob}, true});
+  CHECK(to_hex(call::to_bytes(call::FindIds::Found{{0, 2}})) == to_hex(golden("found_ids_body")));
   same("call_hand_over", call::HandOver{});
   NewJob job{.id = kJob, .topic = "a.b"};
   job.extras.edit() = {"q",       "k",       "u",       "t",       {"x"},    UniqueUntil::kStarted,
