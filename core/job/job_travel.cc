@@ -3,6 +3,7 @@
 // A job that is sent stays here as it is, and nothing may happen to it, until the other has taken or
 // refused it. So it is found all the time, and one that is refused has not lost its place.
 #include "core/job/job_owner.h"
+#include "core/job/limited.h"
 
 namespace headrace::job {
 namespace {
@@ -53,7 +54,7 @@ void JobOwner::halt(Turn& turn, const QueueSpec& spec, std::string why, std::uin
   take_back(turn, unsent([&](const Window* window) { return window->queue == &queue; }));
 }
 
-// One of an order stays ACTIVE until its consumer has let go of it, or its lease is over.
+// A job under an order or a limit stays ACTIVE until its consumer has let go of it, or its lease is over.
 void JobOwner::revoke_runs(Turn& turn) {
   std::set<std::uint64_t> numbers;
   for (const auto& [number, active] : active_) {
@@ -63,7 +64,7 @@ void JobOwner::revoke_runs(Turn& turn) {
     Active& active = active_.at(number);
     const Job& job = *active.job;
     const Lane& lane = queues_.lane(job.lane);
-    if (!active.may_run || (!lane.in && lane.queue->spec.concurrency == kNoLimit)) {
+    if (!active.may_run || !is_limited(lane)) {
       if (active.may_run && (active.window == nullptr ||
                              active.window->takes_orders)) {  // said once: nothing depends on it
         turn.send(job.dispatch->consumer, wire::Lane::kData,
@@ -74,7 +75,7 @@ void JobOwner::revoke_runs(Turn& turn) {
     }
     active.revoked = true;
     if (active.window != nullptr) active.heard = active.window->heard;
-    detach(turn, active, active.heard + job.course->lease * 11 / 10);
+    detach(turn, active, active.heard + place_is_kept_for(job.course->lease));
     keep_ordering(turn, job);
   }
 }
@@ -261,6 +262,7 @@ void JobOwner::take_in(Turn& turn, Job job, const Parcel& parcel) {
   if (job.notes) journal_.put_notes(job);
   journal_.chapters().arrived(job.id);
   if (job.course) job.course.edit().travel = {};
+  if (job.course) job.course.edit().lapsed = {};  // its token was another owner's
   if (!freed_key && !take_key(turn, job, held_at_home)) return;
   Lane& lane = queues_.admit(job.lane_name());
   const bool ahead = goes_ahead(job, lane, parcel);

@@ -98,6 +98,7 @@ class Porter final : private outbox::Relay::Carrier {
 
   // porter_plan.cc
   NodeId heir() const { return leaving_ && leaving_->begun ? leaving_->heir : NodeId{}; }
+  bool must_await_leases(const Now& now);
   Home mend_home(Turn& turn, const job::QueueSpec& queue);
   void set_home(Turn& turn, const std::string& queue, const Home& home);
   Aim aim_of(const Now& now, const job::QueueSpec& queue, const Home& home);

@@ -62,7 +62,7 @@ std::string Porter::why_refused(const Now& now, const job::Parcel& parcel) {
   const Home home = where().home(label.queue);
   if (label.purpose == Purpose::kMove)
     return home.node == label.from && home.next == self_ ? "" : "it knows of no such move";
-  if (home.node != self_ || !home.next.is_zero()) return "it is not the home";
+  if (home.node != self_ || !home.takes_jobs_in()) return "it is not the home";
   return parts_.owner.has_room_for(now, parcel) ? "" : "the queue is at its max_length";
 }
 

@@ -1,4 +1,5 @@
 // Porter: what each queue does at this node, by the records and by who is there.
+#include "core/job/limited.h"
 #include "core/peer/porter.h"
 
 namespace headrace {
@@ -6,6 +7,7 @@ namespace {
 
 constexpr Millis kFencedFor{5000};  // then it finds out whether the consumer still says so
 constexpr Millis kPlanAgain{1000};
+constexpr Millis kLookAtWaits{100};  // of the runs that a move is waiting for
 
 }  // namespace
 
@@ -24,8 +26,19 @@ void Porter::on_fence(const Now& now, const job::Fence& fence) {
   reconsider();
 }
 
+// A queue that was moved by force runs at once while none of its jobs is under a limit. Has it got
+// such a job since?
+bool Porter::must_await_leases(const Now& now) {
+  return std::ranges::any_of(leases_, [&](const auto& one) {
+    const auto* spec = now.mono < one.second.time ? parts_.owner.queues().find(one.first) : nullptr;
+    if (spec == nullptr) return false;
+    const job::Queue& queue = parts_.owner.queue(*spec);
+    return queue.halted.empty() && job::is_limited(queue);
+  });
+}
+
 void Porter::plan(Turn& turn) {
-  if (turn.mono < plan_at_) return;
+  if (turn.mono < plan_at_ && !must_await_leases(turn)) return;
   const auto& conditions = parts_.relay.conditions();
   if (!conditions.held) settle_unanswered(turn);
   plan_at_ = under_way_.empty() ? kNever : turn.mono + kPlanAgain;
@@ -59,6 +72,7 @@ void Porter::follow(Turn& turn, const job::QueueSpec& queue) {
     trouble = "the disk of node " + where().name_of(aim.to) + " is full";
   }
   if (!trouble.empty()) aim.halt += (aim.halt.empty() ? "" : "; ") + trouble;
+  parts_.owner.set_departing(queue, !aim.to.is_zero() || (home.node == self_ && home.gathers));
   parts_.owner.halt(turn, queue, fit_text(aim.halt, limits::kErrorBytes), home.version);
 }
 
@@ -74,7 +88,8 @@ Home Porter::mend_home(Turn& turn, const job::QueueSpec& queue) {
   if (!conditions.view || conditions.held || where().successor(home.node) != self_) return home;
   if (home.waits) {
     Until& leases = leases_[queue.name];
-    if (leases.version != home.version) leases = {home.version, turn.mono + queue.lease * 11 / 10};
+    if (leases.version != home.version)
+      leases = {home.version, turn.mono + job::place_is_kept_for(queue.lease)};
     if (turn.mono < leases.time) {
       plan_at_ = std::min(plan_at_, leases.time);
       return home;
@@ -98,7 +113,13 @@ Home Porter::mend_home(Turn& turn, const job::QueueSpec& queue) {
   } else {
     bequeathed_.erase(queue.name);
   }
-  if (home.node == self_ && home.next == mended.next && !home.waits) return home;
+  if (const job::Queue& here = parts_.owner.queue(queue); mended.untouched && here.running > 0) {
+    mended.gathers = parts_.owner.awaits_absent_job(here);
+    plan_at_ = std::min(plan_at_, turn.mono + kLookAtWaits);
+  }
+  if (home.node == self_ && home.next == mended.next && home.gathers == mended.gathers &&
+      !home.waits)
+    return home;
   set_home(turn, queue.name, mended);
   return where().home(queue.name);
 }
@@ -114,12 +135,12 @@ Porter::Aim Porter::aim_of(const Now& now, const job::QueueSpec& queue, const Ho
   if (parts_.settings.has_retired_itself(self_)) return {"its owner has retired"};
   if (home.node == self_) return aim_at_home(now, queue, home);
   const auto its_home = "node " + home.name + ", the home of queue " + queue.name;
-  if (home.next == self_) {
+  if (home.next == self_ && !home.gathers) {
     return {"queue " + queue.name + (home.undo_rank != 0 ? " comes back" : " moves here") +
             " from node " + home.name};
   }
   if (has_heir() ? where().takes_jobs(home.node) : where().is_there(home.node)) {
-    if (home.next.is_zero()) return {"its jobs go to " + its_home, home.node};
+    if (home.takes_jobs_in()) return {"its jobs go to " + its_home, home.node};
     return {"queue " + queue.name + " moves to node " + where().name_of(home.next)};
   }
   if (!heir().is_zero())
@@ -133,7 +154,12 @@ Porter::Aim Porter::aim_of(const Now& now, const job::QueueSpec& queue, const Ho
 Porter::Aim Porter::aim_at_home(const Now& now, const job::QueueSpec& queue, const Home& home) {
   const auto named = "queue " + queue.name;
   if (!parts_.relay.conditions().view) return {"the home of " + named + " has just started"};
-  if (home.waits) return {named + " was moved by force, and waits out the leases of its last home"};
+  if (home.waits && job::is_limited(parts_.owner.queue(queue)))
+    return {named + " was moved by force, and waits out the leases of its last home"};
+  if (home.gathers) {
+    return {named + " moves to node " + where().name_of(home.next) +
+            " when its running jobs have ended, and one of them waits for a job at another node"};
+  }
   if (!home.next.is_zero()) {
     return {
         named + " moves to node " + where().name_of(home.next) +

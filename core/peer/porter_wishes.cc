@@ -75,13 +75,10 @@ Result<void> Porter::begin_move(const job::QueueSpec& queue, const Home& home,
     return parts_.where.set_home(
         queue.name, {.node = self_, .next = call.to, .forces = home.forces, .untouched = true});
   }
-  const auto type = queue.shape.type;
-  const bool limited = type == job::QueueType::kOrdered || type == job::QueueType::kKeyed ||
-                       queue.shape.per_key != 0 || queue.concurrency != job::kNoLimit;
-  return parts_.where.set_home(queue.name,
-                               {.node = call.to,
-                                .forces = home.forces + 1,
-                                .waits = limited && !home.node.is_zero() && home.node != call.to});
+  // Whatever the queue's type, the last home may have started jobs with keys.
+  return parts_.where.set_home(queue.name, {.node = call.to,
+                                            .forces = home.forces + 1,
+                                            .waits = !home.node.is_zero() && home.node != call.to});
 }
 
 Result<Headway> Porter::cancel_move(const std::string& queue) {

@@ -109,13 +109,15 @@ Home Whereabouts::home(const std::string& queue) const {
           record.contains("waits"),
           settings_.find(std::string(kHomeRecords) + queue)->stamp.counter,
           record.contains("untouched"),
-          static_cast<std::uint32_t>(record.get<std::uint64_t>("undo").value_or(0))};
+          static_cast<std::uint32_t>(record.get<std::uint64_t>("undo").value_or(0)),
+          record.contains("gathers")};
 }
 
 Result<void> Whereabouts::set_home(const std::string& queue, const Home& home) {
   ParamSet record{{"node", home.node.hex()}, {"name", name_of(home.node)}, {"forces", home.forces}};
   if (!home.next.is_zero()) record.set("next", home.next.hex());
   if (home.waits) record.set("waits", true);
+  if (home.gathers) record.set("gathers", true);
   if (home.untouched) record.set("untouched", true);
   if (home.undo_rank != 0) record.set("undo", std::uint64_t{home.undo_rank});
   return write(kHomeRecords, queue, record);

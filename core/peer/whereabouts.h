@@ -19,6 +19,10 @@ struct Home {
   // Not 0: `node` is the target of a move that was undone, and sends the jobs back to `next`. They
   // get this job::Travel::rank there.
   std::uint32_t undo_rank = 0;
+  // Although the queue moves, its home takes in jobs: a run there waits for a job that is elsewhere.
+  bool gathers = false;
+
+  bool takes_jobs_in() const { return next.is_zero() || gathers; }
 };
 
 class Whereabouts final {
