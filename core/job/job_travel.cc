@@ -28,7 +28,7 @@ std::string held_by(const JobId& holder) {
 // Whether a job that arrives with its queue goes before the jobs that wait here.
 bool goes_ahead(const Job& job, const Lane& lane, const Parcel& parcel) {
   if (parcel.label.purpose != ParcelLabel::Purpose::kMove) return false;
-  if (job.due && !(job.attempts > 0 && lane.strict())) return false;  // it will join the end
+  if (job.due && !(job.pauses() && lane.strict())) return false;  // it will join the end
   // An undone move also brings the jobs that were added at its target, and those were never ahead.
   if (parcel.undo_rank != 0) return !lane.in || job.course->ahead;
   return lane.in != nullptr;
@@ -268,7 +268,7 @@ void JobOwner::take_in(Turn& turn, Job job, const Parcel& parcel) {
   const bool ahead = goes_ahead(job, lane, parcel);
   if (ahead || job.course) job.course.edit().ahead = ahead;
   if (ahead) job.course.edit().travel.rank = parcel.undo_rank;
-  if (job.due && job.attempts > 0) queues_.pause(lane);
+  if (job.due && job.pauses()) queues_.pause(lane);
   watch_expiry(turn, job, true);
   enter(turn, std::move(job), lane);
 }
