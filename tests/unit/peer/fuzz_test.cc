@@ -25,6 +25,11 @@ std::vector<Bytes> samples() {
   item.payload.inlined = payload;
   put(item);
   put(wire::JobDone{{7, 1}, 1, 1, payload, "error", Millis{5}});
+  item.added = WallTime{};
+  item.priority = 9;
+  put(item);
+  put(wire::JobDone{{7, 1}, 1, 4, {}, {}, Millis{5}});
+  all.push_back(job::to_message(job::Recall{.number = 1, .queue = "default", .urgent = 9, .lacks_credit = true}));
   put(wire::JobDoneAck{7, {1, 2, 3}, {4}});
   put(wire::JobHandBack{{{1, {7, 1}}}});
   put(wire::JobClaims{{{1, {7, 1}}, {2, {7, 2}}}});
