@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-import contextlib
-import threading
+import subprocess
+import sys
 from concurrent.futures import ThreadPoolExecutor
 
 import headrace
@@ -12,7 +12,7 @@ import travel_site
 from conftest import wait_for
 from test_cli import at, complaint
 from test_job_commands import ask, say
-from test_queues import DEADLINE, Gate, add, ids, joined, results
+from test_queues import DEADLINE, Gate, add, ids, results
 from travel_site import consume, holds, misses, needs_program
 
 owners, ahead = travel_site.owners, travel_site.ahead
@@ -38,29 +38,56 @@ def test_an_add_repeated_after_a_restart_is_the_job_that_left_even_if_its_owner_
         b.jobs.add("work.a", {"n": 8}, id=job.id)
 
 
+# In a process of its own, so that no thread of the test makes it pause. Prints each job's id.
+PRODUCER = """
+import contextlib, os, sys, threading, headrace
+node = headrace.Node(join=sys.argv[1], beacon=False)
+over = threading.Event()
+def add():
+    while not over.is_set():
+        with contextlib.suppress(headrace.Forbidden, headrace.OutcomeUnknown):
+            os.write(1, node.jobs.add("work.a").id.encode() + b"\\n")
+threads = [threading.Thread(target=add) for _ in range(16)]
+for thread in threads:
+    thread.start()
+sys.stdin.read()
+over.set()
+for thread in threads:
+    thread.join()
+node.close()
+"""
+
+
 @pytest.mark.parametrize("retire", [False, True])
 def test_a_hand_over_ends_while_a_node_without_a_store_keeps_adding(owners, retire):
     a, b, _ = owners.all
-    over, added = threading.Event(), []
-
-    def keep_adding(node):
-        while not over.is_set():
-            with contextlib.suppress(headrace.Forbidden, headrace.OutcomeUnknown):
-                added.append(node.jobs.add("work.a").id)
-
-    with joined(b) as client, ThreadPoolExecutor(17) as pool:
-        adding = [pool.submit(keep_adding, client) for _ in range(16)]
-        try:
-            wait_for(lambda: len(added) > 50)
-            assert pool.submit(b.hand_over, "a", retire=retire).result(DEADLINE) >= 50
-            so_far = len(added)
-            wait_for(lambda: len(added) > so_far + 20, DEADLINE)
-        finally:
-            over.set()
-        for one in adding:
-            one.result()
+    acknowledged = owners.folder / "acknowledged"
+    command = [sys.executable, "-c", PRODUCER, b.endpoint]
+    with (
+        acknowledged.open("a") as output,
+        ThreadPoolExecutor(1) as pool,
+        subprocess.Popen(command, stdin=subprocess.PIPE, stdout=output) as producer,
+    ):
+        wait_for(lambda: b.jobs.count() > 50, DEADLINE)
+        handed_over = pool.submit(b.hand_over, "a", retire=retire).result(DEADLINE)
+        wait_for(lambda: a.jobs.count() > handed_over + 50, DEADLINE)
+    assert producer.returncode == 0
     holds(b, 0)
-    assert [job for job in added[-2000:] if a.jobs.get(job).owner != a.id] == []
+    added = acknowledged.read_text().split()
+    assert len(added) <= a.jobs.count() <= len(added) + 16  # each thread may have one unknown add
+    assert {a.jobs.get(job).owner for job in added[-200:]} == {a.id}
+
+
+def test_a_node_that_closes_with_a_hand_over_strands_no_job_of_a_steady_producer(owners):
+    a, b, _ = owners.all
+    command = [sys.executable, "-c", PRODUCER, b.endpoint]
+    with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.DEVNULL) as producer:
+        try:
+            wait_for(lambda: b.jobs.count() > 50, DEADLINE)
+            b.close(hand_over=True)
+        finally:
+            producer.kill()
+    assert owners.open("b", a).jobs.count() == 0
 
 
 def test_a_move_that_timed_out_says_how_to_cancel_it_and_its_other_caller_is_told(owners):
