@@ -208,9 +208,9 @@ def test_the_completion_of_a_worker_that_stood_still_past_its_lease_is_refused(c
     assert [child.params for child in node.jobs.find(topic="child")] == [{"run": second}]
 
 
-def test_a_handler_is_told_to_stop_when_its_owner_stands_still(cluster):
+def test_a_handler_under_a_limit_is_told_to_stop_when_its_owner_stands_still(cluster):
     with cluster.here() as node:
-        node.queues["default"].set(lease="1s")
+        node.queues["default"].set(lease="1s", concurrency=1)
         added = add(node, 1, "while job.deliveries == 1 and not job.stopping: time.sleep(0.01)")
     owner = cluster.owner()
     cluster.worker(owner)

@@ -5,9 +5,8 @@ from __future__ import annotations
 import threading
 import time
 
-import pytest
-
 import headrace
+import pytest
 
 Pair = tuple[headrace.Node, headrace.Node]
 
