@@ -4,10 +4,9 @@ import threading
 import time
 from datetime import timedelta
 
+import headrace
 import pytest
 from conftest import wait_for
-
-import headrace
 
 
 def test_a_worker_returns_its_surplus_and_runs_an_urgent_job_next(pair):

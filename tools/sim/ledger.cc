@@ -188,7 +188,7 @@ void Ledger::ack_sent(MachineNumber owner, const wire::JobDoneAck& ack) {
     const auto end = ends_.find(token);
     if (end == ends_.end()) {
       broken(Check::kOneOutcome, named(tracked.plan.tag) + " is accepted and never ended");
-    } else if (end->second != JobEnd::Kind::kFail && !tracked.plan.repeats) {
+    } else if (end->second != JobEnd::Kind::kFail && end->second != JobEnd::Kind::kHandBack && !tracked.plan.repeats) {
       tracked.ends.insert(token);
       if (tracked.ends.size() > 1 && !tracked.may_be_lost) {
         broken(Check::kOneOutcome, named(tracked.plan.tag) + " of level " +
@@ -293,7 +293,7 @@ void Ledger::final_info(Tag tag, const Result<JobInfo>& info) {
   if (tracked.runs == 0 && ok) broken(Check::kOneOutcome, named(tag) + " succeeded without a run");
   if (!exact_ || tracked.disturbed || tracked.may_be_lost) return;
   // A failed attempt and a cancelled one are counted, the one that succeeds is not.
-  const auto expected = info->attempt + (ok ? 1u : 0u);
+  const auto expected = info->attempt + (ok ? 1u : 0u) + tracked.plan.hand_backs();
   if (tracked.runs != expected) {
     broken(Check::kNeedlessRuns, named(tag) + " ran " + std::to_string(tracked.runs) +
                                      " times for " + std::to_string(expected) + " attempts");

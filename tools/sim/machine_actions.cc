@@ -254,6 +254,9 @@ JobEnd Machine::end_of(const job::HeldJob& job, bool stopped) const {
   if (stopped) {
     end.kind = plan.key.empty() ? JobEnd::Kind::kFail : JobEnd::Kind::kHandBack;
     end.error = "told to stop";
+  } else if (world_.ledger.job(plan.tag).runs <= plan.hand_backs()) {
+    end.kind = JobEnd::Kind::kHandBack;
+    if (plan.tag % 2 == 0) end.retry_after = Millis{plan.tag % 7 * 100};
   } else if (job.attempt <= plan.fails) {
     end.kind = JobEnd::Kind::kFail;
     end.error = "attempt " + std::to_string(job.attempt) + " fails";

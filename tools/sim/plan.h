@@ -31,6 +31,9 @@ struct JobPlan {
   bool notes = false;
   bool hangs = false;  // its first run ends only when it is told to stop, or the faults are over
   bool repeats = false;  // stands for all jobs of a schedule
+
+  // So many of its first runs hand it back of their own accord.
+  unsigned hand_backs() const { return tag % 13 == 5 && !repeats ? 2 : 0; }
 };
 
 Bytes params_of(Tag tag);
