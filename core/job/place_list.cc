@@ -129,7 +129,8 @@ void PlaceList::repack() {
     const auto last = at.place - run.behind;
     const auto step = std::max<std::uint64_t>(run.step, 1);
     for (auto mark = removed.lower_bound(next); mark != removed.end() && *mark <= last; ++mark) {
-      if ((*mark - next) % step != 0) continue;
+      // A job of another run can have a number between two jobs of this run.
+      if (*mark < next || (*mark - next) % step != 0) continue;
       const auto before = (*mark - next) / step;
       packed.append({next + run.behind, next}, step, before);
       left -= before + 1;
