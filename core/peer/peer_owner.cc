@@ -23,6 +23,15 @@ const JobId& job_of(const call::Any& question) {
 // A store has the id of the node that made it, and the ids that it makes begin like that.
 bool has_made(const NodeId& owner, const JobId& job) { return owner.high() == job.high(); }
 
+// A node without a store has no shared records. Only adverts tell it which owners have retired.
+bool has_successor(const Membership& members, const NodeId& owner) {
+  return std::ranges::any_of(members.members(), [&](const auto& member) {
+    if (!member.live() || !member.about().has_store) return false;
+    const auto advert = decode_advert(members.advert(member.id()));
+    return advert && std::ranges::count(advert->succeeds, owner) > 0;
+  });
+}
+
 }  // namespace
 
 bool Peer::is_live(const NodeId& node) const {
@@ -63,6 +72,9 @@ void Peer::seek_on(const Now& now, Ticket ticket, const Error& not_found) {
   auto left = owners(now);
   if (!owner_ && !call.went_to.is_zero() && membership_.find(call.went_to) == nullptr) {
     left.push_back({call.went_to, call.went_to.hex(), true});
+  }
+  if (!owner_) {
+    std::erase_if(left, [&](const OwnerInfo& one) { return one.away && has_successor(membership_, one.id); });
   }
   const auto others = std::stable_partition(left.begin(), left.end(), [&](const OwnerInfo& one) { return has_made(one.id, job); });
   if (others != left.begin() && !jobs_travel_) left.erase(others, left.end());

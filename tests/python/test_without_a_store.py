@@ -74,6 +74,21 @@ def test_a_restarted_heir_names_the_node_that_it_succeeds(site):
     assert heir.jobs.get(job.id).owner == heir.id
 
 
+def test_a_job_that_ended_at_an_owner_that_has_retired_is_not_found(site):
+    heir = site.open("heir")
+    old = site.open("old", heir)
+    bare = site.open("bare", old, heir, data=None)
+    old.consume("work", lambda job: 1)
+    job = bare.jobs.add("work")
+    assert job.result(20) == 1
+    old.close(retire=True)
+    wait_for(lambda: is_gone("old", bare))
+    with pytest.raises(headrace.NotFound):
+        job.result(10)
+    with pytest.raises(headrace.NotFound):
+        bare.jobs.get(job.id)
+
+
 def test_another_store_takes_the_place_of_an_owner_that_is_written_off(site):
     other = site.open("other")
     lost = site.open("lost", other)
