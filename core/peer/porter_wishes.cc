@@ -180,7 +180,9 @@ Result<std::string> Porter::leave_on(Turn& turn, const call::HandOver& call) {
   if (parts_.relay.conditions().held) return "it is held, as its data directory may be a copy";
   auto left = what_is_left();
   if (left.empty() && !call.retire && leaving_->heir.is_zero()) return "";
-  if (!parts_.relay.conditions().view) return "it has not met another node with a store";
+  // The relay's conditions follow the settings later in the turn, so the cause may be gone by now.
+  if (!parts_.relay.conditions().view)
+    return settings.up_to_date() ? "it has just started" : settings.why_incomplete();
   if (auto none = choose_heir(call); !none || !none->empty()) return none;
   Leaving& leaving = *leaving_;
   // Holding adds helps neither against a handler that runs, nor against events that stand still or

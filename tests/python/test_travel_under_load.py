@@ -112,6 +112,20 @@ def test_a_move_that_timed_out_says_how_to_cancel_it_and_its_other_caller_is_tol
     assert (queue.info().home, c.jobs.count()) == ("a", 0)
 
 
+def test_a_hand_over_names_the_join_address_that_does_not_answer(tmp_path):
+    with headrace.Node() as gone:
+        endpoint = gone.endpoint
+    with headrace.Node(data=tmp_path / "first", join=endpoint) as first:
+        add(first, 1)
+
+        def cause():
+            with pytest.raises(headrace.Timeout) as raised:
+                first.hand_over(drain=0, timeout=0.5)
+            return str(raised.value)
+
+        wait_for(lambda: "none of the nodes in `join` has answered" in cause(), DEADLINE)
+
+
 def test_a_drain_that_timed_out_says_what_continues_and_how_to_end_it(node):
     queue = node.queues["work"]
     queue.set(topics="work.>")
