@@ -10,6 +10,8 @@ namespace headrace::job {
 namespace {
 
 constexpr std::uint64_t kViews = 1 << 30;  // lists of numbers use two bits for themselves
+// From this view on, a move skips only one view. That leaves eight million starts for a store that moves at each.
+constexpr std::uint64_t kSkipsEnd = kViews / 2 - (1 << 24);
 
 // The highest one, by the table of views and by the counter of format 1.
 Result<std::uint64_t> last_view(const Snapshot& snapshot) {
@@ -22,9 +24,8 @@ Result<std::uint64_t> last_view(const Snapshot& snapshot) {
   return std::max(before, cursor->valid() ? keys::parse_view(cursor->key()).value_or(0) : 0);
 }
 
-// Skips between 1/1024 and 1/512 of the views that are left: at first half a million or more, which is more often
-// than the original will be opened. As the steps shrink, a store that moves at every start does not run out of views.
-// `share` is from 0 to 1.
+// Skips between 1/1024 and 1/512 of the views that are left below kSkipsEnd: at first half a million or more, which
+// is more often than the original will be opened. `share` is from 0 to 1.
 Result<void> skip_views(Store& store, double share) {
   const auto snapshot = store.snapshot();
   if (!snapshot) return fail(snapshot.error());
@@ -32,7 +33,7 @@ Result<void> skip_views(Store& store, double share) {
   if (!last) return fail(last.error());
   const auto counter = (*snapshot)->get(keys::format1::job_numbers());
   if (!counter) return fail(counter.error());
-  const auto least = (kViews / 2 - std::min(*last, kViews / 2)) / 1024;
+  const auto least = (kSkipsEnd - std::min(*last, kSkipsEnd)) / 1024;
   const auto view = *last + 1 + least + static_cast<std::uint64_t>(static_cast<double>(least) * share);
   WriteBatch batch;
   if (*counter) {  // the program that wrote it may be the one to open it

@@ -1,5 +1,6 @@
 // A restored copy of a store supersedes its original, whatever the clocks and incarnations say.
 #include "core/job_store/numbering.h"
+#include "core/job_store/rows.h"
 #include "core/store/meta.h"
 #include "tests/unit/peer/peer_world.h"
 
@@ -170,6 +171,14 @@ TEST_CASE("A store that moves at every start keeps views to spare") {
     REQUIRE(job::renumber_if_moved(store, "elsewhere", false, random));
   }
   CHECK(open() < 1U << 29);
+
+  // Some 9,000 moves lead this far. The remaining views must last for millions of starts.
+  constexpr std::uint64_t kFar = (1U << 29) - (1U << 24);
+  WriteBatch far;
+  job::put_number(far, keys::view(kFar), 0);
+  REQUIRE(store.write(far, true));
+  REQUIRE(job::renumber_if_moved(store, "elsewhere", false, random));
+  CHECK(open() == kFar + 2);
 }
 
 }  // namespace headrace
