@@ -115,9 +115,11 @@ Result<JobInfo> Runtime::wait(const JobId& id, std::optional<Millis> timeout) {
   const auto deadline = timeout ? deadline_after(mono_now(), *timeout) : kNever;
   Absence absence;
   const bool in_handler = absence.possible();
+  // A handler of another node in this process has a run too, but this node knows nothing of that run.
+  const auto own_run = jobs_.on_worker() ? Absence::run() : nullptr;
   for (Millis patience = in_handler ? kBeforeLending : kRound;;) {
     const auto round = std::min(deadline, mono_now() + patience);
-    auto info = to_info(ask_until(call::WaitJob{id}, round, Absence::run()));
+    auto info = to_info(ask_until(call::WaitJob{id}, round, own_run));
     const auto next = next_round(info);
     if (!next) return info;
     if (interrupted()) return interrupted_call(false);

@@ -70,3 +70,17 @@ def test_waiting_for_a_job_behind_oneself_fails_at_once(
     worker.consume("book.page", lambda job: "page")
     assert "same order" in owner.jobs.add("book.whole", max_attempts=1, **key).result(timeout=20)
     assert pages[0].result(timeout=20) == "page"
+
+
+def test_a_wait_through_another_node_fails_no_call_of_the_handlers_node(pair):
+    owner, other = pair
+    idle = owner.jobs.add("idle")
+    bystanders = [idle.future() for _ in range(20)]
+
+    def parent(job):
+        with pytest.raises(headrace.Timeout):
+            other.jobs.add("child", key="k").result(timeout=1)
+
+    owner.consume("parent", parent)
+    owner.jobs.add("parent", key="k").result(20)
+    assert not [future.exception() for future in bystanders if future.done()]
