@@ -34,7 +34,8 @@ Result<void> skip_views(Store& store, double share) {
   const auto counter = (*snapshot)->get(keys::format1::job_numbers());
   if (!counter) return fail(counter.error());
   const auto least = (kSkipsEnd - std::min(*last, kSkipsEnd)) / 1024;
-  const auto view = *last + 1 + least + static_cast<std::uint64_t>(static_cast<double>(least) * share);
+  const auto view =
+      *last + 1 + least + static_cast<std::uint64_t>(static_cast<double>(least) * share);
   WriteBatch batch;
   if (*counter) {  // the program that wrote it may be the one to open it
     put_number(batch, keys::format1::job_numbers(), view << Numbering::kBits);
@@ -56,7 +57,8 @@ Result<void> Numbering::open(Turn& turn, const Snapshot& snapshot, const NodeId&
   const auto last = last_view(snapshot);
   if (!last) return fail(last.error());
   if (*last >= kViews / 2) {
-    return fail(Code::kStore, "the store has used up its numbers: it was copied or moved too often");
+    return fail(Code::kStore,
+                "the store has used up its numbers: it was copied or moved too often");
   }
   view_ = *last + 1;
   next_.fill(view_ << kBits);
@@ -81,7 +83,8 @@ Result<void> renumber_copy(Store& copy) { return skip_views(copy, 1); }
 Result<void> renumber_if_moved(Store& store, BytesView place, bool moved, Random& random) {
   const auto snapshot = store.snapshot();
   if (!snapshot) return fail(snapshot.error());
-  return meta::has_moved(**snapshot, place, moved) ? skip_views(store, random.unit()) : Result<void>{};
+  return meta::has_moved(**snapshot, place, moved) ? skip_views(store, random.unit())
+                                                   : Result<void>{};
 }
 
 }  // namespace headrace::job

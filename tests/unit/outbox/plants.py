@@ -6,7 +6,7 @@ It fails unless stream_world finds each. `@` says whether the mistake is being m
 import pathlib
 import sys
 
-SOURCES = ["line", "line_rows", "line_shelves", "lines", "marks", "recent_ids", "stream"]
+SOURCES = ["line", "line_rows", "line_shelves", "lines", "marks", "recent_ids", "stream", "uptime"]
 MARK = "  put_row(batch, key(kMarkRow), end->second.mark);"
 PLANTS = {
     "no predecessor check": ("rows.before != end.mark", "$ && !(@ && rows.skip == 0)"),

@@ -32,7 +32,8 @@ TEST_CASE("Delayed jobs and a job that waits for its retry keep their places at 
   const bool pause_is_over = GENERATE(true, false);
   TravelWorld w;
   TestPeer& worker = w.worker();
-  by_move ? w.share({{"type", "ordered"}}) : w.set({{"type", "ordered"}});
+  const ParamSet ordered{{"type", "ordered"}};
+  by_move ? w.share(ordered) : w.set(ordered);
   const auto late = w.add_at(w.owner, delayed_job(Millis{40'000}));
   const auto woken = w.add_at(w.owner, delayed_job(Millis{2000}));
   const auto failed = w.add_at(w.owner);
