@@ -82,10 +82,9 @@ void JobOwner::watch_expiry(const Now& now, const Standing& job, bool stored) {
 void JobOwner::wake(Turn& turn, const DelayedSet::Entry& due) {
   aside_.erase(due.job);
   Lane& lane = queues_.lane(due.lane);
-  // Equal places are sorted by job number. Between the lanes of one order that would undo the order
-  // of the times, so there each job uses up a number.
-  const bool needs_own_place =
-      lane.in && lane.in->group->lanes > 1 && !(due.pause && lane.strict());
+  // Equal places are sorted by job number, between the lanes of one order and when a queue's jobs
+  // leave. That would undo the order of the times, so each job of an order uses up a number.
+  const bool needs_own_place = lane.in && !(due.pause && lane.strict());
   const Place last{
       needs_own_place ? journal_.numbers().take(turn, Numbering::kJobs) : next_number(), due.job};
   due.pause ? queues_.end_pause(lane, last) : queues_.push(lane, last);
