@@ -133,6 +133,8 @@ void World::check_events() {
     if (wish.count > 0 || wish.takes > Millis{0}) remove_wish(number);
   }
   events_.run_until(events_.now() + kArrival);  // slow callbacks catch up
+  // A publisher that still knows of an ended registration rightly leaves the latest event to that one.
+  if (!await_adverts()) return;
   for (unsigned i = 0; i < kEventsAtRest; ++i) {
     const auto number = some(0, scenario_.nodes - 1);
     if (!machine(number).up()) continue;
