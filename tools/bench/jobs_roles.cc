@@ -4,6 +4,8 @@
 
 #include <cstring>
 
+#include <iostream>
+
 #include "tools/bench/usage.h"
 
 namespace headrace::bench {
@@ -58,6 +60,10 @@ Result<void> own(JobsBoard& board, const JobsOptions& options, const std::string
                  unsigned workers, const Lead& lead) {
   NodeOptions node_options;
   node_options.data = data;
+  // A standing backlog is left behind on purpose, so the warnings of the close are no news.
+  node_options.note = [&board](const NodeNote& note) {
+    if (note.level == NoteLevel::kWarning && board.over == 0) std::cerr << note.text << '\n';
+  };
   auto node = Node::open(std::move(node_options));
   if (!node) return fail(node.error());
   board.owner_process = getpid();
