@@ -209,7 +209,7 @@ void JobOwner::answer_add(Turn& turn, Adding& add) {
   const bool made = journal_.numbers().next(Numbering::kJobs) != first;
   if (made && alone && added->ids.size() == 1) single_adds_.push_back(first);
   // With nothing to write, its answer would wait for the next sync that comes anyway.
-  if (added && !added->existing.empty()) journal_.touch();
+  if (added && (!added->existing.empty() || added->repeats > 0)) journal_.touch();
   journal_.cut(turn);
   add.added(std::move(added));
 }
