@@ -114,7 +114,8 @@ std::vector<OwnerInfo> Peer::owners(const Now& now) const {
   std::map<NodeId, OwnerInfo> all;
   for (const auto& member : membership_.members()) {
     if (member.about().has_store)
-      all[member.id()] = {member.id(), member.about().name, !member.live()};
+      all[member.id()] = {member.id(), member.about().name,
+                          !member.live() && member.id() != config_.id};
   }
   if (settings_) {
     each_record(*settings_, kStoreNames, [&](const std::string& hex, const Value&) {

@@ -52,7 +52,9 @@ void Peer::make_changes(const Now& now) {
   if (!settings_->up_to_date())
     settings_->set_discovery({gate_.is_open(), membership_.ready(), membership_.silent_seeds()});
   settings_->review(now.mono);
-  for (auto& text : settings_->take_notes()) turn_.note(std::move(text));
+  for (auto& text : settings_->take_notes()) {
+    if (!generation_.is_superseded()) turn_.note(std::move(text));  // it waits for no other store
+  }
   if (!changes_.empty() && settings_->may_change(now.mono, membership_.ready())) {
     for (const auto& [ticket, change] : std::exchange(changes_, {})) {
       if (desk_.find(ticket) == nullptr) continue;  // it was told that this did not happen in time

@@ -63,7 +63,7 @@ ScheduleRow Scheduler::row_of(const Now& now, const Entry& entry) const {
   if (entry.role != Role::kNone && conditions_.view && !conditions_.open)
     return is(ScheduleState::kWaiting,
               "node " + info.fires_at_name +
-                  " takes no new work: its disk is full, or it closes or is held");
+                  " takes no new work: its disk is full, or it is closing, held or superseded");
   if (const auto job = to_spec(record.definition).job;
       job && !job->queue.empty() && !port_.has_queue(job->queue))
     return is(ScheduleState::kActive,

@@ -141,9 +141,10 @@ Result<std::vector<OwnerInfo>> Queues::drain(const std::string& name,
     if (left == 0) return std::move(report->away);
     if (runtime::mono_now() < deadline && !runtime::interrupted()) continue;
     const auto& why = report->queues.front().why;
-    return fail(Code::kTimeout, "queue " + name + " takes no more jobs, and has " +
-                                    std::to_string(left) + " left" +
-                                    (why.empty() ? "" : ": " + why) + continues);
+    auto message =
+        "queue " + name + " takes no more jobs, and has " + std::to_string(left) + " left";
+    if (!why.empty()) message += ": " + why;
+    return fail(Code::kTimeout, message + continues);
   }
 }
 

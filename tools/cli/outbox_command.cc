@@ -49,7 +49,8 @@ std::string outbox_text(const OutboxInfo& info) {
             (info.no_destination == 1 ? " event had no destination and was not kept\n"
                                       : " events had no destination and were not kept\n");
   }
-  if (info.held) text += "the node is held: its data directory may be a copy\n";
+  if (info.held)
+    text += "the node is held: its data directory may be a copy, or be superseded by one\n";
   return text + (info.running ? "" : "the relay is stopped\n");
 }
 
