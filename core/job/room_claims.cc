@@ -22,7 +22,9 @@ bool RoomClaims::admit_parcel(MonoTime now, const Queue& queue, const NodeId& fr
   const auto own = std::ranges::find(waiting, from, &Claim::from);
   const auto ahead = own == waiting.begin() ? 0 : waiting.front().jobs;
   if (queue.length() + ahead + jobs > queue.spec.max_length) {
-    (own != waiting.end() ? *own : waiting.emplace_back()) = {from, jobs, now + kClaimLasts};
+    // g++ 12 miscompiles an assignment to the conditional itself: one branch gets no `until`.
+    Claim& claim = own != waiting.end() ? *own : waiting.emplace_back();
+    claim = {from, jobs, now + kClaimLasts};
     return false;
   }
   if (own != waiting.end()) {
