@@ -28,10 +28,9 @@ TEST_CASE("A client's adds arrive in order when one of them is lost on the way")
   auto client = Client::connect({.endpoint = node.endpoint(), .timeout = test::kDeadline});
   REQUIRE(client);
   for (unsigned number = 0; number < kAdds; ++number) {
-    JobSpec spec;
-    spec.topic = std::to_string(number);
+    const JobSpec spec{.topic = std::to_string(number)};
     REQUIRE(client->add_async(
-        std::move(spec), [](const Result<JobId>&) {}, test::kDeadline));
+        spec, [](const Result<JobId>&) {}, test::kDeadline));
   }
   REQUIRE(all_stored.get_future().wait_for(test::kDeadline) == std::future_status::ready);
   std::vector<unsigned long> expected(kAdds);
