@@ -289,10 +289,11 @@ struct Transact {  // all or none
   Level level = Level::kDisk;  // or, without jobs, kOs
   Bytes items{};               // see event_row.h
   std::uint64_t follows = 0;   // as in AddJobs
+  Bytes announced{};           // see NewDurables
 
   void fields(auto& f) {
     f.flag(repeat).number(level, static_cast<std::uint64_t>(Level::kOs)).payload(items);
-    f.later(follows, std::uint64_t{0});
+    f.later(follows, std::uint64_t{0}).later(announced, Bytes{});
   }
 };
 

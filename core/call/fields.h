@@ -157,6 +157,8 @@ class Put final {
     const auto needed = needed_, end = end_;
     if constexpr (std::is_same_v<T, bool>) {
       flag(value);
+    } else if constexpr (std::is_same_v<T, Bytes>) {
+      bin(value, 0);
     } else if constexpr (requires { value.is_zero(); }) {
       id(value);
     } else {
@@ -358,6 +360,8 @@ class Get final {
     if (!more()) return *this;
     if constexpr (std::is_same_v<T, bool>) {
       return flag(value);
+    } else if constexpr (std::is_same_v<T, Bytes>) {
+      return bin(value, limits::kFrameBytes);
     } else if constexpr (requires { value.is_zero(); }) {
       return id(value);
     } else {

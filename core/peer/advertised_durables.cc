@@ -42,16 +42,21 @@ Bytes advertise_durables(const SharedSettings& settings, const NodeId& self) {
   return bytes;
 }
 
-void expect_durables(SharedSettings& settings, MonoTime now, const NodeId& node,
-                     const NodeAdvert& advert) {
+std::vector<RecordVersion> read_durables(BytesView durables) {
   std::vector<RecordVersion> named;
-  const auto prefix = durable_records_of(node);
-  for (wire::Reader in(advert.durables);
-       !in.at_end() && named.size() < limits::kDurableRegistrations;) {
+  for (wire::Reader in(durables); !in.at_end() && named.size() < limits::kDurableRegistrations;) {
     const auto name = in.text(limits::kDurableNameBytes);
     const auto counter = in.u64(limits::kSettingCounter);
-    if (in.ok()) named.push_back({prefix + std::string(name), counter});
+    if (!in.ok()) break;
+    named.push_back({std::string(name), counter});
   }
+  return named;
+}
+
+void expect_durables(SharedSettings& settings, MonoTime now, const NodeId& node,
+                     const NodeAdvert& advert) {
+  auto named = read_durables(advert.durables);
+  for (auto& record : named) record.name.insert(0, durable_records_of(node));
   const auto unnamed = named.empty() ? hash_of_durable_interests(advert.registrations) : 0;
   settings.expect(now, node, std::move(named), unnamed);
 }

@@ -16,6 +16,9 @@ std::string durable_records_of(const NodeId& node);
 // Returns the value of NodeAdvert::durables for the node `self`.
 Bytes advertise_durables(const SharedSettings& settings, const NodeId& self);
 
+// The reverse of advertise_durables(). The names lack the prefix of their node.
+std::vector<RecordVersion> read_durables(BytesView durables);
+
 // Tells `settings` which records the advert of the store `node` names.
 void expect_durables(SharedSettings& settings, MonoTime now, const NodeId& node,
                      const NodeAdvert& advert);

@@ -31,6 +31,7 @@
 #include "core/peer/desk.h"
 #include "core/peer/event_port.h"
 #include "core/peer/held_adds.h"
+#include "core/peer/new_durables.h"
 #include "core/peer/owner_choice.h"
 #include "core/peer/ping_figures.h"
 #include "core/peer/store_generation.h"
@@ -352,6 +353,7 @@ class Peer final {
   HeldAdds held_adds_;
   std::vector<NodeId> succeeds_;              // see NodeAdvert
   std::vector<std::pair<Ticket, call::Transact>> for_view_;  // one that requires destinations, and all behind it
+  NewDurables new_durables_;  // without a store
   MonoTime opened_{};
   // That wait until this node has heard from another.
   using Change = std::variant<call::ChangeSetting, call::ChangeQueue, call::Declare, call::ChangeOutbox, call::MoveQueue,

@@ -142,7 +142,14 @@ void Peer::serve(const Now& now, Ticket ticket, call::Transact& call) {
     return close_call(
         ticket, fail(Code::kNoStore,
                      "a durable event that is `local` needs a data directory in this program"));
-  if (!relay_) return forward(now, ticket, std::move(call));
+  if (!relay_) {
+    call.announced = new_durables_.announce(now.mono);
+    return forward(now, ticket, std::move(call));
+  }
+  if (!call.announced.empty()) {
+    NewDurables::expect(*settings_, now.mono, std::exchange(call.announced, {}));
+    follow_conditions();
+  }
   if (!for_view_.empty() || (!relay_->conditions().routes() &&
                              any([](const EventRow& event) { return event.require > 0; })))
     return void(for_view_.emplace_back(ticket, std::move(call)));

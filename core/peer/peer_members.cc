@@ -147,6 +147,7 @@ void Peer::follow(const Now& now, const AdvertChanged& change) {
     owner_->set_listening(change.id, advert->hears_jobs);
   }
   if (settings_ && member->about().has_store) expect_durables(*settings_, now.mono, change.id, *advert);
+  if (!settings_) new_durables_.heard(now.mono, change.id, advert->durables);
   events_.set_member(change.id, life, advert->registrations);
 }
 

@@ -7,6 +7,7 @@ namespace {
 
 constexpr Millis kWarnOfLackAfter{2'000};   // a record usually follows within a round trip
 constexpr Millis kLackOutlastsNode{2'000};  // time for several rounds with the other stores
+constexpr Millis kReportedAwaited{5'000};   // time to meet a node that a third one knows
 
 }  // namespace
 
@@ -18,6 +19,13 @@ void ExpectedRecords::set(MonoTime now, const NodeId& node, std::vector<RecordVe
   lack.give_up_at = kNever;
   lack.named = std::move(named);
   lack.needs_pull = lack.needs_pull || hinted;
+}
+
+void ExpectedRecords::add_reported(MonoTime now, const NodeId& node, RecordVersion record) {
+  Lack& lack = lacking_.try_emplace(node, Lack{now + kWarnOfLackAfter}).first->second;
+  if (lack.reported && lack.reported->counter >= record.counter) return;
+  lack.reported = std::move(record);
+  lack.reported_until = now + kReportedAwaited;
 }
 
 void ExpectedRecords::pulled(const NodeId& node, std::uint64_t top) {
@@ -38,15 +46,19 @@ void ExpectedRecords::review(MonoTime now, const SettingsTable& table) {
     Lack& lack = at->second;
     const auto seen = seen_.find(node);
     const std::uint64_t top = seen == seen_.end() ? 0 : seen->second.top;
-    std::erase_if(lack.named, [&](const RecordVersion& record) {
+    const auto has_arrived = [&](const RecordVersion& record) {
       const StoredSetting* here = table.find(record.name);
       return record.counter <= top || (here != nullptr && here->stamp.counter >= record.counter);
-    });
-    const bool lacks = lack.needs_pull || !lack.named.empty();
+    };
+    std::erase_if(lack.named, has_arrived);
+    if (lack.reported && (has_arrived(*lack.reported) || now >= lack.reported_until)) {
+      if (!has_arrived(*lack.reported) && lack.named.empty()) note_giving_up(node);
+      lack.reported.reset();
+      lack.reported_until = kNever;
+    }
+    const bool lacks = lack.needs_pull || !lack.named.empty() || lack.reported;
     if (lacks && now >= lack.give_up_at) {
-      notes_.push_back(lack_text(node) +
-                       ". That node is gone, so durable events are routed without the registration "
-                       "until the node returns");
+      note_giving_up(node);
     } else if (lacks && now >= lack.warn_at) {
       lack.warn_at = kNever;
       notes_.push_back("durable events stay unrouted, because " + lack_text(node));
@@ -55,9 +67,16 @@ void ExpectedRecords::review(MonoTime now, const SettingsTable& table) {
   }
 }
 
+void ExpectedRecords::note_giving_up(const NodeId& node) {
+  notes_.push_back(lack_text(node) +
+                   ". That node is gone or not reachable, so durable events are routed without the "
+                   "registration until the node returns");
+}
+
 MonoTime ExpectedRecords::next_timer() const {
   MonoTime next = kNever;
-  for (const auto& [node, lack] : lacking_) next = std::min({next, lack.warn_at, lack.give_up_at});
+  for (const auto& [node, lack] : lacking_)
+    next = std::min({next, lack.warn_at, lack.give_up_at, lack.reported_until});
   return next;
 }
 

@@ -7,6 +7,7 @@
 #pragma once
 
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -30,6 +31,9 @@ class ExpectedRecords final {
   // a node, `unnamed` is a hash of what hints at them, and a new hash makes one pull necessary.
   void set(MonoTime now, const NodeId& node, std::vector<RecordVersion> named,
            std::uint64_t unnamed);
+  // A third node has seen an advert of `node` that names `record`. This node may never meet `node`,
+  // so the wait is bounded.
+  void add_reported(MonoTime now, const NodeId& node, RecordVersion record);
   // This node now has all records that `node` had when its highest counter was `top`. A named
   // record that is still missing then was removed or refused, and is not awaited.
   void pulled(const NodeId& node, std::uint64_t top);
@@ -50,11 +54,14 @@ class ExpectedRecords final {
     MonoTime warn_at = kNever, give_up_at = kNever;
     std::vector<RecordVersion> named{};
     bool needs_pull = false;
+    std::optional<RecordVersion> reported{};
+    MonoTime reported_until = kNever;
   };
   struct Seen {
     std::uint64_t top = 0, unnamed = 0;
   };
 
+  void note_giving_up(const NodeId& node);
   std::string lack_text(const NodeId& node) const;
 
   const NameOfNode name_of_;

@@ -40,6 +40,13 @@ void SharedSettings::expect(MonoTime now, const NodeId& node, std::vector<Record
   review(now);
 }
 
+void SharedSettings::expect_reported(MonoTime now, const NodeId& node, RecordVersion record) {
+  const StoredSetting* here = table_.find(record.name);
+  if (is_retired(node) || (here != nullptr && here->stamp.counter >= record.counter)) return;
+  expected_.add_reported(now, node, std::move(record));
+  review(now);
+}
+
 bool SharedSettings::may_change(MonoTime, bool members_known) const {
   if (up_to_date() || freshness_.cut_off()) return true;
   return members_known && !has_company() && !knows_keepers();

@@ -88,6 +88,7 @@ class SharedSettings final {
   // The records that the advert of a live store names: see ExpectedRecords::set().
   void expect(MonoTime now, const NodeId& node, std::vector<RecordVersion> named,
               std::uint64_t unnamed = 0);
+  void expect_reported(MonoTime now, const NodeId& node, RecordVersion record);
   void restarted(MonoTime now, const NodeId& node) { expected_.gone(now, node); }
   void review(MonoTime now);
   std::vector<std::string> take_notes();  // for the log

@@ -30,6 +30,8 @@ TEST_CASE("Calls about durable events have the bytes of the specification") {
   };
   same("call_transact", call::Transact{false, Level::kOs, "x"});
   same("call_transact_follows", call::Transact{.level = Level::kOs, .items = "x", .follows = 4});
+  same("call_transact_announced",
+       call::Transact{.level = Level::kOs, .items = "x", .announced = "y"});
   same("call_add_follows", call::AddJobs{.follows = 4});
   same("call_declare", call::Declare{"b"});
   same("call_view_outbox", call::ViewOutbox{"b", RowState::kDead, {}, 3, 9});

@@ -234,6 +234,7 @@ EXPECTED = {
     "stream_ack": [[62, 7, "b", 8, 1, 9, [7, 4], 100, "", [[7, 4]], [[7, 4, 3]], [True, "no", 2]]],
     "call_transact": [[110, 5, False, 1, b"x", 0]],
     "call_transact_follows": [[110, 5, False, 1, b"x", 0, 4]],
+    "call_transact_announced": [[110, 5, False, 1, b"x", 0, 0, b"y"]],
     "call_add_follows": [[91, 5, False, [], False, 4]],
     "call_declare": [[111, 5]],
     "call_view_outbox": [[112, 5, "b", 2, None, 3, 9]],

@@ -178,6 +178,32 @@ TEST_CASE("Events stay unrouted while an advert names a record that has not arri
   CHECK(w.publish(w.hub).routed);
 }
 
+TEST_CASE("An owner waits for a registration that only its publisher has heard of") {
+  StartWorld w;
+  TestPeer &consumer = w.add(2, true), &publisher = w.add(3, false);
+  w.meet();
+  w.advance(1s);
+  REQUIRE(w.publish(publisher).routed);
+  w.hub.cut = true;
+  w.declare(consumer);
+  w.advance(500ms);
+  w.loses = [](BytesView message) {
+    return kind_of(message) != call::Transact::kKind && kind_of(message) != wire::Kind::kAnswer;
+  };
+  w.hub.cut = false;
+  CHECK_FALSE(w.publish(publisher).routed);
+
+  SECTION("the record arrives") {
+    w.loses = [](BytesView) { return false; };
+    REQUIRE(w.until([&] { return w.received(consumer) == 1; }));
+  }
+  SECTION("the record stays away") {
+    w.advance(5100ms);
+    CHECK(w.outbox(w.hub).unrouted == 0);
+    CHECK_THAT(w.log(w.hub), Contains("That node is gone or not reachable"));
+  }
+}
+
 TEST_CASE("An advert that only hints at a durable registration makes the publisher pull first") {
   StartWorld w;
   TestPeer& consumer = w.add(2, true);
