@@ -57,6 +57,7 @@ def test_an_original_that_starts_beside_its_restored_copy_runs_nothing(site, cap
     wait_for(lambda: "superseded" in caplog.text)
     assert "superseded" in original.jobs.get(jobs[0].id).why
     assert [one.state for one in original.members()] == ["duplicate"]
+    assert "default" in run("queue", "list", "--node", original.endpoint).stdout
     assert other.jobs.get(later.id).topic == "later"
     assert (len(ran), ran_there, incarnation_of_head(other)) == (20, [], incarnation)
 
