@@ -37,7 +37,9 @@ bool goes_ahead(const Job& job, const Lane& lane, const Parcel& parcel) {
 // Whether a job that arrives with its queue has been at a home of that queue.
 bool was_at_home(const Job& job, const Parcel& parcel) {
   if (parcel.label.purpose != ParcelLabel::Purpose::kMove) return false;
-  return parcel.undo_rank == 0 || job.course->ahead || !job.adder.node.is_zero();
+  // An undone move also brings the jobs that were added at its target. Those have never started,
+  // and must not take a key from a job of the old home.
+  return parcel.undo_rank == 0 || job.course->ahead || job.deliveries > 0;
 }
 
 }  // namespace
