@@ -242,6 +242,12 @@ Bytes DurablePrograms::outputs(const job::HeldJob& job, bool succeeds) {
   if (origin.parent != 0) return {};
   Bundle& bundle = make_bundle(origin.owner, 1 + tag % 2, world_.random.below(2));
   bundle.parent = tag;
+  // Outputs cannot wait for the shared records. So a latecomer may refuse `require=1`, which fails
+  // the attempt, and the ledger cannot foresee that.
+  for (const Serial one : bundle.events) {
+    auto& require = plan_.events[one].event.require;
+    if (bundle.at_latecomer && require == 1) require = 0;
+  }
   const auto asks_too_much = [this](Serial one) { return plan_.events[one].event.require > 1; };
   bundle.refused = !succeeds || std::ranges::any_of(bundle.events, asks_too_much);
   if (succeeds && bundle.refused) world_.ledger.outputs_refused(job.token);
