@@ -114,3 +114,16 @@ TEST_CASE("keys within the limit cannot be nested until the stack overflows") {
   for (int i = 0; i < 10'000; ++i) text += dotted_key(kNodeFileDepth) + " = [\n{";
   CHECK_THAT(refusal_of(text), Catch::Contains("nested"));
 }
+
+TEST_CASE("a letter that is not ASCII is never taken for white space") {
+  CHECK_THAT(refusal_of("ü = 1"), Catch::StartsWith("f:1: "));
+  const auto file = parse_node_file("name = \"\"\"\\\n  über\"\"\"", "f");
+  REQUIRE(file);
+  CHECK(file->options.at(0).values == std::vector<std::string>{"über"});
+}
+
+TEST_CASE("a table whose name begins with a wrong character is refused") {
+  for (const auto* text : {"[/var/lib]", "[[.a]]", "[über]", "[*]"}) {
+    CHECK_THAT(refusal_of(text), Catch::StartsWith("f:1: "));
+  }
+}
