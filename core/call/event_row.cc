@@ -81,7 +81,8 @@ Result<void> append_item(Bytes& items, const DurableEvent& event, const EventId&
   if (auto room = check_room_for_own(event.headers, *headers); !room) return room;
   const EventRow row{.id = id,
                      .flags = static_cast<std::uint8_t>((event.retain ? EventRow::kRetain : 0) |
-                                                        (event.local ? EventRow::kLocal : 0)),
+                                                        (event.local ? EventRow::kLocal : 0) |
+                                                        (event.id ? EventRow::kNamed : 0)),
                      .require = event.require,
                      .topic = event.topic,
                      .params = *params,

@@ -29,6 +29,7 @@ struct EventRow {
     kLocal = 4,
     kPlain = 8,    // was not published as durable
     kChosen = 16,  // by the `where` of its destination, whatever that says by now
+    kNamed = 32,   // the caller chose the id; set in the publishing call only
   };
   static constexpr std::size_t kFixedBytes = 49;
 

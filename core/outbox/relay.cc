@@ -38,7 +38,7 @@ Result<void> Relay::open(Turn& turn, const Snapshot& store) {
   set_conditions({});
   return marks_.open(turn, store)
       .and_then([&] { return lines_.uptime().open(store, lines_.time(turn.mono)); })
-      .and_then([&] { return ids_.open(turn.mono, store); })
+      .and_then([&] { return ids_.open(lines_.time(turn.mono), store); })
       .and_then([&] { return open_retained(turn, store); });
 }
 

@@ -120,6 +120,7 @@ class Relay final : private Marks::Taker {
   Result<void> open_retained(Turn& turn, const Snapshot& store);
   Result<void> check(const Now& now, const std::vector<BytesView>& rows, bool of_job);
   void retain(Turn& turn, const EventRow& event, BytesView row);
+  void warn_of_used_id(Turn& turn, const EventRow& event);
   void tell_stored(Turn& turn);
 
   // relay_operations.cc
@@ -142,7 +143,7 @@ class Relay final : private Marks::Taker {
   bool running_ = true;
   std::vector<Pass> passes_;
   std::vector<std::string> spent_;
-  MonoTime tell_skips_at_{};
+  MonoTime tell_skips_at_{}, warn_of_ids_at_{};
 
   std::uint64_t seq_ = 0;
   Bytes row_;     // kept for its memory

@@ -19,7 +19,7 @@ Result<void> Relay::check(const Now& now, const std::vector<BytesView>& rows, bo
   std::size_t bytes = 0, topics = retained_.size(), kept = retained_bytes_;
   std::map<std::string_view, std::size_t> retains;
   for (const auto row : rows) {
-    if (ids_.has(EventRow::id_of(row))) continue;
+    if (ids_.has(lines_.time(now.mono), EventRow::id_of(row))) continue;
     if (!conditions_.room && !of_job) {
       return fail(
           Code::kFull,
@@ -70,10 +70,13 @@ Result<std::vector<Stored>> Relay::publish(Turn& turn, const std::vector<BytesVi
     EventRow::set_origin(row_.assign(row), config_.self, turn.wall, seq_ + 1);
     const auto event = *EventRow::read(row_);
     const auto& route = registrations_.route(event);
+    using Known = RecentIds::Known;
+    const auto known = of_job ? Known::kNo : ids_.add(lines_.time(turn.mono), event);
     stored.push_back({event.id, Level::kDisk, static_cast<std::uint32_t>(route.to.size()),
-                      conditions_.routes(), !of_job && ids_.has(event.id)});
+                      conditions_.routes(), known != Known::kNo, known == Known::kOtherEvent});
+    if (stored.back().differs) warn_of_used_id(turn, event);
     if (stored.back().repeated) continue;
-    if (!of_job) ids_.add(turn.mono, event.id);
+    EventRow::set(row_, EventRow::kNamed, false);
     ++seq_;
     turn.batch(Level::kDisk);
     if (!conditions_.routes() || unrouted_->pending() > 0) {
@@ -86,6 +89,15 @@ Result<std::vector<Stored>> Relay::publish(Turn& turn, const std::vector<BytesVi
   }
   if (row_.capacity() > limits::kChunkBytes) Bytes().swap(row_);
   return stored;
+}
+
+void Relay::warn_of_used_id(Turn& turn, const EventRow& event) {
+  if (turn.mono < warn_of_ids_at_) return;
+  warn_of_ids_at_ = turn.mono + std::chrono::minutes{1};
+  turn.note("a durable event at " + shown(event.topic) + " was not stored, because its id " +
+            event.id.hex() +
+            " belongs to a different event of the last ten minutes. Give each event an id of its "
+            "own. This warning appears at most once a minute");
 }
 
 void Relay::tell_stored(Turn& turn) {

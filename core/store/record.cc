@@ -21,6 +21,15 @@ Head head_of(std::uint8_t version, BytesView body) {
 
 }  // namespace
 
+std::uint32_t checksum(std::initializer_list<BytesView> parts) {
+  uLong sum = 0;
+  for (const BytesView part : parts) {
+    sum ^= static_cast<std::uint32_t>(part.size());
+    if (!part.empty()) sum = crc32_z(sum, reinterpret_cast<const Bytef*>(part.data()), part.size());
+  }
+  return static_cast<std::uint32_t>(sum);
+}
+
 Bytes seal(std::uint8_t version, BytesView body) {
   const auto head = head_of(version, body);
   Bytes sealed;

@@ -6,6 +6,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <initializer_list>
 
 #include "core/store/batch.h"
 #include "headrace/bytes.h"
@@ -25,5 +26,8 @@ Bytes seal(std::uint8_t version, BytesView body);
 void put(WriteBatch& batch, BytesView key, std::uint8_t version, BytesView body);
 // kStore if it is too short or the checksum differs. An unknown version is for the caller to judge.
 Result<Opened> open(BytesView sealed);
+
+// A CRC-32 over the parts and their lengths.
+std::uint32_t checksum(std::initializer_list<BytesView> parts);
 
 }  // namespace headrace::record

@@ -31,6 +31,9 @@ struct Stored {
   // False: the node may not know them all yet, as after its start. It keeps the event until it does.
   bool routed = true;
   bool repeated = false;  // its id was known: nothing was done, and `destinations` are those of now
+  // With `repeated`: the id belongs to an event with another topic, other parameters or another
+  // payload. Only ids that callers chose are compared.
+  bool differs = false;
 };
 
 // Of a transaction, each in the order in which they were given.

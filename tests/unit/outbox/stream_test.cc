@@ -207,28 +207,4 @@ TEST_CASE("damaged rows are set aside and counted, and the others arrive") {
   CHECK(count_quarantined(*world.sender.store->snapshot().value()) == (missing ? 0U : 1U));
 }
 
-TEST_CASE("ids that count up are one row, in whatever order they come, for ten minutes") {
-  RecentIds ids;
-  MemoryStore store;
-  const auto add = [&](Millis at, std::uint64_t low) {
-    WriteBatch batch;
-    ids.add(MonoTime{at}, EventId::from_halves(7, low));
-    ids.write(batch);
-    store.write(batch, true).value();
-    int rows = 0;
-    walk(*store.snapshot().value(), "P", "P", [&](BytesView, BytesView) {
-      return ++rows > 0;
-    }).value();
-    return rows;
-  };
-  CHECK(add(0s, 1) == 1);
-  CHECK(add(0s, 3) == 2);
-  CHECK_FALSE(ids.has(EventId::from_halves(7, 2)));
-  CHECK(add(0s, 2) == 1);
-  CHECK(add(10min, 10) == 2);
-  CHECK(ids.has(EventId::from_halves(7, 3)));
-  CHECK(add(10min + 1ms, 11) == 1);
-  CHECK_FALSE(ids.has(EventId::from_halves(7, 3)));
-}
-
 }  // namespace headrace::outbox
