@@ -7,6 +7,7 @@
 #include "core/value/value_codec.h"
 #include "headrace/limits.h"
 #include "headrace/topic.h"
+#include "nodes/control/arrival.h"
 #include "nodes/control/transaction.h"
 #include "nodes/job_failure.h"
 #include "nodes/on_options.h"
@@ -194,8 +195,13 @@ Result<JobInfo> Jobs::get(JobId id, Millis timeout) const {
   return runtime ? ask(*runtime, call::GetJob{id}, timeout) : closed();
 }
 
+Result<JobHandle> Jobs::handle(JobId id) const {
+  return get(id).map([&](const JobInfo& job) { return JobHandle(runtime_.lock(), id, job.level); });
+}
+
 Result<JobHandle> Jobs::handle(JobId id, Millis timeout) const {
-  return get(id, timeout).map([&](const JobInfo& job) { return JobHandle(runtime_.lock(), id, job.level); });
+  return control::await_arrival([&](Millis left) { return get(id, left); }, timeout)
+      .map([&](const JobInfo& job) { return JobHandle(runtime_.lock(), id, job.level); });
 }
 
 Result<std::vector<JobInfo>> Jobs::find(JobFilter filter, Millis timeout) const {

@@ -113,14 +113,15 @@ py::object remove_job(Jobs& jobs, JobId id, Millis wait) {
 
 py::object retry_job(Jobs& jobs, JobId id, Millis wait) {
   return to_job_handle(waiting([&] {
-    return jobs.retry(id, wait).and_then([&](JobId again) { return jobs.handle(again, wait); });
+    return jobs.retry(id, wait).and_then([&](JobId again) { return jobs.handle(again); });
   }));
 }
 
 py::object handle_of_job(const JobsObject& self, const py::object& id, const py::object& timeout) {
-  return to_job_handle(
-      waiting([&jobs = self.node->get().jobs(), job = to_job_id(id),
-               wait = to_millis(timeout, "timeout")] { return jobs.handle(job, wait); }));
+  return to_job_handle(waiting([&jobs = self.node->get().jobs(), job = to_job_id(id),
+                                wait = to_millis_or_none(timeout, "timeout")] {
+    return wait ? jobs.handle(job, *wait) : jobs.handle(job);
+  }));
 }
 
 py::object payload_of_job(const JobsObject& self, const py::object& id, const py::object& timeout) {
@@ -140,8 +141,9 @@ py::object to_tally(const JobTally& tally) {
 
 void bind_job_control(py::class_<JobsObject>& jobs) {
   const auto id = py::arg("id") = py::none(), timeout = py::arg("timeout") = 30.0;
-  jobs.def("handle", handle_of_job, py::arg("id"), py::arg("timeout") = 5.0,
-           "Of any job, to wait for its result.")
+  jobs.def("handle", handle_of_job, py::arg("id"), py::arg("timeout") = py::none(),
+           "Returns the handle of any job, to wait for its result. With `timeout`, waits that long "
+           "for a job that has not arrived yet. NotFound if no owner has the job.")
       .def("payload", payload_of_job, py::arg("id"), timeout,
            "NotFound if it has succeeded and given that up.")
       .def("find", find_jobs, py::arg("state") = py::none(), py::arg("topic") = py::none(),

@@ -82,7 +82,7 @@ py::object from_time(WallTime time) {
 Millis to_millis(py::handle object, const char* what) {
   const double seconds = to_seconds(object, what);
   if (!(seconds >= 0)) {
-    raise_invalid(std::string(what) + ": give seconds from 0, not " + std::to_string(seconds));
+    raise_invalid(std::string(what) + ": give seconds from 0, not " + std::string(py::repr(py::float_(seconds))));
   }
   if (seconds >= kLongestSeconds) return Millis::max();
   return Millis(static_cast<Millis::rep>(std::ceil(seconds * 1000 - 1e-6)));

@@ -154,8 +154,11 @@ class Jobs:
     def get(self, id: str, timeout: Seconds = 5.0) -> JobInfo:
         """At whichever owner has it. NotFound; Unreachable if that is away."""
 
-    def handle(self, id: str, timeout: Seconds = 5.0) -> JobHandle:
-        """Likewise, to wait for its result."""
+    def handle(self, id: str, timeout: Seconds | None = None) -> JobHandle:
+        """Returns the handle of any job, to wait for its result.
+
+        With `timeout`, waits that long for a job that has not arrived yet, for example from a
+        database outbox. NotFound if no owner has the job."""
 
     def payload(self, id: str, timeout: Seconds = 30.0) -> bytes:
         """NotFound if it has succeeded and given that up."""

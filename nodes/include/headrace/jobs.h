@@ -179,7 +179,10 @@ class Jobs : public JobControl {
   Result<std::vector<JobHandle>> add_many(std::vector<JobSpec> specs,
                                           Millis timeout = Millis{30000});
   Result<JobInfo> get(JobId id, Millis timeout = Millis{5000}) const;
-  Result<JobHandle> handle(JobId id, Millis timeout = Millis{5000}) const;
+  Result<JobHandle> handle(JobId id) const;  // kNotFound at once if no owner has the job
+  // Waits for a job that has not arrived yet, for example from a database outbox. kNotFound after
+  // `timeout`.
+  Result<JobHandle> handle(JobId id, Millis timeout) const;
   // The node's own store, else its owner's. Oldest first.
   Result<std::vector<JobInfo>> find(JobFilter filter, Millis timeout = Millis{5000}) const;
 
