@@ -6,13 +6,22 @@
 #include "bindings/python/errors.h"
 #include "nodes/database/item.h"
 #include "nodes/database/relay.h"
+#include "nodes/database/url.h"
 
 namespace headrace::python {
 namespace {
 
 using database::Dialect;
 
-constexpr const char* kOutboxModule = "headrace.outbox";
+constexpr const char* kRelayModule = "headrace._relay";
+
+std::string sqlstate_of(py::handle error) {
+  for (const char* name : {"sqlstate", "pgcode"}) {  // psycopg, psycopg2
+    const py::object state = py::getattr(error, name, py::none());
+    if (py::isinstance<py::str>(state)) return py::str(state);
+  }
+  return {};
+}
 
 // For a thread of Python's that has let go of the GIL. What is no Exception, as Ctrl-C, stays the thread's
 // error: nothing more is called then, and waiting() raises it.
@@ -24,8 +33,9 @@ auto in_python(const Call& call) -> Result<decltype(call())> {
     return call();
   } catch (py::error_already_set& error) {
     const std::string text = error.what();
+    const auto code = database::code_of_sqlstate(sqlstate_of(error.value()));
     if (!error.matches(PyExc_Exception)) error.restore();
-    return fail(Code::kStore, text.substr(0, text.find('\n')));
+    return fail(code, text.substr(0, text.find('\n')));
   }
 }
 
@@ -42,15 +52,24 @@ Dialect to_dialect(bool sqlite) { return sqlite ? Dialect::kSqlite : Dialect::kP
 class PythonDatabase final : public database::Database {
  public:
   explicit PythonDatabase(py::object driver)
-      : dialect_(to_dialect(py::bool_(driver.attr("sqlite")))), driver_(std::move(driver)) {}
+      : dialect_(to_dialect(py::bool_(driver.attr("sqlite")))),
+        backend_pid_(py::int_(driver.attr("backend_pid"))),
+        socket_(py::int_(driver.attr("socket"))),
+        driver_(std::move(driver)) {}
   ~PythonDatabase() override {
     const py::gil_scoped_acquire gil;
     const py::error_scope kept;
-    static_cast<void>(in_python([&] { return driver_.attr("close")().is_none(); }));
+    static_cast<void>(in_python([&] { return driver_.attr("close")(abandoned_).is_none(); }));
     driver_ = py::object();
   }
 
   Dialect dialect() const override { return dialect_; }
+  int backend_pid() const override { return backend_pid_; }
+  int socket() const override { return socket_; }
+  void abandon() override { abandoned_ = true; }
+  void begin_with(const std::string& sql) override {
+    static_cast<void>(in_python([&] { return driver_.attr("begin_with")(sql).is_none(); }));
+  }
   Result<database::Rows> run(const std::string& sql, const database::Cells& texts) override {
     return in_python([&] {
       database::Rows rows;
@@ -70,21 +89,30 @@ class PythonDatabase final : public database::Database {
 
  private:
   const Dialect dialect_;
+  const int backend_pid_, socket_;
   py::object driver_;
+  bool abandoned_ = false;
 };
 
 database::TableName to_table(py::handle table) {
   return take(database::TableName::parse(to_text(table, "table")));
 }
 
+database::NoDestination to_no_destination(py::handle text) {
+  const auto choice = database::parse_no_destination(to_text(text, "no_destination"));
+  if (!choice) raise_invalid("no_destination: " + choice.error().message);
+  return *choice;
+}
+
 class RelayObject final {
  public:
   RelayObject(const NodeObject& node, py::handle table, py::handle batch, py::handle lease,
-              py::handle keep_sent)
+              py::handle keep_sent, py::handle no_destination)
       : node_(node.node),
         options_{to_table(table),
                  static_cast<std::size_t>(to_int(batch, "batch", 1, database::kMostBatch)),
-                 to_millis(lease, "lease"), to_millis(keep_sent, "keep_sent")} {
+                 to_millis(lease, "lease"), to_millis(keep_sent, "keep_sent"),
+                 to_no_destination(no_destination)} {
     if (options_.lease < database::kLeastLease || options_.lease > database::kMostLease)
       raise_invalid("lease: give 0.2 to 3600 seconds");
   }
@@ -139,6 +167,13 @@ void check_row(py::handle id, py::handle kind, py::handle topic, py::handle para
                           text_or_empty(options, "options"), Bytes(Buffer(payload).view())}));
 }
 
+template <auto kMake>
+std::vector<std::string> statements(bool sqlite, py::handle table, bool notify) {
+  const auto name = to_table(table);
+  take(database::check_name(to_dialect(sqlite), name));
+  return kMake(to_dialect(sqlite), name, notify);
+}
+
 }  // namespace
 
 void bind_database(py::module_& module, NodeClass& node) {
@@ -147,33 +182,46 @@ void bind_database(py::module_& module, NodeClass& node) {
       .def("stop", &RelayObject::stop)
       .def("run", &RelayObject::run)
       .def("once", &RelayObject::once);
-  module.def("_relay",
-             [](const NodeObject& of, py::handle table, py::handle batch, py::handle lease,
-                py::handle keep_sent) { return RelayObject(of, table, batch, lease, keep_sent); });
+  module.def("_make_relay", [](const NodeObject& of, py::handle table, py::handle batch,
+                               py::handle lease, py::handle keep_sent, py::handle no_destination) {
+    return RelayObject(of, table, batch, lease, keep_sent, no_destination);
+  });
   module.def("_check_row", check_row);
   module.def("_check_params", [](py::handle params) { to_params(params); });
   module.def("_table", [](py::handle table, const std::string& suffix) {
     return to_table(table).sql(suffix);
   });
-  module.def("_schema", [](bool sqlite, py::handle table) {
-    return take(database::schema(to_dialect(sqlite), to_table(table)));
+  module.def("_schema", statements<database::schema>);
+  module.def("_creation", statements<database::creation>);
+  module.def("_ago", [](bool sqlite, py::handle span) {
+    return database::sql_ago(to_dialect(sqlite), to_millis(span, "older_than"));
   });
-  module.def("_ago", [](bool sqlite) { return database::sql_ago(to_dialect(sqlite)); });
+  module.def("_is_sqlite", [](py::handle dialect) {
+    return take(database::parse_dialect(to_text(dialect, "dialect"))) == Dialect::kSqlite;
+  });
+  module.def("_parse_url", [](py::handle url) {
+    const auto parsed = take(database::parse_url(std::string(to_text(url, "connect"))));
+    return py::make_tuple(parsed.dialect == Dialect::kSqlite, parsed.target);
+  });
+  module.def("_sqlite_file", database::sqlite_file);
+  module.attr("_UNREADABLE_URL") = database::kUnreadableUrl;
   node.def(
       "relay",
       [](const NodeObject& self, const py::object& connect, const py::kwargs& options) {
-        return py::module_::import(kOutboxModule)
+        return py::module_::import(kRelayModule)
             .attr("Relay")(py::cast(&self), connect, **options)
             .attr("start")();
       },
-      py::arg("connect"), "Starts a headrace.outbox.Relay for the database of connect().");
+      py::arg("connect"),
+      "Starts a headrace.outbox.Relay. `connect` is a URL, a SQLAlchemy engine, or a function that "
+      "makes a new connection.");
 }
 
 void stop_relays(const NodeObject& node) {
-  const py::str name(kOutboxModule);
-  const auto outbox = py::reinterpret_steal<py::object>(PyImport_GetModule(name.ptr()));
-  if (!outbox) return PyErr_Clear();  // nobody has imported it, or the interpreter ends
-  outbox.attr("_stop_relays")(node.node->id());
+  const py::str name(kRelayModule);
+  const auto relays = py::reinterpret_steal<py::object>(PyImport_GetModule(name.ptr()));
+  if (!relays) return PyErr_Clear();  // nobody has imported it, or the interpreter ends
+  relays.attr("stop_relays")(node.node->id());
 }
 
 }  // namespace headrace::python

@@ -17,7 +17,10 @@ Result<void> Relays::add(KeyValues settings) {
   options.lease =
       settings.seconds("lease", options.lease, database::kLeastLease, database::kMostLease);
   options.keep_sent = settings.seconds("keep-sent", options.keep_sent, Millis{0}, kLongestDuration);
+  const auto unwanted = database::parse_no_destination(settings.text("no-destination", "drop"));
+  if (!unwanted) settings.refuse(unwanted.error().message);
   return settings.done().map([&] {
+    options.no_destination = *unwanted;
     options.table = *table;
     wanted_.emplace_back(std::move(*source), std::move(options));
   });

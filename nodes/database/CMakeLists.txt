@@ -2,13 +2,14 @@
 # Python module add this folder. Only the program has the drivers: Python brings its own connections.
 find_package(nlohmann_json REQUIRED)
 
-add_library(headrace_database STATIC item.cc json_parse.cc lease.cc relay.cc schema.cc table.cc)
+add_library(headrace_database STATIC connection.cc delivery.cc file_watch.cc item.cc json_parse.cc lease.cc
+            relay.cc schema.cc survey.cc table.cc typed_json.cc url.cc watchdog.cc)
 headrace_groups(headrace_database)
 target_link_libraries(headrace_database
-  PUBLIC headrace::node PRIVATE nlohmann_json::nlohmann_json headrace_warnings)
+  PUBLIC headrace::node PRIVATE nlohmann_json::nlohmann_json PkgConfig::libsodium headrace_warnings)
 
 if(HEADRACE_TOOLS)
-  pkg_check_modules(libpq REQUIRED IMPORTED_TARGET libpq)
+  pkg_check_modules(libpq REQUIRED IMPORTED_TARGET libpq>=14)
   pkg_check_modules(sqlite3 REQUIRED IMPORTED_TARGET sqlite3>=3.35)
   add_library(headrace_database_drivers STATIC drivers.cc postgresql.cc sqlite.cc)
   headrace_groups(headrace_database_drivers)

@@ -1,7 +1,7 @@
 // Database: a connection to somebody else's database, as little of it as a relay needs.
 //
-// One thread. Each statement commits by itself, and may block for as long as the database takes. After
-// an error the connection is let go of, and a new one is made. No error shows a password.
+// One thread. Each statement commits by itself, and may block for as long as the database takes. No
+// error shows a password.
 #pragma once
 
 #include <cstdint>
@@ -24,12 +24,30 @@ class Database {
  public:
   virtual ~Database() = default;
   virtual Dialect dialect() const = 0;
-  // One statement, with a `?` for each of `texts`. What it selects must be text or bytes.
+  // One statement, with a `?` for each of `texts`. What it selects must be text or bytes. A
+  // statement that selects nothing returns one cell, with the number of rows that it changed.
+  // Errors have the codes of code_of_sqlstate(), or kUnreachable.
   virtual Result<Rows> run(const std::string& sql, const Cells& texts) = 0;
+
+  // PostgreSQL: from now on each statement runs in a READ COMMITTED transaction that begins with
+  // the statement `sql`, all in one round trip. The session itself is never changed.
+  virtual void begin_with(const std::string& /*sql*/) {}
   // PostgreSQL: whether a notification has come since the last call, or comes within `timeout`.
-  virtual Result<bool> notified(Millis timeout) = 0;
+  virtual Result<bool> notified(Millis /*timeout*/) { return false; }
+  // PostgreSQL: the process id that the other end gave at the start. A pooler invents one.
+  virtual int backend_pid() const { return 0; }
+  virtual int socket() const { return -1; }
+
+  // SQLite: the file was replaced, so closing must not copy the write-ahead log into it.
+  virtual void abandon() {}
 };
 
 using Connect = std::function<Result<std::unique_ptr<Database>>()>;
+
+// kInvalid: a value cannot be converted. kInUse: a unique key is taken. kStore: anything else.
+inline Code code_of_sqlstate(std::string_view state) {
+  if (state.starts_with("22")) return Code::kInvalid;
+  return state == "23505" ? Code::kInUse : Code::kStore;
+}
 
 }  // namespace headrace::database

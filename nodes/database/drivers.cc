@@ -3,11 +3,10 @@
 namespace headrace::database {
 
 Result<Source> to_source(const std::string& url) {
-  constexpr std::string_view kSqlite = "sqlite:";
-  if (url.starts_with(kSqlite) && url != kSqlite) return sqlite_source(url.substr(kSqlite.size()));
-  if (url.starts_with("postgresql://") || url.starts_with("postgres://"))
-    return postgresql_source(url);
-  return fail(Code::kInvalid, "give sqlite:FILE or postgresql://USER@HOST/NAME");
+  return parse_url(url).and_then([](const Url& parsed) -> Result<Source> {
+    if (parsed.dialect == Dialect::kSqlite) return sqlite_source(parsed.target);
+    return postgresql_source(parsed.target);
+  });
 }
 
 }  // namespace headrace::database

@@ -1,19 +1,21 @@
 // The databases that the program reaches by itself, over libsqlite3 and libpq.
 #pragma once
 
-#include "nodes/database/database.h"
+#include "nodes/database/url.h"
 
 namespace headrace::database {
 
 struct Source {
+  Dialect dialect = Dialect::kSqlite;
   std::string shown;  // where it is, without a password
   Connect connect;
 };
 
-// sqlite:FILE or postgresql://...; nothing is opened yet. kInvalid does not repeat it.
+// Takes what parse_url() takes. Nothing is opened yet.
 Result<Source> to_source(const std::string& url);
 
-Source sqlite_source(const std::string& file);  // which is never created
-Result<Source> postgresql_source(const std::string& url);
+// Each takes Url::target.
+Source sqlite_source(const std::string& target);  // the file is never created
+Result<Source> postgresql_source(const std::string& target);
 
 }  // namespace headrace::database

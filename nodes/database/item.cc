@@ -1,10 +1,14 @@
 #include "nodes/database/item.h"
 
+#include <array>
+#include <charconv>
+
 #include "core/base/utf8.h"
 #include "core/base/words.h"
 #include "core/call/event_row.h"
 #include "core/call/new_job.h"
 #include "nodes/database/json_parse.h"
+#include "nodes/database/typed_json.h"
 
 namespace headrace::database {
 namespace {
@@ -15,9 +19,10 @@ Result<T> about(const std::string& what, Result<T> result) {
   return result;
 }
 
-Result<ParamSet> to_object(const std::string& json) {
+Result<ParamSet> to_object(const std::string& json, bool typed = false) {
   if (json.empty()) return ParamSet{};
-  auto value = parse_json(json);
+  auto value = typed ? parse_json(json, limits::kValueDepth + 1).and_then(from_typed_json)
+                     : parse_json(json);
   if (!value) return fail(value.error());
   if (auto* object = value->get_if<ParamSet>()) return std::move(*object);
   return fail(Code::kInvalid, "expected a JSON object, found " + std::string(value->type_name()));
@@ -30,8 +35,11 @@ Result<void> read(const Value& given, T& to) {
 
 // Seconds, or a text with units.
 Result<void> read(const Value& given, Millis& to) {
-  const auto number = given.as_double();
-  const auto text = number ? std::to_string(*number) : given.as<std::string>();
+  auto text = given.as<std::string>();
+  if (const auto number = given.as_double()) {  // to_string() would follow the program's locale
+    std::array<char, 32> digits{};
+    text = std::string(digits.data(), std::to_chars(digits.begin(), digits.end(), *number).ptr);
+  }
   return text.and_then(parse_duration).map([&](Millis span) { to = span; });
 }
 
@@ -76,7 +84,8 @@ Result<void> set_option(JobSpec& job, const std::string& name, const Value& give
   job.fixed_attempts |= name == "max_attempts";
   if (name == "priority") return read(given, job.priority);
   if (name == "max_attempts")
-    return read(text != nullptr && *text == "unlimited" ? kUnlimited : given, job.max_attempts);
+    return read(text != nullptr && plain_name(*text) == "unlimited" ? kUnlimited : given,
+                job.max_attempts);
   if (name == "queue") return read(given, job.queue);
   if (name == "key") return read(given, job.key);
   if (name == "delay") return read(given, job.delay);
@@ -111,14 +120,15 @@ Result<Item> make(Written& row) {
   std::erase(row.id, '-');  // of a UUID
   const auto id = about("id", Id::parse(row.id));
   if (!id) return fail(id.error());
-  auto params = about("params", to_object(row.params));
-  if (!params) return fail(params.error());
   const auto options = about("options", to_object(row.options));
   if (!options) return fail(options.error());
+  const bool typed = !options->empty() && options->get<bool>("typed").value_or(false);
+  auto params = about("params", to_object(row.params, typed));
+  if (!params) return fail(params.error());
   Kind made{std::move(row.topic), std::move(*params), std::move(row.payload)};
   made.id = *id;
   for (const auto& [name, given] : *options) {
-    if (given.is_nil()) continue;
+    if (given.is_nil() || (name == "typed" && given.as_bool())) continue;
     const auto set = about("option " + shown(name), set_option(made, name, given));
     if (!set) return fail(set.error());
   }

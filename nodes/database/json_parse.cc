@@ -1,8 +1,7 @@
 #include "nodes/database/json_parse.h"
 
+#include <charconv>
 #include <nlohmann/json.hpp>
-
-#include "headrace/limits.h"
 
 namespace headrace::database {
 namespace {
@@ -10,13 +9,22 @@ namespace {
 // Called by nlohmann's parser for each piece. Returning false ends the parse; error_ says why.
 class Builder final : public nlohmann::json_sax<nlohmann::json> {
  public:
+  explicit Builder(std::size_t depth) : depth_(depth) {}
+
   bool null() override { return put({}); }
   bool boolean(bool value) override { return put(value); }
   bool number_integer(number_integer_t value) override { return put(value); }
   bool number_unsigned(number_unsigned_t value) override { return put(value); }
   bool number_float(number_float_t value, const string_t& digits) override {
-    if (digits.find_first_of(".eE") == string_t::npos) {
+    const auto point = digits.find_first_not_of("-0123456789");
+    if (point == string_t::npos) {
       return stop("the integer " + digits + " does not fit into 64 bits");
+    }
+    // The parser has put the first byte of the locale's decimal point there, and has called strtod().
+    if (std::string_view(".eE").find(digits[point]) == std::string_view::npos) {
+      auto plain = digits;
+      plain[point] = '.';
+      std::from_chars(plain.data(), plain.data() + plain.size(), value);
     }
     return put(value);
   }
@@ -53,8 +61,8 @@ class Builder final : public nlohmann::json_sax<nlohmann::json> {
     return false;
   }
   bool open(Value container) {
-    if (open_.size() >= limits::kValueDepth) {
-      return stop("more than " + std::to_string(limits::kValueDepth) + " levels in one another");
+    if (open_.size() >= depth_) {
+      return stop("more than " + std::to_string(depth_) + " levels in one another");
     }
     open_.push_back({std::move(container), {}});
     return true;
@@ -76,6 +84,7 @@ class Builder final : public nlohmann::json_sax<nlohmann::json> {
     return true;
   }
 
+  const std::size_t depth_;
   Value root_;
   std::vector<Open> open_;
   std::string error_;
@@ -83,8 +92,8 @@ class Builder final : public nlohmann::json_sax<nlohmann::json> {
 
 }  // namespace
 
-Result<Value> parse_json(std::string_view text) {
-  Builder builder;
+Result<Value> parse_json(std::string_view text, std::size_t depth) {
+  Builder builder(depth);
   nlohmann::json::sax_parse(text.begin(), text.end(), &builder);
   return builder.take();
 }

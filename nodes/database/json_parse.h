@@ -3,11 +3,12 @@
 
 #include <string_view>
 
+#include "headrace/limits.h"
 #include "headrace/value.h"
 
 namespace headrace::database {
 
 // kInvalid says what is wrong and where. An integer outside of 64 bits is refused, not rounded.
-Result<Value> parse_json(std::string_view text);
+Result<Value> parse_json(std::string_view text, std::size_t depth = limits::kValueDepth);
 
 }  // namespace headrace::database

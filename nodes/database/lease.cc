@@ -2,34 +2,60 @@
 
 namespace headrace::database {
 
-Result<bool> Lease::claim(Table& table, Seq first, MonoTime now) {
-  if (renewed_ && now - *renewed_ < term_ / 4) return true;
-  const auto found = table.run(
-      "SELECT holder, CAST(beat AS TEXT) AS beat, CAST(millis AS TEXT) AS millis FROM " + table_,
-      {});
-  if (!found) return fail(found.error());
-  const Cells row = found->empty() ? Cells{"", "0", "0"} : found->front();
-  if (!row[0].empty() && row[0] != self_) {
+Result<bool> Lease::claim(Connection& connection, Seq first, MonoTime now) {
+  const bool fresh = renewed_ && now - *renewed_ < term_ / 4;
+  if (fresh && now - checked_ < term_ / 4) return true;
+  const auto read = [&]() -> Result<Cells> {
+    return connection
+        .run("SELECT holder, CAST(beat AS TEXT) AS beat, CAST(millis AS TEXT) AS millis FROM " +
+             table_)
+        .map([](const Rows& found) {
+          return found.empty() ? Cells{"", "0", "0"} : found.front();
+        });
+  };
+  const auto row = read();
+  if (!row) return fail(row.error());
+  const Sight sight{row->at(0), row->at(1), first};
+  checked_ = now;
+  if (fresh && sight.holder == self_) return true;
+  if (!sight.holder.empty() && sight.holder != self_) {
     renewed_.reset();
-    const Sight sight{row[0], row[1], first};
+    if (seen_.holder != sight.holder || seen_.first != first) first_since_ = now;
     if (std::exchange(seen_, sight) != sight) seen_since_ = now;
-    if (now - seen_since_ < Millis{to_number(row[2])}) return false;
+    seen_term_ = Millis{to_number(row->at(2))};
+    if (now - seen_since_ < seen_term_) return false;
   }
-  const auto taken = table.run(
+  const auto taken = connection.run(
       "INSERT INTO " + table_ + " AS lease VALUES (1, ?, 1, " + std::to_string(term_.count()) +
           ") ON CONFLICT (one) DO UPDATE SET holder = excluded.holder, beat = lease.beat + 1, "
           "millis = excluded.millis WHERE lease.beat = CAST(? AS BIGINT) RETURNING holder",
-      {self_, row[1]});
+      {self_, sight.beat});
   if (!taken) return fail(taken.error());
   renewed_ = taken->empty() ? std::nullopt : std::optional(now);
-  return held();
+  if (held()) {
+    seen_ = {};
+    return true;
+  }
+  return read().and_then([&](const Cells& after) -> Result<bool> {
+    if (after != *row) return false;  // another relay was quicker
+    return fail(Code::kStore, "the relay cannot take its lease, because a write to " + table_ +
+                                  " had no effect. Look for a rule or a trigger on that table");
+  });
 }
 
-Result<void> Lease::release(Table& table) {
+void Lease::progressed(MonoTime began, MonoTime ended) {
+  if (renewed_ && ended - *renewed_ < term_ * 3 / 4) renewed_ = began;
+}
+
+Result<void> Lease::release(Connection& connection) {
   renewed_.reset();
-  return table
+  return connection
       .run("UPDATE " + table_ + " SET holder = '', beat = beat + 1 WHERE holder = ?", {self_})
       .map([](const Rows&) {});
+}
+
+bool Lease::holder_is_stuck(MonoTime now) const {
+  return !seen_.holder.empty() && now - first_since_ > std::max(seen_term_ * 3 / 2, Millis{5'000});
 }
 
 }  // namespace headrace::database

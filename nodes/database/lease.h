@@ -4,10 +4,14 @@
 // Another node takes over when it has itself seen the same row wait, and the beat stand still, for the
 // holder's whole term. So no two clocks are compared, an idle table is never written to, and it stays with
 // its node. A lease keeps the order and spares repeats; that no row is lost does not depend on it.
-// One thread; calls fail as the Database does.
+// One thread; calls fail as the Connection does.
 #pragma once
 
-#include "nodes/database/table.h"
+#include <optional>
+
+#include "headrace/ids.h"
+#include "nodes/database/connection.h"
+#include "nodes/database/row.h"
 
 namespace headrace::database {
 
@@ -16,11 +20,18 @@ class Lease final {
   Lease(const TableName& table, const NodeId& self, Millis term)
       : table_(table.sql("_lease")), self_(self.hex()), term_(term) {}
 
-  // While rows wait, the first of them `first`. True: it is this node's for three quarters of a term.
-  Result<bool> claim(Table& table, Seq first, MonoTime now);
-  Result<void> release(Table& table);
+  // While rows wait, the first of them `first`. True: it is this node's for half a term at least.
+  Result<bool> claim(Connection& connection, Seq first, MonoTime now);
+  // The holder has marked the first rows between these times. A standby sees that as it sees a
+  // beat, so the holder of a busy table need not write any.
+  void progressed(MonoTime began, MonoTime ended);
+  Result<void> release(Connection& connection);
   bool held() const { return renewed_.has_value(); }
-  const std::string& holder() const { return seen_.holder; }  // when it was last refused
+
+  // Of the last refusal.
+  const std::string& holder() const { return seen_.holder; }
+  // The same row has waited for so long that the holder should have relayed it or given way.
+  bool holder_is_stuck(MonoTime now) const;
 
  private:
   struct Sight {
@@ -33,7 +44,8 @@ class Lease final {
   const Millis term_;
   std::optional<MonoTime> renewed_;
   Sight seen_;
-  MonoTime seen_since_{};
+  Millis seen_term_{};
+  MonoTime checked_{}, seen_since_{}, first_since_{};
 };
 
 }  // namespace headrace::database

@@ -47,26 +47,19 @@ class Postgresql final : public Database {
 
   Dialect dialect() const override { return Dialect::kPostgresql; }
 
+  int backend_pid() const override { return PQbackendPID(handle_.get()); }
+  int socket() const override { return PQsocket(handle_.get()); }
+  void begin_with(const std::string& sql) override { begin_with_ = sql; }
+
   Result<Rows> run(const std::string& sql, const Cells& texts) override {
-    constexpr int kBinary = 1;  // of text and bytes: as they are
-    std::vector<const char*> values;
-    for (const auto& text : texts) values.push_back(text.c_str());
-    const std::unique_ptr<PGresult, void (*)(PGresult*)> result(
-        PQexecParams(handle_.get(), numbered(sql).c_str(), static_cast<int>(values.size()), nullptr,
-                     values.data(), nullptr, nullptr, kBinary),
-        PQclear);
-    const auto status = PQresultStatus(result.get());
-    if (status != PGRES_TUPLES_OK && status != PGRES_COMMAND_OK) return failure();
-    Rows rows(static_cast<std::size_t>(PQntuples(result.get())),
-              Cells(static_cast<std::size_t>(PQnfields(result.get()))));
-    for (int row = 0; auto& cells : rows) {
-      for (int column = 0; auto& cell : cells) {
-        cell.assign(PQgetvalue(result.get(), row, column),
-                    static_cast<std::size_t>(PQgetlength(result.get(), row, column)));
-        ++column;
-      }
-      ++row;
-    }
+    if (begin_with_.empty()) return pipeline({{numbered(sql), texts}}, 0);
+    auto rows = pipeline({{"BEGIN ISOLATION LEVEL READ COMMITTED"},
+                          {begin_with_},
+                          {numbered(sql), texts},
+                          {"COMMIT"}},
+                         2);
+    if (PQtransactionStatus(handle_.get()) == PQTRANS_INERROR)
+      static_cast<void>(pipeline({{"ROLLBACK"}}, 0));
     return rows;
   }
 
@@ -79,6 +72,62 @@ class Postgresql final : public Database {
   }
 
  private:
+  struct Statement {
+    std::string sql;
+    Cells texts{};
+  };
+  using Answer = std::unique_ptr<PGresult, void (*)(PGresult*)>;
+
+  // Sends all statements in one round trip. Returns the rows of the `wanted` one, or the first error.
+  Result<Rows> pipeline(const std::vector<Statement>& statements, std::size_t wanted) {
+    PGconn* handle = handle_.get();
+    if (PQenterPipelineMode(handle) == 0) return failure();
+    for (const Statement& statement : statements) {
+      if (!send(statement)) return failure();
+    }
+    if (PQpipelineSync(handle) == 0) return failure();
+    Result<Rows> rows;
+    for (std::size_t i = 0; i < statements.size(); ++i) {
+      while (const Answer answer{PQgetResult(handle), PQclear}) {
+        const auto status = PQresultStatus(answer.get());
+        if (status == PGRES_TUPLES_OK || status == PGRES_COMMAND_OK) {
+          if (i == wanted && rows) rows = rows_of(answer.get());
+        } else if (rows) {
+          rows = failure(answer.get());
+        }
+        if (PQstatus(handle) != CONNECTION_OK) return rows ? failure() : fail(rows.error());
+      }
+    }
+    const Answer sync{PQgetResult(handle), PQclear};
+    const bool ended =
+        PQresultStatus(sync.get()) == PGRES_PIPELINE_SYNC && PQexitPipelineMode(handle) != 0;
+    if (!ended && rows) return failure();
+    return rows;
+  }
+
+  bool send(const Statement& statement) {
+    constexpr int kBinary = 1;  // of text and bytes: as they are
+    std::vector<const char*> values;
+    for (const auto& text : statement.texts) values.push_back(text.c_str());
+    return PQsendQueryParams(handle_.get(), statement.sql.c_str(), static_cast<int>(values.size()),
+                             nullptr, values.data(), nullptr, nullptr, kBinary) != 0;
+  }
+
+  static Rows rows_of(PGresult* answer) {
+    if (PQresultStatus(answer) == PGRES_COMMAND_OK) return {{PQcmdTuples(answer)}};
+    Rows rows(static_cast<std::size_t>(PQntuples(answer)),
+              Cells(static_cast<std::size_t>(PQnfields(answer))));
+    for (int row = 0; auto& cells : rows) {
+      for (int column = 0; auto& cell : cells) {
+        cell.assign(PQgetvalue(answer, row, column),
+                    static_cast<std::size_t>(PQgetlength(answer, row, column)));
+        ++column;
+      }
+      ++row;
+    }
+    return rows;
+  }
+
   bool take_notifications() {
     bool any = false;
     for (; PGnotify* one = PQnotifies(handle_.get()); any = true) PQfreemem(one);
@@ -88,28 +137,30 @@ class Postgresql final : public Database {
     return fail(PQstatus(handle_.get()) == CONNECTION_OK ? Code::kStore : Code::kUnreachable,
                 first_line(PQerrorMessage(handle_.get())));
   }
+  tl::unexpected<Error> failure(const PGresult* answer) const {
+    const char* state = PQresultErrorField(answer, PG_DIAG_SQLSTATE);
+    if (state == nullptr) return failure();
+    return fail(code_of_sqlstate(state), first_line(PQresultErrorMessage(answer)));
+  }
 
   std::unique_ptr<PGconn, void (*)(PGconn*)> handle_;
+  std::string begin_with_;
 };
 
 }  // namespace
 
-Result<Source> postgresql_source(const std::string& url) {
+Result<Source> postgresql_source(const std::string& target) {
   const std::unique_ptr<PQconninfoOption, void (*)(PQconninfoOption*)> parsed(
-      PQconninfoParse(url.c_str(), nullptr), PQconninfoFree);
-  // Else a piece of the password would be taken for the place, and errors would show it.
-  const auto user_end = url.find_first_of("@/", url.find("//") + 2);
-  if (parsed == nullptr || (url.find('@') != std::string::npos && url.rfind('@') != user_end)) {
-    return fail(Code::kInvalid,
-                "the URL cannot be read; in a password write %40 for @, %2F for / and %25 for %");
-  }
+      PQconninfoParse(target.c_str(), nullptr), PQconninfoFree);
+  if (parsed == nullptr) return fail(Code::kInvalid, kUnreadableUrl);
   std::map<std::string, std::string> parts;
   for (const auto* part = parsed.get(); part->keyword != nullptr; ++part) {
     if (part->val != nullptr) parts[part->keyword] = part->val;
   }
   const auto place =
       parts["host"] + (parts["port"].empty() ? "" : ":") + parts["port"] + "/" + parts["dbname"];
-  return Source{"postgresql://" + printable(place), [url] { return Postgresql::open(url); }};
+  return Source{Dialect::kPostgresql, "postgresql://" + printable(place),
+                [target] { return Postgresql::open(target); }};
 }
 
 }  // namespace headrace::database

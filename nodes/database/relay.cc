@@ -4,7 +4,13 @@
 #include <thread>
 
 #include "core/base/utf8.h"
+#include "core/base/words.h"
+#include "nodes/database/delivery.h"
 #include "nodes/database/lease.h"
+#include "nodes/database/pace.h"
+#include "nodes/database/survey.h"
+#include "nodes/database/table.h"
+#include "nodes/database/trouble.h"
 #include "nodes/runtime/clock.h"
 #include "nodes/threads/interrupt.h"
 #include "transport/thread.h"
@@ -14,18 +20,30 @@ namespace {
 
 using runtime::mono_now;
 
-constexpr Millis kLook{50};          // whether to end; at another's lease; at an open transaction
-constexpr Millis kUnasked{1'000};    // for rows of which no notification tells
-constexpr Millis kFirstRetry{100};   // doubles, up to a quarter of the lease or
-constexpr Millis kLastRetry{2'500};  // this
-constexpr Millis kHeldLong{10'000};  // by an open transaction: then that is noted
-constexpr Millis kToMeetOthers{2'000};  // who may know a queue that this node does not
-constexpr Millis kSayAgain{60'000};     // that rows still wait
+constexpr Millis kLook{50};             // whether to end; at another's lease
+constexpr Millis kFirstRetry{100};      // doubles, up to a quarter of the lease or
+constexpr Millis kLastRetry{2'500};     // this
+constexpr Millis kForStandby{250};      // to find a lease that was given up
+constexpr Millis kHeldLong{5'000};      // by an open transaction: then that is noted
 constexpr Millis kPurgeEvery{60'000};   // at the latest
 constexpr Millis kStreamsEmpty{1'000};  // before the table is left to another node
+constexpr Millis kSqliteMarks{1'000};   // between two marks, or a fifth of the lease
+constexpr Millis kKeepDuplicates = std::chrono::hours{24};  // as long as results, by default
+constexpr std::size_t kDeadRowsLogged = 10;                 // of one batch
+
+// For a statement. A slow link to the database needs a longer lease in any case.
+Millis timeout_of(const RelayOptions& options) {
+  return std::max(3 * options.lease, Millis{10'000});
+}
 
 // How a pass leaves the table.
 enum class Left : std::uint8_t { kEmpty, kMore, kHeld, kToAnother };
+
+struct Pass {
+  Left left = Left::kEmpty;
+  std::size_t rows = 0;
+  Millis poll_took{0};  // if it found no row
+};
 
 struct Batch {
   Head head;
@@ -34,29 +52,36 @@ struct Batch {
 
 class Relay final {
  public:
-  Relay(Node& node, const Connect& connect, const RelayOptions& options, std::stop_token stop)
+  Relay(Node& node, const Connect& connect, const RelayOptions& options,
+        const std::stop_token& stop)
       : node_(node),
         connect_(connect),
         options_(options),
-        stop_(std::move(stop)),
-        lease_(options.table, node.id(), options.lease) {}
+        stop_(stop),
+        watchdog_([this](const std::string& text) { options_.note(NoteLevel::kWarning, text); },
+                  timeout_of(options) + Millis{1'000}, stop),
+        survey_(options.table, options.note),
+        lease_(options.table, node.id(), options.lease),
+        delivery_(node, options, watchdog_, stop),
+        trouble_(options.note) {}
 
   void run();
   Result<std::uint64_t> once();
-  void leave();
+  void leave(bool keep_lease);
 
  private:
-  Result<Left> pass();
+  Result<Pass> pass();
   Result<void> open();
   Result<bool> claim(Seq first);
   Result<Batch> read(Head head);
   Result<void> relay(Batch& batch);
-  Result<void> mark(std::span<const Row> rows, std::span<const Seq> stored);
-  Result<void> hand_on(std::span<Row> rows, std::vector<Seq>& stored);
-  Result<void> store(std::span<const Row> rows);
+  Result<void> mark_if_due();
+  Result<void> mark();
   Result<void> purge();
-  Result<void> rest(Left left);
+  Result<void> rest(const Pass& pass);
+  bool gives_way();
 
+  Table table() { return {*connection_, options_.table}; }
   bool over() const {
     const auto ready = node_.wait_ready(Millis{0});
     return stop_.stop_requested() || (!ready && ready.error().code == Code::kClosed);
@@ -65,63 +90,76 @@ class Relay final {
     for (; time > Millis{0} && !over(); time -= kLook)
       std::this_thread::sleep_for(std::min(time, kLook));
   }
-  void note(NoteLevel level, const std::string& text) const {
-    if (options_.note) options_.note(level, text);
-  }
-  void note_trouble(const Error& error);
 
   // What the database has answered: after an error its connection is given up.
   template <typename T>
   Result<T> asked(Result<T> answer) {
     if (answer) return answer;
-    table_.reset();
+    const Error& error = answer.error();
+    connection_.reset();
     ahead_.reset();
-    return fail(answer.error().code, "the database: " + printable(answer.error().message));
+    return fail(error.code == Code::kInUse ? Code::kStore : error.code,
+                "the database: " + printable(error.message));
   }
 
   Node& node_;
   const Connect& connect_;
   const RelayOptions& options_;
   const std::stop_token stop_;
+  Watchdog watchdog_;
+  FileWatch files_;
+  Survey survey_;
   Lease lease_;
-  std::optional<Table> table_;
+  Delivery delivery_;
+  Trouble trouble_;
+  Pace pace_;
+  std::optional<Connection> connection_;
   std::optional<Batch> ahead_;  // follows one that was marked whole
+  Verdicts unmarked_;           // of one batch of rows at most
   std::uint64_t sent_ = 0;
-  std::string stands_behind_;    // the node that was last noted to have the table
-  std::optional<Code> trouble_;  // that was last noted, until it is over
-  const MonoTime began_ = mono_now();
-  MonoTime noted_{}, moved_ = began_, purge_at_{};
+  std::string stands_behind_;              // the node that was last noted to have the table
+  std::optional<MonoTime> refused_since_;  // the node has taken no row
+  MonoTime moved_ = mono_now(), mark_at_{}, purge_at_{};
 };
 
 void Relay::run() {
   for (Millis retry = kFirstRetry; !over();) {
-    const auto went = pass().and_then([&](Left left) { return rest(left); });
+    const auto went = pass().and_then([&](const Pass& done) { return rest(done); });
+    delivery_.report(false);
     if (went) {
       retry = kFirstRetry;
     } else if (!over()) {
-      note_trouble(went.error());
-      pause(retry);
-      if (table_) static_cast<void>(asked(table_->changed(Millis{0})));  // as in rest()
+      trouble_.report(went.error().message, mono_now());
+      pause(gives_way() ? std::max(retry, kForStandby) : retry);
       retry = std::min({2 * retry, options_.lease / 4, kLastRetry});
     }
   }
 }
 
 Result<std::uint64_t> Relay::once() {
-  const auto deadline = mono_now() + options_.lease + kUnasked;
+  const auto deadline = mono_now() + options_.lease + Millis{1'000};
   for (;;) {
     if (over()) return fail(Code::kClosed, "the node is closed");
-    const auto left = pass();
-    if (!left) return fail(left.error());
-    if (*left == Left::kMore) continue;
-    if (*left != Left::kToAnother || mono_now() > deadline || runtime::interrupted()) return sent_;
+    const auto done = pass();
+    if (!done) return fail(done.error());
+    if (done->left == Left::kMore) continue;
+    if (done->left != Left::kToAnother || mono_now() > deadline || runtime::interrupted())
+      return mark().map([&] { return sent_; });
     pause(kLook);
   }
 }
 
 // Order holds for the events of one node, so those that this one has are given a moment to arrive first.
-void Relay::leave() {
-  if (!table_ || !lease_.held()) return;
+void Relay::leave(bool keep_lease) {
+  delivery_.report(true);
+  if (!connection_ || !asked(connection_->check_file())) return;
+  if (const auto marked = mark(); !marked) {
+    return options_.note(NoteLevel::kWarning, std::to_string(unmarked_.size()) +
+                                                  " rows were relayed but not marked, and will be "
+                                                  "relayed again: " +
+                                                  marked.error().message);
+  }
+  if (keep_lease || !lease_.held()) return;
   const auto moves = [](const DestinationInfo& to) {
     return !to.inbox && to.pending > 0 && to.why.empty();
   };
@@ -131,178 +169,200 @@ void Relay::leave() {
     if (!info || (info->unrouted == 0 && std::ranges::none_of(info->destinations, moves))) break;
     std::this_thread::sleep_for(Millis{5});
   }
-  static_cast<void>(lease_.release(*table_));  // else it runs out
+  static_cast<void>(lease_.release(*connection_));  // else it runs out
 }
 
-Result<Left> Relay::pass() {
+Result<Pass> Relay::pass() {
+  const auto ready =
+      open().and_then([&] { return mark_if_due(); }).and_then([&] { return purge(); });
+  if (!ready) return fail(ready.error());
   auto batch = std::exchange(ahead_, {});
-  const auto head = open().and_then([&] { return purge(); }).and_then([&] {
-    return batch ? Result<Head>(batch->head) : asked(table_->head(options_.batch, {}));
-  });
+  // A standby only looks whether the first row moves.
+  const auto most = stands_behind_.empty() ? options_.batch - unmarked_.size() : 1;
+  const auto began = mono_now();
+  const auto head = batch ? Result<Head>(batch->head) : asked(table().head(most, unmarked_.keys()));
   if (!head) return fail(head.error());
-  if (head->ready.empty()) return head->held ? Left::kHeld : Left::kEmpty;
+  if (head->ready.empty()) {
+    return Pass{head->held ? Left::kHeld : Left::kEmpty, 0,
+                std::chrono::floor<Millis>(mono_now() - began)};
+  }
   const auto mine = claim(head->ready.front());
   if (!mine) return fail(mine.error());
-  if (!*mine) return Left::kToAnother;
-  moved_ = mono_now();
-  // What has come since a batch was read ahead is not told of again.
+  if (!*mine) return Pass{Left::kToAnother};
+  // What has come since a batch was read ahead has not been looked for.
   const auto left = batch || head->more ? Left::kMore : head->held ? Left::kHeld : Left::kEmpty;
   return (batch ? Result<Batch>(std::move(*batch)) : read(*head))
       .and_then([&](Batch rows) { return relay(rows); })
-      .map([&] { return left; });
+      .map([&] {
+        return Pass{left, head->ready.size()};
+      });
 }
 
 Result<void> Relay::open() {
-  if (table_) return {};
-  const auto made = asked(connect_().and_then([&](std::unique_ptr<Database> database) {
-    return table_.emplace(std::move(database), options_.table).prepare();
-  }));
-  if (made && *made) note(NoteLevel::kInformation, "the tables were not there, and are made");
-  return made.map([](bool) {});
+  const auto connect = [&] {
+    return watchdog_.watch("a connection to the database", -1, connect_)
+        .and_then([&](std::unique_ptr<Database> database) {
+          return connection_.emplace(std::move(database), watchdog_, files_)
+              .set_up(timeout_of(options_));
+        })
+        .and_then([&] { return survey_.prepare(*connection_); });
+  };
+  const auto opened =
+      connection_ ? connection_->check_file() : files_.check_log().and_then(connect);
+  return asked(opened.and_then([&] { return survey_.repeat(*connection_, mono_now()); }));
 }
 
 Result<bool> Relay::claim(Seq first) {
-  auto mine = asked(lease_.claim(*table_, first, mono_now()));
+  auto mine = asked(lease_.claim(*connection_, first, mono_now()));
   if (!mine) return mine;
   const auto other = *mine ? std::string() : lease_.holder();
   if (other != stands_behind_) {
-    note(NoteLevel::kInformation, *mine ? "takes over from node " + printable(stands_behind_)
-                                        : "stands by, as node " + printable(other) + " relays");
+    options_.note(NoteLevel::kInformation,
+                  *mine ? "takes over from node " + printable(stands_behind_)
+                        : "stands by, as node " + printable(other) + " relays");
   }
   stands_behind_ = other;
   return mine;
 }
 
 Result<Batch> Relay::read(Head head) {
-  return asked(table_->read(head.ready)).map([&](std::vector<Row> rows) {
+  return asked(table().read(head)).map([&](std::vector<Row> rows) {
     return Batch{std::move(head), std::move(rows)};
   });
 }
 
 // While the node stores one batch of a backlog, the next is read.
 Result<void> Relay::relay(Batch& batch) {
-  std::vector<Seq> stored;
+  // Numbers must ascend within one mark, which they do unless the sequence has started again.
+  const auto passed = [&](const RowKey& key) { return key.seq >= batch.head.ready.front(); };
+  if (std::ranges::any_of(unmarked_.keys(), passed)) {
+    if (auto marked = mark(); !marked) return marked;
+  }
+  const auto began = mono_now();
+  const auto before = unmarked_.size();
   Result<void> taken;
-  const auto hand = [&] { taken = hand_on(batch.rows, stored); };
-  std::optional<Batch> next;
+  const auto hand = [&] { taken = delivery_.deliver(batch.rows, unmarked_); };
+  Result<Batch> next;
   if (batch.head.more) {
+    auto known = unmarked_.keys();
+    for (const Row& row : batch.rows) known.push_back(row.key);
     auto helper = transport::start_thread("hr-relay", hand);
     if (!helper) return fail(helper.error());
-    auto found = asked(table_->head(options_.batch, batch.head.ready)).and_then([&](Head head) {
+    next = asked(table().head(options_.batch, known)).and_then([&](Head head) {
       return read(std::move(head));
     });
     helper->join();
-    if (!found) return fail(found.error());
-    if (!found->rows.empty()) next = std::move(*found);
   } else {
     hand();
   }
-  if (auto marked = mark(batch.rows, stored); !marked) return marked;
+  if (taken || unmarked_.size() > before) refused_since_.reset();
+  if (!taken && !refused_since_) refused_since_ = began;
+  if (!next) return fail(next.error());
+  if (auto marked = batch.head.more ? mark() : mark_if_due(); !marked) return marked;
   if (!taken) return fail(taken.error().code, "the node: " + taken.error().message);
-  ahead_ = std::move(next);
+  if (!next->rows.empty()) ahead_ = std::move(*next);
   return {};
 }
 
-Result<void> Relay::mark(std::span<const Row> rows, std::span<const Seq> stored) {
-  auto marked = asked(table_->mark_sent(stored, options_.keep_sent > Millis{0}));
-  if (marked) sent_ += stored.size();
-  for (const Row& row : rows) {
-    if (row.item || !marked) continue;
-    const auto why = printable(row.item.error().message);
-    marked = asked(table_->mark_dead(row.seq, why));
-    if (marked) note(NoteLevel::kWarning, "row " + std::to_string(row.seq) + " is DEAD: " + why);
-  }
-  return marked;
+// In SQLite each commit of the relay fails the application's transactions that have read and are yet
+// to write. So the marks of a steady flow are collected.
+Result<void> Relay::mark_if_due() {
+  const bool due =
+      !connection_->is_sqlite() || mono_now() >= mark_at_ || unmarked_.size() >= options_.batch;
+  return due ? mark() : Result<void>{};
 }
 
-// Up to the first row that must wait. One that is refused for good gets that error instead of its item.
-Result<void> Relay::hand_on(std::span<Row> rows, std::vector<Seq>& stored) {
-  auto done = store(rows);
-  if (done) {
-    for (const Row& row : rows) {
-      if (row.item) stored.push_back(row.seq);
-    }
-    return {};
+Result<void> Relay::mark() {
+  if (unmarked_.size() == 0) return {};
+  const auto began = mono_now();
+  if (auto marked = asked(table().mark(unmarked_, options_.keep_sent > Millis{0})); !marked)
+    return marked;
+  lease_.progressed(began, mono_now());
+  mark_at_ = began + std::min(kSqliteMarks, options_.lease / 5);
+  const auto done = std::exchange(unmarked_, {});
+  sent_ += done.sent.size() + done.duplicates.size();
+  const auto logged = std::min(done.dead.size(), kDeadRowsLogged);
+  for (const Remark& row : std::span(done.dead).first(logged))
+    options_.note(NoteLevel::kWarning,
+                  "row " + std::to_string(row.key.seq) + " is DEAD: " + row.text);
+  if (logged < done.dead.size()) {
+    options_.note(NoteLevel::kWarning, std::to_string(done.dead.size() - logged) +
+                                           " more rows are DEAD. Their column `error` says why");
   }
-  const Code code = done.error().code;
-  // A queue or a registration may be unknown only because the node has just started.
-  if (code == Code::kNotFound && mono_now() < began_ + kToMeetOthers && !over()) {
-    pause(2 * kLook);
-    return hand_on(rows, stored);
-  }
-  const bool for_good =
-      code == Code::kInvalid || (code == Code::kNotFound && node_.wait_ready(Millis{0}));
-  if (rows.size() == 1 && for_good) {
-    rows.front().item = fail(done.error());
-    return {};
-  }
-  if (rows.size() == 1 || !(for_good || code == Code::kFull)) return done;
-  const auto half = rows.size() / 2;
-  return hand_on(rows.first(half), stored).and_then([&] {
-    return hand_on(rows.subspan(half), stored);
-  });
-}
-
-Result<void> Relay::store(std::span<const Row> rows) {
-  auto all = node_.transaction();
-  if (!all) return fail(all.error());
-  for (const Row& row : rows) {  // what one of them fails with, commit() tells
-    if (!row.item) continue;
-    if (const auto* event = std::get_if<DurableEvent>(&*row.item)) {
-      static_cast<void>(all->publish(*event));
-    } else {
-      static_cast<void>(all->add(std::get<JobSpec>(*row.item)));
-    }
-  }
-  return all->commit(std::max(options_.lease / 2, kUnasked)).map([](const Committed&) {});
+  return {};
 }
 
 Result<void> Relay::purge() {
-  if (options_.keep_sent == Millis{0} || mono_now() < purge_at_) return {};
-  return asked(table_->purge(options_.keep_sent)).map([&](bool some) {
-    if (!some) purge_at_ = mono_now() + std::min(options_.keep_sent, kPurgeEvery);
-  });
+  if (mono_now() < purge_at_) return {};
+  const Millis keep = options_.keep_sent;
+  purge_at_ =
+      mono_now() + (keep > Millis{0} ? std::clamp(keep, kSqliteMarks, kPurgeEvery) : kPurgeEvery);
+  auto more = table().purge("DUPLICATE", std::max(keep, kKeepDuplicates));
+  if (more == false && keep > Millis{0}) more = table().purge("SENT", keep);
+  if (more == true) purge_at_ = {};
+  return asked(std::move(more)).map([](bool) {});
 }
 
 // Until the next pass is worth its while.
-Result<void> Relay::rest(Left left) {
-  if (left != Left::kHeld) moved_ = mono_now();
-  if (mono_now() - moved_ > kHeldLong) {
-    note_trouble({Code::kInUse, "an older transaction has written to the table and is still open"});
-  } else if (std::exchange(trouble_, {})) {
-    note(NoteLevel::kInformation, "goes on");
+Result<void> Relay::rest(const Pass& pass) {
+  const auto now = mono_now();
+  if (pass.rows > 0 || pass.left != Left::kHeld) moved_ = now;
+  if (pass.rows == 0) refused_since_.reset();
+  if (now - moved_ > kHeldLong) {
+    const auto writer = asked(table().oldest_writer());
+    if (!writer) return fail(writer.error());
+    trouble_.report(*writer + " has written to the table and is still open", now);
+  } else if (pass.left != Left::kToAnother) {
+    trouble_.end();
+  } else if (lease_.holder_is_stuck(now)) {
+    trouble_.report("node " + printable(lease_.holder()) +
+                        " keeps the lease but relays nothing. The log of that node says why",
+                    now);
   }
-  if (left == Left::kToAnother) pause(kLook);
-  // A rollback tells nobody. And notifications pile up unless they are taken.
-  const Millis patience = left == Left::kEmpty ? kUnasked : left == Left::kHeld ? kLook : Millis{0};
-  const auto deadline = mono_now() + patience;
-  for (;;) {
-    const auto changed = asked(table_->changed(std::min(patience, kLook)));
-    if (!changed) return fail(changed.error());
-    if (*changed || mono_now() >= deadline || over()) return {};
+  if (pass.left == Left::kToAnother) {
+    pause(kLook);
+  } else if (pass.rows == 0) {
+    const auto idle = pace_.after_nothing(connection_->dialect(), pass.poll_took);
+    if (pass.left == Left::kEmpty) return asked(connection_->wait(idle));
+    pause(idle);
+  } else if (const auto gather = pace_.after_rows(pass.rows); pass.left != Left::kMore) {
+    pause(gather);
   }
+  return asked(connection_->wait(Millis{0}));  // notifications pile up unless they are taken
 }
 
-void Relay::note_trouble(const Error& error) {
-  if (std::exchange(trouble_, error.code) == error.code && mono_now() - noted_ < kSayAgain) return;
-  noted_ = mono_now();
-  note(NoteLevel::kWarning, "rows wait, and it tries again: " + error.message);
+// A relay whose node takes nothing releases the lease, since the node of a standby may do better.
+// Letting the lease run out instead would allow both to relay the same batch.
+bool Relay::gives_way() {
+  if (connection_) static_cast<void>(asked(connection_->wait(Millis{0})));
+  if (!connection_ || !refused_since_ || mono_now() - *refused_since_ < options_.lease * 3 / 4)
+    return false;
+  refused_since_.reset();
+  return mark() && asked(lease_.release(*connection_));
 }
 
 }  // namespace
+
+Result<NoDestination> parse_no_destination(std::string_view text) {
+  const auto name = plain_name(text);
+  if (name == "drop") return NoDestination::kDrop;
+  if (name == "wait") return NoDestination::kWait;
+  if (name == "dead") return NoDestination::kDead;
+  return fail(Code::kInvalid, "give drop, wait or dead, not " + shown(text));
+}
 
 void run_relay(Node& node, const Connect& connect, const RelayOptions& options,
                const std::stop_token& stop) {
   Relay relay(node, connect, options, stop);
   relay.run();
-  relay.leave();
+  relay.leave(false);
 }
 
 Result<std::uint64_t> relay_once(Node& node, const Connect& connect, const RelayOptions& options,
                                  bool keep_lease) {
   Relay relay(node, connect, options, {});
   auto sent = relay.once();
-  if (!keep_lease) relay.leave();
+  relay.leave(keep_lease);
   return sent;
 }
 

@@ -1,11 +1,10 @@
 // The relay for somebody else's database: hands the rows of an outbox table to a node, as durable events
 // and jobs under their ids, and marks them when the node has them on disk. docs/DATABASES.md.
 //
-// A batch is one transaction of the node, so that no row passes another when one is refused. What happens
-// from there on is the node's matter. A row is marked after it is stored, so whatever fails in between
-// repeats it and loses nothing.
+// A row is marked after it is stored, so whatever fails in between repeats it and loses nothing.
 //
-// Both calls block. They make a connection of their own, and use it and `note` on the caller's thread alone.
+// Both calls block. They make a connection of their own, and use it on the caller's thread alone. `note`
+// is also called from a second thread, while the first one hangs.
 #pragma once
 
 #include <stop_token>
@@ -18,12 +17,19 @@ namespace headrace::database {
 inline constexpr std::size_t kMostBatch = 10'000;  // their numbers may stand in one statement
 inline constexpr Millis kLeastLease{200}, kMostLease{3'600'000};
 
+// What becomes of an event that no durable registration wants.
+enum class NoDestination : std::uint8_t { kDrop, kWait, kDead };
+Result<NoDestination> parse_no_destination(std::string_view text);  // kInvalid
+
+using Note = std::function<void(NoteLevel, const std::string&)>;
+
 struct RelayOptions {
   TableName table{};
   std::size_t batch = 1'000;  // rows; and no more than limits::kCommitBytes, unless it is one
-  Millis lease{10'000};       // after so long another relay takes over from one that is gone
+  Millis lease{10'000};       // after so long another relay takes over from one that relays nothing
   Millis keep_sent{0};        // for so long rows stay as SENT
-  std::function<void(NoteLevel, const std::string&)> note{};
+  NoDestination no_destination = NoDestination::kDrop;
+  Note note = [](NoteLevel, const std::string&) {};
 };
 
 // Until it is told to stop, or the node closes. What fails is noted, and tried again.

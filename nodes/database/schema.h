@@ -18,6 +18,7 @@ class TableName final {
   static Result<TableName> parse(std::string_view text);  // kInvalid
 
   const std::string& text() const { return text_; }
+  bool has_schema() const { return text_.find('.') != std::string::npos; }
   std::string bare() const { return text_.substr(text_.find('.') + 1); }  // without its schema
   std::string sql(std::string_view suffix = {}) const;                    // quoted
 
@@ -25,11 +26,18 @@ class TableName final {
   std::string text_ = kDefaultTable;
 };
 
-// The statements that make what is missing. The outbox is the last to appear. kInvalid: a schema in SQLite.
-Result<std::vector<std::string>> schema(Dialect dialect, const TableName& name);
+// kInvalid: a schema in SQLite.
+Result<void> check_name(Dialect dialect, const TableName& name);
 
-// Expressions for the database's time: now, and `?` seconds ago.
+// The statements that define the tables, for a migration tool. The outbox is the last table to appear.
+// `notify` adds PostgreSQL's trigger, and means nothing to SQLite.
+std::vector<std::string> schema(Dialect dialect, const TableName& name, bool notify);
+// The same for a running program. Several programs may run these at once, and none waits for a lock
+// if nothing is missing.
+std::vector<std::string> creation(Dialect dialect, const TableName& name, bool notify);
+
+// Expressions for the database's time.
 const char* sql_now(Dialect dialect);
-const char* sql_ago(Dialect dialect);
+std::string sql_ago(Dialect dialect, Millis span);
 
 }  // namespace headrace::database

@@ -22,7 +22,9 @@ class Sqlite final : public Database {
   explicit Sqlite(sqlite3* handle) : handle_(handle, sqlite3_close) {}
 
   Dialect dialect() const override { return Dialect::kSqlite; }
-  Result<bool> notified(Millis) override { return false; }
+  void abandon() override {
+    sqlite3_db_config(handle_.get(), SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, 1, nullptr);
+  }
 
   Result<Rows> run(const std::string& sql, const Cells& texts) override {
     sqlite3_stmt* statement = nullptr;
@@ -37,7 +39,8 @@ class Sqlite final : public Database {
       while ((code = sqlite3_step(statement)) == SQLITE_ROW) rows.push_back(cells_of(statement));
     }
     if (code != SQLITE_DONE) return fail(Code::kStore, sqlite3_errmsg(handle_.get()));
-    return rows;
+    if (sqlite3_column_count(statement) > 0) return rows;
+    return Rows{{std::to_string(sqlite3_changes(handle_.get()))}};
   }
 
  private:
@@ -58,8 +61,9 @@ class Sqlite final : public Database {
 
 }  // namespace
 
-Source sqlite_source(const std::string& file) {
-  return {"sqlite:" + printable(file), [file] { return Sqlite::open(file); }};
+Source sqlite_source(const std::string& target) {
+  return {Dialect::kSqlite, "sqlite:" + printable(target),
+          [target] { return Sqlite::open(sqlite_file(target)); }};
 }
 
 }  // namespace headrace::database

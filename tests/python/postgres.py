@@ -1,6 +1,8 @@
 """A PostgreSQL server of one's own, reached by a socket in its folder alone.
 
 postgres.py COMMAND...    runs that with such a server, whose URL stands for each {}
+
+With SYNC_MS in the environment, each sync of that server takes so many milliseconds longer.
 """
 
 from __future__ import annotations
@@ -21,13 +23,21 @@ PASSWORD = "open-sesame"
 
 
 class Server:
-    def __init__(self, *settings: str) -> None:
+    def __init__(self, *settings: str, sync_ms: int = 0) -> None:
         assert PROGRAMS is not None, MISSING
         self.programs = PROGRAMS.parent
         self.settings = [word for setting in settings for word in ("-c", setting)]
         self.folder = pathlib.Path(tempfile.mkdtemp(prefix="headrace-pg-", dir="/var/tmp"))
         self.process: subprocess.Popen[bytes] | None = None
         self.as_user: dict[str, Any] = {"cwd": self.folder}
+        self.env = dict(os.environ)
+        if sync_ms:
+            source, shim = (
+                pathlib.Path(__file__).parents[1] / "fault/shim.c",
+                self.folder / "shim.so",
+            )
+            subprocess.run(["cc", "-shared", "-fPIC", "-o", shim, source], check=True)
+            self.env.update(LD_PRELOAD=str(shim), SYNC_MS=str(sync_ms))
         if os.geteuid() == 0:  # which it refuses to be
             self.as_user.update(user="postgres", group="postgres", extra_groups=[])
             shutil.chown(self.folder, "postgres")
@@ -54,7 +64,9 @@ class Server:
     def start(self) -> None:
         command = [self.programs / "postgres", "-D", "data", "-h", "", "-k", self.folder]
         with (self.folder / "log").open("ab") as log:
-            self.process = subprocess.Popen([*command, *self.settings], stderr=log, **self.as_user)
+            self.process = subprocess.Popen(
+                [*command, *self.settings], stderr=log, env=self.env, **self.as_user
+            )
         deadline = time.monotonic() + 60
         ask = [self.programs / "pg_isready", "-q", "-h", self.folder]
         while subprocess.run(ask, check=False).returncode != 0:
@@ -70,6 +82,6 @@ class Server:
 
 
 if __name__ == "__main__":
-    with Server() as server:
+    with Server(sync_ms=int(os.environ.get("SYNC_MS", "0"))) as server:
         words = [word.replace("{}", server.url()) for word in sys.argv[1:]]
         sys.exit(subprocess.run(words, check=False).returncode)

@@ -53,9 +53,8 @@ def test_order_and_invoice_are_one_commit(tmp_path: Path) -> None:
 
 
 @only("sqlite3")
-def test_the_manuals_trigger_and_consumer_work(db: Database, node: headrace.Node) -> None:
+def test_the_manuals_trigger_works(db: Database, node: headrace.Node) -> None:
     db.sql("CREATE TABLE orders (number, total)")
-    db.sql("CREATE TABLE ledger (number)")
     db.sql(examples("sql")[0])
     db.sql("INSERT INTO orders VALUES (17, 250)")
     events: list[headrace.Event] = []
@@ -63,11 +62,25 @@ def test_the_manuals_trigger_and_consumer_work(db: Database, node: headrace.Node
     assert outbox.Relay(node, db.connect).once() == 2
     assert [(job.params, job.priority) for job in node.jobs.find()] == [({"order": 17}, 7)]
     wait_for(lambda: events)
-    names: dict[str, Any] = {"books": db.own, "outbox": outbox}
-    exec(examples("python")[1], names)
-    for event in events * 2:
-        names["book"](event)
-    assert db.sql("SELECT * FROM ledger") == [(17,)]
+    assert events[0].params == {"order": 17}
+
+
+def test_the_manuals_consumers_work_on_the_nodes_threads(
+    db: Database, node: headrace.Node, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    db.sql("CREATE TABLE ledger (number int)")
+    monkeypatch.chdir(tmp_path)
+    Path("books.db").symlink_to("shop.db")
+    names = {db.driver: sys.modules[db.driver], "url": db.url, "outbox": outbox, "closing": closing}
+    exec(examples("python")[1 if db.driver == "sqlite3" else 2], names)
+    booked = []
+    node.register("order", lambda e: booked.extend(map(names["book"], [e, e])), durable="billing")
+    for order in range(3):
+        node.publish("order.paid", {"order": order}, durable=True, require=1)
+    wait_for(lambda: len(booked) == 6)
+    if "books" in names:
+        names["books"].close()
+    assert db.sql("SELECT * FROM ledger ORDER BY 1") == [(0,), (1,), (2,)]
 
 
 # --- Writing.
@@ -97,8 +110,8 @@ def test_what_commits_arrives_whole_and_nothing_else(db: Database, node: headrac
 def test_what_no_node_would_take_is_refused_to_the_writer(db: Database) -> None:
     wrong: list[tuple[dict[str, Any], str]] = [
         ({"topic": "a..b"}, "topic"),
-        ({"params": {"at": b"bytes"}}, "JSON"),
-        ({"params": {"at": float("nan")}}, "JSON"),
+        ({"params": {"at": {1, 2}}}, "params.at"),
+        ({"params": {"at": datetime(2030, 1, 1)}}, "params.at"),
         ({"params": {1: 2}}, "params"),
         ({"payload": bytes((16 << 20) + 1)}, "payload"),
         ({"id": "17"}, "id"),
@@ -281,6 +294,8 @@ def test_the_lease_of_a_relay_that_is_gone_runs_out(db: Database, node: headrace
 
 @only("psycopg", "psycopg2")
 def test_a_commit_notifies_the_relay(db: Database) -> None:
+    outbox.create(db.own, notify=True)
+    db.own.commit()
     with closing(headrace._drivers.Driver(db.connect)) as driver:
         driver.run(f"LISTEN {outbox.TABLE}", [])
         assert not driver.notified(0)

@@ -15,7 +15,7 @@ foreach(name events_python jobs_python)
 endforeach()
 
 add_library(headrace_bench STATIC ${sources})
-headrace_groups(headrace_bench APART meeting.cc mesh.cc outbox.cc python_pair.cc relay.cc restart.cc schedules.cc travel.cc
+headrace_groups(headrace_bench APART meeting.cc mesh.cc outbox.cc python_pair.cc relay.cc relay_table.cc restart.cc schedules.cc travel.cc
   ALONE idle.cc jobs.cc jobs_roles.cc latency.cc limits.cc limits_zmq.cc process.cc spread.cc stall.cc)
 target_include_directories(headrace_bench
   PUBLIC ${PROJECT_SOURCE_DIR} PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/generated)

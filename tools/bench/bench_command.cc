@@ -290,7 +290,9 @@ int run_outbox(const cli::Arguments& arguments) {
 constexpr std::string_view kHowToReadRelay =
     "Rates are rows acknowledged on disk, medians of the rounds. publish: publish_durable_async, each\n"
     "batch awaited; transaction: each batch as one. A ratio is to publish. Times go from before the\n"
-    "INSERT to the destination's callback, which comes after its store.\n";
+    "INSERT to the destination's callback, which comes after its store. They are measured after the\n"
+    "relay has been idle, and after_idle is the first of them. writers_ratio compares the commits into\n"
+    "a relayed outbox with those into a like table that has no relay.\n";
 
 int run_relay(const cli::Arguments& arguments) {
   Options options("bench relay", "[OPTION...]",
@@ -301,6 +303,9 @@ int run_relay(const cli::Arguments& arguments) {
   add_number(options, "batch", static_cast<Number>(given.batch), "rows at a time");
   add_number(options, "rounds", given.rounds, "of all ways in turn");
   add_number(options, "singles", given.singles, "commits of one row, for the time they take");
+  add_seconds(options, "idle", "1", "for which the relay is idle before those commits");
+  add_number(options, "writers", given.writers, "connections that commit one row at a time; 0: none");
+  add_seconds(options, "write-seconds", "1", "for which they write to each table in each round");
   options.add()("postgresql", cli::text_value("URL"), "a database in which tables are made and dropped");
   add_directory(options);
   if (const auto code = options.parse(arguments)) return *code;
@@ -310,6 +315,9 @@ int run_relay(const cli::Arguments& arguments) {
   reader.number("batch", given.batch);
   reader.number("rounds", given.rounds);
   reader.number("singles", given.singles);
+  reader.seconds("idle", given.idle);
+  reader.number("writers", given.writers);
+  reader.seconds("write-seconds", given.write_time);
   given.postgresql = options.text_or_empty("postgresql");
   given.directory = options.text("dir");
   return finish(options, reader, checked(given), measure_relay, kHowToReadRelay);

@@ -1,7 +1,5 @@
 #include "tools/bench/relay.h"
 
-#include <unistd.h>
-
 #include <fstream>
 #include <future>
 #include <nlohmann/json.hpp>
@@ -12,13 +10,12 @@
 #include "nodes/database/relay.h"
 #include "tools/bench/in_range.h"
 #include "tools/bench/must.h"
+#include "tools/bench/relay_table.h"
 #include "tools/bench/scratch.h"
 #include "tools/bench/stats.h"
 
 namespace headrace::bench {
 namespace {
-
-constexpr const char* kRelayTopic = "bench.relay";
 
 struct RelayBoard {
   MeetingPoint point;
@@ -30,7 +27,9 @@ struct RelayBoard {
 Result<void> be_relay_destination(const std::string& data, RelayBoard& board) {
   auto node = must(Node::open({.data = data, .join = {must(board.point.wait())}}));
   const auto handle = [&](const Event& event) {
-    if (event.params.get<std::uint64_t>("n") != board.handled.count.load()) ++board.out_of_turn;
+    const bool numbered = !event.params.empty();  // those of concurrent writers have no order
+    if (numbered && event.params.get<std::uint64_t>("n") != board.handled.count.load())
+      ++board.out_of_turn;
     board.handled.end();
     board.handled.hit();
   };
@@ -39,46 +38,6 @@ Result<void> be_relay_destination(const std::string& data, RelayBoard& board) {
   return await_that([&] { return board.over != 0; }, kCase, "the relay's end", Millis{50});
 }
 
-// An outbox of its own in a database, for as long as this lives.
-class BenchTable final {
- public:
-  BenchTable(const std::string& url, std::size_t batch)
-      : source(must(database::to_source(url))),
-        options{must(database::TableName::parse("headrace_bench_" + std::to_string(::getpid()))),
-                batch},
-        writer_(must(source.connect())) {
-    if (is_sqlite()) run("PRAGMA journal_mode = WAL");
-    for (const auto& sql : must(database::schema(writer_->dialect(), options.table))) run(sql);
-  }
-  ~BenchTable() {
-    const auto& name = options.table;
-    if (is_sqlite()) return;
-    for (const auto& sql :
-         {"DROP TABLE " + name.sql() + ", " + name.sql("_lease") + ", " + name.sql("_processed"),
-          "DROP FUNCTION " + name.sql("_notify")})
-      static_cast<void>(writer_->run(sql, {}));
-  }
-
-  void insert(std::uint64_t first, std::uint64_t count, std::size_t size) {
-    const auto bytes = std::to_string(size);
-    run("WITH RECURSIVE numbers (n) AS (SELECT " + std::to_string(first) +
-        " UNION ALL SELECT n + 1 FROM numbers WHERE n + 1 < " + std::to_string(first + count) +
-        ") INSERT INTO " + options.table.sql() + " (topic, params, payload) SELECT '" +
-        kRelayTopic + R"(', '{"n":' || n || '}', )" +
-        (is_sqlite() ? "zeroblob(" + bytes + ")" : "decode(repeat('00', " + bytes + "), 'hex')") +
-        " FROM numbers");
-  }
-
-  const database::Source source;
-  const database::RelayOptions options;
-
- private:
-  bool is_sqlite() const { return writer_->dialect() == database::Dialect::kSqlite; }
-  void run(const std::string& sql) { must(writer_->run(sql, {})); }
-
-  std::unique_ptr<database::Database> writer_;
-};
-
 // Throws what goes wrong, which ends its role.
 class RelayingNode final {
  public:
@@ -86,7 +45,9 @@ class RelayingNode final {
       : options_(options), board_(board), node_(must(Node::open({.data = scratch.file("relay")}))) {
     std::ofstream(scratch.file("outbox.db")).close();
     for (const auto& url : {"sqlite:" + scratch.file("outbox.db"), options.postgresql}) {
-      if (!url.empty()) tables_.push_back(std::make_unique<BenchTable>(url, options.batch));
+      if (url.empty()) continue;
+      tables_.push_back(std::make_unique<BenchTable>(url, "outbox", options.batch));
+      like_tables_.push_back(std::make_unique<BenchTable>(url, "like", options.batch));
     }
   }
 
@@ -107,7 +68,9 @@ class RelayingNode final {
     board_.result = {median(rates[0]), median(rates[1])};
     for (std::size_t i = 0; i < tables_.size(); ++i) {
       const auto times = singles(*tables_[i]);
-      board_.result.databases[i] = {median(rates[2 + i]), median(times), percentile(times, 0.99)};
+      board_.result.databases[i] = {median(rates[2 + i]), median(times), percentile(times, 0.99),
+                                    times.front()};
+      if (options_.writers > 0) writers(*tables_[i], *like_tables_[i], board_.result.databases[i]);
     }
     board_.over = 1;
   }
@@ -155,13 +118,35 @@ class RelayingNode final {
         throw std::runtime_error("not all rows were relayed");
     });
   }
-  std::vector<double> singles(BenchTable& table) {
-    const std::jthread relay([&](const std::stop_token& stop) {
+  std::jthread start_relay(BenchTable& table) {
+    return std::jthread([&](const std::stop_token& stop) {
       database::run_relay(node_, table.source.connect, table.options, stop);
     });
+  }
+  void writers(BenchTable& table, BenchTable& like, RelayResult::OfDatabase& figures) {
+    const auto write = [&](BenchTable& to) {
+      return to.write_concurrently(options_.writers, options_.write_time, options_.size);
+    };
+    std::vector<double> alone, relayed, ratios;
+    for (unsigned round = 0; round < options_.rounds; ++round) {
+      alone.push_back(write(like).per_s);
+      const auto relay = start_relay(table);
+      const auto written = write(table);
+      made_ += written.rows;
+      until_handled();
+      relayed.push_back(written.per_s);
+      ratios.push_back(relayed.back() / alone.back());
+    }
+    figures.commits_per_s = median(relayed);
+    figures.commits_alone_per_s = median(alone);
+    figures.writers_ratio = median(ratios);
+  }
+  std::vector<double> singles(BenchTable& table) {
+    const auto relay = start_relay(table);
+    std::this_thread::sleep_for(options_.idle);
     std::vector<double> times;
     while (times.size() < options_.singles) {
-      std::this_thread::sleep_for(Micros{random_() % 30'000});  // anywhere between two polls
+      std::this_thread::sleep_for(Micros{random_() % 100'000});  // anywhere between two polls
       const auto began = now_ns();
       table.insert(made_++, 1, options_.size);
       until_handled();
@@ -173,7 +158,7 @@ class RelayingNode final {
   const RelayOptions& options_;
   RelayBoard& board_;
   Node node_;
-  std::vector<std::unique_ptr<BenchTable>> tables_;
+  std::vector<std::unique_ptr<BenchTable>> tables_, like_tables_;
   std::mt19937_64 random_{std::random_device{}()};
   std::uint64_t made_ = 0;
 };
@@ -181,15 +166,18 @@ class RelayingNode final {
 }  // namespace
 
 Result<RelayOptions> checked(RelayOptions options) {
-  const auto source = options.postgresql.empty() ? Result<database::Source>{}
-                                                 : database::postgresql_source(options.postgresql);
-  if (!source) return fail(source.error());
+  if (!options.postgresql.empty()) {
+    const auto source = database::to_source(options.postgresql);
+    if (!source) return fail(source.error());
+    if (source->dialect != database::Dialect::kPostgresql)
+      return fail(Code::kInvalid, "--postgresql: give postgresql://USER@HOST/NAME");
+  }
   for (const auto& good :
        {in_range("size", options.size, 0, limits::kDurablePayloadBytes),
         in_range("count", options.count, 1, 10'000'000),
         in_range("batch", options.batch, 1, database::kMostBatch),
         in_range("rounds", options.rounds, 1, 100), in_range("singles", options.singles, 1, 10'000),
-        check_directory(options.directory)}) {
+        in_range("writers", options.writers, 0, 1'000), check_directory(options.directory)}) {
     if (!good) return fail(good.error());
   }
   return options;
@@ -212,7 +200,8 @@ Result<RelayResult> measure_relay(const RelayOptions& options, const Progress& p
   const auto all = options.count * options.rounds * (options.postgresql.empty() ? 3 : 4);
   const auto tick = [&] {
     if (progress)
-      progress("rows", static_cast<double>(board->handled.count) / static_cast<double>(all));
+      progress("rows",
+               std::min(1.0, static_cast<double>(board->handled.count) / static_cast<double>(all)));
   };
   if (good) good = crew.wait(kCase, tick);
   if (!good) return fail(good.error());
@@ -222,14 +211,18 @@ Result<RelayResult> measure_relay(const RelayOptions& options, const Progress& p
 }
 
 nlohmann::json to_json(const RelayOptions& options, const RelayResult& result) {
-  nlohmann::json report{{"size", options.size},
-                        {"count", options.count},
-                        {"batch", options.batch},
-                        {"rounds", options.rounds},
-                        {"singles", options.singles},
-                        {"directory", options.directory.string()},
-                        {"publish_per_s", result.publish_per_s},
-                        {"transaction_per_s", result.transaction_per_s}};
+  nlohmann::json report{
+      {"size", options.size},
+      {"count", options.count},
+      {"batch", options.batch},
+      {"rounds", options.rounds},
+      {"singles", options.singles},
+      {"idle_s", std::chrono::duration<double>(options.idle).count()},
+      {"writers", options.writers},
+      {"write_seconds", std::chrono::duration<double>(options.write_time).count()},
+      {"directory", options.directory.string()},
+      {"publish_per_s", result.publish_per_s},
+      {"transaction_per_s", result.transaction_per_s}};
   for (std::size_t i = 0; i < (options.postgresql.empty() ? 1 : 2); ++i) {
     const std::string name = i == 0 ? "sqlite" : "postgresql";
     const auto& figures = result.databases[i];
@@ -237,6 +230,11 @@ nlohmann::json to_json(const RelayOptions& options, const RelayResult& result) {
     report[name + "_ratio"] = figures.per_s / result.publish_per_s;
     report[name + "_p50_ms"] = figures.p50_ms;
     report[name + "_p99_ms"] = figures.p99_ms;
+    report[name + "_after_idle_ms"] = figures.after_idle_ms;
+    if (options.writers == 0) continue;
+    report[name + "_commits_per_s"] = figures.commits_per_s;
+    report[name + "_commits_alone_per_s"] = figures.commits_alone_per_s;
+    report[name + "_writers_ratio"] = figures.writers_ratio;
   }
   return report;
 }

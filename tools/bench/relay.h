@@ -17,13 +17,17 @@ struct RelayOptions {
   std::uint64_t count = 50'000;
   std::size_t batch = 1'000;
   unsigned rounds = 5, singles = 200;
+  Millis idle{1'000};  // before the singles
+  unsigned writers = 24;
+  Millis write_time{1'000};  // for each table and round
   std::string postgresql{};  // a URL; empty: SQLite alone
   std::filesystem::path directory{"/var/tmp"};
 };
 
 struct RelayResult {
   struct OfDatabase {
-    double per_s = 0, p50_ms = 0, p99_ms = 0;
+    double per_s = 0, p50_ms = 0, p99_ms = 0, after_idle_ms = 0;
+    double commits_per_s = 0, commits_alone_per_s = 0, writers_ratio = 0;
   };
   double publish_per_s = 0, transaction_per_s = 0;
   std::array<OfDatabase, 2> databases{};  // SQLite, PostgreSQL

@@ -3,6 +3,8 @@
 
 #include "core/base/words.h"
 #include "headrace/limits.h"
+#include "nodes/database/schema.h"
+#include "nodes/database/url.h"
 #include "tools/cli/commands.h"
 #include "tools/cli/job_filter.h"
 #include "tools/cli/json.h"
@@ -120,6 +122,33 @@ int run_outbox_show(const Arguments& arguments) {
   });
 }
 
+int run_outbox_schema(const Arguments& arguments) {
+  Options options("outbox schema", "--dialect NAME [OPTION...]",
+                  "Print the SQL that creates the outbox tables in your own database, for a "
+                  "migration tool.\nNo node is needed.");
+  options.add()("dialect", text_value("NAME"), "sqlite or postgresql")(
+      "table", text_value("NAME")->default_value(database::kDefaultTable),
+      "Name of the outbox table. In PostgreSQL it may be SCHEMA.NAME.")(
+      "notify",
+      "Add PostgreSQL's NOTIFY trigger. It lowers the latency, but it makes commits wait for each "
+      "other and forbids PREPARE TRANSACTION.");
+  if (const auto code = options.parse(arguments)) return *code;
+  if (!options.has("dialect"))
+    return options.wrong("give --dialect sqlite or --dialect postgresql");
+  const auto dialect = database::parse_dialect(options.text("dialect"));
+  if (!dialect) return options.wrong(dialect.error().message);
+  const auto name = database::TableName::parse(options.text("table"));
+  const auto good = name.and_then([&](const auto& parsed) { return check_name(*dialect, parsed); });
+  if (!good) return options.wrong(good.error().message);
+  const auto statements = database::schema(*dialect, *name, options.has("notify"));
+  if (options.json()) {
+    std::cout << line(statements) << '\n';
+  } else {
+    for (const auto& sql : statements) std::cout << sql << ";\n";
+  }
+  return kDone;
+}
+
 // A command that changes something.
 struct Deed {
   enum class Of { kRelay, kDestination, kDeadRows };
@@ -208,7 +237,8 @@ int run_outbox(const Arguments& arguments) {
        deed("start", &Outbox::start, "send again", "started"),
        deed("relay", &Outbox::relay_once, "send what waits, once", "sent"),
        deed("nudge", &Outbox::nudge, "try now what waits for its next attempt", "nudged"),
-       deed("purge", &Outbox::purge_once, "erase SENT rows that were kept long enough", "purged")},
+       deed("purge", &Outbox::purge_once, "erase SENT rows that were kept long enough", "purged"),
+       {"schema", "print the SQL for an outbox table in your own database", run_outbox_schema}},
       arguments);
 }
 

@@ -1,81 +1,114 @@
-"""What differs between the DB-API connections that headrace.outbox takes."""
+"""The relay's own connection, over sqlite3, psycopg or psycopg2."""
 
 from __future__ import annotations
 
-import inspect
+import importlib
 import select
-from collections.abc import Callable, Iterator, Mapping, Sequence
-from contextlib import closing, contextmanager
+from collections.abc import Callable
+from contextlib import ExitStack, closing, suppress
 from typing import Any
+from urllib.parse import quote
 
+from ._connections import open_cursor, package_of
 from ._headrace import Invalid
 
 
-def _package_of(thing: object) -> str | None:
-    packages = (kind.__module__.partition(".")[0] for kind in type(thing).__mro__)
-    return next((one for one in packages if one in ("sqlite3", "psycopg", "psycopg2")), None)
-
-
-class Cursor:
-    """Takes statements with a `?` for each value."""
-
-    def __init__(self, cursor: Any) -> None:
-        self.native = cursor
-        self.package = _package_of(cursor)
-        self.sqlite = self.package == "sqlite3"
-
-    def execute(self, sql: str, values: Sequence[object] = ()) -> Any:
-        if values:
-            self.native.execute(sql if self.sqlite else sql.replace("?", "%s"), values)
-        else:
-            self.native.execute(sql)
-        return self.native
-
-
-@contextmanager
-def cursor_of(connection: Any) -> Iterator[Cursor]:
-    """The cursor tells the database, so a pool's wrapper around a connection will do."""
-    if callable(getattr(connection, "cursor", None)):
-        cursor = Cursor(connection.cursor())
-        if cursor.package and not inspect.iscoroutinefunction(cursor.native.execute):
-            with closing(cursor.native):
-                yield cursor
-            return
-    raise Invalid(
-        "expected a connection of sqlite3, psycopg or psycopg2 that is not async, "
-        f"found {type(connection).__name__}"
-    )
+def open_sqlite(file: str, mode: str) -> Any:
+    """Never creates the file."""
+    return importlib.import_module("sqlite3").connect(f"file://{quote(file)}?mode={mode}", uri=True)
 
 
 class Driver:
-    """A relay's own connection: the Database of nodes/database/database.h."""
+    """The Database of nodes/database/database.h.
+
+    It talks to the driver's connection beneath any wrapper. A pool's wrapper would swallow the
+    switch to autocommit, and a tracer's would record every poll. close() undoes all that was set,
+    because a wrapper may give the connection back to the application.
+    """
 
     def __init__(self, connect: Callable[[], Any]) -> None:
-        self._connection = connection = connect()
-        self._notifications: list[object] = []
-        with cursor_of(connection) as cursor:
-            self._package, self.sqlite = cursor.package, cursor.sqlite
-        connection.commit()  # what connect() has set up
-        if self.sqlite:
-            connection.isolation_level = None
-            connection.text_factory = bytes  # a row that is no UTF-8 must not hold up the others
-            connection.row_factory = None
-        if hasattr(connection, "autocommit"):
-            connection.autocommit = True
+        given = connect()
+        with ExitStack() as undo:
+            if callable(getattr(given, "close", None)):
+                undo.callback(given.close)
+            with closing(open_cursor(given)) as cursor:
+                self._connection = cursor.connection
+            self._undo = undo
+            self._package = package_of(self._connection)
+            self.sqlite = self._package == "sqlite3"
+            self._file = self._begin_with = ""
+            self._notifications: list[object] = []
+            self.backend_pid, self.socket = 0, -1
+            given.commit()  # what connect() has set up
+            if self.sqlite:
+                self._set_up_sqlite()
+            else:
+                self._set_up_postgresql()
+            if hasattr(given, "dbapi_connection"):
+                self._leave_pool(given)
+            self._undo = undo.pop_all()
+
+    def _set(self, name: str, value: object) -> None:
+        before = getattr(self._connection, name)
+        setattr(self._connection, name, value)
+        self._undo.callback(setattr, self._connection, name, before)
+
+    def _set_up_sqlite(self) -> None:
+        self._set("isolation_level", None)
+        self._set("text_factory", bytes)  # a row that is no UTF-8 must not hold up the others
+        self._set("row_factory", None)
+        if hasattr(self._connection, "autocommit"):
+            self._set("autocommit", True)
+        self._cursor = self._connection.cursor()
+        for pragma in "busy_timeout", "synchronous":
+            [(value,)] = self.run(f"PRAGMA {pragma}", [])
+            self._undo.callback(self.run, f"PRAGMA {pragma} = {value}", [])
+        self._file = self.run("PRAGMA database_list", [])[0][2].decode(errors="surrogateescape")
+
+    def _set_up_postgresql(self) -> None:
+        connection = self._connection
+        self._set("autocommit", True)
+        self.backend_pid, self.socket = connection.info.backend_pid, connection.fileno()
         if self._package == "psycopg":
+            psycopg = importlib.import_module("psycopg")
+            self._quote = importlib.import_module("psycopg.sql").quote
+            self._cursor = psycopg.Cursor(connection, row_factory=psycopg.rows.tuple_row)
             connection.add_notify_handler(self._notifications.append)
-        elif self._package == "psycopg2":
-            connection.notifies = self._notifications
-        self._cursor = Cursor(connection.cursor())
+            self._undo.callback(connection.remove_notify_handler, self._notifications.append)
+        else:
+            plain = importlib.import_module("psycopg2.extensions").cursor
+            self._cursor = connection.cursor(cursor_factory=plain)
+            self._set("notifies", self._notifications)
+
+    def _leave_pool(self, pooled: Any) -> None:
+        """The relay keeps its connection for good, so SQLAlchemy's pool gets the place back."""
+        if self.sqlite and not self._file:
+            raise Invalid("a relay cannot share an in-memory database with a pool: use a file")
+        pooled.detach()
+
+    def begin_with(self, sql: str) -> None:
+        # Statements that are sent together are one transaction.
+        self._begin_with = f"SET TRANSACTION ISOLATION LEVEL READ COMMITTED; {sql}; "
 
     def run(self, sql: str, texts: list[str]) -> Any:
-        done = self._cursor.execute(sql, texts)
-        rows = done.fetchall() if done.description else []
-        return [row.values() for row in rows] if rows and isinstance(rows[0], Mapping) else rows
+        cursor = self._cursor
+        if self.sqlite:
+            cursor.execute(sql, texts)
+        elif self._package == "psycopg2":
+            cursor.execute(self._begin_with + sql.replace("?", "%s"), texts or None)
+        else:  # the server binds no values in several statements, and a pooler keeps none prepared
+            quoted = tuple(self._quote(text, self._connection) for text in texts)
+            bound = sql.replace("?", "%s") % quoted if texts else sql
+            cursor.execute(self._begin_with + bound, prepare=False)
+            while cursor.nextset():
+                pass
+        if sql.startswith("LISTEN"):
+            self._undo.callback(self.run, "UN" + sql, [])
+        return cursor.fetchall() if cursor.description else [(cursor.rowcount,)]
 
     def notified(self, millis: int) -> bool:
         socket = select.poll()
-        socket.register(self._connection.fileno(), select.POLLIN)
+        socket.register(self.socket, select.POLLIN)
         if not self._notifications and socket.poll(millis):
             if self._package == "psycopg2":
                 self._connection.poll()
@@ -86,5 +119,13 @@ class Driver:
         self._notifications.clear()
         return some
 
-    def close(self) -> None:
-        self._connection.close()
+    def close(self, abandoned: bool = False) -> None:
+        """Each step is tried, also if the connection is broken."""
+        with ExitStack() as stack:
+            if abandoned:
+                # The last connection to close copies its log into the file, which would undo a
+                # restore. Python 3.11 has no switch for that, so a read-only one closes last.
+                with suppress(Exception):
+                    last = stack.enter_context(closing(open_sqlite(self._file, "ro")))
+                    last.execute("PRAGMA schema_version")
+            self._undo.close()

@@ -20,6 +20,7 @@ from ._records import Published as Published
 from ._records import RegistrationInfo as RegistrationInfo
 from ._schedule_spec import HandlerOptions, Whens
 from ._schedules import Schedules
+from ._sources import Source
 from ._types import JobState, Overflow, Params, Seconds
 from .outbox import Relay
 
@@ -470,14 +471,17 @@ class Node:
 
     def relay(
         self,
-        connect: Callable[[], Any],
+        connect: Source,
         *,
         table: str = "headrace_outbox",
         batch: int = 1000,
         lease: Seconds = 10,
         keep_sent: Seconds = 0,
+        no_destination: Literal["drop", "wait", "dead"] = "drop",
     ) -> Relay:
-        """Starts a headrace.outbox.Relay for the database of connect()."""
+        """Starts a headrace.outbox.Relay.
+
+        `connect` is a URL, a SQLAlchemy engine, or a function that makes a new connection."""
 
     @property
     def outbox(self) -> Outbox: ...

@@ -4,42 +4,78 @@
         db.execute("INSERT INTO orders VALUES (17)")
         outbox.publish(db, "order.paid", {"order": 17})
 
-    relay = node.relay(lambda: sqlite3.connect("orders.db"))
+    relay = node.relay("sqlite:orders.db")
 
-A connection is one of sqlite3, psycopg or psycopg2. No function here commits.
+`connection` is a connection of sqlite3, psycopg, psycopg2 or Django, or SQLAlchemy's Session or
+Connection. The functions that begin with `a` are awaitable. They take SQLAlchemy's AsyncSession or
+AsyncConnection, or an async connection of psycopg, asyncpg or aiosqlite. No function here commits.
 """
 
 from __future__ import annotations
 
-import atexit
-import json
-import logging
-import os
-import threading
-from collections.abc import Callable, Iterable, Mapping
-from datetime import datetime, timedelta
-from typing import TYPE_CHECKING, Any
+from contextlib import suppress
+from dataclasses import dataclass
+from functools import partial
+from typing import TYPE_CHECKING, Any, Literal
 
 from . import _headrace
-from ._drivers import Driver, cursor_of
-from ._headrace import Invalid, Node
-from ._types import JobOptions, Params, Seconds
+from . import _outbox_steps as steps
+from ._connections import run, run_async
+from ._durable import EventOptions
+from ._headrace import Invalid, JobInfo, Node, NotFound
+from ._outbox_row import Row, make_row
+from ._relay import TABLE, Relay
+from ._types import JobOptions, JobState, Level, Params, Seconds
 
 if TYPE_CHECKING:
-    from typing_extensions import Buffer, Self, Unpack
+    from typing_extensions import Buffer, Unpack
 
-__all__ = ["TABLE", "Relay", "add", "create", "first_time", "publish", "purge"]
+__all__ = [
+    "TABLE",
+    "JobStatus",
+    "Relay",
+    "aadd",
+    "acreate",
+    "add",
+    "afirst_time",
+    "alookup",
+    "apublish",
+    "apurge",
+    "create",
+    "first_time",
+    "lookup",
+    "publish",
+    "purge",
+    "schema",
+]
 
-TABLE = "headrace_outbox"
-_STOP_WITHIN = 5.0
+_KEEP_IDS = 60 * 86_400  # twice as long as events wait by default
 _native: Any = _headrace
 
 
-def create(connection: Any, *, table: str = TABLE) -> None:
-    """Makes the tables, unless they are there."""
-    with cursor_of(connection) as cursor:
-        for sql in _native._schema(cursor.sqlite, table):
-            cursor.execute(sql)
+@dataclass(frozen=True)
+class JobStatus:
+    """What lookup() found for the id of a job."""
+
+    id: str
+    state: Literal["PENDING", "DEAD", "DUPLICATE"] | JobState
+    error: str | None = None  # why the row is DEAD, or the job's last error
+    duplicate_of: str | None = None  # the id of the job that held the unique key
+    job: JobInfo | None = None  # the job, or the one that held the key, while its owner keeps it
+
+
+def schema(dialect: str, *, table: str = TABLE, notify: bool = False) -> list[str]:
+    """Returns the statements that create the tables, for "sqlite" or "postgresql"."""
+    return list(_native._schema(_native._is_sqlite(dialect), table, notify))
+
+
+def create(connection: Any, *, table: str = TABLE, notify: bool = False) -> None:
+    """Creates the tables, unless they exist.
+
+    `notify` adds PostgreSQL's NOTIFY trigger. It lowers the latency, but it makes commits wait for
+    each other and forbids PREPARE TRANSACTION.
+    """
+    run(connection, partial(steps.create, table, notify))
 
 
 def publish(
@@ -48,15 +84,13 @@ def publish(
     params: Params | None = None,
     payload: Buffer = b"",
     *,
-    headers: dict[str, str] | None = None,
-    retain: bool = False,
-    require: int = 0,
-    id: str | None = None,
     table: str = TABLE,
+    level: Level = "disk",
+    **options: Unpack[EventOptions],
 ) -> str:
-    """A durable event, if the connection's transaction commits. Returns its id."""
-    options = {"headers": headers, "retain": retain or None, "require": require or None, "id": id}
-    return _write(connection, table, "event", topic, params, payload, options)
+    """Publishes a durable event if the connection's transaction commits. Returns its id."""
+    row = _event(topic, params, payload, level=level, **options)
+    return run(connection, partial(steps.insert, table, row))
 
 
 def add(
@@ -68,153 +102,118 @@ def add(
     table: str = TABLE,
     **options: Unpack[JobOptions],
 ) -> str:
-    """A job, if the connection's transaction commits. Returns its id."""
-    if options.pop("level", None) not in (None, "disk"):
-        raise Invalid("level: a job of an outbox is stored at level disk")
-    return _write(connection, table, "job", topic, params, payload, options)
+    """Adds a job if the connection's transaction commits. Returns its id."""
+    row = make_row("job", topic, params, payload, options)
+    return run(connection, partial(steps.insert, table, row))
 
 
 def first_time(connection: Any, id: str, consumer: str = "", *, table: str = TABLE) -> bool:
-    """Notes the id of an event or job in this transaction. False: `consumer` has had it before."""
-    processed = _native._table(table, "_processed")
-    with cursor_of(connection) as cursor:
-        sql = f"INSERT INTO {processed} (id, consumer) VALUES (?, ?) ON CONFLICT DO NOTHING"
-        return bool(cursor.execute(sql, (id, consumer)).rowcount == 1)
+    """Records the id of an event or job in this transaction.
+
+    Returns False if `consumer` has recorded the id before. Warns if there is no transaction.
+    """
+    return run(connection, partial(steps.first_time, table, id, consumer))
 
 
-def purge(connection: Any, older_than: Seconds = 60 * 86_400, *, table: str = TABLE) -> int:
-    """Forgets what first_time() has noted longer ago. How many."""
-    processed = _native._table(table, "_processed")
-    seconds = older_than.total_seconds() if isinstance(older_than, timedelta) else older_than
-    if not 0 <= seconds <= 1e9:
-        raise Invalid(f"older_than {older_than}: give nothing to thirty years")
-    with cursor_of(connection) as cursor:
-        sql = f"DELETE FROM {processed} WHERE at < {_native._ago(cursor.sqlite)}"
-        return int(cursor.execute(sql, (f"{seconds:f}",)).rowcount)
+def purge(connection: Any, older_than: Seconds = _KEEP_IDS, *, table: str = TABLE) -> int:
+    """Deletes the ids that first_time() recorded longer ago. Returns their number."""
+    return run(connection, partial(steps.purge, table, older_than))
 
 
-def _write(
+def lookup(
+    connection: Any, node: Node, id: str, *, table: str = TABLE, timeout: Seconds = 5.0
+) -> JobStatus:
+    """Finds a job from add(), whether or not it has been relayed. Raises NotFound.
+
+    The table is asked first, because a row leaves the table only after the owner has the job.
+    """
+    return _status(node, id, run(connection, partial(steps.find_job, table, id)), timeout)
+
+
+async def acreate(connection: Any, *, table: str = TABLE, notify: bool = False) -> None:
+    """The awaitable form of create()."""
+    await run_async(connection, partial(steps.create, table, notify))
+
+
+async def apublish(
     connection: Any,
-    table: str,
-    kind: str,
+    topic: str,
+    params: Params | None = None,
+    payload: Buffer = b"",
+    *,
+    table: str = TABLE,
+    level: Level = "disk",
+    **options: Unpack[EventOptions],
+) -> str:
+    """The awaitable form of publish()."""
+    row = _event(topic, params, payload, level=level, **options)
+    return await run_async(connection, partial(steps.insert, table, row))
+
+
+async def aadd(
+    connection: Any,
+    topic: str,
+    params: Params | None = None,
+    payload: Buffer = b"",
+    *,
+    table: str = TABLE,
+    **options: Unpack[JobOptions],
+) -> str:
+    """The awaitable form of add()."""
+    row = make_row("job", topic, params, payload, options)
+    return await run_async(connection, partial(steps.insert, table, row))
+
+
+async def afirst_time(connection: Any, id: str, consumer: str = "", *, table: str = TABLE) -> bool:
+    """The awaitable form of first_time()."""
+    return await run_async(connection, partial(steps.first_time, table, id, consumer))
+
+
+async def apurge(connection: Any, older_than: Seconds = _KEEP_IDS, *, table: str = TABLE) -> int:
+    """The awaitable form of purge()."""
+    return await run_async(connection, partial(steps.purge, table, older_than))
+
+
+async def alookup(
+    connection: Any, node: Node, id: str, *, table: str = TABLE, timeout: Seconds = 5.0
+) -> JobStatus:
+    """The awaitable form of lookup()."""
+    import asyncio  # noqa: PLC0415 - it would double the time that this module takes to import
+
+    row = await run_async(connection, partial(steps.find_job, table, id))
+    return await asyncio.to_thread(_status, node, id, row, timeout)
+
+
+def _event(
     topic: str,
     params: Params | None,
     payload: Buffer,
-    options: Mapping[str, Any],
-) -> str:
-    given = {name: value for name, value in options.items() if value is not None}
-    id: str = given.pop("id") if "id" in given else os.urandom(16).hex()
-    _native._check_params(params)  # JSON would make text of a name that is none
-    row = (id, kind, topic, _json("params", params), _json("options", given, _option))
-    _native._check_row(*row, payload)
-    columns = "id, kind, topic, params, options, payload"
-    sql = f"INSERT INTO {_native._table(table, '')} ({columns}) VALUES (?, ?, ?, ?, ?, ?)"
-    with cursor_of(connection) as cursor:
-        cursor.execute(sql, (*row, bytes(payload) or None))
-    return id.replace("-", "").lower()
+    *,
+    headers: dict[str, str] | None = None,
+    retain: bool = False,
+    require: int = 0,
+    id: str | None = None,
+    level: Level = "disk",
+    durable: bool = True,
+    local: bool = False,
+) -> Row:
+    if not durable:
+        raise Invalid("durable: an outbox holds durable events only. Use node.publish()")
+    if local:
+        raise Invalid("local: any node may relay the row, so the event cannot be local")
+    options = {"headers": headers, "retain": bool(retain) or None, "require": require or None}
+    return make_row("event", topic, params, payload, {**options, "id": id, "level": level})
 
 
-def _json(what: str, value: object, other: Callable[[Any], object] | None = None) -> str | None:
-    try:
-        return json.dumps(value, allow_nan=False, default=other) if value else None
-    except (TypeError, ValueError) as error:
-        raise Invalid(f"{what}: the outbox keeps them as JSON: {error}") from None
-
-
-def _option(value: object) -> object:
-    if isinstance(value, timedelta):
-        return value.total_seconds()
-    if isinstance(value, datetime):
-        return value.isoformat()
-    if isinstance(value, Iterable):
-        return list(value)
-    raise TypeError(f"no option takes a {type(value).__name__}")
-
-
-class Relay:
-    """Hands the rows of an outbox to a node. node.relay() makes one and starts it.
-
-    connect() must make a new connection each time, which is then the relay's own. What fails while
-    it runs is a warning of logging.getLogger("headrace"), and is tried again. It stops when its
-    node closes, or the interpreter ends. Calls from any thread.
-    """
-
-    def __init__(
-        self,
-        node: Node,
-        connect: Callable[[], Any],
-        *,
-        table: str = TABLE,
-        batch: int = 1000,
-        lease: Seconds = 10,
-        keep_sent: Seconds = 0,
-    ) -> None:
-        if not callable(connect) or hasattr(connect, "cursor"):
-            raise Invalid("connect: give a function that makes a new connection each time")
-        self._relay = _native._relay(node, table, batch, lease, keep_sent)
-        self._open = lambda: Driver(connect)
-        self._node_id = node.id
-        self._name = f"{node.name}: relay of {table}"
-        self._lock = threading.Lock()
-        self._thread: threading.Thread | None = None
-        self._stopping = False
-
-    @property
-    def is_running(self) -> bool:
-        return self._thread is not None and self._thread.is_alive()
-
-    def start(self) -> Self:
-        """On a thread of its own, unless it runs. Closed."""
-        with self._lock:
-            if self._thread is not None and self._stopping:
-                self._thread.join()
-            if not self.is_running:
-                self._relay.arm()
-                self._stopping = False
-                self._thread = threading.Thread(target=self._run, name="hr-relay", daemon=True)
-                _running.add(self)
-                self._thread.start()
-        return self
-
-    def stop(self) -> None:
-        """Waits up to five seconds for the batch under way, and leaves the table to others."""
-        with self._lock:
-            thread, self._stopping = self._thread, True
-            self._relay.stop()
-        if thread is not None and thread is not threading.current_thread():
-            thread.join(_STOP_WITHIN)
-            if thread.is_alive():
-                self._note(True, "it still waits for an answer, and ends when that has come")
-
-    def once(self) -> int:
-        """Hands on what waits, on this thread. How many rows. Store: the database has failed."""
-        return int(self._relay.once(self._open, self._note, self.is_running))
-
-    def __enter__(self) -> Self:
-        return self.start()
-
-    def __exit__(self, *_: object) -> None:
-        self.stop()
-
-    def _run(self) -> None:
-        try:
-            self._relay.run(self._open, self._note)
-        finally:
-            _running.discard(self)
-
-    def _note(self, warning: bool, text: str) -> None:
-        level = logging.WARNING if warning else logging.INFO
-        logging.getLogger("headrace").log(level, "%s: %s", self._name, text)
-
-
-_running: set[Relay] = set()
-
-
-def _stop_relays(node_id: str | None = None) -> None:
-    for relay in _running.copy():
-        if node_id in (None, relay._node_id):
-            relay.stop()
-
-
-atexit.register(_stop_relays)  # runs before that of the nodes
-os.register_at_fork(after_in_child=_running.clear)
+def _status(node: Node, id: str, row: tuple[Any, str] | None, timeout: Seconds) -> JobStatus:
+    id = steps.plain_id(id)
+    if row is None:
+        job = node.jobs.get(id, timeout)
+        return JobStatus(id, job.state, job.error, job=job)
+    state, error = row
+    if state != "DUPLICATE":
+        return JobStatus(id, state, error if state == "DEAD" else None)
+    holder = None
+    with suppress(NotFound):
+        holder = node.jobs.get(error, timeout)
+    return JobStatus(id, state, duplicate_of=error, job=holder)

@@ -1,0 +1,218 @@
+"""Runs statements through the objects that applications have, so that their commit() covers them.
+
+An operation is a generator. It yields each Statement and receives its rows or its row count, so one
+operation serves both run() and run_async(). Objects are recognized by their methods. That needs no
+import of their libraries, and a transparent proxy passes for what it wraps.
+"""
+
+from __future__ import annotations
+
+import importlib
+import inspect
+import itertools
+import os
+import re
+import sys
+import warnings
+from collections.abc import Awaitable, Callable, Generator, Mapping, Sequence
+from contextlib import closing, contextmanager
+from typing import Any, NamedTuple, TypeVar
+
+from ._headrace import Invalid
+
+T = TypeVar("T")
+_DRIVERS = ("sqlite3", "psycopg", "psycopg2")
+
+
+class Statement(NamedTuple):
+    sql: str  # with a `?` for each value
+    values: Sequence[object] = ()
+    selects: bool = False
+
+
+class Target(NamedTuple):
+    """What an operation knows of the database."""
+
+    sqlite: bool
+    connection: Any  # the driver's own, to be looked at only
+
+    def in_transaction(self) -> bool | None:
+        """None: the driver is an unknown one."""
+        if hasattr(self.connection, "is_in_transaction"):  # asyncpg
+            return bool(self.connection.is_in_transaction())
+        if self.sqlite:
+            return getattr(self.connection, "in_transaction", None)
+        status = getattr(getattr(self.connection, "info", None), "transaction_status", None)
+        return None if status is None else bool(status)
+
+    def begins_by_itself(self) -> bool:
+        """Whether the driver opens a transaction before an INSERT."""
+        autocommit = getattr(self.connection, "autocommit", None)
+        if isinstance(autocommit, bool):
+            return not autocommit
+        return self.sqlite and getattr(self.connection, "isolation_level", None) is not None
+
+
+Steps = Generator[Statement, Any, T]
+Operation = Callable[[Target], Steps[T]]
+
+
+def run(connection: Any, operation: Operation[T]) -> T:
+    if _is_async(connection):
+        raise Invalid(
+            f"connection: {type(connection).__name__} is async. Await the form of this function "
+            "that begins with `a`, such as outbox.aadd()"
+        )
+    of_sqlalchemy = hasattr(connection, "exec_driver_sql") or hasattr(connection, "get_bind")
+    with (_through_sqlalchemy if of_sqlalchemy else _through_cursor)(connection) as (target, call):
+        steps, answer = operation(target), None
+        while True:
+            try:
+                statement = steps.send(answer)
+            except StopIteration as end:
+                return end.value  # type: ignore[no-any-return]
+            answer = call(statement)
+
+
+async def run_async(connection: Any, operation: Operation[T]) -> T:
+    if not _is_async(connection):
+        raise Invalid(
+            "connection: expected SQLAlchemy's AsyncSession or AsyncConnection, or an async "
+            f"connection of psycopg, asyncpg or aiosqlite, found {type(connection).__name__}. For "
+            "other connections, call the function without the `a`, such as outbox.add()"
+        )
+    if hasattr(connection, "registry"):  # async_scoped_session
+        connection = connection()
+    if hasattr(connection, "run_sync"):
+        return await connection.run_sync(run, operation)  # type: ignore[no-any-return]
+    target, call = _async_driver(connection)
+    steps, answer = operation(target), None
+    while True:
+        try:
+            statement = steps.send(answer)
+        except StopIteration as end:
+            return end.value  # type: ignore[no-any-return]
+        answer = await call(statement)
+
+
+def warn(message: str) -> None:
+    """Attributes the warning to the first caller outside this package."""
+    level, frame, package = 2, sys._getframe(1), os.path.dirname(__file__)
+    while frame.f_back and os.path.dirname(frame.f_code.co_filename) == package:
+        level, frame = level + 1, frame.f_back
+    warnings.warn(message, RuntimeWarning, stacklevel=level)
+
+
+def package_of(thing: object) -> str | None:
+    packages = (kind.__module__.partition(".")[0] for kind in thing.__class__.__mro__)
+    return next((one for one in packages if one in _DRIVERS), None)
+
+
+def open_cursor(connection: Any) -> Any:
+    """The attribute `connection` of the cursor is the driver's own, whatever wraps it."""
+    if callable(getattr(connection, "cursor", None)) and not _is_async(connection):
+        cursor = connection.cursor()
+        if package_of(getattr(cursor, "connection", None)):
+            return cursor
+    raise Invalid(
+        "connection: expected a connection of sqlite3, psycopg, psycopg2 or Django, or for writing "
+        f"SQLAlchemy's Session or Connection, found {type(connection).__name__}"
+    )
+
+
+def _is_async(connection: Any) -> bool:
+    return hasattr(connection, "is_in_transaction") or inspect.iscoroutinefunction(
+        getattr(connection, "commit", None)
+    )
+
+
+def _numbered(sql: str, prefix: str) -> str:
+    numbers = itertools.count(1)
+    return re.sub(r"\?", lambda _: f"{prefix}{next(numbers)}", sql)
+
+
+def _arguments(statement: Statement, mark: str) -> tuple[Any, ...]:
+    """Without values no driver looks for `%` in the statement."""
+    if not statement.values:
+        return (statement.sql,)
+    return statement.sql.replace("?", mark), statement.values
+
+
+def _tuples(rows: Any) -> list[tuple[Any, ...]]:
+    return [tuple(row.values() if isinstance(row, Mapping) else row) for row in rows]
+
+
+def _plain_rows(cursor: Any, package: str | None) -> None:
+    """The application may have chosen any shape for the rows of its connection."""
+    if package == "psycopg":
+        cursor.row_factory = importlib.import_module("psycopg.rows").tuple_row
+    elif package == "sqlite3":
+        cursor.row_factory = None
+
+
+Link = Generator[tuple[Target, Callable[[Statement], Any]], None, None]
+
+
+@contextmanager
+def _through_cursor(connection: Any) -> Link:
+    with closing(open_cursor(connection)) as cursor:
+        package = package_of(cursor.connection)
+        target = Target(package == "sqlite3", cursor.connection)
+        of_django = hasattr(connection, "vendor")
+        pooled = hasattr(connection, "dbapi_connection")
+
+        def call(statement: Statement) -> Any:
+            if statement.selects:
+                _plain_rows(cursor, package)
+            elif pooled and target.begins_by_itself() and not target.in_transaction():
+                warn(
+                    "the outbox was given a raw connection of SQLAlchemy's pool. The commit() of "
+                    "a Connection or Session may not cover what is written there, and the row is "
+                    "then lost. Pass the Connection or Session itself"
+                )
+            cursor.execute(*_arguments(statement, "?" if target.sqlite and not of_django else "%s"))
+            return _tuples(cursor.fetchall()) if statement.selects else cursor.rowcount
+
+        yield target, call
+
+
+@contextmanager
+def _through_sqlalchemy(given: Any) -> Link:
+    connection = given.connection() if hasattr(given, "get_bind") else given
+    name = connection.dialect.name
+    if name not in ("sqlite", "postgresql"):
+        raise Invalid(f"connection: the outbox works with SQLite and PostgreSQL, not {name}")
+    text = importlib.import_module("sqlalchemy").text
+
+    def call(statement: Statement) -> Any:
+        sql = text(_numbered(statement.sql.replace(":", r"\:"), ":v"))
+        result = given.execute(sql, {f"v{n}": one for n, one in enumerate(statement.values, 1)})
+        return _tuples(result) if statement.selects else result.rowcount
+
+    yield Target(name == "sqlite", connection.connection.driver_connection), call
+
+
+def _async_driver(connection: Any) -> tuple[Target, Callable[[Statement], Awaitable[Any]]]:
+    sqlite = hasattr(connection, "execute_fetchall")
+
+    async def asyncpg(statement: Statement) -> Any:
+        arguments = _numbered(statement.sql, "$"), *statement.values
+        if statement.selects:
+            return [tuple(row) for row in await connection.fetch(*arguments)]
+        count = (await connection.execute(*arguments)).rpartition(" ")[2]  # as in "INSERT 0 1"
+        return int(count) if count.isdigit() else 0
+
+    async def with_cursor(statement: Statement) -> Any:
+        async with connection.cursor() as cursor:
+            _plain_rows(cursor, "sqlite3" if sqlite else "psycopg")
+            await cursor.execute(*_arguments(statement, "?" if sqlite else "%s"))
+            return _tuples(await cursor.fetchall()) if statement.selects else cursor.rowcount
+
+    if hasattr(connection, "is_in_transaction"):
+        return Target(False, connection), asyncpg
+    if sqlite or hasattr(connection, "pgconn"):
+        return Target(sqlite, connection), with_cursor
+    raise Invalid(
+        "connection: expected an async connection of psycopg, asyncpg or aiosqlite, "
+        f"found {type(connection).__name__}"
+    )

@@ -1,0 +1,85 @@
+"""Turns the arguments of outbox.add() and outbox.publish() into the columns of a row."""
+
+from __future__ import annotations
+
+import base64
+import json
+import math
+import os
+from collections.abc import Iterable, Mapping
+from datetime import datetime, timedelta, timezone
+from typing import TYPE_CHECKING, Any, NamedTuple
+
+from . import _headrace
+from ._headrace import Ext, Invalid
+from ._types import Params
+
+if TYPE_CHECKING:
+    from typing_extensions import Buffer
+
+_native: Any = _headrace
+
+
+class Row(NamedTuple):
+    id: str
+    kind: str
+    topic: str
+    params: str | None
+    options: str | None
+    payload: bytes | None
+
+
+def make_row(
+    kind: str, topic: str, params: Params | None, payload: Buffer, options: Mapping[str, Any]
+) -> Row:
+    """Raises Invalid for what would make the row DEAD."""
+    given = {name: value for name, value in options.items() if value is not None}
+    id = given.pop("id") if "id" in given else os.urandom(16).hex()
+    if str(given.pop("level", "disk")).strip().lower() not in ("disk", "os"):
+        raise Invalid("level: give disk or os. An outbox stores everything at level disk")
+    if given.get("max_attempts") == math.inf:
+        given["max_attempts"] = "unlimited"
+    _native._check_params(params)  # JSON would make text of a key that is none
+    try:
+        params_json = json.dumps(params, allow_nan=False) if params else None
+    except (TypeError, ValueError):
+        params_json, given["typed"] = json.dumps(_typed(params)), True
+    try:
+        options_json = json.dumps(given, allow_nan=False, default=_option) if given else None
+    except (TypeError, ValueError) as error:
+        raise Invalid(f"options {', '.join(given)}: {error}") from None
+    _native._check_row(id, kind, topic, params_json, options_json, payload)
+    return Row(id, kind, topic, params_json, options_json, bytes(payload) or None)
+
+
+def _typed(value: object) -> object:
+    """The form that nodes/database/typed_json.h reads."""
+    if isinstance(value, dict):
+        return {"$" * key.startswith("$") + key: _typed(one) for key, one in value.items()}
+    if isinstance(value, list | tuple):
+        return [_typed(one) for one in value]
+    if isinstance(value, bytes | bytearray | memoryview):
+        return {"$bytes": base64.b64encode(value).decode()}
+    if isinstance(value, Ext):
+        return {"$ext": value.type, "$bytes": base64.b64encode(value.data).decode()}
+    if isinstance(value, datetime):
+        return {"$time": _rfc3339(value)}
+    if isinstance(value, float) and not math.isfinite(value):
+        return {"$float": repr(float(value))}
+    return value
+
+
+def _rfc3339(time: datetime) -> str:
+    """The format has no offsets with seconds, which time zones have for old dates."""
+    odd = (time.utcoffset() or timedelta()) % timedelta(minutes=1)
+    return (time.astimezone(timezone.utc) if odd else time).isoformat()
+
+
+def _option(value: object) -> object:
+    if isinstance(value, timedelta):
+        return value.total_seconds()
+    if isinstance(value, datetime):
+        return _rfc3339(value)
+    if isinstance(value, Iterable):
+        return list(value)
+    raise TypeError(f"no option takes a {type(value).__name__}")

@@ -1,0 +1,79 @@
+"""The statements behind the functions of headrace.outbox, as operations of _connections."""
+
+from __future__ import annotations
+
+import re
+import uuid
+from datetime import timedelta
+from typing import Any
+
+from . import _headrace
+from ._connections import Statement, Steps, Target, warn
+from ._headrace import Invalid
+from ._outbox_row import Row
+from ._types import Seconds
+
+_native: Any = _headrace
+
+
+def plain_id(id: str) -> str:
+    return id.replace("-", "").lower()
+
+
+def create(table: str, notify: bool, target: Target) -> Steps[None]:
+    for sql in _native._creation(target.sqlite, table, notify):
+        yield Statement(sql)
+
+
+def insert(table: str, row: Row, _: Target) -> Steps[str]:
+    name, columns = _native._table(table, ""), ", ".join(Row._fields)
+    yield Statement(f"INSERT INTO {name} ({columns}) VALUES (?, ?, ?, ?, ?, ?)", tuple(row))
+    return plain_id(row.id)
+
+
+def first_time(table: str, id: str, consumer: str, target: Target) -> Steps[bool]:
+    processed = _native._table(table, "_processed")
+    if not target.begins_by_itself() and target.in_transaction() is False:
+        # SQLAlchemy, and psycopg2 inside `with`, send their BEGIN ahead of the first statement.
+        yield Statement("SELECT 1", selects=True)
+        if not target.in_transaction():
+            warn(
+                "outbox.first_time() was called in autocommit mode with no transaction open. The "
+                "id is committed before your effect, so an effect that fails is never tried again. "
+                "Open a transaction around both: BEGIN IMMEDIATE in sqlite3, "
+                "connection.transaction() in psycopg and asyncpg, transaction.atomic() in Django"
+            )
+    sql = f"INSERT INTO {processed} (id, consumer) VALUES (?, ?) ON CONFLICT DO NOTHING"
+    count: int = yield Statement(sql, (id, consumer))
+    return count == 1
+
+
+def purge(table: str, older_than: Seconds, target: Target) -> Steps[int]:
+    processed = _native._table(table, "_processed")
+    seconds = older_than.total_seconds() if isinstance(older_than, timedelta) else older_than
+    if not 0 <= seconds <= 1e9:
+        raise Invalid(f"older_than {older_than}: give a time from zero to thirty years")
+    ago = _native._ago(target.sqlite, float(seconds))
+    count: int = yield Statement(f"DELETE FROM {processed} WHERE at < {ago}")
+    return count
+
+
+def find_job(table: str, id: str, _: Target) -> Steps[tuple[str, str] | None]:
+    """Returns the state and the error of the job's row, unless the row has been relayed."""
+    if not isinstance(id, str) or not re.fullmatch("[0-9a-f]{32}", plain_id(id)):
+        raise Invalid(f"id {id!r}: expected 32 hex digits or a UUID, as str")
+    forms = plain_id(id), str(uuid.UUID(id))
+    rows = yield Statement(
+        f"SELECT state, error FROM {_native._table(table, '')} "
+        "WHERE state IN ('PENDING', 'DEAD', 'DUPLICATE') AND kind = 'job' AND id IN (?, ?, ?, ?)",
+        (*forms, *map(str.upper, forms)),
+        selects=True,
+    )
+    found = [(_text(state), _text(error)) for state, error in rows]
+    # A row that waits is a second try, and says more than the row that failed.
+    return max(found, key=lambda row: row[0] == "PENDING", default=None)
+
+
+def _text(cell: str | bytes | None) -> str:
+    """psycopg returns bytes from a database with the encoding SQL_ASCII."""
+    return cell.decode(errors="replace") if isinstance(cell, bytes) else cell or ""

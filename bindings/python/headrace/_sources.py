@@ -1,0 +1,85 @@
+"""What a relay can be given in place of a function that connects: a URL or a SQLAlchemy engine."""
+
+from __future__ import annotations
+
+import importlib
+import importlib.util
+import os
+from collections.abc import Callable
+from typing import Any, Protocol
+
+from . import _headrace
+from ._drivers import open_sqlite
+from ._headrace import Invalid
+
+_native: Any = _headrace
+
+
+class Engine(Protocol):
+    """SQLAlchemy's Engine or AsyncEngine."""
+
+    @property
+    def url(self) -> Any: ...
+    @property
+    def pool(self) -> Any: ...
+
+
+Source = str | Engine | Callable[[], Any]
+
+
+def to_connect(source: Any) -> Callable[[], Any]:
+    """Returns a function that makes a new connection. Nothing is opened yet."""
+    if isinstance(source, str):
+        return _from_url(source)
+    if hasattr(source, "url") and hasattr(source, "pool"):
+        return _from_engine(source)
+    if callable(source) and not hasattr(source, "cursor"):
+        return source  # type: ignore[no-any-return]
+    raise Invalid(
+        "connect: give a URL, a SQLAlchemy engine, or a function that makes a new connection each "
+        f"time, not a {type(source).__name__}"
+    )
+
+
+def _from_engine(engine: Any) -> Callable[[], Any]:
+    dialect, url = engine.dialect, engine.url
+    if dialect.name not in ("sqlite", "postgresql"):
+        raise Invalid(f"connect: the outbox works with SQLite and PostgreSQL, not {dialect.name}")
+    if dialect.driver in ("pysqlite", "psycopg", "psycopg2") and not dialect.is_async:
+        if url.database == ":memory:":
+            raise Invalid("connect: a relay cannot share an in-memory database. Use a file")
+        # A second pool has the engine's settings and events, and none of its connections.
+        return lambda: engine.pool.recreate().connect()
+    if dialect.name == "sqlite":
+        return _from_url(f"sqlite:{url.database or ''}")
+    if "ssl" in url.query:  # asyncpg's name for it
+        url = url.update_query_dict({"sslmode": url.query["ssl"]}).difference_update_query(["ssl"])
+    return _from_url(url.render_as_string(hide_password=False))
+
+
+def _from_url(url: str) -> Callable[[], Any]:
+    sqlite, target = _native._parse_url(url)
+    if sqlite:
+        return lambda: _connect_sqlite(target)
+    if importlib.util.find_spec("psycopg"):
+        driver = importlib.import_module("psycopg")
+        parse = importlib.import_module("psycopg.conninfo").conninfo_to_dict
+    elif importlib.util.find_spec("psycopg2"):
+        driver = importlib.import_module("psycopg2")
+        parse = importlib.import_module("psycopg2.extensions").parse_dsn
+    else:
+        raise Invalid(
+            "connect: a relay in Python reaches PostgreSQL through psycopg or psycopg2. Install "
+            "one of them, or run the relay with `headrace node --database URL`"
+        )
+    try:
+        settings = {"connect_timeout": 10, "fallback_application_name": "headrace", **parse(target)}
+    except (driver.Error, UnicodeError):  # the message may quote the password
+        raise Invalid(f"connect: {_native._UNREADABLE_URL}") from None
+    return lambda: driver.connect(**settings)
+
+
+def _connect_sqlite(target: str) -> Any:
+    file = os.path.abspath(_native._sqlite_file(target))
+    os.stat(file)  # unlike SQLite's, this error names the file
+    return open_sqlite(file, "rw")

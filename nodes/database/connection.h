@@ -1,0 +1,53 @@
+// Connection: the relay's connection to a database, set up so that it does the application no harm.
+//
+// In PostgreSQL it changes no setting of the session, because a pooler hands the session on to the
+// application. One thread; all calls block, and fail as the Database does.
+#pragma once
+
+#include "nodes/database/file_watch.h"
+#include "nodes/database/schema.h"
+#include "nodes/database/watchdog.h"
+
+namespace headrace::database {
+
+class Connection final {
+ public:
+  // `watchdog` and `files` outlive the connection.
+  Connection(std::unique_ptr<Database> database, Watchdog& watchdog, FileWatch& files);
+  ~Connection();
+  Connection(const Connection&) = delete;
+  Connection& operator=(const Connection&) = delete;
+
+  // Before all else. The server cancels a statement after `timeout`.
+  Result<void> set_up(Millis timeout);
+  Result<Rows> run(const std::string& sql, const Cells& texts = {});  // as Database::run()
+
+  // Lets notifications of the table end wait(). Does nothing behind a pooler.
+  Result<void> listen(const TableName& table);
+  Result<void> wait(Millis time);
+  // kStore if the SQLite file is no longer the one that was opened.
+  Result<void> check_file();
+
+  Dialect dialect() const { return database_->dialect(); }
+  bool is_sqlite() const { return dialect() == Dialect::kSqlite; }
+  bool is_in_memory() const { return in_memory_; }
+  // An expression that selects a text column as UTF-8, or as its bytes if their encoding is unknown.
+  std::string utf8_of(const std::string& column) const;
+  // `text` with `?` for each character that the database may be unable to hold.
+  std::string storable(std::string text) const;
+
+ private:
+  Result<void> set_up_sqlite();
+  Result<void> set_up_postgresql(Millis timeout);
+
+  std::unique_ptr<Database> database_;
+  Watchdog& watchdog_;
+  FileWatch& files_;
+  int socket_ = -1;         // a duplicate, so that the watchdog never meets a reused descriptor
+  std::string convert_to_;  // empty: both ends use UTF-8
+  bool direct_ = false, listening_ = false, in_memory_ = false, has_file_ = false;
+};
+
+std::int64_t to_number(const std::string& cell);  // 0 if it is none
+
+}  // namespace headrace::database

@@ -1,0 +1,135 @@
+#include "nodes/database/delivery.h"
+
+#include "core/base/utf8.h"
+#include "nodes/runtime/clock.h"
+
+namespace headrace::database {
+namespace {
+
+constexpr Millis kToMeetOthers{2'000};  // who may know a queue that this node does not
+constexpr Millis kAskOthersAgain{100};
+constexpr Millis kLeastCommitTime{1'000};
+constexpr Millis kReportEvery{60'000};
+
+const DurableEvent* event_of(const Row& row) {
+  return row.item ? std::get_if<DurableEvent>(&*row.item) : nullptr;
+}
+
+}  // namespace
+
+Delivery::Delivery(Node& node, const RelayOptions& options, Watchdog& watchdog,
+                   std::stop_token stop)
+    : node_(node),
+      options_(options),
+      watchdog_(watchdog),
+      stop_(std::move(stop)),
+      began_(runtime::mono_now()) {}
+
+// A retained event is kept in any case, and a row's own `require` has the last word.
+bool Delivery::needs_destination(const Row& row) const {
+  const auto* event = event_of(row);
+  return options_.no_destination != NoDestination::kDrop && event != nullptr &&
+         event->require == 0 && !event->retain;
+}
+
+Result<void> Delivery::deliver(std::span<const Row> rows, Verdicts& verdicts) {
+  auto done = store(rows);
+  // A queue or a registration may be unknown only because the node has just started.
+  while (!done && done.error().code == Code::kNotFound &&
+         runtime::mono_now() < began_ + kToMeetOthers) {
+    if (stop_.stop_requested()) return fail(done.error());
+    std::this_thread::sleep_for(kAskOthersAgain);
+    done = store(rows);
+  }
+  if (done) {
+    judge(rows, *done, verdicts);
+    return {};
+  }
+  const Code code = done.error().code;
+  const bool rows_fault =
+      code == Code::kInvalid || (code == Code::kNotFound && node_.wait_ready(Millis{0}));
+  if (rows.size() > 1 && (rows_fault || code == Code::kFull)) {
+    const auto half = rows.size() / 2;
+    return deliver(rows.first(half), verdicts).and_then([&] {
+      return deliver(rows.subspan(half), verdicts);
+    });
+  }
+  if (!rows_fault) return fail(done.error());
+  auto why = done.error().message;
+  if (code == Code::kNotFound && needs_destination(rows[0])) {
+    why = "no durable registration wants the event at " + shown(event_of(rows[0])->topic);
+    if (options_.no_destination == NoDestination::kWait) {
+      return fail(code, why + ". Start its subscriber, or set the state of row " +
+                            std::to_string(rows[0].key.seq) + " to 'DEAD'");
+    }
+  }
+  verdicts.dead.push_back({rows[0].key, printable(why)});
+  return {};
+}
+
+Result<Committed> Delivery::store(std::span<const Row> rows) {
+  auto all = node_.transaction();
+  if (!all) return fail(all.error());
+  for (const Row& row : rows) {  // what one of them fails with, commit() tells
+    if (needs_destination(row)) {
+      DurableEvent event = *event_of(row);
+      event.require = 1;
+      static_cast<void>(all->publish(event));
+    } else if (const auto* event = event_of(row)) {
+      static_cast<void>(all->publish(*event));
+    } else if (row.item) {
+      static_cast<void>(all->add(std::get<JobSpec>(*row.item)));
+    }
+  }
+  return watchdog_.watch("its node to store a batch", -1, [&] {
+    return all->commit(std::max(options_.lease / 2, kLeastCommitTime));
+  });
+}
+
+void Delivery::judge(std::span<const Row> rows, const Committed& committed, Verdicts& verdicts) {
+  const auto count = [](Tally& tally, const DurableEvent& event) {
+    if (tally.events++ == 0) tally.first_topic = event.topic;
+  };
+  for (std::size_t events = 0, jobs = 0; const Row& row : rows) {
+    if (!row.item) {
+      verdicts.dead.push_back({row.key, printable(row.item.error().message)});
+    } else if (const auto* event = event_of(row)) {
+      const Stored& stored = committed.events.at(events++);
+      if (stored.differs) {
+        verdicts.dead.push_back(
+            {row.key, "the id " + stored.id.hex() +
+                          " belongs to an event with another topic, other parameters or another "
+                          "payload: give each event an id of its own"});
+        continue;
+      }
+      if (stored.repeated) {
+        count(repeated_, *event);
+      } else if (stored.routed && stored.destinations == 0 && !event->retain) {
+        count(unwanted_, *event);
+      }
+      verdicts.sent.push_back(row.key);
+    } else if (const JobId id = committed.jobs.at(jobs++); id != std::get<JobSpec>(*row.item).id) {
+      verdicts.duplicates.push_back({row.key, id.hex()});
+    } else {
+      verdicts.sent.push_back(row.key);
+    }
+  }
+}
+
+void Delivery::report(bool finally) {
+  const auto tell = [&, now = runtime::mono_now()](Tally& tally, NoteLevel level, const char* why) {
+    if (tally.events == 0 || (!finally && now < tally.report_at)) return;
+    options_.note(level, std::to_string(tally.events) +
+                             (tally.events == 1 ? " event (at " : " events (the first at ") +
+                             shown(tally.first_topic) + ") " + why);
+    tally = {.report_at = now + kReportEvery};
+  };
+  tell(unwanted_, NoteLevel::kWarning,
+       "had no durable registration and reached no durable subscriber. To keep such rows, set the "
+       "relay's option no_destination to wait or dead");
+  tell(repeated_, NoteLevel::kInformation,
+       "had been stored within the last ten minutes, so the node did not store a second copy. To "
+       "send an event again, give its row a new id");
+}
+
+}  // namespace headrace::database

@@ -1,0 +1,43 @@
+// Delivery: hands rows to the node in their order, and decides what becomes of each.
+//
+// A batch is one transaction of the node, so that no row passes another when one is refused. A
+// refused batch is halved until the row at fault is found. One thread at a time; calls block.
+#pragma once
+
+#include <span>
+
+#include "nodes/database/relay.h"
+#include "nodes/database/row.h"
+#include "nodes/database/watchdog.h"
+
+namespace headrace::database {
+
+class Delivery final {
+ public:
+  Delivery(Node& node, const RelayOptions& options, Watchdog& watchdog, std::stop_token stop);
+
+  // Adds to `verdicts`, up to the first row that must wait. The error says why that row waits.
+  Result<void> deliver(std::span<const Row> rows, Verdicts& verdicts);
+  // Logs how many events were erased without being stored. Unless `finally`, once a minute at most.
+  void report(bool finally);
+
+ private:
+  struct Tally {
+    std::uint64_t events = 0;
+    std::string first_topic{};
+    MonoTime report_at{};
+  };
+
+  bool needs_destination(const Row& row) const;
+  Result<Committed> store(std::span<const Row> rows);
+  void judge(std::span<const Row> rows, const Committed& committed, Verdicts& verdicts);
+
+  Node& node_;
+  const RelayOptions& options_;
+  Watchdog& watchdog_;
+  const std::stop_token stop_;
+  const MonoTime began_;
+  Tally unwanted_, repeated_;
+};
+
+}  // namespace headrace::database

@@ -1,0 +1,45 @@
+// A row of the outbox on its way through a relay, and what becomes of it. Values.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "nodes/database/item.h"
+
+namespace headrace::database {
+
+using Seq = std::int64_t;
+
+// A number alone does not name a row, because the sequence may start again at any moment.
+struct RowKey {
+  Seq seq = 0;
+  std::string stamp{};  // digits, which tell the row from a later one with the same number
+};
+
+struct Row {
+  RowKey key;
+  Result<Item> item;
+};
+
+// A row that stays in the table, with the text for its column `error`.
+struct Remark {
+  RowKey key;
+  std::string text;
+};
+
+// Rows that the relay is done with, and that are still PENDING in the table.
+struct Verdicts {
+  std::vector<RowKey> sent{};
+  std::vector<Remark> dead{};        // with the reason
+  std::vector<Remark> duplicates{};  // with the id of the job that holds the unique key
+
+  std::size_t size() const { return sent.size() + dead.size() + duplicates.size(); }
+  std::vector<RowKey> keys() const {
+    auto all = sent;
+    for (const Remark& one : dead) all.push_back(one.key);
+    for (const Remark& one : duplicates) all.push_back(one.key);
+    return all;
+  }
+};
+
+}  // namespace headrace::database

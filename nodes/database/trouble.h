@@ -1,0 +1,32 @@
+// Trouble: logs why rows wait, without flooding the log while the relay tries again. One thread.
+#pragma once
+
+#include "nodes/database/relay.h"
+
+namespace headrace::database {
+
+class Trouble final {
+ public:
+  explicit Trouble(Note note) : note_(std::move(note)) {}
+
+  // A new cause is logged at once, and the same cause once a minute. Numbers make no cause new.
+  void report(const std::string& cause, MonoTime now) {
+    constexpr Millis kSayAgain{60'000};
+    auto words = cause;
+    std::erase_if(words, [](char c) { return c >= '0' && c <= '9'; });
+    if (std::exchange(cause_, words) == words && now - reported_ < kSayAgain) return;
+    reported_ = now;
+    note_(NoteLevel::kWarning, "rows wait, and it tries again: " + cause);
+  }
+
+  void end() {
+    if (!std::exchange(cause_, {}).empty()) note_(NoteLevel::kInformation, "the relay goes on");
+  }
+
+ private:
+  const Note note_;
+  std::string cause_;
+  MonoTime reported_{};
+};
+
+}  // namespace headrace::database

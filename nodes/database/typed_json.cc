@@ -1,0 +1,76 @@
+#include "nodes/database/typed_json.h"
+
+#include <sodium.h>
+
+#include <algorithm>
+
+namespace headrace::database {
+namespace {
+
+// Line ends are ignored, because PostgreSQL's encode() writes them.
+Result<Bytes> from_base64(const std::string& text) {
+  Bytes bytes(text.size() / 4 * 3 + 3, '\0');
+  std::size_t size = 0;
+  if (sodium_base642bin(reinterpret_cast<unsigned char*>(bytes.data()), bytes.size(), text.data(),
+                        text.size(), "\r\n", &size, nullptr, sodium_base64_VARIANT_ORIGINAL) != 0)
+    return fail(Code::kInvalid, "$bytes: the text is not base64");
+  bytes.resize(size);
+  return bytes;
+}
+
+Result<Value> special_float(const std::string& name) {
+  using Limits = std::numeric_limits<double>;
+  if (name == "nan") return Value(Limits::quiet_NaN());
+  if (name == "inf") return Value(Limits::infinity());
+  if (name == "-inf") return Value(-Limits::infinity());
+  return fail(Code::kInvalid, "$float: give nan, inf or -inf");
+}
+
+bool is_tag(const Param& member) {
+  return member.name.starts_with('$') && !member.name.starts_with("$$");
+}
+
+Result<Value> from_tags(const ParamSet& tags) {
+  const auto text = [&](const char* name) { return tags.get<std::string>(name); };
+  const std::string& first = tags.begin()->name;
+  if (tags.size() == 1 && first == "$float") return text("$float").and_then(special_float);
+  if (tags.size() == 1 && first == "$time")
+    return text("$time").and_then(parse_rfc3339).map([](WallTime time) { return Value(time); });
+  if (tags.size() > 2 || first != "$bytes") {
+    return fail(Code::kInvalid,
+                "unknown typed value: write $bytes, $time, $float or $ext, and $$ for a key that "
+                "begins with $");
+  }
+  return text("$bytes").and_then(from_base64).and_then([&](Bytes bytes) -> Result<Value> {
+    if (tags.size() == 1) return Value(Blob{std::move(bytes)});
+    return tags.get<std::int8_t>("$ext").map([&](std::int8_t type) {
+      return Value(Ext{type, std::move(bytes)});
+    });
+  });
+}
+
+}  // namespace
+
+Result<Value> from_typed_json(const Value& json) {
+  if (const auto* array = json.get_if<Value::Array>()) {
+    Value::Array values;
+    for (const Value& element : *array) {
+      auto value = from_typed_json(element);
+      if (!value) return value;
+      values.push_back(std::move(*value));
+    }
+    return Value(std::move(values));
+  }
+  const auto* object = json.get_if<ParamSet>();
+  if (object == nullptr) return json;
+  if (std::any_of(object->begin(), object->end(), is_tag)) return from_tags(*object);
+  std::vector<Param> members;
+  for (const auto& [name, given] : *object) {
+    auto value = from_typed_json(given);
+    if (!value) return value;
+    members.push_back({name.substr(name.starts_with('$') ? 1 : 0), std::move(*value)});
+  }
+  return Value(ParamSet(std::move(members)));
+}
+
+}  // namespace headrace::database

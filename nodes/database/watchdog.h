@@ -1,0 +1,62 @@
+// Watchdog: logs a call of the relay that does not return, and ends one that waits for a socket.
+//
+// A server's own timeouts cannot help when the server is paused, the network drops packets, or a
+// pooler has no free connection. The watchdog has a thread of its own, which calls `warn`, and which
+// ends with `stop` even if the relay hangs. All other calls come from the relay's threads.
+#pragma once
+
+#include <condition_variable>
+#include <functional>
+#include <list>
+#include <stop_token>
+#include <thread>
+
+#include "headrace/error.h"
+#include "headrace/time.h"
+#include "transport/mutex.h"
+
+namespace headrace::database {
+
+class Watchdog final {
+ public:
+  using Warn = std::function<void(const std::string&)>;
+
+  // A socket is shut down when a call has waited for it for `patience`.
+  Watchdog(Warn warn, Millis patience, const std::stop_token& stop);
+  ~Watchdog();
+  Watchdog(const Watchdog&) = delete;
+  Watchdog& operator=(const Watchdog&) = delete;
+
+  // Runs `call`. `what` completes the words "has waited 5s for". `socket` may be -1.
+  template <typename Call>
+  auto watch(const char* what, int socket, const Call& call) {
+    const auto entry = begin(what, socket);
+    auto result = call();
+    if (end(entry) && !result) result.error() = gave_up();
+    return result;
+  }
+
+ private:
+  struct Wait {
+    const char* what = nullptr;
+    int socket = -1;
+    MonoTime since{}, warn_at{};
+    bool cut = false;
+  };
+  using Waits = std::list<Wait>;
+
+  Waits::iterator begin(const char* what, int socket);
+  bool end(Waits::iterator wait);  // true: the socket was shut down
+  Error gave_up() const;
+  void look(const std::stop_token& stop);
+
+  const Warn warn_;
+  const Millis patience_;
+  transport::Mutex mutex_;
+  std::condition_variable ending_;
+  Waits waits_ HEADRACE_GUARDED_BY(mutex_);
+  bool ended_ HEADRACE_GUARDED_BY(mutex_) = false;
+  std::thread thread_;
+};
+
+}  // namespace headrace::database
