@@ -113,7 +113,7 @@ py::object remove_job(Jobs& jobs, JobId id, Millis wait) {
 
 py::object retry_job(Jobs& jobs, JobId id, Millis wait) {
   return to_job_handle(waiting([&] {
-    return jobs.retry(id, wait).and_then([&](JobId again) { return jobs.handle(again); });
+    return jobs.retry(id, wait).and_then([&](JobId again) { return jobs.handle(again, wait); });
   }));
 }
 

@@ -13,8 +13,11 @@ Result<JobInfo> await_arrival(const std::function<Result<JobInfo>(Millis)>& get,
     return timeout - std::chrono::floor<Millis>(runtime::mono_now() - began);
   };
   auto job = get(timeout);
-  for (Millis pause = kFirstPause; !job && job.error().code == Code::kNotFound;
-       pause = std::min(2 * pause, kLongestPause)) {
+  // kUnreachable: one owner is offline, and the job may yet come to another.
+  const auto may_arrive = [&] {
+    return !job && (job.error().code == Code::kNotFound || job.error().code == Code::kUnreachable);
+  };
+  for (Millis pause = kFirstPause; may_arrive(); pause = std::min(2 * pause, kLongestPause)) {
     if (left() <= Millis{0} || runtime::interrupted()) break;
     runtime::let_go_to_wait();
     std::this_thread::sleep_for(std::min(pause, left()));

@@ -110,7 +110,7 @@ Result<void> Connection::check_file() {
 
 std::string Connection::utf8_of(const std::string& column) const {
   if (convert_to_.empty()) return column;
-  return "convert_to(" + column + ", '" + convert_to_ + "') AS " + column;
+  return "convert_to(" + column + ", '" + convert_to_ + "')";
 }
 
 std::string Connection::storable(std::string text) const {

@@ -2,9 +2,8 @@
 
 namespace headrace::database {
 
-Result<bool> Lease::claim(Connection& connection, Seq first, MonoTime now) {
-  const bool fresh = renewed_ && now - *renewed_ < term_ / 4;
-  if (fresh && now - checked_ < term_ / 4) return true;
+Result<Lease::Claim> Lease::claim(Connection& connection, Seq first, MonoTime now) {
+  if (renewed_ && now - *renewed_ < term_ / 4) return Claim::kKept;
   const auto read = [&]() -> Result<Cells> {
     return connection
         .run("SELECT holder, CAST(beat AS TEXT) AS beat, CAST(millis AS TEXT) AS millis FROM " +
@@ -16,14 +15,12 @@ Result<bool> Lease::claim(Connection& connection, Seq first, MonoTime now) {
   const auto row = read();
   if (!row) return fail(row.error());
   const Sight sight{row->at(0), row->at(1), first};
-  checked_ = now;
-  if (fresh && sight.holder == self_) return true;
   if (!sight.holder.empty() && sight.holder != self_) {
     renewed_.reset();
     if (seen_.holder != sight.holder || seen_.first != first) first_since_ = now;
     if (std::exchange(seen_, sight) != sight) seen_since_ = now;
     seen_term_ = Millis{to_number(row->at(2))};
-    if (now - seen_since_ < seen_term_) return false;
+    if (now - seen_since_ < seen_term_) return Claim::kRefused;
   }
   const auto taken = connection.run(
       "INSERT INTO " + table_ + " AS lease VALUES (1, ?, 1, " + std::to_string(term_.count()) +
@@ -34,17 +31,21 @@ Result<bool> Lease::claim(Connection& connection, Seq first, MonoTime now) {
   renewed_ = taken->empty() ? std::nullopt : std::optional(now);
   if (held()) {
     seen_ = {};
-    return true;
+    return sight.holder == self_ ? Claim::kKept : Claim::kAcquired;
   }
-  return read().and_then([&](const Cells& after) -> Result<bool> {
-    if (after != *row) return false;  // another relay was quicker
+  return read().and_then([&](const Cells& after) -> Result<Claim> {
+    if (after != *row) return Claim::kRefused;  // another relay was quicker
     return fail(Code::kStore, "the relay cannot take its lease, because a write to " + table_ +
                                   " had no effect. Look for a rule or a trigger on that table");
   });
 }
 
-void Lease::progressed(MonoTime began, MonoTime ended) {
-  if (renewed_ && ended - *renewed_ < term_ * 3 / 4) renewed_ = began;
+Result<void> Lease::renew_early(Connection& connection, MonoTime now) {
+  if (!renewed_ || now - *renewed_ < term_ / 8) return {};
+  return connection.run("UPDATE " + table_ + " SET beat = beat + 1 WHERE holder = ?", {self_})
+      .map([&](const Rows& changed) {
+        renewed_ = changed == Rows{{"1"}} ? std::optional(now) : std::nullopt;
+      });
 }
 
 Result<void> Lease::release(Connection& connection) {

@@ -17,14 +17,16 @@ namespace headrace::database {
 
 class Lease final {
  public:
+  // kAcquired: another node may have relayed rows since this one last read them.
+  enum class Claim : std::uint8_t { kRefused, kKept, kAcquired };
+
   Lease(const TableName& table, const NodeId& self, Millis term)
       : table_(table.sql("_lease")), self_(self.hex()), term_(term) {}
 
-  // While rows wait, the first of them `first`. True: it is this node's for half a term at least.
-  Result<bool> claim(Connection& connection, Seq first, MonoTime now);
-  // The holder has marked the first rows between these times. A standby sees that as it sees a
-  // beat, so the holder of a busy table need not write any.
-  void progressed(MonoTime began, MonoTime ended);
+  // While rows wait, the first of them `first`. Unless refused, the lease is this node's for three quarters of a term.
+  Result<Claim> claim(Connection& connection, Seq first, MonoTime now);
+  // For a moment at which the relay writes anyway, so that claim() need not disturb the application.
+  Result<void> renew_early(Connection& connection, MonoTime now);
   Result<void> release(Connection& connection);
   bool held() const { return renewed_.has_value(); }
 
@@ -45,7 +47,7 @@ class Lease final {
   std::optional<MonoTime> renewed_;
   Sight seen_;
   Millis seen_term_{};
-  MonoTime checked_{}, seen_since_{}, first_since_{};
+  MonoTime seen_since_{}, first_since_{};
 };
 
 }  // namespace headrace::database

@@ -15,7 +15,7 @@ class Pace final {
  public:
   Millis after_rows(std::size_t rows) {
     idle_ = kFirstIdle;
-    return std::min(kGatherPerRow * static_cast<Millis::rep>(rows - 1), kMostGather);
+    return std::min(kGatherPerRow * (static_cast<Millis::rep>(rows) - 1), kMostGather);
   }
 
   Millis after_nothing(Dialect dialect, Millis poll_took) {
@@ -29,7 +29,7 @@ class Pace final {
   }
 
  private:
-  static constexpr Millis kGatherPerRow{5}, kMostGather{30};
+  static constexpr Millis kGatherPerRow{5}, kMostGather{40};
   static constexpr Millis kFirstIdle{2}, kSqliteIdle{25}, kPostgresqlIdle{50}, kSlowIdle{1'000};
 
   Millis idle_ = kPostgresqlIdle;

@@ -7,9 +7,10 @@
 #include "core/base/words.h"
 #include "nodes/database/delivery.h"
 #include "nodes/database/lease.h"
+#include "nodes/database/marker.h"
 #include "nodes/database/pace.h"
+#include "nodes/database/reader.h"
 #include "nodes/database/survey.h"
-#include "nodes/database/table.h"
 #include "nodes/database/trouble.h"
 #include "nodes/runtime/clock.h"
 #include "nodes/threads/interrupt.h"
@@ -45,11 +46,6 @@ struct Pass {
   Millis poll_took{0};  // if it found no row
 };
 
-struct Batch {
-  Head head;
-  std::vector<Row> rows;
-};
-
 class Relay final {
  public:
   Relay(Node& node, const Connect& connect, const RelayOptions& options,
@@ -72,8 +68,8 @@ class Relay final {
  private:
   Result<Pass> pass();
   Result<void> open();
-  Result<bool> claim(Seq first);
-  Result<Batch> read(Head head);
+  Result<Lease::Claim> claim(Seq first);
+  Result<Pass> take_batch();
   Result<void> relay(Batch& batch);
   Result<void> mark_if_due();
   Result<void> mark();
@@ -81,7 +77,8 @@ class Relay final {
   Result<void> rest(const Pass& pass);
   bool gives_way();
 
-  Table table() { return {*connection_, options_.table}; }
+  Reader reader(std::vector<RowKey> but) { return {*connection_, options_.table, std::move(but)}; }
+  Marker marker() { return {*connection_, options_.table}; }
   bool over() const {
     const auto ready = node_.wait_ready(Millis{0});
     return stop_.stop_requested() || (!ready && ready.error().code == Code::kClosed);
@@ -116,6 +113,7 @@ class Relay final {
   std::optional<Connection> connection_;
   std::optional<Batch> ahead_;  // follows one that was marked whole
   Verdicts unmarked_;           // of one batch of rows at most
+  bool flowing_ = false;        // the last pass has relayed rows, so the next one expects more
   std::uint64_t sent_ = 0;
   std::string stands_behind_;              // the node that was last noted to have the table
   std::optional<MonoTime> refused_since_;  // the node has taken no row
@@ -154,6 +152,7 @@ void Relay::leave(bool keep_lease) {
   delivery_.report(true);
   if (!connection_ || !asked(connection_->check_file())) return;
   if (const auto marked = mark(); !marked) {
+    if (unmarked_.size() == 0) return;
     return options_.note(NoteLevel::kWarning, std::to_string(unmarked_.size()) +
                                                   " rows were relayed but not marked, and will be "
                                                   "relayed again: " +
@@ -173,29 +172,41 @@ void Relay::leave(bool keep_lease) {
 }
 
 Result<Pass> Relay::pass() {
+  const bool flowing = std::exchange(flowing_, false);
   const auto ready =
       open().and_then([&] { return mark_if_due(); }).and_then([&] { return purge(); });
   if (!ready) return fail(ready.error());
-  auto batch = std::exchange(ahead_, {});
-  // A standby only looks whether the first row moves.
-  const auto most = stands_behind_.empty() ? options_.batch - unmarked_.size() : 1;
-  const auto began = mono_now();
-  const auto head = batch ? Result<Head>(batch->head) : asked(table().head(most, unmarked_.keys()));
-  if (!head) return fail(head.error());
-  if (head->ready.empty()) {
-    return Pass{head->held ? Left::kHeld : Left::kEmpty, 0,
-                std::chrono::floor<Millis>(mono_now() - began)};
+  if (!flowing) {
+    const auto began = mono_now();
+    const auto first = asked(reader(unmarked_.keys()).first());
+    if (!first) return fail(first.error());
+    if (!first->ready) {
+      return Pass{first->held ? Left::kHeld : Left::kEmpty, 0,
+                  std::chrono::floor<Millis>(mono_now() - began)};
+    }
+    const auto claimed = claim(*first->ready);
+    if (!claimed) return fail(claimed.error());
+    if (*claimed == Lease::Claim::kRefused) return Pass{Left::kToAnother};
   }
-  const auto mine = claim(head->ready.front());
-  if (!mine) return fail(mine.error());
-  if (!*mine) return Pass{Left::kToAnother};
+  return take_batch();
+}
+
+Result<Pass> Relay::take_batch() {
+  auto ahead = std::exchange(ahead_, {});
+  auto batch = ahead ? Result<Batch>(std::move(*ahead))
+                     : asked(reader(unmarked_.keys()).batch(options_.batch - unmarked_.size()));
+  if (!batch) return fail(batch.error());
   // What has come since a batch was read ahead has not been looked for.
-  const auto left = batch || head->more ? Left::kMore : head->held ? Left::kHeld : Left::kEmpty;
-  return (batch ? Result<Batch>(std::move(*batch)) : read(*head))
-      .and_then([&](Batch rows) { return relay(rows); })
-      .map([&] {
-        return Pass{left, head->ready.size()};
-      });
+  const auto left = ahead || batch->more ? Left::kMore : batch->held ? Left::kHeld : Left::kEmpty;
+  if (batch->rows.empty()) return Pass{left};
+  const auto claimed = claim(batch->rows.front().key.seq);
+  if (!claimed) return fail(claimed.error());
+  if (*claimed != Lease::Claim::kKept)
+    return Pass{*claimed == Lease::Claim::kRefused ? Left::kToAnother : Left::kMore};
+  return relay(*batch).map([&] {
+    flowing_ = true;
+    return Pass{left, batch->rows.size()};
+  });
 }
 
 Result<void> Relay::open() {
@@ -212,29 +223,24 @@ Result<void> Relay::open() {
   return asked(opened.and_then([&] { return survey_.repeat(*connection_, mono_now()); }));
 }
 
-Result<bool> Relay::claim(Seq first) {
-  auto mine = asked(lease_.claim(*connection_, first, mono_now()));
-  if (!mine) return mine;
-  const auto other = *mine ? std::string() : lease_.holder();
+Result<Lease::Claim> Relay::claim(Seq first) {
+  auto claimed = asked(lease_.claim(*connection_, first, mono_now()));
+  if (!claimed) return claimed;
+  const bool mine = *claimed != Lease::Claim::kRefused;
+  const auto other = mine ? std::string() : lease_.holder();
   if (other != stands_behind_) {
     options_.note(NoteLevel::kInformation,
-                  *mine ? "takes over from node " + printable(stands_behind_)
-                        : "stands by, as node " + printable(other) + " relays");
+                  mine ? "takes over from node " + printable(stands_behind_)
+                       : "stands by, as node " + printable(other) + " relays");
   }
   stands_behind_ = other;
-  return mine;
-}
-
-Result<Batch> Relay::read(Head head) {
-  return asked(table().read(head)).map([&](std::vector<Row> rows) {
-    return Batch{std::move(head), std::move(rows)};
-  });
+  return claimed;
 }
 
 // While the node stores one batch of a backlog, the next is read.
 Result<void> Relay::relay(Batch& batch) {
   // Numbers must ascend within one mark, which they do unless the sequence has started again.
-  const auto passed = [&](const RowKey& key) { return key.seq >= batch.head.ready.front(); };
+  const auto passed = [&](const RowKey& key) { return key.seq >= batch.rows.front().key.seq; };
   if (std::ranges::any_of(unmarked_.keys(), passed)) {
     if (auto marked = mark(); !marked) return marked;
   }
@@ -243,14 +249,12 @@ Result<void> Relay::relay(Batch& batch) {
   Result<void> taken;
   const auto hand = [&] { taken = delivery_.deliver(batch.rows, unmarked_); };
   Result<Batch> next;
-  if (batch.head.more) {
+  if (batch.more) {
     auto known = unmarked_.keys();
     for (const Row& row : batch.rows) known.push_back(row.key);
     auto helper = transport::start_thread("hr-relay", hand);
     if (!helper) return fail(helper.error());
-    next = asked(table().head(options_.batch, known)).and_then([&](Head head) {
-      return read(std::move(head));
-    });
+    next = asked(reader(std::move(known)).batch(options_.batch));
     helper->join();
   } else {
     hand();
@@ -258,7 +262,7 @@ Result<void> Relay::relay(Batch& batch) {
   if (taken || unmarked_.size() > before) refused_since_.reset();
   if (!taken && !refused_since_) refused_since_ = began;
   if (!next) return fail(next.error());
-  if (auto marked = batch.head.more ? mark() : mark_if_due(); !marked) return marked;
+  if (auto marked = batch.more ? mark() : mark_if_due(); !marked) return marked;
   if (!taken) return fail(taken.error().code, "the node: " + taken.error().message);
   if (!next->rows.empty()) ahead_ = std::move(*next);
   return {};
@@ -275,9 +279,8 @@ Result<void> Relay::mark_if_due() {
 Result<void> Relay::mark() {
   if (unmarked_.size() == 0) return {};
   const auto began = mono_now();
-  if (auto marked = asked(table().mark(unmarked_, options_.keep_sent > Millis{0})); !marked)
+  if (auto marked = asked(marker().mark(unmarked_, options_.keep_sent > Millis{0})); !marked)
     return marked;
-  lease_.progressed(began, mono_now());
   mark_at_ = began + std::min(kSqliteMarks, options_.lease / 5);
   const auto done = std::exchange(unmarked_, {});
   sent_ += done.sent.size() + done.duplicates.size();
@@ -289,7 +292,7 @@ Result<void> Relay::mark() {
     options_.note(NoteLevel::kWarning, std::to_string(done.dead.size() - logged) +
                                            " more rows are DEAD. Their column `error` says why");
   }
-  return {};
+  return asked(lease_.renew_early(*connection_, mono_now()));
 }
 
 Result<void> Relay::purge() {
@@ -297,8 +300,8 @@ Result<void> Relay::purge() {
   const Millis keep = options_.keep_sent;
   purge_at_ =
       mono_now() + (keep > Millis{0} ? std::clamp(keep, kSqliteMarks, kPurgeEvery) : kPurgeEvery);
-  auto more = table().purge("DUPLICATE", std::max(keep, kKeepDuplicates));
-  if (more == false && keep > Millis{0}) more = table().purge("SENT", keep);
+  auto more = marker().purge("DUPLICATE", std::max(keep, kKeepDuplicates));
+  if (more == false && keep > Millis{0}) more = marker().purge("SENT", keep);
   if (more == true) purge_at_ = {};
   return asked(std::move(more)).map([](bool) {});
 }
@@ -309,7 +312,7 @@ Result<void> Relay::rest(const Pass& pass) {
   if (pass.rows > 0 || pass.left != Left::kHeld) moved_ = now;
   if (pass.rows == 0) refused_since_.reset();
   if (now - moved_ > kHeldLong) {
-    const auto writer = asked(table().oldest_writer());
+    const auto writer = asked(reader({}).oldest_writer());
     if (!writer) return fail(writer.error());
     trouble_.report(*writer + " has written to the table and is still open", now);
   } else if (pass.left != Left::kToAnother) {
@@ -321,7 +324,7 @@ Result<void> Relay::rest(const Pass& pass) {
   }
   if (pass.left == Left::kToAnother) {
     pause(kLook);
-  } else if (pass.rows == 0) {
+  } else if (pass.rows == 0 && pass.left != Left::kMore) {
     const auto idle = pace_.after_nothing(connection_->dialect(), pass.poll_took);
     if (pass.left == Left::kEmpty) return asked(connection_->wait(idle));
     pause(idle);

@@ -15,6 +15,7 @@ constexpr const char* kFindings = R"(
       THEN 'yes' END AS notifies,
     CASE WHEN row_security_active(id) THEN 'yes' END AS secured,
     CASE WHEN current_schema() <> 'public' THEN 'yes' END AS own_path,
+    CASE WHEN pg_relation_size(id) = 0 THEN 'yes' END AS unused,
     (SELECT convert_to(string_agg(nspname, ', ' ORDER BY nspname), 'SQL_ASCII')
       FROM pg_class AS c JOIN pg_namespace AS n ON n.oid = relnamespace
       WHERE relname = CAST(bare AS name) AND relkind IN ('r', 'p') AND relpersistence <> 't'
@@ -30,8 +31,9 @@ Result<Survey::Findings> Survey::look(Connection& connection) const {
   }
   return connection.run(kFindings, {name_.sql(), name_.bare()}).map([&](const Rows& rows) {
     const Cells& row = rows.at(0);
-    return Findings{!row[0].empty(), !row[1].empty(), !row[2].empty(), !row[3].empty(),
-                    name_.has_schema() ? "" : printable(row[4], 200)};
+    return Findings{!row[0].empty(), !row[1].empty(),
+                    !row[2].empty(), !row[3].empty(),
+                    !row[4].empty(), name_.has_schema() ? "" : printable(row[5], 200)};
   });
 }
 
@@ -58,7 +60,6 @@ Result<void> Survey::create(Connection& connection, const Findings& found) {
     if (const auto done = connection.run(sql); !done) return fail(done.error());
   }
   note_(NoteLevel::kInformation, "the tables were not there, so the relay has created them");
-  if (!found.others.empty()) note_(NoteLevel::kWarning, advice(found));
   if (connection.is_in_memory()) {
     note_(NoteLevel::kWarning,
           "the relay has opened an empty database in memory, which the application probably does "
@@ -77,7 +78,7 @@ Result<void> Survey::repeat(Connection& connection, MonoTime now) {
           "row-level security applies to the relay's role, so rows that a policy hides are never "
           "relayed. Give the role a policy FOR ALL USING (true), or BYPASSRLS");
   }
-  if (!found->others.empty() && !found->own_path && told_.others.empty())
+  if (!found->others.empty() && (!found->own_path || found->unused) && told_.others.empty())
     note_(NoteLevel::kWarning, advice(*found));
   told_ = *found;
   return found->notifies ? connection.listen(name_) : Result<void>{};

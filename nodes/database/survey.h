@@ -22,6 +22,7 @@ class Survey final {
   struct Findings {
     bool exists = false, notifies = false, row_security = false;
     bool own_path = false;  // new tables would go to another schema than `public`
+    bool unused = false;    // the table has no pages, as before its first row
     std::string others{};   // schemas that have a table of the same name
   };
   Result<Findings> look(Connection& connection) const;

@@ -7,7 +7,8 @@
 namespace headrace::database {
 
 inline constexpr const char* kUnreadableUrl =
-    "the URL cannot be read; in a password write %40 for @, %2F for / and %25 for %";
+    "the URL cannot be read: use only the parameters that libpq knows, and in a password write %40 "
+    "for @, %2F for / and %25 for %";
 
 struct Url {
   Dialect dialect = Dialect::kSqlite;

@@ -10,6 +10,7 @@ namespace headrace::database {
 namespace {
 
 constexpr Millis kWatchdogLooks{500};
+constexpr Millis kPatienceAtStop{3'000};
 constexpr Millis kWarnOfWait{5'000};
 constexpr Millis kWarnOfWaitAgain{60'000};
 
@@ -47,24 +48,21 @@ bool Watchdog::end(Waits::iterator wait) {
   return cut;
 }
 
-Error Watchdog::gave_up() const {
-  return {Code::kStore, "no answer for " + format_duration(patience_) +
-                            ", so the relay has closed its connection"};
-}
-
 void Watchdog::look(const std::stop_token& stop) {
   transport::MutexLock lock(mutex_);
-  while (!ended_ && !stop.stop_requested()) {
+  while (!ended_) {
+    const bool stopping = stop.stop_requested();
+    const Millis patience = stopping ? kPatienceAtStop : patience_;
     const auto now = runtime::mono_now();
     std::string warning;
     for (Wait& wait : waits_) {
       const auto waited = std::chrono::floor<std::chrono::seconds>(now - wait.since);
-      if (now >= wait.warn_at && warning.empty()) {
+      if (now >= wait.warn_at && warning.empty() && !stopping) {
         warning =
             "rows wait: the relay has waited " + format_duration(waited) + " for " + wait.what;
         wait.warn_at = now + kWarnOfWaitAgain;
       }
-      if (wait.socket >= 0 && now - wait.since >= patience_ && !std::exchange(wait.cut, true))
+      if (wait.socket >= 0 && now - wait.since >= patience && !std::exchange(wait.cut, true))
         ::shutdown(wait.socket, SHUT_RDWR);
     }
     if (warning.empty()) {

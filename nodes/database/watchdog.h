@@ -1,8 +1,7 @@
 // Watchdog: logs a call of the relay that does not return, and ends one that waits for a socket.
 //
 // A server's own timeouts cannot help when the server is paused, the network drops packets, or a
-// pooler has no free connection. The watchdog has a thread of its own, which calls `warn`, and which
-// ends with `stop` even if the relay hangs. All other calls come from the relay's threads.
+// pooler has no free connection. The watchdog has a thread of its own, which calls `warn` until `stop` is requested. All other calls come from the relay's threads.
 #pragma once
 
 #include <condition_variable>
@@ -21,7 +20,7 @@ class Watchdog final {
  public:
   using Warn = std::function<void(const std::string&)>;
 
-  // A socket is shut down when a call has waited for it for `patience`.
+  // A socket is shut down when a call has waited for it for `patience`, and sooner after `stop`.
   Watchdog(Warn warn, Millis patience, const std::stop_token& stop);
   ~Watchdog();
   Watchdog(const Watchdog&) = delete;
@@ -32,7 +31,9 @@ class Watchdog final {
   auto watch(const char* what, int socket, const Call& call) {
     const auto entry = begin(what, socket);
     auto result = call();
-    if (end(entry) && !result) result.error() = gave_up();
+    if (end(entry) && !result)
+      result.error() =
+          Error{Code::kStore, "no answer came in time, so the relay has closed its connection"};
     return result;
   }
 
@@ -47,7 +48,6 @@ class Watchdog final {
 
   Waits::iterator begin(const char* what, int socket);
   bool end(Waits::iterator wait);  // true: the socket was shut down
-  Error gave_up() const;
   void look(const std::stop_token& stop);
 
   const Warn warn_;

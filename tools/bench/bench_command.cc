@@ -292,7 +292,8 @@ constexpr std::string_view kHowToReadRelay =
     "batch awaited; transaction: each batch as one. A ratio is to publish. Times go from before the\n"
     "INSERT to the destination's callback, which comes after its store. They are measured after the\n"
     "relay has been idle, and after_idle is the first of them. writers_ratio compares the commits into\n"
-    "a relayed outbox with those into a like table that has no relay.\n";
+    "a relayed outbox with those into a like table that has no relay. The node stores the rows meanwhile,\n"
+    "and sends them to the destination afterwards.\n";
 
 int run_relay(const cli::Arguments& arguments) {
   Options options("bench relay", "[OPTION...]",

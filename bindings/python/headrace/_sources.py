@@ -13,6 +13,7 @@ from ._drivers import open_sqlite
 from ._headrace import Invalid
 
 _native: Any = _headrace
+_ASYNCPG_ONLY = ("ssl", "prepared_statement_cache_size", "statement_cache_size", "async_fallback")
 
 
 class Engine(Protocol):
@@ -52,8 +53,9 @@ def _from_engine(engine: Any) -> Callable[[], Any]:
         return lambda: engine.pool.recreate().connect()
     if dialect.name == "sqlite":
         return _from_url(f"sqlite:{url.database or ''}")
-    if "ssl" in url.query:  # asyncpg's name for it
-        url = url.update_query_dict({"sslmode": url.query["ssl"]}).difference_update_query(["ssl"])
+    if "ssl" in url.query:
+        url = url.update_query_dict({"sslmode": url.query["ssl"]})
+    url = url.difference_update_query(_ASYNCPG_ONLY)
     return _from_url(url.render_as_string(hide_password=False))
 
 

@@ -1,0 +1,50 @@
+// Reader: finds and reads the rows of an outbox that wait.
+//
+// Rows are found by their state, never by the last number seen, since numbers are not in the order
+// of commits. One thread; all calls block, and fail as the Connection does.
+#pragma once
+
+#include <optional>
+#include <span>
+
+#include "nodes/database/connection.h"
+#include "nodes/database/row.h"
+
+namespace headrace::database {
+
+// The first rows that wait, by their numbers.
+struct Batch {
+  std::vector<Row> rows{};
+  bool held = false;  // the next one is younger than a transaction that writes here and is open
+  bool more = false;  // the batch is full
+};
+
+class Reader final {
+ public:
+  struct First {
+    std::optional<Seq> ready{};
+    bool held = false;
+  };
+
+  // The rows `but` are left out, because they are relayed already or about to be.
+  Reader(Connection& connection, const TableName& name, std::vector<RowKey> but = {})
+      : connection_(connection), name_(name), but_(std::move(but)) {}
+
+  Result<First> first();  // reads no contents
+  Result<Batch> batch(std::size_t most);
+  // Says in words which open transaction holds up a row.
+  Result<std::string> oldest_writer();
+
+ private:
+  Result<Rows> poll(const std::string& columns, std::size_t most);
+  std::string size_of(const std::string& column) const;
+  std::string row_size() const;
+  std::string contents(std::optional<std::size_t> most_bytes) const;
+  Result<std::vector<Row>> read(std::span<const RowKey> rows);
+
+  Connection& connection_;
+  const TableName& name_;
+  const std::vector<RowKey> but_;
+};
+
+}  // namespace headrace::database
