@@ -36,7 +36,7 @@ Result<Value> from_tags(const ParamSet& tags) {
   if (tags.size() == 1 && first == "$float") return text("$float").and_then(special_float);
   if (tags.size() == 1 && first == "$time")
     return text("$time").and_then(parse_rfc3339).map([](WallTime time) { return Value(time); });
-  if (tags.size() > 2 || first != "$bytes") {
+  if (first != "$bytes" || tags.size() != (tags.find("$ext") ? 2U : 1U)) {
     return fail(Code::kInvalid,
                 "unknown typed value: write $bytes, $time, $float or $ext, and $$ for a key that "
                 "begins with $");

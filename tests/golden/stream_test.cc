@@ -32,6 +32,8 @@ TEST_CASE("Calls about durable events have the bytes of the specification") {
   same("call_transact_follows", call::Transact{.level = Level::kOs, .items = "x", .follows = 4});
   same("call_transact_announced",
        call::Transact{.level = Level::kOs, .items = "x", .announced = "y"});
+  const Committed committed{{{kEvent, Level::kOs, 2}, {kEvent, Level::kOs, 0, true, true, true}}};
+  CHECK(to_hex(call::to_body(committed)) == to_hex(golden("committed_body")));
   same("call_add_follows", call::AddJobs{.follows = 4});
   same("call_declare", call::Declare{"b"});
   same("call_view_outbox", call::ViewOutbox{"b", RowState::kDead, {}, 3, 9});

@@ -235,6 +235,7 @@ EXPECTED = {
     "call_transact": [[110, 5, False, 1, b"x", 0]],
     "call_transact_follows": [[110, 5, False, 1, b"x", 0, 4]],
     "call_transact_announced": [[110, 5, False, 1, b"x", 0, 0, b"y"]],
+    "committed_body": [[[[EVENT, 1, 2, True, False], [EVENT, 1, 0, True, True, True]], []]],
     "call_add_follows": [[91, 5, False, [], False, 4]],
     "call_declare": [[111, 5]],
     "call_view_outbox": [[112, 5, "b", 2, None, 3, 9]],

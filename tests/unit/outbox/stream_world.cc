@@ -56,7 +56,7 @@ void StreamWorld::open(End& end) {
     stream = std::make_unique<Stream>(*end.lines, found.front());
     stream->set_options("bills", options_);
     ids_ = std::make_unique<RecentIds>();
-    ids_->open(now.mono, *store).value();
+    ids_->open(end.lines->time(now.mono), *store).value();
   } else {
     inbox_ = std::make_unique<Heap>(*end.lines, found.front());
     inbox_->set_present(true);
@@ -89,8 +89,7 @@ void StreamWorld::restore(End& end) {
 
 void StreamWorld::call(Id id) {
   const auto event = EventId::from_halves(1, id);
-  if (!ids_->has(event)) {
-    ids_->add(now.mono, event);
+  if (ids_->add(sender.lines->time(now.mono), {.id = event}) == RecentIds::Known::kNo) {
     stream->append(sender.turn.at(now),
                    EventRow{.id = event, .seq = ++serial_, .topic = "order"}.bytes());
     ids_->write(sender.lines->closing(sender.turn, Level::kDisk));

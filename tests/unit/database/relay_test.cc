@@ -1,0 +1,115 @@
+// The relay over a real SQLite file and a real node, with other writers at chosen moments.
+#include "nodes/database/relay.h"
+
+#include <catch2/catch.hpp>
+
+#include "nodes/database/drivers.h"
+#include "tests/unit/nodes/support.h"
+
+namespace headrace::database {
+namespace {
+
+using Hook = std::function<void(const std::string& sql)>;
+
+// Calls its hook before each statement.
+class Hooked final : public Database {
+ public:
+  Hooked(std::unique_ptr<Database> real, Hook hook)
+      : real_(std::move(real)), hook_(std::move(hook)) {}
+  Dialect dialect() const override { return real_->dialect(); }
+  Result<Rows> run(const std::string& sql, const Cells& texts) override {
+    hook_(sql);
+    return real_->run(sql, texts);
+  }
+
+ private:
+  std::unique_ptr<Database> real_;
+  Hook hook_;
+};
+
+struct Shop {
+  Shop() {
+    std::ofstream(folder.path() / "shop.db").close();
+    own = source.connect().value();
+    sql("PRAGMA journal_mode = WAL");
+    for (const auto& statement : schema(Dialect::kSqlite, {}, false)) sql(statement);
+  }
+
+  Node open(const char* name) const { return Node::open({.data = folder.path() / name}).value(); }
+  Rows sql(const std::string& statement) const { return own->run(statement, {}).value(); }
+  void add(int first, int last) {
+    ++transactions;
+    for (int n = first; n <= last; ++n) {
+      sql(R"(INSERT INTO headrace_outbox (kind, topic, params, created) VALUES ('job', 'a', '{"n":)" +
+          std::to_string(n) + "}', " + std::to_string(transactions) + ")");
+    }
+  }
+  Connect with(const Hook& hook) const {
+    return [this, hook]() -> Result<std::unique_ptr<Database>> {
+      return std::make_unique<Hooked>(source.connect().value(), hook);
+    };
+  }
+  static std::vector<int> jobs_at(Node& node) {
+    std::vector<int> numbers;
+    const auto jobs = node.jobs().find({}).value();
+    numbers.reserve(jobs.size());
+    for (const JobInfo& job : jobs) numbers.push_back(job.params.value().get<int>("n").value());
+    return numbers;
+  }
+
+  test::TemporaryDirectory folder;
+  Source source = sqlite_source(folder.path() / "shop.db");
+  std::unique_ptr<Database> own;
+  int transactions = 0;
+  Node node = open("node");
+};
+
+}  // namespace
+
+TEST_CASE_METHOD(Shop, "A mark does not hit new rows that have the numbers of relayed ones") {
+  add(1, 3);
+  const auto start_again = [&](const std::string& statement) {
+    if (!statement.starts_with("DELETE") || transactions > 1) return;
+    sql("DELETE FROM headrace_outbox");
+    sql("DELETE FROM sqlite_sequence");
+    add(4, 7);
+  };
+  for (int i = 0; i < 2; ++i) REQUIRE(relay_once(node, with(start_again), {}, false));
+  CHECK(jobs_at(node) == std::vector{1, 2, 3, 4, 5, 6, 7});
+}
+
+TEST_CASE_METHOD(Shop, "A batch that was read before another relay had the lease is read again") {
+  Node other = open("other");
+  add(1, 6);
+  bool paused = false;
+  const RelayOptions options{.batch = 2, .lease = kLeastLease};
+  const auto pause = [&](const std::string& statement) {
+    // Rows 1 and 2 are marked, and rows 3 and 4 are read ahead.
+    if (statement.starts_with("DELETE") && !paused) std::this_thread::sleep_for(options.lease);
+    if (!statement.starts_with("UPDATE") || std::exchange(paused, true)) return;
+    CHECK(relay_once(other, source.connect, options, false) == 4U);
+  };
+  CHECK(relay_once(node, with(pause), options, false) == 2U);
+  CHECK(jobs_at(node) == std::vector{1, 2});
+  CHECK(jobs_at(other) == std::vector{3, 4, 5, 6});
+}
+
+TEST_CASE_METHOD(Shop, "A steady flow is marked about once a second, and in full at the end") {
+  std::atomic<int> marks = 0;
+  const auto count = [&](const std::string& statement) {
+    if (statement.starts_with("DELETE")) ++marks;
+  };
+  const auto began = std::chrono::steady_clock::now();
+  {
+    const std::jthread relay(
+        [&](const std::stop_token& stop) { run_relay(node, with(count), {}, stop); });
+    for (int n = 1; n <= 20; ++n) {
+      add(n, n);
+      REQUIRE(test::eventually([&] { return std::ssize(jobs_at(node)) == n; }));
+    }
+  }
+  CHECK(marks <= 2 + (std::chrono::steady_clock::now() - began) / std::chrono::seconds{1});
+  CHECK(sql("SELECT state FROM headrace_outbox").empty());
+}
+
+}  // namespace headrace::database
