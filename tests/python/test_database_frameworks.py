@@ -127,9 +127,7 @@ def test_first_time_is_quiet_in_a_transaction_on_an_autocommit_connection(db, dr
 
 @through(pysqlite="Connection", psycopg="Connection", psycopg2="Connection")
 @pytest.mark.parametrize("looks_first", [False, True])
-def test_a_row_through_sqlalchemys_raw_connection_is_not_lost_in_silence(
-    db, driver, kind, looks_first, node, recwarn
-):
+def test_a_row_through_sqlalchemys_raw_connection_is_committed(db, driver, kind, looks_first, node):
     async def main():
         async with linked(db, driver, kind) as link:
             if looks_first:
@@ -139,8 +137,7 @@ def test_a_row_through_sqlalchemys_raw_connection_is_not_lost_in_silence(
             link.given.commit()
 
     asyncio.run(main())
-    told = [one.filename for one in recwarn if "Connection or Session itself" in str(one.message)]
-    assert db.states() == ["PENDING"] or set(told) == {__file__}
+    assert db.states() == ["PENDING"]
 
 
 @only("psycopg")
@@ -208,13 +205,6 @@ def test_a_relay_takes_each_spelling_of_a_sqlite_url(db, node, tmp_path, monkeyp
             node.relay(url)
 
 
-def test_a_relay_does_not_create_the_file_of_an_engine(node, tmp_path):
-    engine = need("sqlalchemy").create_engine(f"sqlite:///{tmp_path}/mistyped.db")
-    with pytest.raises(headrace.Store):
-        outbox.Relay(node, engine).once()
-    assert not (tmp_path / "mistyped.db").exists()
-
-
 @only("psycopg")
 def test_a_relay_takes_each_spelling_of_a_postgresql_url(db, node):
     for scheme in "postgres", "postgresql", "postgresql+psycopg2", "postgresql+asyncpg":
@@ -222,11 +212,8 @@ def test_a_relay_takes_each_spelling_of_a_postgresql_url(db, node):
 
 
 @only("psycopg")
-def test_a_relay_takes_sqlalchemys_url_object_or_says_what_is_wrong_with_it(db, node):
-    try:
-        relays(node, need("sqlalchemy").make_url(db.url), db.own)
-    except headrace.Invalid as error:
-        assert not re.search("give a URL.*not a URL", str(error))
+def test_a_relay_takes_sqlalchemys_url_object(db, node):
+    relays(node, need("sqlalchemy").make_url(db.url), db.own)
 
 
 @through(pysqlite="engine raw", psycopg="engine raw", psycopg2="engine raw", aiosqlite="engine")

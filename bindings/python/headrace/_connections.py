@@ -7,13 +7,12 @@ import of their libraries, and a transparent proxy passes for what it wraps.
 
 from __future__ import annotations
 
+import gc
 import importlib
 import inspect
 import itertools
-import os
 import re
 import sys
-import warnings
 from collections.abc import Awaitable, Callable, Generator, Mapping, Sequence
 from contextlib import closing, contextmanager
 from typing import Any, NamedTuple, TypeVar
@@ -63,6 +62,7 @@ def run(connection: Any, operation: Operation[T]) -> T:
             f"connection: {type(connection).__name__} is async. Await the form of this function "
             "that begins with `a`, such as outbox.aadd()"
         )
+    connection = _holder_of(connection) or connection
     of_sqlalchemy = hasattr(connection, "exec_driver_sql") or hasattr(connection, "get_bind")
     with (_through_sqlalchemy if of_sqlalchemy else _through_cursor)(connection) as (target, call):
         steps, answer = operation(target), None
@@ -95,14 +95,6 @@ async def run_async(connection: Any, operation: Operation[T]) -> T:
         answer = await call(statement)
 
 
-def warn(message: str) -> None:
-    """Attributes the warning to the first caller outside this package."""
-    level, frame, package = 2, sys._getframe(1), os.path.dirname(__file__)
-    while frame.f_back and os.path.dirname(frame.f_code.co_filename) == package:
-        level, frame = level + 1, frame.f_back
-    warnings.warn(message, RuntimeWarning, stacklevel=level)
-
-
 def package_of(thing: object) -> str | None:
     packages = (kind.__module__.partition(".")[0] for kind in thing.__class__.__mro__)
     return next((one for one in packages if one in _DRIVERS), None)
@@ -126,6 +118,28 @@ def _is_async(connection: Any) -> bool:
     )
 
 
+def _holder_of(pooled: Any) -> Any:
+    """Returns SQLAlchemy's Connection if `pooled` is its `.connection` and is in no transaction.
+
+    Connection.commit() does nothing unless the Connection itself has begun the transaction, so a
+    row that is written beneath it would be lost. Only the garbage collector knows the way back up.
+    """
+    sqlalchemy = sys.modules.get("sqlalchemy")
+    if sqlalchemy is None or not hasattr(pooled, "dbapi_connection"):
+        return None
+    driver = getattr(pooled, "driver_connection", None)
+    target = Target(package_of(driver) == "sqlite3", driver)
+    if not target.begins_by_itself() or target.in_transaction():
+        return None
+    holders = gc.get_referrers(pooled)
+    attributes = [one for one in holders if type(one) is dict and "_dbapi_connection" in one]
+    if attributes:  # before Python 3.11, an object holds its attributes through a dict
+        holders += gc.get_referrers(*attributes)
+    return next(
+        (one for one in holders if issubclass(type(one), sqlalchemy.engine.Connection)), None
+    )
+
+
 def _numbered(sql: str, prefix: str) -> str:
     numbers = itertools.count(1)
     return re.sub(r"\?", lambda _: f"{prefix}{next(numbers)}", sql)
@@ -135,7 +149,13 @@ def _arguments(statement: Statement, mark: str) -> tuple[Any, ...]:
     """Without values no driver looks for `%` in the statement."""
     if not statement.values:
         return (statement.sql,)
-    return statement.sql.replace("?", mark), statement.values
+    sql = _numbered(statement.sql, mark) if mark == "$" else statement.sql.replace("?", mark)
+    return sql, statement.values
+
+
+def _mark_of(cursor: Any, sqlite: bool) -> str:
+    raw = any(kind.__name__ == "RawCursorMixin" for kind in cursor.__class__.__mro__)  # psycopg
+    return "?" if sqlite else "$" if raw else "%s"
 
 
 def _tuples(rows: Any) -> list[tuple[Any, ...]]:
@@ -158,19 +178,11 @@ def _through_cursor(connection: Any) -> Link:
     with closing(open_cursor(connection)) as cursor:
         package = package_of(cursor.connection)
         target = Target(package == "sqlite3", cursor.connection)
-        of_django = hasattr(connection, "vendor")
-        pooled = hasattr(connection, "dbapi_connection")
+        mark = "%s" if hasattr(connection, "vendor") else _mark_of(cursor, target.sqlite)  # Django
 
         def call(statement: Statement) -> Any:
-            if statement.selects:
-                _plain_rows(cursor, package)
-            elif pooled and target.begins_by_itself() and not target.in_transaction():
-                warn(
-                    "the outbox was given a raw connection of SQLAlchemy's pool. The commit() of "
-                    "a Connection or Session may not cover what is written there, and the row is "
-                    "then lost. Pass the Connection or Session itself"
-                )
-            cursor.execute(*_arguments(statement, "?" if target.sqlite and not of_django else "%s"))
+            _plain_rows(cursor, package)
+            cursor.execute(*_arguments(statement, mark))
             return _tuples(cursor.fetchall()) if statement.selects else cursor.rowcount
 
         yield target, call
@@ -205,7 +217,7 @@ def _async_driver(connection: Any) -> tuple[Target, Callable[[Statement], Awaita
     async def with_cursor(statement: Statement) -> Any:
         async with connection.cursor() as cursor:
             _plain_rows(cursor, "sqlite3" if sqlite else "psycopg")
-            await cursor.execute(*_arguments(statement, "?" if sqlite else "%s"))
+            await cursor.execute(*_arguments(statement, _mark_of(cursor, sqlite)))
             return _tuples(await cursor.fetchall()) if statement.selects else cursor.rowcount
 
     if hasattr(connection, "is_in_transaction"):

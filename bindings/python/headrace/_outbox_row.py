@@ -34,9 +34,15 @@ def make_row(
 ) -> Row:
     """Raises Invalid for what would make the row DEAD."""
     given = {name: value for name, value in options.items() if value is not None}
+    if "typed" in given:
+        raise Invalid("option 'typed': the outbox sets it by itself")
     id = given.pop("id") if "id" in given else os.urandom(16).hex()
     if str(given.pop("level", "disk")).strip().lower() not in ("disk", "os"):
         raise Invalid("level: give disk or os. An outbox stores everything at level disk")
+    if isinstance(given.get("tags"), Mapping):
+        given["tags"] = list(given["tags"])
+    if isinstance(given.get("priority"), bool):
+        given["priority"] = int(given["priority"])
     if given.get("max_attempts") == math.inf:
         given["max_attempts"] = "unlimited"
     _native._check_params(params)  # JSON would make text of a key that is none
@@ -72,7 +78,7 @@ def _typed(value: object) -> object:
 def _rfc3339(time: datetime) -> str:
     """The format has no offsets with seconds, which time zones have for old dates."""
     odd = (time.utcoffset() or timedelta()) % timedelta(minutes=1)
-    return (time.astimezone(timezone.utc) if odd else time).isoformat()
+    return datetime.isoformat(time.astimezone(timezone.utc) if odd else time)
 
 
 def _option(value: object) -> object:

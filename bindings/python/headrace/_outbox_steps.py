@@ -2,13 +2,16 @@
 
 from __future__ import annotations
 
+import os
 import re
+import sys
 import uuid
+import warnings
 from datetime import timedelta
 from typing import Any
 
 from . import _headrace
-from ._connections import Statement, Steps, Target, warn
+from ._connections import Statement, Steps, Target
 from ._headrace import Invalid
 from ._outbox_row import Row
 from ._types import Seconds
@@ -37,15 +40,15 @@ def first_time(table: str, id: str, consumer: str, target: Target) -> Steps[bool
         # SQLAlchemy, and psycopg2 inside `with`, send their BEGIN ahead of the first statement.
         yield Statement("SELECT 1", selects=True)
         if not target.in_transaction():
-            warn(
+            _warn(
                 "outbox.first_time() was called in autocommit mode with no transaction open. The "
                 "id is committed before your effect, so an effect that fails is never tried again. "
                 "Open a transaction around both: BEGIN IMMEDIATE in sqlite3, "
                 "connection.transaction() in psycopg and asyncpg, transaction.atomic() in Django"
             )
     sql = f"INSERT INTO {processed} (id, consumer) VALUES (?, ?) ON CONFLICT DO NOTHING"
-    count: int = yield Statement(sql, (id, consumer))
-    return count == 1
+    # In psycopg's pipeline mode, a statement has no row count yet when execute() returns.
+    return bool((yield Statement(f"{sql} RETURNING 1", (id, consumer), selects=True)))
 
 
 def purge(table: str, older_than: Seconds, target: Target) -> Steps[int]:
@@ -54,8 +57,11 @@ def purge(table: str, older_than: Seconds, target: Target) -> Steps[int]:
     if not 0 <= seconds <= 1e9:
         raise Invalid(f"older_than {older_than}: give a time from zero to thirty years")
     ago = _native._ago(target.sqlite, float(seconds))
-    count: int = yield Statement(f"DELETE FROM {processed} WHERE at < {ago}")
-    return count
+    sql = f"DELETE FROM {processed} WHERE at < {ago}"
+    if target.sqlite:
+        return int((yield Statement(sql)))
+    counted = f"WITH gone AS ({sql} RETURNING 1) SELECT count(*) FROM gone"
+    return int((yield Statement(counted, selects=True))[0][0])
 
 
 def find_job(table: str, id: str, _: Target) -> Steps[tuple[str, str] | None]:
@@ -72,6 +78,14 @@ def find_job(table: str, id: str, _: Target) -> Steps[tuple[str, str] | None]:
     found = [(_text(state), _text(error)) for state, error in rows]
     # A row that waits is a second try, and says more than the row that failed.
     return max(found, key=lambda row: row[0] == "PENDING", default=None)
+
+
+def _warn(message: str) -> None:
+    """Attributes the warning to the first caller outside this package."""
+    level, frame, package = 2, sys._getframe(1), os.path.dirname(__file__)
+    while frame.f_back and os.path.dirname(frame.f_code.co_filename) == package:
+        level, frame = level + 1, frame.f_back
+    warnings.warn(message, RuntimeWarning, stacklevel=level)
 
 
 def _text(cell: str | bytes | None) -> str:

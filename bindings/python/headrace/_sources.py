@@ -7,6 +7,7 @@ import importlib.util
 import os
 from collections.abc import Callable
 from typing import Any, Protocol
+from urllib.parse import quote, urlencode
 
 from . import _headrace
 from ._drivers import open_sqlite
@@ -32,6 +33,8 @@ def to_connect(source: Any) -> Callable[[], Any]:
     """Returns a function that makes a new connection. Nothing is opened yet."""
     if isinstance(source, str):
         return _from_url(source)
+    if hasattr(source, "render_as_string"):
+        return _from_url_object(source)
     if hasattr(source, "url") and hasattr(source, "pool"):
         return _from_engine(source)
     if callable(source) and not hasattr(source, "cursor"):
@@ -51,12 +54,18 @@ def _from_engine(engine: Any) -> Callable[[], Any]:
             raise Invalid("connect: a relay cannot share an in-memory database. Use a file")
         # A second pool has the engine's settings and events, and none of its connections.
         return lambda: engine.pool.recreate().connect()
-    if dialect.name == "sqlite":
+    return _from_url_object(url)
+
+
+def _from_url_object(url: Any) -> Callable[[], Any]:
+    if url.get_backend_name() == "sqlite":
         return _from_url(f"sqlite:{url.database or ''}")
     if "ssl" in url.query:
         url = url.update_query_dict({"sslmode": url.query["ssl"]})
     url = url.difference_update_query(_ASYNCPG_ONLY)
-    return _from_url(url.render_as_string(hide_password=False))
+    # SQLAlchemy writes a space in the query as `+`, which libpq does not decode.
+    place = url.set(query={}).render_as_string(hide_password=False)
+    return _from_url(f"{place}?{urlencode(url.query, doseq=True, quote_via=quote)}".rstrip("?"))
 
 
 def _from_url(url: str) -> Callable[[], Any]:

@@ -22,7 +22,7 @@ from . import _headrace
 from . import _outbox_steps as steps
 from ._connections import run, run_async
 from ._durable import EventOptions
-from ._headrace import Invalid, JobInfo, Node, NotFound
+from ._headrace import Error, Invalid, JobInfo, Node, NotFound
 from ._outbox_row import Row, make_row
 from ._relay import TABLE, Relay
 from ._types import JobOptions, JobState, Level, Params, Seconds
@@ -207,13 +207,20 @@ def _event(
 
 def _status(node: Node, id: str, row: tuple[Any, str] | None, timeout: Seconds) -> JobStatus:
     id = steps.plain_id(id)
-    if row is None:
-        job = node.jobs.get(id, timeout)
-        return JobStatus(id, job.state, job.error, job=job)
-    state, error = row
-    if state != "DUPLICATE":
-        return JobStatus(id, state, error if state == "DEAD" else None)
-    holder = None
-    with suppress(NotFound):
-        holder = node.jobs.get(error, timeout)
-    return JobStatus(id, state, duplicate_of=error, job=holder)
+    state, error = row or (None, "")
+    if state is None:
+        return _status_of(node.jobs.get(id, timeout))
+    if state == "PENDING":
+        return JobStatus(id, state)
+    if state == "DUPLICATE":
+        with suppress(NotFound):
+            return JobStatus(id, state, duplicate_of=error, job=node.jobs.get(error, timeout))
+        return JobStatus(id, state, duplicate_of=error)
+    if not error.startswith(f"the id {id} belongs to"):
+        with suppress(Error):  # the job may have been added again
+            return _status_of(node.jobs.get(id, timeout))
+    return JobStatus(id, state, error)
+
+
+def _status_of(job: JobInfo) -> JobStatus:
+    return JobStatus(job.id, job.state, job.error, job=job)
