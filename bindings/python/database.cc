@@ -59,14 +59,13 @@ class PythonDatabase final : public database::Database {
   ~PythonDatabase() override {
     const py::gil_scoped_acquire gil;
     const py::error_scope kept;
-    static_cast<void>(in_python([&] { return driver_.attr("close")(abandoned_).is_none(); }));
+    static_cast<void>(in_python([&] { return driver_.attr("close")().is_none(); }));
     driver_ = py::object();
   }
 
   Dialect dialect() const override { return dialect_; }
   int backend_pid() const override { return backend_pid_; }
   int socket() const override { return socket_; }
-  void abandon() override { abandoned_ = true; }
   void begin_with(const std::string& sql) override {
     static_cast<void>(in_python([&] { return driver_.attr("begin_with")(sql).is_none(); }));
   }
@@ -91,7 +90,6 @@ class PythonDatabase final : public database::Database {
   const Dialect dialect_;
   const int backend_pid_, socket_;
   py::object driver_;
-  bool abandoned_ = false;
 };
 
 database::TableName to_table(py::handle table) {

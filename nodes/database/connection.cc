@@ -38,11 +38,17 @@ Connection::Connection(std::unique_ptr<Database> database, Watchdog& watchdog, F
 }
 
 Connection::~Connection() {
-  if (has_file_ && files_.replaced()) database_->abandon();
-  static_cast<void>(watchdog_.watch("its connection to close", socket_, [&] {
-    database_.reset();
-    return Result<void>{};
-  }));
+  const auto close = [&] {
+    static_cast<void>(watchdog_.watch("its connection to close", socket_, [&] {
+      database_.reset();
+      return Result<void>{};
+    }));
+  };
+  if (has_file_) {
+    files_.close_safely(close, runtime::mono_now());
+  } else {
+    close();
+  }
   if (socket_ >= 0) ::close(socket_);
 }
 
@@ -62,7 +68,7 @@ Result<void> Connection::set_up_sqlite() {
     const auto& file = databases.at(0).at(2);
     in_memory_ = file.empty();
     has_file_ = !in_memory_;
-    files_.opened(file);
+    if (has_file_) files_.opened(file, runtime::mono_now());
   });
 }
 
@@ -104,8 +110,21 @@ Result<void> Connection::wait(Millis time) {
 }
 
 Result<void> Connection::check_file() {
-  if (!has_file_ || !files_.replaced()) return {};
-  return fail(Code::kStore, "the file was replaced or removed, so the relay opens it again");
+  using Change = FileWatch::Change;
+  const auto now = runtime::mono_now();
+  const Change change = has_file_ ? files_.look(now) : Change::kNone;
+  if (change == Change::kReplaced || change == Change::kOverwritten)
+    return fail(Code::kStore, "the file was replaced or removed, so the relay opens it again");
+  // A copy over the file may have the same change counter, by which SQLite trusts its cache.
+  if (change == Change::kWritten) return run("PRAGMA shrink_memory").map([](const Rows&) {});
+  if (!has_file_ || !files_.wants_checkpoint(now)) return {};
+  if (files_.is_in_doubt()) return files_.tell_doubt();
+  // This connection keeps the log alive when the application has stopped. Pages that are left in
+  // the log would be mixed into a backup that is copied over the file. PASSIVE blocks nobody.
+  return run("PRAGMA wal_checkpoint(PASSIVE)").map([&](const Rows& rows) {
+    const Cells& counts = rows.at(0);  // busy, pages in the log, pages copied
+    files_.checkpointed(counts[0] == "0" && counts[1] == counts[2], now);
+  });
 }
 
 std::string Connection::utf8_of(const std::string& column) const {

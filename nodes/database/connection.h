@@ -25,7 +25,7 @@ class Connection final {
   // Lets notifications of the table end wait(). Does nothing behind a pooler.
   Result<void> listen(const TableName& table);
   Result<void> wait(Millis time);
-  // kStore if the SQLite file is no longer the one that was opened.
+  // Before each pass. kStore if the SQLite file is no longer the one that was opened.
   Result<void> check_file();
 
   Dialect dialect() const { return database_->dialect(); }

@@ -37,9 +37,6 @@ class Database {
   // PostgreSQL: the process id that the other end gave at the start. A pooler invents one.
   virtual int backend_pid() const { return 0; }
   virtual int socket() const { return -1; }
-
-  // SQLite: the file was replaced, so closing must not copy the write-ahead log into it.
-  virtual void abandon() {}
 };
 
 using Connect = std::function<Result<std::unique_ptr<Database>>()>;

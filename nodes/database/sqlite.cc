@@ -22,9 +22,6 @@ class Sqlite final : public Database {
   explicit Sqlite(sqlite3* handle) : handle_(handle, sqlite3_close) {}
 
   Dialect dialect() const override { return Dialect::kSqlite; }
-  void abandon() override {
-    sqlite3_db_config(handle_.get(), SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, 1, nullptr);
-  }
 
   Result<Rows> run(const std::string& sql, const Cells& texts) override {
     sqlite3_stmt* statement = nullptr;

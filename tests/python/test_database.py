@@ -414,6 +414,10 @@ def test_a_wrong_relay_in_the_file_is_named_by_its_line(tmp_path: Path) -> None:
 @with_program
 def test_the_bench_measures_postgresql(server: postgres.Server, tmp_path: Path) -> None:
     small = "--count", "50", "--rounds", "1", "--singles", "3", "--dir", str(tmp_path), "--json"
-    done = run("bench", "relay", "--postgresql", server.url(), *small)
-    assert json.loads(done.stdout)["postgresql_ratio"] > 0
+    short = "--idle", "0.1", "--writers", "3", "--write-seconds", "0.3"
+    done = run("bench", "relay", "--postgresql", server.url(), *small, *short)
+    report = json.loads(done.stdout)
+    assert all(
+        report[f"postgresql_{name}"] > 0 for name in ("ratio", "writers_ratio", "after_idle_ms")
+    )
     assert postgres.PASSWORD not in done.stdout

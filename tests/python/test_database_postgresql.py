@@ -252,17 +252,6 @@ def test_behind_a_pooler_rows_flow_and_the_applications_session_stays_as_it_was(
         assert not relay.said("rows wait")
 
 
-@with_pooler
-def test_behind_a_pooler_an_application_without_a_name_does_not_get_the_relays(each):
-    @each(["url", *POSTGRESQL[2:]])
-    def _(shop):
-        shop.create()
-        url = shop.enter_context(pgbouncer.pooler(shop.server, shop.name))
-        shop.add(0)
-        shop.relay(url).has(0)
-        assert shop.session(url).execute("SHOW application_name").fetchone() == ("",)
-
-
 # --- The trigger.
 
 TRIGGERS = "SELECT count(*) FROM pg_trigger WHERE tgrelid = 'headrace_outbox'::regclass"

@@ -93,9 +93,13 @@ def restore(shop, journal, how, logs):
     relay = shop.relay(lease=1)
     shop.add(1)
     relay.has(1)
-    shop.sql("UPDATE orders SET note = 'later', more = zeroblob(300) WHERE n % 2")
     shop.drained()
+    shop.sql("UPDATE orders SET note = 'later', more = zeroblob(300) WHERE n % 2")
 
+    if logs == "kept, after a quiet time":  # the relay empties the log then
+        file, log = shop.folder / "shop.db", shop.folder / "shop.db-wal"
+        wait_for(lambda: file.stat().st_mtime > log.stat().st_mtime)
+        time.sleep(0.3)  # for the sync at the end of the checkpoint
     remove = "rm", "-f", "shop.db-wal", "shop.db-shm"
     if logs in ("removed before", "removed long before"):
         run(*remove)
@@ -137,6 +141,10 @@ def test_a_relay_follows_a_restore_that_removes_the_write_ahead_log(each, how):
 @pytest.mark.parametrize("how", ["rename", "copy", "backup API"])
 def test_a_restore_that_leaves_the_write_ahead_log_is_followed_or_logged(each, how):
     each(SQLITE, ["WAL"], [how], ["kept"])(restore)
+
+
+def test_a_backup_may_be_copied_over_a_file_that_has_been_quiet(each):
+    each(SQLITE, ["WAL"], ["copy"], ["kept, after a quiet time"])(restore)
 
 
 # --- Where the table is, and who sees it.

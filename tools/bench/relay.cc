@@ -138,7 +138,7 @@ class RelayingNode final {
       made_ += written.rows;
       until_handled();
       relayed.push_back(written.per_s);
-      ratios.push_back(relayed.back() / alone.back());
+      ratios.push_back(relayed.back() / std::max(alone.back(), 1.0));
     }
     figures.commits_per_s = median(relayed);
     figures.commits_alone_per_s = median(alone);

@@ -5,17 +5,11 @@ from __future__ import annotations
 import importlib
 import select
 from collections.abc import Callable
-from contextlib import ExitStack, closing, suppress
+from contextlib import ExitStack, closing
 from typing import Any
-from urllib.parse import quote
 
 from ._connections import open_cursor, package_of
 from ._headrace import Invalid
-
-
-def open_sqlite(file: str, mode: str) -> Any:
-    """Never creates the file."""
-    return importlib.import_module("sqlite3").connect(f"file://{quote(file)}?mode={mode}", uri=True)
 
 
 class Driver:
@@ -36,7 +30,7 @@ class Driver:
             self._undo = undo
             self._package = package_of(self._connection)
             self.sqlite = self._package == "sqlite3"
-            self._file = self._begin_with = ""
+            self._begin_with = ""
             self._notifications: list[object] = []
             self.backend_pid, self.socket = 0, -1
             given.commit()  # what connect() has set up
@@ -63,7 +57,6 @@ class Driver:
         for pragma in "busy_timeout", "synchronous":
             [(value,)] = self.run(f"PRAGMA {pragma}", [])
             self._undo.callback(self.run, f"PRAGMA {pragma} = {value}", [])
-        self._file = self.run("PRAGMA database_list", [])[0][2].decode(errors="surrogateescape")
 
     def _set_up_postgresql(self) -> None:
         connection = self._connection
@@ -82,7 +75,7 @@ class Driver:
 
     def _leave_pool(self, pooled: Any) -> None:
         """The relay keeps its connection for good, so SQLAlchemy's pool gets the place back."""
-        if self.sqlite and not self._file:
+        if self.sqlite and not self.run("PRAGMA database_list", [])[0][2]:
             raise Invalid("a relay cannot share an in-memory database with a pool: use a file")
         pooled.detach()
 
@@ -119,13 +112,6 @@ class Driver:
         self._notifications.clear()
         return some
 
-    def close(self, abandoned: bool = False) -> None:
+    def close(self) -> None:
         """Each step is tried, also if the connection is broken."""
-        with ExitStack() as stack:
-            if abandoned:
-                # The last connection to close copies its log into the file, which would undo a
-                # restore. Python 3.11 has no switch for that, so a read-only one closes last.
-                with suppress(Exception):
-                    last = stack.enter_context(closing(open_sqlite(self._file, "ro")))
-                    last.execute("PRAGMA schema_version")
-            self._undo.close()
+        self._undo.close()

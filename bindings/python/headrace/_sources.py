@@ -10,7 +10,6 @@ from typing import Any, Protocol
 from urllib.parse import quote, urlencode
 
 from . import _headrace
-from ._drivers import open_sqlite
 from ._headrace import Invalid
 
 _native: Any = _headrace
@@ -93,4 +92,4 @@ def _from_url(url: str) -> Callable[[], Any]:
 def _connect_sqlite(target: str) -> Any:
     file = os.path.abspath(_native._sqlite_file(target))
     os.stat(file)  # unlike SQLite's, this error names the file
-    return open_sqlite(file, "rw")
+    return importlib.import_module("sqlite3").connect(f"file://{quote(file)}?mode=rw", uri=True)
