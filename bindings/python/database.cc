@@ -55,6 +55,7 @@ class PythonDatabase final : public database::Database {
       : dialect_(to_dialect(py::bool_(driver.attr("sqlite")))),
         backend_pid_(py::int_(driver.attr("backend_pid"))),
         socket_(py::int_(driver.attr("socket"))),
+        path_(py::bytes(driver.attr("path"))),
         driver_(std::move(driver)) {}
   ~PythonDatabase() override {
     const py::gil_scoped_acquire gil;
@@ -66,6 +67,7 @@ class PythonDatabase final : public database::Database {
   Dialect dialect() const override { return dialect_; }
   int backend_pid() const override { return backend_pid_; }
   int socket() const override { return socket_; }
+  std::string path() const override { return path_; }
   void begin_with(const std::string& sql) override {
     static_cast<void>(in_python([&] { return driver_.attr("begin_with")(sql).is_none(); }));
   }
@@ -89,6 +91,7 @@ class PythonDatabase final : public database::Database {
  private:
   const Dialect dialect_;
   const int backend_pid_, socket_;
+  const std::string path_;
   py::object driver_;
 };
 

@@ -68,7 +68,7 @@ Result<void> Connection::set_up_sqlite() {
     const auto& file = databases.at(0).at(2);
     in_memory_ = file.empty();
     has_file_ = !in_memory_;
-    if (has_file_) files_.opened(file, runtime::mono_now());
+    if (has_file_) files_.opened(file, database_->path(), runtime::mono_now());
   });
 }
 
@@ -118,7 +118,6 @@ Result<void> Connection::check_file() {
   // A copy over the file may have the same change counter, by which SQLite trusts its cache.
   if (change == Change::kWritten) return run("PRAGMA shrink_memory").map([](const Rows&) {});
   if (!has_file_ || !files_.wants_checkpoint(now)) return {};
-  if (files_.is_in_doubt()) return files_.tell_doubt();
   // This connection keeps the log alive when the application has stopped. Pages that are left in
   // the log would be mixed into a backup that is copied over the file. PASSIVE blocks nobody.
   return run("PRAGMA wal_checkpoint(PASSIVE)").map([&](const Rows& rows) {

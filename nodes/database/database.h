@@ -37,6 +37,9 @@ class Database {
   // PostgreSQL: the process id that the other end gave at the start. A pooler invents one.
   virtual int backend_pid() const { return 0; }
   virtual int socket() const { return -1; }
+
+  // SQLite: the path that was opened, if it is known. SQLite itself tells it without symbolic links.
+  virtual std::string path() const { return {}; }
 };
 
 using Connect = std::function<Result<std::unique_ptr<Database>>()>;

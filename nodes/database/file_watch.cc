@@ -16,11 +16,12 @@ FileWatch::File FileWatch::look_at(const std::string& path) {
           found.st_mtim.tv_sec * std::int64_t{1'000'000'000} + found.st_mtim.tv_nsec};
 }
 
-void FileWatch::opened(const std::string& path, MonoTime now) {
+void FileWatch::opened(const std::string& path, const std::string& link, MonoTime now) {
   path_ = path;
   const File log = look_at(path_ + "-wal");
   in_doubt_ &= std::exchange(log_, log) == log;
   main_ = look_at(path_);
+  link_ = link != path && look_at(link).is(main_) ? link : "";
   settled_ = log_.inode != 0 && log_.size == 0;
   still_since_ = now;
 }
@@ -31,32 +32,30 @@ FileWatch::Change FileWatch::look(MonoTime now) {
   const File log = look_at(path_ + "-wal");
   if (log_.inode != 0 && !log.is(log_)) return Change::kReplaced;
   const bool logged = std::exchange(log_, log) != log;
-  if (!main.is(main_)) return Change::kReplaced;
+  if (!main.is(main_) || (!link_.empty() && !look_at(link_).is(main_))) return Change::kReplaced;
   if (logged) {
     settled_ = in_doubt_ = false;
     still_since_ = now;
   }
   if (std::exchange(main_, main) == main) return Change::kNone;
   if (settled_) return Change::kOverwritten;
-  constexpr off_t kAutomaticCheckpoint = 4'096'000;  // follows a commit, by default from this size
-  in_doubt_ = log.size > 0 && main.modified_ns >= log.modified_ns &&
-              (!logged || log.size < kAutomaticCheckpoint);
+  constexpr off_t kAutomaticCheckpoint = 4'096'000;  // by default, a log of this size gets one
+  in_doubt_ =
+      log.size > 0 && log.size < kAutomaticCheckpoint && main.modified_ns >= log.modified_ns;
   return Change::kWritten;
 }
 
-Result<void> FileWatch::tell_doubt() {
-  if (std::exchange(told_doubt_, true)) return {};
+std::optional<std::string> FileWatch::take_doubt(MonoTime now) {
+  if (!in_doubt_ || !is_still(now) || std::exchange(told_doubt_, true)) return {};
   const auto path = printable(path_);
-  return fail(
-      Code::kStore,
-      path +
-          " was written without a commit. A checkpoint does that and is harmless. But if you "
-          "have copied a backup over the file, remove " +
-          path + "-wal and " + path + "-shm before any program uses it");
+  return path +
+         " was written without a commit. After PRAGMA wal_checkpoint, ignore this. Only if you "
+         "have copied a backup over the file, remove " +
+         path + "-wal and " + path + "-shm before any program uses it";
 }
 
 bool FileWatch::wants_checkpoint(MonoTime now) const {
-  return log_.inode != 0 && !settled_ && now - still_since_ >= Millis{1'000};
+  return log_.inode != 0 && !settled_ && !in_doubt_ && is_still(now);
 }
 
 void FileWatch::checkpointed(bool whole, MonoTime now) {

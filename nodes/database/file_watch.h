@@ -8,6 +8,7 @@
 #include <sys/types.h>
 
 #include <functional>
+#include <optional>
 #include <string>
 
 #include "headrace/error.h"
@@ -24,19 +25,17 @@ class FileWatch final {
     kReplaced,     // either file, by another or by none
   };
 
-  // A connection has opened `path`, and has read from it.
-  void opened(const std::string& path, MonoTime now);
+  // A connection has opened `path`, and has read from it. `link` is empty, or another path to that file.
+  void opened(const std::string& path, const std::string& link, MonoTime now);
   Change look(MonoTime now);
 
   // The log has been still for a while, and may have pages that the main file lacks.
   bool wants_checkpoint(MonoTime now) const;
-  // The main file was written later than a log that still has pages. That was either a checkpoint or
-  // a restore, which a further checkpoint would damage.
-  bool is_in_doubt() const { return in_doubt_; }
-  // kStore, the first time that a doubt has lasted.
-  Result<void> tell_doubt();
   void checkpointed(bool whole, MonoTime now);
 
+  // A warning, once, if the main file was written later than a log that still has pages. That was
+  // either a checkpoint or a restore, which a further checkpoint would damage.
+  std::optional<std::string> take_doubt(MonoTime now);
   // Calls `close`. The last connection to close copies its log into the main file. That is prevented
   // if the file may have been restored.
   void close_safely(const std::function<void()>& close, MonoTime now);
@@ -54,9 +53,10 @@ class FileWatch final {
     bool is(const File& other) const { return device == other.device && inode == other.inode; }
     bool operator==(const File&) const = default;
   };
+  bool is_still(MonoTime now) const { return now - still_since_ >= Millis{1'000}; }
   static File look_at(const std::string& path);
 
-  std::string path_;
+  std::string path_, link_;
   File main_, log_;       // as last seen in place
   bool settled_ = false;  // the main file has all that the log has
   bool in_doubt_ = false, told_doubt_ = false;

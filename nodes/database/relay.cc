@@ -216,10 +216,11 @@ Result<void> Relay::open() {
           return connection_.emplace(std::move(database), watchdog_, files_)
               .set_up(timeout_of(options_));
         })
-        .and_then([&] { return survey_.prepare(*connection_); });
+        .and_then([&] { return survey_.prepare(*connection_, mono_now()); });
   };
   const auto opened =
       connection_ ? connection_->check_file() : files_.check_log().and_then(connect);
+  if (const auto doubt = files_.take_doubt(mono_now())) options_.note(NoteLevel::kWarning, *doubt);
   return asked(opened.and_then([&] { return survey_.repeat(*connection_, mono_now()); }));
 }
 

@@ -14,14 +14,16 @@ class Sqlite final : public Database {
     sqlite3* handle = nullptr;
     const int code = sqlite3_open_v2(file.c_str(), &handle,
                                      SQLITE_OPEN_READWRITE | SQLITE_OPEN_NOMUTEX, nullptr);
-    auto made = std::make_unique<Sqlite>(handle);
+    auto made = std::make_unique<Sqlite>(handle, file);
     if (code != SQLITE_OK) return fail(Code::kUnreachable, sqlite3_errstr(code));
     sqlite3_busy_timeout(handle, kBusyMillis);
     return made;
   }
-  explicit Sqlite(sqlite3* handle) : handle_(handle, sqlite3_close) {}
+  Sqlite(sqlite3* handle, std::string path)
+      : handle_(handle, sqlite3_close), path_(std::move(path)) {}
 
   Dialect dialect() const override { return Dialect::kSqlite; }
+  std::string path() const override { return path_; }
 
   Result<Rows> run(const std::string& sql, const Cells& texts) override {
     sqlite3_stmt* statement = nullptr;
@@ -54,6 +56,7 @@ class Sqlite final : public Database {
   }
 
   std::unique_ptr<sqlite3, int (*)(sqlite3*)> handle_;
+  const std::string path_;
 };
 
 }  // namespace

@@ -14,7 +14,7 @@ class Survey final {
   Survey(TableName name, Note note) : name_(std::move(name)), note_(std::move(note)) {}
 
   // After each connect. kStore if the table seems to be in another schema.
-  Result<void> prepare(Connection& connection);
+  Result<void> prepare(Connection& connection, MonoTime now);
   // Before each pass. Asks the database only every few seconds.
   Result<void> repeat(Connection& connection, MonoTime now);
 
@@ -22,7 +22,7 @@ class Survey final {
   struct Findings {
     bool exists = false, notifies = false, row_security = false;
     bool own_path = false;  // new tables would go to another schema than `public`
-    bool unused = false;    // the table has no pages, as before its first row
+    bool unused = false;    // no relay has ever taken the lease
     std::string others{};   // schemas that have a table of the same name
   };
   Result<Findings> look(Connection& connection) const;
@@ -33,6 +33,8 @@ class Survey final {
   const Note note_;
   Findings told_;
   MonoTime repeat_at_{};
+  bool has_existed_ = false;
+  std::optional<MonoTime> missing_since_;
 };
 
 }  // namespace headrace::database

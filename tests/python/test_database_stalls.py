@@ -399,3 +399,48 @@ def test_a_statement_that_hangs_is_logged_and_prevents_neither_recovery_nor_a_st
             began = time.monotonic()
             relay.stop()
             assert time.monotonic() - began < 6
+
+
+def test_a_relay_follows_a_symbolic_link_that_is_pointed_at_a_restored_file(each):
+    @each(SQLITE)
+    def _(shop):
+        shop.create()
+        shop.add(0)
+        subprocess.run([*COPY["backup API"], "shop.db", "backup.db"], cwd=shop.folder, check=True)
+        shop.sql("DELETE FROM headrace_outbox")
+        link, new = shop.folder / "current.db", shop.folder / "new"
+        link.symlink_to("shop.db")
+        shop.form = shop.form.replace("sqlite3", "url")
+        relay = shop.relay(f"sqlite:{link}")
+        shop.add(1)
+        relay.has(1)
+        new.symlink_to("backup.db")
+        new.replace(link)
+        relay.has(1, 0)
+
+
+def test_the_manuals_policy_ends_the_warning_about_row_level_security(each):
+    @each(POSTGRESQL)
+    def _(shop):
+        shop.create()
+        role, url = shop.role("relay")
+        shop.sql("ALTER TABLE headrace_outbox ENABLE ROW LEVEL SECURITY")
+        shop.sql(f"CREATE POLICY relay ON headrace_outbox FOR ALL TO {role} USING (true)")
+        shop.add(0)
+        relay = shop.relay(url)
+        relay.has(0)
+        assert not relay.said("row-level security")
+
+
+def test_a_relay_creates_no_table_while_a_restore_is_running(each):
+    @each([*SQLITE, *POSTGRESQL])
+    def _(shop):
+        shop.create()
+        relay = shop.relay()
+        shop.add(0)
+        shop.drained()
+        shop.sql("ALTER TABLE headrace_outbox RENAME TO restored")
+        relay.says("A restore may be running")
+        shop.sql("ALTER TABLE restored RENAME TO headrace_outbox")
+        shop.add(1)
+        relay.has(0, 1)

@@ -16,11 +16,13 @@ import sys
 from collections.abc import Awaitable, Callable, Generator, Mapping, Sequence
 from contextlib import closing, contextmanager
 from typing import Any, NamedTuple, TypeVar
+from weakref import WeakSet
 
 from ._headrace import Invalid
 
 T = TypeVar("T")
 _DRIVERS = ("sqlite3", "psycopg", "psycopg2")
+_without_holder: WeakSet[Any] = WeakSet()  # connections from engine.raw_connection()
 
 
 class Statement(NamedTuple):
@@ -64,6 +66,7 @@ def run(connection: Any, operation: Operation[T]) -> T:
         )
     connection = _holder_of(connection) or connection
     of_sqlalchemy = hasattr(connection, "exec_driver_sql") or hasattr(connection, "get_bind")
+    of_sqlalchemy &= not hasattr(connection, "cursor")
     with (_through_sqlalchemy if of_sqlalchemy else _through_cursor)(connection) as (target, call):
         steps, answer = operation(target), None
         while True:
@@ -113,9 +116,10 @@ def open_cursor(connection: Any) -> Any:
 
 
 def _is_async(connection: Any) -> bool:
-    return hasattr(connection, "is_in_transaction") or inspect.iscoroutinefunction(
-        getattr(connection, "commit", None)
-    )
+    return any(  # asyncpg has no commit()
+        inspect.iscoroutinefunction(getattr(connection, name, None))
+        for name in ("commit", "prepare")
+    ) or hasattr(type(connection), "is_in_transaction")
 
 
 def _holder_of(pooled: Any) -> Any:
@@ -129,15 +133,17 @@ def _holder_of(pooled: Any) -> Any:
         return None
     driver = getattr(pooled, "driver_connection", None)
     target = Target(package_of(driver) == "sqlite3", driver)
-    if not target.begins_by_itself() or target.in_transaction():
+    if target.in_transaction() or pooled in _without_holder:
         return None
     holders = gc.get_referrers(pooled)
     attributes = [one for one in holders if type(one) is dict and "_dbapi_connection" in one]
     if attributes:  # before Python 3.11, an object holds its attributes through a dict
         holders += gc.get_referrers(*attributes)
-    return next(
-        (one for one in holders if issubclass(type(one), sqlalchemy.engine.Connection)), None
-    )
+    for one in holders:
+        if issubclass(type(one), sqlalchemy.engine.Connection):
+            return one
+    _without_holder.add(pooled)
+    return None
 
 
 def _numbered(sql: str, prefix: str) -> str:
@@ -178,7 +184,11 @@ def _through_cursor(connection: Any) -> Link:
     with closing(open_cursor(connection)) as cursor:
         package = package_of(cursor.connection)
         target = Target(package == "sqlite3", cursor.connection)
-        mark = "%s" if hasattr(connection, "vendor") else _mark_of(cursor, target.sqlite)  # Django
+        mark = (
+            "%s"
+            if hasattr(cursor, "db") and hasattr(connection, "vendor")
+            else _mark_of(cursor, target.sqlite)
+        )  # Django
 
         def call(statement: Statement) -> Any:
             _plain_rows(cursor, package)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import importlib
+import os
 import select
 from collections.abc import Callable
 from contextlib import ExitStack, closing
@@ -33,6 +34,7 @@ class Driver:
             self._begin_with = ""
             self._notifications: list[object] = []
             self.backend_pid, self.socket = 0, -1
+            self.path = os.fsencode(str(getattr(connect, "sqlite_path", "")))
             given.commit()  # what connect() has set up
             if self.sqlite:
                 self._set_up_sqlite()

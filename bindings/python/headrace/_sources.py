@@ -70,7 +70,7 @@ def _from_url_object(url: Any) -> Callable[[], Any]:
 def _from_url(url: str) -> Callable[[], Any]:
     sqlite, target = _native._parse_url(url)
     if sqlite:
-        return lambda: _connect_sqlite(target)
+        return _SqliteFile(target)
     if importlib.util.find_spec("psycopg"):
         driver = importlib.import_module("psycopg")
         parse = importlib.import_module("psycopg.conninfo").conninfo_to_dict
@@ -89,7 +89,13 @@ def _from_url(url: str) -> Callable[[], Any]:
     return lambda: driver.connect(**settings)
 
 
-def _connect_sqlite(target: str) -> Any:
-    file = os.path.abspath(_native._sqlite_file(target))
-    os.stat(file)  # unlike SQLite's, this error names the file
-    return importlib.import_module("sqlite3").connect(f"file://{quote(file)}?mode=rw", uri=True)
+class _SqliteFile:
+    """Connects to a file that exists. Driver reads `sqlite_path` afterwards."""
+
+    def __init__(self, target: str) -> None:
+        self._target, self.sqlite_path = target, ""
+
+    def __call__(self) -> Any:
+        self.sqlite_path = file = os.path.abspath(_native._sqlite_file(self._target))
+        os.stat(file)  # unlike SQLite's, this error names the file
+        return importlib.import_module("sqlite3").connect(f"file://{quote(file)}?mode=rw", uri=True)

@@ -21,7 +21,6 @@ from typing import TYPE_CHECKING, Any, Literal
 from . import _headrace
 from . import _outbox_steps as steps
 from ._connections import run, run_async
-from ._durable import EventOptions
 from ._headrace import Error, Invalid, JobInfo, Node, NotFound
 from ._outbox_row import Row, make_row
 from ._relay import TABLE, Relay
@@ -84,12 +83,17 @@ def publish(
     params: Params | None = None,
     payload: Buffer = b"",
     *,
+    headers: dict[str, str] | None = None,
+    retain: bool = False,
+    require: int = 0,
+    id: str | None = None,
     table: str = TABLE,
     level: Level = "disk",
-    **options: Unpack[EventOptions],
+    durable: bool = True,
+    local: bool = False,
 ) -> str:
     """Publishes a durable event if the connection's transaction commits. Returns its id."""
-    row = _event(topic, params, payload, level=level, **options)
+    row = _event(topic, params, payload, headers, retain, require, id, level, durable, local)
     return run(connection, partial(steps.insert, table, row))
 
 
@@ -141,12 +145,17 @@ async def apublish(
     params: Params | None = None,
     payload: Buffer = b"",
     *,
+    headers: dict[str, str] | None = None,
+    retain: bool = False,
+    require: int = 0,
+    id: str | None = None,
     table: str = TABLE,
     level: Level = "disk",
-    **options: Unpack[EventOptions],
+    durable: bool = True,
+    local: bool = False,
 ) -> str:
     """The awaitable form of publish()."""
-    row = _event(topic, params, payload, level=level, **options)
+    row = _event(topic, params, payload, headers, retain, require, id, level, durable, local)
     return await run_async(connection, partial(steps.insert, table, row))
 
 
@@ -188,14 +197,13 @@ def _event(
     topic: str,
     params: Params | None,
     payload: Buffer,
-    *,
-    headers: dict[str, str] | None = None,
-    retain: bool = False,
-    require: int = 0,
-    id: str | None = None,
-    level: Level = "disk",
-    durable: bool = True,
-    local: bool = False,
+    headers: dict[str, str] | None,
+    retain: bool,
+    require: int,
+    id: str | None,
+    level: Level,
+    durable: bool,
+    local: bool,
 ) -> Row:
     if not durable:
         raise Invalid("durable: an outbox holds durable events only. Use node.publish()")
