@@ -7,6 +7,7 @@ namespace {
 
 constexpr Micros kIdsKept = std::chrono::minutes{10};
 constexpr Micros kRunGrows = std::chrono::seconds{10};
+constexpr Micros kRunsKept = kIdsKept + kRunGrows;
 
 // Headers and options are left out: a repeated call may well carry a new trace id.
 std::uint32_t fingerprint_of(const EventRow& event) {
@@ -15,77 +16,109 @@ std::uint32_t fingerprint_of(const EventRow& event) {
 
 }  // namespace
 
+// Callers' ids may count up or differ in a few bits anywhere, and the map uses only the low bits.
+std::size_t RecentIds::Mix::operator()(const Halves& id) const {
+  const auto stir = [](std::uint64_t bits) {
+    bits = (bits ^ (bits >> 32)) * 0x9E37'79B9'7F4A'7C15;
+    return bits ^ (bits >> 29);
+  };
+  return stir(stir(stir(id.first) + id.second));
+}
+
 Result<void> RecentIds::open(Micros now, const Snapshot& store) {
   const auto space = keys::space(keys::Space::kEventIds);
   auto read = walk(store, space, space, [&](BytesView key, BytesView value) {
     if (key.size() != sizeof(EventId)) return true;
     const auto id = EventId::from_raw(key);
-    const First first(id.high(), id.low());
+    const Halves first(id.high(), id.low());
     wire::Reader in(unsealed(value));
     const auto last = std::max(in.u64(), id.low());
     Micros began{static_cast<Micros::rep>(in.u64(INT64_MAX))};
     const auto fingerprint = in.u32();
     if (!in.ok() || began > now) {  // release 0.2 wrote no time, or the clock was set back
       began = now;
-      changed_.insert(first);
+      change(first);
     }
-    runs_[first] = {last, ages_.emplace(ages_.end(), began, first), in.ok() ? fingerprint : 0};
+    if (in.ok() && fingerprint != 0) {
+      named_[first] = {began, fingerprint};
+      named_ages_.emplace_back(began, first);
+    } else {
+      runs_[first] = {last, run_ages_.emplace(run_ages_.end(), began, first)};
+    }
     return true;
   });
-  ages_.sort();
+  std::ranges::sort(named_ages_);
+  run_ages_.sort();
   return read;
 }
 
-RecentIds::Runs::const_iterator RecentIds::find(const EventId& id) const {
-  auto run = runs_.upper_bound({id.high(), id.low()});
+const RecentIds::Named* RecentIds::find_named(Micros now, const Halves& id) const {
+  const auto found = named_.find(id);
+  return found != named_.end() && now - found->second.began <= kIdsKept ? &found->second : nullptr;
+}
+
+RecentIds::Runs::const_iterator RecentIds::find_run(const Halves& id) const {
+  auto run = runs_.upper_bound(id);
   if (run == runs_.begin()) return runs_.end();
   --run;
-  return run->first.first == id.high() && run->second.last >= id.low() ? run : runs_.end();
-}
-
-bool RecentIds::is_expired(Micros now, const Run& run) {
-  return now - run.age->first > kIdsKept + (run.fingerprint == 0 ? kRunGrows : Micros{0});
-}
-
-bool RecentIds::can_grow(Micros now, const Run& run) {
-  return run.fingerprint == 0 && now - run.age->first <= kRunGrows;
+  return run->first.first == id.first && run->second.last >= id.second ? run : runs_.end();
 }
 
 bool RecentIds::has(Micros now, const EventId& id) const {
-  const auto run = find(id);
-  return run != runs_.end() && !is_expired(now, run->second);
+  const Halves halves(id.high(), id.low());
+  if (find_named(now, halves) != nullptr) return true;
+  const auto run = find_run(halves);
+  return run != runs_.end() && now - run->second.age->first <= kRunsKept;
 }
 
 RecentIds::Known RecentIds::add(Micros now, const EventRow& event) {
-  if (const auto run = find(event.id); run != runs_.end()) {
-    if (!is_expired(now, run->second)) {
-      const auto known = run->second.fingerprint;
-      return known == 0 || known == fingerprint_of(event) ? Known::kSameEvent : Known::kOtherEvent;
-    }
+  const Halves id(event.id.high(), event.id.low());
+  if (const Named* named = find_named(now, id))
+    return named->fingerprint == fingerprint_of(event) ? Known::kSameEvent : Known::kOtherEvent;
+  if (const auto run = find_run(id); run != runs_.end()) {
+    if (now - run->second.age->first <= kRunsKept) return Known::kSameEvent;
     erase(run);
   }
-  // Two go for each that comes: never many at once, and yet they get fewer.
-  for (int i = 0; i < 2 && !ages_.empty(); ++i) {
-    if (runs_.size() < limits::kRecentIdRuns && now - ages_.front().first <= kIdsKept + kRunGrows)
-      break;
-    erase(runs_.find(ages_.front().second));
+  forget_some(now);
+  if (event.has(EventRow::kNamed)) {
+    named_[id] = {now, fingerprint_of(event)};
+    named_ages_.emplace_back(now, id);
+    change(id);
+  } else {
+    if (named_.erase(id) > 0) change(id);
+    add_to_run(now, id);
   }
-  insert(now, event.id, event.has(EventRow::kNamed) ? fingerprint_of(event) : 0);
   return Known::kNo;
 }
 
-void RecentIds::insert(Micros now, const EventId& id, std::uint32_t fingerprint) {
-  const First mine(id.high(), id.low());
-  const auto next = runs_.upper_bound(mine);
-  auto run = next == runs_.begin() ? runs_.end() : std::prev(next);
-  const auto joins = [&](Runs::iterator other) {
-    return fingerprint == 0 && other != runs_.end() && can_grow(now, other->second);
+// Two go for each that comes: never many at once, and yet they get fewer.
+void RecentIds::forget_some(Micros now) {
+  const auto is_due = [now](const auto& ages, Micros kept) {
+    return ages.size() >= limits::kRecentIdRuns ||
+           (!ages.empty() && now - ages.front().first > kept);
   };
-  if (!joins(run) || First(run->first.first, run->second.last + 1) != mine)
-    run =
-        runs_.emplace_hint(next, mine, Run{0, ages_.emplace(ages_.end(), now, mine), fingerprint});
-  run->second.last = id.low();
-  if (joins(next) && next->first == First(id.high(), id.low() + 1)) {
+  for (int i = 0; i < 2 && is_due(run_ages_, kRunsKept); ++i)
+    erase(runs_.find(run_ages_.front().second));
+  for (int i = 0; i < 2 && is_due(named_ages_, kIdsKept); ++i) {
+    const auto [began, id] = named_ages_.front();
+    named_ages_.pop_front();
+    if (const auto old = named_.find(id); old != named_.end() && old->second.began == began) {
+      named_.erase(old);
+      change(id);
+    }
+  }
+}
+
+void RecentIds::add_to_run(Micros now, const Halves& id) {
+  const auto next = runs_.upper_bound(id);
+  auto run = next == runs_.begin() ? runs_.end() : std::prev(next);
+  const auto can_grow = [&](Runs::iterator other) {
+    return other != runs_.end() && now - other->second.age->first <= kRunGrows;
+  };
+  if (!can_grow(run) || Halves(run->first.first, run->second.last + 1) != id)
+    run = runs_.emplace_hint(next, id, Run{0, run_ages_.emplace(run_ages_.end(), now, id)});
+  run->second.last = id.second;
+  if (can_grow(next) && next->first == Halves(id.first, id.second + 1)) {
     run->second.last = next->second.last;
     if (next->second.age->first < run->second.age->first) {  // the joined run has the older age
       std::swap(run->second.age, next->second.age);
@@ -93,26 +126,36 @@ void RecentIds::insert(Micros now, const EventId& id, std::uint32_t fingerprint)
     }
     erase(next);
   }
-  changed_.insert(run->first);
+  change(run->first);
 }
 
 void RecentIds::erase(Runs::const_iterator run) {
-  changed_.insert(run->first);
-  ages_.erase(run->second.age);
+  change(run->first);
+  run_ages_.erase(run->second.age);
   runs_.erase(run);
 }
 
+void RecentIds::change(const Halves& key) {
+  if (changed_.empty() || changed_.back() != key) changed_.push_back(key);
+}
+
 void RecentIds::write(WriteBatch& batch) {
-  for (const First& first : std::exchange(changed_, {})) {
+  auto changed = std::exchange(changed_, {});
+  std::ranges::sort(changed);
+  changed.erase(std::unique(changed.begin(), changed.end()), changed.end());
+  Bytes body;
+  for (const Halves& first : changed) {
     const auto key = keys::Key(keys::Space::kEventIds)
                          .raw(EventId::from_halves(first.first, first.second).raw());
-    if (const auto run = runs_.find(first); run != runs_.end()) {
-      Bytes body;
-      wire::Writer(body)
-          .u64(run->second.last)
-          .u64(static_cast<std::uint64_t>(run->second.age->first.count()))
-          .u64(run->second.fingerprint);
+    const auto put = [&](std::uint64_t last, Micros began, std::uint32_t fingerprint) {
+      body.clear();
+      wire::Writer(body).u64(last).u64(static_cast<std::uint64_t>(began.count())).u64(fingerprint);
       record::put(batch, key, kRowVersion, body);
+    };
+    if (const auto named = named_.find(first); named != named_.end()) {
+      put(first.second, named->second.began, named->second.fingerprint);
+    } else if (const auto run = runs_.find(first); run != runs_.end()) {
+      put(run->second.last, run->second.age->first, 0);
     } else {
       batch.erase(key);
     }

@@ -3,13 +3,15 @@
 //
 // An id that a caller chose has an entry of its own, with a fingerprint of its event. The ids that a
 // node or client makes count up, and those of ten seconds share one entry, a run. Each entry is one
-// row. The limit is limits::kRecentIdRuns entries. Times are those of the store's clock, which also
-// counts the time for which the node was down. One thread.
+// row, and each kind has limits::kRecentIdRuns entries at most. Times are those of the store's
+// clock, which also counts the time for which the node was down. One thread.
 #pragma once
 
+#include <tsl/robin_map.h>
+
+#include <deque>
 #include <list>
 #include <map>
-#include <set>
 
 #include "core/call/event_row.h"
 #include "core/outbox/line_rows.h"
@@ -28,24 +30,33 @@ class RecentIds final {
   void write(WriteBatch& batch);
 
  private:
-  using First = std::pair<std::uint64_t, std::uint64_t>;  // the halves of an id
-  using Ages = std::list<std::pair<Micros, First>>;       // when each run began
+  using Halves = std::pair<std::uint64_t, std::uint64_t>;  // of an id
+  using Age = std::pair<Micros, Halves>;                   // when an entry began
+  struct Mix {
+    std::size_t operator()(const Halves& id) const;
+  };
+  struct Named {
+    Micros began{};
+    std::uint32_t fingerprint = 0;  // never 0
+  };
   struct Run {
     std::uint64_t last = 0;
-    Ages::iterator age{};
-    std::uint32_t fingerprint = 0;  // 0: none
+    std::list<Age>::iterator age{};
   };
-  using Runs = std::map<First, Run>;
+  using Runs = std::map<Halves, Run>;
 
-  Runs::const_iterator find(const EventId& id) const;
-  static bool is_expired(Micros now, const Run& run);
-  static bool can_grow(Micros now, const Run& run);
-  void insert(Micros now, const EventId& id, std::uint32_t fingerprint);
+  const Named* find_named(Micros now, const Halves& id) const;
+  Runs::const_iterator find_run(const Halves& id) const;
+  void forget_some(Micros now);
+  void add_to_run(Micros now, const Halves& id);
   void erase(Runs::const_iterator run);
+  void change(const Halves& key);
 
+  tsl::robin_map<Halves, Named, Mix> named_;
+  std::deque<Age> named_ages_;  // the oldest first; an id that came again stands here twice
   Runs runs_;
-  Ages ages_;  // the oldest first
-  std::set<First> changed_;
+  std::list<Age> run_ages_;  // the oldest first
+  std::vector<Halves> changed_;
 };
 
 }  // namespace headrace::outbox

@@ -91,6 +91,16 @@ TEST_CASE_METHOD(StoredIds, "A different event under a chosen id is told apart a
   CHECK(add(1s, {.id = id(1), .topic = "a", .headers = "h", .payload = "x"}) == Known::kSameEvent);
 }
 
+TEST_CASE("The oldest chosen id gives way at the limit") {
+  RecentIds ids;
+  for (std::uint64_t n = 0; n <= limits::kRecentIdRuns; ++n) {
+    if (n == limits::kRecentIdRuns) CHECK(ids.has(0s, StoredIds::id(0)));
+    ids.add(0s, {.id = StoredIds::id(n << 40), .flags = EventRow::kNamed});
+  }
+  CHECK_FALSE(ids.has(0s, StoredIds::id(0)));
+  CHECK(ids.has(0s, StoredIds::id(1ULL << 40)));
+}
+
 TEST_CASE_METHOD(StoredIds, "The ids of release 0.2 are kept for ten minutes from the upgrade") {
   WriteBatch batch;
   record::put(batch, "P" + Bytes(id(1).raw()), kRowVersion, "\x03");
