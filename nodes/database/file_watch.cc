@@ -40,8 +40,10 @@ FileWatch::Change FileWatch::look(MonoTime now) {
   if (std::exchange(main_, main) == main) return Change::kNone;
   if (settled_) return Change::kOverwritten;
   constexpr off_t kAutomaticCheckpoint = 4'096'000;  // by default, a log of this size gets one
-  in_doubt_ =
-      log.size > 0 && log.size < kAutomaticCheckpoint && main.modified_ns >= log.modified_ns;
+  constexpr std::int64_t kRelaysCheckpointNs = 900'000'000;  // a later write is another relay's
+  const auto after_log = main.modified_ns - log.modified_ns;
+  in_doubt_ = log.size > 0 && log.size < kAutomaticCheckpoint && after_log >= 0 &&
+              after_log < kRelaysCheckpointNs;
   return Change::kWritten;
 }
 

@@ -91,6 +91,8 @@ def restore(shop, journal, how, logs):
     run(*COPY["backup API"], "shop.db", "backup.db")
     shop.sql("DELETE FROM headrace_outbox")
     relay = shop.relay(lease=1)
+    if journal == "WAL":  # so that all later changes stay in the log
+        wait_for((shop.folder / "shop.db-wal").exists)
     shop.add(1)
     relay.has(1)
     shop.drained()
@@ -444,3 +446,16 @@ def test_a_relay_creates_no_table_while_a_restore_is_running(each):
         shop.sql("ALTER TABLE restored RENAME TO headrace_outbox")
         shop.add(1)
         relay.has(0, 1)
+
+
+def test_the_checkpoint_of_another_relay_is_not_taken_for_a_restore(each):
+    @each(SQLITE)
+    def _(shop):
+        shop.create()
+        relays = shop.relay(), shop.relay()
+        shop.add(0)
+        shop.drained()
+        file, log = shop.folder / "shop.db", shop.folder / "shop.db-wal"
+        wait_for(lambda: file.stat().st_mtime > log.stat().st_mtime)
+        time.sleep(0.5)  # in which the other relay would warn
+        assert not any(relay.said("shop.db-wal") or relay.said("rows wait") for relay in relays)
