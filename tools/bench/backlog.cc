@@ -91,6 +91,13 @@ Result<void> own_backlog(BacklogBoard& board, const BacklogOptions& options,
   auto state = await_that([&] { return board.ran > 0; }, kStart, "the first job to run");
   if (state) state = watch(board, options, *node);
   board.result.rss_mb = memory_of(getpid()).value_or(Memory{}).peak_mb;
+  // The last outcomes are still on their way, and a node that closes without them warns.
+  const auto all_ended = [&] {
+    const auto left =
+        node->jobs().find({.limit = 1, .states = {JobState::kQueued, JobState::kActive}}, kCase);
+    return left && left->empty();
+  };
+  if (state) state = await_that(all_ended, kCase, "the last outcomes");
   board.over = 1;
   return state;
 }
