@@ -66,8 +66,7 @@ Result<void> Connection::set_up_sqlite() {
   }
   return run("PRAGMA database_list").map([&](const Rows& databases) {
     const auto& file = databases.at(0).at(2);
-    in_memory_ = file.empty();
-    has_file_ = !in_memory_;
+    has_file_ = !file.empty();
     if (has_file_) files_.opened(file, database_->path(), runtime::mono_now());
   });
 }
@@ -116,13 +115,15 @@ Result<void> Connection::check_file() {
   if (change == Change::kReplaced || change == Change::kOverwritten)
     return fail(Code::kStore, "the file was replaced or removed, so the relay opens it again");
   // A copy over the file may have the same change counter, by which SQLite trusts its cache.
-  if (change == Change::kWritten) return run("PRAGMA shrink_memory").map([](const Rows&) {});
+  const auto drop_cache = [&] { return run("PRAGMA shrink_memory").map([](const Rows&) {}); };
+  if (change == Change::kWritten) return drop_cache();
   if (!has_file_ || !files_.wants_checkpoint(now)) return {};
   // This connection keeps the log alive when the application has stopped. Pages that are left in
   // the log would be mixed into a backup that is copied over the file. PASSIVE blocks nobody.
-  return run("PRAGMA wal_checkpoint(PASSIVE)").map([&](const Rows& rows) {
+  return run("PRAGMA wal_checkpoint(PASSIVE)").and_then([&](const Rows& rows) {
     const Cells& counts = rows.at(0);  // busy, pages in the log, pages copied
     files_.checkpointed(counts[0] == "0" && counts[1] == counts[2], now);
+    return drop_cache();  // the watch takes a copy at this very moment for the checkpoint
   });
 }
 

@@ -30,7 +30,7 @@ class Connection final {
 
   Dialect dialect() const { return database_->dialect(); }
   bool is_sqlite() const { return dialect() == Dialect::kSqlite; }
-  bool is_in_memory() const { return in_memory_; }
+  bool is_in_memory() const { return is_sqlite() && !has_file_; }
   // An expression that selects a text column as UTF-8, or as its bytes if their encoding is unknown.
   std::string utf8_of(const std::string& column) const;
   // `text` with `?` for each character that the database may be unable to hold.
@@ -45,7 +45,7 @@ class Connection final {
   FileWatch& files_;
   int socket_ = -1;         // a duplicate, so that the watchdog never meets a reused descriptor
   std::string convert_to_;  // empty: both ends use UTF-8
-  bool direct_ = false, listening_ = false, in_memory_ = false, has_file_ = false;
+  bool direct_ = false, listening_ = false, has_file_ = false;
 };
 
 std::int64_t to_number(const std::string& cell);  // 0 if it is none

@@ -21,7 +21,7 @@ from conftest import wait_for
 from databases import only
 from frameworks import LATER, linked, some_params
 from headrace import Ext, outbox
-from test_cli import Daemon
+from test_cli import Daemon, run
 from test_daemon import line_with
 from test_database import with_program
 
@@ -445,3 +445,38 @@ def test_a_different_job_under_a_used_id_is_dead(db, node, batch, other):
         outbox.add(db.own, **one)
     relay_once(db, node, batch=batch)
     assert (db.states(), len(node.jobs.find())) == (["DEAD"], 1)
+
+
+def test_a_duplicate_row_is_erased_after_a_day(db, node):
+    ids = [outbox.add(db.own, "work", unique="once") for _ in range(3)]
+    assert relay_once(db, node) == 3
+    for id, hours in (ids[1], 25), (ids[2], 23):
+        marked = (datetime.now(UTC) - timedelta(hours=hours)).isoformat(" ")
+        db.sql(f"UPDATE headrace_outbox SET marked = '{marked}' WHERE id = '{id}'")
+    relay_once(db, node)
+    assert db.sql("SELECT id, state FROM headrace_outbox") == [(ids[2], "DUPLICATE")]
+
+
+@only("sqlite3")
+def test_a_relay_counts_the_events_that_it_erases_without_storing_them(db, node, caplog):
+    caplog.set_level("INFO", "headrace")
+    node.register("order", lambda event: None, durable="billing")
+    id = node.publish("order.paid", durable=True, require=1).id
+    outbox.publish(db.own, "order.paid", id=id)
+    for _ in range(3):
+        outbox.publish(db.own, "unwanted")
+    assert relay_once(db, node) == 4
+    assert "1 event (at 'order.paid') had been stored within the last ten minutes" in caplog.text
+    assert "3 events (the first at 'unwanted') had no durable registration" in caplog.text
+
+
+@with_program
+def test_a_different_event_that_is_published_under_a_used_id_gets_a_warning(node, caplog):
+    node.register("order", lambda event: None, durable="billing")
+    id = uuid.uuid4().hex
+    node.publish("order.made", durable=True, require=1, id=id)
+    again = "--durable", "--id", id, "--node", node.endpoint
+    assert run("pub", "order.made", *again).stderr == ""
+    assert "belongs to a different event" in run("pub", "order.paid", *again).stderr
+    wait_for(lambda: f"'order.paid' was not stored, because its id {id}" in caplog.text)
+    assert node.publish("order.paid", durable=True, id=id).repeated

@@ -101,7 +101,7 @@ def restore(shop, journal, how, logs):
     if logs == "kept, after a quiet time":  # the relay empties the log then
         file, log = shop.folder / "shop.db", shop.folder / "shop.db-wal"
         wait_for(lambda: file.stat().st_mtime > log.stat().st_mtime)
-        time.sleep(0.3)  # for the sync at the end of the checkpoint
+        wait_for(lambda: shop.sql("PRAGMA wal_checkpoint")[0][0] == 0)  # busy until it has ended
     remove = "rm", "-f", "shop.db-wal", "shop.db-shm"
     if logs in ("removed before", "removed long before"):
         run(*remove)

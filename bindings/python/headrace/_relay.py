@@ -79,7 +79,11 @@ class Relay:
                 self._note(True, "it still waits for an answer, and ends when that has come")
 
     def once(self) -> int:
-        """Hands on what waits, on this thread. How many rows. Store: the database has failed."""
+        """Relays the rows that wait, on the calling thread, and returns their number.
+
+        DEAD rows are not counted. Raises Store if the database fails. If a row must wait, raises
+        the node's error: Full for a full queue, or NotFound with no_destination="wait".
+        """
         return int(self._relay.once(self._open, self._note, self.is_running))
 
     def __enter__(self) -> Self:

@@ -180,8 +180,8 @@ class Jobs : public JobControl {
                                           Millis timeout = Millis{30000});
   Result<JobInfo> get(JobId id, Millis timeout = Millis{5000}) const;
   Result<JobHandle> handle(JobId id) const;  // kNotFound at once if no owner has the job
-  // Waits for a job that has not arrived yet, for example from a database outbox. kNotFound after
-  // `timeout`.
+  // Waits for a job that has not arrived yet, for example from a database outbox. Blocks the calling
+  // thread for up to `timeout`. Then kNotFound, or kUnreachable if an owner is offline.
   Result<JobHandle> handle(JobId id, Millis timeout) const;
   // The node's own store, else its owner's. Oldest first.
   Result<std::vector<JobInfo>> find(JobFilter filter, Millis timeout = Millis{5000}) const;
