@@ -1,5 +1,5 @@
 // Parcel: jobs of one queue on their way from one owner to another, as one row of a stream.
-// docs/PROTOCOL.md has its bytes. Values and pure functions; any thread.
+// docs/internals/protocol.md has its bytes. Values and pure functions; any thread.
 #pragma once
 
 #include "core/job_store/chapter.h"

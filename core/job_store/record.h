@@ -1,4 +1,4 @@
-// A job as its owner holds it, and its parts as they are stored. docs/STORE.md lists the fields.
+// A job as its owner holds it, and its parts as they are stored. docs/internals/store.md lists the fields.
 //
 // What a job is, its contents, is written once. Where it stands is written whole at each change, so the
 // newest standing says all. Both share their rows with those of other jobs (chapter.h).

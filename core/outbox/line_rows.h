@@ -1,4 +1,4 @@
-// What a line has in the store, and how that is read: docs/STORE.md. Any thread; failures are kStore.
+// What a line has in the store, and how that is read: docs/internals/store.md. Any thread; failures are kStore.
 #pragma once
 
 #include <functional>

@@ -1,5 +1,5 @@
 // Scheduler: the schedules of a cluster, as one node with a store has them, and the firing of those
-// that are its to fire. What users see of it: docs/SCHEDULES.md.
+// that are its to fire. What users see of it: docs/guides/schedules.md.
 //
 // A schedule is a shared record. Its **home** fires it; while that is away, and if it has
 // `failover`, the node with the lowest id **stands in**. A job and the mark that says so are one

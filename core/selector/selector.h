@@ -2,7 +2,7 @@
 //
 //   age BETWEEN 15 AND 19 AND country IN ('UK', 'US') AND position.lat > 50.5
 //
-// The grammar of JMS message selectors, in full; docs/SELECTORS.md is its description for users.
+// The grammar of JMS message selectors, in full; docs/reference/selectors.md is its description for users.
 // Parsed once, then evaluated for each event over the encoded parameters, of which it reads what it
 // needs: an event that nobody wants is never decoded.
 //

@@ -2,7 +2,7 @@
 //
 // The records are up to date once the node has pulled them from a store that is up to date itself,
 // or from every store that it knows of. Agreement with just any store proves nothing, because two
-// nodes that start together may both be behind. docs/SETTINGS.md has the whole rule.
+// nodes that start together may both be behind. docs/reference/settings.md has the whole rule.
 //
 // Owned by SharedSettings and called by one thread. Plain state.
 #pragma once

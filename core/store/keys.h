@@ -1,5 +1,5 @@
 // The keys of the store: one byte that names a space, then big-endian numbers of fixed width, so
-// that bytewise order is the order of the numbers. docs/STORE.md lists what lies under each.
+// that bytewise order is the order of the numbers. docs/internals/store.md lists what lies under each.
 //
 // Key is a small value with its bytes inside, no allocation; it converts to BytesView. The parse
 // functions take any bytes and give nullopt for what is not a whole key of their space.

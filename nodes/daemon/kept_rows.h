@@ -1,4 +1,4 @@
-// The rows of kept registrations in the node's store (docs/STORE.md): text as people wrote it, so
+// The rows of kept registrations in the node's store (docs/internals/store.md): text as people wrote it, so
 // that what a registration can say may grow without a new layout.
 #pragma once
 

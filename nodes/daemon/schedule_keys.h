@@ -1,4 +1,4 @@
-// A schedule as people write it: the keys of a [[schedule]] in a daemon's file (docs/node.toml),
+// A schedule as people write it: the keys of a [[schedule]] in a daemon's file (docs/reference/node.toml),
 // which are the options of `headrace schedule set` too. Reads the machine's time zones; any thread.
 #pragma once
 

@@ -1,5 +1,5 @@
 // The relay for somebody else's database: hands the rows of an outbox table to a node, as durable events
-// and jobs under their ids, and marks them when the node has them on disk. docs/DATABASES.md.
+// and jobs under their ids, and marks them when the node has them on disk. docs/guides/database-outbox.md.
 //
 // A row is marked after it is stored, so whatever fails in between repeats it and loses nothing.
 //

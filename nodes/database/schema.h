@@ -1,4 +1,4 @@
-// The tables in somebody else's database, and their names. docs/DATABASES.md. Pure functions.
+// The tables in somebody else's database, and their names. docs/guides/database-outbox.md. Pure functions.
 #pragma once
 
 #include <string>

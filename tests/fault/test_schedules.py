@@ -1,4 +1,4 @@
-"""Schedules in processes that are killed and stopped, and whose clock jumps, by docs/SCHEDULES.md.
+"""Schedules in processes that are killed and stopped, and whose clock jumps, by docs/guides/schedules.md.
 
 What ran and arrived is noted in a plain file. Times are milliseconds since 1970.
 HEADRACE_ROUNDS: how many kills. HEADRACE_SEED: when.
@@ -587,7 +587,7 @@ def test_what_a_program_declares_no_more_is_an_orphan_and_fires_until_it_is_prun
 
 
 def test_the_example_of_the_manual_runs():
-    manual = (HERE.parents[1] / "docs" / "SCHEDULES.md").read_text()
+    manual = (HERE.parents[1] / "docs" / "guides/schedules.md").read_text()
     block = re.search(r"^```python\n(.*?)^```", manual, re.MULTILINE | re.DOTALL)[1]
     done = subprocess.run(
         [sys.executable, "-c", block], capture_output=True, text=True, timeout=DEADLINE, check=False

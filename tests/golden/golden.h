@@ -1,4 +1,4 @@
-// The protocol's bytes, against vectors that were written from docs/PROTOCOL.md by hand: encoding
+// The protocol's bytes, against vectors that were written from docs/internals/protocol.md by hand: encoding
 // gives them, and decoding gives the fields. What the tests of each part share.
 #pragma once
 

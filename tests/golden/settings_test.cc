@@ -20,7 +20,7 @@ TEST_CASE("Messages about shared records have the bytes of the specification") {
        SettingRange{3, 7, "a", "c", {"s", 1, kOne, yes}, {entry}});
   same("setting_records", Kind::kSettingRecords, SettingRecords{3, {}, records});
   same("setting_changes", Kind::kSettingChanges, SettingChanges{{{"b", 3, kOne, {}}}});
-  // Reckoned apart from this code, from what docs/PROTOCOL.md says.
+  // Reckoned apart from this code, from what docs/internals/protocol.md says.
   CHECK(setting_hash(entry) == 0x4c8a56c0d635d42b);
   CHECK(setting_sum(answer) == 0x8601927d);
 }

@@ -1,4 +1,4 @@
-"""Queues of scope cluster as docs/CLUSTER.md promises them: one home, and its moves."""
+"""Queues of scope cluster as docs/guides/cluster-queues.md promises them: one home, and its moves."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ owners, ahead = travel_site.owners, travel_site.ahead
 
 
 def test_the_render_queue_of_the_docs_runs(tmp_path):
-    run_example("CLUSTER.md", "A queue for the whole cluster", tmp_path)
+    run_example("guides/cluster-queues.md", "A queue for the whole cluster", tmp_path)
 
 
 # --- One queue for all.

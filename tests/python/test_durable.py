@@ -38,7 +38,7 @@ def empty(tmp_path):
 
 
 def test_the_example_of_the_docs_prints_both_events(tmp_path):
-    text = (Path(__file__).resolve().parents[2] / "docs/DURABLE.md").read_text()
+    text = (Path(__file__).resolve().parents[2] / "docs/guides/durable-events.md").read_text()
     (block,) = re.findall(r"^```python\n(.*?)^```", text, re.MULTILINE | re.DOTALL)
     done = run_script(f"import headrace, os, sys\nos.chdir(sys.argv[1])\n{block}", tmp_path)
     assert (done.returncode, done.stderr) == (0, "")

@@ -1,4 +1,4 @@
-"""Evaluators by name as docs/SELECTORS.md promises them: who evaluates, and what is sent."""
+"""Evaluators by name as docs/reference/selectors.md promises them: who evaluates, and what is sent."""
 
 from __future__ import annotations
 
@@ -58,7 +58,7 @@ def two():
 
 
 def test_the_geofence_of_the_docs_runs(tmp_path):
-    run_example("SELECTORS.md", "Evaluators by name", tmp_path)
+    run_example("reference/selectors.md", "Evaluators by name", tmp_path)
 
 
 @pytest.mark.parametrize("phase", [True, False])

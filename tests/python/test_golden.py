@@ -1,4 +1,4 @@
-"""The protocol's bytes as docs/PROTOCOL.md says them: the hand-written vectors of tests/golden, read by a reader that
+"""The protocol's bytes as docs/internals/protocol.md says them: the hand-written vectors of tests/golden, read by a reader that
 knows nothing of Headrace, and the page's table of kinds against the code's."""
 
 from __future__ import annotations
@@ -296,7 +296,7 @@ def kinds_of_the_code() -> dict[int, str]:
 
 
 def test_the_page_lists_the_kinds_of_the_code() -> None:
-    page = (ROOT / "docs/PROTOCOL.md").read_text()
+    page = (ROOT / "docs/internals/protocol.md").read_text()
     table = page.split("## 4. Messages")[1].split("## 5.")[0]
     listed = {int(number): name for number, name in re.findall(r"^\| (\d+) \| (\w+) \|", table, re.MULTILINE)}
     assert listed == kinds_of_the_code()
@@ -308,6 +308,6 @@ def test_each_kind_has_a_vector() -> None:
 
 
 def test_the_page_says_how_each_kind_looks() -> None:
-    page = (ROOT / "docs/PROTOCOL.md").read_text()
+    page = (ROOT / "docs/internals/protocol.md").read_text()
     for kind in kinds_of_the_code():
         assert re.search(rf"`\[{kind}[,\]]", page), f"no form of kind {kind}"

@@ -1,4 +1,4 @@
-"""Nodes that leave, for a while or for good, as docs/CLUSTER.md promises it."""
+"""Nodes that leave, for a while or for good, as docs/guides/cluster-queues.md promises it."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ def results_at(node, jobs):
 
 
 def test_the_laptop_of_the_docs_hands_over(tmp_path):
-    run_example("CLUSTER.md", "Handing over", tmp_path)
+    run_example("guides/cluster-queues.md", "Handing over", tmp_path)
 
 
 # --- For a while.

@@ -1,4 +1,4 @@
-"""What a handler can do with its job, and the examples of docs/JOBS.md and docs/QUEUES.md."""
+"""What a handler can do with its job, and the examples of docs/guides/jobs.md and docs/guides/queues.md."""
 
 from __future__ import annotations
 
@@ -36,7 +36,7 @@ def refused(call, *arguments, **options):
     return False
 
 
-@pytest.mark.parametrize("name", ["JOBS.md", "QUEUES.md"])
+@pytest.mark.parametrize("name", ["guides/jobs.md", "guides/queues.md"])
 def test_the_examples_of_the_docs_run(tmp_path, name):
     blocks = re.findall(r"```python\n(.*?)```", (DOCS / name).read_text(), re.DOTALL)
     assert blocks

@@ -1,4 +1,4 @@
-"""Queues as docs/QUEUES.md promises them: order, limits, options, and what is told of them."""
+"""Queues as docs/guides/queues.md promises them: order, limits, options, and what is told of them."""
 
 from __future__ import annotations
 
@@ -331,7 +331,7 @@ def test_options_that_are_set_anywhere_hold_at_every_owner(pair, tmp_path):
 
 
 def test_topics_go_to_queues_as_the_table_of_the_docs_says(node):
-    section = (DOCS / "QUEUES.md").read_text().split("## Which queue")[1].split("\n## ")[0]
+    section = (DOCS / "guides/queues.md").read_text().split("## Which queue")[1].split("\n## ")[0]
     (_, *patterns), *rows = (
         [cell.strip(" `") for cell in line.split("|")[1:-1]]
         for line in section.splitlines()

@@ -437,7 +437,7 @@ def test_a_node_that_is_no_daemon_says_so() -> None:
 
 def documented_file() -> str:
     """With each of its keys in use."""
-    text = (ROOT / "docs/node.toml").read_text()
+    text = (ROOT / "docs/reference/node.toml").read_text()
     return re.sub(r"^#(?=[^\s])", "", text, flags=re.MULTILINE)
 
 

@@ -54,7 +54,7 @@ void declare(Options& options) {
       "sendmail", po::value<std::string>()->default_value("/usr/sbin/sendmail")->value_name("FILE"),
       "hands over mail where a registration names no server")(
       "config", po::value<std::string>()->value_name("FILE"),
-      "TOML: these options, registrations, queues, consumers, schedules; see docs/node.toml");
+      "TOML: these options, registrations, queues, consumers, schedules; see docs/reference/node.toml");
   declare_worker(options);
   auto add = options.add();
   add("parallel", number_value(0), "jobs that its consumers run at once, together; 0: no limit");

@@ -271,7 +271,7 @@ class Node:
         timeout: Seconds = 40.0,
     ) -> int:
         """Before close(): gives its unfinished jobs to another node, and tells how many have left.
-        Unreachable, Timeout: the rest is still here. See docs/CLUSTER.md."""
+        Unreachable, Timeout: the rest is still here. See docs/guides/cluster-queues.md."""
 
     def stop(self) -> None:
         """Ends run(), now or when it is called. Never waits."""
@@ -391,7 +391,7 @@ class Node:
 
     def offer_evaluator(self, name: str, fn: Callable[..., object]) -> None:
         """fn(event, **params) decides for the registrations anywhere that name it. It runs in
-        publish() and request(), so that what it refuses is not sent. See docs/SELECTORS.md."""
+        publish() and request(), so that what it refuses is not sent. See docs/reference/selectors.md."""
 
     def evaluator(self, name: str) -> Callable[[_Evaluates], _Evaluates]:
         """Decorator: offer_evaluator()."""

@@ -206,7 +206,7 @@ class Queue:
     @property
     def name(self) -> str: ...
     def set(self, **options: Any) -> dict[str, Any]:
-        """Makes it, or changes these options (docs/QUEUES.md); None puts one back. Returns all
+        """Makes it, or changes these options (docs/guides/queues.md); None puts one back. Returns all
         that are set. Invalid changes nothing."""
 
     def info(self, timeout: Seconds = 5.0) -> QueueInfo: ...

@@ -28,7 +28,7 @@ class Relay:
     `connect` is a URL, a SQLAlchemy engine, or a function that makes a new connection each time.
     A failure while the relay runs is logged as a warning of logging.getLogger("headrace"), and the
     relay tries again. It stops when its node closes or the interpreter ends. Any thread may call
-    its methods. docs/DATABASES.md describes the options.
+    its methods. docs/guides/database-outbox.md describes the options.
     """
 
     def __init__(

@@ -1,4 +1,4 @@
-"""Schedules: jobs and events at times by the clock. docs/SCHEDULES.md is the manual."""
+"""Schedules: jobs and events at times by the clock. docs/guides/schedules.md is the manual."""
 
 from __future__ import annotations
 

@@ -25,7 +25,7 @@ class _JobSpecNeeded(TypedDict):
 
 
 class JobOptions(TypedDict, total=False):
-    """What jobs.add takes by name; None is as if it were left out. docs/JOBS.md says more."""
+    """What jobs.add takes by name; None is as if it were left out. docs/guides/jobs.md says more."""
 
     priority: int | None  # 0 to 9, 9 first; by default as its queue says: 4
     max_attempts: int | Literal["unlimited"] | None  # likewise: 10

@@ -1,4 +1,4 @@
-"""Events and jobs that commit with your own data, in SQLite or PostgreSQL. docs/DATABASES.md.
+"""Events and jobs that commit with your own data, in SQLite or PostgreSQL. docs/guides/database-outbox.md.
 
     with db:
         db.execute("INSERT INTO orders VALUES (17)")

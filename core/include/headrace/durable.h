@@ -1,4 +1,4 @@
-// Durable events, as a program publishes them and an operator looks at them: docs/DURABLE.md. Values.
+// Durable events, as a program publishes them and an operator looks at them: docs/guides/durable-events.md. Values.
 #pragma once
 
 #include <cstdint>

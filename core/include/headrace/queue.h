@@ -1,4 +1,4 @@
-// How the queues of a cluster stand. docs/QUEUES.md says what a queue is, and lists its options.
+// How the queues of a cluster stand. docs/guides/queues.md says what a queue is, and lists its options.
 #pragma once
 
 #include <cstdint>

@@ -1,4 +1,4 @@
-// Schedules, as a program sets them and an operator looks at them: docs/SCHEDULES.md. Values.
+// Schedules, as a program sets them and an operator looks at them: docs/guides/schedules.md. Values.
 #pragma once
 
 #include <cstdint>

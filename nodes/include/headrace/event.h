@@ -86,7 +86,7 @@ struct PublishOptions {
 };
 
 // What a program offers by Node::offer_evaluator(): its answer for an event, and for the parameters with which a
-// registration has named it. docs/SELECTORS.md.
+// registration has named it. docs/reference/selectors.md.
 using EvaluatorCode = std::function<bool(const Event&, const ParamSet&)>;
 
 struct NamedEvaluator {
@@ -99,7 +99,7 @@ struct NamedEvaluator {
 struct OnOptions {
   bool sink = false;  // offered the event even if a more specific topic was delivered
   // A condition over parameters and fields, as "celsius > 40 AND room = 'attic'": see
-  // docs/SELECTORS.md. Publishers evaluate it too, so what it does not select crosses no network.
+  // docs/reference/selectors.md. Publishers evaluate it too, so what it does not select crosses no network.
   std::string where{};
   Millis every{0};  // at least so long between two events that get a yes; what comes between, a no
   std::function<bool(const Event&)> evaluate{};  // runs where the callback does, asked last

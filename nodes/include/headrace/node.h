@@ -112,7 +112,7 @@ class Node {
   // they return is lost. Another close() waits for them, too. [no callback]: of this node.
   Result<void> close(Millis drain = Millis{5000});
   // Before close(): gives all its unfinished jobs, and the queues whose home it is, to another node, and tells how many
-  // jobs have left. kUnreachable, kTimeout: the rest is still here, and goes on. docs/CLUSTER.md.
+  // jobs have left. kUnreachable, kTimeout: the rest is still here, and goes on. docs/guides/cluster-queues.md.
   Result<std::uint64_t> hand_over(const HandOverOptions& options = {});
   // For a program with a loop of its own (epoll, asio, Qt): a descriptor that is readable while
   // callbacks are due. From then on they run in run_ready() alone, so ask before there are any. A

@@ -1,4 +1,4 @@
-// Durable events: transactions, and what a node keeps for their destinations. docs/DURABLE.md.
+// Durable events: transactions, and what a node keeps for their destinations. docs/guides/durable-events.md.
 //
 //   auto tx = node.transaction().value();
 //   tx.publish({"order.paid", {{"order", 17}}});

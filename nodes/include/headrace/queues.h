@@ -2,7 +2,7 @@
 //
 //   node.queues().set("images", {{"topics", "image.>"}, {"type", "keyed"}, {"rate", "100/m"}});
 //
-// docs/QUEUES.md lists the options. A change is on one owner's disk when its call returns, and with the others a moment
+// docs/guides/queues.md lists the options. A change is on one owner's disk when its call returns, and with the others a moment
 // later. Threads and failures as in headrace/node.h; kNotFound: there is no such queue.
 #pragma once
 

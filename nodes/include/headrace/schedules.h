@@ -2,7 +2,7 @@
 //
 //   node.schedules().set("nightly", {.when = {"0 3 * * *"}, .job = JobSpec{"report.make"}});
 //
-// docs/SCHEDULES.md is the manual. A change is on one node's disk when its call returns, and with
+// docs/guides/schedules.md is the manual. A change is on one node's disk when its call returns, and with
 // the others a moment later. After a node's start it waits until that has met the others or found
 // none, for up to ten seconds. `timeout` is for each question to a node: run() has two, list() one
 // for each page, declare_file() one for each schedule and one more.
