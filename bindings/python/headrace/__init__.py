@@ -1,17 +1,25 @@
-"""Events and durable jobs between programs on a LAN, with no broker to run.
+"""Publish/subscribe events and durable job queues, with no broker to run.
+
+Each program opens a `Node`. This worker joins a daemon and runs jobs until you press Ctrl-C:
 
     import headrace
 
     with headrace.Node(join=["tcp://127.0.0.1:7420"]) as node:
 
-        @node.consumer("thumbnail.make")
-        def make(job: headrace.RunningJob) -> str:
-            return scale(job.params["path"])
+        @node.consumer("text.upper")
+        def upper(job: headrace.RunningJob) -> str:
+            return job.params["text"].upper()
 
         node.run()
 
-Durations are seconds or a timedelta; times are aware datetimes; ids are str of 32 hex digits.
-Whatever fails raises a subclass of Error.
+Pass durations as seconds or as a `timedelta`, and times as aware `datetime` objects. Returned
+durations are seconds. The IDs of nodes, jobs and events are strings of 32 hex digits. Failed calls
+raise a subclass of `Error`. A call raises `Timeout` when its `timeout` passes, unless its
+description says otherwise.
+
+Parameters, results and settings can hold `None`, `bool`, 64-bit `int`, `float`, `str`, `bytes`,
+`bytearray`, `memoryview`, aware `datetime` and `Ext`, also nested in lists, tuples and dicts with
+`str` keys. See docs/guides/python.md.
 """
 
 from . import _forks  # noqa: F401 - registers its hook

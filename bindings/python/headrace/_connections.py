@@ -110,8 +110,8 @@ def open_cursor(connection: Any) -> Any:
         if package_of(getattr(cursor, "connection", None)):
             return cursor
     raise Invalid(
-        "connection: expected a connection of sqlite3, psycopg, psycopg2 or Django, or for writing "
-        f"SQLAlchemy's Session or Connection, found {type(connection).__name__}"
+        "connection: expected a connection of sqlite3, psycopg, psycopg2 or Django, or (except for "
+        f"a relay) SQLAlchemy's Session or Connection, found {type(connection).__name__}"
     )
 
 

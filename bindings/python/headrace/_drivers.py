@@ -1,4 +1,4 @@
-"""The relay's own connection, over sqlite3, psycopg or psycopg2."""
+"""The relay's own database connection, through sqlite3, psycopg or psycopg2."""
 
 from __future__ import annotations
 

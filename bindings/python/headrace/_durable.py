@@ -1,4 +1,4 @@
-"""Durable events: transactions, and what is told of them. Durations are seconds."""
+"""Durable events and transactions."""
 
 from __future__ import annotations
 
@@ -19,23 +19,37 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class Durable:
-    """The name of a durable registration, with options. None: no limit."""
+    """The name and options of a durable registration, for `durable=` in `Node.register()`.
+
+    `None` means no limit. See docs/guides/durable-events.md.
+    """
 
     name: str
     _: KW_ONLY
     expires: Seconds | None = 30 * 86_400
+    """While the node is offline or has no callback, events older than this are dropped."""
     disk_percent: int = 25
+    """While the node is offline or has no callback, its events may fill this share of a disk.
+
+    Beyond that, the oldest events are dropped.
+    """
     max_attempts: int | None = 10
+    """An event becomes `DEAD` (a dead letter) after this many failed attempts."""
     backoff: Seconds = 1
+    """The delay before the first retry. It doubles after each failure, with 25% jitter."""
     max_backoff: Seconds = 60
+    """The upper limit for the doubling of `backoff`."""
     freeze: bool = False
+    """Pauses delivery after a `DEAD` event, until `Outbox.resume()`."""
     keep_sent: Seconds | None = 0
+    """How long delivered events stay visible as `SENT`."""
 
 
 class EventOptions(TypedDict, total=False):
-    """Of a durable event that commits with something else."""
+    """The options of an event in a transaction or a job handler, as for `Node.publish()`."""
 
     durable: bool
+    """Must be `True` if given."""
     headers: dict[str, str] | None
     retain: bool
     local: bool
@@ -44,78 +58,107 @@ class EventOptions(TypedDict, total=False):
 
 
 class Stored(NamedTuple):
-    """A durable event. Not `routed`: the node has just started, and may find more destinations."""
+    """The result of publishing a durable event."""
 
     id: str
     level: str
+    """The durability level."""
     destinations: int
+    """The number of matching durable registrations."""
     routed: bool
-    repeated: bool  # its id was known: nothing was done, and `destinations` are those of now
+    """`False` if the node may still find more destinations, for example just after its start."""
+    repeated: bool
+    """Whether the ID was already known, so that nothing new was stored."""
 
 
 class Committed(NamedTuple):
-    """The events of a transaction, and the ids of its jobs, in the order given."""
+    """The results of a transaction, in the order of your calls."""
 
     events: list[Stored]
     jobs: list[str]
+    """The job IDs. For a duplicate, the ID of the job that holds the `unique` key."""
 
 
 @dataclass(frozen=True)
 class DestinationInfo:
-    """A stream to a durable registration, or its inbox. `why` nothing moves; counts are rows."""
+    """The state of a delivery stream or an inbox of a durable registration.
+
+    The counters from `sent` on are totals over its lifetime.
+    """
 
     label: str
+    """`NAME@NODE` or `NAME/inbox`, as the methods of `Outbox` accept it."""
     name: str
+    """The name of the registration."""
     node: str
+    """The ID of the registration's node."""
     node_name: str
     inbox: bool
     topic: str
+    """The registration's topic, or an empty string if it was removed."""
     paused: bool
     why: str
+    """The reason that delivery is stalled, or an empty string."""
     pending: int
+    """The number of entries that wait for delivery."""
     pending_bytes: int
     oldest: float | None
+    """The age of the first pending entry."""
     attempts: int
+    """The number of failed attempts for the first pending entry."""
     dead: int
+    """The number of `DEAD` entries."""
     sent: int
+    """The number of entries that a stream delivered, or that an inbox handled."""
     dropped: int
+    """The number of entries that were dropped by hand, by age or for disk space."""
     unreadable: int
+    """The number of dropped entries that were damaged."""
     skipped: int
+    """For an inbox, the number of entries that were dropped or `DEAD` at their publishers."""
     diverged: int
+    """How often one end was found to be restored from an older copy."""
     lost: int
+    """The number of delivered entries that such a restore lost."""
 
 
 @dataclass(frozen=True)
 class OutboxInfo:
-    """What one node keeps for durable registrations.
-
-    `no_destination` counts the events that were published here and not kept, because no durable
-    registration wanted them.
-    """
+    """The state of a node's outbox."""
 
     running: bool
+    """`False` while sending is stopped by `Outbox.stop()`."""
     held: bool
+    """Whether delivery is on hold because the data directory may be a copy."""
     unrouted: int
+    """The number of events that wait until the node knows the durable registrations."""
     destinations: list[DestinationInfo]
     no_destination: int = 0
+    """The number of events that were not kept because no durable registration matched."""
 
 
 @dataclass(frozen=True)
 class OutboxRow:
-    """One event at one destination. `payload` is there if it was asked for by its id."""
+    """An outbox entry: one event for one destination."""
 
     destination: str
     number: int
+    """The entry's sequence number at its destination."""
     state: str
+    """`"PENDING"`, `"SENT"` or `"DEAD"`."""
     attempts: int
     error: str
+    """The error of the last attempt."""
     id: str
+    """The event's ID."""
     topic: str
     time: datetime
+    """When the event was published."""
     params: dict[str, Any]
     headers: dict[str, str]
     payload_bytes: int
     payload: bytes | None
+    """The payload, which is loaded only if you pass `id` to `Outbox.rows()`."""
 
 
 def outbox_info(row: dict[str, Any]) -> OutboxInfo:
@@ -131,7 +174,10 @@ def to_its_end(fn: Callable[[Any], object]) -> Callable[[Any], None]:
         if isinstance(begun, Future):
             begun.result()
         elif begun is not None and isinstance(begun, Awaitable):
-            raise Invalid("nobody awaits what it returns: use asyncio.run_coroutine_threadsafe")
+            raise Invalid(
+                "the durable callback returned an awaitable, which Headrace cannot await; "
+                "return asyncio.run_coroutine_threadsafe(coroutine, loop) instead"
+            )
 
     return callback
 
@@ -140,7 +186,12 @@ _entered: ContextVar[Transaction | None] = ContextVar("transaction", default=Non
 
 
 class Transaction:
-    """Durable events and jobs that are stored when the `with` ends, or by an exception never."""
+    """Durable events and jobs that are stored together or not at all.
+
+    Use it as `with node.transaction() as tx:`. The end of the block commits. Nothing is stored if
+    the block raises, or if a `publish()` or `add()` failed, even if you caught its error. The limit
+    is 100,000 items and 32 MiB.
+    """
 
     def __init__(self, items: Any) -> None:
         self._items = items
@@ -153,8 +204,8 @@ class Transaction:
         outer = _entered.get()
         if outer is not None and outer._open:
             raise Invalid(
-                "a transaction is open already, and one inside it would commit by itself: "
-                "pass that one on"
+                "cannot start a transaction while another is open already: transactions do not "
+                "nest; add the events and jobs to the open transaction"
             )
 
     def __enter__(self) -> Self:
@@ -167,16 +218,16 @@ class Transaction:
         if self._open and kind is None:
             self.commit()
         elif self._open:
-            self._open, self._spoilt = False, "it was left by an exception"
+            self._open, self._spoilt = False, "its `with` block raised an exception"
 
     def _take(self, into: Callable[..., str], *item: object) -> str:
         with self._lock:
             if not self._open:
-                raise Closed("the transaction has ended")
+                raise Closed("the transaction has ended; start a new one with node.transaction()")
             try:
                 return into(*item)
             except Exception as error:
-                self._spoilt = f"a part of it was refused: {error}"
+                self._spoilt = f"one of its events or jobs was refused: {error}"
                 raise
 
     def publish(
@@ -186,7 +237,7 @@ class Transaction:
         payload: Buffer = b"",
         **options: Unpack[EventOptions],
     ) -> str:
-        """A durable event. Returns its id."""
+        """Adds a durable event to the transaction and returns its ID."""
         return self._take(self._items.publish, topic, params, payload, options)
 
     def add(
@@ -196,19 +247,26 @@ class Transaction:
         payload: Buffer = b"",
         **options: Unpack[JobOptions],
     ) -> str:
-        """A job. Returns its id; commit() tells that of another which holds its unique key."""
+        """Adds a job to the transaction and returns its ID.
+
+        If another job holds the `unique` key, `commit()` returns that job's ID instead.
+        """
         return self._take(self._items.add, topic, params, payload, options)
 
     @property
     def jobs(self) -> Self:
-        """So that tx.jobs.add() reads like node.jobs.add()."""
+        """The transaction itself, so that `tx.jobs.add()` reads like `node.jobs.add()`."""
         return self
 
     def commit(self, timeout: Seconds = 30.0) -> Committed:
-        """Ends it. Called again, as after OutcomeUnknown, it stores nothing twice."""
+        """Stores the events and jobs, and ends the transaction.
+
+        It is safe to call again, for example after `OutcomeUnknown` or to get the results after the
+        `with` block.
+        """
         with self._lock:
             self._open = False
             if self._spoilt:
-                raise Invalid(f"nothing of the transaction is stored, as {self._spoilt}")
+                raise Invalid(f"the transaction stored nothing, because {self._spoilt}")
             events, jobs = self._items.commit(timeout)
         return Committed([Stored(*one) for one in events], jobs)

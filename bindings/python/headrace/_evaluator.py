@@ -1,10 +1,13 @@
-"""An evaluator by its name, as a registration asks for it."""
+"""A reference to a named filter function."""
 
 from typing import Any
 
 
 class Evaluator:
-    """For `evaluate`: what some program offers by Node.evaluator(name), with its parameters."""
+    """A filter function's name and parameters, for `evaluate=` in `Node.register()`.
+
+    A program offers the function with `Node.offer_evaluator()`.
+    """
 
     __slots__ = ("name", "params")
 

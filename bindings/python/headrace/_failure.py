@@ -1,4 +1,4 @@
-"""What is kept and logged of an exception that ended an attempt at a job."""
+"""Describes and logs the exception that ended an attempt at a job."""
 
 from __future__ import annotations
 

@@ -1,13 +1,34 @@
+"""The extension module, whose public classes you import from `headrace`."""
+
 import os
 from collections.abc import Callable, Iterable, Iterator
-from datetime import datetime
 from types import TracebackType
-from typing import Any, Literal, TypeVar, final, overload
+from typing import Any, Literal, TypeVar, overload
 
 from typing_extensions import Buffer, Self, Unpack
 
 from ._durable import Durable, Stored, Transaction
+from ._errors import Closed as Closed
+from ._errors import Error as Error
+from ._errors import Forbidden as Forbidden
+from ._errors import Full as Full
+from ._errors import Internal as Internal
+from ._errors import InUse as InUse
+from ._errors import Invalid as Invalid
+from ._errors import JobFailed as JobFailed
+from ._errors import NoStore as NoStore
+from ._errors import NotFound as NotFound
+from ._errors import OutcomeUnknown as OutcomeUnknown
+from ._errors import Protocol as Protocol
+from ._errors import RequestFailed as RequestFailed
+from ._errors import Store as Store
+from ._errors import Timeout as Timeout
+from ._errors import Unreachable as Unreachable
 from ._evaluator import Evaluator
+from ._events import Event as Event
+from ._events import Registration as Registration
+from ._events import Reply as Reply
+from ._events import Subscription as Subscription
 from ._jobs import JobHandle as JobHandle
 from ._jobs import Jobs as Jobs
 from ._jobs import Queue as Queue
@@ -21,7 +42,7 @@ from ._records import RegistrationInfo as RegistrationInfo
 from ._schedule_spec import HandlerOptions, Whens
 from ._schedules import Schedules
 from ._sources import Source
-from ._types import JobState, Overflow, Params, Seconds
+from ._types import Overflow, Params, Seconds
 from .outbox import Relay
 
 __version__: str
@@ -30,176 +51,46 @@ _Evaluates = TypeVar("_Evaluates", bound=Callable[..., object])
 _OnEvent = TypeVar("_OnEvent", bound=Callable[[Event], object])
 _OnJob = TypeVar("_OnJob", bound=Callable[[RunningJob], object])
 
-class Error(Exception):
-    """What Headrace could not do: one sentence, and `code`, a stable number."""
-
-    code: int
-
-class Invalid(Error, ValueError): ...
-class Timeout(Error, TimeoutError): ...
-class NotFound(Error, LookupError): ...
-class Full(Error): ...
-class Unreachable(Error): ...
-
-class OutcomeUnknown(Error):
-    """Stored or not, nobody knows: add it again with `id`, and it is the same job."""
-
-    id: str | None
-
-class Closed(Error): ...
-class InUse(Error): ...
-class NoStore(Error): ...
-class Store(Error): ...
-class Forbidden(Error): ...
-class Protocol(Error): ...
-class JobFailed(Error):
-    """The job ended, but not in success."""
-
-    id: str | None
-    state: JobState | None
-    attempts: int | None
-    traceback: str | None
-    """Of the last attempt; empty if its handler gave none."""
-
-class Internal(Error): ...
-class RequestFailed(Error): ...
-
 class Ext:
-    """An application's own msgpack extension, carried unread. Immutable."""
+    """An immutable MessagePack extension value, which Headrace passes on unchanged."""
 
     def __init__(self, type: int, data: Buffer) -> None: ...
     @property
-    def type(self) -> int: ...
+    def type(self) -> int:
+        """The type code, from -128 to 127 except -1, which is the timestamp type."""
+
     @property
-    def data(self) -> bytes: ...
+    def data(self) -> bytes:
+        """The value's bytes."""
+
     def __eq__(self, other: object) -> bool: ...
     def __hash__(self) -> int: ...
 
-@final
-class Event:
-    """What a callback gets. It may be kept: everything in it is its own."""
-
-    @property
-    def topic(self) -> str: ...
-    @property
-    def params(self) -> dict[str, Any]: ...
-    @property
-    def payload(self) -> bytes:
-        """A copy: the memory that the event came in goes back when the callback returns."""
-
-    @property
-    def headers(self) -> dict[str, str]:
-        """What the publisher set beside the parameters."""
-
-    @property
-    def node(self) -> str:
-        """The publisher's id."""
-
-    @property
-    def id(self) -> str: ...
-    @property
-    def time(self) -> datetime:
-        """By the publisher's clock, UTC."""
-
-    @property
-    def seq(self) -> int:
-        """Counts the publisher's events."""
-
-    @property
-    def durable(self) -> bool: ...
-    @property
-    def attempt(self) -> int:
-        """At a durable registration, from 1."""
-
-    @property
-    def is_request(self) -> bool:
-        """Somebody waits for reply()."""
-
-    def reply(self, params: Params | None = None, payload: Buffer = b"") -> None:
-        """Answers a request, once, while its callback runs. What the callback raises instead is the
-        answer too. Waits for room at a node that is moving. Invalid: the event is no request;
-        Closed: too late; Unreachable, Full."""
-
-    def reply_later(self) -> None:
-        """reply() may follow when the callback has returned, from any thread or event loop, as long
-        as whoever asks has the patience. He is told that nobody answers when the event is let go of
-        without one. Invalid: the event is no request."""
-
-class Reply:
-    """An answer to a request."""
-
-    @property
-    def params(self) -> dict[str, Any]: ...
-    @property
-    def payload(self) -> bytes: ...
-    @property
-    def node(self) -> str:
-        """Who answered."""
-
-    @property
-    def error(self) -> str | None:
-        """Why the callback failed to answer; then there is nothing else."""
-
-class Registration:
-    """An interest in a topic. Lasts as long as the node, unless ended."""
-
-    @property
-    def id(self) -> int: ...
-    def unregister(self) -> bool:
-        """True once. None of its callbacks starts afterwards; waits for one that runs, unless
-        called inside it."""
-
-class Subscription:
-    """Events to take one by one: `for event in subscription`. Ends with close(), or its node."""
-
-    def next(self, timeout: Seconds | None = None) -> Event | None:
-        """The next event, in each publisher's order; None when the time is over. Closed once no
-        more will come and all is taken."""
-
-    @property
-    def dropped(self) -> int:
-        """Events that were lost because they were not taken soon enough."""
-
-    def close(self) -> None:
-        """No more come. What is there can be taken still."""
-
-    def __iter__(self) -> Self: ...
-    def __next__(self) -> Event: ...
-    def __enter__(self) -> Self: ...
-    def __exit__(
-        self,
-        type: type[BaseException] | None,
-        value: BaseException | None,
-        traceback: TracebackType | None,
-        /,
-    ) -> None: ...
-
 class Consumer:
-    """A handler of jobs. Lasts as long as the node, unless ended."""
+    """A job handler, active until you stop it or its node closes."""
 
     def stop(self) -> None:
-        """Takes no more jobs and hands back what has not started; what runs goes on."""
+        """Stops taking jobs, requeues prefetched jobs and lets running handlers finish."""
 
 class Settings:
-    """Settings that all nodes share, as a mapping of names to values. Calls from any thread.
+    """The cluster settings, available as `node.settings`.
 
-    Kept by every node with a store; of changes of one name the highest version wins. Names: 1 to
-    255 bytes without white space. `settings[name]` and `del` raise KeyError where there is none.
-    Invalid; Full; NoStore; OutcomeUnknown: nobody knows whether it was changed, and changing it
-    again does no harm.
+    `settings[name]`, `del`, `in` and iteration work as for a dict. A name has 1 to 255 bytes and no
+    white space. A value has up to 64 KiB. After `OutcomeUnknown`, it is safe to repeat a change.
+    See docs/reference/settings.md.
     """
 
     def get(self, name: str, default: Any = None, timeout: Seconds = 5.0) -> Any:
-        """The value, or `default` where there is none."""
+        """Returns the value of a setting, or `default` if it does not exist."""
 
     def set(self, name: str, value: Any, timeout: Seconds = 30.0) -> None:
-        """Returns when it is on disk."""
+        """Sets a value, and returns when it is on disk."""
 
     def remove(self, name: str, timeout: Seconds = 30.0) -> None:
-        """NotFound if there is none."""
+        """Removes a setting, or raises `NotFound`."""
 
     def items(self, prefix: str = "", timeout: Seconds = 5.0) -> list[tuple[str, Any]]:
-        """(name, value) of each whose name begins with `prefix`, by name."""
+        """Returns `(name, value)` for each name that starts with `prefix`, sorted by name."""
 
     def __iter__(self) -> Iterator[str]: ...
     def __getitem__(self, name: str) -> Any: ...
@@ -208,24 +99,38 @@ class Settings:
     def __contains__(self, name: str) -> bool: ...
 
 class Node:
-    """A program's membership in a cluster: events, durable jobs, members. Open at once.
+    """A member of a cluster, through which a program uses events and jobs.
 
-    Calls from any thread, callbacks included, unless they say otherwise; none blocks other Python
-    threads while it waits, and Ctrl-C ends every wait. `with` closes it as close() does; so does the
-    interpreter's end. In a child made by fork it raises Closed. What it has to say, as that there are
-    two of its name or that its store has failed, is a warning of logging.getLogger("headrace"); whom
-    it has met is told there at INFO.
+    The constructor opens the node, which joins the cluster in the background. The node closes at
+    the end of a `with` block or when the interpreter exits. In a forked child, its calls raise
+    `Closed`. It logs to the logger `headrace`.
 
-    name: for people; None: two words made from its id. data: the directory of its store, `~` or
-    `$HOME` at its beginning the user's home; None: no store, durable calls go to `owner`. listen: an
-    endpoint; None: loopback, a free port. join: endpoints of nodes to join through. owner: an
-    endpoint; None: the first of `join` that has a store. cluster: nodes of another one are not heard.
-    insecure: needed to listen off loopback. lan: listens on all interfaces. beacon: finds and is
-    found by its user's nodes on this machine, with `lan` on the network. keep_results,
-    keep_results_count: for so long, and of so many, the store keeps jobs that succeeded, with their
-    results; others it keeps for a week at least. parallel: handlers of jobs that run at once, of all
-    its consumers together.
-    Invalid, InUse, Store, Forbidden.
+    You can call the node and its parts, such as `jobs`, from any thread and from callbacks, except
+    where noted. A call that waits releases the GIL, and Ctrl-C interrupts it.
+
+    Args:
+        name: The display name. By default, two words derived from the ID.
+        data: The data directory, with a leading `~` or `$HOME` expanded. Without one, the owner
+            node stores this node's jobs and durable events.
+        listen: The endpoint to listen on. By default, a free port on loopback.
+        join: The endpoints of nodes to join through (seeds).
+        owner: The endpoint of the owner node. By default, the first seed that has a store.
+        cluster: The cluster name. Nodes of other clusters are ignored.
+        tags: Labels that other nodes see, and that a queue's `nodes` option selects by.
+        insecure: Allows listening beyond loopback, without authentication or encryption.
+        lan: Listens on all interfaces. Needs `insecure`.
+        beacon: Discovers your user's nodes on this machine, or with `lan` the nodes on the network.
+        keep_results: How long succeeded jobs are retained. Other finished jobs stay for a week, or
+            for this long if it is longer.
+        keep_results_count: The most succeeded jobs to retain.
+        parallel: The most job handlers that run at once, over all consumers. By default, no limit.
+        moved: Skips the start-up hold of a moved or restored data directory. Pass it only if no
+            other copy runs.
+
+    Raises:
+        InUse: The port or the data directory is in use.
+        Store: The data directory cannot be opened.
+        Forbidden: The options need `insecure`, or the node has retired.
     """
 
     def __init__(
@@ -257,10 +162,14 @@ class Node:
     def close(
         self, drain: Seconds = 5.0, *, hand_over: bool = False, retire: bool = False
     ) -> None:
-        """Tells handlers to stop, lets callbacks end within `drain` seconds, hands back the jobs of
-        the rest, flushes, leaves. A RuntimeWarning names the callbacks that still run then; what
-        they return is lost. Not inside a callback of this node. With `hand_over` or `retire` it
-        calls hand_over() first, and is closed also if that raises."""
+        """Shuts the node down and leaves the cluster.
+
+        Sets `job.stopping`, waits up to `drain` for callbacks and handlers, and requeues the jobs
+        that still run. Their results are lost, and a `RuntimeWarning` names the callbacks that did
+        not return. In a callback of this node, call `stop()` instead.
+
+        With `hand_over` or `retire`, it calls `hand_over()` first, and closes even if that fails.
+        """
 
     def hand_over(
         self,
@@ -270,38 +179,64 @@ class Node:
         drain: Seconds = 5.0,
         timeout: Seconds = 40.0,
     ) -> int:
-        """Before close(): gives its unfinished jobs to another node, and tells how many have left.
-        Unreachable, Timeout: the rest is still here. See docs/guides/cluster-queues.md."""
+        """Transfers the unfinished jobs to another node, and returns their number.
+
+        Call it before `close()`. After `Unreachable` or `Timeout`, the remaining jobs are still on
+        this node. See docs/operations/daemon.md.
+
+        Args:
+            to: The successor's name or ID. By default, the longest-running node with a store.
+            retire: Leaves permanently. The results of finished jobs are lost, and the data
+                directory cannot be opened again.
+            drain: How long running jobs may continue before they are requeued.
+            timeout: How long the transfer may make no progress.
+        """
 
     def stop(self) -> None:
-        """Ends run(), now or when it is called. Never waits."""
+        """Makes the current or the next `run()` return, and never blocks."""
 
     def run(self) -> None:
-        """Returns after Ctrl-C, SIGTERM, stop() or close(). Not inside a callback of this node."""
+        """Blocks until Ctrl-C, SIGTERM, `stop()` or `close()`.
+
+        Do not call it from a callback of this node.
+        """
 
     def wait_ready(self, timeout: Seconds = 5.0) -> None:
-        """Waits until it knows every member that the nodes it joined through know, with what they
-        registered. Timeout."""
+        """Waits until this node knows the members and registrations that its seeds know."""
 
     @property
-    def id(self) -> str: ...
+    def id(self) -> str:
+        """The node's ID."""
+
     @property
-    def name(self) -> str: ...
+    def name(self) -> str:
+        """The node's display name."""
+
     @property
-    def endpoint(self) -> str: ...
+    def endpoint(self) -> str:
+        """The node's endpoint at start-up, which other nodes can pass as `join`."""
+
     @property
-    def jobs(self) -> Jobs: ...
+    def jobs(self) -> Jobs:
+        """Adds, finds and changes jobs."""
+
     @property
-    def queues(self) -> Queues: ...
+    def queues(self) -> Queues:
+        """The job queues of the cluster."""
+
     @property
-    def schedules(self) -> Schedules: ...
+    def schedules(self) -> Schedules:
+        """The schedules of the cluster."""
+
     @property
-    def settings(self) -> Settings: ...
+    def settings(self) -> Settings:
+        """The cluster settings."""
+
     def members(self) -> list[Member]:
-        """This node and those it knows of."""
+        """Returns the known members of the cluster, including this node."""
 
     def registrations(self) -> list[RegistrationInfo]:
-        """This node's own, with what became of their events."""
+        """Returns this node's registrations with their counters."""
 
     def register(
         self,
@@ -319,21 +254,35 @@ class Node:
         queue: int | None = None,
         durable: str | Durable | None = None,
     ) -> Registration:
-        """Calls fn(event) for every event at `topic` or below that no more specific topic took; a
-        sink gets those too. One at a time and in order, on a thread of Headrace's. What it raises
-        goes to sys.unraisablehook. durable: a name under which durable events are kept for it, also
-        while this node is away; if fn raises, it gets the event again.
+        """Calls `fn(event)` for the events at `topic` and below, and claims them.
 
-        Each event is evaluated first. where: a condition, as "celsius > 40 AND room = 'attic'"; what
-        it does not select is not even sent. every: seconds between two events that pass. evaluate:
-        a function of the event, asked last, or an evaluator by name. phase: False calls fn for the others instead. count:
-        evaluations, then the registration ends. group: of all in the cluster with this name, one
-        gets each event; takes `where` beside it. latest: gets first, once, the last event of each
-        topic from each publisher that retains it. Invalid names what is wrong.
+        Registrations on parent topics do not receive a claimed event. To receive events without
+        claiming them, use `subscribe()`. See docs/guides/events.md.
 
-        Events wait for fn: `queue` of them, or 8 MiB. overflow: what is dropped when one more comes.
-        "newest": that one, but publishers wait first if fn can be done in time with all that waits.
-        "oldest": what has waited longest. "latest": of each topic only its latest event waits."""
+        `fn` runs on a thread of the node, for one event at a time and in order. Its exceptions go
+        to `sys.unraisablehook`.
+
+        Args:
+            topic: A topic or a wildcard pattern, such as `sensor.*.door` or `sensor.>`.
+            sink: Also receives the events that a more specific registration has claimed.
+            where: A selector (filter expression), such as `celsius > 40`. Publishers apply it
+                before they send.
+            every: The minimum time between two events that pass the filter.
+            evaluate: A filter function that is applied last, or the name of an evaluator, or an
+                `Evaluator`.
+            phase: `False` inverts the filter.
+            count: Ends the registration after this many events, including those filtered out.
+            group: A consumer group, in which one member receives each event. Excludes `every`,
+                `evaluate`, `count` and `latest`.
+            latest: First delivers each publisher's retained event of each topic.
+            overflow: What a full buffer drops. `"newest"` drops the new event, after backpressure
+                on the publisher. `"oldest"` drops the oldest. `"latest"` buffers only the latest
+                event of each topic.
+            queue: The buffer length in events. By default, the buffer holds 8 MiB.
+            durable: A name, or a `Durable`, under which durable events are stored for this
+                registration, even while the node is offline. If `fn` raises, the event is delivered
+                again. Needs a data directory.
+        """
 
     def on(
         self,
@@ -350,7 +299,7 @@ class Node:
         queue: int | None = None,
         durable: str | Durable | None = None,
     ) -> Callable[[_OnEvent], _OnEvent]:
-        """Decorator: register(), for as long as the node lasts."""
+        """Returns a decorator that calls `register()`, for the lifetime of the node."""
 
     @overload
     def subscribe(
@@ -367,7 +316,14 @@ class Node:
         overflow: Overflow = "newest",
         queue: int | None = None,
         durable: str | Durable | None = None,
-    ) -> Subscription: ...
+    ) -> Subscription:
+        """Receives all events at `topic` and below, without claiming them.
+
+        With `fn`, it calls `fn(event)` and returns a `Registration`. Without `fn`, it returns a
+        `Subscription`, which buffers up to 16 MiB. The options are those of `register()`, but
+        `durable` needs `fn`.
+        """
+
     @overload
     def subscribe(
         self,
@@ -383,18 +339,17 @@ class Node:
         overflow: Overflow = "newest",
         queue: int | None = None,
         durable: str | Durable | None = None,
-    ) -> Registration:
-        """Every event at `topic` and below, whoever else gets it; nothing is taken from anybody:
-        what register() divides up, this only looks at. Without `fn` the events are taken from the
-        Subscription that it returns, in which up to 16 MiB of them wait. The rest is as for
-        register()."""
+    ) -> Registration: ...
 
     def offer_evaluator(self, name: str, fn: Callable[..., object]) -> None:
-        """fn(event, **params) decides for the registrations anywhere that name it. It runs in
-        publish() and request(), so that what it refuses is not sent. See docs/reference/selectors.md."""
+        """Offers `fn(event, **params)` as a filter that any node's registrations can name.
+
+        `fn` runs inside this node's `publish()` and `request()`, so rejected events are not sent.
+        See docs/reference/selectors.md.
+        """
 
     def evaluator(self, name: str) -> Callable[[_Evaluates], _Evaluates]:
-        """Decorator: offer_evaluator()."""
+        """Returns a decorator that calls `offer_evaluator()`."""
 
     def consume(
         self,
@@ -404,23 +359,39 @@ class Node:
         hwm: int | None = None,
         lwm: int | None = None,
     ) -> Consumer:
-        """Calls fn(job) for each job at a topic or pattern, up to `parallel` at once, each on a
-        thread of Headrace's. What it returns is the job's result, of 16 MiB at most; what it raises
-        fails the attempt: Cancel for good, Retry after its time, all else after the backoff and with
-        a warning of the logger "headrace". hwm, lwm: how many jobs it holds; None: automatic."""
+        """Calls the handler `fn(job)` for each job that matches a topic or wildcard pattern.
+
+        `fn` runs on a thread of the node. A job can run more than once, so make `fn` idempotent.
+        The return value is the job's result, of up to 16 MiB. If `fn` returns a
+        `concurrent.futures.Future`, the job runs until the future is done.
+
+        An exception fails the attempt and is logged, and the job is retried after a backoff. For
+        other outcomes, raise `Retry`, `HandBack`, `GiveUp` or `Cancel`.
+
+        Args:
+            parallel: The most jobs that run at once, up to 1,024.
+            hwm: The prefetch limit: the most jobs that the consumer holds. By default, automatic.
+            lwm: The consumer receives more jobs when it holds this few. By default, automatic.
+        """
 
     def consumer(
         self, topics: str, parallel: int = 1, hwm: int | None = None, lwm: int | None = None
     ) -> Callable[[_OnJob], _OnJob]:
-        """Decorator: consume(), for as long as the node lasts."""
+        """Returns a decorator that calls `consume()`, for the lifetime of the node."""
 
     def schedule(
         self, when: Whens, **options: Unpack[HandlerOptions]
     ) -> Callable[[_OnJob], _OnJob]:
-        """Decorator: sets the schedule NAME, whose jobs have the topic `schedule.NAME`, and
-        consumes these with the function. NAME is `name`, else the function's; it holds for the
-        whole cluster. The rest is as for schedules.set(). Invalid: a lambda without `name`, or a
-        name that a function of this node has already. What is refused leaves no consumer."""
+        """Returns a decorator that runs a job handler on a schedule.
+
+        The schedule has the function's name, unless you pass `name`, and its jobs have the topic
+        `schedule.NAME`. The name is shared by the whole cluster. See `Schedules.set()` for `when`
+        and `ScheduleOptions` for the options. It also takes the jobs' `params`, `parallel` and
+        `timeout`.
+
+        Raises `Invalid` for a lambda without `name`, and for a name that another function of this
+        node uses.
+        """
 
     @overload
     def publish(
@@ -437,14 +408,28 @@ class Node:
         level: None = None,
         id: None = None,
     ) -> Published:
-        """Waits up to `timeout` for destinations without room that can be expected to have some by
-        then; one that can't is dropped and counted. None: drops nothing, however slow a member is,
-        or how long it stands still; what else there is for that member waits meanwhile, so not in
-        callbacks, nor for one that asks back. The payload has at most 64 MiB. Events of one topic
-        keep their order; others may pass one of more than 256 KiB. retain: keeps the event in memory
-        as the last one of its topic, for who registers with `latest`; one with neither params nor
-        payload takes that away. local: for this program's registrations alone.
-        Invalid, Forbidden, Closed."""
+        """Publishes an event.
+
+        By default the event is best effort, and the call returns `Published`. Events of one topic
+        keep their order. With `durable=True`, the call returns `Stored` when the event is stored
+        for each matching durable registration. If there is none, the event is not kept.
+
+        Args:
+            payload: Up to 64 MiB, or 16 MiB for a durable event.
+            timeout: How long to wait for a slow subscriber before the event is dropped for it.
+                `None` never drops, but can block indefinitely, so avoid it in callbacks. For a
+                durable event, how long to wait for the store, 30 s by default.
+            retain: Keeps the event as the last one of its topic, for `latest` registrations, in
+                memory unless it is durable. An event without parameters and payload clears it.
+            local: Delivers only to this program's registrations.
+            require: The minimum number of durable registrations.
+            level: The durability level of a durable event, `"disk"` by default.
+            id: The ID of a durable event. Publishing it again within ten minutes has no effect.
+
+        Raises:
+            NotFound: Fewer than `require` durable registrations match, so nothing was stored.
+            OutcomeUnknown: The durable event may be stored. Publish it again with the error's `id`.
+        """
 
     @overload
     def publish(
@@ -461,13 +446,10 @@ class Node:
         require: int = 0,
         level: Literal["disk", "os"] | None = None,
         id: str | None = None,
-    ) -> Stored:
-        """Returns when the event is stored for each durable registration that it is for; `timeout`
-        is 30 s then. NotFound: they are fewer than `require`. OutcomeUnknown: publish it again with
-        the error's `id`, and it is the same event. Full, NoStore."""
+    ) -> Stored: ...
 
     def transaction(self) -> Transaction:
-        """For `with`: durable events and jobs, all or none. Invalid inside another."""
+        """Starts a `Transaction`, or raises `Invalid` inside another one."""
 
     def relay(
         self,
@@ -479,12 +461,12 @@ class Node:
         keep_sent: Seconds = 0,
         no_destination: Literal["drop", "wait", "dead"] = "drop",
     ) -> Relay:
-        """Starts a headrace.outbox.Relay.
-
-        `connect` is a URL, a SQLAlchemy engine, or a function that makes a new connection."""
+        """Starts and returns a `headrace.outbox.Relay`, which describes the arguments."""
 
     @property
-    def outbox(self) -> Outbox: ...
+    def outbox(self) -> Outbox:
+        """The durable events that this node stores."""
+
     def try_publish(
         self,
         topic: str,
@@ -494,7 +476,7 @@ class Node:
         retain: bool = False,
         local: bool = False,
     ) -> Published:
-        """As publish, but never waits."""
+        """Publishes a best-effort event like `publish()`, but drops it instead of waiting."""
 
     def request(
         self,
@@ -504,10 +486,15 @@ class Node:
         timeout: Seconds = 5.0,
         headers: dict[str, str] | None = None,
     ) -> Reply:
-        """Publishes an event and waits for the first answer that a callback gives with
-        event.reply(). NotFound, at once: nobody is registered there, or nobody replies;
-        RequestFailed: those who got it failed; Timeout; Full. Inside callbacks too, but not to the
-        callback's own registration."""
+        """Publishes an event and returns the first answer from `Event.reply()`.
+
+        A callback can send a request, but not to its own registration.
+
+        Raises:
+            NotFound: No registration matches, or all callbacks returned without a reply.
+            RequestFailed: The callbacks that received the request failed.
+            Full: Too many requests are open, or no receiver has room.
+        """
 
     def request_all(
         self,
@@ -517,12 +504,17 @@ class Node:
         timeout: Seconds = 5.0,
         headers: dict[str, str] | None = None,
     ) -> list[Reply]:
-        """All answers, until everybody has answered or the time is over, which is no error.
-        Those of callbacks that failed have an `error`."""
+        """Publishes a request and returns all replies that arrive within `timeout`.
+
+        Returns early when all receivers have answered. A failed callback gives a reply with `error`
+        set.
+        """
 
     def match_count(self, topic: str) -> int:
-        """Nodes that an event there may go to."""
+        """Returns the number of nodes that an event at `topic` may go to."""
 
     def wait_listener(self, topic: str, timeout: Seconds = 5.0) -> None:
-        """Waits until an event there would go to somebody: registrations need a moment to be known
-        to others. Timeout."""
+        """Waits until this node knows a registration or subscription for `topic`.
+
+        A new registration takes a moment to reach other nodes.
+        """

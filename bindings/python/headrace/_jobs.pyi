@@ -1,4 +1,4 @@
-"""Jobs and queues. At run time these are classes of _headrace, too."""
+"""Jobs and queues. At run time these classes are in `_headrace`."""
 
 from collections.abc import Iterable, Iterator
 from concurrent.futures import Future
@@ -13,50 +13,76 @@ from ._reports import JobList, OwnerInfo, QueueInfo, QueueReport, Tally
 from ._types import Criteria, JobFilter, JobOptions, JobSpec, JobState, Level, Params, Seconds
 
 class RunningJob:
-    """What a handler gets: one attempt at a job. Its fields may be read after the handler has
-    returned (`params` if they were read before)."""
+    """One attempt at a job, passed to its handler.
+
+    After the attempt, the methods and `kept` raise `Closed`. So does `params`, unless you have read
+    it before.
+    """
 
     @property
-    def id(self) -> str: ...
+    def id(self) -> str:
+        """The job's ID."""
+
     @property
-    def topic(self) -> str: ...
+    def topic(self) -> str:
+        """The job's topic."""
+
     @property
-    def params(self) -> dict[str, Any]: ...
+    def params(self) -> dict[str, Any]:
+        """The job's parameters."""
+
     @property
     def payload(self) -> memoryview:
-        """Read-only, over the bytes as they came: no copy, and they stay as long as the view."""
+        """A read-only view of the payload, valid for as long as you hold it."""
 
     @property
     def attempt(self) -> int:
-        """1 the first time."""
+        """The number of this attempt, from 1."""
 
     @property
-    def deliveries(self) -> int: ...
+    def deliveries(self) -> int:
+        """The number of dispatches, including this one."""
+
     @property
     def stopping(self) -> bool:
-        """End soon: it was stopped, has passed a time limit, has gone to another worker, is under
-        an order or a limit and its owner is unreachable, or its node is closing. What is returned
-        may still count: to break off, raise HandBack."""
+        """Whether the handler should stop soon.
+
+        The job was stopped, passed a time limit or went to another worker, or the node is closing.
+        An unreachable owner also sets it, if the job is ordered or has a concurrency limit.
+        Returning may still count as success, so raise `HandBack` to break off.
+        """
 
     @property
-    def added(self) -> datetime: ...
+    def added(self) -> datetime:
+        """When the job was added."""
+
     @property
-    def key(self) -> str | None: ...
+    def key(self) -> str | None:
+        """The job's ordering key."""
+
     @property
-    def last_error(self) -> str | None: ...
+    def last_error(self) -> str | None:
+        """The error of the previous attempt."""
+
     @property
     def kept(self) -> dict[str, Any]:
-        """What this attempt and earlier ones gave to keep()."""
+        """The checkpoints that this and earlier attempts saved with `keep()`."""
 
     def progress(self, done: int, of: int | None = None) -> None:
-        """Steps that are done. Never waits."""
+        """Reports that `done` out of `of` steps are complete, without waiting."""
 
     def log(self, line: object) -> None:
-        """Shown with the job: the newest 100 lines, of 500 bytes each. Never waits."""
+        """Appends a line to the job's log, without waiting.
+
+        The log keeps the last 100 lines, each cut to 500 bytes.
+        """
 
     def keep(self, name: str, value: Any, timeout: Seconds = 5.0) -> bool:
-        """For later attempts, 64 KiB in all. Returns when it is as safe as the job; False if it is
-        still on its way after `timeout`. Closed: this attempt counts no more."""
+        """Saves a checkpoint for later attempts, up to 64 KiB in total.
+
+        Returns `True` when the value is as durable as the job, or `False` if it is still on its way
+        after `timeout`. Raises `Closed` if this attempt no longer counts.
+        """
 
     def publish(
         self,
@@ -65,7 +91,7 @@ class RunningJob:
         payload: Buffer = b"",
         **options: Unpack[EventOptions],
     ) -> str:
-        """A durable event that is published with this job's success, or not at all; its id."""
+        """Publishes a durable event only if this job succeeds, and returns the event's ID."""
 
     def add(
         self,
@@ -74,53 +100,63 @@ class RunningJob:
         payload: Buffer = b"",
         **options: Unpack[JobOptions],
     ) -> str:
-        """A job that is added with this one's success, or not at all. Returns its id, which
-        no job gets if another holds its unique key then."""
+        """Adds a job only if this job succeeds, and returns the new job's ID.
+
+        If another job holds the `unique` key at that time, no job gets this ID.
+        """
 
     def __buffer__(self, flags: int, /) -> memoryview: ...
 
 class JobHandle:
-    """A job that was added."""
+    """A reference to a job, with which you wait for its result."""
 
     @property
-    def id(self) -> str: ...
+    def id(self) -> str:
+        """The job's ID."""
+
     @property
     def level(self) -> Level:
-        """How safe it was when the add was acknowledged."""
+        """The durability level at which the job was acknowledged."""
 
     @property
     def existed(self) -> bool:
-        """It held the unique key already, or its schedule skips while it has not ended: nothing
-        was added."""
+        """Whether this is an earlier job, returned because of `unique` or `overlap="skip"`."""
 
     def info(self, timeout: Seconds = 5.0) -> JobInfo:
-        """The job as its owner has it now. NotFound, Timeout, Unreachable."""
+        """Fetches the job's current state from its owner node."""
 
     def result(self, timeout: Seconds | None = None) -> Any:
-        """Waits for the job's end and returns its result. JobFailed names the state it ended in
-        and the reason; Timeout; NotFound if it ended longer ago than its owner keeps results
-        (keep_results of Node). None: waits for ever.
+        """Waits for the job to finish and returns its result.
 
-        A handler's place under the limits of its queue goes to the awaited job alone. Invalid, in a
-        handler: the job is behind the handler's own in an order, so it can never begin.
+        A handler that calls this lends its concurrency slot while it waits, and may return later
+        than `timeout`. See docs/reference/jobs.md.
 
-        In a handler it lends the slot to another job meanwhile, since that may be the one it waits
-        for, and returns when there is a slot again, if need be after `timeout`. Full, in a handler:
-        the job would need this slot, and too many handlers wait already, or as many as `hwm`
-        allows."""
+        Raises:
+            JobFailed: The job did not succeed.
+            Timeout: The job has not finished. It is not stopped.
+            NotFound: The job is no longer retained (see `keep_results` of `Node`).
+            Invalid: The job is ordered after the calling handler's job, so it could never start.
+            Full: Too many handlers of the calling consumer are waiting.
+        """
 
     def future(self) -> Future[Any]:
-        """Of the result, or of what result() raises. It has no thread of its own: cancel it to give
-        up waiting, and the job goes on. Closed if the node closes first. For asyncio:
-        `await asyncio.wrap_future(job.future())`.
+        """Returns a future of `result()`, which needs no thread of its own.
 
-        Its done callbacks run one after the other, for all futures of the node: wait for no other
-        future in one. In a handler use result(), which lends the slot: a handler that waits for a
-        future keeps the slot that the job may need. Full: 65,536 are open, among them those that
-        were cancelled in the last ten seconds."""
+        In asyncio, use `await asyncio.wrap_future(job.future())`. Cancelling the future does not
+        stop the job. If the node closes first, the future fails with `Closed`.
+
+        A node runs done callbacks one at a time, so do not wait for another future in one. In a
+        handler, use `result()`, because waiting for a future does not free the slot.
+
+        Raises `Full` at 65,536 open futures, including those cancelled in the last ten seconds.
+        """
 
 class Jobs:
-    """The durable jobs of a node. Calls from any thread."""
+    """Adds, finds and changes jobs, available as `node.jobs`.
+
+    An ID finds a job on any node. A filter (see `JobFilter`) searches this node's store or, if it
+    has none, its owner node's.
+    """
 
     def add(
         self,
@@ -131,11 +167,15 @@ class Jobs:
         timeout: Seconds = 30.0,
         **options: Unpack[JobOptions],
     ) -> JobHandle:
-        """Stores a job at its owner and returns when it is as safe as `level` says.
+        """Adds (enqueues) a job, and returns when it is stored at its durability level.
 
-        id: made by the caller (32 hex digits); added again, it is the same job, and Invalid with
-        another topic, other parameters or a payload of another length. Invalid; NoStore;
-        Timeout: nothing was stored; OutcomeUnknown: nobody knows, add it again with the error's id.
+        The payload can have up to 16 MiB. See `JobOptions` for the options.
+
+        Raises:
+            Timeout: The job was not stored.
+            OutcomeUnknown: The job may be stored. Add it again with the error's `id`.
+            Full: The queue or the disk is full.
+            NoStore: The node has no data directory and no owner node.
         """
 
     def submit(
@@ -145,23 +185,29 @@ class Jobs:
         payload: Buffer = b"",
         **options: Unpack[JobOptions],
     ) -> Future[JobHandle]:
-        """As add, but returns at once, so that many adds share one sync. Waits only while too many
-        are pending. Not inside a callback."""
+        """Adds a job like `add()`, but returns a future, so that many jobs share a disk sync.
+
+        Waits only while too many calls are pending. Do not call it from a callback.
+        """
 
     def add_many(self, jobs: Iterable[JobSpec], timeout: Seconds = 30.0) -> list[JobHandle]:
-        """Stores all or none, in one commit. Each is a dict of what add() takes."""
+        """Adds up to 100,000 jobs in one commit, either all or none."""
 
     def get(self, id: str, timeout: Seconds = 5.0) -> JobInfo:
-        """At whichever owner has it. NotFound; Unreachable if that is away."""
+        """Fetches a job's current state.
+
+        Raises `NotFound`, or `Unreachable` if an offline node may have the job.
+        """
 
     def handle(self, id: str, timeout: Seconds | None = None) -> JobHandle:
-        """Returns the handle of any job, to wait for its result.
+        """Returns the handle of an existing job, or raises `NotFound`.
 
-        With `timeout`, waits that long for a job that has not arrived yet, for example from a
-        database outbox. NotFound if no owner has the job."""
+        With `timeout`, it waits that long for the job to arrive, for example from a database
+        outbox.
+        """
 
     def payload(self, id: str, timeout: Seconds = 30.0) -> bytes:
-        """NotFound if it has succeeded and given that up."""
+        """Returns a job's payload, or raises `NotFound` if it was deleted on success."""
 
     def find(
         self,
@@ -174,76 +220,120 @@ class Jobs:
         after: str | None = None,
         **criteria: Unpack[Criteria],
     ) -> JobList:
-        """Jobs of the node's own store, else of its owner's: the oldest `limit` of them, or the
-        `newest`, those first. `after` takes the `cursor` of the list before."""
+        """Returns a page of the jobs that match a `JobFilter`, oldest first.
 
-    def count(self, *, timeout: Seconds = 30.0, **filter: Unpack[JobFilter]) -> Tally: ...
+        Args:
+            limit: The page size, up to 10,000.
+            newest: Lists the newest jobs first.
+            after: The `cursor` of the previous page.
+        """
+
+    def count(self, *, timeout: Seconds = 30.0, **filter: Unpack[JobFilter]) -> Tally:
+        """Counts the jobs that match a `JobFilter`."""
+
     @overload
     def stop(self, id: str, timeout: Seconds = 30.0) -> bool:
-        """It ends STOPPED: at once if it waits, else when its handler, which is told to, has
-        returned. False: it had ended otherwise."""
+        """Stops one job by its ID, or all jobs that match a `JobFilter`.
+
+        A waiting job becomes `STOPPED` at once. A running job has `stopping` set, and becomes
+        `STOPPED` when its handler returns. With an ID, returns `False` if the job had already
+        finished in another state.
+        """
 
     @overload
     def stop(self, *, timeout: Seconds = 30.0, **filter: Unpack[JobFilter]) -> Tally: ...
     @overload
     def remove(self, id: str, timeout: Seconds = 30.0) -> None:
-        """One that has not ended ends DROPPED, as by stop(). One that has leaves the history."""
+        """Removes one job by its ID, or all jobs that match a `JobFilter`.
+
+        An unfinished job is stopped and becomes `DROPPED`. A finished job is deleted.
+        """
 
     @overload
     def remove(self, *, timeout: Seconds = 30.0, **filter: Unpack[JobFilter]) -> Tally: ...
     @overload
     def retry(self, id: str, timeout: Seconds = 30.0) -> JobHandle:
-        """A new job like one that has ended; each has one such successor at most. Invalid: it has
-        not ended, or its payload is gone."""
+        """Adds a new copy of one finished job, or of all jobs that match a `JobFilter`.
+
+        A job can be retried once. A filter without `state` matches `GIVEN_UP` jobs (dead letters).
+        With an ID, raises `Invalid` if the job has not finished or its payload was deleted.
+        """
 
     @overload
-    def retry(self, *, timeout: Seconds = 30.0, **filter: Unpack[JobFilter]) -> Tally:
-        """Without a `state`, of those that were GIVEN_UP."""
+    def retry(self, *, timeout: Seconds = 30.0, **filter: Unpack[JobFilter]) -> Tally: ...
 
 class Queue:
-    """A queue of the cluster, by its name. All but set() raise NotFound if there is none."""
+    """A job queue, available as `node.queues[name]`.
+
+    All methods except `set()` raise `NotFound` if the queue does not exist.
+    """
 
     @property
-    def name(self) -> str: ...
-    def set(self, **options: Any) -> dict[str, Any]:
-        """Makes it, or changes these options (docs/guides/queues.md); None puts one back. Returns all
-        that are set. Invalid changes nothing."""
+    def name(self) -> str:
+        """The queue's name."""
 
-    def info(self, timeout: Seconds = 5.0) -> QueueInfo: ...
+    def set(self, **options: Any) -> dict[str, Any]:
+        """Creates the queue or changes the given options, and returns all options that are set.
+
+        `None` resets an option to its default. See docs/reference/queues.md.
+        """
+
+    def info(self, timeout: Seconds = 5.0) -> QueueInfo:
+        """Returns the queue's options and statistics."""
+
     def suspend(self, timeout: Seconds = 30.0) -> None:
-        """What runs goes on, and nothing begins."""
+        """Stops starting jobs, and lets running jobs finish."""
 
     def drain(self, timeout: Seconds | None = None) -> list[OwnerInfo]:
-        """Refuses adds, and waits until it is empty but for the owners that are away. After
-        Timeout the queue goes on draining, until resume()."""
+        """Refuses new jobs until `resume()`, and waits until the queue is empty.
+
+        Returns the offline owner nodes, whose jobs it did not wait for. After `Timeout`, the queue
+        still refuses new jobs.
+        """
 
     def resume(self, timeout: Seconds = 30.0) -> None:
-        """Ends both of these."""
+        """Undoes `suspend()` and `drain()`."""
 
     def move(self, to: str, *, force: bool = False, timeout: Seconds | None = None) -> None:
-        """Of scope cluster: waits until the node of that name or id is its home, with all its
-        jobs. Unreachable: its home is away; `force` moves it without the jobs there. It also means
-        that the move was cancelled. Full: the disk of that node is full, and the queue stays.
-        After Timeout the move goes on, until it ends or cancel_move() undoes it."""
+        """Moves a cluster queue and its jobs to a new home node, given by name or ID.
+
+        Raises:
+            Unreachable: The move was cancelled, or the home node is offline. `force` moves the
+                queue without that node's jobs.
+            Full: The target's disk is full, so the queue stays where it is.
+            Timeout: The move continues until it finishes or you call `cancel_move()`.
+        """
 
     def cancel_move(self, timeout: Seconds | None = None) -> bool:
-        """Undoes the move that is under way, and waits until the old home has its jobs back.
-        Returns False if the queue was not moving. Unreachable: the home is away, or the target is
-        away and may have jobs. After Timeout the jobs go on coming back."""
+        """Undoes the current move, and waits until the old home node has its jobs back.
+
+        Returns `False` if the queue was not moving. Raises `Unreachable` if the home node is
+        offline, or an offline target may have jobs. After `Timeout`, the jobs continue to move
+        back.
+        """
 
     def purge(self, timeout: Seconds = 30.0) -> Tally:
-        """What waits ends DROPPED."""
+        """Drops all waiting jobs, which become `DROPPED`."""
 
     def remove(self, timeout: Seconds = 30.0) -> None:
-        """Its jobs go on in the queues that take their topics then."""
+        """Removes the queue, whose jobs move to the queues that then match their topics."""
 
 class Queues:
-    """The queues of the cluster, by name. Calls from any thread."""
+    """The job queues of the cluster, available as `node.queues`.
+
+    `queues[name]` returns a `Queue`, and iteration yields the names.
+    """
 
     def __getitem__(self, name: str) -> Queue: ...
     def __iter__(self) -> Iterator[str]: ...
-    def info(self, timeout: Seconds = 5.0) -> QueueReport: ...
-    def suspend_node(self, node: str, timeout: Seconds = 30.0) -> None:
-        """By name or id: it gets no more jobs. A name holds through its restarts."""
+    def info(self, timeout: Seconds = 5.0) -> QueueReport:
+        """Returns the statistics of all queues."""
 
-    def resume_node(self, node: str, timeout: Seconds = 30.0) -> None: ...
+    def suspend_node(self, node: str, timeout: Seconds = 30.0) -> None:
+        """Stops dispatching jobs to a node, given by name or ID.
+
+        A suspension by name lasts through that node's restarts.
+        """
+
+    def resume_node(self, node: str, timeout: Seconds = 30.0) -> None:
+        """Undoes `suspend_node()`."""

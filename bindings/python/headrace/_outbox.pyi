@@ -1,14 +1,24 @@
+"""The node's outbox of durable events. At run time this class is in `_headrace`."""
+
 from typing import final
 
 from ._durable import OutboxInfo, OutboxRow
 
 @final
 class Outbox:
-    """What a node keeps for durable registrations. Calls from any thread.
+    """The durable events that a node stores, available as `node.outbox`.
 
-    A destination is NAME@NODE for a stream, NAME/inbox for an inbox, or NAME for all of these."""
+    The outbox has one entry (row) for each event and destination. A `destination` is `NAME@NODE`
+    for the delivery stream to a durable registration, `NAME/inbox` for the inbox of this node's
+    registration, or `NAME` for all of these. `None` selects every destination. See
+    docs/guides/durable-events.md.
 
-    def info(self, destination: str | None = None) -> OutboxInfo: ...
+    For the table in your own database, see the module `headrace.outbox`.
+    """
+
+    def info(self, destination: str | None = None) -> OutboxInfo:
+        """Returns the state and the counters of the destinations."""
+
     def rows(
         self,
         destination: str | None = None,
@@ -17,31 +27,46 @@ class Outbox:
         after: int = 0,
         limit: int = 100,
     ) -> list[OutboxRow]:
-        """DEAD, PENDING or SENT, behind the number `after`; with payloads, if asked for by id."""
+        """Returns entries in the state `"DEAD"` (dead letters), `"PENDING"` or `"SENT"`.
+
+        Args:
+            id: Returns only this event's entries, with their payloads.
+            after: Returns only entries with a higher `number`.
+            limit: The page size, up to 10,000.
+        """
 
     def retry(self, destination: str | None = None, id: str | None = None) -> int:
-        """DEAD rows join the end. How many."""
+        """Queues `DEAD` entries again, after the pending ones, and returns their number."""
 
     def discard(self, destination: str | None = None, id: str | None = None) -> int:
-        """Erases DEAD rows. How many."""
+        """Deletes `DEAD` entries and returns their number."""
 
     def drop(self, destination: str) -> int:
-        """Erases what waits. How many."""
+        """Deletes the pending entries, undelivered, and returns their number."""
 
-    def pause(self, destination: str) -> None: ...
-    def resume(self, destination: str) -> None: ...
+    def pause(self, destination: str) -> None:
+        """Pauses delivery until `resume()`, even through restarts."""
+
+    def resume(self, destination: str) -> None:
+        """Resumes delivery after `pause()` or a freeze."""
+
     def remove(self, destination: str) -> None:
-        """The registration, for the whole cluster, with what waits for it anywhere."""
+        """Removes a durable registration, and deletes its undelivered events on all nodes."""
 
     def relay_once(self) -> int:
-        """Sends what waits, also while stopped, as far as destinations take it. How many."""
+        """Sends the pending entries now, even after `stop()`, and returns the number sent."""
 
     def purge_once(self) -> int:
-        """Erases SENT rows beyond `keep_sent`. How many."""
+        """Deletes `SENT` entries older than `keep_sent`, and returns their number."""
 
     def nudge(self) -> None:
-        """What waits for its next attempt has it now."""
+        """Ends the backoff of the entries that wait for their next attempt."""
 
-    def stop(self) -> None: ...
-    def start(self) -> None: ...
-    def is_running(self) -> bool: ...
+    def stop(self) -> None:
+        """Stops sending on all delivery streams, until `start()` or the node's next start."""
+
+    def start(self) -> None:
+        """Undoes `stop()`."""
+
+    def is_running(self) -> bool:
+        """Returns `False` while sending is stopped by `stop()`."""

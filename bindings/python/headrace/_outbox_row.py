@@ -35,10 +35,10 @@ def make_row(
     """Raises Invalid for what would make the row DEAD."""
     given = {name: value for name, value in options.items() if value is not None}
     if "typed" in given:
-        raise Invalid("option 'typed': the outbox sets it by itself")
+        raise Invalid("option 'typed' is reserved: the outbox sets it automatically; remove it")
     id = given.pop("id") if "id" in given else os.urandom(16).hex()
     if str(given.pop("level", "disk")).strip().lower() not in ("disk", "os"):
-        raise Invalid("level: give disk or os. An outbox stores everything at level disk")
+        raise Invalid('level: expected "disk" or "os"; an outbox stores everything at level disk')
     if isinstance(given.get("tags"), Mapping):
         given["tags"] = list(given["tags"])
     if isinstance(given.get("priority"), bool):
@@ -88,4 +88,4 @@ def _option(value: object) -> object:
         return _rfc3339(value)
     if isinstance(value, Iterable):
         return list(value)
-    raise TypeError(f"no option takes a {type(value).__name__}")
+    raise TypeError(f"a value of type {type(value).__name__} is not valid for any option")

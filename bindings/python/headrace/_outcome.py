@@ -1,4 +1,4 @@
-"""What a handler of jobs may raise to say how its attempt ended."""
+"""The exceptions with which a job handler chooses the outcome of its attempt."""
 
 from __future__ import annotations
 
@@ -8,9 +8,9 @@ _AGAIN = "its handler asked for another attempt"
 
 
 class Cancel(Exception):
-    """The job can never succeed: it ends in ERROR, without a further attempt.
+    """Raise this in a handler if the job can never succeed.
 
-    `why` is shown with the job.
+    The job finishes in the state `ERROR` without a retry, and `why` becomes its error.
     """
 
     def __init__(self, why: str) -> None:
@@ -18,20 +18,23 @@ class Cancel(Exception):
 
 
 class GiveUp(Exception):
-    """The attempt failed, and no further one is to be made: the job ends GIVEN_UP."""
+    """Raise this in a handler to fail the attempt and skip the remaining attempts.
+
+    The job finishes in the state `GIVEN_UP`, and `why` becomes its error.
+    """
 
     def __init__(self, why: str = "its handler gave up") -> None:
         super().__init__(why)
 
 
 class HandBack(Exception):
-    """The handler breaks off: the job waits again, and this was no attempt.
+    """Raise this in a handler to requeue the job without counting an attempt.
 
-    With `after` (seconds or a timedelta) the job is DELAYED for that long. Without it the job may
-    run again at once. If a handler hands the same job back repeatedly although `job.stopping` is
-    not set, the job pauses for 0.1 s, then twice as long each time, up to 30 s.
+    With `after`, the job is `DELAYED` for that long. Otherwise it may run again at once. A job that
+    is handed back repeatedly while `job.stopping` is not set pauses for 0.1 s, then twice as long
+    each time, up to 30 s.
 
-    At a soft time limit, breaking off is a failed attempt.
+    After a soft time limit, handing the job back counts as a failed attempt.
     """
 
     after: float | timedelta | None = None
@@ -43,10 +46,10 @@ class HandBack(Exception):
 
 
 class Retry(Exception):
-    """The attempt failed; the job is tried again `after` seconds (or a timedelta) from now.
+    """Raise this in a handler to fail the attempt and choose the delay before the next one.
 
-    None: after the usual backoff. It counts as an attempt like every failure. `why` is shown with
-    the job, and may be left out: Retry(after=30).
+    For example, `raise Retry(after=30)`. Without `after`, the queue's backoff applies. The attempt
+    counts against `max_attempts`, and `why` becomes the job's error.
     """
 
     def __init__(self, why: str = _AGAIN, after: float | timedelta | None = None) -> None:

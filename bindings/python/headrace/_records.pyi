@@ -1,4 +1,4 @@
-"""What calls return. At run time these are classes of _headrace, too."""
+"""Records that calls return. At run time these classes are in `_headrace`."""
 
 from datetime import datetime
 from typing import Any, final
@@ -8,195 +8,269 @@ from ._types import JobState, Level, MemberState, Overflow
 
 @final
 class Published:
-    """What became of a publish."""
+    """The result of publishing a best-effort event."""
 
     @property
-    def id(self) -> str: ...
+    def id(self) -> str:
+        """The event's ID."""
+
     @property
     def destinations(self) -> int:
-        """Nodes it went to, this one included."""
+        """The number of nodes that the event went to, including this one."""
 
     @property
     def dropped(self) -> int:
-        """Nodes it did not go to for want of room."""
+        """The number of nodes for which the event was dropped because they had no room."""
 
 class JobInfo:
-    """A job at one moment, as its owner had it. Times are UTC, by the owner's clock."""
+    """A snapshot of a job, with times in UTC by its owner node's clock."""
 
     @property
-    def id(self) -> str: ...
+    def id(self) -> str:
+        """The job's ID."""
+
     @property
-    def topic(self) -> str: ...
+    def topic(self) -> str:
+        """The job's topic."""
+
     @property
-    def queue(self) -> str: ...
+    def queue(self) -> str:
+        """The name of the job's queue."""
+
     @property
-    def state(self) -> JobState: ...
+    def state(self) -> JobState:
+        """The job's state, explained in docs/guides/jobs.md."""
+
     @property
-    def level(self) -> Level: ...
+    def level(self) -> Level:
+        """The durability level."""
+
     @property
-    def priority(self) -> int: ...
+    def priority(self) -> int:
+        """The priority, from 0 to 9 (highest)."""
+
     @property
     def attempt(self) -> int:
-        """Runs that have failed, and the one that runs."""
+        """The number of failed attempts, plus one while the job is `ACTIVE`."""
 
     @property
     def max_attempts(self) -> int:
-        """2**32 - 1: unlimited."""
+        """The limit on attempts, or `2**32 - 1` for unlimited."""
 
     @property
     def deliveries(self) -> int:
-        """Dispatches, those handed back unrun not counted."""
+        """The number of dispatches, except those that were requeued before they started."""
 
     @property
-    def owner(self) -> str: ...
+    def owner(self) -> str:
+        """The ID of the node that stores the job."""
+
     @property
     def consumer(self) -> str | None:
-        """The node that runs it, or ran it last."""
+        """The ID of the node that runs the job or ran it last."""
 
     @property
-    def added(self) -> datetime: ...
+    def added(self) -> datetime:
+        """When the job was added."""
+
     @property
     def not_before(self) -> datetime | None:
-        """While it waits for its time."""
+        """When a delayed job is due."""
 
     @property
     def started(self) -> datetime | None:
-        """Of the last dispatch."""
+        """When the job was last dispatched."""
 
     @property
-    def finished(self) -> datetime | None: ...
+    def finished(self) -> datetime | None:
+        """When the job reached its final state."""
+
     @property
     def result(self) -> Any:
-        """Of a job that succeeded. find() leaves out those above 1 MiB."""
+        """The result of a succeeded job, omitted by `find()` above 1 MiB."""
 
     @property
     def error(self) -> str:
-        """Of the last attempt that failed, or why it was given up."""
+        """The error of the last failed attempt, or the reason for giving up."""
 
     @property
     def errors(self) -> list[str]:
-        """Of the newest attempts, oldest first."""
+        """The errors of up to 20 recent attempts, oldest first."""
 
     @property
     def traceback(self) -> str:
-        """Of the last attempt, if that failed; empty in a list."""
+        """The traceback of the last attempt if it failed, omitted by `find()`."""
 
     @property
     def params(self) -> dict[str, Any] | None:
-        """find() leaves out those above 16 KiB."""
+        """The parameters, omitted by `find()` above 16 KiB."""
 
     @property
-    def payload_bytes(self) -> int: ...
+    def payload_bytes(self) -> int:
+        """The size of the payload."""
+
     @property
     def added_by(self) -> str | None:
-        """The node whose program or handler added it; with `by_client`, whose client."""
+        """The ID of the node that added the job."""
 
     @property
-    def by_client(self) -> bool: ...
+    def by_client(self) -> bool:
+        """Whether a client of the node `added_by` added the job."""
+
     @property
-    def key(self) -> str | None: ...
+    def key(self) -> str | None:
+        """The ordering key."""
+
     @property
-    def unique(self) -> str | None: ...
+    def unique(self) -> str | None:
+        """The deduplication key."""
+
     @property
-    def title(self) -> str | None: ...
+    def title(self) -> str | None:
+        """The display name."""
+
     @property
-    def tags(self) -> list[str]: ...
+    def tags(self) -> list[str]:
+        """The job's tags."""
+
     @property
-    def expires(self) -> datetime | None: ...
+    def expires(self) -> datetime | None:
+        """The time after which no attempt starts."""
+
     @property
-    def progress(self) -> Progress | None: ...
+    def progress(self) -> Progress | None:
+        """The progress that the last attempt reported."""
+
     @property
     def log(self) -> list[str]:
-        """The newest lines of all attempts; `log_dropped` came before."""
+        """The last 100 log lines, over all attempts."""
 
     @property
-    def log_dropped(self) -> int: ...
+    def log_dropped(self) -> int:
+        """The number of older lines that were dropped from `log`."""
+
     @property
     def kept(self) -> dict[str, Any]:
-        """By its handler; empty in a list."""
+        """The handler's checkpoints, omitted by `find()`."""
 
     @property
     def probation(self) -> bool:
-        """Twice it ended without a word: it runs alone now, and `crashes` counts."""
+        """Whether the job runs in isolation because it has lost its worker twice."""
 
     @property
-    def crashes(self) -> int: ...
+    def crashes(self) -> int:
+        """The number of workers lost during isolated runs."""
+
     @property
     def stopping(self) -> bool:
-        """It was stopped or removed, and ends when its handler does."""
+        """Whether the job was stopped or removed, and its handler has yet to return."""
 
     @property
-    def retry_of(self) -> str | None: ...
+    def retry_of(self) -> str | None:
+        """The ID of the job that `Jobs.retry()` copied to make this job."""
+
     @property
-    def retried_as(self) -> str | None: ...
+    def retried_as(self) -> str | None:
+        """The ID of the copy that `Jobs.retry()` made of this job."""
+
     @property
     def why(self) -> str | None:
-        """It is QUEUED still, in a sentence; None in a list."""
+        """The reason that the job is still `QUEUED`."""
 
 class Member:
-    """A node of the cluster, as this node believes it to be."""
+    """A node of the cluster, as this node sees it."""
 
     @property
-    def id(self) -> str: ...
+    def id(self) -> str:
+        """The member's ID."""
+
     @property
-    def name(self) -> str: ...
+    def name(self) -> str:
+        """The member's display name."""
+
     @property
-    def state(self) -> MemberState: ...
+    def state(self) -> MemberState:
+        """The member's state, explained in docs/operations/network.md."""
+
     @property
-    def endpoint(self) -> str: ...
+    def endpoint(self) -> str:
+        """The endpoint that the member listens on."""
+
     @property
-    def incarnation(self) -> int: ...
+    def incarnation(self) -> int:
+        """A number that grows when the member restarts."""
+
     @property
-    def tags(self) -> dict[str, str]: ...
+    def tags(self) -> dict[str, str]:
+        """The member's tags."""
+
     @property
-    def data_endpoint(self) -> str: ...
+    def data_endpoint(self) -> str:
+        """The endpoint of the member's data connection."""
+
     @property
     def advert_version(self) -> int:
-        """Of what it says it consumes and listens to."""
+        """The version of the member's list of registrations and consumers."""
 
     @property
     def since(self) -> datetime:
-        """When it came into that state, by this machine's clock."""
+        """When the member entered its state, by this machine's clock."""
 
     @property
     def round_trip(self) -> float | None:
-        """Seconds, of pings, smoothed. None: of this node itself, or none was answered yet."""
+        """The smoothed ping time, or `None` for this node and before the first answer."""
 
     @property
     def clock_skew(self) -> float | None:
-        """Seconds that its clock is ahead of this node's. None: as for `round_trip`."""
+        """How far the member's clock is ahead of this node's, or `None` if not measured."""
 
 class RegistrationInfo:
-    """A registration of a node, and its counters: events since it was made."""
+    """A registration's options, and its counters since it was made."""
 
     @property
-    def id(self) -> int: ...
+    def id(self) -> int:
+        """The value of `Registration.id`."""
+
     @property
-    def topic(self) -> str: ...
+    def topic(self) -> str:
+        """The topic or wildcard pattern."""
+
     @property
-    def sink(self) -> bool: ...
+    def sink(self) -> bool:
+        """Whether the registration also receives claimed events."""
+
     @property
-    def where(self) -> str: ...
+    def where(self) -> str:
+        """The selector in canonical form, or an empty string."""
+
     @property
-    def group(self) -> str: ...
+    def group(self) -> str:
+        """The consumer group, or an empty string."""
+
     @property
-    def overflow(self) -> Overflow: ...
+    def overflow(self) -> Overflow:
+        """What a full buffer drops."""
+
     @property
-    def queue(self) -> int | None: ...
+    def queue(self) -> int | None:
+        """The buffer length in events, if one was set."""
+
     @property
-    def offered(self) -> int: ...
+    def offered(self) -> int:
+        """The number of events that reached the filter."""
+
     @property
     def acted(self) -> int:
-        """Calls that have ended."""
+        """The number of finished callback calls."""
 
     @property
     def failed(self) -> int:
-        """Those that raised."""
+        """The number of events for which the callback or the filter failed."""
 
     @property
     def dropped(self) -> int:
-        """Because it was too slow."""
+        """The number of events that were dropped because the callback was too slow."""
 
     @property
     def left(self) -> int | None:
-        """Evaluations, if they are counted."""
+        """What remains of `count`, if one was set."""

@@ -1,4 +1,4 @@
-"""Runs the relay of nodes/database on a thread of Python's."""
+"""Runs the C++ relay of nodes/database on a Python thread."""
 
 from __future__ import annotations
 
@@ -18,17 +18,25 @@ if TYPE_CHECKING:
     from typing_extensions import Self
 
 TABLE = "headrace_outbox"
+"""The default name of the outbox table."""
 _STOP_WITHIN = 5.0
 _native: Any = _headrace
 
 
 class Relay:
-    """Hands the rows of an outbox table to a node. node.relay() makes a relay and starts it.
+    """Moves committed rows from an outbox table to a node.
 
-    `connect` is a URL, a SQLAlchemy engine, or a function that makes a new connection each time.
-    A failure while the relay runs is logged as a warning of logging.getLogger("headrace"), and the
-    relay tries again. It stops when its node closes or the interpreter ends. Any thread may call
-    its methods. docs/guides/database-outbox.md describes the options.
+    `Node.relay()` creates and starts a relay. A `with` block starts and stops one. A running relay
+    logs failures to the logger `headrace` and tries again. It stops when its node closes or the
+    interpreter exits. Any thread may call its methods.
+
+    Args:
+        connect: A URL, a SQLAlchemy engine, or a function that returns a new connection.
+        batch: The most rows in one transaction of the node.
+        lease: A standby relay takes over when the active relay has been gone for this long.
+        keep_sent: How long a relayed row stays in the table as `SENT`.
+        no_destination: What happens to an event that matches no durable registration. `"drop"`
+            loses it, `"dead"` marks its row `DEAD`, and `"wait"` holds it and all later rows.
     """
 
     def __init__(
@@ -53,10 +61,14 @@ class Relay:
 
     @property
     def is_running(self) -> bool:
+        """Whether the relay's thread is running."""
         return self._thread is not None and self._thread.is_alive()
 
     def start(self) -> Self:
-        """On a thread of its own, unless it runs. Closed."""
+        """Starts the relay's thread unless it is running, and returns the relay.
+
+        Raises `Closed` if the node is closed.
+        """
         with self._lock:
             if self._thread is not None and self._stopping:
                 self._thread.join()
@@ -69,20 +81,28 @@ class Relay:
         return self
 
     def stop(self) -> None:
-        """Waits up to five seconds for the batch under way, and leaves the table to others."""
+        """Stops the relay so that another can take over, waiting up to 5 s for its batch."""
         with self._lock:
             thread, self._stopping = self._thread, True
             self._relay.stop()
         if thread is not None and thread is not threading.current_thread():
             thread.join(_STOP_WITHIN)
             if thread.is_alive():
-                self._note(True, "it still waits for an answer, and ends when that has come")
+                self._note(
+                    True,
+                    f"still busy {_STOP_WITHIN:g}s after stop(); the relay will stop when its "
+                    "current call to the database or the node returns",
+                )
 
     def once(self) -> int:
-        """Relays the rows that wait, on the calling thread, and returns their number.
+        """Relays the pending rows on the calling thread, and returns their number.
 
-        DEAD rows are not counted. Raises Store if the database fails. If a row must wait, raises
-        the node's error: Full for a full queue, or NotFound with no_destination="wait".
+        Rows that become `DEAD` are not counted.
+
+        Raises:
+            Store: The database failed.
+            Full: A row must wait because its queue is full.
+            NotFound: A row must wait because of `no_destination="wait"`.
         """
         return int(self._relay.once(self._open, self._note, self.is_running))
 

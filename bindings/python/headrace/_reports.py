@@ -1,4 +1,4 @@
-"""What is told of jobs and queues as a whole. Durations are seconds."""
+"""Reports on jobs and queues, with durations in seconds."""
 
 from __future__ import annotations
 
@@ -13,42 +13,53 @@ Row = dict[str, Any]
 
 @dataclass(frozen=True)
 class Progress:
-    """Of an attempt. `eta`: when it will end, if it goes on as it began."""
+    """The progress of an attempt, as reported by `RunningJob.progress()`."""
 
     done: int
+    """The number of completed steps."""
     total: int | None
+    """The number of all steps, if known."""
     eta: datetime | None
+    """When the attempt will finish at its pace so far."""
 
 
 @dataclass(frozen=True)
 class OwnerInfo:
-    """A node with a store, its unfinished jobs and the age of the first, as it last told."""
+    """A node that stores jobs, with the counts that it last reported."""
 
     id: str
     name: str
     away: bool
+    """Whether the node is offline or did not answer."""
     unfinished: int | None
+    """The number of its unfinished jobs."""
     oldest: float | None
+    """The age of its oldest unfinished job."""
 
 
 class JobList(list[JobInfo]):
-    """A page of jobs. `cursor` is None after the last; the jobs of owners `away` are missing."""
+    """A page of jobs from `Jobs.find()`."""
 
     cursor: str | None
+    """The `after` argument for the next page, or `None` on the last page."""
     away: list[OwnerInfo]
+    """The offline owner nodes, whose jobs are missing."""
 
 
 class Tally(int):
-    """Jobs that were counted or changed. `why` tells of the first of those that were `refused`."""
+    """The number of jobs that a call counted or changed."""
 
     refused: int
+    """The number of jobs that could not be changed."""
     why: str
+    """The reason for the first refusal."""
     away: list[OwnerInfo]
+    """The offline owner nodes, whose jobs are not included."""
 
 
 @dataclass(frozen=True)
 class Timing:
-    """Of attempts. The percentiles are right within 7 %."""
+    """Statistics of durations in seconds, with percentiles accurate to 7%."""
 
     count: int
     mean: float
@@ -59,68 +70,96 @@ class Timing:
 
 @dataclass(frozen=True)
 class JobFigures:
-    """How jobs stand now; from `succeeded` on, since their owners started.
+    """Job statistics.
 
-    unconsumed: of the queued, those that no node takes. oldest: for how long the first has waited.
-    failed: attempts that another was to follow. cancelled: jobs that ended without success.
+    `queued`, `delayed` and `active` count the jobs that are now in these states. The fields from
+    `succeeded` on cover the time since the owner nodes started.
     """
 
     queued: int
     delayed: int
     active: int
     unconsumed: int
+    """The number of queued jobs that no node consumes."""
     oldest: float | None
+    """How long the oldest queued job has waited."""
     oldest_unconsumed: float | None
+    """How long the oldest unconsumed job has waited."""
     succeeded: int
     failed: int
+    """The number of failed attempts that led to a retry."""
     cancelled: int
+    """The number of jobs that finished in any state other than `SUCCEEDED`."""
     wait: Timing
+    """How long attempts waited to start after they were due."""
     run: Timing
+    """How long attempts ran."""
 
 
 @dataclass(frozen=True)
 class QueuePart(JobFigures):
-    """Of one topic, or one owner."""
+    """The statistics of one topic or one owner node within a queue."""
 
     name: str
 
 
 @dataclass(frozen=True)
 class QueueConsumer:
-    """barred: its node is suspended, or not among the queue's. From `hwm` on: of all its queues."""
+    """A consumer of a queue.
+
+    `hwm`, `lwm`, `held` and `running` cover all of its queues, and are 0 if its node did not
+    answer.
+    """
 
     node: str
+    """The ID of the consumer's node."""
     name: str
+    """The name of the consumer's node."""
     topics: str
     slots: int
+    """The number of handlers that can run at once."""
     barred: bool
+    """Whether the node is suspended, or excluded by the queue's `nodes` option."""
     run: Timing
+    """How long the consumer's attempts ran."""
     hwm: int
+    """The prefetch limit (high watermark)."""
     lwm: int
+    """The low watermark, at which the consumer receives more jobs."""
     held: int
+    """The number of prefetched and running jobs."""
     running: int
 
 
 @dataclass(frozen=True)
 class QueueInfo(QueuePart):
-    """`why` its jobs wait, if any do. `topics` and `consumers` are told by Queue.info() alone."""
+    """The options and statistics of a queue."""
 
     type: str
+    """`"unordered"`, `"round_robin"`, `"keyed"` or `"ordered"`."""
     options: dict[str, Any]
+    """The options that were set."""
     why: str
+    """The reason that jobs are waiting, or an empty string."""
     home: str | None
+    """The name of the home node of a cluster queue."""
     owners: list[QueuePart]
+    """The statistics by owner node."""
     topics: dict[str, QueuePart]
+    """The statistics by topic, filled only by `Queue.info()`."""
     consumers: list[QueueConsumer]
+    """The consumers, filled only by `Queue.info()`."""
     away: list[OwnerInfo]
+    """The offline owner nodes, whose jobs are not included."""
 
 
 @dataclass(frozen=True)
 class QueueReport(JobFigures):
-    """All queues, without the jobs of the owners that are `away`."""
+    """The statistics of all queues, in total and by name."""
 
     queues: dict[str, QueueInfo]
     away: list[OwnerInfo]
+    """The offline owner nodes, whose jobs are not included."""
     suspended_nodes: list[str]
 
 

@@ -1,4 +1,4 @@
-"""What is told of a schedule. Times are in its zone; durations are seconds."""
+"""Reports on schedules, with times in the schedule's time zone and durations in seconds."""
 
 from __future__ import annotations
 
@@ -12,29 +12,37 @@ from ._types import CatchUp, JobState, Overlap
 
 @dataclass(frozen=True)
 class Declarer:
-    """`source` is the file's path, the program's name, or user@host."""
+    """The source that defined a schedule."""
 
     kind: Literal["person", "program", "file"]
+    """`"person"` stands for the command line, a client, or a program that passed `keep`."""
     source: str
+    """The file's path, the program's name, or `user@host`."""
     node: str
+    """The ID of the node at which the schedule was defined."""
     node_name: str
 
 
 @dataclass(frozen=True)
 class Firing:
-    """`due` is the time that it was for, `id` that of its job or event."""
+    """One firing of a schedule."""
 
     due: datetime
+    """The scheduled time."""
     at: datetime
+    """The actual time."""
     id: str
+    """The ID of the job or event."""
     node: str
+    """The ID of the node that fired."""
 
 
 @dataclass(frozen=True)
 class ScheduleOutcome:
-    """How the newest of its jobs that have ended did so."""
+    """The outcome of a schedule's newest finished job."""
 
     job: str
+    """The job's ID."""
     state: JobState
     added: datetime
     finished: datetime
@@ -42,24 +50,34 @@ class ScheduleOutcome:
 
 @dataclass(frozen=True)
 class ScheduleCounts:
-    """What became of its times."""
+    """The counters of a schedule."""
 
     fired: int
-    caught_up: int  # those of them that had been missed
-    skipped: int  # the job before had not ended
-    missed: int  # and not caught up
-    refused: int  # by a queue that was full, draining or not there
+    """The number of jobs or events that the schedule created."""
+    caught_up: int
+    """The number of firings that made up for a missed time."""
+    skipped: int
+    """The number of times that were skipped because the previous job had not finished."""
+    missed: int
+    """The number of times that were missed and not caught up."""
+    refused: int
+    """The number of times that were lost because the queue was full, draining or missing."""
 
 
 @dataclass(frozen=True)
 class ScheduleInfo:
-    """A schedule as it was declared, and how it stands."""
+    """The definition and state of a schedule.
+
+    `Schedules.set()` and `ScheduleOptions` describe the fields from `name` to `failover`.
+    """
 
     name: str
     when: list[str]
     tz: str
-    job: dict[str, Any] | None  # its topic, params, and the options that were given
-    event: dict[str, Any] | None  # likewise
+    job: dict[str, Any] | None
+    """The job's topic, parameters and given options, or `None` for an event."""
+    event: dict[str, Any] | None
+    """The event's topic, parameters and given options, or `None` for a job."""
     catch_up: CatchUp
     overlap: Overlap
     jitter: float
@@ -67,14 +85,20 @@ class ScheduleInfo:
     last: datetime | None
     failover: bool
     state: Literal["active", "suspended", "finished", "waiting", "removed"]
-    remark: str  # what whoever looks at it should know
+    """`"finished"` means that no time is left, and `"waiting"` that no node can fire it now."""
+    remark: str
+    """A warning or an explanation of the state, or an empty string."""
     declarer: Declarer
-    orphan: bool  # no program or file of a node that runs declares it; it fires on
+    orphan: bool
+    """Whether no running program or daemon defines the schedule. It still fires."""
     home: str
+    """The ID of the home node, which normally fires the schedule."""
     home_name: str
-    fires_at: str | None  # the home, or who stands in for it
+    fires_at: str | None
+    """The ID of the node that fires it now: the home node, a failover node or `None`."""
     fires_at_name: str | None
-    next: list[datetime]  # twelve, if there are so many; without jitter
+    next: list[datetime]
+    """Up to twelve next times, without jitter."""
     last_firing: Firing | None
     outcome: ScheduleOutcome | None
     counts: ScheduleCounts

@@ -1,4 +1,4 @@
-"""What schedules.set() and @node.schedule take, in the form that the module wants."""
+"""The options of `Schedules.set()` and `Node.schedule()`, and their conversion."""
 
 from __future__ import annotations
 
@@ -18,15 +18,24 @@ Made = str | tuple[str, Params | None]
 
 
 class _Timing(TypedDict, total=False):
-    tz: str | ZoneInfo | timezone | None  # UTC; "local": this machine's
-    catch_up: CatchUp | None  # of the times that were missed in a pause: "one"
-    overlap: Overlap | None  # while the job before has not ended: "skip"
-    jitter: Seconds | None  # each time fires up to so much later
-    first: datetime | None  # no time before; intervals count from it
+    tz: str | ZoneInfo | timezone | None
+    """An IANA time zone, or `"local"` for this machine's. UTC by default."""
+    catch_up: CatchUp | None
+    """Which missed times fire later: none, the last one (default), or all of the last 1,000."""
+    overlap: Overlap | None
+    """What to do if the previous job has not finished, `"skip"` by default."""
+    jitter: Seconds | None
+    """Delays each firing by up to this long."""
+    first: datetime | None
+    """The earliest time to fire, from which intervals are counted."""
     last: datetime | None
-    suspended: bool | None  # None: it stays as suspend() or resume() left it
-    failover: bool | None  # another node with a store fires while its home is away: True
-    keep: bool | None  # this program will not declare it again, and it is no orphan for that
+    """The latest time to fire."""
+    suspended: bool | None
+    """Suspends or resumes the schedule. By default, its state does not change."""
+    failover: bool | None
+    """Lets another node with a store fire while the home node is offline. `True` by default."""
+    keep: bool | None
+    """Keeps the schedule from becoming an orphan when this program no longer defines it."""
 
 
 class _OfJob(TypedDict, total=False):
@@ -54,16 +63,24 @@ class _OfEvent(TypedDict, total=False):
 
 
 class ScheduleOptions(_Timing, _OfJob, _OfEvent, total=False):
-    """What schedules.set() takes by name; None is as if it were left out."""
+    """The keyword options of `Schedules.set()`, where `None` selects the default.
+
+    The options without a description apply to the job (see `JobOptions`) or to the event (see
+    `Node.publish()`).
+    """
 
 
 class HandlerOptions(_Timing, _OfJob, total=False):
-    """What @node.schedule takes by name."""
+    """The keyword options of `Node.schedule()`, which include those of a job's schedule."""
 
     name: str | None
+    """The schedule's name. By default, the function's name."""
     params: Params | None
-    parallel: int  # as for consume()
+    """The parameters of each job."""
+    parallel: int
+    """The most jobs that run at once, 1 by default."""
     timeout: Seconds
+    """How long to wait for the schedule to be stored, 30 s by default."""
 
 
 def _interval(span: timedelta) -> str:
@@ -83,12 +100,12 @@ def _when(one: object) -> str:
         return _interval(one)
     if not isinstance(one, datetime):
         raise Invalid(
-            'when: expected a text as "0 3 * * *" or "every 5m", an aware datetime, a timedelta, '
-            f"or a list of these, found {type(one).__name__}"
+            'when: expected a string such as "0 3 * * *" or "every 5m", an aware datetime, '
+            f"a timedelta, or a list of these, found {type(one).__name__}"
         )
     if one.utcoffset() is None:
         raise Invalid(
-            "when: the datetime is naive; say its time zone, as in datetime.now(timezone.utc), "
+            "when: the datetime is naive; give it a time zone, for example tzinfo=timezone.utc, "
             'or write "at 2027-01-01 09:00" for a time in `tz`'
         )
     return "at " + one.astimezone(timezone.utc).isoformat().replace("+00:00", "Z")
@@ -107,7 +124,7 @@ def _zone_name(tz: object) -> str:
         return tz.key
     if tz == timezone.utc:
         return "UTC"
-    raise Invalid(f'tz: expected a name as "Europe/Berlin", or the ZoneInfo of one, found {tz!r}')
+    raise Invalid(f'tz: expected a zone name such as "Europe/Berlin" or a ZoneInfo, found {tz!r}')
 
 
 def handler_identity(function: Any) -> str:
@@ -127,7 +144,9 @@ def schedule_fields(
     when: object, job: object, event: object, options: Mapping[str, object]
 ) -> dict[str, Any]:
     if (job is None) == (event is None):
-        raise Invalid("say what it makes: either job= or event=, a topic or (topic, params)")
+        raise Invalid(
+            "a schedule needs either job= or event=, but not both; pass a topic or (topic, params)"
+        )
     kind, made, own = ("job", job, _OfJob) if event is None else ("event", event, _OfEvent)
     if isinstance(made, str):
         made = made, None
@@ -145,7 +164,9 @@ def schedule_fields(
         elif name in own.__optional_keys__:
             rest[name] = value
         else:
-            raise Invalid(f"{name}: the {kind} of a schedule has no such option")
+            raise Invalid(
+                f"{name}: this option does not apply to a schedule with {kind}=; remove it"
+            )
     if isinstance(tags := rest.get("tags"), Iterable) and not isinstance(tags, str):
         rest["tags"] = list(tags)  # they may be read twice
     fields[kind] = (*made, rest.pop("payload", b""), rest)

@@ -1,4 +1,4 @@
-"""Schedules: jobs and events at times by the clock. docs/guides/schedules.md is the manual."""
+"""Schedules, which create jobs or durable events at set times."""
 
 from __future__ import annotations
 
@@ -25,7 +25,10 @@ if TYPE_CHECKING:
 
 
 class Schedule:
-    """A schedule of the cluster, by its name. All but `name` raise NotFound if there is none."""
+    """A schedule, available as `node.schedules[name]`.
+
+    The methods and `next` raise `NotFound` if the schedule does not exist.
+    """
 
     def __init__(self, of: Schedules, name: str) -> None:
         self._of = of
@@ -36,36 +39,42 @@ class Schedule:
         return f"<headrace.Schedule {self.name}>"
 
     def info(self, timeout: Seconds = 5.0) -> ScheduleInfo:
-        """All of it, as it stands now."""
+        """Returns the schedule's definition and state."""
         return schedule_info(self._calls.show(self.name, timeout))
 
     @property
     def next(self) -> list[datetime]:
-        """Its next twelve times, if there are so many, in its zone."""
+        """Up to twelve next times, in the schedule's time zone."""
         return self.info().next
 
     def suspend(self, timeout: Seconds = 30.0) -> ScheduleInfo:
-        """What passes until resume() is never caught up."""
+        """Stops firing until `resume()`, without catching up afterwards."""
         return schedule_info(self._calls.suspend(self.name, timeout))
 
     def resume(self, timeout: Seconds = 30.0) -> ScheduleInfo:
-        """Also one that was removed: it begins anew."""
+        """Resumes a suspended schedule, or restores a removed one."""
         return schedule_info(self._calls.resume(self.name, timeout))
 
     def run(self, timeout: Seconds = 30.0) -> JobHandle | str:
-        """Fires now, also while it is suspended. Returns its job, or the id of its event. If its
-        overlap rule skips, that is the job that has not ended, and `existed` is true."""
+        """Fires now, even if suspended, and returns the job's handle or the event's ID.
+
+        If the `overlap` rule skips the run, it returns the unfinished job, with `existed` set.
+        """
         made: JobHandle | str = self._calls.run(self.name, timeout)
         return made
 
     def remove(self, timeout: Seconds = 30.0) -> None:
-        """Jobs that it has made stay. Its name is free for another function of @node.schedule."""
+        """Removes the schedule and frees its name, but leaves the jobs that it created."""
         self._calls.remove(self.name, timeout)
         self._of._taken.discard(self.name)
 
 
 class Schedules:
-    """The schedules of the cluster, by name. Calls from any thread."""
+    """The schedules of the cluster, available as `node.schedules`.
+
+    `schedules[name]` returns a `Schedule`. `in` and iteration work on the names. See
+    docs/guides/schedules.md.
+    """
 
     def __init__(self, calls: Any) -> None:
         self._calls = calls
@@ -84,27 +93,31 @@ class Schedules:
         timeout: Seconds = 30.0,
         **options: Unpack[ScheduleOptions],
     ) -> ScheduleInfo:
-        """Makes it, or replaces the one of that name; Invalid changes nothing.
+        """Creates a schedule, or replaces the one with this name.
 
-        when: cron ("0 3 * * *"; with a day of the month and one of the week it fires on either),
-        "every 5m", "daily 03:00", "weekly mon 03:00", "at 2027-01-01 09:00", ..., in UTC unless
-        there is `tz`; an aware datetime; a timedelta; or a list of these. job, event: one of the
-        two, a topic or (topic, params); the options of jobs.add() and of a durable publish() stand
-        beside those of the schedule.
+        Pass either `job` or `event`. See `ScheduleOptions` for the options. If someone else has
+        removed the schedule, setting it unchanged leaves it in the state `"removed"`.
 
-        This program declares it: while no node runs that does, it is an orphan, unless `keep`. One
-        that somebody else has removed stays so if it is declared the same: state "removed".
+        Args:
+            when: A cron expression (`"0 3 * * *"`), a phrase (`"every 5m"`, `"daily 03:00"`,
+                `"at 2027-01-01 09:00"`), an aware `datetime`, a `timedelta`, or a list of these.
+                Times are in UTC unless you pass `tz`.
+            job: The job to add, as a topic or `(topic, params)`.
+            event: The durable event to publish, as a topic or `(topic, params)`.
         """
         fields = schedule_fields(when, job, event, options)
         return schedule_info(self._calls.set(name, fields, timeout))
 
     def list(self, timeout: Seconds = 5.0) -> builtins.list[ScheduleInfo]:
-        """All of them, by name."""
+        """Returns all schedules, sorted by name."""
         return [schedule_info(row) for row in self._calls.list(timeout)]
 
     def prune(self, timeout: Seconds = 30.0) -> builtins.list[str]:
-        """Ends those that earlier runs of this program have declared, and neither this one nor
-        another that runs does. Returns their names."""
+        """Removes this program's orphaned schedules and returns their names.
+
+        These are the schedules that an earlier run defined and no running program defines. Call it
+        after you have set all schedules.
+        """
         return list(self._calls.prune(timeout))
 
     def __getitem__(self, name: str) -> Schedule:
@@ -146,7 +159,7 @@ class Schedules:
         if name is None:
             name = getattr(function, "__name__", "")
             if not name or not name.isidentifier():
-                raise Invalid(f"{function!r} has no name for its schedule: give one with name=")
+                raise Invalid(f"cannot name the schedule after {function!r}; pass name=")
         topic = f"schedule.{name}"
         fields = schedule_fields(whens, (topic, params), None, options)
         fields["handler"] = handler_identity(function)
@@ -155,8 +168,8 @@ class Schedules:
         with self._lock:
             if name in self._taken:
                 raise Invalid(
-                    f"a function of this node has the schedule {name!r} already: give another "
-                    "with name=, or one function its times in a list"
+                    f"the schedule {name!r} already belongs to a function of this node; pass a "
+                    "different name=, or pass a list of times to run one function at several times"
                 )
             self._taken.add(name)
         consumer = None

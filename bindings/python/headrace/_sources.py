@@ -1,4 +1,4 @@
-"""What a relay can be given in place of a function that connects: a URL or a SQLAlchemy engine."""
+"""Turns a URL or a SQLAlchemy engine into a function that connects a relay to its database."""
 
 from __future__ import annotations
 

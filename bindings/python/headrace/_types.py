@@ -1,4 +1,4 @@
-"""Types for annotations: what the calls take."""
+"""The types of arguments, for use in annotations."""
 
 from __future__ import annotations
 
@@ -7,9 +7,8 @@ from datetime import datetime, timedelta
 from typing import Any, Literal, TypedDict, Union
 
 Seconds = Union[float, timedelta]
-# Values: None, bool, int within 64 bit, float, str, bytes, bytearray, memoryview, aware datetime,
-# Ext, and lists, tuples and dicts with str keys of these.
 Params = dict[str, Any]
+"""Named values. The docstring of `headrace` lists the types that a value can have."""
 Level = Literal["disk", "os", "memory"]
 JobState = Literal[
     "QUEUED", "DELAYED", "ACTIVE", "SUCCEEDED", "STOPPED", "GIVEN_UP", "ERROR", "DROPPED", "EXPIRED"
@@ -25,47 +24,77 @@ class _JobSpecNeeded(TypedDict):
 
 
 class JobOptions(TypedDict, total=False):
-    """What jobs.add takes by name; None is as if it were left out. docs/guides/jobs.md says more."""
+    """The keyword options of `Jobs.add()`, where `None` selects the default.
 
-    priority: int | None  # 0 to 9, 9 first; by default as its queue says: 4
-    max_attempts: int | Literal["unlimited"] | None  # likewise: 10
-    level: Level  # "disk"
+    See docs/reference/jobs.md for the exact rules.
+    """
+
+    priority: int | None
+    """From 0 to 9 (highest). By default the queue's setting, 4 unless changed."""
+    max_attempts: int | Literal["unlimited"] | None
+    """From 1 to 1,000, or `"unlimited"`. By default the queue's setting, 10 unless changed."""
+    level: Level
+    """Whether the job survives a power cut (`"disk"`, the default), a crash (`"os"`) or neither."""
     id: str | None
+    """An ID of your choice, which makes adding the same job again idempotent."""
     queue: str | None
-    key: str | None  # jobs of one key run one by one, in order
+    """An existing queue to use instead of the one that matches the topic."""
+    key: str | None
+    """The ordering key. A queue runs jobs with the same key one at a time, in order."""
     not_before: datetime | None
+    """The earliest time at which the job may start."""
     delay: Seconds | None
-    expires: datetime | Seconds | None  # no attempt begins later
-    unique: str | None  # while a job of its topic holds this, the add returns that one
+    """How long the job waits before it may start."""
+    expires: datetime | Seconds | None
+    """A time, or a duration from now, after which no attempt starts."""
+    unique: str | None
+    """The deduplication key. While a job of this topic holds it, `add()` returns that job."""
     unique_until: Literal["done", "started"] | None
+    """When the job releases its `unique` key, `"done"` by default."""
     unique_for: Seconds | None
-    time_limit: Seconds | None  # of an attempt, which then has failed
-    soft_time_limit: Seconds | None  # sets job.stopping
+    """Holds the `unique` key for this long after the job is added, instead of `unique_until`."""
+    time_limit: Seconds | None
+    """An attempt fails after this long. Its thread is not killed."""
+    soft_time_limit: Seconds | None
+    """Sets `job.stopping` after this long."""
     title: str | None
+    """The display name."""
     tags: Iterable[str] | None
+    """Up to 16 labels to find the job by."""
 
 
 class JobSpec(_JobSpecNeeded, JobOptions, total=False):
-    """One job of jobs.add_many: what jobs.add takes."""
+    """One job for `Jobs.add_many()`: a `topic`, and optionally the other arguments of `add()`."""
 
     params: Params | None
     payload: bytes | bytearray | memoryview
 
 
 class Criteria(TypedDict, total=False):
+    """The keys of `JobFilter` other than `state` and `topic`."""
+
     queue: str | None
-    where: str | None  # a selector over parameters
+    where: str | None
+    """A selector (filter expression) over the job's parameters."""
     key: str | None
+    """The ordering key."""
     tag: str | None
-    since: datetime | None  # added then or later
-    until: datetime | None  # added before
+    """One of the job's tags."""
+    since: datetime | None
+    """Matches jobs that were added at or after this time."""
+    until: datetime | None
+    """Matches jobs that were added before this time."""
     min_attempts: int | None
+    """The lowest `JobInfo.attempt` to match."""
     max_attempts: int | None
-    everywhere: bool  # at all owners of the cluster
+    """The highest `JobInfo.attempt` to match."""
+    everywhere: bool
+    """Searches all owner nodes of the cluster."""
 
 
 class JobFilter(Criteria, total=False):
-    """What jobs are found by: all of it must fit."""
+    """The keywords that select jobs, all of which must match."""
 
     state: JobState | Iterable[JobState] | None
-    topic: str | None  # or a pattern
+    topic: str | None
+    """A topic or a wildcard pattern. `"*"` matches all jobs."""

@@ -1,14 +1,18 @@
-"""Events and jobs that commit with your own data, in SQLite or PostgreSQL. docs/guides/database-outbox.md.
+"""A transactional outbox: events and jobs that commit with your SQLite or PostgreSQL data.
 
+You write rows in your own transaction, and a `Relay` moves the committed rows to a node:
+
+    outbox.create(db)
     with db:
         db.execute("INSERT INTO orders VALUES (17)")
         outbox.publish(db, "order.paid", {"order": 17})
 
     relay = node.relay("sqlite:orders.db")
 
-`connection` is a connection of sqlite3, psycopg, psycopg2 or Django, or SQLAlchemy's Session or
-Connection. The functions that begin with `a` are awaitable. They take SQLAlchemy's AsyncSession or
-AsyncConnection, or an async connection of psycopg, asyncpg or aiosqlite. No function here commits.
+`connection` is a connection of sqlite3, psycopg, psycopg2 or Django, or SQLAlchemy's `Session` or
+`Connection`. The async functions take SQLAlchemy's `AsyncSession` or `AsyncConnection`, or an async
+connection of psycopg, asyncpg or aiosqlite. No function here commits. See
+docs/guides/database-outbox.md.
 """
 
 from __future__ import annotations
@@ -54,25 +58,29 @@ _native: Any = _headrace
 
 @dataclass(frozen=True)
 class JobStatus:
-    """What lookup() found for the id of a job."""
+    """The status of a job, as `lookup()` found it."""
 
     id: str
     state: Literal["PENDING", "DEAD", "DUPLICATE"] | JobState
-    error: str | None = None  # why the row is DEAD, or the job's last error
-    duplicate_of: str | None = None  # the id of the job that held the unique key
-    job: JobInfo | None = None  # the job, or the one that held the key, while its owner keeps it
+    """The job's state, or the row's: `"PENDING"`, `"DEAD"` (cannot be relayed) or `"DUPLICATE"`."""
+    error: str | None = None
+    """The reason that the row is `DEAD`, or the job's last error."""
+    duplicate_of: str | None = None
+    """The ID of the job that held the `unique` key."""
+    job: JobInfo | None = None
+    """The job, or the job that held the `unique` key, while its owner node retains it."""
 
 
 def schema(dialect: str, *, table: str = TABLE, notify: bool = False) -> list[str]:
-    """Returns the statements that create the tables, for "sqlite" or "postgresql"."""
+    """Returns the SQL statements that create the tables, for `"sqlite"` or `"postgresql"`."""
     return list(_native._schema(_native._is_sqlite(dialect), table, notify))
 
 
 def create(connection: Any, *, table: str = TABLE, notify: bool = False) -> None:
     """Creates the tables, unless they exist.
 
-    `notify` adds PostgreSQL's NOTIFY trigger. It lowers the latency, but it makes commits wait for
-    each other and forbids PREPARE TRANSACTION.
+    `notify` adds PostgreSQL's `NOTIFY` trigger. It lowers the latency, but it makes commits wait
+    for each other and forbids `PREPARE TRANSACTION`.
     """
     run(connection, partial(steps.create, table, notify))
 
@@ -92,7 +100,10 @@ def publish(
     durable: bool = True,
     local: bool = False,
 ) -> str:
-    """Publishes a durable event if the connection's transaction commits. Returns its id."""
+    """Publishes a durable event if the connection's transaction commits, and returns its ID.
+
+    The options are those of `Node.publish()`, but the event must be durable and cannot be `local`.
+    """
     row = _event(topic, params, payload, headers, retain, require, id, level, durable, local)
     return run(connection, partial(steps.insert, table, row))
 
@@ -106,36 +117,44 @@ def add(
     table: str = TABLE,
     **options: Unpack[JobOptions],
 ) -> str:
-    """Adds a job if the connection's transaction commits. Returns its id."""
+    """Adds a job if the connection's transaction commits, and returns its ID.
+
+    The options are `JobOptions`, except `level="memory"`. Durations count from when the row is
+    relayed.
+    """
     row = make_row("job", topic, params, payload, options)
     return run(connection, partial(steps.insert, table, row))
 
 
 def first_time(connection: Any, id: str, consumer: str = "", *, table: str = TABLE) -> bool:
-    """Records the id of an event or job in this transaction.
+    """Records an event or job ID, and returns `False` if `consumer` has recorded it before.
 
-    Returns False if `consumer` has recorded the id before. Warns if there is no transaction.
+    To make a handler idempotent, call this in the same transaction as the handler's own changes. It
+    gives a `RuntimeWarning` if no transaction is open.
     """
     return run(connection, partial(steps.first_time, table, id, consumer))
 
 
 def purge(connection: Any, older_than: Seconds = _KEEP_IDS, *, table: str = TABLE) -> int:
-    """Deletes the ids that first_time() recorded longer ago. Returns their number."""
+    """Deletes old IDs that `first_time()` recorded, and returns their number.
+
+    `older_than` is 60 days by default.
+    """
     return run(connection, partial(steps.purge, table, older_than))
 
 
 def lookup(
     connection: Any, node: Node, id: str, *, table: str = TABLE, timeout: Seconds = 5.0
 ) -> JobStatus:
-    """Finds a job from add(), whether or not it has been relayed. Raises NotFound.
+    """Returns the status of a job from `add()`, whether or not its row has been relayed.
 
-    The table is asked first, because a row leaves the table only after the owner has the job.
+    Raises `NotFound` if neither the table nor an owner node has the job.
     """
     return _status(node, id, run(connection, partial(steps.find_job, table, id)), timeout)
 
 
 async def acreate(connection: Any, *, table: str = TABLE, notify: bool = False) -> None:
-    """The awaitable form of create()."""
+    """The async form of `create()`."""
     await run_async(connection, partial(steps.create, table, notify))
 
 
@@ -154,7 +173,7 @@ async def apublish(
     durable: bool = True,
     local: bool = False,
 ) -> str:
-    """The awaitable form of publish()."""
+    """The async form of `publish()`."""
     row = _event(topic, params, payload, headers, retain, require, id, level, durable, local)
     return await run_async(connection, partial(steps.insert, table, row))
 
@@ -168,25 +187,25 @@ async def aadd(
     table: str = TABLE,
     **options: Unpack[JobOptions],
 ) -> str:
-    """The awaitable form of add()."""
+    """The async form of `add()`."""
     row = make_row("job", topic, params, payload, options)
     return await run_async(connection, partial(steps.insert, table, row))
 
 
 async def afirst_time(connection: Any, id: str, consumer: str = "", *, table: str = TABLE) -> bool:
-    """The awaitable form of first_time()."""
+    """The async form of `first_time()`."""
     return await run_async(connection, partial(steps.first_time, table, id, consumer))
 
 
 async def apurge(connection: Any, older_than: Seconds = _KEEP_IDS, *, table: str = TABLE) -> int:
-    """The awaitable form of purge()."""
+    """The async form of `purge()`."""
     return await run_async(connection, partial(steps.purge, table, older_than))
 
 
 async def alookup(
     connection: Any, node: Node, id: str, *, table: str = TABLE, timeout: Seconds = 5.0
 ) -> JobStatus:
-    """The awaitable form of lookup()."""
+    """The async form of `lookup()`."""
     import asyncio  # noqa: PLC0415 - it would double the time that this module takes to import
 
     row = await run_async(connection, partial(steps.find_job, table, id))
@@ -208,7 +227,7 @@ def _event(
     if not durable:
         raise Invalid("durable: an outbox holds durable events only. Use node.publish()")
     if local:
-        raise Invalid("local: any node may relay the row, so the event cannot be local")
+        raise Invalid("local: an outbox event cannot be local, because any node may relay its row")
     options = {"headers": headers, "retain": bool(retain) or None, "require": require or None}
     return make_row("event", topic, params, payload, {**options, "id": id, "level": level})
 

@@ -1,0 +1,142 @@
+"""Events and registrations. At run time these classes are in `_headrace`."""
+
+from datetime import datetime
+from types import TracebackType
+from typing import Any, final
+
+from typing_extensions import Buffer, Self
+
+from ._types import Params, Seconds
+
+@final
+class Event:
+    """A received event, which stays valid after the callback returns."""
+
+    @property
+    def topic(self) -> str:
+        """The topic that the event was published to."""
+
+    @property
+    def params(self) -> dict[str, Any]:
+        """The event's parameters."""
+
+    @property
+    def payload(self) -> bytes:
+        """A copy of the event's payload."""
+
+    @property
+    def headers(self) -> dict[str, str]:
+        """The headers that the publisher set."""
+
+    @property
+    def node(self) -> str:
+        """The ID of the publishing node."""
+
+    @property
+    def id(self) -> str:
+        """The event's ID."""
+
+    @property
+    def time(self) -> datetime:
+        """The time of publishing, in UTC by the publisher's clock."""
+
+    @property
+    def seq(self) -> int:
+        """The publisher's sequence number for the event."""
+
+    @property
+    def durable(self) -> bool:
+        """Whether the event was published as durable."""
+
+    @property
+    def attempt(self) -> int:
+        """The number of the delivery attempt at a durable registration, from 1."""
+
+    @property
+    def is_request(self) -> bool:
+        """Whether the publisher waits for `reply()`."""
+
+    def reply(self, params: Params | None = None, payload: Buffer = b"") -> None:
+        """Answers a request.
+
+        Call it once, before the callback returns or after `reply_later()`. If the callback raises
+        instead, the requester receives the error. The call may wait for a slow requester.
+
+        Raises:
+            Invalid: The event is not a request.
+            Closed: The request is already answered, or the callback has returned.
+            Unreachable: The requester is offline.
+            Full: The requester has no room for the reply.
+        """
+
+    def reply_later(self) -> None:
+        """Lets any thread call `reply()` after the callback has returned.
+
+        The request's timeout still applies. If you discard the event without a reply, the requester
+        is notified. Raises `Invalid` if the event is not a request.
+        """
+
+class Reply:
+    """An answer to a request."""
+
+    @property
+    def params(self) -> dict[str, Any]:
+        """The reply's parameters."""
+
+    @property
+    def payload(self) -> bytes:
+        """The reply's payload."""
+
+    @property
+    def node(self) -> str:
+        """The ID of the node that answered."""
+
+    @property
+    def error(self) -> str | None:
+        """The callback's error, if it failed and so sent no parameters or payload."""
+
+class Registration:
+    """An event callback, active until you unregister it or its node closes."""
+
+    @property
+    def id(self) -> int:
+        """The registration's number within its node."""
+
+    def unregister(self) -> bool:
+        """Removes the callback, and returns `False` if it was already removed.
+
+        Waits for a running callback, unless that callback is the caller. A durable registration
+        keeps collecting events until `Outbox.remove()`.
+        """
+
+class Subscription:
+    """An iterator over events, returned by `Node.subscribe()`.
+
+    The subscription closes at the end of a `with` block, with its node, or when it is garbage
+    collected.
+    """
+
+    def next(self, timeout: Seconds | None = None) -> Event | None:
+        """Returns the next event, or `None` after `timeout`.
+
+        Each publisher's events arrive in order. Raises `Closed` once the subscription is closed and
+        empty.
+        """
+
+    @property
+    def dropped(self) -> int:
+        """The number of events that were dropped because you read too slowly."""
+
+    def close(self) -> None:
+        """Stops receiving events, and leaves the buffered events readable."""
+
+    def __iter__(self) -> Self: ...
+    def __next__(self) -> Event: ...
+    def __enter__(self) -> Self: ...
+    def __exit__(
+        self,
+        type: type[BaseException] | None,
+        value: BaseException | None,
+        traceback: TracebackType | None,
+        /,
+    ) -> None: ...
