@@ -60,7 +60,8 @@ void EventQueue::close() {
 
 Result<std::optional<ReceivedEvent>> EventQueue::next(Millis timeout) {
   if (forks_ != transport::forks()) {
-    return fail(Code::kClosed, "the events are the parent process's: subscribe anew in a forked child");
+    return fail(Code::kClosed,
+                "this subscription belongs to the parent process; subscribe again in a forked child");
   }
   std::unique_lock lock(mutex_);
   runtime::wait_until(changed_, lock, runtime::deadline_after(runtime::mono_now(), timeout),
@@ -72,7 +73,7 @@ Result<std::optional<ReceivedEvent>> EventQueue::next(Millis timeout) {
   }
   if (closed_)
     return fail(Code::kClosed,
-                "no more events come: the subscription, or what it hears them through, is closed");
+                "no more events: the subscription, or its node or client, is closed");
   return std::optional<ReceivedEvent>{};
 }
 

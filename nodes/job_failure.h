@@ -18,8 +18,9 @@ inline Error failure_of(const JobInfo& job) {
 inline Result<std::vector<JobInfo>> whole_list(Result<JobPage> page) {
   if (!page) return fail(page.error());
   if (page->away.empty()) return std::move(page->jobs);
-  return fail(Code::kUnreachable, "owner " + page->away.front().name +
-                                      " is away: search() tells the jobs of the others");
+  return fail(Code::kUnreachable,
+              "owner " + page->away.front().name +
+                  " is offline; use search() to list the jobs of the other owner nodes");
 }
 
 }  // namespace headrace

@@ -49,7 +49,8 @@ Result<Value> to_result(Result<JobInfo> info) {
 }
 
 Result<Bytes> local_headers(const PublishOptions& options) {
-  if (options.retain) return fail(Code::kInvalid, "a `local` event can't be retained, since others would get it");
+  if (options.retain)
+    return fail(Code::kInvalid, "a `local` event can't be retained, since other nodes would receive it");
   return encode_headers(options.headers).and_then([&](const Bytes& given) {
     return check_room_for_own(options.headers, given).map([&] { return with_header(given, kLocalHeader); });
   });
@@ -283,7 +284,10 @@ Result<Registration> Node::add(const Result<Wanted>& wanted,
   if (!callback) return no_function("the callback");
   if (!wanted) return fail(wanted.error());
   if (!options.durable.empty()) {
-    if (options.evaluate || !options.evaluator.name.empty()) return fail(Code::kInvalid, "a durable registration takes no `evaluate`, and no evaluator by name: use `where`, or decide in its callback");
+    if (options.evaluate || !options.evaluator.name.empty())
+      return fail(Code::kInvalid,
+                  "a durable registration cannot use `evaluate` or a named evaluator; use `where`, "
+                  "or filter in the callback");
     auto handle = runtime_->add_durable(options.durable, {*wanted, options.durability}, std::move(callback));
     if (!handle) return fail(handle.error());
     return Registration(std::move(*handle));
@@ -297,7 +301,10 @@ Result<Registration> Node::add(const Result<Wanted>& wanted,
 }
 
 Result<Subscription> Node::subscribe(std::string topic, OnOptions options) {
-  if (!options.durable.empty()) return fail(Code::kInvalid, "a durable subscription needs a callback, whose end says that an event is handled");
+  if (!options.durable.empty())
+    return fail(Code::kInvalid,
+                "a durable subscription needs a callback, because an event is acknowledged when "
+                "the callback returns");
   const auto queue = std::make_shared<EventQueue>(options.overflow, options.queue.value_or(0));
   // Goes with the registration, whatever ends that: its count, the node, or the Subscription.
   const std::shared_ptr<const void> last(nullptr, [queue](const void*) { queue->close(); });

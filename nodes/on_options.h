@@ -21,7 +21,8 @@ inline Result<Wanted> to_wanted(std::string topic, const OnOptions& options) {
   }
   if (options.queue == 0U) {
     return fail(Code::kInvalid,
-                "with a `queue` of 0 no event could wait; leave it out for no limit but that in bytes");
+                "with a `queue` of 0 no event could wait; leave it out to limit the buffer by "
+                "bytes only");
   }
   // What is beyond the limits stays so, and does not overflow.
   const auto every = std::clamp(options.every, Millis{-1}, Millis{kEveryMost} + Millis{1});
@@ -36,8 +37,8 @@ inline Result<Wanted> to_subscription(std::string topic, const OnOptions& option
     const auto word = std::string_view(topic).substr(begin, end - begin);
     if (word == "#" || word == "+") {
       return fail(Code::kInvalid, "topic " + shown(topic) + ": the word `" + std::string(word) +
-                                      "` stands for itself here; `*` is any one word, and `>` at the "
-                                      "end any number of them");
+                                      "` is not a wildcard in Headrace; use `*` for one word, or "
+                                      "`>` at the end for any number of words");
     }
     begin = end + 1;
   }

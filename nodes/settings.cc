@@ -32,8 +32,8 @@ Result<void> Settings::set(std::string name, const Value& value, Millis timeout)
   if (!encoded) return fail(encoded.error());
   if (encoded->size() > limits::kSettingBytes) {
     return fail(Code::kInvalid, "the value of setting " + name + " has " +
-                                    std::to_string(encoded->size()) + " bytes; at most " +
-                                    std::to_string(limits::kSettingBytes) + " are taken");
+                                    std::to_string(encoded->size()) + " bytes, but the limit is " +
+                                    std::to_string(limits::kSettingBytes));
   }
   return change(*target, std::move(name), std::move(*encoded), timeout);
 }
@@ -54,7 +54,8 @@ Result<Setting> Settings::entry(std::string name, Millis timeout) const {
   if (!target) return closed();
   auto found = ask(*target, call::ReadSettings{std::move(name)}, timeout);
   if (!found) return fail(found.error());
-  if (found->size() != 1) return fail(Code::kProtocol, "the answer is about no setting");
+  if (found->size() != 1)
+    return fail(Code::kProtocol, "the node's answer does not contain the setting");
   return std::move(found->front());
 }
 

@@ -85,9 +85,11 @@ bool change_group(int fd, int option, const Interface& interface) {
 }
 
 tl::unexpected<Error> failed(std::uint16_t port, int error) {
-  const auto what = "no beacon at UDP port " + std::to_string(port) + ": ";
+  const auto what = "cannot open the discovery beacon on UDP port " + std::to_string(port) + ": ";
   if (error == EADDRINUSE) {
-    return fail(Code::kInUse, what + "a program that does not share it holds it; give another");
+    return fail(Code::kInUse,
+                what + "another program holds the port exclusively; choose another with "
+                       "--beacon-port or HEADRACE_BEACON");
   }
   return fail(Code::kFull, what + std::strerror(error));
 }

@@ -117,14 +117,14 @@ Result<void> ClientChannel::Impl::open_control() {
   if (!dealer) return fail(dealer.error());
   const auto address = kMonitor + std::to_string(++monitors_made_);
   if (zmq_socket_monitor(dealer->handle(), address.c_str(), kWatched) != 0) {
-    return fail(Code::kFull, std::string("no socket to be had: ") + zmq_strerror(zmq_errno()));
+    return fail(Code::kFull, std::string("cannot create a socket: ") + zmq_strerror(zmq_errno()));
   }
   zmq::socket_t monitor;
   try {
     monitor = zmq::socket_t(context_, zmq::socket_type::pair);
     monitor.connect(address);
   } catch (const zmq::error_t& error) {
-    return fail(Code::kFull, std::string("no socket to be had: ") + error.what());
+    return fail(Code::kFull, std::string("cannot create a socket: ") + error.what());
   }
   // libzmq's thread would wait for ever to hand an event to a monitor whose reader is closed.
   if (control()) zmq_socket_monitor(control().handle(), nullptr, 0);
@@ -205,7 +205,7 @@ Result<void> ClientChannel::Impl::connect(Millis timeout) {
     const auto places = seek(Millis{0});
     renew_if_given_up(Lane::kControl);
     if (places == 0u) {
-      return fail(Code::kNotFound, "no address is known of " + node_.host +
+      return fail(Code::kNotFound, "cannot resolve host " + node_.host +
                                        ": check the name, or give the node's address");
     }
     if (places && failed >= *places) {
@@ -219,7 +219,7 @@ Result<void> ClientChannel::Impl::connect(Millis timeout) {
     if (zmq_poll(items.data(), 2, wait) == 0 && left == 0) {
       return fail(Code::kTimeout, "no answer from " + node_.text() + " within " +
                                       std::to_string(timeout.count()) +
-                                      " ms: check the address and that the node is well");
+                                      " ms: check the address and that the node is running");
     }
     waker_.clear();
   }
@@ -246,7 +246,7 @@ Result<void> ClientChannel::Impl::send(Lane lane, Bytes& frame, Millis timeout) 
     zmq_pollitem_t item{dealer.socket.handle(), 0, ZMQ_POLLOUT, 0};
     const auto left = left_ms(end);
     if (zmq_poll(&item, 1, std::min<long>(left, kRedialAfterError.count())) == 0 && left == 0) {
-      return fail(Code::kTimeout, "node at " + node_.text() + " took nothing for " +
+      return fail(Code::kTimeout, "node at " + node_.text() + " accepted no data for " +
                                       std::to_string(timeout.count()) +
                                       " ms: it is gone or overloaded");
     }

@@ -16,14 +16,14 @@ constexpr const char* kMonitor = "inproc://endings";
 
 Result<void> Endings::open(zmq::context_t& context, zmq::socket_t& router) {
   if (zmq_socket_monitor(router.handle(), kMonitor, ZMQ_EVENT_DISCONNECTED) != 0) {
-    return fail(Code::kFull, std::string("no socket to be had: ") + zmq_strerror(zmq_errno()));
+    return fail(Code::kFull, std::string("cannot create a socket: ") + zmq_strerror(zmq_errno()));
   }
   try {
     monitor_ = zmq::socket_t(context, zmq::socket_type::pair);
     monitor_.set(zmq::sockopt::rcvhwm, 0);  // libzmq's thread would wait for room
     monitor_.connect(kMonitor);
   } catch (const zmq::error_t& error) {
-    return fail(Code::kFull, std::string("no socket to be had: ") + error.what());
+    return fail(Code::kFull, std::string("cannot create a socket: ") + error.what());
   }
   return {};
 }

@@ -127,12 +127,13 @@ bool Endpoint::is_link_local() const {
 Result<void> check_dialable(const Endpoint& endpoint) {
   if (endpoint.is_wildcard()) {
     return fail(Code::kInvalid, "endpoint \"" + endpoint.text() +
-                                    "\" names all interfaces, which can be listened on but not "
-                                    "dialled: give one address of that node");
+                                    "\" means all interfaces, which is valid only for listening: "
+                                    "give one address of that node");
   }
   if (endpoint.port == 0) {
     return fail(Code::kInvalid, "endpoint \"" + endpoint.text() +
-                                    "\" has no port to dial: give the port that the node printed");
+                                    "\" has no port to connect to: give the port that the node "
+                                    "printed");
   }
   return {};
 }

@@ -47,11 +47,11 @@ Result<void> check_descriptors(std::size_t count) {
   const bool enough = tried.size() == count;
   for (const int fd : tried) ::close(fd);
   if (enough) return {};
-  return fail(Code::kFull, "a node needs some " + std::to_string(count) +
-                               " descriptors to start and three for each peer; this process may "
-                               "have " +
-                               std::to_string(soft_limit()) +
-                               ": raise the limit of open files (ulimit -n)");
+  return fail(Code::kFull,
+              "a node needs about " + std::to_string(count) +
+                  " free file descriptors to start and three for each peer; this process is "
+                  "limited to " +
+                  std::to_string(soft_limit()) + ": raise the limit of open files (ulimit -n)");
 }
 
 bool SpareDescriptors::fewer_than(std::size_t reserve) {

@@ -30,7 +30,7 @@ constexpr int kRetransmitMs = 30'000;
 tl::unexpected<Error> socket_failed(const char* what) {
   const int error = errno;
   const char* way_out =
-      error == EMFILE ? ": raise the limit of open files (ulimit -n) or hold fewer links" : "";
+      error == EMFILE ? ": raise the limit of open files (ulimit -n) or connect to fewer nodes" : "";
   return fail(Code::kFull, std::string(what) + ": " + zmq_strerror(error) + way_out);
 }
 
@@ -40,7 +40,7 @@ Result<zmq::socket_t> make_socket(zmq::context_t& context, zmq::socket_type type
   try {
     socket = zmq::socket_t(context, type);
   } catch (const zmq::error_t&) {
-    return socket_failed("no socket to be had");
+    return socket_failed("cannot create a socket");
   }
   socket.set(zmq::sockopt::linger, 0);
   socket.set(zmq::sockopt::sndtimeo, 0);
@@ -166,10 +166,11 @@ Result<zmq::socket_t> make_dealer(zmq::context_t& context, wire::Lane lane, cons
 }
 
 Result<void> dial(zmq::socket_t& dealer, const Endpoint& to) {
-  if (!to.is_numeric()) return fail(Code::kInvalid, "cannot dial a name: " + to.text());
+  if (!to.is_numeric())
+    return fail(Code::kInvalid, "cannot connect to an unresolved host name: " + to.text());
   dealer.set(zmq::sockopt::ipv6, to.is_ipv6());
   if (unbroken([&] { return zmq_connect(dealer.handle(), to.text().c_str()); }) == 0) return {};
-  return fail(Code::kInvalid, "cannot dial " + to.text() + ": " + zmq_strerror(zmq_errno()));
+  return fail(Code::kInvalid, "cannot connect to " + to.text() + ": " + zmq_strerror(zmq_errno()));
 }
 
 void close_socket(zmq::socket_t& socket, Millis linger) {

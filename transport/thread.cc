@@ -26,7 +26,7 @@ Result<std::thread> start_thread(const std::string& name, std::function<void()> 
     });
     pthread_setname_np(started->native_handle(), name.substr(0, 15).c_str());
   } catch (const std::system_error& error) {
-    started = fail(Code::kFull, "no thread for " + name + ": " + error.what() +
+    started = fail(Code::kFull, "cannot start thread " + name + ": " + error.what() +
                                     "; raise the limit of processes (ulimit -u)");
   }
   return started;

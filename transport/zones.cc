@@ -63,10 +63,11 @@ Result<void> check_zone(const Endpoint& given) {
   std::string names;
   for (const auto& name : links()) names += (names.empty() ? "" : ", ") + name;
   const auto wrong =
-      zone.empty() ? "does not say over which interface" : "names no interface of this machine";
+      zone.empty() ? "is link-local but names no interface" : "names no interface of this machine";
   return fail(Code::kInvalid, "endpoint \"" + given.text() + "\" " + wrong +
-                                  ": write it as tcp://[fe80::1%eth0]:7420; there is " +
-                                  (names.empty() ? "none with link-local addresses" : names));
+                                  ": write it as tcp://[fe80::1%eth0]:7420; interfaces with a "
+                                  "link-local address: " +
+                                  (names.empty() ? "none" : names));
 }
 
 }  // namespace headrace::transport

@@ -41,7 +41,7 @@ class Signature final {
       if (arguments[at] != nullptr) refuse("got multiple values for argument %R", name);
       arguments[at] = given[count + i];
     }
-    if (arguments[0] == nullptr) refuse("misses the argument %R", names_[0]);
+    if (arguments[0] == nullptr) refuse("missing required argument %R", names_[0]);
     return arguments;
   }
 

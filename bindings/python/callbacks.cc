@@ -155,7 +155,8 @@ bool call_with_event(Kept& function, const Event& event, bool as_truth) {
 
 std::function<void(const Event&)> event_callback(std::shared_ptr<Kept> function) {
   return [function = std::move(function)](const Event& event) {
-    if (!call_with_event(*function, event, false) && event.durable) throw runtime::ToldAlready("its program was ending");
+    if (!call_with_event(*function, event, false) && event.durable)
+      throw runtime::ToldAlready("the subscriber was exiting");
   };
 }
 

@@ -36,7 +36,7 @@ std::string_view text_at(py::handle object, const Where& where) {
   const char* text = PyUnicode_AsUTF8AndSize(object.ptr(), &size);
   if (text == nullptr) {
     PyErr_Clear();
-    refuse(where, "the text is not Unicode (it holds lone surrogates)");
+    refuse(where, "the string is not valid Unicode (it contains lone surrogates)");
   }
   return {text, static_cast<std::size_t>(size)};
 }
@@ -50,7 +50,7 @@ Value integer_at(py::handle object, const Where& where) {
     if (PyErr_Occurred() == nullptr) return Value(large);
     PyErr_Clear();
   }
-  refuse(where, "the int is outside 64 bit (-2**63 to 2**64 - 1)");
+  refuse(where, "the int does not fit in 64 bits (-2**63 to 2**64 - 1)");
 }
 
 Value array_at(py::handle object, const Where& where) {
@@ -96,9 +96,9 @@ Value value_at(py::handle object, const Where& where) {
   }
   if (is_datetime(object)) return Value(to_time(object, where.text()));
   if (py::isinstance<Ext>(object)) return Value(object.cast<const Ext&>());
-  refuse(where, "a " + type_of(object) +
-                    " has no place among values; give None, bool, int, float, str, bytes, list, "
-                    "dict, an aware datetime or headrace.Ext");
+  refuse(where, "unsupported type " + type_of(object) +
+                    "; use None, bool, int, float, str, bytes, list, dict, an aware datetime or "
+                    "headrace.Ext");
 }
 
 std::string ext_repr(const Ext& ext) {
@@ -188,8 +188,9 @@ PyObject* to_function(py::handle object, const char* what) {
                   Py_TYPE(object.ptr())->tp_name);
   }
   if (py::module_::import("inspect").attr("iscoroutinefunction")(object).cast<bool>()) {
-    raise_invalid(std::string(what) + ": nobody would await an async function; give a plain one, " +
-                  "which may call asyncio.run_coroutine_threadsafe()");
+    raise_invalid(std::string(what) +
+                  ": an async function is not supported; pass a regular function, which may call "
+                  "asyncio.run_coroutine_threadsafe()");
   }
   return object.ptr();
 }
@@ -227,7 +228,8 @@ void bind_convert(py::module_& module) {
   py::class_<Ext>(module, "Ext",
                   "An application's own msgpack extension, carried unread. Immutable.")
       .def(py::init([](int type, const py::object& data) {
-             if (type == -1) raise_invalid("type -1 is the timestamp: give a datetime");
+             if (type == -1)
+               raise_invalid("type -1 is reserved for timestamps; pass a datetime instead");
              if (type < -128 || type > 127) {
                raise_invalid("type " + std::to_string(type) + ": give -128 to 127");
              }

@@ -117,8 +117,8 @@ DurableEvent to_durable(py::handle topic, py::handle params, py::handle payload,
       throw py::type_error("publish() got an unexpected keyword argument '" + name + "'");
     } else if (!py::bool_(value)) {
       raise_invalid(
-          "only a durable event can commit with something else; node.publish() sends a plain one "
-          "at once");
+          "durable=False is not allowed here, because only a durable event can be part of a "
+          "commit; use node.publish() for a best-effort event");
     }
   }
   return event;
@@ -135,7 +135,9 @@ void set_durable(OnOptions& options, const py::object& durable) {
   if (named || py::isinstance(durable, durable_types().attr("Durable")))
     options.durable = to_text(named ? durable : durable.attr("name"), "durable");
   if (options.durable.empty())
-    raise_invalid("durable: give it a name, as in durable=\"billing\", or a headrace.Durable");
+    raise_invalid(
+        "durable: the name is empty; pass a name, for example durable=\"billing\", or a "
+        "headrace.Durable");
   if (named) return;
   const auto time = [&](const char* name) {
     return to_millis_or_none(durable.attr(name), name).value_or(kForever);

@@ -138,7 +138,7 @@ void raise_invalid(const std::string& message) { raise({Code::kInvalid, message}
 
 void raise_forked() {
   raise({Code::kClosed,
-         "this was opened by the process that forked this one; open a node of your own here"});
+         "this object belongs to the parent process; open a new node in a forked child"});
 }
 
 }  // namespace headrace::python

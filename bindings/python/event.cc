@@ -86,7 +86,7 @@ PyObject* event_is_request(PyObject* self, void*) {
 }
 const std::shared_ptr<Replier>& replier_of(PyObject* self) {
   if (as_event(self).replier == nullptr) {
-    raise_invalid("nobody waits for an answer: the event is no request");
+    raise_invalid("cannot reply: the event is not a request; check event.is_request first");
   }
   return *as_event(self).replier;
 }

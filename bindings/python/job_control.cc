@@ -57,7 +57,8 @@ JobFilter to_filter(const py::kwargs& criteria) {
     const std::string name = py::str(key);
     const auto* known = std::find_if(kCriteria.begin(), kCriteria.end(),
                                      [&](const auto& one) { return one.name == name; });
-    if (known == kCriteria.end()) throw py::type_error("jobs are not found by '" + name + "'");
+    if (known == kCriteria.end())
+      throw py::type_error("unknown job filter '" + name + "'; see headrace.JobFilter");
     if (!value.is_none()) known->set(filter, value);
   }
   return filter;
@@ -96,7 +97,7 @@ py::object change_jobs(const JobsObject& self, const py::object& id, const py::o
     return !one.second.is_none() && std::string(py::str(one.first)) != "everywhere";
   };
   if (id.is_none() != std::any_of(criteria.begin(), criteria.end(), narrows)) {
-    raise_invalid("give either the id of a job, or what to find jobs by; topic='*' finds all");
+    raise_invalid("pass either a job id or a filter, but not both; topic='*' matches all jobs");
   }
   if (id.is_none()) return for_all<kAll>(self, timeout, criteria);
   return kOne(self.node->get().jobs(), to_job_id(id), to_millis(timeout, "timeout"));

@@ -108,11 +108,11 @@ JobSpec to_spec(py::handle topic, py::handle params, py::handle payload, const p
 JobSpec to_spec(py::handle item, std::size_t index) {
   try {
     if (!PyDict_Check(item.ptr()))
-      raise_invalid(std::string("expected a dict of what add() takes, found ") +
+      raise_invalid(std::string("expected a dict of arguments for add(), found ") +
                     Py_TYPE(item.ptr())->tp_name);
     JobSpec spec;
     if (const auto unknown = set_options(spec, py::reinterpret_borrow<py::dict>(item)))
-      raise_invalid("add() takes no '" + *unknown + "'");
+      raise_invalid("add() has no argument '" + *unknown + "'");
     if (spec.topic.empty()) raise_invalid("it has no topic");
     return spec;
   } catch (py::error_already_set& error) {

@@ -52,7 +52,7 @@ PYBIND11_MODULE(_headrace, module) {
 extern "C" PYBIND11_EXPORT PyObject* PyInit__headrace() {
   if (PyInterpreterState_Get() == PyInterpreterState_Main()) return init_by_pybind11();
   PyErr_SetString(PyExc_ImportError,
-                  "headrace works in the main interpreter only, and this is a sub-interpreter; under "
-                  "mod_wsgi say WSGIApplicationGroup %{GLOBAL}");
+                  "headrace works in the main interpreter only, and this is a sub-interpreter; "
+                  "under mod_wsgi, set WSGIApplicationGroup %{GLOBAL}");
   return nullptr;
 }

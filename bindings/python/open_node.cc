@@ -170,7 +170,8 @@ void OpenNode::forget_callbacks() {
 void OpenNode::close(Millis drain) {
   if (forks_ != forks()) return;
   if (runtime::in_callback(*node_)) {
-    raise_invalid("a callback cannot close its node, which would wait for it; call stop()");
+    raise_invalid("a callback cannot close its own node, because close() waits for callbacks; "
+                  "call stop() instead");
   }
   stop();
   const bool first = !closing_;
@@ -192,7 +193,7 @@ void OpenNode::close(Millis drain) {
 void OpenNode::run() {
   if (forks_ != forks()) raise_forked();
   if (runtime::in_callback(*node_)) {
-    raise_invalid("a callback cannot run its node, which runs already");
+    raise_invalid("a callback cannot call run() on its own node, which is already running");
   }
   if (closing_) raise({Code::kClosed, "the node is closed"});
   const auto signals = take(runtime::SignalWatch::start());
@@ -231,7 +232,7 @@ void OpenNode::close_all() {
   drop_kept();
   begin_exit();
   for (const auto& name : left) {
-    std::fprintf(stderr, "headrace: a callback of node %s still runs; it is left behind\n",
+    std::fprintf(stderr, "headrace: a callback of node %s is still running; exiting without it\n",
                  name.c_str());
   }
 }

@@ -62,13 +62,15 @@ py::buffer_info buffer_of(Run& run) {
 
 RunningJob live_of(const Run& run) {
   if (run.forked != forks()) raise_forked();
-  if (!run.live) raise({Code::kClosed, "the handler has returned; to go on after that, have it return a Future"});
+  if (!run.live)
+    raise({Code::kClosed,
+           "the handler has returned; to use the job after that, return a Future from the handler"});
   return *run.live;
 }
 
 std::uint64_t to_steps(const py::object& number, const char* what) {
   const auto steps = to_value(number, what).as_uint();
-  if (!steps) raise_invalid(std::string(what) + ": give a whole number of steps, from 0");
+  if (!steps) raise_invalid(std::string(what) + ": expected a whole number of steps, 0 or more");
   return *steps;
 }
 

@@ -57,7 +57,7 @@ WallTime to_time(py::handle object, const std::string& what) {
   const auto delta = py::reinterpret_steal<py::object>(PyNumber_Subtract(object.ptr(), epoch));
   if (!delta) {
     PyErr_Clear();
-    raise_invalid(what + ": the datetime is naive; say its time zone, as in " +
+    raise_invalid(what + ": the datetime is naive; give it a time zone, for example " +
                   "datetime.now(timezone.utc)");
   }
   return WallTime(of_delta(delta));
@@ -76,13 +76,14 @@ py::object from_time(WallTime time) {
   auto made = py::reinterpret_steal<py::object>(delta ? PyNumber_Add(epoch, delta.ptr()) : nullptr);
   if (made) return made;
   PyErr_Clear();
-  raise_invalid("the time " + format_rfc3339(time) + " is outside what a datetime can say");
+  raise_invalid("the time " + format_rfc3339(time) + " is outside the range of datetime");
 }
 
 Millis to_millis(py::handle object, const char* what) {
   const double seconds = to_seconds(object, what);
   if (!(seconds >= 0)) {
-    raise_invalid(std::string(what) + ": give seconds from 0, not " + std::string(py::repr(py::float_(seconds))));
+    raise_invalid(std::string(what) + ": expected 0 or more seconds, found " +
+                  std::string(py::repr(py::float_(seconds))));
   }
   if (seconds >= kLongestSeconds) return Millis::max();
   return Millis(static_cast<Millis::rep>(std::ceil(seconds * 1000 - 1e-6)));

@@ -31,7 +31,9 @@ constexpr Millis kAskAgain{100};     // while the job's owner is away
 constexpr Millis kAnswerTime{5000};  // for a node to answer beyond that
 
 Error malformed() {
-  return {Code::kProtocol, "the node's answer is malformed: is it of another version of Headrace?"};
+  return {Code::kProtocol,
+          "the node's answer is malformed; check that the node runs a compatible version of "
+          "Headrace"};
 }
 
 }  // namespace
@@ -94,8 +96,9 @@ Result<std::vector<Client::AddedJob>> Client::add_many(std::vector<JobSpec> spec
   auto add = call::add_of(std::move(specs));
   if (!add) return fail(add.error());
   if (needs_parts(*add)) {
-    return fail(Code::kInvalid, "a client adds at once what fits 2 MiB, beside eight larger payloads: add fewer, or "
-                                "through a node of your own");
+    return fail(Code::kInvalid,
+                "the batch is too large for a client: the limit is 2 MiB plus eight large "
+                "payloads; add fewer jobs per call, or add them through a Node");
   }
   const auto added = ask(*connection_, std::move(*add), timeout);
   if (!added) return fail(added.error());
@@ -138,8 +141,9 @@ Result<JobInfo> Client::wait(JobId id, std::optional<Millis> timeout) {
     if (silent && Steady::now() + kAskAgain < end) std::this_thread::sleep_for(kAskAgain);
     if (Steady::now() < end) continue;
     if (silent) return info;
-    return fail(Code::kTimeout, "job " + id.hex() + " is " + std::string(to_string(info->state)) +
-                                    " still: it has not ended in the time given" +
+    return fail(Code::kTimeout,
+                "job " + id.hex() + " did not finish in time and is still " +
+                    std::string(to_string(info->state)) +
                                     (info->why.empty() ? "" : "; " + info->why));
   }
 }
@@ -152,13 +156,15 @@ using Answers = call::Publish::Answers;
 template <typename Told>
 Result<Told> send_event(client::Connection& connection, std::string_view topic, const ParamSet& params,
                         BytesView payload, Millis timeout, const PublishOptions& options, Answers answers) {
-  if (options.local) return fail(Code::kInvalid, "a client's events go through its node, so none is `local`");
+  if (options.local)
+    return fail(Code::kInvalid,
+                "a client cannot publish a `local` event, because its events go through a node");
   if (auto good = Topic::check(topic); !good) return fail(good.error());
   if (payload.size() > limits::kEventPayloadBytes) {
     return fail(Code::kInvalid, "the payload has " + std::to_string(payload.size()) +
-                                    " bytes; at most " +
+                                    " bytes, but the limit is " +
                                     std::to_string(limits::kEventPayloadBytes) +
-                                    " are taken: store it elsewhere and send where it is");
+                                    "; store the data elsewhere and send a reference");
   }
   auto encoded = encode(params);
   if (!encoded) return fail(encoded.error());
@@ -212,8 +218,9 @@ Result<ClientSubscription> Client::hear(Result<Wanted> wanted, const OnOptions& 
   if (auto valid = to_registration(*wanted); !valid) return fail(valid.error());
   if (!options.durable.empty()) return fail(Code::kNoStore, "a durable registration needs a node with a data directory");
   if (options.evaluate || !options.evaluator.name.empty()) {
-    return fail(Code::kInvalid, "a client can't `evaluate` events with code: use `where`, or look at "
-                                "what next() returns");
+    return fail(Code::kInvalid,
+                "a client cannot use `evaluate` or an evaluator; use `where`, or filter the events "
+                "that next() returns");
   }
   const auto number = connection_->new_subscription();
   auto queue = connection_->subscribe(number, std::move(*wanted), answered_by(timeout));

@@ -29,7 +29,8 @@ std::string nobody_at(const transport::Endpoint& node) {
 }
 
 Error parents() {
-  return {Code::kClosed, "the client is the parent process's: connect anew in a forked child"};
+  return {Code::kClosed,
+          "this client belongs to the parent process; connect again in a forked child"};
 }
 
 }  // namespace
@@ -75,9 +76,10 @@ Result<void> Connection::greet(const std::string& cluster, Steady::time_point de
   }
   first_ = hello_;
   if (!cluster.empty() && cluster != first_.cluster) {
-    return fail(Code::kForbidden, "the node at " + node_.text() + " is of cluster '" +
-                                      first_.cluster + "', not of '" + cluster +
-                                      "': name its cluster, or another node");
+    return fail(Code::kForbidden,
+                "the node at " + node_.text() + " belongs to cluster '" + first_.cluster +
+                    "', not '" + cluster +
+                    "'; change the cluster name, or connect to another node");
   }
   return {};
 }

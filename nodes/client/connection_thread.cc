@@ -21,7 +21,8 @@ Result<Answer> answer_to(const call::Any& call, BytesView body) {
         typename std::decay_t<decltype(question)>::Answer answer;
         if (call::from_body(body, {limits::kResultBytes, now}, answer)) return Answer(std::move(answer));
         return fail(Code::kProtocol,
-                    "the node's answer is malformed: is it of another version of Headrace?");
+                    "the node's answer is malformed; check that the node runs a compatible version "
+                    "of Headrace");
       },
       call);
 }
@@ -275,15 +276,17 @@ Error Connection::given_up(const Pending& pending, const std::string& why) const
   if (!pending.sent) {
     return {online_ ? Code::kTimeout : Code::kUnreachable, why};
   } else if (const auto* add = std::get_if<call::AddJobs>(&call)) {
-    return {Code::kOutcomeUnknown, "job " + add->jobs.front().id->hex() + " may be stored or not: " + why +
-                                       "; adding it again with that id is the same job"};
+    return {Code::kOutcomeUnknown,
+            "job " + add->jobs.front().id->hex() + " may or may not have been stored: " + why +
+                "; add it again with the same id, which creates no duplicate"};
   } else if (const auto* change = std::get_if<call::ChangeSetting>(&call)) {
-    return {Code::kOutcomeUnknown, "setting " + change->name + " may be changed or not: " + why +
-                                       "; making the same change again does no harm"};
+    return {Code::kOutcomeUnknown,
+            "setting " + change->name + " may or may not have been changed: " + why +
+                "; it is safe to repeat the change"};
   } else if (call::changes(call)) {
-    return {Code::kOutcomeUnknown, "it may have been done or not: " + why};
+    return {Code::kOutcomeUnknown, "the change may or may not have been made: " + why};
   } else if (!pending.request.repeatable()) {
-    return {Code::kOutcomeUnknown, "the event may be published or not: " + why};
+    return {Code::kOutcomeUnknown, "the event may or may not have been published: " + why};
   }
   return {online_ ? Code::kTimeout : Code::kUnreachable, why};
 }

@@ -24,7 +24,8 @@ Result<Positions> read_cursor(std::string_view cursor) {
   for (auto rest = cursor; !rest.empty(); rest.remove_prefix(kDigits)) {
     const auto one = JobId::parse(rest.substr(0, kDigits));
     if (!one)
-      return fail(Code::kInvalid, shown(cursor) + " is no cursor: give that of the page before");
+      return fail(Code::kInvalid, "invalid cursor " + shown(cursor) +
+                                      ": pass the cursor that the previous page returned");
     positions[one->high()] = one->low();
   }
   return positions;
@@ -60,7 +61,8 @@ Result<ChangedJobs> change_one(const Line& ask, const JobId& id,
     if (!job) return fail(job.error());
     if (!job->added_by)
       return fail(Code::kUnreachable,
-                  "job " + id.hex() + " was told by a node of release 0.1, which changes no jobs");
+                  "cannot change job " + id.hex() +
+                      ": the node that reported it runs release 0.1; upgrade that node");
     auto changed = ask(call::ChangeJobs{job->owner, how(*job), {job->number}});
     if (!changed || changed->count > 0) return changed;
     const bool refused = changed->refused > 0;
@@ -84,7 +86,8 @@ Result<Bytes> JobControl::payload(JobId id, Millis timeout) const {
   if (!job) return fail(job.error());
   if (auto& payload = job->payload) return std::move(*payload);
   return fail(Code::kNotFound, "job " + id.hex() + " is " + std::string(to_string(job->state)) +
-                                   ", and its owner keeps or tells its payload no more");
+                                   ", and its payload has been deleted, or its owner node runs a "
+                                   "release that cannot return payloads");
 }
 
 Result<JobPage> JobControl::search(const JobFilter& filter, Millis timeout) const {
@@ -92,7 +95,8 @@ Result<JobPage> JobControl::search(const JobFilter& filter, Millis timeout) cons
   if (!positions) return fail(positions.error());
   if (!positions->empty() && positions->contains(0) == filter.everywhere) {
     return fail(Code::kInvalid,
-                "the cursor is of another search: `everywhere` is the same for all pages");
+                "the cursor belongs to a different search; use the same value of `everywhere` for "
+                "all pages");
   }
   const Line ask{target_, timeout};
   std::map<std::uint64_t, std::deque<JobInfo>> pages;
@@ -114,7 +118,8 @@ Result<JobPage> JobControl::search(const JobFilter& filter, Millis timeout) cons
 
 Result<JobTally> JobControl::count(const JobFilter& filter, Millis timeout) const {
   if (auto good = check_filter(filter); !good) return fail(good.error());
-  if (!filter.after.empty()) return fail(Code::kInvalid, "a cursor is for searches only");
+  if (!filter.after.empty())
+    return fail(Code::kInvalid, "a cursor (`after`) is allowed only when listing jobs");
   const Line ask{target_, timeout};
   std::uint64_t count = 0;
   auto away = control::each_owner(ask, filter.everywhere, [&](const OwnerInfo& owner) {
@@ -141,7 +146,8 @@ Result<JobId> JobControl::retry(JobId id, Millis timeout) {
   const auto changed =
       change_one({target_, timeout}, id, [](const JobInfo&) { return How::kRetry; });
   if (!changed) return fail(changed.error());
-  if (changed->ids.size() != 1) return fail(Code::kProtocol, "the answer is about no job");
+  if (changed->ids.size() != 1)
+    return fail(Code::kProtocol, "the node's answer does not contain the new job's id");
   return changed->ids.front();
 }
 

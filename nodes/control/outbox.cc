@@ -41,8 +41,8 @@ Result<OutboxInfo> Outbox::info(const std::string& destination) const {
 
 Result<std::vector<OutboxRow>> Outbox::rows(const RowFilter& filter) const {
   if (filter.limit > limits::kFindLimit) {
-    return fail(Code::kInvalid, "at most " + std::to_string(limits::kFindLimit) +
-                                    " rows come at a time: go on with `after`");
+    return fail(Code::kInvalid, "`limit` must be at most " + std::to_string(limits::kFindLimit) +
+                                    " rows; use `after` to get the next page");
   }
   const auto all = info(filter.destination);
   if (!all) return fail(all.error());

@@ -30,7 +30,7 @@ Result<std::vector<OwnerInfo>> each_owner(
   auto view = everywhere ? ask(call::ViewQueues{}) : QueueView{.owners = {OwnerInfo{}}};
   if (!view) return fail(view.error());
   std::vector<OwnerInfo> away;
-  Error last{Code::kUnreachable, "no node with a store is there"};
+  Error last{Code::kUnreachable, "no node with a data directory is reachable"};
   for (auto& owner : view->owners) {
     if (const auto used = owner.away ? Result<void>{} : use(owner); !used) {
       last = used.error();
@@ -51,8 +51,8 @@ Result<FoundJobs> find_at(const Line& ask, JobFilter filter, JobQuery& query) {
     if (!page) return page;
     if (page->end == 0 && (is_beyond_release(filter) || query.detail != JobQuery::Detail::kAll)) {
       return fail(Code::kUnreachable,
-                  "the node that was asked runs release 0.1, which only lists jobs, by one state "
-                  "and topic");
+                  "the node runs release 0.1, which can only list jobs by one state and one topic; "
+                  "upgrade that node");
     }
     if (all.end == 0) all.end = page->end;
     all.count += page->count;
@@ -68,7 +68,8 @@ Result<JobTally> change_all(const Line& ask, JobFilter filter, Choose choose) {
   filter.limit = limits::kChangedJobs;
   filter.newest = false;
   if (auto good = check_filter(filter); !good) return fail(good.error());
-  if (!filter.after.empty()) return fail(Code::kInvalid, "a cursor is for searches only");
+  if (!filter.after.empty())
+    return fail(Code::kInvalid, "a cursor (`after`) is allowed only when listing jobs");
   JobTally tally;
   auto away = each_owner(ask, filter.everywhere, [&](const OwnerInfo& owner) -> Result<void> {
     for (JobQuery query{JobQuery::Detail::kBrief, owner.id}; !runtime::interrupted();) {
@@ -84,8 +85,8 @@ Result<JobTally> change_all(const Line& ask, JobFilter filter, Choose choose) {
   });
   if (!away && tally.count == 0) return fail(away.error());
   if (!away)
-    return fail(Code::kOutcomeUnknown,
-                "after " + std::to_string(tally.count) + " jobs: " + away.error().message);
+    return fail(Code::kOutcomeUnknown, "failed after changing " + std::to_string(tally.count) +
+                                           " jobs: " + away.error().message);
   if (auto there = check_queue(ask, filter, tally.count + tally.refused > 0); !there)
     return fail(there.error());
   tally.away = std::move(*away);

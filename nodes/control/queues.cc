@@ -128,7 +128,7 @@ Result<std::vector<OwnerInfo>> Queues::drain(const std::string& name,
   if (auto set = change_queue(ask, QueueChange::kAmend, name, {{"draining", true}}); !set)
     return fail(set.error());
   const auto continues =
-      ". The queue goes on draining and refuses adds. To end that, run "
+      ". The queue is still draining and refuses new jobs. To accept jobs again, run "
       "`headrace queue resume " +
       name + "` or call resume()";
   for (;;) {
@@ -141,8 +141,7 @@ Result<std::vector<OwnerInfo>> Queues::drain(const std::string& name,
     if (left == 0) return std::move(report->away);
     if (runtime::mono_now() < deadline && !runtime::interrupted()) continue;
     const auto& why = report->queues.front().why;
-    auto message =
-        "queue " + name + " takes no more jobs, and has " + std::to_string(left) + " left";
+    auto message = "queue " + name + " still has " + std::to_string(left) + " unfinished jobs";
     if (!why.empty()) message += ": " + why;
     return fail(Code::kTimeout, message + continues);
   }
@@ -168,7 +167,7 @@ Result<void> Queues::suspend_node(const std::string& node, Millis timeout) {
   if (std::none_of(members->begin(), members->end(),
                    [&](const Member& one) { return one.name == node || one.id.hex() == node; })) {
     return fail(Code::kNotFound, "no node has the name or id " + shown(node) +
-                                     ": `headrace members` shows those there are");
+                                     "; `headrace members` lists the nodes");
   }
   return Settings(target_).set(suspended_record(node), node, timeout);
 }
@@ -177,7 +176,7 @@ Result<void> Queues::resume_node(const std::string& node, Millis timeout) {
   auto gone = Settings(target_).remove(suspended_record(node), timeout);
   if (gone || gone.error().code != Code::kNotFound) return gone;
   return fail(Code::kNotFound, "no node is suspended as " + shown(node) +
-                                   ": `headrace queue list` shows those that are");
+                                   "; `headrace queue list` shows the suspended nodes");
 }
 
 Result<QueueReport> Queues::list(Millis timeout) const { return gather({target_, timeout}, {}); }

@@ -37,7 +37,7 @@ ScheduleInfo to_schedule(ScheduleRow row) {
 
 Result<ScheduleInfo> the_schedule(ScheduleAnswer answer) {
   if (answer.rows.size() == 1) return to_schedule(std::move(answer.rows.front()));
-  return fail(Code::kProtocol, "the node's answer is to another question");
+  return fail(Code::kProtocol, "the node's answer does not match the request");
 }
 
 Result<ScheduleAnswer> change_schedule(const control::Line& ask, call::ChangeSchedule change,
@@ -84,7 +84,7 @@ Result<std::vector<std::string>> Schedules::declare_file(
     const std::string& path, const std::map<std::string, ScheduleSpec>& specs, Millis timeout) {
   if (specs.size() > limits::kSettings / limits::kSettingsShare) {
     return fail(Code::kFull, path + " has " + std::to_string(specs.size()) +
-                                 " schedules; one node makes up to " +
+                                 " schedules, but the limit for one node is " +
                                  std::to_string(limits::kSettings / limits::kSettingsShare));
   }
   const auto by = control::this_declarer(DeclaredBy::kFile, path);

@@ -24,13 +24,13 @@ Result<Stored> to_stored(const Result<Answer>& answer, const EventId& id) {
   if (answer) {
     const auto& events = std::get<Committed>(*answer).events;
     if (events.size() == 1) return events.front();
-    return fail(Code::kProtocol, "the node's answer is to another question");
+    return fail(Code::kProtocol, "the node's answer does not match the request");
   }
   if (answer.error().code != Code::kOutcomeUnknown) return fail(answer.error());
-  return fail(Code::kOutcomeUnknown,
-              "event " + id.hex() +
-                  " may be stored or not; published again with that id, it is the same event (" +
-                  answer.error().message + ")");
+  return fail(Code::kOutcomeUnknown, "event " + id.hex() +
+                                         " may or may not have been stored; publish it again with "
+                                         "the same id, which creates no duplicate (" +
+                                         answer.error().message + ")");
 }
 
 Result<Stored> publish_durable(CallTarget& target, const DurableEvent& event, Millis timeout) {
@@ -45,8 +45,8 @@ Result<Transaction> Transaction::begin(std::weak_ptr<CallTarget> target) {
   thread_local std::weak_ptr<const void> open;
   if (!open.expired()) {
     return fail(Code::kInvalid,
-                "a transaction is open already, and one inside it would commit by itself: pass "
-                "that one on");
+                "a transaction is open already in this thread, and transactions cannot be nested; "
+                "use the open transaction");
   }
   Transaction begun(std::move(target));
   open = begun.open_ = std::make_shared<char>();
@@ -63,9 +63,9 @@ Result<std::shared_ptr<CallTarget>> Transaction::next_item() {
 Result<void> Transaction::took(Result<void> item) {
   if (item && (++count_ > limits::kTransactionItems || items_.size() > limits::kTransactionBytes)) {
     item =
-        fail(Code::kFull, "a transaction has at most " + std::to_string(limits::kTransactionItems) +
-                              " events and jobs, of " +
-                              std::to_string(limits::kTransactionBytes >> 20) + " MiB together");
+        fail(Code::kFull, "the transaction is too large: the limit is " +
+                              std::to_string(limits::kTransactionItems) + " events and jobs, and " +
+                              std::to_string(limits::kTransactionBytes >> 20) + " MiB in total");
   }
   return good_ = std::move(item);
 }

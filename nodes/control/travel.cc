@@ -36,27 +36,31 @@ Result<NodeId> owner_named(const control::Line& ask, const std::string& name) {
   std::erase_if(owners,
                 [&](const auto& one) { return one.name != name && NodeId::parse(name) != one.id; });
   if (owners.empty()) {
-    return fail(Code::kNotFound, "no node with a store has the name or id " + shown(name) +
-                                     ": `headrace members` shows those there are");
+    return fail(Code::kNotFound, "no node with a data directory has the name or id " + shown(name) +
+                                     "; `headrace members` lists the nodes");
   }
   std::erase_if(owners, [](const auto& one) { return one.away; });
   if (owners.size() == 1) return owners.front().id;
-  if (owners.empty()) return fail(Code::kUnreachable, "node " + shown(name) + " is away");
+  if (owners.empty()) return fail(Code::kUnreachable, "node " + shown(name) + " is offline");
   return fail(Code::kInvalid, "several nodes are called " + shown(name) + ": give an id");
 }
 
 Error home_cannot_be_asked(const std::string& queue, const Error& why) {
-  return {Code::kUnreachable, "the home of queue " + queue + " can't be asked: " + why.message +
-                                  "; `force` moves the queue without the jobs that are there"};
+  return {
+      Code::kUnreachable,
+      "cannot reach the home node of queue " + queue + ": " + why.message +
+          "; to move the queue without the jobs on that node, pass --force (Python: force=True)"};
 }
 
 Error has_not_moved(const std::string& queue, const Headway& headway, bool begun) {
-  return {Code::kTimeout,
-          "queue " + queue + " has not moved yet: " + headway.awaited +
-              (begun ? ". The move continues, and the queue starts no job until it has ended. To "
-                       "undo it, run `headrace queue move " +
-                           queue + " --cancel` or call cancel_move()"
-                     : ". This move has not begun, and nothing was changed")};
+  return {
+      Code::kTimeout,
+      "queue " + queue + " has not moved yet: " + headway.awaited +
+          (begun
+               ? ". The move continues, and the queue starts no job until the move is complete. To "
+                 "undo it, run `headrace queue move " +
+                     queue + " --cancel` or call cancel_move()"
+               : ". This move has not begun, and nothing was changed")};
 }
 
 }  // namespace
@@ -101,18 +105,18 @@ Result<bool> Queues::cancel_move(const std::string& name, std::optional<Millis> 
     const auto headway = ask(call).and_then(read_headway);
     if (!headway) return fail(headway.error());
     if (headway->move == Headway::Move::kUnknown && headway->node == call.at) {
-      return fail(Code::kUnreachable, "the home of queue " + name +
-                                          " runs release 0.2, which cannot cancel a move: move the "
-                                          "queue back when it has arrived");
+      return fail(Code::kUnreachable, "the home node of queue " + name +
+                                          " runs release 0.2, which cannot cancel a move; wait for "
+                                          "the move to finish, then move the queue back");
     }
     cancelled |= headway->move == Headway::Move::kUndone;
     if (headway->awaited.empty()) return cancelled;
     const bool redirected = std::exchange(call.at, headway->node).is_zero();
     if (redirected || may_wait_on(deadline)) continue;
-    return fail(Code::kTimeout, "the move of queue " + name +
-                                    " is not undone yet: " + headway->awaited +
-                                    (cancelled ? ". That continues, and then the queue runs again"
-                                               : ". Nothing was changed"));
+    return fail(Code::kTimeout,
+                "the move of queue " + name + " is not undone yet: " + headway->awaited +
+                    (cancelled ? ". The cancellation continues, and the queue runs again afterwards"
+                               : ". Nothing was changed"));
   }
 }
 
@@ -123,9 +127,10 @@ Result<std::uint64_t> Node::hand_over(const HandOverOptions& options) {
   const auto stay = [&](const Error& why) {
     static_cast<void>(ask(call::HandOver{Step::kStay}));
     return fail(why.code,
-                "not all was handed over, and the rest stays in the store: " + why.message +
-                    ". The hand-over has ended. Jobs that have left stay with the heir, and queues "
-                    "that were moving come back");
+                "the hand-over is incomplete, and the remaining jobs stay in this node's store: " +
+                    why.message +
+                    ". The hand-over has ended. Transferred jobs stay with the successor node, and "
+                    "queues that were moving return to this node");
   };
   auto since = drained;
   for (std::uint64_t jobs = 0;;) {

@@ -87,7 +87,7 @@ Result<void> ActionRunner::act(const Work& work, Waiting& next) {
     next.event.params = decode_params(next.params).value_or(ParamSet{});
     return work.action->act(next.event, {stop_.get_token(), work.replaced.get_token(),
                                          [this](const std::string& why) {
-                                           fails(why + "; it tries again");
+                                           fails(why + "; retrying");
                                          }});
   } catch (const std::exception& error) {  // of a library below it, or of memory
     return fail(Code::kInternal, error.what());
@@ -187,11 +187,11 @@ void ActionRunner::stop() {
   std::string undone;
   {
     const std::lock_guard lock(mutex_);
-    if (!cut_.empty()) undone = ", gave up an event (" + cut_ + ")";
+    if (!cut_.empty()) undone = ", abandoned an event (" + cut_ + ")";
     if (!waiting_.empty())
-      undone += ", dropped " + std::to_string(waiting_.size()) + " that waited";
+      undone += ", dropped " + std::to_string(waiting_.size()) + " buffered events";
   }
-  if (!undone.empty()) note("ends" + undone);
+  if (!undone.empty()) note("stopped" + undone);
 }
 
 }  // namespace headrace::daemon

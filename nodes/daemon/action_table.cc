@@ -29,7 +29,7 @@ Result<const ActionKind*> find_action(std::string_view name) {
   if (found != kinds.end()) return &*found;
   std::string names;
   for (const auto& kind : kinds) names.append(names.empty() ? "" : ", ").append(kind.name);
-  return fail(Code::kInvalid, "no action " + shown(name) + "; there are " + names);
+  return fail(Code::kInvalid, "unknown action " + shown(name) + "; the actions are " + names);
 }
 
 }  // namespace headrace::daemon

@@ -120,7 +120,8 @@ struct Pipe {
 
 Result<Pipe> make_pipe() {
   std::array<int, 2> ends{};
-  if (::pipe2(ends.data(), O_CLOEXEC) != 0) return failed("no pipe for its output", errno);
+  if (::pipe2(ends.data(), O_CLOEXEC) != 0)
+    return failed("cannot create a pipe for the command's output", errno);
   ::fcntl(ends[0], F_SETFL, O_NONBLOCK);
   return Pipe{Fd(ends[0]), Fd(ends[1])};
 }
@@ -157,8 +158,8 @@ Result<ChildEnd> run(const ChildProcess& child, const std::stop_token& stop) {
     if (late || stop.stop_requested()) {
       ::kill(-*pid, SIGKILL);  // its leader is not waited for yet, so the group is still its own
       wait_for(*pid);
-      if (told) return fail(Code::kClosed, "it was told to stop");
-      if (!late) return fail(Code::kClosed, "killed, since its registration ends");
+      if (told) return fail(Code::kClosed, "killed: the command did not exit when asked to stop");
+      if (!late) return fail(Code::kClosed, "killed because its registration is stopping");
       return fail(Code::kTimeout,
                   "killed: it took longer than " + std::to_string(child.timeout.count()) + " ms");
     }

@@ -20,7 +20,8 @@ constexpr Millis kEndsSoon{300};  // actions that are told to
 Result<void> check_text(const wire::RegistrationText& text) {
   for (const auto& [key, value] : text.settings) {
     if (!is_utf8(value) || value.find('\0') != std::string::npos) {
-      return fail(Code::kInvalid, shown(key) + ": is no text");
+      return fail(Code::kInvalid,
+                  shown(key) + ": the value must be valid UTF-8 without NUL characters");
     }
   }
   return {};
@@ -78,7 +79,7 @@ void Daemon::try_again() {
       if (auto opened = open(entry); !opened) {
         set_aside(entry, opened.error());
       } else {
-        options_.note("registration " + name_of(entry) + " hears events now");
+        options_.note("registration " + name_of(entry) + " now receives events");
       }
     }
   });
@@ -140,8 +141,10 @@ Daemon::Answer Daemon::add(call::KeepRegistration call) {
 Result<void> Daemon::put_in(std::vector<Entry>::iterator& at, Entry entry) {
   const bool is_new = at == entries_.end();
   if (is_new && entries_.size() >= limits::kKeptRegistrations) {
-    return fail(Code::kFull, std::to_string(limits::kKeptRegistrations) +
-                                 " registrations are kept already: remove some");
+    return fail(Code::kFull,
+                "the daemon has reached its limit of " +
+                    std::to_string(limits::kKeptRegistrations) +
+                    " registrations; remove one with `headrace register remove`");
   }
   if (!is_new && at->registration && at->left == 0 && are_alike(at->text, entry.text)) {
     at->request = entry.request;  // it goes on
@@ -173,8 +176,9 @@ Daemon::Answer Daemon::remove(const call::RemoveKept& call) {
     close(*at);
     entries_.erase(at);
   } else if (!call.repeat || call.number == 0 || call.number > last_number_) {
-    return {fail(Code::kNotFound, "no registration " + std::to_string(call.number) +
-                                      " is kept; `headrace register list` shows those there are")};
+    return {fail(Code::kNotFound,
+                 "the daemon has no registration " + std::to_string(call.number) +
+                     "; see `headrace register list`")};
   }
   Answer answer{Bytes{}};
   erase_row(answer.rows, call.number);

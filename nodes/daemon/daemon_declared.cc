@@ -28,8 +28,8 @@ bool may_follow(const wire::RegistrationText& newer, const wire::RegistrationTex
 
 bool Daemon::has_room(std::size_t registrations, const Declared& another) const {
   if (registrations < limits::kKeptRegistrations) return true;
-  options_.note(another.where + "left out, since there are " + std::to_string(registrations) +
-                " registrations already");
+  options_.note(another.where + "registration skipped: the daemon has reached its limit with " +
+                std::to_string(registrations) + " registrations");
   return false;
 }
 

@@ -98,8 +98,8 @@ Result<void> Daemon::open(Entry& entry) {
 void Daemon::set_aside(Entry& entry, const Error& error) {
   entry.again = may_pass(error.code);
   if (std::exchange(entry.why, error.message) == error.message) return;
-  options_.note("registration " + name_of(entry) + " hears nothing" +
-                (entry.again ? " and is tried again: " : ": ") +
+  options_.note("registration " + name_of(entry) + " receives no events" +
+                (entry.again ? " (will retry): " : ": ") +
                 printable(without_secrets(error.message)));
 }
 

@@ -147,7 +147,7 @@ Tls take_tls(KeyValues& settings, const SmtpMail& mail) {
   const bool required = mail.tls_at_once || !mail.password.empty();
   const auto text = settings.text("tls", required ? "required" : "try");
   if (text == "off" && !mail.tls_at_once) return Tls::kOff;
-  if (text == "off") settings.refuse("smtps:// is TLS; give try or required");
+  if (text == "off") settings.refuse("smtps:// always uses TLS; give try or required");
   if (text != "try" && text != "required") settings.refuse("give off, try or required");
   return text == "try" ? Tls::kTry : Tls::kRequired;
 }

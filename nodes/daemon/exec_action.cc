@@ -73,8 +73,8 @@ Result<std::unique_ptr<Action>> make_exec(KeyValues& settings, const ActionPlace
   if (auto good = settings.done(); !good) return fail(good.error());
   if (!place.trusted) {
     return fail(Code::kForbidden,
-                "this daemon runs no commands that its clients name: start it with --allow-exec, "
-                "or declare the registration in its file");
+                "this daemon does not allow clients to register commands; start it with "
+                "--allow-exec, or declare the registration in its --config file");
   }
   return std::make_unique<ExecAction>(std::move(command), timeout, place.node.endpoint(),
                                       place.output);

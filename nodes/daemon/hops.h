@@ -22,8 +22,9 @@ inline Result<ParamSet> with_hop(ParamSet params) {
   const auto* number = found == nullptr ? nullptr : found->get_if<std::int64_t>();
   const auto hops = number == nullptr ? 0 : *number;
   if (hops < 0 || hops >= kMostHops) {
-    return fail(Code::kForbidden, "published again " + std::to_string(kMostHops) +
-                                      " times already: do registrations feed each other?");
+    return fail(Code::kForbidden,
+                "the event has already been republished " + std::to_string(kMostHops) +
+                    " times; check for a loop of republish registrations");
   }
   params.set(std::string(kHopsParam), hops + 1);
   return params;

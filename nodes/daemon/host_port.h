@@ -12,7 +12,7 @@ namespace headrace::daemon {
 inline Result<transport::Endpoint> parse_host_port(const std::string& text) {
   auto endpoint = transport::Endpoint::parse("tcp://" + text);
   if (!endpoint || !check_dialable(*endpoint)) {
-    return fail(Code::kInvalid, "'" + text + "' is not HOST:PORT, as in 127.0.0.1:514");
+    return fail(Code::kInvalid, "'" + text + "' is not HOST:PORT, for example 127.0.0.1:514");
   }
   return endpoint;
 }

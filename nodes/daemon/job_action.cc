@@ -51,8 +51,10 @@ Result<std::unique_ptr<Action>> make_job(KeyValues& settings, const ActionPlace&
   if (auto good = settings.done(); !good) return fail(good.error());
   // Jobs make events there, which would make jobs.
   if (hears_of_jobs(place.topic.text())) {
-    return fail(Code::kInvalid, "a job for each event at " + place.topic.text() +
-                                    " would make events there, and those jobs, for ever");
+    return fail(Code::kInvalid,
+                "adding a job for each event at " + place.topic.text() +
+                    " would loop forever, because jobs publish events there; register another "
+                    "topic");
   }
   return std::make_unique<JobAction>(place.node, topic->text(), priority, retry);
 }

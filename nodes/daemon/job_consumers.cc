@@ -44,8 +44,8 @@ Result<std::string> find_program(const std::string& name) {
     if (auto path = std::string(folder.empty() ? "." : folder) + "/" + name; runs(path))
       return path;
   }
-  return fail(Code::kInvalid, "there is no program " + shown(name) +
-                                  " that can be run; for a line of the shell say: sh -c '...'");
+  return fail(Code::kInvalid, "cannot find an executable program " + shown(name) +
+                                  "; to run a shell command line, use sh -c '...'");
 }
 
 // Of a command's standard error.
@@ -70,9 +70,9 @@ class LogLines final {
 
 JobOutcome outcome_of(ChildEnd end, const std::string& said) {
   if (end.code == 0 && end.output_dropped > 0) {
-    return JobOutcome::cancel("the command printed more than the " +
+    return JobOutcome::cancel("the command printed more than " +
                               std::to_string(limits::kJobPayloadBytes >> 20) +
-                              " MiB that a result may have");
+                              " MiB, the limit for a job's result");
   }
   if (end.code == 0)
     return JobOutcome::ok(is_utf8(end.output) ? Value(std::move(end.output))
@@ -177,8 +177,10 @@ Result<void> JobConsumers::add(const Declared& declared, const DaemonOptions& op
   auto given = declared.settings;
   for (const auto& [key, text, where] : given) {
     if (key == "attempts" || key == "backoff")
-      return fail(Code::kInvalid,
-                  where + "a job is tried again by its queue: set max_attempts and backoff there");
+      return fail(
+          Code::kInvalid,
+          where +
+              "a consumer has no retry settings; set max_attempts and backoff on the job's queue");
   }
   if (declared.action != "exec") given.push_back({"attempts", "1"});
   KeyValues settings(std::move(given));

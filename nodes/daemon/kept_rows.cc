@@ -15,7 +15,7 @@ Result<wire::Reader> open(BytesView value) {
   if (!opened) return fail(opened.error());
   if (opened->version != kVersion) {
     return fail(Code::kStore,
-                "it has layout " + std::to_string(opened->version) + ": use a newer Headrace");
+                "unknown format version " + std::to_string(opened->version) + "; use a newer Headrace");
   }
   return wire::Reader(opened->body);
 }
@@ -51,7 +51,7 @@ KeptRows read_rows(const Snapshot& store, const std::function<void(const std::st
     if (!number) continue;
     if (const auto read = read_row(*number, cursor->value(), kept); !read) {
       note("registration " + std::to_string(*number) +
-           " of the store cannot be read and is passed over: " + read.error().message);
+           " in the store cannot be read and is skipped: " + read.error().message);
     }
   }
   if (const auto status = cursor->status(); !status) {

@@ -51,9 +51,9 @@ std::string KeyValues::text(std::string_view key, std::string fallback) {
 std::string KeyValues::required(std::string_view key) {
   auto found = take(key);
   if (!found) {
-    refuse("is needed");
+    refuse("is required");
   } else if (found->empty()) {
-    refuse("names nothing");
+    refuse("must not be empty");
   }
   return std::move(found).value_or("");
 }
@@ -71,7 +71,7 @@ std::uint64_t KeyValues::number(std::string_view key, std::uint64_t fallback, st
   if (!found) return fallback;
   const auto number = parse<std::uint64_t>(*found);
   if (number && *number >= low && *number <= high) return *number;
-  refuse(shown(*found) + " is no number from " + std::to_string(low) + " to " +
+  refuse(shown(*found) + " is not a whole number from " + std::to_string(low) + " to " +
          std::to_string(high));
   return fallback;
 }
@@ -84,7 +84,7 @@ Millis KeyValues::seconds(std::string_view key, Millis fallback, Millis low, Mil
     const Millis time{std::llround(*seconds * 1000)};
     if (time >= low && time <= high) return time;
   }
-  refuse(shown(*found) + " is no number of seconds from " + in_seconds(low) + " to " +
+  refuse(shown(*found) + " is not a number of seconds from " + in_seconds(low) + " to " +
          in_seconds(high));
   return fallback;
 }

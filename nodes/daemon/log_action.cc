@@ -97,8 +97,9 @@ bool is_plain_name(const std::string& name) {
 Result<std::unique_ptr<Action>> make_log(KeyValues& settings, const ActionPlace& place) {
   const auto file = settings.required("file");
   if (!place.trusted && !is_plain_name(file)) {
-    settings.refuse(shown(file) + " is no plain file name: it lies in " + place.logs.string() +
-                    "; only the daemon's own file names others");
+    settings.refuse(shown(file) + " is not a plain file name; clients can only log to files in " +
+                    place.logs.string() +
+                    "; for another path, use the daemon's --config file or start it with --allow-exec");
   }
   const auto max_bytes = settings.number("max-bytes", kMaxBytes, 1, UINT64_MAX / 2);
   const auto keep = static_cast<unsigned>(settings.number("keep", 5, 0, 1000));

@@ -79,7 +79,7 @@ Result<void> check_mail_address(const std::string& address) {
     return c > ' ' && c < 127 && kOfLists.find(c) == std::string_view::npos;
   });
   if (word && !address.empty() && address.size() <= kAddressBytes && address[0] != '-') return {};
-  return fail(Code::kInvalid, shown(address) + " is no plain mail address, as in me@example.org");
+  return fail(Code::kInvalid, shown(address) + " is not a plain email address such as me@example.org");
 }
 
 }  // namespace headrace::daemon

@@ -18,7 +18,9 @@ Result<MemoryFile> MemoryFile::with(BytesView content) {
     if (written > 0) content.remove_prefix(static_cast<std::size_t>(written));
   }
   if (!good) {
-    return fail(Code::kFull, std::string("no place for the event: ") + std::strerror(errno));
+    return fail(Code::kFull,
+                std::string("cannot create an in-memory file for the command's input: ") +
+                    std::strerror(errno));
   }
   ::lseek(file.fd_, 0, SEEK_SET);
   return file;

@@ -84,7 +84,7 @@ Result<Declared> registration(const toml::table& table, const Places& places, co
   for (const auto& [key, node] : in_order(table)) {
     auto where = places.of(key->source());
     auto text = text_of(*node);
-    if (!text) return wrong(where, key->str(), "give a text, a number, true or false");
+    if (!text) return wrong(where, key->str(), "give a string, a number, true or false");
     if (key->str() == "topic") {
       declared.topic = std::move(*text);
     } else if (key->str() == "action") {
@@ -106,7 +106,7 @@ Result<void> read_relays(const toml::node& node, const Places& places, NodeFile&
     relay.where = places.of(table.source());
     for (const auto& [key, value] : in_order(*table.as_table())) {
       auto text = text_of(*value);
-      if (!text) return wrong(places.of(key->source()), key->str(), "give a text or a number");
+      if (!text) return wrong(places.of(key->source()), key->str(), "give a string or a number");
       relay.settings.push_back({std::string(key->str()), std::move(*text), places.of(key->source())});
     }
     if (!table.as_table()->contains("database")) return fail(Code::kInvalid, relay.where + "a relay needs a database");
@@ -128,7 +128,7 @@ Result<FileOption> option(const toml::key& key, const toml::node& node, const Pl
     good = add(node);
   }
   if (good) return option;
-  return wrong(option.where, option.name, "give a text, a number, true, false, or a list of these");
+  return wrong(option.where, option.name, "give a string, a number, true, false, or a list of these");
 }
 
 // Nil: what no option takes.
@@ -145,7 +145,8 @@ Value option_value(const toml::node& node) {
 }
 
 Result<void> read_queues(const toml::node& node, const Places& places, NodeFile& file) {
-  constexpr const char* kForm = "write it as [queue.NAME], a name with dots in quotes, and its options below";
+  constexpr const char* kForm =
+      "write it as [queue.NAME] with its options below, and quote a NAME that contains dots";
   if (!node.is_table()) return wrong(places.of(node.source()), "queue", kForm);
   for (const auto& [name, table] : in_order(*node.as_table())) {
     const auto where = places.of(name->source());

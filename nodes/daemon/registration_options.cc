@@ -55,7 +55,7 @@ std::uint64_t take_count(KeyValues& settings) {
 
 void take_name(KeyValues& settings) {
   if (const auto name = settings.take(kNameKey); name && name->empty()) {
-    settings.refuse("names nothing");
+    settings.refuse("must not be empty");
   }
 }
 

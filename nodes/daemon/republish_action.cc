@@ -21,9 +21,10 @@ class RepublishAction final : public Action {
         node_.publish(topic_, *params, event.payload, kRoom, {.headers = event.headers});
     if (!published) return fail(published.error());
     if (published->dropped == 0) return {};
-    return fail(Code::kFull, std::to_string(published->dropped) + " of " +
-                                 std::to_string(published->destinations + published->dropped) +
-                                 " nodes had no room for it");
+    return fail(Code::kFull,
+                "the event was dropped for " + std::to_string(published->dropped) + " of " +
+                    std::to_string(published->destinations + published->dropped) +
+                    " nodes, because their buffers were full");
   }
 
  private:
@@ -54,7 +55,7 @@ Result<std::unique_ptr<Action>> make_republish(KeyValues& settings, const Action
     settings.refuse("only Headrace publishes at " + topic->text());
   } else if (hears(place, *topic)) {
     settings.refuse("an event at " + topic->text() + " would come back to this registration of " +
-                    place.topic.text() + " for ever");
+                    place.topic.text() + " and loop forever");
   }
   if (auto good = settings.done(); !good) return fail(good.error());
   return std::make_unique<RepublishAction>(place.node, topic->text());

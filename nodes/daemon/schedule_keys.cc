@@ -32,7 +32,8 @@ Result<std::vector<std::string>> to_whens(const Value& value) {
   std::vector<std::string> all;
   for (const auto& one : list != nullptr ? *list : Value::Array(1, value)) {
     if (!put(one.as<std::string>(), all.emplace_back())) {
-      return fail(Code::kInvalid, R"(give a text as "0 3 * * *" or "every 5m", or a list of them)");
+      return fail(Code::kInvalid,
+                  R"(give a string such as "0 3 * * *" or "every 5m", or a list of strings)");
     }
   }
   return all;
@@ -48,8 +49,9 @@ Result<WallTime> to_bound(const Value& value, const std::string& tz, const char*
   const bool date = text.find(':') == std::string::npos;
   const auto times = calendar::Calendar::parse({"at " + text + (date ? of_day : "")}, *zone);
   if (const auto time = times ? times->next(WallTime{}) : std::nullopt) return *time;
-  return fail(Code::kInvalid, shown(text) + " is no time as 2027-01-01, 2027-01-01 09:00 or " +
-                                  "2027-01-01T09:00:00Z");
+  return fail(Code::kInvalid,
+              "invalid time " + shown(text) +
+                  ": write it as 2027-01-01, 2027-01-01 09:00 or 2027-01-01T09:00:00Z");
 }
 
 template <typename Made>

@@ -218,7 +218,7 @@ Result<void> Transfer::try_post(const HttpPost& post, const std::stop_token& sto
   pause = std::chrono::seconds{std::clamp<curl_off_t>(seconds, 0, kLongestPause.count())};
   return fail(passes ? Code::kUnreachable : Code::kInvalid,
               "the server answers " + std::to_string(status) +
-                  (elsewhere == nullptr ? "" : ": it is at " + without_secrets(elsewhere)) +
+                  (elsewhere == nullptr ? "" : ": it redirects to " + without_secrets(elsewhere)) +
                   by_way_of(proxy));
 }
 
@@ -271,7 +271,7 @@ Result<void> Transfer::check_url(const std::string& url) {
   if (whole != CURLUE_OK) return fail(Code::kInvalid, curl_url_strerror(whole));
   const auto scheme = part_of(url, CURLUPART_SCHEME);
   if (scheme == "http" || scheme == "https") return {};
-  return fail(Code::kInvalid, "begins with neither http:// nor https://");
+  return fail(Code::kInvalid, "must begin with http:// or https://");
 }
 
 }  // namespace headrace::daemon

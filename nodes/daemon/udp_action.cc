@@ -29,7 +29,7 @@ class UdpAction final : public Action {
     const auto text = line(to_json(event)) + '\n';
     if (text.size() > kDatagram) {
       return fail(Code::kInvalid, "the event takes " + std::to_string(text.size()) +
-                                      " bytes, more than a datagram");
+                                      " bytes as JSON, more than fits in a UDP datagram");
     }
     if (auto ready = look_up(); !ready) return ready;
     const auto sent = ::sendto(fd_, text.data(), text.size(), MSG_NOSIGNAL,
@@ -57,7 +57,8 @@ class UdpAction final : public Action {
     std::memcpy(&address_, found->ai_addr, found->ai_addrlen);
     address_size_ = found->ai_addrlen;
     ::freeaddrinfo(found);
-    if (fd_ < 0) return fail(Code::kFull, std::string("no socket: ") + std::strerror(errno));
+    if (fd_ < 0)
+      return fail(Code::kFull, std::string("cannot create a socket: ") + std::strerror(errno));
     good_until_ = now + kLookUpAgain;
     return {};
   }

@@ -62,7 +62,7 @@ class Builder final : public nlohmann::json_sax<nlohmann::json> {
   }
   bool open(Value container) {
     if (open_.size() >= depth_) {
-      return stop("more than " + std::to_string(depth_) + " levels in one another");
+      return stop("nested more than " + std::to_string(depth_) + " levels deep");
     }
     open_.push_back({std::move(container), {}});
     return true;

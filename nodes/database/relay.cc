@@ -232,7 +232,7 @@ Result<Lease::Claim> Relay::claim(Seq first) {
   if (other != stands_behind_) {
     options_.note(NoteLevel::kInformation,
                   mine ? "takes over from node " + printable(stands_behind_)
-                       : "stands by, as node " + printable(other) + " relays");
+                       : "stands by while node " + printable(other) + " relays");
   }
   stands_behind_ = other;
   return claimed;

@@ -83,9 +83,10 @@ bool is_plain(std::string_view word) {
 Result<TableName> TableName::parse(std::string_view text) {
   const auto dot = text.find('.');
   if (!is_plain(text.substr(0, dot)) || !is_plain(text.substr(dot + 1))) {
-    return fail(Code::kInvalid, "table " + shown(text) + ": give NAME or SCHEMA.NAME, each up to " +
-                                    std::to_string(kNameBytes) +
-                                    " small letters, digits and `_`, and no digit first");
+    return fail(Code::kInvalid,
+                "table " + shown(text) + ": give NAME or SCHEMA.NAME, each up to " +
+                    std::to_string(kNameBytes) +
+                    " lower-case letters, digits and `_`, not starting with a digit");
   }
   TableName name;
   name.text_ = text;
@@ -100,7 +101,8 @@ std::string TableName::sql(std::string_view suffix) const {
 
 Result<void> check_name(Dialect dialect, const TableName& name) {
   if (dialect != Dialect::kSqlite || !name.has_schema()) return {};
-  return fail(Code::kInvalid, "table " + shown(name.text()) + ": in SQLite give no schema");
+  return fail(Code::kInvalid, "table " + shown(name.text()) +
+                                  ": SQLite table names have no schema; give only NAME");
 }
 
 std::vector<std::string> schema(Dialect dialect, const TableName& name, bool notify) {

@@ -16,11 +16,11 @@ class Trouble final {
     std::erase_if(words, [](char c) { return c >= '0' && c <= '9'; });
     if (std::exchange(cause_, words) == words && now - reported_ < kSayAgain) return;
     reported_ = now;
-    note_(NoteLevel::kWarning, "rows wait, and it tries again: " + cause);
+    note_(NoteLevel::kWarning, "rows wait, and the relay will retry: " + cause);
   }
 
   void end() {
-    if (!std::exchange(cause_, {}).empty()) note_(NoteLevel::kInformation, "the relay goes on");
+    if (!std::exchange(cause_, {}).empty()) note_(NoteLevel::kInformation, "the relay has resumed");
   }
 
  private:

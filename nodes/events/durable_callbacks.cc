@@ -16,7 +16,7 @@ constexpr Millis kDurableTurn{10};
 std::optional<std::string> call_with(const DurableCallbacks::Entry& entry, BytesView bytes,
                                      std::uint64_t failed) {
   const auto row = EventRow::read(bytes);
-  if (!row) return "it cannot be read";
+  if (!row) return "the stored event cannot be read";
   const auto params = decode_params(row->params);
   if (!params) return params.error().message;
   try {
@@ -28,7 +28,7 @@ std::optional<std::string> call_with(const DurableCallbacks::Entry& entry, Bytes
   } catch (const std::exception& error) {
     return error.what();
   } catch (...) {
-    return "an exception that is no std::exception";
+    return "an exception that is not a std::exception";
   }
 }
 

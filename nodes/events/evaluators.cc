@@ -51,7 +51,7 @@ void Evaluators::complain(const Question& question, const std::string& trouble) 
 }
 
 bool Evaluators::ask(const EvaluatorCode& code, const Question& question, const Event& event) {
-  std::string why = "an exception that is no std::exception";
+  std::string why = "an exception that is not a std::exception";
   try {
     return code(event, question.params());
   } catch (const std::exception& error) {
@@ -88,9 +88,9 @@ std::function<bool(const Event&)> Evaluators::for_registration(Question::Shared 
           known_at = mono_now() + kBecomesKnown](const Event& event) {
     if (const auto code = find(question->name())) return ask(*code, *question, event);
     if (mono_now() < known_at) return !phase;
-    complain(*question, "is not offered here, and node " + event.node.hex() +
-                            " has not answered it for an event at " + std::string(event.topic) +
-                            ": such events are passed over");
+    complain(*question, "is not offered on this node, and the publisher " + event.node.hex() +
+                            " did not evaluate it for an event at " + std::string(event.topic) +
+                            "; such events are skipped; call offer_evaluator() on either node");
   };
 }
 

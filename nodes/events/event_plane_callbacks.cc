@@ -36,7 +36,7 @@ Result<RegistrationId> EventPlane::add_registration(const Wanted& wanted, Callba
                                                     Evaluate evaluate, NamedEvaluator named) {
   Question::Shared question;
   if (!named.name.empty() || !named.params.empty()) {
-    if (evaluate) return fail(Code::kInvalid, "`evaluate` and an evaluator by name exclude each other");
+    if (evaluate) return fail(Code::kInvalid, "give either `evaluate` or a named evaluator, not both");
     auto made = Question::make(std::move(named.name), std::move(named.params));
     if (!made) return fail(made.error());
     question = std::move(*made);
@@ -289,7 +289,7 @@ EventPlane::Failure EventPlane::Failure::caught() {
   } catch (const std::exception& error) {
     return {error.what()};
   } catch (...) {
-    return {"an exception that is no std::exception"};
+    return {"an exception that is not a std::exception"};
   }
 }
 

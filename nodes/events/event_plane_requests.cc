@@ -26,7 +26,8 @@ void WayBack::close() {
 }
 
 Result<void> WayBack::answer(Asked& asked, BytesView params, BytesView payload, bool failed) {
-  if (!leads_home()) return fail(Code::kClosed, "the node is that of the parent process");
+  if (!leads_home())
+    return fail(Code::kClosed, "cannot reply after a fork: the node belongs to the parent process");
   const transport::ReadLock lock(mutex_);
   if (plane_ == nullptr) return fail(Code::kClosed, "the node is closed");
   return plane_->answer(asked, params, payload, failed);
@@ -133,7 +134,8 @@ Result<void> EventPlane::answer(Asked& asked, BytesView params, BytesView payloa
   const auto dropped = deliver(lock, event, **offered, copy, kAnswerPatience);
   if (!dropped) return fail(dropped.error());
   if (*dropped == 0) return {};
-  return fail(Code::kFull, "the node that asked has no room for the answer");
+  return fail(Code::kFull,
+              "the answer was dropped, because the buffer for the requesting node is full");
 }
 
 }  // namespace headrace::runtime

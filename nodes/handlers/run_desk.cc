@@ -19,7 +19,9 @@ RunDesk::RunDesk(std::shared_ptr<const job::HeldJob> job, MonoTime began,
 
 Result<void> RunDesk::usable() const {
   if (!job_->added)
-    return fail(Code::kInvalid, "the job's owner runs release 0.1, which takes only its result");
+    return fail(Code::kInvalid,
+                "the job's owner node runs release 0.1, which accepts only a result from a "
+                "handler; upgrade that node");
   if (!call_loop_) return fail(Code::kClosed, "this attempt at job " + job_->id.hex() + " is over");
   return {};
 }
@@ -58,8 +60,9 @@ Result<void> RunDesk::keep(std::string name, Value value, Millis timeout) {
   if (!encoded) return fail(encoded.error());
   if (encoded->size() > limits::kKeptBytes) {
     return fail(Code::kInvalid, "the job would keep " + std::to_string(encoded->size()) +
-                                    " bytes; at most " + std::to_string(limits::kKeptBytes) +
-                                    " are taken: store it elsewhere and keep where it is");
+                                    " bytes of checkpoints, but the limit is " +
+                                    std::to_string(limits::kKeptBytes) +
+                                    "; store the data elsewhere and keep a reference");
   }
   kept_ = std::move(all);
   fresh_.kept = std::move(*encoded);
@@ -68,7 +71,8 @@ Result<void> RunDesk::keep(std::string name, Value value, Millis timeout) {
              [&]() HEADRACE_REQUIRES(mutex_) { return noted_ >= serial || !call_loop_; });
   if (noted_ >= serial) return {};
   return call_loop_ ? fail(Code::kTimeout,
-                           "the job's owner has not answered; it is told as soon as it does")
+                           "the job's owner node has not confirmed the checkpoint yet; delivery "
+                           "continues in the background")
                     : usable();
 }
 
@@ -79,9 +83,9 @@ ParamSet RunDesk::kept() {
 
 Result<JobId> RunDesk::add(JobSpec spec) {
   if (spec.id)
-    return fail(
-        Code::kInvalid,
-        "what a job adds is added once, and takes no id: use `unique`, if others add it too");
+    return fail(Code::kInvalid,
+                "a job added by a running job takes no id, because it is added only once; use "
+                "`unique` to deduplicate it against other adds");
   JobId id;
   randombytes_buf(id.bytes.data(), id.bytes.size());
   spec.id = id;
@@ -92,9 +96,9 @@ Result<JobId> RunDesk::add(JobSpec spec) {
 
 Result<EventId> RunDesk::publish(const DurableEvent& event) {
   if (event.id || event.local)
-    return fail(
-        Code::kInvalid,
-        "what a job publishes is published once, by its owner: it takes neither `id` nor `local`");
+    return fail(Code::kInvalid,
+                "an event published by a running job takes neither `id` nor `local`, because the "
+                "job's owner node publishes it, and only once");
   EventId id;
   randombytes_buf(id.bytes.data(), id.bytes.size());
   Bytes item;
@@ -107,10 +111,10 @@ Result<void> RunDesk::add_output(BytesView item) {
   const transport::MutexLock lock(mutex_);
   if (auto good = usable(); !good) return fail(good.error());
   if (output_jobs_ == limits::kOutputJobs || outputs_.size() + item.size() > limits::kOutputBytes) {
-    return fail(Code::kFull, "a job adds at most " + std::to_string(limits::kOutputJobs) +
-                                 " others and events, of " +
+    return fail(Code::kFull, "a job can add at most " + std::to_string(limits::kOutputJobs) +
+                                 " jobs and events, and " +
                                  std::to_string(limits::kOutputBytes >> 20) +
-                                 " MiB together: let one of them add the rest");
+                                 " MiB in total; let one of the added jobs add the rest");
   }
   ++output_jobs_;
   outputs_ += item;

@@ -32,7 +32,7 @@ JobOutcome JobOutcome::ok(Value result) {
 
 // The same handler would return the same again, so the job is not retried.
 JobOutcome JobOutcome::bad_result(const std::string& why) {
-  return JobOutcome(unintended_end(JobEnd::Kind::kCancel, "its result cannot be kept: " + why));
+  return JobOutcome(unintended_end(JobEnd::Kind::kCancel, "its result cannot be stored: " + why));
 }
 
 JobOutcome JobOutcome::cancel(std::string why, std::string traceback) {
@@ -53,7 +53,7 @@ JobOutcome JobOutcome::hand_back() { return JobOutcome({JobEnd::Kind::kHandBack,
 JobOutcome JobOutcome::hand_back(Millis after) { return JobOutcome({JobEnd::Kind::kHandBack, {}, {}, after}); }
 
 JobOutcome JobOutcome::later() {
-  auto outcome = fail("it was finished with later(), which is no end");
+  auto outcome = fail("finish() was called with later(), which is not a final outcome");
   outcome.later_ = true;
   return outcome;
 }
@@ -93,7 +93,8 @@ DeferredJob RunningJob::defer() {
   params();  // so that any thread may ask
   state_.open_desk().defer();
   return DeferredJob({&state_, [held = state_.shared_from_this()](runtime::RunningJobState* state) {
-                        state->open_desk().finish(unintended_end(JobEnd::Kind::kFail, "it was put off, and let go of unfinished"));
+                        state->open_desk().finish(unintended_end(JobEnd::Kind::kFail,
+                            "the job was deferred, but its DeferredJob was destroyed without finish()"));
                       }});
 }
 
@@ -123,7 +124,8 @@ std::optional<JobEnd> run_handler(RunningJobState& state) {
   } catch (const std::exception& error) {
     end = unintended_end(JobEnd::Kind::kFail, std::string("the handler threw: ") + error.what());
   } catch (...) {
-    end = unintended_end(JobEnd::Kind::kFail, "the handler threw what is no std::exception");
+    end = unintended_end(JobEnd::Kind::kFail,
+                         "the handler threw an exception that is not a std::exception");
   }
   // A handler that was shown no parameters where there were some has not seen its job.
   if (state.unreadable) end = unintended_end(JobEnd::Kind::kCancel, "its parameters cannot be read");

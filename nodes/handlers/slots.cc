@@ -176,9 +176,10 @@ Result<void> Slots::lend(const RunningJobState& run) {
     const transport::MutexLock lock(mutex_);
     if (lent_ >= lending_.most) {
       return fail(Code::kFull,
-                  "no other job can take the place of the handler that waits for it: " +
-                      std::to_string(lent_) + " handlers of its consumer wait already, of " +
-                      std::to_string(lending_.most) + " that may");
+                  "this handler cannot free its slot for the job that it waits for: " +
+                      std::to_string(lent_) +
+                      " handlers of this consumer are already waiting, and the limit is " +
+                      std::to_string(lending_.most));
     }
     ++lent_;
     runnable = !waiting_.empty() && working_ + returning_ <= parallel_;
@@ -208,8 +209,8 @@ bool Absence::possible() const { return thread_run.slots != nullptr && !begun_; 
 Result<void> Absence::begin() {
   if (thread_run.slots->workers_.by_program()) {
     return fail(Code::kInvalid,
-                "the handler waits for a job that its own thread would have to run: with a "
-                "loop of the program's, wait outside of handlers");
+                "this handler cannot wait for a job that its own thread would have to run; when "
+                "your own event loop runs the handlers, wait outside of handlers");
   }
   auto thread = thread_run.slots->workers_.reserve(1);
   if (!thread) return fail(thread.error());

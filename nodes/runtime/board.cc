@@ -34,8 +34,8 @@ Result<void> Board::wait_ready(MonoTime deadline) {
   if (ready_) return {};
   return fail(
       Code::kTimeout,
-      "none of the nodes to join through has told all it knows yet; are they running, in the "
-      "same cluster?");
+      "the node is not ready: no node in `join` has sent its full list of members and "
+      "registrations yet; check that those nodes are running and use the same cluster name");
 }
 
 void Board::set_closed() {

@@ -157,8 +157,8 @@ void Links::append_endpoint(const std::string& endpoint, BytesView message, Mono
     return;
   }
   if (hosts->empty() && missing_.size() < kNoted && missing_.insert(where->host).second) {
-    notes_.push_back("no address is known of " + where->host + ", to dial " + endpoint +
-                     "; it is looked up again");
+    notes_.push_back("cannot resolve host " + where->host + " to connect to " + endpoint +
+                     "; will retry");
   }
   // To each of its addresses: somebody else may listen at another.
   for (const auto& host : *hosts) {

@@ -296,7 +296,7 @@ void Loop::note_starvation() {
   const auto starved = parts_.transport.stats().starved;
   if (starved_ == 0 && starved > 0) {
     parts_.note(
-        "descriptors run out: connections that are used least make room for others; "
+        "out of file descriptors: closing the least recently used connections to open new ones; "
         "raise the limit of open files (ulimit -n)");
   }
   starved_ = starved;

@@ -78,9 +78,9 @@ void Loop::act(WaitRefused& action) {
   peer_->forget_call(call);
   calls_.answer({call, fail(Code::kInvalid,
                             "this handler cannot wait for job " + action.awaited.hex() +
-                                ": that job is in the same order (by its key, or an ordered or keyed queue) as a job "
-                                "that waits for it, and begins only after that one has ended; give it another key or "
-                                "queue, or return without waiting")});
+                                ": that job is ordered after a job that waits for it (by its key, "
+                                "or by an ordered or keyed queue), so it could never start; give "
+                                "it another key or queue, or return without waiting")});
 }
 
 void Loop::act(HandleRows& action) {

@@ -26,7 +26,7 @@ std::vector<MemberNews::Item> MemberNews::changes(const std::vector<Member>& mem
     const bool moved =
         met || known.state != member.state || known.incarnation != member.incarnation;
     if (met && meetings_ < kMet) {
-      const auto* rest = ++meetings_ < kMet ? "" : "; further ones are not noted";
+      const auto* rest = ++meetings_ < kMet ? "" : "; further nodes are not logged";
       met_.push_back("met " + member.name + " (" + member.id.hex() + ") at " + member.endpoint +
                      rest);
     }

@@ -51,7 +51,8 @@ Notes::Taken Notes::take(NodeNote& note, MonoTime now) {
 
 NodeNote Notes::left_out() {
   return {NoteLevel::kWarning, options_.name,
-          "notes that were left out here: " + std::to_string(std::exchange(left_out_, 0))};
+          "log messages dropped because too many arrived at once: " +
+              std::to_string(std::exchange(left_out_, 0))};
 }
 
 void Notes::run() {
@@ -74,7 +75,7 @@ void Notes::run() {
 
 void Notes::tell(const NodeNote& note) const {
   if (!options_.note) return print(note);
-  std::string why = "what is no std::exception";
+  std::string why = "an exception that is not a std::exception";
   try {
     const transport::ChildEndsHere forked;
     return options_.note(note);
@@ -83,7 +84,7 @@ void Notes::tell(const NodeNote& note) const {
   } catch (...) {
   }
   print(note);
-  print({NoteLevel::kWarning, note.node, "the function for notes threw: " + why});
+  print({NoteLevel::kWarning, note.node, "the log callback threw: " + why});
 }
 
 void Notes::close(MonoTime until) {

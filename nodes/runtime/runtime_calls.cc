@@ -102,7 +102,10 @@ Result<void> Runtime::add_async(NewJob job, std::function<void(Result<JobHandle>
 
 Result<void> Runtime::ask_async(call::Any call, std::function<void(Result<Answer>)> done) {
   if (auto ours = usable(); !ours) return ours;
-  if (in_callback()) return fail(Code::kInvalid, "this may wait for other callbacks to end, so no callback may call it");
+  if (in_callback())
+    return fail(Code::kInvalid,
+                "publish_durable_async may wait for other callbacks to end, so no callback may "
+                "call it; use publish_durable");
   const auto bytes = call::bytes_of(call);
   if (auto place = places_.take(bytes, kNever); !place) return place;
   const auto deadline = setup_.keeps() ? kNever : mono_now() + kAsyncTimeout;
@@ -128,7 +131,9 @@ Result<JobInfo> Runtime::wait(const JobId& id, std::optional<Millis> timeout) {
       auto last = headrace::ask(*this, call::GetJob{id}, Millis{0});
       if (last && is_terminal(last->state)) return last;
       const auto why = last && !last->why.empty() ? ": " + last->why : "";
-      return fail(Code::kTimeout, (info ? "job " + id.hex() + " has not ended in time" : info.error().message) + why);
+      return fail(Code::kTimeout,
+                  (info ? "job " + id.hex() + " did not finish in time" : info.error().message) +
+                      why);
     }
     if (*next > Millis{0}) board_.pause(*next);
     if (!in_handler) continue;
@@ -140,7 +145,8 @@ Result<JobInfo> Runtime::wait(const JobId& id, std::optional<Millis> timeout) {
 // The handler that waits lets another run have its slot. Where that can't be, a job that needs the slot
 // is left to other nodes for one round.
 Result<void> Runtime::step_aside(Absence& absence, const JobId& id, bool first) {
-  if (Absence::over()) return fail(Code::kClosed, "the consumer of the handler that waits ends");
+  if (Absence::over())
+    return fail(Code::kClosed, "the wait was cancelled, because this handler's consumer is stopping");
   absence.announce(id);
   if (!absence.possible()) return {};
   auto begun = absence.begin();

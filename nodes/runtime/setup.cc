@@ -102,7 +102,8 @@ Result<std::string> number_of(const std::string& host) {
   if (best > 0) return number;
   std::string all;
   for (const auto& name : names) all += (all.empty() ? "" : ", ") + name;
-  return invalid("listen", "no interface " + shown(host) + " has an address; there are " +
+  return invalid("listen", "no interface " + shown(host) +
+                               " has an address; interfaces with an address: " +
                                (all.empty() ? "none" : all));
 }
 
@@ -120,20 +121,20 @@ Result<transport::Endpoint> check_listen(const NodeOptions& options) {
 Result<void> check_reach(const NodeOptions& options, const transport::Endpoint& listen) {
   if (options.lan && !listen.is_wildcard()) {
     return invalid("listen " + listen.text(),
-                   "with lan a node listens on all interfaces; leave "
-                   "one of them out");
+                   "`lan` listens on all interfaces; give either `lan` or `listen`, not both");
   }
   if (listen.is_loopback() || options.insecure) return {};
   if (options.lan) {
     return fail(Code::kForbidden,
-                "will not open to the network: nodes there will share a secret, which this version "
-                "does not have yet; where whoever reaches it may read and change everything, ask "
-                "for that with insecure (--insecure)");
+                "cannot listen on the network: this version has no authentication or encryption, "
+                "so anyone who can reach the node could read and change all data; on a trusted "
+                "network, pass --insecure (Python: insecure=True)");
   }
   return fail(Code::kForbidden,
-              "will not listen on " + listen.text() +
-                  ": whoever reaches it could read and change everything; "
-                  "listen on 127.0.0.1, or ask for it with insecure (--insecure)");
+              "cannot listen on " + listen.text() +
+                  ": this version has no authentication or encryption, so anyone who can reach the "
+                  "node could read and change all data; listen on 127.0.0.1 or, on a trusted "
+                  "network, pass --insecure (Python: insecure=True)");
 }
 
 // A node that listens elsewhere was given its place by hand, and so are those that join it.

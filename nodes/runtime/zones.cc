@@ -52,8 +52,9 @@ class ZoneDatabase final {
     auto& file = found->second;
     if (!file.zone) file.zone = read_zone_file(file.path, file.name);
     if (file.zone) return file.zone;
-    return fail(Code::kInvalid, shown(name) + " is no time zone: " + shown(file.path) +
-                                    " can't be read as one; give a name as Europe/Berlin or UTC");
+    return fail(Code::kInvalid,
+                shown(name) + " is not a time zone: " + shown(file.path) +
+                    " is not a readable zone file; give a name such as Europe/Berlin or UTC");
   }
 
  private:
@@ -95,21 +96,21 @@ class ZoneDatabase final {
 
   std::string advice(const std::string& key) const HEADRACE_REQUIRES(mutex_) {
     if (key.starts_with('/') || key.find("..") != std::string::npos)
-      return " is a path, not a time zone: give IANA's name, as Europe/Berlin or UTC";
+      return " is a path, not a time zone: give an IANA name, such as Europe/Berlin or UTC";
     if (files_.empty())
       return " is not known, since " + shown(folder_) +
              " has no time zones: install tzdata, or give UTC";
     if (const auto hours = offset_hours(key)) {
       const auto fixed = files_.find(plain_name("Etc/GMT" + with_sign(-*hours)));
       if (fixed != files_.end())
-        return " is no time zone: give IANA's name, such as Europe/Berlin, or " +
+        return " is not a time zone: give an IANA name, such as Europe/Berlin, or " +
                fixed->second.name + " for a fixed UTC" + with_sign(*hours) +
                " (the Etc names have the opposite sign)";
     }
     const auto city = "/" + key.substr(key.rfind('/') + 1);
     for (const auto& [other, file] : files_)
-      if (other.ends_with(city)) return " is no time zone: did you mean " + file.name + "?";
-    return " is no time zone: give IANA's name, as Europe/Berlin, America/New_York or UTC";
+      if (other.ends_with(city)) return " is not a time zone: did you mean " + file.name + "?";
+    return " is not a time zone: give an IANA name, such as Europe/Berlin, America/New_York or UTC";
   }
 
   transport::Mutex mutex_;
@@ -156,13 +157,13 @@ Result<std::string> local_zone_name() {
   const auto name = configured_zone_name();
   if (!name) {
     return fail(Code::kInvalid,
-                "this machine's time zone has no name, since /etc/localtime is no link into the "
-                "database: set TZ, as to Europe/Berlin");
+                "this machine's time zone has no name, since /etc/localtime is not a link into the "
+                "time zone database: set TZ, for example to Europe/Berlin");
   }
   const auto zone = find_zone(*name);
   if (!zone && offset_hours(plain_name(*name))) {  // in TZ, POSIX counts westward
     return fail(Code::kInvalid, "this machine's time zone: " + shown(*name) +
-                                    " is an offset, not a name: set TZ to IANA's name, such as "
+                                    " is an offset, not a name: set TZ to an IANA name, such as "
                                     "Europe/Berlin");
   }
   if (!zone) return fail(Code::kInvalid, "this machine's time zone: " + zone.error().message);

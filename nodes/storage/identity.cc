@@ -146,8 +146,8 @@ Result<Identity> keep_identity(const std::filesystem::path& directory) {
   if (auto identity = parse(text)) return *identity;
   return fail(Code::kStore,
               "the key file " + file.string() +
-                  " is damaged, so this node cannot tell who it is; restore it from a "
-                  "backup, or remove it to be a new node to the others");
+                  " is damaged, so this node's identity is unknown; restore the file from a "
+                  "backup, or remove it to start with a new identity");
 }
 
 }  // namespace headrace::runtime

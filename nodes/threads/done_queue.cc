@@ -80,7 +80,7 @@ void DoneQueue::call(Done& done) {
   } catch (const std::exception& error) {
     note_(std::string("a callback of add_async or result_async threw: ") + error.what());
   } catch (...) {
-    note_("a callback of add_async or result_async threw what is no std::exception");
+    note_("a callback of add_async or result_async threw an exception that is not a std::exception");
   }
 }
 

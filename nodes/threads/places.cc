@@ -15,9 +15,10 @@ Result<void> Places::take(std::size_t bytes, MonoTime deadline, bool callback) {
   }
   if (closed()) return fail(Code::kClosed, "the node is closed");
   if (!ready()) {
-    return fail(Code::kTimeout, "nothing was done: " + std::to_string(calls_) + " calls with " +
-                                    std::to_string(bytes_) +
-                                    " bytes were under way all the time; try again later");
+    return fail(Code::kTimeout,
+                "nothing was done: the node is still busy with " + std::to_string(calls_) +
+                    " pending calls of " + std::to_string(bytes_) +
+                    " bytes in total; try again later");
   }
   ++calls_;
   bytes_ += bytes;

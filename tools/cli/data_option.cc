@@ -6,7 +6,8 @@ namespace headrace::cli {
 
 Result<std::filesystem::path> data_of(const Options& options) {
   if (options.has("data")) {
-    if (options.text("data").empty()) return fail(Code::kInvalid, "option --data: names nothing");
+    if (options.text("data").empty())
+      return fail(Code::kInvalid, "option --data: must not be empty");
     return options.text("data");
   }
   const auto variable = [](const char* name) -> std::filesystem::path {
@@ -17,8 +18,7 @@ Result<std::filesystem::path> data_of(const Options& options) {
   if (const auto state = variable("XDG_STATE_HOME"); state.is_absolute()) return state / "headrace";
   if (const auto home = variable("HOME"); !home.empty()) return home / ".local/state/headrace";
   return fail(Code::kInvalid,
-              "no place for its data: neither XDG_STATE_HOME nor HOME is set; "
-              "name one with --data DIR");
+              "no default data directory: neither XDG_STATE_HOME nor HOME is set; pass --data DIR");
 }
 
 }  // namespace headrace::cli

@@ -15,9 +15,9 @@ namespace {
 
 tl::unexpected<Error> too_large(const std::string& file, const std::string& size,
                                 std::size_t most) {
-  return fail(Code::kInvalid, "payload " + shown(file) + " has " + size + " bytes; at most " +
-                                  std::to_string(most) +
-                                  " are taken: store it elsewhere and send where it is");
+  return fail(Code::kInvalid,
+              "payload " + shown(file) + " has " + size + " bytes, but the limit is " +
+                  std::to_string(most) + "; store the data elsewhere and send a reference");
 }
 
 }  // namespace

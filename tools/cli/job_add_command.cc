@@ -148,7 +148,8 @@ int run_job_add(const Arguments& arguments) {
   const auto [id, existed] = added->front();
   Json told{{"id", id.hex()}, {"level", to_string(level)}};
   if (unique) told["existed"] = existed;
-  if (existed) std::cerr << "headrace: this job holds that unique key already; none was added\n";
+  if (existed)
+    std::cerr << "headrace: no job was added, because the job shown already holds this unique key\n";
   stored = options.json() ? line(told) : id.hex();
   stored += '\n';
   if (options.has("wait")) return wait_for(*client, options, id, time);

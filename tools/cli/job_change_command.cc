@@ -35,7 +35,8 @@ int run_change(const Arguments& arguments, const JobChange& change) {
   options.reaches_node();
   if (const auto code = options.parse(arguments)) return *code;
   if (options.has("id") == narrows(options))
-    return options.wrong("give either ids, or options that find jobs; --topic '*' finds all");
+    return options.wrong(
+        "give either job ids or filter options, but not both; --topic '*' matches all jobs");
   for (const auto& text : options.all("id")) {
     if (const auto good = check_id_part(text); !good) return options.wrong(good.error().message);
   }
@@ -58,7 +59,7 @@ int run_change(const Arguments& arguments, const JobChange& change) {
 Result<JobId> stop_one(JobControl& jobs, JobId id) {
   const auto stopped = jobs.stop(id);
   if (stopped && *stopped) return id;
-  return stopped ? fail(Code::kJobFailed, "job " + id.hex() + " had ended already")
+  return stopped ? fail(Code::kJobFailed, "job " + id.hex() + " had already finished")
                  : fail(stopped.error());
 }
 

@@ -22,8 +22,9 @@ Result<WallTime> time_or_age(const std::string& text) {
   if (const auto age = parse_duration(text))
     return std::chrono::floor<Micros>(std::chrono::system_clock::now()) - *age;
   if (auto time = parse_rfc3339(text)) return time;
-  return fail(Code::kInvalid,
-              shown(text) + " is neither a time, as 2026-11-30T12:00:00Z, nor an age, as 2h");
+  return fail(
+      Code::kInvalid,
+      shown(text) + " is neither a time (such as 2026-11-30T12:00:00Z) nor an age (such as 2h)");
 }
 
 Result<void> read_states(const Options& options, JobFilter& filter) {
@@ -96,10 +97,8 @@ Result<JobFilter> filter_of(const Options& options) {
 Result<void> check_id_part(const std::string& text) {
   constexpr std::size_t kLeast = 4;
   if (plain_name(text).size() >= kLeast) return check_filter({.id_part = plain_name(text)});
-  return fail(
-      Code::kInvalid,
-      shown(text) +
-          " is no id: give its 32 hex digits, or at least four that it begins or ends with");
+  return fail(Code::kInvalid, "invalid job id " + shown(text) +
+                                  ": give all 32 hex digits, or at least the first or last four");
 }
 
 Result<JobId> resolve_id(const Client& client, const std::string& text) {
@@ -111,12 +110,13 @@ Result<JobId> resolve_id(const Client& client, const std::string& text) {
   if (jobs.size() == 1) return jobs.front().id;
   tell_away(page->away);
   if (jobs.empty()) return fail(Code::kNotFound, "no job's id begins or ends with " + shown(text));
-  return fail(Code::kInvalid, "several ids begin or end with " + shown(text) + ", as " +
+  return fail(Code::kInvalid, "several ids begin or end with " + shown(text) + ", for example " +
                                   jobs[0].id.hex() + " and " + jobs[1].id.hex());
 }
 
 std::optional<int> confirm(const Options& options, const std::string& deed) {
-  if (::isatty(STDIN_FILENO) == 0) return options.wrong("this would " + deed + ": say --yes");
+  if (::isatty(STDIN_FILENO) == 0)
+    return options.wrong("this would " + deed + "; pass --yes to confirm");
   std::cerr << "headrace: " << deed << "? [y/N] ";
   std::string answer;
   std::getline(std::cin, answer);
@@ -127,9 +127,10 @@ std::optional<int> confirm(const Options& options, const std::string& deed) {
 void tell_away(const std::vector<OwnerInfo>& away) {
   for (const auto& owner : away) {
     std::cerr << "headrace: owner " << cell(owner.name) << " (" << owner.id.hex()
-              << ") is away or does not answer";
+              << ") is offline or does not answer";
     if (owner.unfinished) std::cerr << "; it last had " << *owner.unfinished << " unfinished jobs";
-    if (owner.oldest) std::cerr << ", the first added " << format_duration(*owner.oldest) << " ago";
+    if (owner.oldest)
+      std::cerr << ", the oldest added " << format_duration(*owner.oldest) << " ago";
     std::cerr << '\n';
   }
 }

@@ -18,8 +18,10 @@ Result<std::vector<JobInfo>> newest_of_all(Client& client, JobFilter filter) {
   filter.limit = limits::kFindLimit;
   auto jobs = client.find(filter);
   if (jobs && jobs->size() == filter.limit) {
-    return fail(Code::kFull, "that node can't tell the newest of " + std::to_string(filter.limit) +
-                                 " jobs or more: choose some with --state or --topic");
+    return fail(Code::kFull,
+                "the node runs an older release that cannot list the newest of " +
+                    std::to_string(filter.limit) +
+                    " or more jobs; narrow the list with --state or --topic");
   }
   if (jobs) {
     std::reverse(jobs->begin(), jobs->end());
@@ -73,8 +75,9 @@ int run_job_list(const Arguments& arguments) {
   if (!page) return ended(options, page.error());
   tell_away(page->away);
   if (!page->cursor.empty()) {
-    std::cerr << "headrace: there are more than these " << *limit << ": see --limit, --newest, --state and --topic"
-              << (page->cursor == "?" ? "" : ", or go on with --after " + page->cursor) << '\n';
+    std::cerr << "headrace: more jobs match than the " << *limit
+              << " shown: see --limit, --newest, --state and --topic"
+              << (page->cursor == "?" ? "" : ", or continue with --after " + page->cursor) << '\n';
   }
   if (options.json()) {
     Json rows = Json::array();

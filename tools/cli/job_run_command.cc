@@ -52,9 +52,9 @@ Result<Node> join_as_worker(const Options& options, NodeOptions chosen) {
   chosen.lan = options.has("lan");
   auto node = Node::open(std::move(chosen));
   if (!node || node->wait_ready(Millis{10'000})) return node;
-  return fail(Code::kUnreachable, "node " + client->node_name() +
-                                      " does not reach this worker at " + node->endpoint() +
-                                      ": on another machine it needs --lan or --listen");
+  return fail(Code::kUnreachable,
+              "node " + client->node_name() + " cannot reach this worker at " + node->endpoint() +
+                  "; if that node is on another machine, pass --lan or --listen, with --insecure");
 }
 
 }  // namespace

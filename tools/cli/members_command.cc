@@ -103,7 +103,7 @@ int watch(const Options& options, Client& client) {
       for (const auto& change : seen.changes(*members)) print(change, options.json());
       if (!std::cout) return failure({Code::kInternal, "cannot write the output"});
     } else if (++silent == kSilentLooks) {
-      std::cerr << "headrace: " << members.error().message << "; going on trying\n";
+      std::cerr << "headrace: " << members.error().message << "; still trying\n";
     }
     if (const auto waited = wait_for_news(*events); !waited) return failure(waited.error());
   }

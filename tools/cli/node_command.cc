@@ -193,8 +193,9 @@ Result<void> declare_queues(const Node& node, const daemon::NodeFile& file, bool
     if (!has) return fail(has.error());
     for (const auto* state : {"suspended", "draining"}) has->erase(state), wanted.erase(state);
     if (options_text(*has) == options_text(wanted)) continue;
-    print_note("queue " + name + " stays as the cluster has it, unless --set is given:" + options_text(*has) +
-               "; the file says:" + options_text(wanted));
+    print_note("queue " + name +
+               " keeps the cluster's options (pass --set to apply the file's); the cluster has:" +
+               options_text(*has) + "; the file says:" + options_text(wanted));
   }
   return {};
 }
@@ -230,15 +231,15 @@ void read_again(const Arguments& arguments, const daemon::NodeFile& first, daemo
     return print_note("SIGHUP: there is no file to read again; the option --config names one");
   }
   auto file = read_config(options);
-  if (!file) return print_note(file.error().message + "; all stays as it was");
+  if (!file) return print_note(file.error().message + "; the configuration is unchanged");
   for (const auto& option : changed(first.options, file->options)) {
     print_note(option.where + option.name +
-               " has changed: that counts when the daemon starts anew");
+               " has changed; restart the daemon to apply the change");
   }
   if (!are_alike(first.consumers, file->consumers))
-    print_note("[[consume]] has changed: that counts when the daemon starts anew");
+    print_note("[[consume]] has changed; restart the daemon to apply the change");
   if (!are_alike(first.relays, file->relays))
-    print_note("[[relay]] has changed: that counts when the daemon starts anew");
+    print_note("[[relay]] has changed; restart the daemon to apply the change");
   if (const auto declared = declare_queues(node, *file, options.has("set")); !declared)
     print_note(declared.error().message);
   if (const auto declared = declare_schedules(node, options, *file); !declared)
@@ -329,8 +330,8 @@ int run_node(const Arguments& arguments) {
   const auto closed = node->close(kDrain);
   const int code = closed ? handed : failure(closed.error());
   if (stopped && relayed && closed) return code;
-  if (!relayed) print_note("a relay still waits for its database; it is left behind");
-  if (!stopped) print_note("an action does not stop; it is left behind");
+  if (!relayed) print_note("a relay is still waiting for its database; exiting without it");
+  if (!stopped) print_note("an action did not stop in time; exiting without it");
   std::_Exit(code);  // destructors would wait for what still runs
 }
 

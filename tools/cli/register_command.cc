@@ -143,7 +143,7 @@ int run_register_remove(const Arguments& arguments) {
   std::uint64_t number = 0;
   const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
   if (error != std::errc{} || end != text.data() + text.size() || number == 0) {
-    return options.wrong(shown(text) + " is no number of a registration");
+    return options.wrong("invalid registration number " + shown(text));
   }
   auto client = reach(options);
   if (!client) return ended(options, client.error());

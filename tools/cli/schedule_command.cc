@@ -63,7 +63,7 @@ int fire_schedule(const Options& options, Schedules& schedules, const std::strin
   const auto run = schedules.run(name);
   if (!run) return ended(options, run.error());
   if (run->skipped)
-    std::cerr << "headrace: skipped: the job before, which is printed, has not ended\n";
+    std::cerr << "headrace: skipped: the schedule's previous job (the id shown) has not finished\n";
   const Json told{{"id", run->id.hex()}, {"event", run->event}, {"skipped", run->skipped}};
   std::cout << (options.json() ? line(told) : run->id.hex()) << '\n';
   return kDone;

@@ -80,7 +80,7 @@ Result<DurableEvent> scheduled_event(const Options& options, const Arguments& pa
 // The job or the event, without its payload.
 Result<void> read_made(const Options& options, const Arguments& parameters, ScheduleSpec& spec) {
   if (options.has("job") == options.has("event")) {
-    return fail(Code::kInvalid, "say what it makes: either --job TOPIC or --event TOPIC");
+    return fail(Code::kInvalid, "give either --job TOPIC or --event TOPIC");
   }
   if (options.has("job")) {
     return refuse_given(options, {"header", "retain", "require"}, "--event")
@@ -106,7 +106,7 @@ Result<ScheduleSpec> schedule_of(const Options& options) {
   if (spec.when.size() > 1 && (first.size() < 3 || first == "every" || first.starts_with("*/")) &&
       first.find(' ') == std::string::npos)
     return fail(Code::kInvalid,
-                "a WHEN of several words stands in quotes: '0 3 * * *', 'every 5m'");
+                "put a WHEN of several words in quotes, for example '0 3 * * *', 'every 5m'");
   if (const auto read = read_made(options, parameters, spec); !read) return fail(read.error());
   for (const std::string name : {"tz", "catch-up", "overlap", "jitter", "first", "last"}) {
     if (!options.has(name)) continue;

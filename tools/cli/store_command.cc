@@ -26,7 +26,7 @@ int run_store_backup(const Arguments& arguments) {
   const auto data = data_of(options);
   if (!data) return options.wrong(data.error().message);
   const auto target = runtime::data_directory(options.text("dir"));
-  if (target.empty()) return options.wrong("DIR names nothing");
+  if (target.empty()) return options.wrong("DIR must not be empty");
   transport::raise_file_limit();
   const auto made = back_up(runtime::data_directory(*data), target, job::renumber_copy);
   if (!made) return ended(options, made.error());

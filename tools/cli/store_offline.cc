@@ -34,7 +34,7 @@ bool identity_is_whole(const std::filesystem::path& data) {
   return std::filesystem::exists(data / "identity.key", ignored) && runtime::keep_identity(data);
 }
 constexpr const char* kNoIdentity =
-    "identity.key is missing or unreadable: without it this is a new node to the others";
+    "identity.key is missing or unreadable: without it, this node gets a new identity";
 
 std::string space_name(char letter) {
   const std::string name(1, letter);
@@ -197,7 +197,7 @@ int run_store_repair(const Arguments& arguments) {
   std::filesystem::path data;
   if (const auto code = parse_with_data(options, arguments, data)) return *code;
   const auto target = runtime::data_directory(options.text("dir"));
-  if (target.empty()) return options.wrong("DIR names nothing");
+  if (target.empty()) return options.wrong("DIR must not be empty");
   transport::raise_file_limit();
   const bool same_node = identity_is_whole(data);
   job::Mended jobs;
