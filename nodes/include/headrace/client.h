@@ -1,16 +1,17 @@
-// A client: uses a node from outside, without joining the cluster, binding a port or storing
-// anything. For short scripts and for the command line.
+// Client: uses a running node from outside. A client does not join the cluster, listen on a port or
+// store anything, so it suits short scripts and command-line tools. See docs/concepts.md.
 //
-// Threads:  any call from any thread; one thread of the client's own talks to the node and runs the
-//   callbacks of add_async, which must not wait for anything.
-// Blocking: connect and calls with a `timeout`, up to that time; add_async waits for a place among
-//   at most limits::kClientCalls.
-// A call that stays unanswered is repeated each second, over a restart of the node too; so are
-//   subscriptions. An add carries an id made here: a repeat is the same job. A publish is never
-//   repeated.
-// Fails with kUnreachable if the node cannot be reached, kTimeout if it did not answer,
-//   kOutcomeUnknown if it may have added (repeat with the id in the error: the same job) or
-//   published, kClosed once the Client is gone, and with whatever the node answers. Nothing throws.
+// - Threads: you may call any function from any thread. The client has one thread of its own, which
+//   talks to the node and runs the callbacks of add_async().
+// - Blocking: connect() and every function with a `timeout` block for up to that time. A call that
+//   needs an answer from the node allows at least 1 s for it.
+// - Retries: an unanswered call is sent again every second, even across a restart of the node.
+//   Subscriptions are renewed too. The client gives each job an ID, so a retry cannot create a
+//   second job. A best-effort event or a request is never sent again.
+// - Errors: functions return a Result and do not throw. Besides the node's own errors, expect
+//   kUnreachable (the node cannot be reached), kTimeout (it did not answer), kClosed (the Client
+//   was destroyed) and kOutcomeUnknown (the add, publish or change may have happened). After
+//   kOutcomeUnknown, add a job again with the ID from the error message.
 #pragma once
 
 #include <cstdint>
@@ -37,15 +38,16 @@ namespace client {
 class Connection;
 }  // namespace client
 
+// The endpoint on which `headrace node` listens by default.
 inline constexpr std::string_view kDefaultEndpoint = "tcp://127.0.0.1:7420";
 
 struct ClientOptions {
-  std::string endpoint{kDefaultEndpoint};  // of the node
-  std::string cluster{};                   // empty: whichever the node is of
-  Millis timeout{5000};                    // for the node's first answer
+  std::string endpoint{kDefaultEndpoint};  // The endpoint of the node.
+  std::string cluster{};                   // The cluster that the node must be in. Empty: any.
+  Millis timeout{5000};                    // How long connect() waits for the node's first answer.
 };
 
-// Events from its start to its end. May outlive the Client.
+// Receives events from its creation until its destruction. It may outlive the Client.
 class [[nodiscard]] ClientSubscription {
  public:
   ClientSubscription(std::weak_ptr<client::Connection> connection, std::uint64_t number,
@@ -55,9 +57,12 @@ class [[nodiscard]] ClientSubscription {
   ClientSubscription(ClientSubscription&&) noexcept = default;
   ClientSubscription& operator=(ClientSubscription&&) = delete;
 
-  // The next event, in each publisher's order; none when the time is over.
+  // Blocks until an event arrives, and returns it. Events keep their publisher's order. Returns
+  // std::nullopt after `timeout`. kClosed: the Client is gone and the buffer is empty.
   Result<std::optional<ClientEvent>> next(Millis timeout) { return queue_->next(timeout); }
-  // Events that came while limits::kClientEventBytes were waiting to be taken.
+
+  // The number of events that were dropped because the buffer was full. The buffer holds up to
+  // 16 MiB (limits::kClientEventBytes) and up to OnOptions::queue events.
   std::uint64_t dropped() const { return queue_->dropped(); }
 
  private:
@@ -68,72 +73,90 @@ class [[nodiscard]] ClientSubscription {
 
 class Client {
  public:
-  // kInvalid for an endpoint that is none; kUnreachable; kForbidden if the node is of another
-  // cluster.
+  // Connects to a node. kInvalid: the endpoint is malformed. kUnreachable: no node answered in
+  // time. kForbidden: the node belongs to another cluster than ClientOptions::cluster.
   static Result<Client> connect(ClientOptions options = {});
-  ~Client();  // calls under way end
+  ~Client();  // Calls in progress fail with kClosed or kOutcomeUnknown.
   Client(Client&&) noexcept;
   Client& operator=(Client&&) noexcept;
 
-  // The node, as it said at connect.
+  // The node's ID, name and cluster, as the node reported them during connect().
   const NodeId& node() const;
   const std::string& node_name() const;
   const std::string& cluster() const;
 
-  // Returns when the job is stored at spec.level.
+  // Adds (enqueues) a job, like Jobs::add(). Blocks until the job is stored at `spec.level`.
   Result<JobId> add(JobSpec spec, Millis timeout = Millis{30000});
-  // Returns as soon as the add is on its way; `done` runs when it is stored, or has failed.
+
+  // Sends a job to the node and returns. `done` runs on the client's thread when the job is stored
+  // or the add has failed. `done` must not be empty, block or throw. The call blocks only while
+  // 16,384 calls (limits::kClientCalls) or 64 MiB are unanswered, and fails with kFull if that
+  // lasts for `timeout`.
   Result<void> add_async(JobSpec spec, std::function<void(Result<JobId>)> done,
                          Millis timeout = Millis{30000});
-  // All or none, as far as they fit one message: 2 MiB, beside eight payloads above 256 KiB.
+  // One entry in the result of add_many().
   struct AddedJob {
     JobId id;
-    bool existed = false;  // as JobHandle::existed()
+    bool existed = false;  // See JobHandle::existed().
   };
+
+  // Adds all jobs or none. They must fit into one message of 2 MiB, not counting up to eight
+  // payloads that are larger than 256 KiB. Otherwise the call fails with kInvalid.
   Result<std::vector<AddedJob>> add_many(std::vector<JobSpec> specs, Millis timeout = Millis{30000});
-  JobControl jobs() const;  // these four live as long as the client
+  // The objects that these four functions return work for as long as the Client exists.
+  JobControl jobs() const;
   Queues queues() const;
   Schedules schedules() const;
   Outbox outbox() const;
+  // Returns the current state of a job, like Jobs::get().
   Result<JobInfo> get(JobId id, Millis timeout = Millis{5000});
-  // Oldest first.
+  // Returns the jobs that match `filter`, oldest first by default, like Jobs::find().
   Result<std::vector<JobInfo>> find(JobFilter filter = {}, Millis timeout = Millis{5000});
-  // The job when it has ended, however. No timeout: for ever, whatever becomes of the node.
+
+  // Blocks until the job has reached any final state, and returns it. Without a `timeout` the call
+  // waits indefinitely, even while the node is offline.
   Result<JobInfo> wait(JobId id, std::optional<Millis> timeout = {});
 
-  // `timeout` bounds the wait for room at destinations that are moving, as Node::publish does; the
-  // node itself is given five seconds more.
+  // Like Node::publish(). `timeout` limits the wait for slow destinations. The node has another 5 s
+  // to answer. PublishOptions::local is not allowed.
   Result<Published> publish(std::string_view topic, const ParamSet& params = {},
                             BytesView payload = {}, Millis timeout = Millis{1000},
                             const PublishOptions& options = {});
-  // As those of Node; the node stores them.
+  // Like Node::publish_durable() and Node::transaction(). The node stores the events and jobs.
   Result<Stored> publish_durable(const DurableEvent& event, Millis timeout = Millis{30000});
   Result<Transaction> transaction();
-  // As Node::request and request_all do.
+  // Like Node::request() and Node::request_all().
   Result<Reply> request(std::string_view topic, const ParamSet& params = {}, BytesView payload = {},
                         Millis timeout = Millis{5000}, const PublishOptions& options = {});
   Result<std::vector<Reply>> request_all(std::string_view topic, const ParamSet& params = {},
                                          BytesView payload = {}, Millis timeout = Millis{5000},
                                          const PublishOptions& options = {});
-  // The events of Node::subscribe, and those of Node::on, which are taken from registrations at less
-  // specific topics. `topic` may be a pattern. Returns when the node has registered it.
+
+  // subscribe() receives the same events as Node::subscribe(). on() claims events from less
+  // specific registrations, like Node::on(). `topic` may be a wildcard pattern. Both block until
+  // the node has made the registration. A client cannot use the options `durable` (kNoStore),
+  // `evaluate` and `evaluator` (kInvalid).
   Result<ClientSubscription> subscribe(std::string topic, OnOptions options = {},
                                        Millis timeout = Millis{5000});
   Result<ClientSubscription> on(std::string topic, OnOptions options = {},
                                 Millis timeout = Millis{5000});
+  // Returns the members of the cluster that the node knows, like Node::members().
   Result<std::vector<Member>> members(Millis timeout = Millis{5000});
-  // The node's own, as Node::registrations(): those of its clients too.
+  // Returns the node's registrations, including those of its clients, like Node::registrations().
   Result<std::vector<RegistrationInfo>> registrations(Millis timeout = Millis{5000});
 
-  // Registrations that the node keeps, with an action of its own for each event; it must be a
-  // daemon (kForbidden). Returns its number, when it is on the daemon's disk.
+  // Stores a registration in a daemon, which runs the registration's action for each event. Blocks
+  // until the registration is on the daemon's disk, and returns its number. These three functions
+  // fail with kForbidden if the node is not a daemon. See docs/operations/daemon.md.
   Result<std::uint64_t> keep_registration(wire::RegistrationText text,
                                           Millis timeout = Millis{10000});
+  // Removes a stored registration. kNotFound: no registration has this number.
   Result<void> remove_registration(std::uint64_t number, Millis timeout = Millis{10000});
   Result<std::vector<wire::KeptRegistration>> kept_registrations(Millis timeout = Millis{5000});
 
-  Settings settings() const;  // as Node::settings(); lives as long as the client
-  // The same.
+  // Returns the cluster settings. The object works for as long as the Client exists.
+  Settings settings() const;
+  // Shorthands for set(), remove(), entry() and list() of settings().
   Result<void> set_setting(std::string name, const Value& value, Millis timeout = Millis{30000});
   Result<void> remove_setting(std::string name, Millis timeout = Millis{30000});
   Result<Setting> get_setting(std::string name, Millis timeout = Millis{5000});

@@ -1,6 +1,6 @@
-// Events, as a callback gets them and a program publishes them, and the registrations that want them.
+// Events, the options for publishing them, and the registrations that receive them.
 //
-// Threads and failures as in headrace/node.h.
+// See docs/guides/events.md. The rules for threads and errors in headrace/node.h apply.
 #pragma once
 
 #include <cstdint>
@@ -27,39 +27,47 @@ namespace runtime {
 struct RegistrationHandle;
 }  // namespace runtime
 
-// Answers one request, once, while its callback runs, or later if it is kept.
+// Answers one request, once, from any thread. Get one from Event::reply_later().
 class Replier {
  public:
   virtual ~Replier() = default;
-  // Best effort; waits for room at a node that asked and is moving. kClosed: answered already, or
-  // the callback has ended. kUnreachable, kFull: the answer did not go there.
+
+  // Sends the reply, best effort. If the requester's node has no room but is making progress, the
+  // call blocks for up to 30 s.
+  // - kClosed: the request is already answered, or the callback has returned without keep().
+  // - kUnreachable, kFull: the reply was not sent, because that node is gone or has no room.
   virtual Result<void> reply(const ParamSet& params, BytesView payload) = 0;
-  // The answer may come when the callback has ended, too. See Event::reply_later().
+  // Allows reply() after the callback has returned. Event::reply_later() calls this for you.
   virtual void keep() {}
 };
 
+// An event as a callback receives it. `topic`, `params`, `payload` and `headers` are valid only
+// until the callback returns.
 struct Event {
-  std::string_view topic;  // views end with the callback
+  std::string_view topic;
   const ParamSet& params;
   BytesView payload;
-  NodeId node;  // the publisher
+  NodeId node;  // The publisher.
   EventId id;
-  WallTime time;      // the publisher's clock
-  std::uint64_t seq;  // counts the publisher's events
+  WallTime time;      // When the event was published, by the publisher's clock.
+  std::uint64_t seq;  // The sequence number among the publisher's events.
   const Headers& headers;
-  const std::shared_ptr<Replier>* replier = nullptr;  // of a request
-  bool durable = false, local = false;                // it was published so
-  unsigned attempt = 1;                               // at a durable registration
+  const std::shared_ptr<Replier>* replier = nullptr;  // Set for a request. Use reply().
+  bool durable = false, local = false;                // How the event was published.
+  unsigned attempt = 1;  // Above 1 if a durable registration retries it.
 
-  // Somebody waits for reply(). A callback that throws instead answers with its error.
+  // True if the publisher waits for a reply. If the callback throws instead of replying, the
+  // publisher receives the error.
   bool is_request() const { return replier != nullptr; }
+  // Answers the request, like Replier::reply(). kInvalid: the event is not a request.
   Result<void> reply(const ParamSet& answer = {}, BytesView body = {}) const {
     if (is_request()) return (*replier)->reply(answer, body);
     return fail(Code::kInvalid, "nobody waits for an answer: the event is no request");
   }
-  // For an answer that takes longer than the callback should: its reply() may be called by any thread,
-  // as long as whoever asks has the patience. If the last copy ends without, he is told that nobody
-  // answers. Null if the event is no request.
+
+  // Lets you answer after the callback has returned, from any thread, until the requester's
+  // timeout. If the last copy of the pointer is destroyed without a reply, the requester is
+  // notified that no reply will come. Returns null if the event is not a request.
   [[nodiscard]] std::shared_ptr<Replier> reply_later() const {
     if (!is_request()) return nullptr;
     (*replier)->keep();
@@ -67,73 +75,87 @@ struct Event {
   }
 };
 
-// An answer to a request.
+// A reply to a request.
 struct Reply {
   ParamSet params{};
   Bytes payload{};
-  NodeId node{};        // whose
-  std::string error{};  // why its callback failed to answer; then there is no more of it
+  NodeId node{};        // The node that replied.
+  std::string error{};  // Why the callback failed. If set, `params` and `payload` are empty.
 };
 
-// What few events have.
+// The less common options of an event. A request ignores `retain` and refuses `local` (kInvalid).
 struct PublishOptions {
-  Headers headers{};  // beside the parameters, text to text
-  // Keeps the event in memory as the last one of its topic, for registrations that ask for the
-  // `latest`. One with neither parameters nor payload takes that away. At most
-  // limits::kRetainedTopics and kRetainedBytes: what was published longest ago goes first.
+  Headers headers{};  // String metadata, separate from the parameters.
+  // Keep the event in the publisher's memory as the last value of its topic, for registrations that
+  // set OnOptions::latest. An event without parameters and payload clears the value. Beyond 16,384
+  // topics or 256 MiB (limits::kRetainedTopics, kRetainedBytes), the oldest is dropped.
   bool retain = false;
-  bool local = false;  // for the registrations of this program alone, as if there were no others
+  // Deliver only to this node's registrations, as if there were no other nodes. Excludes `retain`.
+  bool local = false;
 };
 
-// What a program offers by Node::offer_evaluator(): its answer for an event, and for the parameters with which a
-// registration has named it. docs/reference/selectors.md.
+// A filter function for Node::offer_evaluator(). It receives the event and the registration's
+// NamedEvaluator::params, and returns true to accept the event. See docs/reference/selectors.md.
 using EvaluatorCode = std::function<bool(const Event&, const ParamSet&)>;
 
+// Refers to a filter function that a program offers with Node::offer_evaluator().
 struct NamedEvaluator {
-  std::string name{};  // empty: none
-  ParamSet params{};
+  std::string name{};  // Empty: no filter function.
+  ParamSet params{};   // Passed to the filter function.
 };
 
-// A registration is offered the events of its topic; its evaluator says yes or no to each: `where`
-// selects it, `every` has passed, and `evaluate` agrees. Left out, each says yes.
+// The options of Node::on() and Node::subscribe(). An event passes the registration's filter if
+// `where` selects it, `every` has elapsed and `evaluate` returns true. An unset option passes all.
 struct OnOptions {
-  bool sink = false;  // offered the event even if a more specific topic was delivered
-  // A condition over parameters and fields, as "celsius > 40 AND room = 'attic'": see
-  // docs/reference/selectors.md. Publishers evaluate it too, so what it does not select crosses no network.
+  bool sink = false;  // Also receive the events that a more specific registration claims.
+  // A selector (filter expression) over parameters and fields (docs/reference/selectors.md), for
+  // example "celsius > 40 AND room = 'attic'". Publishers evaluate it too, so rejected events do
+  // not cross the network.
   std::string where{};
-  Millis every{0};  // at least so long between two events that get a yes; what comes between, a no
-  std::function<bool(const Event&)> evaluate{};  // runs where the callback does, asked last
-  bool phase = true;                             // the answer on which the callback runs
-  std::optional<std::uint64_t> count{};  // evaluations, then the registration ends; unset: no limit
-  // Of all registrations in the cluster with this name, one gets each event: the one whose node has
-  // the least to do. Takes `where` and `sink` beside it.
+  Millis every{0};  // Minimum time between two events that pass. Events in between do not pass.
+  // A filter function. It is checked last, and runs on the same thread as the callback.
+  std::function<bool(const Event&)> evaluate{};
+  // False inverts the filter: the callback runs for the events that do not pass.
+  bool phase = true;
+  // End the registration after this many events, whether they pass or not. Unset: no limit.
+  std::optional<std::uint64_t> count{};
+  // The name of a consumer group. Each event goes to only one of the group's registrations in the
+  // cluster, on the least loaded node. Works with `where` and `sink`, but not with `every`,
+  // `count`, `latest` or `evaluate`.
   std::string group{};
-  // Gets first, once, the last event of each topic from each publisher that retains it.
+  // Begin with the retained event of each matching topic, once from each publisher that has one.
   bool latest = false;
-  // What is lost when events come faster than the callbacks end; counted in Node::registrations().
+  // Which events to drop when the buffer is full. Node::registrations() counts the dropped events.
   Overflow overflow = Overflow::kDropNewest;
-  // Events that may wait for the callback; unset: 8 MiB of them.
+  // The most events that may wait for the callback. The buffer is also limited to 8 MiB.
   std::optional<std::uint64_t> queue{};
-  // A name, of this node, which has a store: durable events are kept for it, also while it has no callback or the node is
-  // away, until Outbox::remove(). A callback that throws gets its event again. Takes `sink`, `where`, `phase`, `every`
-  // and `count` beside it.
+  // Makes the registration durable under this name, which belongs to this node. Durable events are
+  // kept for it even while it has no callback or the node is offline, until Outbox::remove(). If
+  // the callback throws, it receives the event again. Works only with `sink`, `where`, `phase`,
+  // `every` and `count`. See docs/guides/durable-events.md.
+  // Registering blocks for up to 30 s, until the registration is on disk. kNoStore: the node has no
+  // data directory. kInUse: the name already has a callback.
   std::string durable{};
-  DurableOptions durability{};
-  // In place of `evaluate`. Publishers that offer it evaluate there, so that what it refuses crosses no network; for
-  // other events this program must offer it. Takes no `every`, `count`, `group` or `durable` beside it.
+  DurableOptions durability{};  // Retries and retention. Requires `durable`.
+  // A named filter function, instead of `evaluate`. Publishers that offer the function run it, so
+  // rejected events do not cross the network. For all other events, this node must offer it. Cannot
+  // be combined with `every`, `count`, `group` or `durable`.
   NamedEvaluator evaluator{};
 };
 
+// The handle of an event callback, from Node::on() or Node::subscribe().
 class [[nodiscard]] Registration {
  public:
   explicit Registration(std::shared_ptr<runtime::RegistrationHandle> handle);
-  ~Registration();  // unregisters, unless kept
+  ~Registration();  // Calls unregister(), unless keep() was called.
   Registration(Registration&&) noexcept;
   Registration& operator=(Registration&&) noexcept;
-  std::uint64_t id() const;
-  void keep();  // let it stand until the node closes
-  // True once; none of its callbacks starts afterwards; waits for one that runs, unless called
-  // inside it, or in a callback whose end it waits for itself.
+  std::uint64_t id() const;  // Matches RegistrationInfo::id.
+  void keep();               // Leaves the callback registered until the node closes.
+
+  // Removes the callback, and returns true the first time. No callback starts afterwards. Blocks
+  // until a running callback has returned, unless that would deadlock: inside that callback, or
+  // inside a callback that it waits for. A durable registration goes on storing events.
   bool unregister();
 
  private:

@@ -1,7 +1,8 @@
-// Events of one subscription that wait to be taken. Any thread.
+// ReceivedEvent, and the thread-safe event buffer behind Subscription and ClientSubscription.
 //
-// At most limits::kClientEventBytes wait, and as many as the subscription says; what is dropped
-// then, its `overflow` says, and it is counted.
+// The buffer holds up to 16 MiB (limits::kClientEventBytes) and up to OnOptions::queue events.
+// OnOptions::overflow decides which events a full buffer drops. Dropped events are counted. An
+// empty buffer accepts one event of any size.
 #pragma once
 
 #include <condition_variable>
@@ -23,32 +24,33 @@ namespace headrace {
 
 struct Event;
 
-// An event that is the program's own.
+// An event that owns its data, unlike Event, so you can keep it.
 struct ReceivedEvent {
   std::string topic;
   ParamSet params;
   Bytes payload;
-  NodeId node;  // the publisher
+  NodeId node;  // The publisher.
   EventId id;
-  WallTime time;          // the publisher's clock
-  std::uint64_t seq = 0;  // counts the publisher's events
+  WallTime time;          // When the event was published, by the publisher's clock.
+  std::uint64_t seq = 0;  // The sequence number among the publisher's events.
   Headers headers{};
-  bool durable = false;  // it was published so; a client is not told
+  bool durable = false;  // The event was published as durable. Always false at a client.
 };
 using ClientEvent = ReceivedEvent;
 
 class EventQueue final {
  public:
-  // `most` events may wait; 0: any number.
+  // `most` is the most events that may wait. 0: only the byte limit applies.
   explicit EventQueue(Overflow overflow = Overflow::kDropNewest, std::uint64_t most = 0);
 
-  // `bytes`: what the event takes.
+  // Appends an event and never blocks. `bytes` is the size that counts towards the byte limit.
   void push(ReceivedEvent event, std::size_t bytes);
-  void push(const Event& event);  // a copy
-  void drop();
-  void close();
+  void push(const Event& event);  // Appends a copy.
+  void drop();                    // Counts an event that was lost before it reached the buffer.
+  void close();                   // Makes next() fail once the buffer is empty.
 
-  // The next event; none when the time is over. kClosed once it is closed and all is taken.
+  // Blocks until an event is available, and returns it. Returns std::nullopt after `timeout`.
+  // kClosed: the buffer is closed and empty.
   Result<std::optional<ReceivedEvent>> next(Millis timeout);
   std::uint64_t dropped() const;
 

@@ -1,9 +1,16 @@
-// JobControl: looks at jobs and changes them, for a node as for a client. By its id a job is reached at whichever owner
-// has it. A filter is for the node's own owner, or with `everywhere` for all: those that are away, or don't answer, are
-// named then, and are no error.
+// JobControl: inspects and changes jobs. Get one from Node::jobs() or Client::jobs(). See
+// docs/reference/jobs.md. Python and `headrace job` use other names for some of these functions:
+// for example, search() is find() in Python and `headrace job list` on the command line.
 //
-// Threads and failures as in headrace/node.h; `timeout` is for each answer, of which a call may need many. A change is on
-// disk when its call returns. After kOutcomeUnknown, stop and retry can be called again without harm.
+// A function that takes an ID reaches the job at whichever owner node has it. It fails with
+// kNotFound if there is no such job, or with kUnreachable if an offline owner may have the job. A
+// function that takes a filter covers this node's owner, or all owners with JobFilter::everywhere.
+// Owners that are offline or do not answer are then listed in the result's `away`. That is an error
+// only if no owner answers.
+//
+// The rules for threads and errors in headrace/node.h apply. Every function blocks. `timeout`
+// applies to each answer from a node, and one call may need many answers. A change is on disk when
+// the call returns. After kOutcomeUnknown, you can safely repeat stop() and retry().
 #pragma once
 
 #include <memory>
@@ -18,24 +25,32 @@ class JobControl {
  public:
   explicit JobControl(std::weak_ptr<CallTarget> target) : target_(std::move(target)) {}
 
-  // kNotFound: there is no such job, or it has succeeded and given its payload up.
+  // Returns the job's payload. Also fails with kNotFound if the payload was deleted when the job
+  // succeeded.
   Result<Bytes> payload(JobId id, Millis timeout = Millis{30000}) const;
-  // In the order in which they were added. The pages of one search tell no job twice, and miss none that fits all the
-  // while.
+
+  // Returns one page of matching jobs, in the order in which they were added. For the next page,
+  // copy JobPage::cursor to JobFilter::after. The pages of one search list no job twice, and miss
+  // no job that matches for the whole time.
   Result<JobPage> search(const JobFilter& filter, Millis timeout = Millis{30000}) const;
+  // Counts the matching jobs, regardless of JobFilter::limit.
   Result<JobTally> count(const JobFilter& filter, Millis timeout = Millis{30000}) const;
 
-  // It ends STOPPED: at once if it waits, else when its handler, which is told to, has returned. False: it had ended
-  // otherwise.
+  // Stops a job. A waiting job becomes STOPPED at once. A running job is asked to stop, and becomes
+  // STOPPED when its handler returns. Returns false if the job had finished in another state.
   Result<bool> stop(JobId id, Millis timeout = Millis{30000});
-  // One that has not ended ends DROPPED, likewise. One that has leaves the history.
+
+  // Deletes a finished job from the history. An unfinished job is stopped as by stop(), but becomes
+  // DROPPED.
   Result<void> remove(JobId id, Millis timeout = Millis{30000});
-  // A new job like one that has ended; each has one such successor at most. kInvalid: it has not ended, or its payload
-  // is gone.
+
+  // Adds a copy of a finished job and returns the copy's ID. A job is retried at most once, so a
+  // second call returns the same ID. kInvalid: the job has not finished, its payload has been
+  // deleted, or another job holds its deduplication key.
   Result<JobId> retry(JobId id, Millis timeout = Millis{30000});
 
-  // All that the filter finds of those that were there at the call, whatever its `limit`. Without a state in it,
-  // retry_all() takes those that were GIVEN_UP.
+  // These apply stop(), remove() or retry() to all matching jobs that exist when the call starts,
+  // regardless of JobFilter::limit. If the filter has no state, retry_all() selects GIVEN_UP jobs.
   Result<JobTally> stop_all(const JobFilter& filter, Millis timeout = Millis{30000});
   Result<JobTally> remove_all(const JobFilter& filter, Millis timeout = Millis{30000});
   Result<JobTally> retry_all(const JobFilter& filter, Millis timeout = Millis{30000});

@@ -1,6 +1,7 @@
-// Jobs, as a program adds them and as a handler runs them. What a job is, headrace/job.h says.
+// Adding jobs, waiting for their results, and running them in handlers. headrace/job.h defines the
+// options and states of a job.
 //
-// Threads and failures as in headrace/node.h.
+// See docs/guides/jobs.md. The rules for threads and errors in headrace/node.h apply.
 #pragma once
 
 #include <functional>
@@ -29,30 +30,44 @@ struct ConsumerHandle;
 struct RunningJobState;
 }  // namespace runtime
 
+// The options of Node::consume().
 struct ConsumerOptions {
-  unsigned parallel = 1;                 // slots: handlers that run at once
-  std::optional<unsigned> hwm{}, lwm{};  // the window; unset: automatic
+  unsigned parallel = 1;  // Concurrency slots: how many handlers run at once, 1 to 1,024.
+  // Prefetch. The consumer holds at most `hwm` jobs (1 to 4,096), running jobs included. It
+  // receives more when that number falls to `lwm`, which requires `hwm` and must be lower. Unset:
+  // chosen automatically. See docs/guides/queues.md.
+  std::optional<unsigned> hwm{}, lwm{};
 };
 
+// The return value of a job handler. `why` becomes JobInfo::error, cut to 2,000 bytes. `traceback`
+// is optional detail about where the error came from, and is cut to 16,000 bytes.
 class JobOutcome {
  public:
-  static JobOutcome ok(Value result = {});  // of as many bytes as a payload may have
-  // It can never succeed. `traceback`: where that comes from, if there is more to say than `why`; the
-  // first 16,000 bytes are kept.
+  // The job becomes SUCCEEDED. `result` may be as large as a payload (16 MiB). A result that is too
+  // large or cannot be encoded turns the outcome into bad_result().
+  static JobOutcome ok(Value result = {});
+  // The job can never succeed. It becomes ERROR and is not retried.
   static JobOutcome cancel(std::string why, std::string traceback = {});
+
+  // This attempt failed. The job is retried after `retry_after`, or by default after the queue's
+  // backoff. If no attempts are left, it becomes GIVEN_UP.
   static JobOutcome fail(std::string why, std::optional<Millis> retry_after = {},
                          std::string traceback = {});
-  // It has failed, and no further attempt is to be made: GIVEN_UP.
+  // This attempt failed, and the job becomes GIVEN_UP even if it has attempts left.
   static JobOutcome give_up(std::string why, std::string traceback = {});
-  // Of a handler that breaks off because it is told to: the job waits again, and this was no attempt.
-  // If a handler hands the same job back repeatedly without being told to stop, the job pauses for
-  // 100 ms, then twice as long each time, up to 30 s.
+
+  // Requeues the job without counting an attempt. Return this if you stop early because
+  // RunningJob::stopping() is true. After the soft time limit, it counts as a failed attempt. If
+  // handlers keep requeuing a job that was not asked to stop, the job pauses for 100 ms, then twice
+  // as long each time, up to 30 s.
   static JobOutcome hand_back();
-  // Likewise no attempt, but the job is DELAYED for exactly `after`. It keeps its place in an order.
+
+  // Requeues the job without counting an attempt, and makes it DELAYED for exactly `after`. The job
+  // keeps its place in its ordering key or ordered queue.
   static JobOutcome hand_back(Millis after);
-  // The handler's result cannot be encoded: the job ends in ERROR, and the node warns.
+  // The handler's result cannot be encoded. The job becomes ERROR, and the node logs a warning.
   static JobOutcome bad_result(const std::string& why);
-  static JobOutcome later();  // after RunningJob::defer()
+  static JobOutcome later();  // The job continues elsewhere. Call RunningJob::defer() first.
   bool is_later() const { return later_; }
   const JobEnd& end() const { return end_; }
 
@@ -64,7 +79,8 @@ class JobOutcome {
 
 class DeferredJob;
 
-// What a handler gets; ends when the handler returns. Any thread, but the first call of params().
+// The job as its handler sees it. The object and the views that it returns are valid until the
+// handler returns. Any thread may use it, but the first call of params() is not thread-safe.
 class RunningJob {
  public:
   explicit RunningJob(runtime::RunningJobState& state) : state_(state) {}
@@ -72,74 +88,101 @@ class RunningJob {
   std::string_view topic() const;
   const ParamSet& params() const;
   BytesView payload() const;
-  unsigned attempt() const;  // 1 the first time
-  unsigned deliveries() const;
+  unsigned attempt() const;     // 1 for the first attempt.
+  unsigned deliveries() const;  // See JobInfo::deliveries.
   WallTime added() const;
-  std::string_view key() const;
-  std::string_view last_error() const;  // of the attempt before
-  // It should end soon: it was stopped, has passed a time limit, has gone to another worker, is under an order or
-  // a limit and its owner is unreachable, its node closes, or its Consumer is being destroyed.
-  // What it returns may still count: a handler that breaks off returns
-  // JobOutcome::hand_back or fail.
+  std::string_view key() const;         // The ordering key. Empty if the job has none.
+  std::string_view last_error() const;  // The error of the previous attempt.
+
+  // True if the handler should return soon. Poll this in long handlers. It becomes true when:
+  // - the job is stopped, has passed a time limit, or has been given to another worker;
+  // - the job is ordered or under a concurrency limit, and its owner node is unreachable;
+  // - the node is closing, or the Consumer is being destroyed.
+  // The handler's outcome may still count. So if the work is incomplete, return
+  // JobOutcome::hand_back() or fail(), not ok().
   bool stopping() const;
-  // Keeps what topic() and payload() show after the handler has returned.
+  // The views from topic() and payload() stay valid for as long as you keep the returned pointer.
   [[nodiscard]] std::shared_ptr<const void> hold() const;
 
-  // These two never wait; the owner hears of them four times a second at most. Of the log the newest
-  // limits::kLogLines stay, each cut to limits::kLogLineBytes.
+  // Reports that `done` of `total` steps are complete (0: the total is unknown). progress() and
+  // log() never block. The owner node receives updates at most four times per second.
   void progress(std::uint64_t done, std::uint64_t total = 0);
+
+  // Appends a line to the job's log. The log keeps the newest 100 lines (limits::kLogLines), each
+  // cut to 500 bytes (limits::kLogLineBytes).
   void log(std::string_view line);
-  // For later attempts; returns when it is as safe as the job. kTimeout: it is still on its way. kClosed: this attempt
-  // counts no more. kInvalid: all of it would be above limits::kKeptBytes.
+
+  // Saves a checkpoint that later attempts can read with kept(). Blocks until the value is stored
+  // at the job's durability level.
+  // - kTimeout: the value is not confirmed yet. It is still being sent and may be stored later.
+  // - kClosed: this attempt no longer counts.
+  // - kInvalid: all saved values together would exceed 64 KiB (limits::kKeptBytes).
   Result<void> keep(std::string name, Value value, Millis timeout = Millis{5000});
-  ParamSet kept() const;
-  // Added with this job's success, at its owner, or not at all; until then there is no such job. Nor ever, if another
-  // holds its unique key. kFull: limits::kOutputJobs, kOutputBytes.
+  ParamSet kept() const;  // The values that this attempt and earlier ones saved with keep().
+
+  // Adds a follow-up job atomically with this job's success, at this job's owner node. Does not
+  // block. The returned ID names no job until then, and never does if this attempt does not succeed
+  // or another job holds the deduplication key. `spec.id` must be unset. kFull: the attempt would
+  // add more than 10,000 items or 16 MiB (limits::kOutputJobs, kOutputBytes).
   Result<JobId> add(JobSpec spec);
-  // Likewise, and within the same limits.
+
+  // Publishes a durable event atomically with this job's success. It shares the limits of add().
+  // `event.id` and `event.local` must be unset.
   Result<EventId> publish(const DurableEvent& event);
-  // The run goes on, and keeps its slot, when the handler returns JobOutcome::later(). Once.
+
+  // Lets the job continue after the handler returns. Call it once, return JobOutcome::later(), and
+  // call DeferredJob::finish() when the work is done. The job keeps its slot until then.
   [[nodiscard]] DeferredJob defer();
 
  private:
   runtime::RunningJobState& state_;
 };
 
-// A run that is ended from any thread. If the last copy goes before that, the attempt has failed; if the consumer
-// ends before, the job is handed back.
+// A running job that you finish from any thread. If the last copy is destroyed before finish(), the
+// attempt fails. If the consumer ends before finish(), the job is requeued.
 class DeferredJob {
  public:
   explicit DeferredJob(std::shared_ptr<runtime::RunningJobState> state)
       : state_(std::move(state)) {}
   RunningJob job() const { return RunningJob(*state_); }
-  void finish(const JobOutcome& outcome) const;  // the first counts
+  void finish(const JobOutcome& outcome) const;  // Only the first call has an effect.
 
  private:
   std::shared_ptr<runtime::RunningJobState> state_;
 };
 
+// Refers to a job that was added. Destroying the handle does not affect the job.
 class [[nodiscard]] JobHandle {
  public:
   JobHandle(std::shared_ptr<runtime::Runtime> runtime, JobId id, Level level, bool existed = false)
       : runtime_(std::move(runtime)), id_(id), level_(level), existed_(existed) {}
   JobId id() const { return id_; }
-  Level level() const { return level_; }     // as acknowledged
-  bool existed() const { return existed_; }  // it held the unique key, and nothing was added
+  Level level() const { return level_; }  // The durability level that the owner node confirmed.
+  // True if no job was added, because this existing job holds the deduplication key.
+  bool existed() const { return existed_; }
+  // Returns the job's current state, like Jobs::get().
   Result<JobInfo> info(Millis timeout = Millis{5000}) const;
-  // Waits for its end; no timeout: for ever. kTimeout; kJobFailed names the state and the reason.
-  // kNotFound: it ended longer ago than its owner keeps results (NodeOptions::keep_results).
-  // kInvalid, in a handler: the job is behind the handler's own in an order, so it can never begin.
-  // A handler's place under the limits of its queue goes to the awaited job alone.
-  // In a handler it lends the slot to another job meanwhile, since that may be the one it waits for,
-  // and returns when there is a slot again, if need be after `timeout`. kFull, in a handler: the job
-  // would need this slot, and it can't be lent, as limits::kWaitingHandlers of the consumer wait
-  // already, or as many as leave one place within its `hwm`.
+
+  // Blocks until the job has finished, and returns its result. Without a `timeout` the call waits
+  // indefinitely, even while the owner node is offline.
+  // - kTimeout: the job has not finished yet. The job itself is not affected.
+  // - kJobFailed: the job finished in another state than SUCCEEDED. The message says which and why.
+  // - kNotFound: the job was removed, or its retention (NodeOptions::keep_results) has passed.
+  //
+  // A handler that waits here lends its slot to another job, which may be the awaited job. The call
+  // returns only when a slot is free again, which can be after `timeout`. The handler's share of
+  // its queue's limits goes to the awaited job only. See docs/reference/jobs.md.
+  // - kInvalid: the awaited job is ordered after the handler's own job, so it could never start.
+  // - kFull: the awaited job needs this slot, but too many handlers of this consumer are waiting.
+  //   The limit is `hwm` - 1 if you set `hwm`, and otherwise 1,024 (limits::kWaitingHandlers).
   Result<Value> result(std::optional<Millis> timeout = {}) const;
-  // As result(), and tells all of the job, however it ended.
+  // Like result(), but returns the whole JobInfo, and accepts any final state.
   Result<JobInfo> wait(std::optional<Millis> timeout = {}) const;
-  // As result(), without a thread that waits: `done` runs on a thread of the node, with kClosed if
-  // that closes first. Some time after `given_up` is requested to stop it is let go of, uncalled.
-  // kFull: limits::kPendingCalls wait already.
+
+  // Non-blocking forms of result() and wait(). `done` runs on a thread of the node, and receives
+  // kClosed if the node closes first. To abandon the wait, request a stop on `given_up`: `done` is
+  // then destroyed some time later without being called. kFull: 65,536 such waits
+  // (limits::kPendingCalls) are already open.
   Result<void> result_async(std::function<void(Result<Value>)> done,
                             std::stop_token given_up = {}) const;
   Result<void> wait_async(std::function<void(Result<JobInfo>)> done,
@@ -152,38 +195,56 @@ class [[nodiscard]] JobHandle {
   bool existed_;
 };
 
+// The handle of a worker, from Node::consume().
 class [[nodiscard]] Consumer {
  public:
   explicit Consumer(std::shared_ptr<runtime::ConsumerHandle> handle);
-  // Stops, and waits for its handlers, unless kept: result() then fails in them with kClosed. Inside
-  // one of them, or in a callback whose end one of them waits for, it waits for none.
+
+  // Unless keep() was called, stops the consumer, asks its handlers to stop, and blocks until they
+  // return. JobHandle::result() then fails in those handlers with kClosed. The destructor does not
+  // block inside one of the handlers, or inside a callback that one of them waits for.
   ~Consumer();
   Consumer(Consumer&&) noexcept;
   Consumer& operator=(Consumer&&) noexcept;
-  void keep();  // let it stand until the node closes
-  void stop();  // hands back what has not started; what runs goes on
+  void keep();  // Leaves the consumer running until the node closes.
+  void stop();  // Takes no more jobs and requeues prefetched jobs. Running jobs continue.
 
  private:
   std::shared_ptr<runtime::ConsumerHandle> handle_;
 };
 
+// Adds and finds jobs. Get it from Node::jobs(). JobControl has the functions that change jobs.
 class Jobs : public JobControl {
  public:
   explicit Jobs(std::weak_ptr<runtime::Runtime> runtime);
-  // Returns when the job is stored at spec.level.
+
+  // Adds (enqueues) a job. Blocks until the job is stored at `spec.level`.
+  // - kFull: the queue is full or draining, or the disk is full.
+  // - kNotFound: `spec.queue` does not exist.
+  // - kForbidden: the topic is in `$sys`, or the owner node has retired or is superseded by a copy.
+  // - kOutcomeUnknown: the job may be stored. Add it again with the ID from the error message.
   Result<JobHandle> add(JobSpec spec, Millis timeout = Millis{30000});
-  // Waits for a place among the pending, not for the store. `done` runs on a thread of the node, one at a
-  // time and in the order of the answers, so it should be short. [no callback]
+
+  // Like add(), but does not wait for the store. Blocks only while 65,536 calls or 256 MiB are
+  // pending (limits::kPendingCalls, kPendingCallBytes). The `done` callbacks run on a thread of the
+  // node, one at a time and in the order of the answers, so keep them short. [no callback]
   Result<void> add_async(JobSpec spec, std::function<void(Result<JobHandle>)> done);
-  // All or none, in one commit.
+  // Like add(), but stores all jobs or none, in one commit. The limit is 100,000 jobs.
   Result<std::vector<JobHandle>> add_many(std::vector<JobSpec> specs,
                                           Millis timeout = Millis{30000});
+
+  // Returns a job's current state, from whichever owner node has the job. kNotFound: no owner has
+  // it. kUnreachable: an offline owner may have it.
   Result<JobInfo> get(JobId id, Millis timeout = Millis{5000}) const;
-  Result<JobHandle> handle(JobId id) const;  // kNotFound at once if no owner has the job
-  // Waits for a job that has not arrived yet, for example from a database outbox. Blocks the calling
-  // thread for up to `timeout`. Then kNotFound, or kUnreachable if an owner is offline.
+  // Returns a handle for an existing job. Blocks and fails like get(), with a timeout of 5 s.
+  Result<JobHandle> handle(JobId id) const;
+
+  // Like handle(id), but blocks for up to `timeout` until the job arrives, for example from a
+  // database outbox. Then fails with kNotFound, or with kUnreachable if an owner node is offline.
   Result<JobHandle> handle(JobId id, Millis timeout) const;
-  // The node's own store, else its owner's. Oldest first.
+
+  // Returns the matching jobs in this node's store, or in its owner node's if it has no store,
+  // oldest first by default. Unlike search(), it fails with kUnreachable if an owner is offline.
   Result<std::vector<JobInfo>> find(JobFilter filter, Millis timeout = Millis{5000}) const;
 
  private:

@@ -1,16 +1,26 @@
-// A node: a program's membership in a Headrace cluster. Events, durable jobs, members.
+// Node: your program's membership in a Headrace cluster. A node publishes and receives events, and
+// adds and runs jobs. Start with docs/concepts.md and docs/guides/cpp.md.
 //
-// Threads:  any call from any thread, callbacks included, unless marked [no callback].
-// Blocking: only open, close, run and calls with a `timeout` wait; closing the node ends a wait
-// with kClosed. Callbacks run on threads of the node with no lock held: for one Registration one at
-// a time and in order, for one Consumer up to `parallel` at once. One that takes long, or waits,
-// holds up no other work of the node, as long as no more than limits::kStandIns event callbacks take
-// long at once. What they throw is caught: counted and noted for an event, a
-// failed attempt for a job. What they hold may call the node, too, as it ends. A process that one
-// forks off ends when it returns from the callback, as by _exit(0).
-// Handles move, don't copy, and may outlive the Node (their calls then return kClosed). Nothing
-// throws. kOutcomeUnknown: stored or not, nobody knows; repeat with the id in the error, and it is
-// the same job.
+// These rules hold for a Node and for every object that you get from it:
+// - Threads: you may call any function from any thread, callbacks included. A function that is
+//   marked [no callback] must not be called from a callback or a job handler.
+// - Blocking: a function blocks only if it has a `timeout` or if its comment says so. A call that
+//   needs an answer from a node allows at least 1 s for it, even with a timeout of 0. Closing the
+//   node ends a wait with kClosed.
+// - Errors: functions return a Result (headrace/error.h) and do not throw. kInvalid (a bad
+//   argument), kTimeout and kClosed are not listed at every function. A call that needs a store
+//   fails with kNoStore if the node has no data directory and finds no owner node. After
+//   kOutcomeUnknown a job may or may not be stored. Add it again with the ID from the error
+//   message, which cannot create a second job.
+// - Callbacks run on the node's threads with no lock held. A Registration runs one callback at a
+//   time, in order. A Consumer runs up to `parallel` handlers at once. A slow or blocking callback
+//   delays no other work, as long as at most 64 event callbacks (limits::kStandIns) are slow at
+//   once. The destructors of a callback's captures may call the node.
+// - Exceptions from callbacks are caught. For an event, the node counts and logs the exception. For
+//   a job, the attempt fails.
+// - A child process that a callback forks exits, as with _exit(0), when the callback returns.
+// - Registration and Consumer can be moved but not copied. They and all other handles may outlive
+//   the Node. Their calls then fail with kClosed.
 #pragma once
 
 #include <cstdint>
@@ -44,137 +54,214 @@ Result<Node> open_node(NodeOptions options, InternalOptions internal);
 bool in_callback(const Node& node);
 }  // namespace runtime
 
+// The severity of a log message.
 enum class NoteLevel : std::uint8_t {
-  kInformation,  // whom it has met
-  kWarning,      // two nodes of one name, a store that failed, a callback that threw
+  kInformation,  // For example, the node has met another node.
+  kWarning,      // For example, a duplicate node name, a store failure or a callback that threw.
 };
 
-// What a node has to say to whoever runs its program.
+// A log message of a node. See NodeOptions::note.
 struct NodeNote {
   NoteLevel level = NoteLevel::kWarning;
-  std::string node{};  // its name; empty if it has none yet
+  std::string node{};  // The node's name. Empty if the node has no name yet.
   std::string text{};
 };
 
+// The options of Node::open(). docs/operations/network.md explains the network options.
 struct NodeOptions {
-  std::string name{};  // for people; empty: two words made from the id
-  // Empty: no store; durable calls go to `owner`. `~` or `$HOME` at its beginning: the user's home.
+  std::string name{};  // Display name. Empty: two words derived from the node's ID.
+  // The data directory, which holds the node's store. A leading `~` or `$HOME` is the user's home.
+  // Empty: the node has no store, and its owner node stores its jobs and durable events.
   std::filesystem::path data{};
-  std::string listen{};  // empty: loopback, a free port; tcp://eth0:7420 names an interface
-  std::vector<std::string> join{};  // endpoints of nodes to join through
-  std::string owner{};              // endpoint; empty: the first seed that has a store
-  std::string cluster{"default"};   // nodes of another cluster are not heard
-  std::map<std::string, std::string> tags{};
-  bool insecure = false;  // needed to listen off loopback
-  // Nodes of one cluster find each other by a beacon: those of one user on this machine, or with
-  // `lan` those of the network, on all of whose interfaces such a node listens.
+  // The endpoint to listen on. The host may be an interface name, for example "tcp://eth0:7420".
+  // Empty: a free port on loopback, or on all interfaces with `lan`.
+  std::string listen{};
+  std::vector<std::string> join{};  // Seeds: endpoints of nodes through which to join the cluster.
+  // For a node without a store: the endpoint of its owner node. Empty: the first seed that has a
+  // store, or else the node with the lowest ID among those with a store.
+  std::string owner{};
+  std::string cluster{"default"};             // Nodes with another cluster name are ignored.
+  std::map<std::string, std::string> tags{};  // Labels that a queue's `nodes` option can select.
+  // Required to listen on any address but loopback. There is no authentication or encryption, so
+  // anyone who can reach the node can read and change all data.
+  bool insecure = false;
+  // Listen on all interfaces and discover nodes on the local network. Requires `insecure`. By
+  // default, a node discovers only the nodes of the same user on this machine.
   bool lan = false;
-  bool beacon = true;
-  // UDP; the same in all of them. 0: $HEADRACE_BEACON, a port or `off`, else 7420.
+  bool beacon = true;  // Discover the other nodes of the cluster with UDP beacons.
+  // The UDP port for beacons. It must be the same on all nodes. 0: use $HEADRACE_BEACON (a port or
+  // "off"), or 7420 if that is not set.
   std::uint16_t beacon_port = 0;
-  // Jobs that have ended stay in the store with their results, for result(), get() and find(): those
-  // that succeeded for so long, and no more of them than the newest `keep_results_count`; the others
-  // for a week, or as long as those if that is longer.
+  // Retention of finished jobs, for result(), get() and find(). A job that succeeded is kept for
+  // `keep_results`, but only the newest `keep_results_count` such jobs are kept. Other finished
+  // jobs are kept for a week, or for `keep_results` if that is longer. A queue can set its own
+  // retention (docs/reference/queues.md).
   Millis keep_results = std::chrono::hours{24};
   std::uint64_t keep_results_count = 250'000;
-  // Takes what the node has to say, from before open() returns until it has closed: on a thread of the
-  // node, one note at a time and in order. It is a callback like others: it may take long, call the
-  // node and throw. At most 256 wait for it, and as many come in a second; how many more there were is
-  // a note, too. What it has not taken when close() returns, and what comes later, goes to standard
-  // error, and so does everything if this is empty: of kInformation only with HEADRACE_LOG in the
-  // environment. In a forked child it is never called.
+
+  // Receives the node's log messages, from before open() returns until the node has closed. It runs
+  // on a thread of the node, one message at a time and in order, and never in a forked child. Like
+  // any callback it may be slow, call the node and throw. At most 256 messages wait for it, and at
+  // most 256 are accepted per second. A later message reports how many were dropped.
+  // Messages go to standard error if `note` is empty, or if `note` has not received them when
+  // close() returns. There, kInformation appears only if $HEADRACE_LOG is set.
   std::function<void(const NodeNote&)> note{};
+  // The most job handlers that run at once, over all consumers of this node. 0: no limit.
   unsigned parallel =
-      0;  // handlers of jobs that run at once, of all its consumers together; 0: no limit
-  bool moved = false;  // `data` was moved or restored, and no copy of it runs: it need not be held
+      0;
+  // Set this if `data` was moved or restored and no other copy of it is running. The node then
+  // skips the duplicate-identity check at start-up (docs/operations/storage.md).
+  bool moved = false;
 };
 
+// The options of Node::hand_over().
 struct HandOverOptions {
+  // The name or ID of the successor node. Empty: the longest-running node that has a store.
   std::string
-      to{};  // a node's name or id; empty: of those with a store, the one that has run longest
-  bool retire = false;    // it never comes back, and its data directory opens no more
-  Millis drain{5000};     // for so long its jobs run on; then they are taken back, uncharged
-  Millis timeout{40000};  // after that, while no job leaves
+      to{};
+  // Leave the cluster permanently. The data directory cannot be opened again, and the results of
+  // its finished jobs are lost.
+  bool retire = false;
+  // How long running jobs may continue. They are then requeued, which does not count as an attempt.
+  Millis drain{5000};
+  Millis timeout{40000};  // After `drain`, fail if no job is transferred for this long.
 };
 
 class Node {
  public:
-  // Opens store, sockets and threads; joins in the background. kInUse, kStore, kInvalid,
-  // kForbidden.
+  // Opens the store and the sockets, and starts the node's threads. Blocks until that is done. The
+  // node joins the cluster in the background: see wait_ready().
+  // - kInUse: another node or program holds the port or the data directory.
+  // - kStore: the store cannot be opened.
+  // - kForbidden: the options expose the node to the network, and `insecure` is not set.
+  // - kInvalid: an option is invalid.
   static Result<Node> open(NodeOptions options = {});
-  ~Node();  // close(0), then waits for all callbacks, as they may use what ends with it
+
+  // Calls close() with a `drain` of 0, then blocks until all callbacks have returned, because they
+  // may use objects that are destroyed with the node. Destroying a node from one of its own
+  // callbacks aborts the program.
+  ~Node();
   Node(Node&&) noexcept;
   Node& operator=(Node&&) noexcept;
 
-  // Tells handlers to stop, lets callbacks end within `drain`, hands back the jobs of the rest,
-  // flushes, leaves. Its last events get to all who take them, which may need some seconds more if they
-  // are many. kTimeout: it is closed, and the callbacks that the error names still run; what
-  // they return is lost. Another close() waits for them, too. [no callback]: of this node.
+  // Shuts the node down and blocks until that is done. Asks job handlers to stop, gives callbacks
+  // `drain` to return, and requeues the jobs that are still running. Then flushes the store and
+  // leaves the cluster. Sending a large backlog of events may take a few seconds more.
+  // kTimeout: the node is closed, but the callbacks that the error names are still running, and
+  // their results are lost. Call close() again to wait for them. A callback of this node cannot
+  // call close() (kInvalid). It can call stop().
   Result<void> close(Millis drain = Millis{5000});
-  // Before close(): gives all its unfinished jobs, and the queues whose home it is, to another node, and tells how many
-  // jobs have left. kUnreachable, kTimeout: the rest is still here, and goes on. docs/guides/cluster-queues.md.
+
+  // Transfers all unfinished jobs, and the queues whose home node this is, to another node. Call it
+  // before close(). Blocks, and returns the number of transferred jobs. It fails with kUnreachable
+  // if no successor is found, and with kTimeout if the transfer stalls. The node then continues
+  // with the jobs that it still has. See docs/operations/daemon.md.
   Result<std::uint64_t> hand_over(const HandOverOptions& options = {});
-  // For a program with a loop of its own (epoll, asio, Qt): a descriptor that is readable while
-  // callbacks are due. From then on they run in run_ready() alone, so ask before there are any. A
-  // handler can't wait there for a job that its own node would have to run. kClosed.
+
+  // For a program with its own event loop (epoll, Asio, Qt). Returns a file descriptor that is
+  // readable while callbacks are due. From then on, callbacks run only inside run_ready() and
+  // close(), so call this before you register any. In this mode, a handler cannot wait for a job
+  // that its own node would have to run (kInvalid).
   Result<int> descriptor();
-  // Runs the callbacks that are due, and returns: those of one topic for some 5 ms, one job for each
-  // slot; then others have their turn, and the descriptor is readable again.
+
+  // Runs the due callbacks on the calling thread: about 5 ms of events per registration, and one
+  // job per consumer slot. If more work is due, the descriptor becomes readable again.
   void run_ready();
-  void stop();         // ends run(); never waits
-  Result<void> run();  // until stop(), SIGINT or SIGTERM. [no callback]
+  void stop();         // Makes run() return, now and in later calls. Never blocks.
+  Result<void> run();  // Blocks until stop(), close(), SIGINT or SIGTERM. [no callback]
 
   const NodeId& id() const;
   const std::string& name() const;
-  const std::string& endpoint() const;  // as it was at the start; members() tells where it is now
-  // Until it knows every member that its seeds know, with what they registered. [no callback]
+  // The endpoint that the node had at start-up. members() reports the current endpoint.
+  const std::string& endpoint() const;
+
+  // Blocks until this node knows every member that its seeds know, and the registrations of those
+  // members. Without seeds, there is nothing to wait for. [no callback]
   Result<void> wait_ready(Millis timeout = Millis{5000});
 
+  // Calls `callback` for the events at `topic` and below it. `topic` may be a wildcard pattern. The
+  // most specific registration in the cluster claims an event, and registrations on parent topics
+  // do not receive it unless they are sinks. See docs/guides/events.md. Keep the returned
+  // Registration, because its destructor unregisters. OnOptions::durable makes the call block.
   Result<Registration> on(std::string topic, std::function<void(const Event&)> callback,
                           OnOptions options = {});
-  // Every event at a topic or pattern and below it, whoever else gets it, and nothing is taken from
-  // anybody: other than those of on(), these don't count where it is decided who gets an event. They
-  // do in `destinations`, match_count() and wait_listener(). `sink` says nothing here.
+
+  // Like on(), but receives every event at `topic` and below it, and never claims an event. A
+  // subscription counts in Published::destinations, match_count() and wait_listener().
+  // OnOptions::sink has no effect.
   Result<Registration> subscribe(std::string topic, std::function<void(const Event&)> callback,
                                  OnOptions options = {});
-  // The same events, to be taken one by one. At most limits::kClientEventBytes wait, and `queue` of
-  // them; what is lost then, `overflow` says.
+
+  // Subscribes without a callback: you read the events with Subscription::next(). The buffer holds
+  // up to 16 MiB (limits::kClientEventBytes) and up to OnOptions::queue events. OnOptions::overflow
+  // decides which events a full buffer drops. OnOptions::durable is not allowed.
   Result<Subscription> subscribe(std::string topic, OnOptions options = {});
-  // Until the node closes, or the name is offered again. It runs in publish() and request(), on the caller's thread, for
-  // the registrations anywhere that name it; `id` and `seq` of the event are 0 there. kInvalid, kClosed.
+
+  // Offers a filter function that registrations on any node can name in OnOptions::evaluator.
+  // `code` runs inside this node's publish() and request(), on the caller's thread, where the
+  // event's `id` and `seq` are still 0. The offer lasts until the node closes or `name` is offered
+  // again. See docs/reference/selectors.md.
   Result<void> offer_evaluator(const std::string& name, EvaluatorCode code);
+
+  // Starts a worker that calls `handler` for the jobs whose topic matches `topics`, which is a
+  // topic or a wildcard pattern. A job can run more than once, so make the handler idempotent. Keep
+  // the returned Consumer, because its destructor stops the worker. See docs/guides/jobs.md.
   Result<Consumer> consume(std::string topics, std::function<JobOutcome(RunningJob&)> handler,
                            ConsumerOptions options = {});
-  // Waits up to `timeout` for destinations without room that can be expected to have some by then; one
-  // that can't is dropped and counted. kForever drops nothing, however slow a member is, or how long it
-  // stands still; what else this node has for that one waits meanwhile, answers included, so it is not
-  // for callbacks, nor for receivers that ask back. A payload has at most 64 MiB. Events of one topic arrive in the order in which this
-  // node published them; those of other topics may pass one whose payload is above 256 KiB.
+
+  // Publishes a best-effort event with a payload of up to 64 MiB. kForbidden: `topic` is in `$sys`.
+  //
+  // If a destination's buffer is full, the call blocks for up to `timeout` (1 s by default), but
+  // only if the destination can be expected to have room by then. Otherwise the event is dropped
+  // for that destination and counted in Published::dropped. With kForever nothing is dropped,
+  // however slow or stalled a member is. Everything else that this node sends to that member then
+  // waits too, replies included. So do not use kForever in a callback, or if the receivers send
+  // requests back to this node.
+  //
+  // The events that one node publishes on one topic arrive in order. Events on other topics may
+  // overtake an event whose payload is larger than 256 KiB.
   Result<Published> publish(std::string_view topic, const ParamSet& params = {},
                             BytesView payload = {}, Millis timeout = kPublishTimeout,
                             const PublishOptions& options = {});
+  // Like publish(), but never blocks. The event is dropped for each destination without room.
   Result<Published> try_publish(std::string_view topic, const ParamSet& params = {},
                                 BytesView payload = {}, const PublishOptions& options = {});
-  // Returns when it is stored for each durable registration that it is for. Plain ones get it then, as by try_publish().
+
+  // Publishes a durable event. Blocks until the event is stored for every durable registration that
+  // matches. Other registrations then receive it as from try_publish(). An event that matches no
+  // durable registration is not kept: see DurableEvent::require. kFull: the disk is full.
+  // kOutcomeUnknown: publish again with the ID from the error message.
   Result<Stored> publish_durable(const DurableEvent& event, Millis timeout = Millis{30000});
-  // As Jobs::add_async(). At a node with a store they keep the order of the calls. [no callback]
+
+  // Like publish_durable(), but passes the result to `done`. Blocks and calls `done` in the same
+  // way as Jobs::add_async(). A node with a store keeps the order of the calls. [no callback]
   Result<void> publish_durable_async(const DurableEvent& event,
                                      std::function<void(Result<Stored>)> done);
+  // Begins a transaction of durable events and jobs. kInvalid: this thread already has one open.
   Result<Transaction> transaction();
-  // Publishes an event, and waits for the first answer that a callback gives with Event::reply().
-  // kNotFound, at once: nobody is registered there, or nobody replies. kRequestFailed: those who
-  // got it failed. kTimeout; kFull: limits::kOpenRequests are open, or nobody has room. From a
-  // callback too, but one that asks its own registration waits in vain.
+
+  // Publishes an event and blocks until the first callback answers it with Event::reply(). A
+  // callback may send a request, but its own registration cannot answer while it waits.
+  // - kNotFound, without waiting for `timeout`: no registration matches, or no callback replied.
+  // - kRequestFailed: no callback replied, and at least one threw an exception.
+  // - kFull: 16,384 requests (limits::kOpenRequests) are open, or no destination has room.
+  // - kTimeout: no reply arrived in time.
   Result<Reply> request(std::string_view topic, const ParamSet& params = {}, BytesView payload = {},
                         Millis timeout = Millis{5000}, const PublishOptions& options = {});
-  // All answers, until everybody has answered or the time is over, which is no error.
+
+  // Like request(), but collects replies until every receiver has answered or `timeout` has passed.
+  // A timeout is not an error. A callback that threw yields a Reply with `error` set.
   Result<std::vector<Reply>> request_all(std::string_view topic, const ParamSet& params = {},
                                          BytesView payload = {}, Millis timeout = Millis{5000},
                                          const PublishOptions& options = {});
-  std::size_t match_count(std::string_view topic) const;  // nodes that an event there may go to
-  // Until there is one: registrations need a moment to be known to others. kTimeout, kInvalid.
+  // Returns the number of nodes that may receive an event on `topic`, this node included.
+  std::size_t match_count(std::string_view topic) const;
+
+  // Blocks until match_count(topic) is above 0. Call it before the first publish(), because a new
+  // registration needs a moment to reach the other nodes.
   Result<void> wait_listener(std::string_view topic, Millis timeout = Millis{5000}) const;
-  std::vector<RegistrationInfo> registrations() const;  // this node's, by id
+  std::vector<RegistrationInfo> registrations() const;  // This node's registrations, sorted by ID.
+  // Returns the known members of the cluster: this node, the others, and recently departed nodes.
   std::vector<Member> members() const;
   Jobs& jobs();
   Queues queues() const;

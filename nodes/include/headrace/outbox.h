@@ -1,11 +1,11 @@
-// Durable events: transactions, and what a node keeps for their destinations. docs/guides/durable-events.md.
+// Transactions, and the outbox in which a node keeps durable events for their destinations.
 //
 //   auto tx = node.transaction().value();
 //   tx.publish({"order.paid", {{"order", 17}}});
 //   tx.add({"invoice.make", {{"order", 17}}});
 //   auto done = tx.commit();
 //
-// Threads and failures as in headrace/node.h.
+// See docs/guides/durable-events.md. The rules for threads and errors in headrace/node.h apply.
 #pragma once
 
 #include <memory>
@@ -16,21 +16,29 @@ namespace headrace {
 
 class CallTarget;
 
-// Durable events and jobs that are stored together, or not at all. Nothing happens before commit(), and
-// nothing if it ends without. One thread at a time; limits::kTransactionItems, kTransactionBytes.
+// Stores durable events and jobs atomically. Nothing is stored before commit(), and destroying an
+// uncommitted Transaction discards its items. Only one thread may use it at a time. Get one from
+// Node::transaction() or Client::transaction().
 class Transaction {
  public:
-  // kInvalid while this thread has another one open: that would not take back what this one commits.
+  // kInvalid: this thread already has an open transaction. Nesting is refused, because discarding
+  // the outer transaction would not undo the inner one.
   static Result<Transaction> begin(std::weak_ptr<CallTarget> target);
-  // From now on it is no thread's: for one that is handed on, or held by a coroutine.
+
+  // Unties the transaction from the thread that began it, so that this thread can begin another.
+  // Call it if you pass the transaction to another thread or hold it in a coroutine.
   void detach() { open_.reset(); }
   Transaction(Transaction&&) noexcept = default;
   Transaction& operator=(Transaction&&) noexcept = default;
 
-  // If one of these fails, so does commit(). All are stored at level disk.
+  // These append an item and do not block. If one fails, commit() fails too. Items are stored at
+  // Level::kDisk, and Level::kMemory is kInvalid. kFull: the transaction would exceed 100,000 items
+  // or 32 MiB (limits::kTransactionItems, kTransactionBytes).
   Result<EventId> publish(const DurableEvent& event);
   Result<JobId> add(JobSpec spec);
-  // Ends it. May be called again after an error, and stores nothing twice.
+
+  // Ends the transaction and blocks until all items are on disk. You may call it again after an
+  // error such as kOutcomeUnknown. No item is stored twice.
   Result<Committed> commit(Millis timeout = Millis{30000});
 
  private:
@@ -47,34 +55,48 @@ class Transaction {
   std::optional<Committed> committed_;
 };
 
-// Of one node; of its owner if it has no store. A `destination` is NAME@NODE for the stream to a durable
-// registration, NAME/inbox for the inbox of one of its own, or NAME for all of these; kNotFound.
+// Inspects and controls the durable events that a node keeps, or that its owner node keeps if it
+// has no store. Get one from Node::outbox() or Client::outbox(). Every function blocks, for up to
+// 30 s per answer by default. A row is one stored event for one destination (an outbox entry).
+//
+// A `destination` is one of these. An unknown destination gives kNotFound.
+//   NAME@NODE   the delivery stream to the durable registration NAME on the node NODE
+//   NAME/inbox  the inbox of this node's own durable registration NAME
+//   NAME        all streams and the inbox with this name
+//   (empty)     all destinations, where the argument is optional
 class Outbox {
  public:
   explicit Outbox(std::weak_ptr<CallTarget> target, Millis timeout = Millis{30000})
       : target_(std::move(target)), timeout_(timeout) {}
 
-  Result<OutboxInfo> info(const std::string& destination = {}) const;  // empty: all
+  // Returns the state and the counters of the destinations.
+  Result<OutboxInfo> info(const std::string& destination = {}) const;
+  // Lists rows. The default filter selects up to 100 DEAD rows (dead letters).
   Result<std::vector<OutboxRow>> rows(const RowFilter& filter = {}) const;
 
-  // These tell how many rows. Of the DEAD ones all, or those of one event; retried, they join the end.
+  // retry() moves DEAD rows to the end of the pending rows, and discard() deletes DEAD rows. With
+  // an `id`, only the rows of that event are affected. These functions, drop(), purge_once() and
+  // relay_once() return the number of rows.
   Result<std::uint64_t> retry(const std::string& destination = {},
                               std::optional<EventId> id = {}) const;
   Result<std::uint64_t> discard(const std::string& destination = {},
                                 std::optional<EventId> id = {}) const;
-  Result<std::uint64_t> drop(const std::string& destination) const;  // all that wait
-  Result<std::uint64_t> purge_once() const;                          // SENT ones beyond `keep_sent`
-  // Sends what waits now, also while it is stopped, as far as destinations take it.
+  Result<std::uint64_t> drop(const std::string& destination) const;  // Deletes all pending rows.
+  Result<std::uint64_t> purge_once() const;  // Deletes SENT rows older than `keep_sent`.
+  // Sends the pending rows now, even after stop(), as far as the destinations accept them.
   Result<std::uint64_t> relay_once() const;
 
-  Result<void> pause(const std::string& destination) const;  // lasts through restarts
+  // Pauses delivery to a destination until resume(). The pause survives restarts.
+  Result<void> pause(const std::string& destination) const;
   Result<void> resume(const std::string& destination) const;
-  // The registration, for the whole cluster, with what waits for it anywhere.
+
+  // Removes a durable registration from the whole cluster, and deletes its pending rows on all
+  // nodes. kInvalid: several nodes have a registration with this name, so give NAME@NODE.
   Result<void> remove(const std::string& destination) const;
-  Result<void> nudge() const;  // what waits for its next attempt has it now
-  Result<void> stop() const;   // no stream sends, until start() or the node's next start
+  Result<void> nudge() const;  // Retries at once the rows that wait for their backoff.
+  Result<void> stop() const;   // Halts all streams until start() or the node's next start.
   Result<void> start() const;
-  Result<bool> is_running() const;
+  Result<bool> is_running() const;  // False after stop().
 
  private:
   std::weak_ptr<CallTarget> target_;

@@ -1,9 +1,12 @@
-// Queues: their options, which hold for the whole cluster and last, and how they stand at all of its owners.
+// Queues: configures job queues and reports their state on all owner nodes. Get one from
+// Node::queues() or Client::queues(). Queue options are persistent and apply to the whole cluster.
 //
 //   node.queues().set("images", {{"topics", "image.>"}, {"type", "keyed"}, {"rate", "100/m"}});
 //
-// docs/guides/queues.md lists the options. A change is on one owner's disk when its call returns, and with the others a moment
-// later. Threads and failures as in headrace/node.h; kNotFound: there is no such queue.
+// See docs/guides/queues.md, and docs/reference/queues.md for the options. The rules for threads
+// and errors in headrace/node.h apply. Every function blocks, and an unset `timeout` means no
+// limit. A change is on one owner's disk when the call returns, and reaches the other owners a
+// moment later. kNotFound: the queue does not exist.
 #pragma once
 
 #include <memory>
@@ -18,42 +21,54 @@ class Queues {
  public:
   explicit Queues(std::weak_ptr<CallTarget> target) : target_(std::move(target)) {}
 
-  // Each makes the queue if it is not there, and tells its options afterwards. kInvalid changes nothing.
-  // The other options stay; nil puts one back to its default.
+  // Changes the given options and leaves the others as they are. A nil value resets an option to
+  // its default. Creates the queue if necessary, and returns its options after the change. After
+  // kInvalid nothing has changed. kFull: 256 queues (limits::kQueues) already exist.
   Result<ParamSet> set(std::string name, ParamSet options, Millis timeout = Millis{30000});
-  // One that is there stays as it is; or, with `replace`, has these options and no others.
+
+  // Like set(), but leaves an existing queue unchanged. With `replace`, an existing queue gets
+  // exactly these options.
   Result<ParamSet> declare(std::string name, ParamSet options, bool replace = false,
                            Millis timeout = Millis{30000});
-  // Its jobs go on in the queues that take their topics then.
+  // Removes the queue. Its jobs continue in the queues that then match their topics.
   Result<void> remove(const std::string& name, Millis timeout = Millis{30000});
 
-  // What runs goes on, and nothing begins.
+  // Starts no more jobs of the queue until resume(). Running jobs continue.
   Result<void> suspend(std::string name, Millis timeout = Millis{30000});
-  // Adds are refused, but those of handlers. Waits until the owners that are there have none of its jobs left, and names
-  // the others. After kTimeout the queue goes on draining, until resume().
+
+  // Makes the queue refuse new jobs until resume(), except those from RunningJob::add(). Blocks
+  // until the reachable owners have no unfinished job in the queue, and returns the offline owners.
+  // After kTimeout the queue still refuses new jobs.
   Result<std::vector<OwnerInfo>> drain(const std::string& name, std::optional<Millis> timeout = {});
-  // Ends both of these.
+  // Ends both suspend() and drain().
   Result<void> resume(std::string name, Millis timeout = Millis{30000});
-  // What waits ends DROPPED.
+  // Makes all waiting jobs of the queue DROPPED. Running jobs continue.
   Result<JobTally> purge(const std::string& name, Millis timeout = Millis{30000});
-  // Of scope cluster: waits until the node of that name or id is its home, with all its jobs. kUnreachable: its home is
-  // away; `force` then moves it without the jobs there. After kTimeout the move goes on, until it ends or
-  // cancel_move() undoes it. kFull: the disk of that node is full, and the queue stays at its home. kUnreachable also
-  // means that somebody has cancelled the move.
+
+  // Moves a cluster queue to a new home node, given by name or ID. Blocks until that node is the
+  // home and has all of the queue's jobs. See docs/guides/cluster-queues.md.
+  // - kTimeout: a move that has begun continues, until it completes or you call cancel_move().
+  // - kUnreachable: the old or the new home is offline, or the move was cancelled. If the old home
+  //   is offline, `force` moves the queue without the jobs that are stored there.
+  // - kFull: the new home's disk is full, so the queue stays at its old home.
+  // - kInvalid: the queue's `scope` is not "cluster". kNotFound: no node with a store matches `to`.
   Result<void> move(const std::string& name, const std::string& to, bool force = false,
                     std::optional<Millis> timeout = {});
-  // Undoes the move that is under way, and waits until the old home has its jobs back. Returns false if the queue was
-  // not moving. kUnreachable: the home is away, or the target is away and may have jobs. After kTimeout the jobs go on
-  // coming back.
+
+  // Undoes a move in progress, and blocks until the old home has its jobs back. Returns false if
+  // the queue was not moving. kUnreachable: the home is offline, or the target is offline and may
+  // hold jobs. After kTimeout the jobs continue to return.
   Result<bool> cancel_move(const std::string& name, std::optional<Millis> timeout = {});
 
-  // For all queues at one node, by its name or id; a name holds for whichever node has it, now or later. kNotFound: no
-  // such node is known, or it is not suspended.
+  // These suspend and resume all queues on one node, given by name or ID. A name applies to any
+  // node that has this name, now or later. kNotFound: the node is unknown (suspend_node) or is not
+  // suspended (resume_node).
   Result<void> suspend_node(const std::string& node, Millis timeout = Millis{30000});
   Result<void> resume_node(const std::string& node, Millis timeout = Millis{30000});
 
+  // Returns the options and statistics of all queues.
   Result<QueueReport> list(Millis timeout = Millis{5000}) const;
-  // One, with its topics and consumers.
+  // Like list(), but for one queue, and with its topics and consumers.
   Result<QueueReport> show(const std::string& name, Millis timeout = Millis{5000}) const;
 
  private:

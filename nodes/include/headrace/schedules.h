@@ -1,14 +1,18 @@
-// Schedules: jobs and events at times by the clock. They hold for the whole cluster, and last.
+// Schedules: adds jobs or publishes durable events at set times, like cron. Get one from
+// Node::schedules() or Client::schedules(). Schedules are persistent and cluster-wide.
 //
 //   node.schedules().set("nightly", {.when = {"0 3 * * *"}, .job = JobSpec{"report.make"}});
 //
-// docs/guides/schedules.md is the manual. A change is on one node's disk when its call returns, and with
-// the others a moment later. After a node's start it waits until that has met the others or found
-// none, for up to ten seconds. `timeout` is for each question to a node: run() has two, list() one
-// for each page, declare_file() one for each schedule and one more.
+// See docs/guides/schedules.md. The rules for threads and errors in headrace/node.h apply. Every
+// member function blocks. A change is on one node's disk when the call returns, and reaches the
+// other nodes a moment later. Just after a node has started, a change first waits for up to 10 s,
+// until the node has met the other nodes or found none.
 //
-// Threads and failures as in headrace/node.h. kNotFound: there is no such schedule. kFull: past a
-// limit, or the disk is full. kForbidden: prune() or declare_file() through a client.
+// `timeout` applies to each request to a node. run() makes two requests, list() makes one per page,
+// and declare_file() makes one per schedule plus one.
+//
+// kNotFound: the schedule does not exist. kFull: a limit is reached, or the disk is full.
+// kForbidden: prune() or declare_file() was called through a client.
 #pragma once
 
 #include <map>
@@ -24,35 +28,42 @@ class Schedules {
  public:
   explicit Schedules(std::weak_ptr<CallTarget> target) : target_(std::move(target)) {}
 
-  // Makes it, or changes the one of that name. kInvalid changes nothing. What a node's program
-  // declared and somebody else has removed stays so when it declares the same again: kRemoved.
+  // Creates the schedule, or changes the schedule with this name. After kInvalid nothing has
+  // changed. If someone else has removed a schedule that a node's program defined, setting the same
+  // definition again does not restore it. The returned state is then kRemoved.
   Result<ScheduleInfo> set(std::string name, ScheduleSpec spec, Millis timeout = Millis{30000});
-  // Ends those that earlier runs of this node's program have declared, and neither this one nor
-  // another that runs does. Gives their names.
+
+  // Removes the schedules that earlier runs of this node's program defined, and that no running
+  // program defines any more. Call it after all your set() calls. Returns the removed names.
   Result<std::vector<std::string>> prune(Millis timeout = Millis{30000});
-  // These are all that the file declares at this node: sets each, and ends the others that it had.
-  // What cannot be a schedule is refused before anything changes. Gives the names of those ended.
+
+  // Makes `specs` the complete set of schedules that the file `path` defines on this node. Sets
+  // each of them, removes the file's other schedules, and returns the removed names. The file is
+  // not read. If any spec is invalid, nothing changes.
   Result<std::vector<std::string>> declare_file(const std::string& path,
                                                 const std::map<std::string, ScheduleSpec>& specs,
                                                 Millis timeout = Millis{30000});
 
-  // What passes until resume() is never caught up.
+  // Stops the schedule from firing. Times that pass before resume() are never caught up.
   Result<ScheduleInfo> suspend(std::string name, Millis timeout = Millis{30000});
-  // Also one that was removed: it begins anew.
+  // Resumes a suspended schedule, or restores a removed one. The schedule starts afresh from now.
   Result<ScheduleInfo> resume(std::string name, Millis timeout = Millis{30000});
-  // Fires now, by its overlap rule, also while it is suspended. Its times stay as they are.
+
+  // Fires the schedule now, even if it is suspended. The overlap rule applies. The scheduled times
+  // do not change.
   Result<ScheduleRun> run(std::string name, Millis timeout = Millis{30000});
-  // Jobs that it has made stay.
+  // Removes the schedule. The jobs that it has already added are not affected.
   Result<void> remove(std::string name, Millis timeout = Millis{30000});
 
-  Result<std::vector<ScheduleInfo>> list(Millis timeout = Millis{5000}) const;  // by name
+  Result<std::vector<ScheduleInfo>> list(Millis timeout = Millis{5000}) const;  // Sorted by name.
   Result<ScheduleInfo> show(std::string name, Millis timeout = Millis{5000}) const;
 
  private:
   std::weak_ptr<CallTarget> target_;
 };
 
-// What set() would refuse it for wherever it is asked, by this machine's time zones. kInvalid.
+// Validates a schedule without a node, using this machine's time zones. Fails with kInvalid if
+// set() would refuse the name or the definition on any node.
 Result<void> check_schedule(std::string_view name, const ScheduleSpec& spec);
 
 }  // namespace headrace

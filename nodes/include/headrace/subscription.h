@@ -1,5 +1,5 @@
-// Subscription: events that a program takes one by one, instead of by a callback. See
-// Node::subscribe. Any thread.
+// Subscription: events that you read one by one, without a callback. Get one from
+// Node::subscribe(). You may use it from any thread.
 #pragma once
 
 #include <cstdint>
@@ -13,18 +13,18 @@ namespace headrace {
 
 class [[nodiscard]] Subscription {
  public:
-  // `held`: what keeps the events coming. Its end is theirs.
+  // `held` keeps the registration alive. Events stop arriving when it is released.
   Subscription(std::shared_ptr<EventQueue> queue, std::shared_ptr<const void> held)
       : queue_(std::move(queue)), held_(std::move(held)) {}
 
-  // The next event, in each publisher's order; none when the time is over. kClosed once no more will
-  // come and all is taken.
+  // Blocks until an event arrives, and returns it. Events keep their publisher's order. Returns
+  // std::nullopt after `timeout`. kClosed: the subscription has ended and its buffer is empty.
   Result<std::optional<ReceivedEvent>> next(Millis timeout = Millis{5000}) const {
     return queue_->next(timeout);
   }
-  // Events that were lost because they were not taken soon enough.
+  // The number of events that were dropped because the buffer was full.
   std::uint64_t dropped() const { return queue_->dropped(); }
-  // No more come. What is there can be taken still.
+  // Ends the subscription. You can still read the buffered events.
   void close() {
     held_.reset();
     queue_->close();
