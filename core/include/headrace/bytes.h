@@ -1,7 +1,8 @@
-// Raw bytes. A Bytes owns, a BytesView looks at somebody else's and must not outlive them.
+// Raw bytes. Bytes owns its data. A BytesView refers to other data and must not outlive it.
 //
-// std::string rather than a vector of std::byte: it appends fast, keeps 15 bytes without an allocation, and
-// is what LevelDB, ZeroMQ and msgpack take. Nothing in Headrace assumes that Bytes are text.
+// Bytes is a std::string rather than a vector of std::byte, because a string appends quickly, holds
+// 15 bytes without an allocation, and is what LevelDB, ZeroMQ and msgpack accept. Headrace never
+// assumes that Bytes contain text.
 #pragma once
 
 #include <string>

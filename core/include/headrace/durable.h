@@ -1,4 +1,7 @@
-// Durable events, as a program publishes them and an operator looks at them: docs/guides/durable-events.md. Values.
+// The value types for publishing and inspecting durable events. See docs/guides/durable-events.md.
+//
+// The publisher stores one row (outbox entry) per event and durable registration. A delivery stream
+// moves the rows to the registration's inbox, from which the callback receives them.
 #pragma once
 
 #include <cstdint>
@@ -11,112 +14,125 @@
 
 namespace headrace {
 
+// An event for Node::publish_durable() or a Transaction.
 struct DurableEvent {
   std::string topic;
   ParamSet params{};
-  Bytes payload{};  // at most limits::kDurablePayloadBytes
+  Bytes payload{};  // At most 16 MiB (limits::kDurablePayloadBytes).
   Headers headers{};
-  unsigned require = 0;         // with fewer durable destinations nothing is stored: kNotFound
-  bool retain = false;          // the last one of its topic, also after a restart
-  bool local = false;           // for this program's registrations alone
-  Level level = Level::kDisk;   // or kOs; it leaves when it is on disk in any case
-  std::optional<EventId> id{};  // published again within ten minutes, it is the same event
+  // If fewer durable registrations match, store nothing and fail with kNotFound. With 0, an event
+  // that matches no durable registration is accepted but not kept.
+  unsigned require = 0;
+  bool retain = false;  // Keep the event as the last value of its topic, even across restarts.
+  bool local = false;   // Deliver only to this node's registrations. Excludes `retain`.
+  // kDisk or kOs. With kOs the call returns before the sync, but delivery still waits for the sync.
+  Level level = Level::kDisk;
+  // Makes publishing idempotent: the same ID at the same node within ten minutes is the same event.
+  std::optional<EventId> id{};
 };
 
-// What its publisher is told.
+// The result of publishing a durable event.
 struct Stored {
   EventId id{};
   Level level = Level::kDisk;
-  std::uint32_t destinations = 0;  // durable registrations
-  // False: the node may not know them all yet, as after its start. It keeps the event until it does.
+  std::uint32_t destinations = 0;  // The number of durable registrations that match.
+  // False if the node may not know all durable registrations yet, for example just after its start.
+  // The node keeps the event and routes it later.
   bool routed = true;
-  bool repeated = false;  // its id was known: nothing was done, and `destinations` are those of now
-  // With `repeated`: the id belongs to an event with another topic, other parameters or another
-  // payload. Only ids that callers chose are compared.
+  // True if the ID was already known, so nothing was stored. `destinations` is the current count.
+  bool repeated = false;
+  // True if `repeated` is set and the earlier event had a different topic, parameters or payload.
+  // Only events whose IDs the caller chose are compared.
   bool differs = false;
 };
 
-// Of a transaction, each in the order in which they were given.
+// The result of Transaction::commit(). Each list is in the order in which you added the items.
 struct Committed {
   std::vector<Stored> events{};
-  std::vector<JobId> jobs{};  // or the one that holds its unique key
+  std::vector<JobId> jobs{};  // For a deduplicated job, the ID of the job that holds the key.
 };
 
-// Of a durable registration: for its streams at all publishers, and for its inbox.
+// The options of a durable registration. They apply to its inbox, and to its delivery streams on
+// all publishers.
 struct DurableOptions {
-  // While nobody takes them, rows are dropped that are older than this, or the oldest of more than
-  // that share of the disk.
+  // While the registration's node is offline or has no callback, rows older than `expires` are
+  // dropped. The oldest rows are also dropped if the rows exceed `disk_percent` of the file system.
   Millis expires = std::chrono::hours{24 * 30};
   unsigned disk_percent = 25;
-  unsigned max_attempts = 10;  // then a row is DEAD; or kUnlimited
-  Millis backoff{1000}, max_backoff{60'000};
-  bool freeze = false;  // behind a DEAD row it is paused
-  Millis keep_sent{0};
+  unsigned max_attempts = 10;  // After this many failures a row is DEAD. May be kUnlimited.
+  Millis backoff{1000}, max_backoff{60'000};  // Retry delay. It doubles up to `max_backoff`.
+  bool freeze = false;  // Pause delivery when a row becomes DEAD, until Outbox::resume().
+  Millis keep_sent{0};  // How long delivered rows remain visible as SENT.
 
   bool operator==(const DurableOptions&) const = default;
 };
 
-// What one node has for one durable registration: a stream to it, or its inbox. Counts are rows.
+// The state of one delivery stream or inbox on one node. The counters count rows.
 struct DestinationInfo {
-  std::string name{};
-  NodeId node{};  // the registration's
+  std::string name{};  // The name of the durable registration.
+  NodeId node{};       // The node of the durable registration.
   std::string node_name{};
-  bool inbox = false;
-  std::string topic{};  // empty: it was removed
+  bool inbox = false;   // True for an inbox, false for a delivery stream.
+  std::string topic{};  // Empty if the registration was removed.
   bool paused = false;
-  std::string why{};  // nothing moves; empty if it would
-  std::uint64_t pending = 0, pending_bytes = 0;
-  std::optional<Micros> oldest{};  // the age of the first of those
-  std::uint64_t attempts = 0;      // of that one, which failed
-  std::uint64_t dead = 0;
-  // Ever.
-  std::uint64_t sent = 0;        // of an inbox: handled
-  std::uint64_t dropped = 0;     // here: by hand, by age or for space
-  std::uint64_t unreadable = 0;  // of those: damaged
-  std::uint64_t skipped = 0;     // of an inbox: dropped or DEAD at their publishers
-  std::uint64_t diverged = 0;    // times that one end had been restored from an older copy
-  std::uint64_t lost = 0;        // by that: sent, and not in the destination's store
+  std::string why{};                             // Why delivery is stalled. Empty if it is not.
+  std::uint64_t pending = 0, pending_bytes = 0;  // Rows that wait for delivery, and their size.
+  std::optional<Micros> oldest{};                // The age of the first pending row.
+  std::uint64_t attempts = 0;                    // Failed attempts of the first pending row.
+  std::uint64_t dead = 0;                        // DEAD rows (dead letters).
+  // The remaining counters are totals since the destination was created.
+  std::uint64_t sent = 0;        // Rows delivered. For an inbox: rows handled.
+  std::uint64_t dropped = 0;     // Rows dropped on this node: manually, by age or for disk space.
+  std::uint64_t unreadable = 0;  // Dropped rows that were damaged.
+  std::uint64_t skipped = 0;   // For an inbox: rows that were dropped or DEAD at their publishers.
+  std::uint64_t diverged = 0;  // How often one end turned out to be restored from an older copy.
+  std::uint64_t lost = 0;      // Rows that were sent, but are missing at a restored destination.
 
+  // The name of this destination for the functions of Outbox.
   std::string label() const { return name + (inbox ? "/inbox" : "@" + node_name); }
 };
 
+// The result of Outbox::info().
 struct OutboxInfo {
-  bool running = true;
-  bool held = false;  // the data directory may be a copy
-  std::uint64_t unrouted = 0;
+  bool running = true;         // False after Outbox::stop().
+  bool held = false;           // Delivery is on hold, because the data directory may be a copy.
+  std::uint64_t unrouted = 0;  // Events that wait until the node knows the durable registrations.
   std::vector<DestinationInfo> destinations{};
-  // Events that were ever published here and not kept, because no durable registration wanted them.
+  // All events ever published here that were not kept, because no durable registration matched.
   std::uint64_t no_destination = 0;
 };
 
+// A row waits for delivery, has been delivered, or has no attempts left (a dead letter).
 enum class RowState : std::uint8_t { kPending, kSent, kDead };
 
+// One stored event for one destination, from Outbox::rows().
 struct OutboxRow {
-  std::uint64_t number = 0;  // at its destination
+  std::uint64_t number = 0;  // The row's sequence number within its destination.
   RowState state = RowState::kPending;
-  std::uint64_t attempts = 0;
-  std::string error{};  // of the last of them
+  std::uint64_t attempts = 0;  // Failed attempts.
+  std::string error{};         // The error of the last failed attempt.
   EventId id{};
   std::string topic{};
   WallTime time{};
   ParamSet params{};
   Headers headers{};
   std::uint64_t payload_bytes = 0;
-  Bytes payload{};            // if it was asked for by its id
-  std::string destination{};  // DestinationInfo::label()
+  Bytes payload{};            // Filled in only if RowFilter::id is set.
+  std::string destination{};  // See DestinationInfo::label().
 };
 
+// Selects rows for Outbox::rows().
 struct RowFilter {
-  std::string destination{};  // empty: all
+  std::string destination{};  // Empty: all destinations.
   RowState state = RowState::kDead;
-  std::optional<EventId> id{};
-  std::uint64_t after = 0;  // this number
-  std::size_t limit = 100;  // at most limits::kFindLimit
+  std::optional<EventId> id{};  // Only the rows of this event, with their payloads.
+  std::uint64_t after = 0;      // Only rows with a higher OutboxRow::number, for paging.
+  std::size_t limit = 100;      // At most 10,000 (limits::kFindLimit).
 };
 
 std::string_view to_string(RowState state);
-Result<RowState> parse_row_state(std::string_view text);  // kInvalid
-// As --json and Python show them.
+Result<RowState> parse_row_state(std::string_view text);  // kInvalid for an unknown name.
+// These return the form that `--json` and Python show.
 Value to_value(const Stored& stored);
 Value to_value(const OutboxInfo& info);
 Value to_value(const OutboxRow& row);

@@ -1,8 +1,8 @@
-// The one vocabulary of failures. Every call that can fail returns Result<T>; nothing throws, but
-// Result::value() where there is none.
+// Error handling. Every call that can fail returns a Result<T>, which holds a T or an Error. The
+// only exception that Headrace throws is BadResult, from Result::value().
 //
-// An Error holds a code from the registry below and a sentence that says what was wrong, with which value, and
-// what to do about it. The sentence is for people; programs look at the code.
+// An Error has a code and a message. The message tells a person what failed, with which value, and
+// what to do. Programs should check only the code. See docs/reference/errors.md.
 #pragma once
 
 #include <concepts>
@@ -16,26 +16,28 @@
 
 namespace headrace {
 
-// Append only: the numbers are part of the wire and of the Python API.
+// The numbers are part of the wire protocol and of the Python API. Add new codes only at the end.
 enum class Code : std::uint8_t {
-  kInvalid = 1,         // an argument or a message breaks a rule
-  kTimeout = 2,         // not done in the time given; the message names what continues, if anything
-  kNotFound = 3,        // no such job, node, registration
-  kFull = 4,            // a limit is reached; try again later
-  kUnreachable = 5,     // nobody answers at that address
-  kOutcomeUnknown = 6,  // stored or not, nobody knows: repeat with the same id
-  kClosed = 7,          // the node, client or handle is closed
-  kInUse = 8,           // somebody else holds the port or the data directory
-  kNoStore = 9,         // needs a data directory or an owner, and has neither
-  kStore = 10,          // the disk or the database failed
-  kForbidden = 11,      // not allowed
-  kProtocol = 12,       // a peer broke the protocol
-  kJobFailed = 13,      // the job ended, but not in success
-  kInternal = 14,       // a fault of Headrace's own
-  kRequestFailed = 15,  // those who got the request failed to answer it
+  kInvalid = 1,  // An argument or a message breaks a rule.
+  // The call did not complete in time. It may still have changed something, as Queues::drain(),
+  // Queues::move(), RunningJob::keep() and Node::close() do. The message says what continues.
+  kTimeout = 2,
+  kNotFound = 3,        // The job, node, registration or other object does not exist.
+  kFull = 4,            // A limit is reached. Try again later.
+  kUnreachable = 5,     // A node that the call needs is offline or does not answer.
+  kOutcomeUnknown = 6,  // The change may or may not be stored. Repeat it with the same ID.
+  kClosed = 7,          // The node, client or handle is closed.
+  kInUse = 8,           // The port, data directory or durable name is already in use.
+  kNoStore = 9,         // The call needs a data directory or an owner node, and has neither.
+  kStore = 10,          // The disk or the database failed.
+  kForbidden = 11,      // The operation is not allowed.
+  kProtocol = 12,       // Another node violated the protocol.
+  kJobFailed = 13,      // The job finished in a state other than SUCCEEDED.
+  kInternal = 14,       // A fault in Headrace itself.
+  kRequestFailed = 15,  // The callbacks that received the request failed instead of replying.
 };
 
-// "Invalid", "Timeout", ...; "Unknown" for a number outside the registry.
+// Returns "Invalid", "Timeout" and so on, or "Unknown" for a number that is not a Code.
 std::string_view code_name(Code code);
 
 struct Error {
@@ -45,7 +47,7 @@ struct Error {
   bool operator==(const Error&) const = default;
 };
 
-// What Result::value() throws. what() is the error's message.
+// Thrown by Result::value() if the Result holds an error. what() returns the error's message.
 class BadResult final : public tl::bad_expected_access<Error> {
  public:
   using tl::bad_expected_access<Error>::bad_expected_access;
@@ -63,7 +65,8 @@ struct tl::detail::is_expected_impl<headrace::Result<T>> : std::true_type {};
 
 namespace headrace {
 
-// A T, or an Error that must not be passed over. `if (result)` asks which, *result is the value.
+// Holds a T or an Error, and must not be ignored. `if (result)` tests for success. `*result` is
+// then the value. Otherwise, result.error() is the Error.
 template <typename T>
 class [[nodiscard]] Result : public tl::expected<T, Error> {
   using Base = tl::expected<T, Error>;
@@ -72,7 +75,7 @@ class [[nodiscard]] Result : public tl::expected<T, Error> {
   Result() = default;
   Result(const Base& other) : Base(other) {}
   Result(Base&& other) : Base(std::move(other)) {}
-  // From a T, an unexpected, or a Result of what a T is made of.
+  // Converts from a T, from fail(), or from a Result whose value converts to T.
   template <typename From = T>
     requires(!std::derived_from<std::remove_cvref_t<From>, Base> &&
              std::constructible_from<Base, From>)
@@ -82,12 +85,13 @@ class [[nodiscard]] Result : public tl::expected<T, Error> {
   template <typename... Of>
   explicit Result(tl::in_place_t tag, Of&&... of) : Base(tag, std::forward<Of>(of)...) {}
 
-  // The value, or a BadResult is thrown.
+  // Returns the value. Throws BadResult if the Result holds an error.
   decltype(auto) value() & { return checked(*this); }
   decltype(auto) value() const& { return checked(*this); }
   decltype(auto) value() && { return checked(std::move(*this)); }
 
-  // `f` gets the error; it gives another Result, or nothing. The others of their kind are tl's.
+  // If the Result holds an error, calls `f` with it. `f` returns a replacement Result, or void to
+  // keep the error. and_then(), map() and the other combinators come from tl::expected.
   template <typename F>
   Result or_else(F&& f) const& {
     return Result(*this).or_else(std::forward<F>(f));
@@ -118,6 +122,7 @@ bool operator==(const Result<T>& one, const Result<U>& other) {
          static_cast<const tl::expected<U, Error>&>(other);
 }
 
+// Makes an error that converts to any Result: `return fail(Code::kInvalid, "why");`.
 inline tl::unexpected<Error> fail(Code code, std::string message) {
   return tl::unexpected<Error>(Error{code, std::move(message)});
 }

@@ -1,8 +1,10 @@
-// Headers: what a user sets beside an event's parameters, text to text: where it came from, how its
-// payload is to be read. Pure functions.
+// Headers: string metadata that accompanies an event's parameters, for example the event's origin
+// or the format of its payload. The functions here are thread-safe.
 //
-// On the wire they are a msgpack map, as parameters are, so that selectors read both in one way.
-// Limits: limits::kHeaders names of limits::kParamNameBytes, limits::kHeadersBytes in all.
+// An event can have 64 headers (limits::kHeaders) of 16 KiB in total (kHeadersBytes). A name has 1
+// to 255 bytes (kParamNameBytes). Names and values are UTF-8. The names `headrace_durable` and
+// `headrace_local` are reserved, and a durable or local event has room for only 62 headers. On the
+// wire, headers are a msgpack map like the parameters, so selectors read both in the same way.
 #pragma once
 
 #include <map>
@@ -15,9 +17,9 @@ namespace headrace {
 
 using Headers = std::map<std::string, std::string>;
 
-// No bytes for no headers. kInvalid names the header that breaks a rule.
+// Returns the wire form, which is empty for no headers. kInvalid names a header that breaks a rule.
 Result<Bytes> encode_headers(const Headers& headers);
-// What came from a peer: without what is no header.
+// Decodes headers that came from another node, and skips whatever is not a valid header.
 Headers decode_headers(BytesView encoded);
 
 }  // namespace headrace

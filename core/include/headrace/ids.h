@@ -1,5 +1,5 @@
-// 128-bit identities as strong types: a NodeId is never taken for a JobId.
-// Text form: 32 lower-case hex digits.
+// The 128-bit IDs of nodes, jobs and events. Each is a distinct type, so you cannot pass a NodeId
+// as a JobId. The text form has 32 lower-case hex digits.
 #pragma once
 
 #include <array>
@@ -17,7 +17,7 @@
 namespace headrace {
 
 std::string to_hex(BytesView bytes);
-// kInvalid unless `hex` is exactly 2 * size hex digits.
+// Decodes `size` bytes. kInvalid unless `hex` has exactly 2 * size hex digits.
 Result<Bytes> from_hex(std::string_view hex, std::size_t size);
 
 template <typename Tag>
@@ -30,12 +30,13 @@ struct Id128 {
     store_big_endian(id.bytes.data() + 8, low);
     return id;
   }
-  // `raw` must hold 16 bytes.
+  // `raw` must hold 16 bytes, as returned by raw().
   static Id128 from_raw(BytesView raw) {
     Id128 id;
     std::memcpy(id.bytes.data(), raw.data(), id.bytes.size());
     return id;
   }
+  // Parses the text form that hex() returns. kInvalid unless `hex` has 32 hex digits.
   static Result<Id128> parse(std::string_view hex) {
     auto raw = from_hex(hex, 16);
     if (!raw) return fail(raw.error());
@@ -55,7 +56,8 @@ using NodeId = Id128<struct NodeTag>;
 using JobId = Id128<struct JobTag>;
 using EventId = Id128<struct EventTag>;
 
-// Grows at each start of a node: max(persisted + 1, wall clock in ms).
+// Identifies one start of a node. It grows with each start: it is the stored value plus 1, or the
+// wall clock in milliseconds if that is greater.
 using Incarnation = std::uint64_t;
 
 }  // namespace headrace

@@ -1,6 +1,8 @@
-// What a job is, to those who add one and those who look at one.
+// The value types of jobs: options, states, reports and filters. See docs/guides/jobs.md and
+// docs/reference/jobs.md.
 //
-// A job lives in the store of one node, its owner, which alone changes it. Consumers get copies to run.
+// A job is stored on one node, its owner node, and only that node changes it. Consumers receive
+// copies to run.
 #pragma once
 
 #include <cstdint>
@@ -18,74 +20,87 @@
 
 namespace headrace {
 
-// Numbers are stored and sent: append only.
+// kSucceeded and all later states are final. The numbers are stored and sent, so add new states
+// only at the end.
 enum class JobState : std::uint8_t {
-  kQueued = 1,     // waits for a consumer with room
-  kDelayed = 2,    // waits for its time: not-before, or the pause before a retry
-  kActive = 3,     // given to a consumer
-  kSucceeded = 4,  // the handler returned a result
-  kStopped = 5,
-  kGivenUp = 6,  // failed as often as it may
-  kError = 7,    // can never succeed: the handler said so, or the job is unreadable
-  kDropped = 8,
-  kExpired = 9,
+  kQueued = 1,     // Waits for a consumer with room.
+  kDelayed = 2,    // Waits for its start time, or for the backoff before a retry.
+  kActive = 3,     // A consumer runs the job or has prefetched it.
+  kSucceeded = 4,  // The handler returned a result.
+  kStopped = 5,    // Ended by JobControl::stop().
+  kGivenUp = 6,    // Dead letter: too many failures or crashes, or JobOutcome::give_up().
+  kError = 7,      // Can never succeed: JobOutcome::cancel(), a bad result or a damaged job.
+  kDropped = 8,    // Removed, purged, displaced from a full queue, or found to be a duplicate.
+  kExpired = 9,    // Its expiry time passed before an attempt could start.
 };
 inline constexpr JobState kLastJobState = JobState::kExpired;
 
 constexpr bool is_terminal(JobState state) { return state >= JobState::kSucceeded; }
-std::string_view to_string(JobState state);  // "QUEUED", ...
-Result<JobState> parse_job_state(std::string_view text);
+std::string_view to_string(JobState state);               // "QUEUED", "GIVEN_UP" and so on.
+Result<JobState> parse_job_state(std::string_view text);  // kInvalid for an unknown name.
 
-// How safe a job is when its add is acknowledged.
+// The durability level: how safe a job is when the add returns. See docs/guarantees.md.
 enum class Level : std::uint8_t {
-  kDisk = 0,  // on disk: survives a power cut
-  kOs = 1,    // written, not synced: survives the end of the process
+  kDisk = 0,  // Synced to disk. Survives a power failure.
+  kOs = 1,    // Written but not synced. Survives a crash of the process.
+  // Never written, so lost when the owner node stops. The newest 10,000 finished jobs are kept.
   kMemory =
-      2,  // never on disk: gone when its owner ends; of those that have ended the newest 10,000 are kept
+      2,
 };
-std::string_view to_string(Level level);  // "disk", "os", "memory"
-Result<Level> parse_level(std::string_view text);
+std::string_view to_string(Level level);           // "disk", "os" or "memory".
+Result<Level> parse_level(std::string_view text);  // kInvalid for an unknown name.
 
-inline constexpr unsigned kUnlimited = UINT32_MAX;  // as max_attempts
+inline constexpr unsigned kUnlimited = UINT32_MAX;  // For `max_attempts`: retry indefinitely.
 
-// For how long a job holds its unique key.
+// How long a job holds its deduplication key (JobSpec::unique).
 enum class UniqueUntil : std::uint8_t {
-  kDone = 0,     // it has ended
-  kStarted = 1,  // it is given to a consumer for the first time
+  kDone = 0,     // Until the job has finished.
+  kStarted = 1,  // Until the job is first given to a consumer.
 };
-Result<UniqueUntil> parse_unique_until(std::string_view text);  // "done", "started"
+Result<UniqueUntil> parse_unique_until(std::string_view text);  // "done" or "started".
 
+// A job to add. Only `topic` is required. A duration of 0 means "not set".
 struct JobSpec {
-  std::string topic{};
-  ParamSet params{};
-  Bytes payload{};                       // at most limits::kJobPayloadBytes
-  int priority = 4;                      // 0 to 9, 9 first
-  std::optional<WallTime> not_before{};  // not dispatched earlier, by the owner's clock
-  unsigned max_attempts = 10;  // runs that may fail, 1 to limits::kAttempts, or kUnlimited
+  std::string topic{};                   // Decides which consumers and which queue get the job.
+  ParamSet params{};                     // At most 1 MiB when encoded (limits::kParamsBytes).
+  Bytes payload{};                       // At most 16 MiB (limits::kJobPayloadBytes).
+  int priority = 4;                      // 0 to 9, and 9 runs first. See `fixed_priority`.
+  std::optional<WallTime> not_before{};  // Do not start earlier, by the owner node's clock.
+  // Give up after this many failed attempts: 1 to 1,000 (limits::kAttempts), or kUnlimited. See
+  // `fixed_attempts`.
+  unsigned max_attempts = 10;
   Level level = Level::kDisk;
-  std::optional<JobId> id{};  // made by the caller: added again, it is the same job; kInvalid
-                              // if its topic, parameters or length of payload are others
-  std::string queue{};        // empty: the one that takes its topic. kNotFound
-  std::string key{};          // the jobs of one key in a queue run one by one, in order
-  Millis delay{};             // instead of `not_before`
-  std::optional<WallTime> expires{};  // no attempt begins later: it ends EXPIRED
-  Millis expires_in{};                // instead of that
-  std::string unique{};               // while a job of its topic holds this, the add gives that one
+  // An ID of your choice, which makes the add idempotent: adding the ID again gives the same job.
+  // The repeated add fails with kInvalid if the topic, parameters or payload size differ.
+  std::optional<JobId> id{};
+  std::string queue{};  // Must exist (kNotFound). Empty: the queue that matches the topic.
+  std::string key{};    // Ordering key: a queue runs the jobs of one key one by one, in order.
+  Millis delay{};       // Like `not_before`, but counted from the add. Set only one of them.
+  std::optional<WallTime> expires{};  // No attempt starts later. The job becomes EXPIRED.
+  Millis expires_in{};  // Like `expires`, but counted from the add. Set only one of them.
+  // Deduplication key. While a job with the same topic holds this key, the add returns that job.
+  std::string unique{};
   UniqueUntil unique_until = UniqueUntil::kDone;
-  Millis unique_for{};       // instead: from its add, whatever becomes of it
-  Millis time_limit{};       // of an attempt, which then has failed; 0: as its queue says
-  Millis soft_time_limit{};  // after which its handler is told to stop; likewise
-  std::string title{};
-  std::vector<std::string> tags{};
-  // Left at 4 and 10, `priority` and `max_attempts` are as the queue says; with these they stand as they are.
+  // Instead of `unique_until`: hold the key for this long after the add, whatever the job's state.
+  Millis unique_for{};
+  // An attempt that runs longer fails, but its thread is not killed. 0: the queue's setting.
+  Millis time_limit{};
+  // RunningJob::stopping() becomes true after an attempt has run this long. 0: the queue's setting.
+  Millis soft_time_limit{};
+  std::string title{};              // Display name.
+  std::vector<std::string> tags{};  // Up to 16 labels, for JobFilter::tag.
+  // A `priority` of 4 and a `max_attempts` of 10 mean "use the queue's setting". Set these flags to
+  // use exactly 4 or 10.
   bool fixed_priority = false, fixed_attempts = false;
 };
 
+// What a handler reported with RunningJob::progress().
 struct JobProgress {
-  std::uint64_t done = 0, total = 0;  // steps; a total of 0: not known
-  std::optional<WallTime> eta{};      // while it runs, if it goes on as it began
+  std::uint64_t done = 0, total = 0;  // Steps. A `total` of 0 means unknown.
+  std::optional<WallTime> eta{};      // While the job runs: its expected end at the pace so far.
 };
 
+// A snapshot of a job. Lists, such as those from find() and search(), omit some large fields.
 struct JobInfo {
   JobId id{};
   std::string topic;
@@ -93,92 +108,101 @@ struct JobInfo {
   JobState state = JobState::kQueued;
   Level level = Level::kDisk;
   int priority = 4;
-  unsigned attempt = 0;  // runs that have failed, and the one that runs
+  unsigned attempt = 0;  // The attempts so far, including one that is running.
   unsigned max_attempts = 10;
-  unsigned deliveries = 0;  // dispatches, those handed back unrun not counted
+  unsigned deliveries = 0;  // Dispatches to a consumer, except those returned without running.
   NodeId owner{};
-  std::optional<NodeId> consumer{};  // who runs it, or ran it last
+  std::optional<NodeId> consumer{};  // The node that runs the job, or ran it last.
   WallTime added{};
-  std::optional<WallTime> not_before{};  // while it waits for its time
-  std::optional<WallTime> started{};     // of the last dispatch
+  std::optional<WallTime> not_before{};  // While the job is DELAYED: when it is due.
+  std::optional<WallTime> started{};     // When the job was last dispatched.
   std::optional<WallTime> finished{};
+  // The result of a job that succeeded. Lists omit results above 1 MiB (limits::kResultInRow).
   std::optional<Value>
-      result{};       // of a job that succeeded; in a list only up to limits::kResultInRow
-  std::string error;  // of the last attempt that failed, or why it was given up
-  std::vector<std::string> errors;  // of the newest attempts, oldest first
+      result{};
+  std::string error;  // The error of the last failed attempt, or why the job was given up.
+  std::vector<std::string> errors;  // The errors of the last 20 failed attempts, oldest first.
+  // The handler's traceback for `error`, if any. Empty in lists, and once the job has succeeded.
   std::string
-      traceback{};  // of `error`, if its handler gave one; in no list, nor once it succeeded
-  std::uint64_t number = 0;  // grows with each job that its owner adds; 0: that is of release 0.1
-  // What owners of release 0.1 don't tell.
-  std::optional<NodeId> added_by{};  // the node whose program or handler did, or whose client
-  bool by_client = false;
-  std::optional<ParamSet> params{};  // in a list only up to limits::kListedParams
+      traceback{};
+  // Increases with each job that the owner node adds. 0 if the owner runs an old release, which
+  // does not report the fields below either (see CHANGELOG.md).
+  std::uint64_t number = 0;
+  std::optional<NodeId> added_by{};  // The node whose program, handler or client added the job.
+  bool by_client = false;            // A client of `added_by` added the job.
+  std::optional<ParamSet> params{};  // Lists omit parameters above 16 KiB (limits::kListedParams).
+  // Normally unset: use JobControl::payload(). A job that succeeds keeps no payload over 512 bytes.
   std::optional<Bytes>
-      payload{};  // if it was asked for and is there: a job that succeeds gives it up
+      payload{};
   std::uint64_t payload_bytes = 0;
   std::string key{}, unique{}, title{};
   std::vector<std::string> tags{};
   std::optional<WallTime> expires{};
-  std::optional<JobProgress> progress{};  // of its last attempt
-  std::vector<std::string> log{};         // the newest lines of all attempts
-  std::uint64_t log_dropped = 0;          // before these
-  ParamSet kept{};                        // by its handler; in no list
-  bool probation = false;                 // twice it ended without a word: it runs alone now
-  unsigned crashes = 0;                   // of those runs
-  bool stopping = false;  // it was stopped or removed, and ends when its handler does
+  std::optional<JobProgress> progress{};  // The progress of the last attempt.
+  std::vector<std::string> log{};  // The newest lines from RunningJob::log(), over all attempts.
+  std::uint64_t log_dropped = 0;   // The number of older lines that were dropped.
+  ParamSet kept{};                 // The checkpoint from RunningJob::keep(). Empty in lists.
+  // The job has lost its worker twice and may be the cause, so it now runs in isolation.
+  bool probation = false;
+  unsigned crashes = 0;   // How often the worker was lost during an isolated run.
+  bool stopping = false;  // The job was stopped or removed, and finishes when its handler returns.
+  // Links made by JobControl::retry(): the job that this one copies, and the copy of this one.
   std::optional<JobId> retry_of{}, retried_as{};
-  std::string why{};  // it is QUEUED still, in a sentence
+  std::string why{};  // For a QUEUED job: a sentence that explains why it is waiting.
 };
 
+// Selects jobs. A job must match every field that you set.
 struct JobFilter {
   std::optional<JobState> state{};
-  std::string topic{};      // a topic or a pattern; empty: any
-  std::size_t limit = 100;  // at most limits::kFindLimit
-  bool newest = false;      // those that were added last, the last one first; see JobInfo::number
-  std::vector<JobState> states{};  // any of these, or `state`
+  std::string topic{};             // A topic or a wildcard pattern. Empty: any topic.
+  std::size_t limit = 100;         // The page size, at most 10,000 (limits::kFindLimit).
+  bool newest = false;             // List the newest jobs first, by JobInfo::number.
+  std::vector<JobState> states{};  // The job is in one of these states, or in `state`.
   std::string queue{};
-  std::string where{};  // a selector over parameters; $time is when it was added
-  std::string key{}, tag{};
-  std::string id_part{};                     // hex digits that its id begins or ends with
-  std::optional<WallTime> since{}, until{};  // added at or after the one, and before the other
-  unsigned min_attempts = 0, max_attempts = kUnlimited;  // JobInfo::attempt
-  bool everywhere = false;  // at all owners of the cluster; else at the node's own
-  std::string after{};      // JobPage::cursor
+  std::string where{};       // A selector over the parameters. `$time` is when the job was added.
+  std::string key{}, tag{};  // The job's ordering key, and one of its tags.
+  std::string id_part{};     // Hex digits with which the ID begins or ends.
+  std::optional<WallTime> since{}, until{};  // Added at or after `since`, and before `until`.
+  unsigned min_attempts = 0, max_attempts = kUnlimited;  // Bounds for JobInfo::attempt.
+  bool everywhere = false;  // Search all owner nodes of the cluster, not only this node's owner.
+  std::string after{};      // JobPage::cursor of the previous page.
 };
 
-// A node with a store.
+// An owner node, which is any node with a store.
 struct OwnerInfo {
   NodeId id{};
   std::string name{};
-  bool away = false;                          // or it did not answer
-  std::optional<std::uint64_t> unfinished{};  // jobs, as it last told the other owners
-  std::optional<Micros> oldest{};             // the age of the first of them
+  bool away = false;  // The node is offline or did not answer.
+  // Its unfinished jobs, as last reported to other owners.
+  std::optional<std::uint64_t> unfinished{};
+  std::optional<Micros> oldest{};  // The age of the oldest of those jobs.
 };
 
+// One page from JobControl::search().
 struct JobPage {
   std::vector<JobInfo> jobs{};
-  std::string cursor{};           // for the next page; empty: there is none
-  std::vector<OwnerInfo> away{};  // whose jobs are missing
+  std::string cursor{};           // Pass this as JobFilter::after. Empty: there are no more pages.
+  std::vector<OwnerInfo> away{};  // Offline owners, whose jobs are missing from `jobs`.
 };
 
-// Of jobs that were counted or changed.
+// The result of counting or changing the jobs that match a filter.
 struct JobTally {
-  std::uint64_t count = 0;
-  std::uint64_t refused = 0;  // that could not be changed,
-  std::string why{};          // and why the first of them
-  std::vector<OwnerInfo> away{};
+  std::uint64_t count = 0;        // Jobs that were counted or changed.
+  std::uint64_t refused = 0;      // Jobs that could not be changed.
+  std::string why{};              // The reason for the first refusal.
+  std::vector<OwnerInfo> away{};  // Offline owners, whose jobs are not included.
 };
 
-// What a run ended in.
+// How one run of a handler ended. Handlers do not fill this in: they return a JobOutcome.
 struct JobEnd {
   enum class Kind : std::uint8_t { kOk = 0, kFail = 1, kCancel = 2, kGiveUp = 3, kHandBack = 4 };
   Kind kind = Kind::kOk;
-  Bytes result;  // an encoded Value; empty: nil
+  Bytes result;  // An encoded Value. Empty: nil.
   std::string error;
-  std::optional<Millis> retry_after;  // kFail: instead of the backoff
-  std::string traceback{};            // where `error` comes from; cut to wire::kTracebackBytes
-  Bytes outputs{};                    // the jobs that it added, encoded
-  bool unintended = false;            // the handler did not ask for this end, so its node warns
+  std::optional<Millis> retry_after;  // kFail: replaces the backoff. kHandBack: the delay.
+  std::string traceback{};            // Where `error` came from. Cut to 16,000 bytes.
+  Bytes outputs{};                    // The encoded jobs and events that the handler added.
+  bool unintended = false;            // The handler did not choose this end, so the node warns.
 };
 
 }  // namespace headrace

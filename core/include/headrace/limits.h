@@ -1,4 +1,5 @@
-// Every bound of the system in one place, each with its reason. A test stands at each limit and one past it.
+// The main limits of Headrace, with their reasons. Some other bounds are local to the code that
+// enforces them. docs/reference/limits.md lists the limits that users meet.
 #pragma once
 
 #include <cstddef>

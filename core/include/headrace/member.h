@@ -1,4 +1,5 @@
-// What a node knows of a member, to those who look at it.
+// Member: what a node knows about a member of its cluster. See Node::members() and
+// docs/operations/network.md.
 #pragma once
 
 #include <map>
@@ -13,16 +14,18 @@ namespace headrace {
 struct Member {
   NodeId id{};
   std::string name;
-  // alive, suspect, dead, left; of the node itself duplicate, while its identity lives elsewhere, too
+  // "alive", "suspect", "dead" or "left". A node reports itself as "duplicate" while another node
+  // has its identity, or once a restored copy has superseded it.
   std::string state;
-  std::string endpoint;
-  Incarnation incarnation = 0;
-  std::map<std::string, std::string> tags;
-  std::string data_endpoint = {};
-  std::uint64_t advert_version = 0;       // of what it says it consumes and listens to
-  WallTime since{};                       // in that state, by the asker's clock
-  std::optional<Micros> round_trip = {};  // of pings, smoothed; nothing for the node itself
-  std::optional<Micros> clock_skew = {};  // what its clock is ahead of this node's; for people
+  std::string endpoint;         // The endpoint through which nodes join and clients connect.
+  Incarnation incarnation = 0;  // Grows with each start of the member.
+  std::map<std::string, std::string> tags;  // The member's NodeOptions::tags.
+  std::string data_endpoint = {};           // The member's second endpoint, for bulk traffic.
+  std::uint64_t advert_version = 0;  // The version of its announced consumers and registrations.
+  WallTime since{};                  // When it entered `state`, by the reporting node's clock.
+  std::optional<Micros> round_trip = {};  // Smoothed ping time. Unset for the reporting node.
+  // How far the member's clock is ahead of the reporting node's. For display only.
+  std::optional<Micros> clock_skew = {};
 };
 
 }  // namespace headrace

@@ -1,4 +1,5 @@
-// Overflow: which events a registration loses when they come faster than its callbacks end.
+// Overflow: which events a registration drops when they arrive faster than it handles them and its
+// buffer is full. See docs/guides/events.md.
 #pragma once
 
 #include <cstdint>
@@ -9,17 +10,17 @@
 namespace headrace {
 
 enum class Overflow : std::uint8_t {
-  // The one that finds no room. Publishers wait first, if the callbacks can be done in time with all that
-  // waits.
+  // Drop the arriving event. Publishers first wait (backpressure) if the callback can be expected
+  // to clear the buffer within their timeout.
   kDropNewest,
-  kDropOldest,  // what has waited longest makes room; no publisher waits
-  // Of each topic only the newest event waits, in the place of the one before; else as kDropOldest.
+  kDropOldest,  // Drop the event that has waited longest. Publishers never wait.
+  // A new event replaces the waiting event of the same topic. Otherwise like kDropOldest.
   kKeepLatest,
 };
 
-// "newest", "oldest", "latest".
+// Returns "newest", "oldest" or "latest".
 std::string_view to_string(Overflow overflow);
-// kInvalid.
+// The inverse of to_string(). kInvalid for any other string.
 Result<Overflow> parse_overflow(std::string_view text);
 
 }  // namespace headrace

@@ -1,12 +1,14 @@
-// ParamSet: the parameters of an event or a job, and every map inside a Value. Names are text, each
-// stands once, and iteration goes by name in byte order, so equal sets encode to equal bytes.
+// ParamSet: the named parameters of an event or a job, and the type of every map inside a Value.
+// Names are unique strings. Iteration is in byte order of the names, so equal sets encode to equal
+// bytes.
 //
 //   ParamSet params{{"package", "bash"}, {"size", 12}, {"maker", {{"name", "GNU"}}}};
 //   auto size = params.get<int>("size");             // Result<int>
 //   auto maker = params.get<std::string>("maker.name");
 //
-// A value type: copy, move, compare; not thread-safe while it changes. Limits (names, elements,
-// depth, bytes, UTF-8) are checked when it is encoded (value_codec.h), not here.
+// You can copy, move and compare a ParamSet. It is not thread-safe while it is being changed. UTF-8
+// and the limits on names, elements, depth and size (docs/reference/limits.md) are checked only
+// when the set is encoded, for example by Node::publish() or Jobs::add().
 #pragma once
 
 #include <cstddef>
@@ -27,7 +29,7 @@ class ParamSet final {
   using const_iterator = std::vector<Param>::const_iterator;
 
   ParamSet() noexcept;
-  // Of several params with one name the last counts, as if set() were called for each in turn.
+  // If a name occurs several times, the last value wins, as if you had called set() for each.
   ParamSet(std::initializer_list<Param> params);
   explicit ParamSet(std::vector<Param> params);
   ParamSet(const ParamSet&);
@@ -36,20 +38,21 @@ class ParamSet final {
   ParamSet& operator=(ParamSet&&) noexcept;
   ~ParamSet();
 
-  // Adds or replaces. Cheapest in order of name; build many in another order through the vector
-  // constructor.
+  // Adds or replaces a parameter. This is fastest in name order. To build a large set in another
+  // order, use the vector constructor.
   ParamSet& set(std::string name, Value value);
-  bool erase(std::string_view name);
+  bool erase(std::string_view name);  // Returns false if there is no such parameter.
 
-  // The param of exactly that name (dots are ordinary here), or null. Valid until the set changes.
+  // Returns the value with exactly this name, or null. Dots have no special meaning here. The
+  // pointer is valid until the set changes.
   const Value* lookup(std::string_view name) const;
   bool contains(std::string_view name) const { return lookup(name) != nullptr; }
 
-  // `path` is names joined by dots, through nested maps. kNotFound names the path and where it
-  // ends.
+  // Returns the value at `path`, which is names joined by dots and leads through nested maps.
+  // kNotFound: the path does not exist. The message says where it ends.
   Result<const Value*> find(std::string_view path) const;
-  // The value there as a T (see Value::as). kNotFound, or kInvalid naming the path and the type
-  // found.
+  // Like find(), but converts the value with Value::as<T>(). kInvalid: the value has another type.
+  // The message names the path and that type.
   template <typename T>
   Result<T> get(std::string_view path) const;
 

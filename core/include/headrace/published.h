@@ -1,4 +1,4 @@
-// What a publisher is told of its event. A value.
+// The timeouts and the result of Node::publish(). See docs/guides/events.md.
 #pragma once
 
 #include <cstdint>
@@ -8,16 +8,19 @@
 
 namespace headrace {
 
-// How long a publish waits for room where there is none, unless it says otherwise.
+// The default for how long a publish waits for a destination whose buffer is full.
 inline constexpr Millis kPublishTimeout{1000};
-// As a publish's timeout: nothing is dropped, however slow its destinations are, or how long they stand
-// still, as long as they are members.
+
+// As the timeout of a publish: wait instead of dropping the event, however slow or stalled a
+// destination is, for as long as it remains a member of the cluster.
 inline constexpr Millis kForever = Millis::max();
 
 struct Published {
   EventId id{};
-  std::uint32_t destinations = 0;  // nodes it went to, this one included
-  std::uint32_t dropped = 0;       // nodes without room; this one if a registration of it had none
+  std::uint32_t destinations = 0;  // The nodes that the event was addressed to, this node included.
+  // The nodes that had no room for the event. This node counts if one of its registrations had
+  // none.
+  std::uint32_t dropped = 0;
 };
 
 }  // namespace headrace

@@ -1,4 +1,5 @@
-// How the queues of a cluster stand. docs/guides/queues.md says what a queue is, and lists its options.
+// The state and statistics of job queues, from Queues::list() and Queues::show(). See
+// docs/guides/queues.md and docs/reference/queues.md.
 #pragma once
 
 #include <cstdint>
@@ -10,74 +11,79 @@
 
 namespace headrace {
 
-// Durations, by how often each came.
+// A histogram of durations.
 struct Timing {
-  static constexpr std::size_t kBuckets = 336;  // eight for each power of two, up to 200 days
+  static constexpr std::size_t kBuckets = 336;  // Eight per power of two, up to 200 days.
 
-  std::uint64_t count = 0;
-  std::uint64_t total_micros = 0;
+  std::uint64_t count = 0;         // The number of durations.
+  std::uint64_t total_micros = 0;  // Their sum, in microseconds.
   std::vector<std::uint64_t> buckets{};
 
   void add(Micros duration);
   void merge(const Timing& other);
   Micros mean() const;
-  Micros percentile(double percent) const;  // within 7 %
+  Micros percentile(double percent) const;  // `percent` is 0 to 100. Accurate to within 7%.
 };
 
+// Job statistics.
 struct JobFigures {
-  // Now.
+  // The current state.
   std::uint64_t queued = 0, delayed = 0, active = 0;
-  std::uint64_t unconsumed = 0;               // of the queued: no node that is there takes them
-  std::optional<Micros> oldest{};             // for how long the first of the queued has waited
-  std::optional<Micros> oldest_unconsumed{};  // likewise
-  // Since their owners started.
+  std::uint64_t unconsumed = 0;               // QUEUED jobs that no reachable node consumes.
+  std::optional<Micros> oldest{};             // How long the oldest QUEUED job has waited.
+  std::optional<Micros> oldest_unconsumed{};  // How long the oldest unconsumed job has waited.
+  // Totals since each owner node started.
   std::uint64_t succeeded = 0;
-  std::uint64_t failed = 0;     // attempts that were to be followed by another
-  std::uint64_t cancelled = 0;  // jobs that ended in any other state
-  Timing wait{}, run{};  // of attempts: from their time until they began, and on to their end
+  std::uint64_t failed = 0;     // Failed attempts that were to be retried.
+  std::uint64_t cancelled = 0;  // Jobs that finished in any state but SUCCEEDED.
+  Timing wait{}, run{};         // Per attempt: from due to start, and from start to end.
 
   void merge(const JobFigures& other);
 };
 
-// A part of a queue: a topic's, or an owner's.
+// The statistics of one topic or one owner node within a queue.
 struct QueuePart {
   std::string name{};
   JobFigures figures{};
 };
 
+// A consumer that serves a queue.
 struct QueueConsumer {
   NodeId node{};
-  std::string name{};        // of the node
-  std::uint32_t number = 0;  // there
-  std::string topics{};
-  unsigned slots = 0;
-  bool barred = false;  // its node is suspended, or not among the queue's `nodes`
-  Timing run{};
-  // Over all of its queues, as its node tells; all 0 if that did not answer.
+  std::string name{};        // The name of the consumer's node.
+  std::uint32_t number = 0;  // Identifies the consumer within its node.
+  std::string topics{};      // The topic or wildcard pattern that it consumes.
+  unsigned slots = 0;        // ConsumerOptions::parallel.
+  bool barred = false;       // Its node is suspended, or excluded by the queue's `nodes` option.
+  Timing run{};              // The run times of its attempts.
+  // The prefetch watermarks, and the jobs that the consumer holds and runs, over all of its queues.
+  // All are 0 if its node did not answer.
   unsigned hwm = 0, lwm = 0, held = 0, running = 0;
 };
 
 struct QueueInfo {
   std::string name{};
-  std::string type{};
-  ParamSet options{};  // those that were set
-  std::string why{};   // its jobs wait, in a sentence; empty if none do
+  std::string type{};  // "unordered", "round_robin", "keyed" or "ordered".
+  ParamSet options{};  // Only the options that were set explicitly.
+  std::string why{};   // A sentence that explains why jobs are waiting. Empty if none are.
   JobFigures figures{};
   std::vector<QueuePart> owners{};
-  // These two not in a list.
-  std::vector<QueuePart> topics{};  // beyond limits::kQueueTopics of an owner: as "(others)"
+  // Only Queues::show() fills in `topics` and `consumers`. Beyond 1,000 topics per owner node
+  // (limits::kQueueTopics), the rest are summed up as "(others)".
+  std::vector<QueuePart> topics{};
   std::vector<QueueConsumer> consumers{};
-  std::string home{};  // the name of that node, if its scope is the cluster
+  std::string home{};  // The name of the home node, if this is a cluster queue.
 };
 
 struct QueueReport {
   std::vector<QueueInfo> queues{};
-  JobFigures figures{};           // of them all
-  std::vector<OwnerInfo> away{};  // whose jobs are missing in these figures
-  std::vector<std::string> suspended_nodes{};
+  JobFigures figures{};           // The totals over `queues`.
+  std::vector<OwnerInfo> away{};  // Offline owners, whose jobs are missing from the statistics.
+  std::vector<std::string> suspended_nodes{};  // See Queues::suspend_node().
 };
 
-// With the names of their fields; durations as seconds, a Timing as count, mean, p50, p90 and p99.
+// These return maps that are keyed by field name. Durations are in seconds, and a Timing becomes
+// count, mean, p50, p90 and p99.
 Value to_value(const QueueReport& report);
 Value to_value(const std::vector<OwnerInfo>& owners);
 

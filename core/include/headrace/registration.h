@@ -1,4 +1,5 @@
-// A registration, as somebody asks for it, and as it stands.
+// The options and statistics of an event registration. OnOptions in headrace/event.h explains the
+// fields of the same names.
 #pragma once
 
 #include <cstdint>
@@ -10,39 +11,40 @@
 
 namespace headrace {
 
-// OnOptions of headrace/node.h, but for the code.
+// A topic and the OnOptions that can be sent to a node. Headrace builds this from your OnOptions.
 struct Wanted {
-  std::string topic;  // or a pattern
+  std::string topic;  // A topic or a wildcard pattern.
   bool sink = false;
-  std::string where{};  // a selector
+  std::string where{};  // A selector (filter expression).
   bool phase = true;
   Micros every{0};
-  std::optional<std::uint64_t> count{};  // never 0
+  std::optional<std::uint64_t> count{};  // Never 0.
   std::string group{};
   bool latest = false;
   Overflow overflow = Overflow::kDropNewest;
+  // The most events that may wait, never 0. Unset: only the byte limit applies.
   std::optional<std::uint64_t>
-      queue{};         // events that may wait, never 0; unset: their bytes are the limit
-  bool aside = false;  // of subscribe(): takes events from nobody
+      queue{};
+  bool aside = false;  // Made by subscribe(), so it claims no events.
 
   bool operator==(const Wanted&) const = default;
 };
 
-// A registration as it stands. Counts are events since it was made.
+// An entry of Node::registrations(). The counters count events since the registration was made.
 struct RegistrationInfo {
   std::uint64_t id = 0;
   std::string topic;
   bool sink = false;
-  std::string where;  // in its canonical form
+  std::string where;  // The selector, in its canonical form.
   std::string group;
-  std::uint64_t offered = 0;            // and evaluated
-  std::uint64_t acted = 0;              // callbacks that have ended
-  std::uint64_t failed = 0;             // ... by an exception
-  std::uint64_t dropped = 0;            // for want of room
-  std::optional<std::uint64_t> left{};  // evaluations, if they are counted
+  std::uint64_t offered = 0;            // Events that reached the registration's filter.
+  std::uint64_t acted = 0;              // Callbacks that have finished.
+  std::uint64_t failed = 0;             // Callbacks that threw an exception.
+  std::uint64_t dropped = 0;            // Events dropped because the buffer was full.
+  std::optional<std::uint64_t> left{};  // How many events remain of `count`, if that is set.
   Overflow overflow = Overflow::kDropNewest;
   std::optional<std::uint64_t> queue{};
-  bool aside = false;  // of subscribe(): takes events from nobody
+  bool aside = false;  // Made by subscribe(), so it claims no events.
   bool phase = true;
   Micros every{0};
   std::optional<std::uint64_t> count{};

@@ -1,4 +1,4 @@
-// Schedules, as a program sets them and an operator looks at them: docs/guides/schedules.md. Values.
+// The value types for defining and inspecting schedules. See docs/guides/schedules.md.
 #pragma once
 
 #include <cstdint>
@@ -12,38 +12,40 @@
 
 namespace headrace {
 
-// The numbers of these four are stored and sent: append only.
+// The numbers of these four enums are stored and sent, so add new values only at the end.
 
-// Which of the times that were missed in a pause fire after it.
+// Which missed times fire afterwards, for example when no node was running at the time.
 enum class CatchUp : std::uint8_t {
   kNone = 0,
-  kOne = 1,  // the last
-  kAll = 2,  // the last limits::kCatchUp
+  kOne = 1,  // Only the latest missed time.
+  kAll = 2,  // The latest 1,000 missed times (limits::kCatchUp).
 };
 
-// What a time does while the job of the one before has not ended.
+// What happens if a time is due while the previous job has not finished.
 enum class Overlap : std::uint8_t {
-  kSkip = 0,
-  kQueue = 1,  // its job waits for that one
-  kAllow = 2,
-  kCancel = 3,  // stops that one, and its job waits for the end
+  kSkip = 0,    // No job is added.
+  kQueue = 1,   // The new job waits for the previous job.
+  kAllow = 2,   // Both jobs may run at once.
+  kCancel = 3,  // The previous job is stopped, and the new job waits until it has finished.
 };
 
 enum class ScheduleState : std::uint8_t {
   kActive = 0,
   kSuspended = 1,
-  kFinished = 2,  // it has no further time
-  kWaiting = 3,   // no node can fire it now; `remark` says why
-  kRemoved = 4,   // only in the answer to a declaration that has not brought it back
+  kFinished = 2,  // The schedule has no future times.
+  kWaiting = 3,   // No node can fire the schedule now. ScheduleInfo::remark says why.
+  kRemoved = 4,   // Returned only by a set() that did not restore a removed schedule.
 };
 
+// The kind of source that defined a schedule.
 enum class DeclaredBy : std::uint8_t {
-  kPerson = 0,   // a client, or a program that said `keep`: it is never an orphan
-  kProgram = 1,  // that of a node
-  kFile = 2,
+  kPerson = 0,   // A client, or a program that set ScheduleSpec::keep. Never orphaned.
+  kProgram = 1,  // The program of a node.
+  kFile = 2,     // A daemon's file, or Schedules::declare_file().
 };
 
-// "none", "skip", "active", "person", ...
+// These convert to and from lower-case names such as "none", "skip", "active" and "person". Parsing
+// an unknown name fails with kInvalid.
 std::string_view to_string(CatchUp rule);
 std::string_view to_string(Overlap rule);
 std::string_view to_string(ScheduleState state);
@@ -51,45 +53,50 @@ std::string_view to_string(DeclaredBy kind);
 Result<CatchUp> parse_catch_up(std::string_view text);
 Result<Overlap> parse_overlap(std::string_view text);
 
+// The definition of a schedule, for Schedules::set().
 struct ScheduleSpec {
-  // "0 3 * * *", "@daily", "every 5m", "weekly mon 03:00", "at 2027-01-01 09:00"; a time that
-  // several of them name fires once.
+  // One or more expressions such as "0 3 * * *", "@daily", "every 5m", "weekly mon 03:00" or "at
+  // 2027-01-01 09:00". A time that matches several of them fires once.
   std::vector<std::string> when{};
-  // One of the two, without an id or a time of its own, and of level disk. It gets the parameters
-  // `$schedule`, the name, and `$due`, the time that it is for.
+  // Set exactly one of `job` and `event`. It must have Level::kDisk, no ID and no absolute time.
+  // Headrace adds the parameters `$schedule` (the name) and `$due` (the scheduled time).
   std::optional<JobSpec> job{};
   std::optional<DurableEvent> event{};
-  std::string tz{};  // IANA's name; empty: UTC; "local": that of the caller's machine
+  std::string tz{};  // An IANA time zone, or "local" for the caller's zone. Empty: UTC.
   CatchUp catch_up = CatchUp::kOne;
-  Overlap overlap = Overlap::kSkip;  // says nothing for an event
-  Millis jitter{};                   // each time fires up to so much later
-  // No time lies before the one or behind the other. Intervals count from `first`, else from 1970.
+  Overlap overlap = Overlap::kSkip;  // Has no effect on events.
+  Millis jitter{};                   // Each firing is delayed by up to this much.
+  // No time before `first` or after `last` fires. Intervals count from `first`, or else from 1970.
   std::optional<WallTime> first{}, last{};
-  std::optional<bool> suspended{};  // nothing: it stays as suspend() or resume() left it
-  bool failover = true;             // another node with a store fires while its home is away
-  bool keep = false;  // its program will not declare it again, and it is no orphan for that
-  // Identifies the code with which this program handles the jobs, for example a function's name.
-  // Two running programs that give one for the same schedule are both warned if their handlers or
-  // their paths differ. It is not stored.
+  std::optional<bool> suspended{};  // Unset: stay as suspend() or resume() left the schedule.
+  bool failover = true;  // Another node with a store fires while the home node is offline.
+  // The schedule does not become orphaned when this program no longer defines it.
+  bool keep = false;
+  // Identifies the code that handles the jobs in this program, for example a function name. If two
+  // running programs set this for the same schedule, and their handlers or paths differ, both log a
+  // warning. The value is not stored.
   std::string handler{};
 };
 
+// The source that defined a schedule.
 struct Declarer {
   DeclaredBy kind = DeclaredBy::kPerson;
-  std::string source{};  // the file's path, the program's name, or user@host
-  NodeId node{};         // at which that was
+  std::string source{};  // The file's path, the program's name, or user@host.
+  NodeId node{};         // The node through which the schedule was defined.
   std::string node_name{};
   std::string host{};
 };
 
+// One firing of a schedule.
 struct Firing {
-  WallTime due{};  // the time that it was for
-  WallTime at{};
-  JobId id{};  // of its job; or the same bytes as that of its event
-  NodeId node{};
+  WallTime due{};  // The scheduled time.
+  WallTime at{};   // When the schedule actually fired.
+  JobId id{};      // The job's ID, or the bytes of the event's ID.
+  NodeId node{};   // The node that fired.
 };
 
-// How the newest of its jobs that have ended did so. Compare `job` with ScheduleInfo::last.
+// The outcome of the schedule's newest finished job. To see whether that job belongs to the latest
+// firing, compare `job` with the ID in ScheduleInfo::last.
 struct ScheduleOutcome {
   JobId job{};
   JobState state = JobState::kSucceeded;
@@ -97,35 +104,36 @@ struct ScheduleOutcome {
 };
 
 struct ScheduleCounts {
-  std::uint64_t fired = 0;      // jobs or events
-  std::uint64_t caught_up = 0;  // those of them that were for a time that had been missed
-  std::uint64_t skipped = 0;    // times at which the job before had not ended
-  std::uint64_t missed = 0;     // and not caught up; limits::kCountedMisses of one pause
-  std::uint64_t refused = 0;    // by a queue that was full, draining or not there
+  std::uint64_t fired = 0;      // Jobs added or events published.
+  std::uint64_t caught_up = 0;  // Firings that made up for a missed time. Included in `fired`.
+  std::uint64_t skipped = 0;    // Times skipped because the previous job had not finished.
+  // Times missed and not caught up. One pause adds at most 10,000 (limits::kCountedMisses).
+  std::uint64_t missed = 0;
+  std::uint64_t refused = 0;  // Times lost because the queue was full, draining or missing.
 };
 
 struct ScheduleInfo {
   std::string name{};
-  ScheduleSpec spec{};  // as it was declared; `tz` is never empty
+  ScheduleSpec spec{};  // The definition. Here `tz` is never empty.
   ScheduleState state = ScheduleState::kActive;
-  std::string remark{};  // what whoever looks at it should know, in a sentence
+  std::string remark{};  // A sentence about anything that needs attention.
   Declarer declarer{};
-  bool orphan = false;  // no program or file of a node that runs declares it; it fires on
-  NodeId home{};
+  bool orphan = false;  // No running program or daemon file defines the schedule. It still fires.
+  NodeId home{};        // The home node, which normally fires the schedule.
   std::string home_name{};
-  NodeId fires_at{};  // the home, or who stands in for it; zero: nobody now
+  NodeId fires_at{};  // The home node or its failover node. Zero if no node fires now.
   std::string fires_at_name{};
-  std::vector<WallTime> next{};  // twelve, if there are so many; without jitter
+  std::vector<WallTime> next{};  // Up to twelve upcoming times, without jitter.
   std::optional<Firing> last{};
   std::optional<ScheduleOutcome> outcome{};
   ScheduleCounts counts{};
 };
 
-// What came of Schedules::run().
+// The result of Schedules::run().
 struct ScheduleRun {
-  JobId id{};  // of the job; or the same bytes as that of the event
-  bool event = false;
-  bool skipped = false;  // by its overlap rule: `id` is the job that has not ended
+  JobId id{};            // The job's ID, or the bytes of the event's ID.
+  bool event = false;    // The schedule publishes an event instead of adding a job.
+  bool skipped = false;  // The overlap rule skipped this run. `id` is the unfinished job.
 };
 
 }  // namespace headrace

@@ -1,4 +1,4 @@
-// A shared record, to those who read it.
+// Setting: a cluster setting with its version, from Settings::entry() and Settings::list().
 #pragma once
 
 #include <cstdint>
@@ -12,8 +12,8 @@ namespace headrace {
 struct Setting {
   std::string name;
   Value value;
-  std::uint64_t version = 0;  // grows with each change; with `node` it is unique
-  NodeId node{};              // where it was made
+  std::uint64_t version = 0;  // Grows with each change. Unique together with `node`.
+  NodeId node{};              // The node that made the last change.
 };
 
 }  // namespace headrace

@@ -1,5 +1,6 @@
-// Two clocks that never mix. MonoTime drives leases, probes and windows; WallTime is shown and stored, and is
-// compared between nodes only to show how far apart they are. Core never asks either: the time is handed in.
+// Durations and two kinds of time that never mix. WallTime is calendar time, which Headrace shows
+// and stores. Nodes compare their wall clocks only to report the skew. MonoTime is monotonic and
+// drives leases, probes and flow control. Code in core/ reads neither clock: it is given the time.
 #pragma once
 
 #include <chrono>
@@ -14,7 +15,7 @@ using Millis = std::chrono::milliseconds;
 using Micros = std::chrono::microseconds;
 using Nanos = std::chrono::nanoseconds;
 
-// Tag of the monotonic clock; deliberately without now().
+// The tag type of the monotonic clock. It deliberately has no now().
 struct MonoClock {
   using duration = Nanos;
   using rep = duration::rep;
@@ -28,15 +29,15 @@ inline constexpr MonoTime kNever = MonoTime::max();
 // Microseconds since the Unix epoch, UTC.
 using WallTime = std::chrono::sys_time<Micros>;
 
-// The time of an input, by both clocks.
+// One moment, read from both clocks.
 struct Now {
   MonoTime mono{};
   WallTime wall{};
 };
 
-// RFC 3339, UTC, microseconds: 2026-11-30T12:00:00.000000Z
+// Formats a time as RFC 3339 in UTC with microseconds, for example "2026-11-30T12:00:00.000000Z".
 std::string format_rfc3339(WallTime time);
-// Takes what format_rfc3339 writes, 0 to 9 digits of a second, 'Z' or an offset. kInvalid otherwise.
+// Parses RFC 3339 with 0 to 9 fractional digits and either 'Z' or an offset. Otherwise kInvalid.
 Result<WallTime> parse_rfc3339(std::string_view text);
 
 }  // namespace headrace

@@ -1,4 +1,5 @@
 // Topic and TopicPattern: the names of events and jobs, and the wildcard patterns that match them.
+// See docs/guides/events.md.
 #pragma once
 
 #include <string>
@@ -8,19 +9,19 @@
 
 namespace headrace {
 
-// Topic: the validated name under which an event or a job is published.
+// A validated name under which an event is published or a job is added, such as "sensor.hall".
 //
-// 1 to kTopicWords words joined by dots, each of 1 to kTopicWordBytes bytes of UTF-8 without white
-// space (Unicode's too), control characters, '*' or '>'; kTopicBytes in all. Upper and lower case
-// differ. `$sys` and what lies below it are valid topics that only Headrace publishes to: callers
-// ask is_system().
+// A topic has 1 to 128 words joined by dots, and at most 1,024 bytes (limits::kTopicWords,
+// kTopicBytes). A word has 1 to 255 bytes of UTF-8 (kTopicWordBytes) without white space (including
+// Unicode's), control characters, '*' or '>'. Topics are case-sensitive. `$sys` and the topics
+// below it are valid, but only Headrace may publish there. Use is_system() to detect them.
 //
-// A value type; any thread. The text is UTF-8 by construction.
+// Topic is a value type that any thread may use. Its text is always valid UTF-8.
 class Topic final {
  public:
-  // kInvalid, naming the text and the rule it breaks.
+  // kInvalid: `text` is not a valid topic. The message names the text and the broken rule.
   static Result<Topic> parse(std::string_view text);
-  // The same without making one.
+  // Validates like parse(), without creating a Topic.
   static Result<void> check(std::string_view text);
 
   const std::string& text() const { return text_; }
@@ -33,13 +34,13 @@ class Topic final {
   std::string text_;
 };
 
-// Whether a topic or a pattern is `$sys` or begins with it.
+// True if the first word of a topic or pattern is `$sys`.
 inline bool is_system_topic(std::string_view text) {
   return text.starts_with("$sys") && (text.size() == 4 || text[4] == '.');
 }
 inline bool Topic::is_system() const { return is_system_topic(text_); }
 
-// Walks the words of a name that was validated.
+// Iterates over the words of a valid topic or pattern. Call next() while more() is true.
 class Words final {
  public:
   explicit Words(std::string_view text) : rest_(text), more_(true) {}
@@ -58,36 +59,37 @@ class Words final {
   bool more_;
 };
 
-// TopicPattern: which topics a registration, queue, consumer or permission stands for. Headrace's
-// one matcher.
+// The set of topics that a registration, queue or consumer covers. All of them match in this way:
 //
-//   a.b.c   that topic
-//   a.*.c   one word, whatever it is, in place of each '*'
-//   a.>     one word or more after `a`; '>' is always the last word
-//   *       alone: the root, every topic
+//   a.b.c   exactly this topic
+//   a.*.c   each '*' matches any one word
+//   a.>     '>' matches one or more words, and must be the last word
+//   *       on its own, the root: every topic
 //
-// Neither the root nor a pattern reaches into `$sys` unless it begins with `$sys`. The limits are
-// those of Topic. A value type; any thread.
+// A pattern, the root included, matches `$sys` topics only if it begins with `$sys`. The limits are
+// those of Topic. TopicPattern is a value type that any thread may use.
 class TopicPattern final {
  public:
   enum class Form : unsigned char {
-    kTopic,  // no wildcard
-    kRoot,   // '*' alone
-    kWild,   // '*' or '>' among its words
+    kTopic,  // No wildcard.
+    kRoot,   // '*' on its own.
+    kWild,   // Any other pattern with '*' or '>'.
   };
 
-  // kInvalid, naming the text and the rule it breaks.
+  // kInvalid: `text` is not a valid pattern. The message names the text and the broken rule.
   static Result<TopicPattern> parse(std::string_view text);
   static TopicPattern exactly(const Topic& topic) { return {topic.text(), Form::kTopic}; }
 
   const std::string& text() const { return text_; }
   Form form() const { return form_; }
   bool matches(const Topic& topic) const { return matches(std::string_view(topic.text())); }
-  // `topic` must be a valid one.
+  // `topic` must be a valid topic.
   bool matches(std::string_view topic) const;
-  // Whether a topic can match both, `$sys` taken for a word like others.
+  // True if some topic matches both patterns. Here `$sys` counts as an ordinary word.
   bool overlaps(const TopicPattern& other) const;
-  // Of two that match a topic the greater is nearer to it: from the left, a word before `*` before `>`.
+
+  // Returns a sort key. Of two patterns that match a topic, the more specific has the greater key.
+  // Words are compared from the left: a literal word beats `*`, and `*` beats `>`.
   std::string specificity() const;
 
   auto operator<=>(const TopicPattern&) const = default;

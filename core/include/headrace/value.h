@@ -1,14 +1,14 @@
-// Value: one datum of the msgpack model, nested as deep as it likes: nil, bool, int, double, text,
-// bytes, array, map with text keys, timestamp, ext. What parameters, results and selectors are made
-// of.
+// Value: a dynamically typed value, as used in parameters, job results and selectors. It follows
+// the msgpack model: nil, bool, int, double, text, bytes, array, map with string keys, timestamp or
+// ext. Arrays and maps can be nested.
 //
-// Integers are one type whatever C++ type they came from: held as int64, and as uint64 only above
-// its range, so that equal numbers compare equal. Text and bytes differ: Value("abc") is text,
-// Value(Blob{"abc"}) is bytes. An int is a double, too, as far as one holds it; nothing else is
-// coerced: asking a text for an int is an error that names what was found.
+// All C++ integer types become one int type, so equal numbers compare equal. An int is held as
+// int64, or as uint64 if it is too large for that. Text and bytes are different types: Value("abc")
+// is text, and Value(Blob{"abc"}) is bytes. You can read an int of up to 2^53 in magnitude as a
+// double. There are no other conversions, so reading text as an int is an error.
 //
-// A value type: copy, move, compare; not thread-safe while it changes. Whether text is UTF-8, and
-// all limits, are checked when it is encoded (value_codec.h).
+// You can copy, move and compare a Value. It is not thread-safe while it is being changed. UTF-8
+// and the limits (docs/reference/limits.md) are checked only when the Value is encoded.
 #pragma once
 
 #include <concepts>
@@ -28,13 +28,14 @@
 
 namespace headrace {
 
-// Bytes that are not text.
+// Binary data, as opposed to text.
 struct Blob {
   Bytes data;
   bool operator==(const Blob&) const = default;
 };
 
-// An application's own msgpack extension, carried unread. Type -1 is the timestamp: use a WallTime.
+// An application-defined msgpack extension, which Headrace passes on without reading it. Type -1 is
+// reserved for timestamps: use WallTime instead.
 struct Ext {
   std::int8_t type = 0;
   Bytes data;
@@ -61,7 +62,7 @@ class Value final {
   Value() = default;
   Value(std::nullptr_t) {}
   Value(bool value) : data_(value) {}
-  // A char is neither a number nor a text here: say which.
+  // Accepts any integer type. A `char` does not compile, so convert it to a number or a string.
   template <std::integral T>
     requires(!std::same_as<T, bool> && !std::same_as<T, char> && !std::same_as<T, wchar_t> &&
              !std::same_as<T, char8_t> && !std::same_as<T, char16_t> && !std::same_as<T, char32_t>)
@@ -89,20 +90,21 @@ class Value final {
   Value(T) = delete;
   template <typename T>
     requires(!std::same_as<T, const char> && !std::same_as<T, char>)
-  Value(T*) = delete;  // would turn into a bool
+  Value(T*) = delete;  // A pointer would otherwise convert to bool.
 
   Type type() const { return static_cast<Type>(data_.index()); }
+  // Returns "nil", "bool", "int" and so on, as in error messages.
   std::string_view type_name() const {
     return name(type());
-  }  // "nil", "bool", "int", ..., as in messages
+  }
   static std::string_view name(Type type);
   bool is_nil() const { return type() == Type::kNil; }
 
-  // kInvalid, naming the type found, if it is another. Views and pointers are valid while the Value
-  // is unchanged; the pointers are never null.
+  // These fail with kInvalid if the Value has another type, which the message names. Returned views
+  // and pointers are valid until the Value changes. The pointers are never null.
   Result<bool> as_bool() const;
   Result<std::int64_t> as_int() const;
-  Result<std::uint64_t> as_uint() const;  // any int that is not negative
+  Result<std::uint64_t> as_uint() const;  // Accepts any int that is not negative.
   Result<double> as_double() const;
   Result<std::string_view> as_text() const;
   Result<BytesView> as_bytes() const;
@@ -111,13 +113,13 @@ class Value final {
   Result<WallTime> as_time() const;
   Result<const Ext*> as_ext() const;
 
-  // The same by type: bool, any integer type (kInvalid if the number does not fit), double,
-  // std::string or std::string_view (text), Blob (bytes), Value::Array, ParamSet, WallTime, Ext,
-  // Value (whatever it is).
+  // Like the functions above, selected by type. T is bool, any integer type (kInvalid if the number
+  // does not fit), double, std::string or std::string_view (text), Blob (bytes), Value::Array,
+  // ParamSet, WallTime, Ext, or Value (always succeeds).
   template <typename T>
   Result<T> as() const;
 
-  // The alternative held if it is a T (of those that visit() names), else null.
+  // Returns a pointer to the content if it is a T, or else null. T is a type that visit() lists.
   template <typename T>
   const T* get_if() const {
     return std::get_if<T>(&data_);
@@ -127,8 +129,8 @@ class Value final {
     return std::get_if<T>(&data_);
   }
 
-  // f(alternative) for std::monostate (nil), bool, int64_t, uint64_t, double, std::string, Blob,
-  // Array, ParamSet, WallTime or Ext: how codecs and bindings walk a Value.
+  // Calls `f` with the content, which is a std::monostate (nil), bool, int64_t, uint64_t, double,
+  // std::string, Blob, Array, ParamSet, WallTime or Ext. Use it to walk a Value of unknown shape.
   template <typename F>
   decltype(auto) visit(F&& f) const {
     return std::visit(std::forward<F>(f), data_);
@@ -150,6 +152,7 @@ class Value final {
   Data data_;
 };
 
+// One entry of a ParamSet.
 struct Param {
   std::string name;
   Value value;

@@ -1,5 +1,6 @@
-// A program refers to a symbol that only the library of its headers' version has. So one that is
-// linked with another is told so by the linker, and does not crash over a struct that has grown.
+// A link-time version check. Your program refers to a symbol that exists only in the library
+// version that matches these headers. Linking with another version therefore fails, instead of
+// crashing later because a struct has changed size.
 #pragma once
 
 extern "C" {
