@@ -48,7 +48,7 @@ std::string format_rfc3339(WallTime time) {
 Result<WallTime> parse_rfc3339(std::string_view text) {
   const auto refuse = [&] {
     return fail(Code::kInvalid, "'" + std::string(text.substr(0, 80)) +
-                                    "' is not a time: expected RFC 3339, as 2026-11-30T12:00:00Z");
+                                    "' is not a time: expected RFC 3339, for example 2026-11-30T12:00:00Z");
   };
   const int year = number(text, 0, 4);
   const int month = number(text, 5, 2);

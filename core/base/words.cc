@@ -71,9 +71,9 @@ std::optional<double> take_number(std::string_view& text) {
 Result<Millis> parse_duration(std::string_view text) {
   const auto micros = micros_in(text);
   if (!micros || *micros > static_cast<double>(Micros{kLongestDuration}.count())) {
-    return fail(Code::kInvalid, shown(text) +
-                                    " is no duration: give seconds, or as in 250ms, 1.5s, 10m, 2h, "
-                                    "7d, up to a hundred years");
+    return fail(Code::kInvalid, "invalid duration " + shown(text) +
+                                    ": give seconds or a number with a unit, for example 250ms, "
+                                    "1.5s, 10m, 2h or 7d; the limit is 100 years");
   }
   return std::chrono::ceil<Millis>(Micros{std::llround(*micros)});
 }

@@ -59,10 +59,9 @@ std::optional<WallTime> previous_of(const When& when, const Zone& zone, WallTime
 Result<Calendar> Calendar::parse(const std::vector<std::string>& when, ZonePtr zone,
                                  WallTime anchor) {
   if (when.empty() || when.size() > limits::kScheduleWhens) {
-    return fail(Code::kInvalid, "a schedule says when in 1 to " +
-                                    std::to_string(limits::kScheduleWhens) + " texts, not " +
-                                    std::to_string(when.size()) +
-                                    ": write as in 0 3 * * * or every 5m");
+    return fail(Code::kInvalid, "a schedule needs 1 to " + std::to_string(limits::kScheduleWhens) +
+                                    " `when` expressions, not " + std::to_string(when.size()) +
+                                    ": write, for example, '0 3 * * *' or 'every 5m'");
   }
   Calendar calendar;
   calendar.zone_ = zone ? std::move(zone) : utc();
@@ -72,7 +71,7 @@ Result<Calendar> Calendar::parse(const std::vector<std::string>& when, ZonePtr z
       return fail(Code::kInvalid, "when " + shown(text) + ": it has " +
                                       std::to_string(text.size()) + " bytes, more than " +
                                       std::to_string(limits::kWhenBytes) +
-                                      ": use ranges and steps, as in 0-30/5");
+                                      ": use ranges and steps, for example 0-30/5");
     }
     const auto one = parse_when(text, *calendar.zone_, anchor);
     if (!one) return fail(Code::kInvalid, "when " + shown(text) + ": " + one.error().message);

@@ -27,13 +27,19 @@ struct Field {
   bool is_weekday() const { return set == &Cron::weekdays; }
 };
 constexpr std::array<Field, 6> kFields{{
-    {"second", &Cron::seconds, 0, 59, {}, "0 to 59, as in 5, 0,30, 10-20 or */15"},
-    {"minute", &Cron::minutes, 0, 59, {}, "0 to 59, as in 5, 0,30, 10-20 or */15"},
-    {"hour", &Cron::hours, 0, 23, {}, "0 to 23, as in 3, 6,18, 9-17 or */2"},
-    {"day of month", &Cron::days, 1, 31, {}, "1 to 31, as in 1, 1,15, 1-7, or L for the last"},
-    {"month", &Cron::months, 1, 12, kMonthNames, "1 to 12 or jan to dec, as in 3, jan,jul or */3"},
+    {"second", &Cron::seconds, 0, 59, {}, "0 to 59, for example 5, 0,30, 10-20 or */15"},
+    {"minute", &Cron::minutes, 0, 59, {}, "0 to 59, for example 5, 0,30, 10-20 or */15"},
+    {"hour", &Cron::hours, 0, 23, {}, "0 to 23, for example 3, 6,18, 9-17 or */2"},
+    {"day of month",
+     &Cron::days,
+     1,
+     31,
+     {},
+     "1 to 31, for example 1, 1,15, 1-7, or L for the last day"},
+    {"month", &Cron::months, 1, 12, kMonthNames,
+     "1 to 12 or jan to dec, for example 3, jan,jul or */3"},
     {"day of week", &Cron::weekdays, 0, 7, kWeekdayNames,
-     "sun to sat or 0 to 7 (both Sunday), as in mon-fri, sat,sun, friL or mon#2"},
+     "sun to sat or 0 to 7 (both Sunday), for example mon-fri, sat,sun, friL or mon#2"},
 }};
 
 Result<unsigned> value_of(const Field& field, std::string_view text) {
@@ -45,7 +51,8 @@ Result<unsigned> value_of(const Field& field, std::string_view text) {
     if (text.size() >= 3 && field.names[i].starts_with(text)) return field.least + i;
   if (text.empty()) return fail(Code::kInvalid, "lacks a value");
   if (text == "h" || text.starts_with("h("))
-    return fail(Code::kInvalid, "has H, which is not supported (a schedule's jitter spreads load)");
+    return fail(Code::kInvalid,
+                "has H, which is not supported (use the `jitter` option to spread load)");
   if (field.is_day() && text.ends_with('w'))
     return fail(Code::kInvalid, "has W, the nearest weekday, which is not supported");
   if (field.is_day() && text == "l")
@@ -84,7 +91,7 @@ Result<std::uint64_t> stepped_range(const Field& field, std::string_view text) {
   if (step == 0) return fail(Code::kInvalid, "needs a step of 1 or more");
   if (step > field.most - field.least + 1)
     return fail(Code::kInvalid,
-                "has a step longer than the field (an interval is as in every 90m)");
+                "has a step longer than the field (use an interval such as 'every 90m')");
   std::uint64_t set = 0;
   for (auto value = range->first; value <= range->last; value += step) set |= bits_of(field, value);
   return set;
@@ -101,7 +108,7 @@ Result<std::uint64_t> item_of(const Field& field, std::string_view text) {
   if (!field.is_weekday()) return stepped_range(field, text);
   if (const auto hash = text.find('#'); hash != std::string_view::npos) {
     const auto nth = whole_number(text.substr(hash + 1)).value_or(0);
-    if (nth < 1 || nth > 5) return fail(Code::kInvalid, "needs 1 to 5 behind #");
+    if (nth < 1 || nth > 5) return fail(Code::kInvalid, "needs 1 to 5 after #");
     return weekday_in_week(field, text.substr(0, hash), nth - 1);
   }
   if (text.ends_with('l'))
@@ -146,7 +153,7 @@ Result<Cron> parse_cron(Words fields) {
                 "six with seconds first, not " +
                     std::to_string(fields.size()) +
                     (fields.size() > 6 ? "; a year or a command is not supported" : "") +
-                    ": write as in 0 3 * * *");
+                    ": write, for example, '0 3 * * *'");
   }
   std::vector<std::string_view> six(fields.begin(), fields.end());
   if (six.size() == 5) six.insert(six.begin(), "0");
@@ -164,7 +171,7 @@ Result<Cron> parse_cron(Words fields) {
   return fail(Code::kInvalid, "it would never fire, since no day of month " + shown(six[3]) +
                                   " is in month " + shown(six[4]) +
                                   (six[5] == "*" ? "" : " on day of week " + shown(six[5])) +
-                                  ": give a day that exists, or L for the last of a month");
+                                  ": give a day that exists, or L for the last day of a month");
 }
 
 }  // namespace headrace::calendar

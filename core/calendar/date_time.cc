@@ -70,8 +70,9 @@ std::optional<chrono::minutes> offset_of(std::string_view text) {
 }
 
 tl::unexpected<Error> no_time(const std::string& why) {
-  return fail(Code::kInvalid,
-              why + ": write as in at 2027-01-01 09:00 or at 2027-01-01T09:00:00+01:00");
+  return fail(
+      Code::kInvalid,
+      why + ": write, for example, 'at 2027-01-01 09:00' or 'at 2027-01-01T09:00:00+01:00'");
 }
 
 }  // namespace
@@ -84,12 +85,13 @@ Result<WallTime> parse_date_time(std::string_view text, const Zone& zone) {
   if (!text.empty()) {
     const bool apart = take(text, "t") || take(text, " at ") || take(text, " ");
     const auto time_of_day = apart ? take_time_of_day(text) : std::nullopt;
-    if (!time_of_day) return no_time("the time of day is not one of 00:00 to 23:59:59");
+    if (!time_of_day) return no_time("the time of day is not between 00:00 and 23:59:59");
     reading += *time_of_day;
   }
   const auto offset = offset_of(text);
   if (!offset && !text.empty())
-    return no_time("the offset is not Z or as +01:00 (a zone's name is the schedule's time zone)");
+    return no_time(
+        "the offset must be Z or have the form +01:00 (put a zone name in the `tz` option)");
   const auto time =
       offset ? WallTime{reading.time_since_epoch() - *offset} : first_showing(zone, reading);
   if (time < kFirstTime || time >= kEndOfTimes) return no_time("the year is not 1 to 9999 in UTC");

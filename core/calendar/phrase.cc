@@ -70,27 +70,28 @@ struct Phrase {
   bool (*put)(Line&, WordList&);
   std::string_view forms;
 };
-constexpr std::string_view kDailyForms = "a time of day, as in daily 03:00 or daily 15:00:30";
+constexpr std::string_view kDailyForms =
+    "a time of day, for example 'daily 03:00' or 'daily 15:00:30'";
 constexpr std::string_view kYearlyForms =
-    "month, day and a time of day, as in yearly 03-01 03:00 or yearly mar 1 03:00";
+    "month, day and a time of day, for example 'yearly 03-01 03:00' or 'yearly mar 1 03:00'";
 constexpr std::array<Phrase, 7> kPhrases{{
     {"hourly",
      {"0", "0", "*", "*", "*", "*"},
      put_hourly,
-     "a minute, as in hourly :15 or hourly :15:30"},
+     "a minute, for example 'hourly :15' or 'hourly :15:30'"},
     {"daily", {"0", "0", "0", "*", "*", "*"}, put_daily, kDailyForms},
     {"midnight",
      {"0", "0", "0", "*", "*", "*"},
      nullptr,
-     "nothing more; another time is as in daily 03:00"},
+     "no arguments; for another time write, for example, 'daily 03:00'"},
     {"weekly",
      {"0", "0", "0", "*", "*", "0"},
      put_weekly,
-     "the name of a day and a time of day, as in weekly mon 03:00"},
+     "the name of a day and a time of day, for example 'weekly mon 03:00'"},
     {"monthly",
      {"0", "0", "0", "1", "*", "*"},
      put_monthly,
-     "a day and a time of day, as in monthly 15 03:00 or monthly last 03:00"},
+     "a day and a time of day, for example 'monthly 15 03:00' or 'monthly last 03:00'"},
     {"yearly", {"0", "0", "0", "1", "1", "*"}, put_yearly, kYearlyForms},
     {"annually", {"0", "0", "0", "1", "1", "*"}, put_yearly, kYearlyForms},
 }};

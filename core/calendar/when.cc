@@ -29,8 +29,9 @@ Result<When> parse_interval(std::string_view text, WallTime anchor) {
   const auto length = parse_duration(text);
   if (!length) return fail(length.error());
   if (*length < kShortestInterval) {
-    return fail(Code::kInvalid, "an interval is at least " + format_duration(kShortestInterval) +
-                                    ": write as in every 5m");
+    return fail(Code::kInvalid, "an interval must be at least " +
+                                    format_duration(kShortestInterval) +
+                                    ": write, for example, 'every 5m'");
   }
   return Interval{*length, anchor.time_since_epoch() % *length};
 }
@@ -54,19 +55,20 @@ Result<When> parse_when(std::string_view text, const Zone& zone, WallTime anchor
   if (auto cron = parse_phrase(words)) return *std::move(cron);
   if (first == "@reboot") {
     return fail(Code::kInvalid,
-                "@reboot is not supported, since a cluster has no one start: add a job when the "
-                "program starts, or write as in @daily");
+                "@reboot is not supported, because a cluster has no single start time: add a job "
+                "when your program starts, or use a time such as @daily");
   }
   if (first.starts_with("tz=") || first.starts_with("cron_tz=")) {
     return fail(Code::kInvalid,
-                "a zone is not part of the line: give it as the schedule's time zone, and write as "
-                "in 0 3 * * *");
+                "a cron line cannot contain a time zone: put the zone in the `tz` option, and "
+                "write, for example, '0 3 * * *'");
   }
   const bool begins_field = starts_with_digit(first) || first.starts_with('*');
   if (words.size() >= 5 || (words.size() > 1 && begins_field)) return parse_cron(words);
   return fail(Code::kInvalid,
-              "it names no times: write as in 0 3 * * *, @daily, every 5m, at 2027-01-01 09:00, "
-              "hourly :15, daily 03:00, weekly mon 03:00, monthly 15 03:00 or yearly 03-01 03:00");
+              "unknown format: write, for example, '0 3 * * *', '@daily', 'every 5m', 'at "
+              "2027-01-01 09:00', 'hourly :15', 'daily 03:00', 'weekly mon 03:00', 'monthly 15 "
+              "03:00' or 'yearly 03-01 03:00'");
 }
 
 }  // namespace headrace::calendar

@@ -46,8 +46,8 @@ bool is_of_schedules(const Any& call) {
 
 Result<AddJobs> add_of(std::vector<JobSpec> specs) {
   if (specs.size() > limits::kAddMany) {
-    return fail(Code::kInvalid, std::to_string(specs.size()) + " jobs at once; at most " +
-                                    std::to_string(limits::kAddMany) + " are taken");
+    return fail(Code::kInvalid, std::to_string(specs.size()) + " jobs in one call; the limit is " +
+                                    std::to_string(limits::kAddMany));
   }
   AddJobs add;
   add.jobs.reserve(specs.size());
@@ -137,9 +137,11 @@ Error has_no_queues(const std::string& node, const Any& call) {
   if (is_of_outbox(call)) return {Code::kUnreachable, runs + "has no durable events"};
   if (is_of_schedules(call)) return {Code::kUnreachable, runs + "has no schedules"};
   if (std::holds_alternative<AddJobs>(call))
-    return {Code::kInvalid,
-            runs + "knows only a job's priority, not_before, level, id and a number of attempts"};
-  return {Code::kUnreachable, runs + "has no queues, changes no jobs, and finds them by whole ids"};
+    return {Code::kInvalid, runs +
+                                "supports only the job options priority, not_before, level, id and "
+                                "a numeric max_attempts"};
+  return {Code::kUnreachable,
+          runs + "has no queues, cannot change jobs, and needs complete job ids"};
 }
 
 }  // namespace headrace::call

@@ -16,8 +16,8 @@ Result<void> check_published(const EventRow& event) {
     return fail(Code::kInvalid, "a `local` event can't be retained, since others would get it");
   if (event.payload.size() <= limits::kDurablePayloadBytes) return {};
   return fail(Code::kInvalid, "the payload of a durable event has " +
-                                  std::to_string(event.payload.size()) + " bytes; at most " +
-                                  std::to_string(limits::kDurablePayloadBytes) + " are taken");
+                                  std::to_string(event.payload.size()) + " bytes; the limit is " +
+                                  std::to_string(limits::kDurablePayloadBytes));
 }
 
 }  // namespace
@@ -33,8 +33,10 @@ Bytes with_header(BytesView encoded, std::string_view name, std::string_view tex
 Result<void> check_room_for_own(const Headers& headers, BytesView encoded) {
   constexpr std::size_t kMost = limits::kHeaders - 2, kMostBytes = limits::kHeadersBytes - 128;
   if (headers.size() <= kMost && encoded.size() <= kMostBytes) return {};
-  return fail(Code::kInvalid, "a durable or local event has at most " + std::to_string(kMost) +
-                                  " headers, of " + std::to_string(kMostBytes) + " bytes");
+  return fail(Code::kInvalid,
+              "the headers are too large: the limit for a durable or local event is " +
+                  std::to_string(kMost) + " headers and " + std::to_string(kMostBytes) +
+                  " bytes in total");
 }
 
 Bytes EventRow::bytes() const {
@@ -72,7 +74,9 @@ std::optional<EventRow> EventRow::read(BytesView bytes) {
 
 Result<void> append_item(Bytes& items, const DurableEvent& event, const EventId& id) {
   if (event.level == Level::kMemory)
-    return fail(Code::kInvalid, "an event of level memory is not durable: publish a plain one");
+    return fail(Code::kInvalid,
+                "a durable event cannot have level memory: use level disk or os, or publish a "
+                "best-effort event");
   if (auto good = Topic::check(event.topic); !good) return good;
   const auto params = event.params.empty() ? Bytes{} : encode(event.params);
   if (!params) return fail(params.error());
@@ -104,7 +108,7 @@ Result<Items> read_items(BytesView bytes, std::size_t most) {
       in.fail();
     }
     if (!in.ok() || items.jobs.size() + items.events.size() > most)
-      return fail(Code::kInvalid, "they cannot be read, or are too many");
+      return fail(Code::kInvalid, "the list of jobs and events is malformed or too long");
   }
   if (auto good = check_new(items.jobs); !good) return fail(good.error());
   return items;

@@ -18,8 +18,8 @@ Result<Bytes> encode_headers(const Headers& headers) {
   Bytes bytes;
   if (headers.empty()) return bytes;
   if (headers.size() > limits::kHeaders) {
-    return fail(Code::kInvalid, std::to_string(headers.size()) + " headers; at most " +
-                                    std::to_string(limits::kHeaders) + " are taken");
+    return fail(Code::kInvalid, std::to_string(headers.size()) + " headers; the limit is " +
+                                    std::to_string(limits::kHeaders));
   }
   wire::Writer out(bytes);
   out.map(headers.size());
@@ -29,10 +29,11 @@ Result<Bytes> encode_headers(const Headers& headers) {
                                std::to_string(limits::kParamNameBytes) + " bytes long");
     }
     if (!is_utf8(name) || !is_utf8(text)) return invalid(name, "is not UTF-8");
-    if (name == kDurableHeader || name == kLocalHeader) return invalid(name, "is Headrace's own");
+    if (name == kDurableHeader || name == kLocalHeader)
+      return invalid(name, "is reserved for Headrace: use another name");
     out.text(name).text(text);
     if (bytes.size() > limits::kHeadersBytes) {
-      return invalid(name, "is too much: all headers together take at most " +
+      return invalid(name, "does not fit: the limit for all headers together is " +
                                std::to_string(limits::kHeadersBytes) + " bytes");
     }
   }

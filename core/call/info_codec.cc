@@ -167,9 +167,10 @@ Bytes encode_infos(const std::vector<JobInfo>& infos) {
 Result<Bytes> encode_info(const JobInfo& info, std::size_t result_bytes) {
   const auto result = info.result ? encode(*info.result, result_bytes) : Result<Bytes>(Bytes{});
   if (!result) {
-    return fail(Code::kFull, "the result of job " + info.id.hex() + " has more than the " +
-                                 std::to_string(result_bytes) +
-                                 " bytes that the version of Headrace that asks for it can take");
+    return fail(Code::kFull,
+                "the result of job " + info.id.hex() + " is larger than " +
+                    std::to_string(result_bytes) +
+                    " bytes, the limit of the caller's version of Headrace: upgrade the caller");
   }
   Bytes bytes;
   wire::Writer out(bytes);

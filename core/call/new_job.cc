@@ -15,34 +15,35 @@ namespace {
 
 Result<void> check_text(const char* what, std::string_view text, std::size_t most) {
   if (text.size() <= most && is_utf8(text)) return {};
-  return fail(Code::kInvalid, std::string(what) + " " + shown(text) + ": give UTF-8 of up to " +
-                                  std::to_string(most) + " bytes");
+  return fail(Code::kInvalid, std::string("invalid ") + what + " " + shown(text) +
+                                  ": give UTF-8 of up to " + std::to_string(most) + " bytes");
 }
 
 const char* fault_of(const JobExtras& of, bool not_before) {
   for (const auto span :
        {of.unique_for, of.delay, of.expires_in, of.time_limit, of.soft_time_limit}) {
     if (span < Millis{0} || span > kLongestDuration)
-      return "a job's durations go from nothing to a hundred years";
+      return "a job's durations must be between 0 and 100 years";
   }
   if (not_before && of.delay != Millis{}) return "give delay or not_before, not both";
   if (of.expires && of.expires_in != Millis{})
     return "give expires as a time or as a duration, not both";
   if (of.expires_in != Millis{} && of.expires_in <= of.delay)
-    return "it would expire before its delay is over: both count from the add";
+    return "the job would expire before its delay is over: both count from the time the job is "
+           "added";
   const bool lasts = of.unique_for != Millis{}, until = of.unique_until != UniqueUntil::kDone;
   if (of.unique.empty() && (lasts || until)) return "unique_for and unique_until need a unique key";
   if (lasts && until) return "give unique_for or unique_until, not both";
   if (of.time_limit != Millis{} && of.soft_time_limit > of.time_limit)
-    return "soft_time_limit lies above time_limit";
+    return "soft_time_limit must not be greater than time_limit";
   return nullptr;
 }
 
 Result<void> check_extras(const JobExtras& of, bool not_before) {
   if (const char* fault = fault_of(of, not_before)) return fail(Code::kInvalid, fault);
   if (of.tags.size() > limits::kJobTags) {
-    return fail(Code::kInvalid, std::to_string(of.tags.size()) + " tags; at most " +
-                                    std::to_string(limits::kJobTags) + " are taken");
+    return fail(Code::kInvalid, std::to_string(of.tags.size()) + " tags; the limit is " +
+                                    std::to_string(limits::kJobTags));
   }
   auto good = of.queue.empty() ? Result<void>{} : job::check_queue_name(of.queue);
   if (good) good = check_text("key", of.key, limits::kJobKeyBytes);
@@ -67,7 +68,7 @@ Result<void> check_new(const NewJob& job) {
   if (is_system_topic(job.topic)) {
     return fail(
         Code::kForbidden,
-        "'" + job.topic + "' lies under $sys, which belongs to Headrace: choose another topic");
+        "'" + job.topic + "' is under $sys, which is reserved for Headrace: choose another topic");
   }
   if (job.priority > 9) {
     return fail(Code::kInvalid,
@@ -80,13 +81,14 @@ Result<void> check_new(const NewJob& job) {
   }
   if (job.payload.size() > limits::kJobPayloadBytes) {
     return fail(Code::kInvalid, "the payload has " + std::to_string(job.payload.size()) +
-                                    " bytes; at most " + std::to_string(limits::kJobPayloadBytes) +
-                                    " are taken: store it elsewhere and send where it is");
+                                    " bytes; the limit is " +
+                                    std::to_string(limits::kJobPayloadBytes) +
+                                    ": store the data elsewhere and send its location");
   }
   if (job.params.size() > limits::kParamsBytes) {
     return fail(Code::kInvalid, "the parameters take " + std::to_string(job.params.size()) +
-                                    " bytes; at most " + std::to_string(limits::kParamsBytes) +
-                                    " are taken: use the payload for bulk");
+                                    " bytes; the limit is " + std::to_string(limits::kParamsBytes) +
+                                    ": put large data in the payload");
   }
   if (job.id && job.id->is_zero()) return fail(Code::kInvalid, "a job's id must not be zero");
   return job.extras ? check_extras(*job.extras, job.not_before.has_value()) : Result<void>{};
@@ -144,13 +146,14 @@ Result<void> check_filter(const JobFilter& filter) {
   if (filter.id_part.size() > 2 * sizeof(JobId) ||
       plain_name(filter.id_part).find_first_not_of("0123456789abcdef") != std::string::npos) {
     return fail(Code::kInvalid,
-                shown(filter.id_part) + " is no part of an id, which has 32 hex digits");
+                "invalid partial job id " + shown(filter.id_part) + ": give up to 32 hex digits");
   }
   if (filter.states.size() > limits::kFilterStates)
-    return fail(Code::kInvalid, "name each state once");
+    return fail(Code::kInvalid, "too many states in the filter: name each state once");
   if (filter.limit <= limits::kFindLimit) return {};
-  return fail(Code::kInvalid, "limit " + std::to_string(filter.limit) + ": at most " +
-                                  std::to_string(limits::kFindLimit) + " jobs come at a time");
+  return fail(Code::kInvalid, "limit " + std::to_string(filter.limit) +
+                                  " is too high: one call returns at most " +
+                                  std::to_string(limits::kFindLimit) + " jobs");
 }
 
 bool is_beyond_release(const JobFilter& of) {

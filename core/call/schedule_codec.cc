@@ -10,19 +10,21 @@ using Suspended = ScheduleDefinition::Suspended;
 
 Result<void> put_item(Bytes& item, ScheduleSpec& spec) {
   if (spec.job.has_value() == spec.event.has_value())
-    return fail(Code::kInvalid, "a schedule makes a job or an event: give one of the two");
+    return fail(Code::kInvalid,
+                "a schedule needs either a job or an event: give exactly one of the two");
   if (spec.job) {
     return to_new_job(std::move(*spec.job)).and_then([&](NewJob job) -> Result<void> {
       if (std::exchange(job.id, JobId::from_halves(0, 1)))
-        return fail(Code::kInvalid, "each job of a schedule gets an id of its own: give none");
+        return fail(Code::kInvalid,
+                    "the job of a schedule cannot have an `id`, because each run gets a new id");
       call::Put::whole(item, job);
       return {};
     });
   }
   if (!spec.event || spec.event->id || spec.event->level != Level::kDisk)
-    return fail(
-        Code::kInvalid,
-        "each event of a schedule gets an id of its own, and is of level disk: give neither");
+    return fail(Code::kInvalid,
+                "the event of a schedule cannot have an `id` or a `level`, because each run gets a "
+                "new id and level disk");
   return append_item(item, *spec.event, EventId::from_halves(0, 1));
 }
 
@@ -66,14 +68,14 @@ Result<void> check_schedule_name(std::string_view name) {
     good = c != kBadUtf8 && !is_blank_or_control(c);
   }
   if (good) return {};
-  return fail(Code::kInvalid, shown(name) + " is no name for a schedule: give 1 to " +
+  return fail(Code::kInvalid, "invalid schedule name " + shown(name) + ": give 1 to " +
                                   std::to_string(limits::kScheduleNameBytes) +
-                                  " bytes of UTF-8 without blanks");
+                                  " bytes of UTF-8 without spaces");
 }
 
 Result<ScheduleDefinition> to_definition(ScheduleSpec spec) {
   if (spec.jitter < Millis{0} || spec.jitter > kLongestDuration)
-    return fail(Code::kInvalid, "jitter goes from nothing to a hundred years");
+    return fail(Code::kInvalid, "jitter must be between 0 and 100 years");
   ScheduleDefinition made{std::move(spec.when), std::move(spec.tz), {},         spec.catch_up,
                           spec.overlap,         spec.jitter,        spec.first, spec.last};
   if (spec.suspended) made.suspended = *spec.suspended ? Suspended::kYes : Suspended::kNo;

@@ -170,7 +170,8 @@ Result<void> EventMachine::ask(std::uint64_t number, wire::EventMessage event, c
                                OpenRequests::Request& request, MonoTime now) {
   if (requests_.full()) {
     return fail(Code::kFull, std::to_string(limits::kOpenRequests) +
-                                 " requests are open: wait for some of them");
+                                 " requests are waiting for replies, which is the limit: try again "
+                                 "when some have finished");
   }
   const auto found = offer(event, kPublishTimeout);
   if (!found) return fail(found.error());
@@ -200,7 +201,9 @@ Result<const EventMachine::Offered*> EventMachine::answer(Asked& asked, bool fai
   answer_extras_ = encode_extras(extras);
   event.extras = answer_extras_;
   const auto* offered = sender_.offer_to(node, life, event);
-  if (offered == nullptr) return fail(Code::kUnreachable, "the node that asked is gone");
+  if (offered == nullptr)
+    return fail(Code::kUnreachable,
+                "cannot reply: the node that sent the request is no longer reachable");
   return offered;
 }
 

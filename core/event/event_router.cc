@@ -11,7 +11,7 @@ namespace headrace {
 namespace {
 
 tl::unexpected<Error> bad_advert(std::string why) {
-  return fail(Code::kProtocol, "advert of registrations: " + std::move(why));
+  return fail(Code::kProtocol, "invalid list of registrations: " + std::move(why));
 }
 
 bool by_node(const auto& holder, NodeId node) { return holder.node < node; }

@@ -407,7 +407,7 @@ Result<void> EventSender::set_member(const NodeId& node, Incarnation life, Bytes
   RegistrationAdvert interests;
   wire::Reader in(advert);
   if (!advert.empty()) decode(in, interests);
-  if (!in.ok()) return fail(Code::kProtocol, "the advert of registrations cannot be read");
+  if (!in.ok()) return fail(Code::kProtocol, "the list of registrations cannot be read");
   if (node == self_.node) return {};  // its own registrations are known first-hand
   EventLane* lane = find(node);
   if (lane != nullptr && lane->life() != life) {

@@ -17,7 +17,7 @@ bool is_told(const Interest& interest) { return !is_system_topic(interest.topic)
 Result<LocalRegistrations::Changed> LocalRegistrations::add(LocalRegistration registration) {
   if (by_id_.size() >= limits::kRegistrations) {
     return fail(Code::kFull, "this node has " + std::to_string(limits::kRegistrations) +
-                                 " registrations, which is the most; remove some first");
+                                 " registrations, which is the limit; remove some first");
   }
   tree_.at(registration.pattern).entries.push_back({registration.id, registration.sink});
   auto interest = interest_of(registration);

@@ -53,10 +53,12 @@ Result<std::vector<RawAnswer>> OpenRequests::outcome(Open& open, bool in_time) {
     return fail(Code::kTimeout, "nobody answered the request at " + where + " in the time given");
   }
   if (request.parcel && request.parcel->dropped >= open.destinations) {
-    return fail(Code::kFull, "nobody had room for the request at " + where + ": try again later");
+    return fail(Code::kFull, "the request at " + where +
+                                 " was dropped because the buffers of all receivers are full: "
+                                 "try again later");
   }
   return fail(Code::kNotFound, "nobody answers requests at " + where +
-                                   ": who was registered there is gone, or does not reply");
+                                   ": the registered receivers are gone or did not reply");
 }
 
 OpenRequests::Requests::iterator OpenRequests::end(Requests::iterator at,

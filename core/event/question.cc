@@ -23,9 +23,9 @@ Bytes verdict_of(std::string_view question, bool answer) {
 
 Result<void> check_evaluator_name(std::string_view name) {
   if (name.size() <= limits::kNameBytes && Topic::check(name)) return {};
-  return fail(Code::kInvalid, shown(name) + " is no name for an evaluator: that has 1 to " +
+  return fail(Code::kInvalid, "invalid evaluator name " + shown(name) + ": give 1 to " +
                                   std::to_string(limits::kNameBytes) +
-                                  " bytes, and follows the rules of topics");
+                                  " bytes that form a valid topic");
 }
 
 Question::Question(std::string name, ParamSet params, BytesView encoded)
@@ -42,7 +42,7 @@ Result<Question::Shared> Question::make(std::string name, ParamSet params) {
     return fail(Code::kInvalid, "the parameters of evaluator " + name + " take " +
                                     std::to_string(encoded->size()) + " bytes, more than " +
                                     std::to_string(limits::kEvaluatorParamsBytes) +
-                                    ": name a shared setting that holds them");
+                                    ": store them in a cluster setting and pass its name");
   }
   return Shared(new Question(std::move(name), std::move(params), *encoded));
 }

@@ -12,27 +12,32 @@ Result<void> check(const LocalRegistration& registration) {
                queue, aside, question] =
       registration;
   if (question && (every > Nanos{0} || count || !group.empty() || (!phase && !where.selects_all()))) {
-    return fail(Code::kInvalid, "an evaluator by name takes no `every`, `count` or `group` beside it, and with "
-                                "`phase` false no `where`: their result would depend on who evaluates");
+    return fail(Code::kInvalid,
+                "a named evaluator cannot be combined with `every`, `count` or `group`, or with "
+                "`where` if `phase` is false: the result would depend on which node evaluates");
   }
   if (question && question->text().size() + where.text().size() > limits::kSelectorBytes) {
-    return fail(Code::kInvalid, "`where` and twice the parameters of the evaluator take more than " +
-                                    std::to_string(limits::kSelectorBytes) + " bytes");
+    return fail(Code::kInvalid,
+                "`where` and the evaluator's parameters (which count twice) exceed the limit of " +
+                    std::to_string(limits::kSelectorBytes) + " bytes");
   }
   if (by_program && !phase && (!where.selects_all() || every > Nanos{0})) {
     return fail(Code::kInvalid,
-                "with `phase` false, `evaluate` takes neither `where` nor `every` beside it");
+                "if `phase` is false, `evaluate` cannot be combined with `where` or `every`");
   }
   if (group.empty()) return {};
   if (every > Nanos{0} || count || by_program || latest) {
-    return fail(Code::kInvalid, "a registration in a group takes `where` only: `every`, `count`, "
-                                "`latest` and `evaluate` would need to see each event");
+    return fail(Code::kInvalid,
+                "`group` cannot be combined with `every`, `count`, `latest` or `evaluate`, which "
+                "need to see every event: filter with `where` instead");
   }
   if (is_system_topic(pattern.text())) {
-    return fail(Code::kInvalid, "events in $sys go to each node's own program: no group can share them");
+    return fail(Code::kInvalid,
+                "`group` cannot be used for $sys topics, because each node receives only its own "
+                "$sys events");
   }
   if (auto valid = Topic::check(group); !valid) {
-    return fail(Code::kInvalid, "the group's name breaks the rules of topics: " + valid.error().message);
+    return fail(Code::kInvalid, "a group name must be a valid topic: " + valid.error().message);
   }
   return {};
 }
@@ -45,7 +50,7 @@ Result<LocalRegistration> to_registration(const Wanted& wanted, bool by_program,
   }
   if (wanted.overflow > Overflow::kKeepLatest) {
     return fail(Code::kInvalid, "overflow " + std::to_string(static_cast<unsigned>(wanted.overflow)) +
-                                    " is of another version of Headrace");
+                                    " is unknown to this version of Headrace");
   }
   auto pattern = TopicPattern::parse(wanted.topic);
   if (!pattern) return fail(std::move(pattern.error()));

@@ -30,16 +30,16 @@ Result<void> check_same(const NewJob& job, const Meant& known) {
   if (meant(job) == known) return {};
   return fail(Code::kInvalid, "the id " + job.id->hex() + " belongs to a job at topic '" +
                                   std::string(known.topic) +
-                                  "' with another topic, other parameters or another payload: give "
-                                  "each job an id of its own");
+                                  "' whose topic, parameters or payload differ from this job's: give "
+                                  "each job its own id");
 }
 
 Result<void> check_same(const NewJob& job, const Job& stored) {
   if (!stored.purged) return check_same(job, meant(stored));
   if (!has_moved_away(stored) || fingerprint(job.topic, job.params, job.payload.size()) == fingerprint(stored)) return {};
   return fail(Code::kInvalid, "the id " + job.id->hex() +
-                                  " belongs to a job that has moved to another node, and that job has another topic, "
-                                  "other parameters or another payload: give each job an id of its own");
+                                  " belongs to a job that has moved to another node and whose topic, "
+                                  "parameters or payload differ from this job's: give each job its own id");
 }
 
 // `reserved`: the room that is kept free for the jobs of other nodes.
@@ -47,11 +47,13 @@ Result<void> takes_more(const Queue& queue, std::uint64_t jobs, std::uint64_t re
   const QueueSpec& spec = queue.spec;
   if (spec.draining)
     return fail(Code::kFull,
-                "queue " + spec.name + " is being drained, and takes no jobs until it is resumed");
+                "queue " + spec.name + " is being drained and accepts no jobs until it is resumed");
   if (spec.drop_oldest || queue.length() + jobs + reserved <= spec.max_length) return {};
-  const auto others = reserved == 0 ? "" : ", and " + std::to_string(reserved) + " jobs of another node wait for room";
+  const auto others =
+      reserved == 0 ? "" : ", and " + std::to_string(reserved) + " places are reserved for jobs of another node";
   return fail(Code::kFull, std::to_string(queue.length()) + " jobs wait in queue " + spec.name + ", whose max_length is " +
-                               std::to_string(spec.max_length) + others + ": add when some have begun");
+                               std::to_string(spec.max_length) + others +
+                               ": try again when some have started, or raise max_length");
 }
 
 void set_times(Job& job, WallTime now, StoreTime time) {

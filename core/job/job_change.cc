@@ -41,7 +41,8 @@ void JobOwner::seize(Turn& turn, std::uint64_t number, bool payload, Seized use)
       return use(later, JobPtr(at->second.job));
     if (!found) return use(later, fail(found.error()));
     if (!found->job || !is_shown(later, job ? *job : *found->job))
-      return use(later, fail(Code::kNotFound, "it is kept no more"));
+      return use(later,
+                 fail(Code::kNotFound, "the job was removed, or its retention period is over"));
     if (!job) return use(later, found->job);
     job->params = std::move(found->job->params);
     job->payload = std::move(found->job->payload);
@@ -157,18 +158,18 @@ void JobOwner::erase(Turn& turn, const JobPtr& job) {
 Result<void> JobOwner::retry(Turn& turn, const JobPtr& job, Adder by) {
   if (job->course->retried_as) return {};
   if (!is_terminal(job->state))
-    return fail(Code::kInvalid,
-                "job " + job->id.hex() + " has not ended: wait for it, or stop it first");
+    return fail(Code::kInvalid, "cannot retry job " + job->id.hex() +
+                                    ": it has not finished; wait for it, or stop it first");
   if (job->payload.size() < job->payload_bytes) {
     return fail(
         Code::kInvalid,
-        "the payload of job " + job->id.hex() +
-            " is kept no more, as of any that succeeded or is of level memory: add it anew");
+        "cannot retry job " + job->id.hex() +
+            ": its payload was deleted when the job finished; add a new job with the same payload");
   }
   const auto* holder = unique_.find(UniqueKeys::name_of(job->topic, job->extras->unique), turn);
   if (holder != nullptr && holder->id != job->id) {
-    return fail(Code::kInvalid, "job " + holder->id.hex() + " holds the unique key of job " +
-                                    job->id.hex() + " now");
+    return fail(Code::kInvalid, "cannot retry job " + job->id.hex() + ": job " + holder->id.hex() +
+                                    " now holds its unique key");
   }
   std::vector<NewJob> again{new_life_of(*job)};
   if (queues_.table()->find(job->extras->queue) == nullptr)

@@ -73,7 +73,7 @@ void JobOwner::accept(Turn& turn, const JobPtr& job, const wire::JobDone& done) 
   if (is_terminal(job->state)) return;
   ++job->attempts;
   job->error = added ? Bytes(done.error)
-                     : fit_text("what it added or published was refused: " + added.error().message,
+                     : fit_text("a job or event that its handler added was refused: " + added.error().message,
                                 limits::kErrorBytes);
   job->traceback = done.traceback;
   if (kind == JobEnd::Kind::kCancel) return finish(turn, job, JobState::kError);
@@ -122,7 +122,7 @@ void JobOwner::failed(Turn& turn, const JobPtr& job, std::optional<Millis> retry
 }
 
 const char* JobOwner::why_ended(JobState state) {
-  if (state == JobState::kExpired) return "its time was over before it could begin";
+  if (state == JobState::kExpired) return "it expired before it could start";
   return state == JobState::kStopped ? "it was stopped" : "it was removed";
 }
 

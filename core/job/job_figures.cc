@@ -27,20 +27,20 @@ std::string JobOwner::why_waits(const Lane& lane) {
   const auto takers = dispatcher_.takers(lane.bundle);
   if (takers == Dispatcher::Are::kNone) return "no node consumes " + lane.topic;
   if (takers == Dispatcher::Are::kBarred)
-    return "the nodes that consume " + lane.topic + " are suspended, or not among those of " +
-           queue;
+    return "the nodes that consume " + lane.topic +
+           " are suspended, or excluded by the `nodes` option of " + queue;
   if (const Group* group = lane.in ? lane.in->group : nullptr;
       group != nullptr && group->next != &lane) {
-    const std::string behind = queue + " keeps the order, and ";
+    const std::string behind = queue + " runs jobs in order, and ";
     if (group->next != nullptr) return behind + why_waits(*group->next);
     const bool pauses = lane.pausing > 0 || lane.queue->running == 0;
     return behind +
-           (pauses ? "the job ahead waits for its next attempt" : "the job ahead has not ended");
+           (pauses ? "the job ahead waits for its next attempt" : "the job ahead has not finished");
   }
   if (lane.queue->running >= spec.concurrency)
     return queue + " is at its concurrency of " + std::to_string(spec.concurrency);
   if (spec.interval != Nanos{} && queues_.room(*lane.queue) == 0) {
-    return "by its rate " + queue + " starts a job every " +
+    return queue + " is rate-limited to one job every " +
            format_duration(std::chrono::ceil<Micros>(spec.interval));
   }
   if (takers == Dispatcher::Are::kAtLimit)

@@ -262,7 +262,7 @@ void JobIntake::ended(Turn& turn, RunId run, JobEnd end, Nanos took) {
   if (end.kind == JobEnd::Kind::kHandBack && watched != watched_.end() && watched->second.stop_at <= turn.mono) {
     // Else it would begin again for ever.
     const auto limit = format_duration(running.job->terms->soft_time_limit);
-    end = {JobEnd::Kind::kFail, {}, "it broke off at its soft time limit of " + limit, {}};
+    end = {JobEnd::Kind::kFail, {}, "it was interrupted at its soft time limit of " + limit, {}};
   }
   if (running.late) end = too_late(*running.job);
   WindowReceiver& window = consumer->second.window;
@@ -289,8 +289,8 @@ void JobIntake::complete(Turn& turn, RunId run, const Running& running, JobEnd e
   const auto most = std::clamp<std::uint64_t>(running.job->result_bytes, limits::kResultInRow, limits::kResultBytes);
   if (end.result.size() > most) {
     end = JobEnd{JobEnd::Kind::kCancel, {}, "its result has " + std::to_string(end.result.size()) +
-                 " bytes; at most " + std::to_string(most) + " are kept" +
-                 (most < limits::kResultBytes ? " by its owner, which runs an older Headrace" : ""), {}};
+                 " bytes; the limit is " + std::to_string(most) +
+                 (most < limits::kResultBytes ? " because its owner runs an older Headrace" : ""), {}};
   }
   end.result += end.outputs;
   wire::JobDone done{running.job->token, running.job->number, static_cast<std::uint8_t>(end.kind), end.result,

@@ -53,8 +53,8 @@ Result<void> JobOwner::open(Turn& turn, const Snapshot& snapshot) {
   if (auto opened = journal_.open(turn, snapshot, config_.self, found); !opened) return opened;
   queues_.restored();
   if (nameless) {
-    turn.note("a power loss took the names of topics, and left jobs of theirs: these are kept, listed without a "
-              "topic, and never run; add them again, under new ids");
+    turn.note("some jobs lost their topic in a power loss; they are listed without a topic and will "
+              "never run; add them again with new ids");
   }
   std::vector<std::uint64_t> running;
   for (const auto& [whose, lease] : detached_) running.push_back(whose.second);
@@ -178,9 +178,9 @@ void JobOwner::look(Turn& turn, const JobId& id, Seen seen, Look how) {
                    return seen(completed(std::move(*found->info), *found->job));
                  }
                  seen(fail(Code::kNotFound, "there is no job " + id.hex() +
-                                                " here: it was never added, was removed, or ended longer ago than its "
-                                                "owner keeps results (keep_results; of level memory "
-                                                "the newest 10,000)"));
+                                                " here: it was never added, was removed, or finished "
+                                                "and is past its retention (keep_results; at level "
+                                                "memory, the newest 10,000 jobs)"));
                });
 }
 

@@ -78,7 +78,8 @@ void JobOwner::charge(Turn& turn, const JobPtr& job) {
   cancel(turn, end_dispatch(job->number, Next::kElsewhere), JobState::kGivenUp,
          course.alone ? "it crashes its worker: the process ended " + std::to_string(course.crashes) +
                             " times while it ran this job and no other"
-                      : "handed out " + std::to_string(job->deliveries) + " times without a word of how it ended");
+                      : "it was delivered " + std::to_string(job->deliveries) +
+                            " times, and its workers were lost before they reported an outcome");
 }
 
 void JobOwner::detach(const Now& now, Active& active, MonoTime until) {

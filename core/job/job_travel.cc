@@ -22,7 +22,7 @@ Millis key_is_held_for(const Job& job, WallTime now) {
 }
 
 std::string held_by(const JobId& holder) {
-  return "job " + holder.hex() + " holds its unique key at the home of its queue";
+  return "job " + holder.hex() + " already holds the same unique key at the queue's home node";
 }
 
 // Whether a job that arrives with its queue goes before the jobs that wait here.

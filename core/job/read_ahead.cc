@@ -133,7 +133,7 @@ void ReadAhead::end_turn(Turn& turn) {
 void ReadAhead::tell(Turn& turn, const Error& why) {
   if (turn.mono < tell_at_) return;
   tell_at_ = turn.mono + kTellAgain;
-  turn.note("waiting jobs could not be read, and are tried again: " + why.message);
+  turn.note("cannot read waiting jobs from the store, will retry: " + why.message);
 }
 
 void ReadAhead::fetched(Turn& turn, Fetched jobs) {

@@ -18,11 +18,12 @@ Result<void> Unstored::has_room(std::size_t jobs, std::size_t bytes) const {
   const auto unfinished = jobs_.size() - ended_.size();
   if (unfinished + jobs <= limits::kUnstoredJobs && bytes_ + bytes <= limits::kUnstoredBytes)
     return {};
-  return fail(Code::kFull, std::to_string(unfinished) + " unfinished jobs of level memory with " +
-                               std::to_string(bytes_ >> 20) + " MiB are kept here, of " +
-                               std::to_string(limits::kUnstoredJobs) + " and " +
+  return fail(Code::kFull, "this node has " + std::to_string(unfinished) +
+                               " unfinished jobs of level memory with " +
+                               std::to_string(bytes_ >> 20) + " MiB; the limit is " +
+                               std::to_string(limits::kUnstoredJobs) + " jobs and " +
                                std::to_string(limits::kUnstoredBytes >> 20) +
-                               " MiB: add when some have ended, or at level os or disk");
+                               " MiB: try again when some have finished, or use level os or disk");
 }
 
 void Unstored::add(const JobPtr& job) {

@@ -31,7 +31,7 @@ Result<void> read_pieces(const Snapshot& snapshot, const keys::Key& first, std::
 }  // namespace
 
 void Chapter::found_damaged() {
-  fault_ = damaged("a row of the jobs " + std::to_string(job_at(number_, 0)) + " to " +
+  fault_ = damaged("a stored record of jobs " + std::to_string(job_at(number_, 0)) + " to " +
                    std::to_string(job_at(number_, kChapterJobs - 1)))
                .value();
 }
@@ -162,7 +162,7 @@ Result<void> JobReader::errors(Job& job) const {
   const auto opened = record::open(*sealed ? **sealed : BytesView{});
   // It can run and end without them.
   if (!opened || !decode_errors(opened->body, job))
-    job.error = damaged("what its attempts said").value().message;
+    job.error = damaged("the error history of this job").value().message;
   return {};
 }
 
@@ -171,7 +171,8 @@ Result<void> JobReader::notes(Job& job) const {
   const auto sealed = snapshot_.get(keys::notes(job.number));
   if (!sealed) return fail(sealed.error());
   if (!call::from_bytes(body_of(*sealed ? **sealed : BytesView{}).rest(), job.notes.edit())) {
-    job.notes.edit() = {.log = {damaged("what its handlers noted").value().message}};
+    job.notes.edit() = {
+        .log = {damaged("the log, progress and checkpoint data of this job").value().message}};
   }
   return {};
 }

@@ -53,7 +53,7 @@ Result<void> Journal::open(Turn& turn, const Snapshot& snapshot, const NodeId& n
     wire::Reader in(**head);
     whole_below_ = in.u64();
     written_ = {StoreTime{in.i64()}, in.time()};
-    if (!in.ok()) return damaged("the head of the jobs");
+    if (!in.ok()) return damaged("the header record of the job store");
   }
   clock_ = StoreClock(written_, turn);
   if (!*head) flush(turn);
@@ -79,8 +79,9 @@ Result<void> Journal::read_chapters(Turn& turn, const Snapshot& snapshot, const 
     if (chapter.fault()) {
       const auto rows = mend_chapter(turn, snapshot, first->chapter);
       if (!rows) return fail(rows.error());
-      turn.note(chapter.fault()->message + ": " + std::to_string(jobs) + " of them stay, " +
-                std::to_string(*rows) + " rows go to quarantine; `headrace store dump` shows them");
+      turn.note(chapter.fault()->message + ": " + std::to_string(jobs) +
+                " of these jobs were recovered, and " + std::to_string(*rows) +
+                " records were moved to quarantine; `headrace store dump` shows them");
       if (jobs > 0) chapters_.add_rows(first->chapter, 1);
     } else {
       chapters_.add_rows(first->chapter, chapter.serials().size());

@@ -208,7 +208,7 @@ Result<std::uint64_t> mend_chapter(Turn& turn, const Snapshot& snapshot, std::ui
   WriteBatch together;  // an older standing that stayed could run a job again
   const auto prefix = keys::Key(keys::Space::kStandings).u64(number);
   for (at->seek(prefix); at->valid() && at->key().starts_with(prefix.view()); at->next(), ++rows) {
-    quarantine(together, at->key(), at->value(), "a row of its chapter is damaged");
+    quarantine(together, at->key(), at->value(), "a record of the same group of jobs is damaged");
   }
   if (auto status = at->status(); !status) return fail(status.error());
   only.put(together, chapter);

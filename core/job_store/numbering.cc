@@ -58,7 +58,7 @@ Result<void> Numbering::open(Turn& turn, const Snapshot& snapshot, const NodeId&
   if (!last) return fail(last.error());
   if (*last >= kViews / 2) {
     return fail(Code::kStore,
-                "the store has used up its numbers: it was copied or moved too often");
+                "the store has run out of job numbers: it was copied or moved too often");
   }
   view_ = *last + 1;
   next_.fill(view_ << kBits);

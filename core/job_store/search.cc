@@ -34,10 +34,10 @@ class Searching final : public std::enable_shared_from_this<Searching> {
     if (!more) return search_.done(turn, fail(more.error()));
     if (told_bytes_ > search_.most_bytes) {
       return search_.done(
-          turn, fail(Code::kFull, "the first " + std::to_string(found_.count) + " jobs have " +
-                                      std::to_string(told_bytes_) + " bytes; at most " +
-                                      std::to_string(search_.most_bytes) +
-                                      " come at a time: ask for fewer"));
+          turn, fail(Code::kFull,
+                     "the first " + std::to_string(found_.count) + " jobs have " +
+                         std::to_string(told_bytes_) + " bytes; the limit for one call is " +
+                         std::to_string(search_.most_bytes) + ": ask for fewer jobs with `limit`"));
     }
     if (!*more) return search_.done(turn, std::move(found_));
     if (search_.wanted()) next_page(turn, Turn::Sees::kWhatIsThere);

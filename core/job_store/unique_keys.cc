@@ -20,10 +20,11 @@ Result<void> UniqueKeys::open(const Snapshot& snapshot) {
 
 Result<void> UniqueKeys::has_room(std::size_t bytes) const {
   if (bytes == 0 || bytes_ + bytes <= limits::kUniqueBytes) return {};
-  return fail(Code::kFull, std::to_string(holders_.size()) +
-                               " unique keys are held here, and they may take " +
-                               std::to_string(limits::kUniqueBytes >> 20) +
-                               " MiB: add when some are free again");
+  return fail(Code::kFull,
+              std::to_string(holders_.size()) +
+                  " unique keys are in use at this node; the limit for their total size is " +
+                  std::to_string(limits::kUniqueBytes >> 20) +
+                  " MiB: try again when some have been released");
 }
 
 const UniqueKeys::Holder* UniqueKeys::find(const std::string& name, const Now& now) const {

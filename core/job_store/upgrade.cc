@@ -90,13 +90,13 @@ class Upgrade final {
       if (!read) return read;
     }
     if (const auto disk = store_.stats(); disk && disk->free_bytes < bytes) {
-      return fail(Code::kFull, "to bring its jobs into format 2 the store needs " +
+      return fail(Code::kFull, "upgrading the store to format 2 needs " +
                                    std::to_string((bytes >> 20) + 1) +
-                                   " MiB of its disk: free some space");
+                                   " MiB of free disk space: free some space and start again");
     }
     if (jobs > 0) {
-      note_("bringing " + std::to_string(jobs) +
-            " jobs into store format 2, once; release 0.1 does not open that");
+      note_("upgrading " + std::to_string(jobs) +
+            " jobs to store format 2; release 0.1 cannot open this store afterwards");
     }
     meta::set_format_version(turn_.batch(Level::kDisk), meta::kFormatVersion);
     return journal_.open(turn_, snapshot, node, {[](auto...) {}, [](const auto&) {}});
@@ -142,7 +142,7 @@ class Upgrade final {
     const auto opened = record::open(sealed);
     if (!opened || !decode_old_job(opened->body, job, topic)) {
       return note_("the record of job " + std::to_string(job.number) +
-                   " is damaged, and left where it is");
+                   " is damaged and was not upgraded");
     }
     job.topic = topics_[topic];
     if (job.state == JobState::kSucceeded) {

@@ -227,8 +227,10 @@ bool Adverts::make_room(NodeId node, std::size_t bytes) {
   }
   const bool full = memory_ + bytes > limits::kAdvertsBytes;
   if (full && !full_) {
-    shared_.outputs.push_back(MemberNote{"no place for the advert of node " + node.hex() +
-                                         ": what it wants to hear is not known here"});
+    shared_.outputs.push_back(MemberNote{
+        "cannot store the registrations and consumers of node " + node.hex() +
+        ": the memory limit for node metadata is reached, so that node may miss events and jobs "
+        "from this node"});
   }
   full_ = full;
   return !full;

@@ -53,8 +53,9 @@ void Membership::on(NodeId from, const HelloAck& ack) {
     const auto& there = ack.self.about->control_endpoint;
     if (lives_here(there)) return;
     if (!twin_.answered(there, ack.self.numbers)) return;
-    return note("this node's identity lives at " + there +
-                ", too: was its data directory copied? Give one of the two a new one");
+    return note("another node with this node's identity is running at " + there +
+                ", probably because the data directory was copied; stop one of the two, or give it "
+                "an empty data directory");
   }
   learn(ack.self);
   const MemberRecord* member = shared_.table.find(from);
@@ -75,7 +76,7 @@ void Membership::on(NodeId from, const HelloAck& ack) {
 
 void Membership::on(NodeId from, const Reject& reject) {
   if (reject.reason != RejectReason::kSuperseded) {
-    return note("node " + from.hex() + " refused our hello: " + reject.text);
+    return note("node " + from.hex() + " refused to let this node join: " + reject.text);
   }
   // It went to an address, where another node may live by now.
   if (reject.node == shared_.self_id && reject.generation > generations_.of(shared_.self_id)) {

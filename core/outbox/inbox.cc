@@ -16,7 +16,8 @@ void Inbox::take_back(Turn& turn, bool crashed) {
   mine.inbox.alone_to = std::max(mine.inbox.alone_to, last);
   if (last == mine.done + 1 && ++mine.front.crashes >= limits::kDurableCrashes)
     charge(turn,
-           "its program ended " + std::to_string(mine.front.crashes) + " times in its callback",
+           "the program crashed " + std::to_string(mine.front.crashes) +
+               " times while its callback handled this event",
            true);
 }
 

@@ -148,8 +148,8 @@ void Line::read_ahead(Turn& turn) {
         return unread_.clear();
       }
       read_at_ = later.mono + kReadAgain;
-      const auto why =
-          fit_text("its rows cannot be read: " + read->error().message, limits::kErrorBytes);
+      const auto why = fit_text("its stored events cannot be read: " + read->error().message,
+                                limits::kErrorBytes);
       if (std::exchange(unread_, why) != why) later.note(label_ + ": " + why);
     };
   });
@@ -227,8 +227,9 @@ const char* Line::why_expired(Turn& turn) {
       std::max<MonoTime>(*absent_since_ + std::clamp(options_.expires, kLeastGrace, kGrace),
                          heavy ? now : now + (options_.expires - age));
   if (now >= due) {
-    return heavy ? "dropped, as nobody took them and they exceeded `disk_percent`"
-                 : "dropped, as nobody took them within `expires`";
+    return heavy
+               ? "dropped, because the receiver was absent and the backlog exceeded `disk_percent`"
+               : "dropped, because the receiver was absent for longer than `expires`";
   }
   wake_at(std::min<MonoTime>(due, now + Uptime::kSaveEvery));
   return nullptr;
@@ -241,7 +242,7 @@ void Line::shed(Turn& turn) {
     const Chunk& chunk = hand_.front();
     const char* why = !chunk.readable() ? "lost to damage in the store"
                       : head_.done < head_.drop_to
-                          ? "dropped by an operator, or with their registration"
+                          ? "dropped by an operator, or because the registration was removed"
                           : why_expired(turn);
     shedding_ = why != nullptr;
     if (!shedding_) return;
@@ -316,10 +317,11 @@ void Line::set_generation(Turn& turn, std::uint64_t generation) {
 
 std::string Line::why() const {
   if (head_.paused)
-    return options_.freeze && head_.counts.dead > 0 ? "frozen behind a DEAD row" : "paused";
+    return options_.freeze && head_.counts.dead > 0 ? "frozen after a DEAD event" : "paused";
   if (bound_ <= head_.done) return bound_for_;
   if (!present_)
-    return name_.kind == LineName::Kind::kInbox ? "no callback is registered" : "its node is away";
+    return name_.kind == LineName::Kind::kInbox ? "no callback is registered"
+                                                : "its node is offline";
   return head_.front.attempts > 0 ? "failing: " + head_.front.error : unread_;
 }
 

@@ -64,7 +64,9 @@ Result<void> read_line(const Snapshot& store, FoundLine& line, WriteBatch& mend)
   if (!head) return fail(head.error());
   if (!*head || !call::from_bytes(unsealed(**head), line.head) ||
       line.head.stream.acked > line.head.done) {
-    if (*head) quarantine(mend, name.key(Part::kHead), **head, "the head of a line is damaged");
+    if (*head)
+      quarantine(mend, name.key(Part::kHead), **head,
+                 "the delivery state of a destination is damaged");
     if (auto rebuilt = rebuild_head(store, line); !rebuilt) return rebuilt;
   }
   for (const Part part : {Part::kChunk, Part::kDead, Part::kSent}) {

@@ -48,10 +48,10 @@ Result<void> Marks::open(Turn& turn, const Snapshot& store) {
     const auto read = [&](auto& part) {
       if (call::from_bytes(unsealed(value), part)) return;
       part = {};
-      const auto why = "the mark of the stream from node " + name.first.hex() + " to " +
-                       name.second + " is damaged";
+      const auto why = "the position in the delivery stream from node " + name.first.hex() +
+                       " to " + name.second + " is damaged";
       quarantine(turn.batch(Level::kDisk), space + Bytes(key), value, why);
-      turn.note(why + ": events that were under way may come twice");
+      turn.note(why + ": events that were in transit may be delivered twice");
     };
     key.front() == kMarkRow ? read(ends_[name].mark) : read(ends_[name].past);
     return true;

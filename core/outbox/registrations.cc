@@ -19,13 +19,14 @@ bool is_name(std::string_view name) {
 
 const char* fault_of(const Wanted& wanted, const DurableOptions& options) {
   if (is_system_topic(wanted.topic)) return "events in $sys are never durable";
-  if (!wanted.group.empty()) return "it takes no `group`: to share work that is kept, add jobs";
+  if (!wanted.group.empty())
+    return "`group` is not supported: use jobs to divide durable work between workers";
   if (wanted.latest || wanted.queue || wanted.overflow != Overflow::kDropNewest)
-    return "it keeps each event, and takes neither `latest`, `queue` nor `overflow`";
+    return "`latest`, `queue` and `overflow` are not supported, because every event is kept";
   if (options.expires <= Millis{0}) return "`expires` must be above 0";
   if (options.disk_percent < 1 || options.disk_percent > 100)
     return "`disk_percent` must be 1 to 100";
-  if (options.max_attempts == 0) return "`max_attempts` must be 1 at least";
+  if (options.max_attempts == 0) return "`max_attempts` must be at least 1";
   if (options.backoff <= Millis{0} || options.max_backoff <= Millis{0})
     return "`backoff` and `max_backoff` must be above 0";
   return options.keep_sent < Millis{0} ? "`keep_sent` can't be negative" : nullptr;
@@ -39,7 +40,7 @@ Result<Registered> Registered::make(const NodeId& node, const std::string& name,
     return fail(Code::kInvalid, "durable registration " + shown(name) + ": " + why);
   };
   if (!is_name(name)) {
-    return invalid("a name has 1 to " + std::to_string(limits::kDurableNameBytes) +
+    return invalid("the name must have 1 to " + std::to_string(limits::kDurableNameBytes) +
                    " bytes of UTF-8, without white space, `@` and `/`");
   }
   if (const char* fault = fault_of(record.wanted, record.options)) return invalid(fault);

@@ -3,7 +3,7 @@
 namespace headrace::outbox {
 namespace {
 
-constexpr const char* kHeld = "held: the data directory may be a copy";
+constexpr const char* kHeld = "start-up hold: the data directory may be a copy";
 
 bool all_idle(const auto& lines) {
   return std::ranges::all_of(lines, [](const auto& one) {
@@ -26,8 +26,8 @@ Result<void> Relay::open(Turn& turn, const Snapshot& store) {
   FoundLine unrouted;
   for (const FoundLine& found : *lines) {
     if (found.rebuilt) {
-      turn.note("where the durable events for '" + found.name.name +
-                "' stood was lost to damage: its counts begin anew, and some may come twice");
+      turn.note("the delivery state of the durable events for '" + found.name.name +
+                "' is damaged: its counters restart at 0, and some events may be delivered twice");
     }
     if (found.name.kind == LineName::Kind::kStream) add_stream(found);
     if (found.name == LineName{LineName::Kind::kInbox, {}, found.name.name})
@@ -117,7 +117,7 @@ void Relay::set_registration(Turn& turn, const NodeId& node, const std::string& 
     return turn.note("the durable registration " + name + " was removed by an operator");
   }
   auto made = Registered::make(node, name, std::move(*record));
-  if (!made) return turn.note(made.error().message + "; that is passed over");
+  if (!made) return turn.note(made.error().message + "; this registration is ignored");
   made->stream = &add_stream({{LineName::Kind::kStream, node, name}});
   made->stream->set_options(name + "@" + made->record.node_name, made->record.options);
   if (made->stream->head().generation != made->record.generation) {
@@ -154,10 +154,10 @@ bool Relay::receive(Turn& turn, const NodeId& from, wire::Kind kind, wire::Reade
 
 std::string_view Relay::closed(const NodeId& from, const std::string& name,
                                std::uint64_t generation) const {
-  if (conditions_.held) return "its node is held: the data directory may be a copy";
+  if (conditions_.held) return "its node is in a start-up hold: the data directory may be a copy";
   const Registered* registration = registrations_.find(config_.self, name);
   if (registration != nullptr && generation != 0 && generation < registration->record.generation)
-    return "it was removed, and registered anew";
+    return "the registration was removed and created again";
   // A parcel is refused instead: a closed window would keep its jobs frozen at their sender.
   if (conditions_.room || name == kParcels) return {};
   // This node's own rows give their space back only by way of the callback.
@@ -196,7 +196,7 @@ void Relay::skipped(Turn& turn, const NodeId& from, const std::string& name, std
   if (turn.mono < tell_skips_at_) return;
   tell_skips_at_ = turn.mono + std::chrono::seconds{1};
   turn.note(name + "/inbox: events of node " + from.hex() +
-            " will not come, as they were dropped there or are DEAD: " +
+            " will not arrive, because that node dropped them or marked them DEAD: " +
             std::to_string(inbox(name).head().counts.skipped) + " so far");
 }
 
@@ -216,7 +216,7 @@ void Relay::diverged(Turn& turn, const NodeId& from, const std::string& name, st
   turn.note(name + "/inbox has diverged from node " + from.hex() + ": " +
             (lost > 0 ? "this store was restored from an older copy, and lacks " +
                             std::to_string(lost) + " of its events"
-                      : "that was restored from an older copy"));
+                      : "the store of that node was restored from an older copy"));
 }
 
 // --- Turns.

@@ -40,10 +40,10 @@ Result<void> Relay::check(const Now& now, const std::vector<BytesView>& rows, bo
     if (event.has(EventRow::kRetain)) retains[event.topic] = clears(event) ? 0 : row.size();
   }
   if (bytes > limits::kFannedOutBytes) {
-    return fail(Code::kFull, "with a copy for each destination these are " +
-                                 std::to_string(bytes >> 20) + " MiB; at most " +
-                                 std::to_string(limits::kFannedOutBytes >> 20) +
-                                 " commit together");
+    return fail(Code::kFull,
+                "the events take " + std::to_string(bytes >> 20) +
+                    " MiB with one copy for each destination; the limit for one commit is " +
+                    std::to_string(limits::kFannedOutBytes >> 20) + " MiB");
   }
   for (const auto& [topic, size] : retains) {
     if (const auto old = retained_.find(topic); old != retained_.end()) {
@@ -55,9 +55,11 @@ Result<void> Relay::check(const Now& now, const std::vector<BytesView>& rows, bo
   }
   if (retains.empty() || (topics <= limits::kRetainedTopics && kept <= limits::kRetainedBytes))
     return {};
-  return fail(Code::kFull, "a node retains at most " + std::to_string(limits::kRetainedTopics) +
-                               " topics and " + std::to_string(limits::kRetainedBytes >> 20) +
-                               " MiB: clear some by an empty event");
+  return fail(
+      Code::kFull,
+      "a node retains at most " + std::to_string(limits::kRetainedTopics) + " topics and " +
+          std::to_string(limits::kRetainedBytes >> 20) +
+          " MiB: to clear a topic, publish a retained event without parameters and payload");
 }
 
 Result<std::vector<Stored>> Relay::publish(Turn& turn, const std::vector<BytesView>& rows,

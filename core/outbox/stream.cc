@@ -170,8 +170,8 @@ void Stream::rejoin(Turn& turn) {
     turn.note(label() + " has diverged: " +
               (rejoin.count > 0 ? "its store was restored from an older copy, and lacks " +
                                       std::to_string(rejoin.count) + " events that it had been sent"
-                                : "it has events of this node that this store does not know, which "
-                                  "was restored from an older copy"));
+                                : "this node's store was restored from an older copy, and lacks "
+                                  "events that the receiver already has"));
   }
   open(turn, std::move(rejoin));
 }

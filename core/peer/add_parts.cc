@@ -51,7 +51,8 @@ call::AddPart part_of(const call::AddJobs& add, std::size_t first) {
 
 Result<std::size_t> AddParts::take(MonoTime now, const Caller& caller, call::AddPart& part) {
   if (part.jobs.empty() || part.first + part.jobs.size() > part.total) {
-    return fail(Code::kInvalid, "a part of an add is empty, or reaches beyond its end");
+    return fail(Code::kInvalid,
+                "malformed request: a part of a list of jobs is empty or out of range");
   }
   const std::pair key(caller.source(), caller.call);
   if (part.first > 0 && !adds_.contains(key)) return 0;
@@ -66,9 +67,9 @@ Result<std::size_t> AddParts::take(MonoTime now, const Caller& caller, call::Add
   }
   if (bytes_ > limits::kPartsBytes) {
     erase(at);
-    return fail(Code::kFull, "adds of other nodes that are not whole yet may take " +
+    return fail(Code::kFull, "the owner's buffer for partly received jobs is full; the limit is " +
                                  std::to_string(limits::kPartsBytes >> 20) +
-                                 " MiB at their owner: add fewer jobs in one call");
+                                 " MiB: add fewer jobs in one call");
   }
   if (add.jobs.size() < part.total) return add.jobs.size();
   part.jobs = std::move(add.jobs);

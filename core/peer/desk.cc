@@ -12,11 +12,13 @@ Result<void> Desk::has_room(const Caller& caller) const {
   const auto open = open_.find(caller.source());
   if (open != open_.end() && open->second.size() >= limits::kClientCalls) {
     return fail(Code::kFull, std::to_string(limits::kClientCalls) +
-                                 " calls of this client are under way: wait for some of them");
+                                 " calls of this client are in progress, which is the limit: try "
+                                 "again when some have finished");
   }
   if (calls_.size() < limits::kPendingCalls) return {};
-  return fail(Code::kFull, std::to_string(limits::kPendingCalls) +
-                               " calls are under way at this node: try again");
+  return fail(Code::kFull,
+              std::to_string(limits::kPendingCalls) +
+                  " calls are in progress at this node, which is the limit: try again later");
 }
 
 std::optional<Ticket> Desk::repeated(const Caller& caller) const {

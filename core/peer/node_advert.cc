@@ -50,7 +50,7 @@ Result<NodeAdvert> decode_advert(BytesView bytes) {
   if (parts >= 7) advert.declared = in.bin(limits::kSettings * sizeof(std::uint64_t));
   if (parts >= 8) advert.declared_hashes = in.bin(2 * advert.declared.size());
   if (parts >= 9) advert.durables = in.bin(bytes.size());
-  if (!in.ok()) return fail(Code::kProtocol, "an advert cannot be read");
+  if (!in.ok()) return fail(Code::kProtocol, "the node metadata cannot be read");
   return advert;
 }
 

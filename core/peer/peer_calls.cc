@@ -87,21 +87,22 @@ Result<void> Peer::admit(Caller::Kind caller, const call::Any& call) const {
     return fail(Code::kInvalid, "only clients publish and subscribe through a node");
   }
   if (caller != Caller::Kind::kProgram && is.operator()<call::Declare>()) {
-    return fail(Code::kForbidden, "only a node's own program makes durable registrations there");
+    return fail(Code::kForbidden, "only the program that runs a node can create durable registrations on it");
   }
   if (caller != Caller::Kind::kProgram && is.operator()<call::HandOver>()) {
-    return fail(Code::kForbidden, "only a node's own program has it hand its jobs over");
+    return fail(Code::kForbidden, "only the program that runs a node can start its hand-over");
   }
   if (retired_ && call::changes(call)) return fail(has_retired());
   if (generation_.is_superseded() && (call::changes(call) || is.operator()<call::WaitJob, call::Publish, call::Subscribe>())) {
     return fail(superseded());
   }
   if (is.operator()<call::AddPart>() && !owner_) {
-    return fail(Code::kNoStore, "node " + config_.name + " has no data directory: ask one that has");
+    return fail(Code::kNoStore, "node " + config_.name + " has no data directory: use a node that has one");
   }
   if (is.operator()<call::KeepRegistration, call::ListKept, call::RemoveKept>() && !(client && config_.daemon)) {
     return fail(Code::kForbidden, "node " + config_.name +
-                                      " keeps no registrations for others: ask a daemon (headrace node), as its client");
+                                      " does not store registrations for other programs: connect to a "
+                                      "daemon (headrace node) as a client");
   }
   return {};
 }
@@ -130,9 +131,9 @@ void Peer::reply(const Caller& caller, const Result<Bytes>& body, const After& a
       return;  // whoever asked is gone
   }
   if (body && body->size() > limits::kReplyBytes + kDetails) {
-    return reply(caller, fail(Code::kFull, "the answer has " + std::to_string(body->size()) + " bytes; at most " +
-                                               std::to_string(limits::kReplyBytes) +
-                                               " come at a time: ask for fewer"));
+    return reply(caller, fail(Code::kFull, "the answer has " + std::to_string(body->size()) +
+                                               " bytes; the limit is " + std::to_string(limits::kReplyBytes) +
+                                               ": ask for fewer items"));
   }
   wire::AnswerMessage reply;
   reply.call = caller.call;
@@ -174,7 +175,7 @@ void Peer::overdue(const Now& now, Ticket ticket) {
   if (!call.waits) return close_call(ticket, fail(Code::kTimeout, no_answer(call)));
   const auto job = *call.waits;
   if (call.caller.kind == Caller::Kind::kProgram) {
-    return close_call(ticket, fail(Code::kTimeout, "job " + job.hex() + " has not ended in time"));
+    return close_call(ticket, fail(Code::kTimeout, "job " + job.hex() + " has not finished in time"));
   }
   desk_.wait_no_longer(ticket);  // it is told how the job stands
   desk_.set_deadline(ticket, now.mono + kLastLook);

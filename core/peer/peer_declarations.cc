@@ -8,7 +8,7 @@ namespace headrace {
 void Peer::follow_declarations(const Now& now) {
   for (const auto& [name, node] : declared_.take_clashes()) {
     const auto* member = membership_.find(node);
-    turn_.note("schedule " + name + " is also declared by a different program, at node " +
+    turn_.note("schedule " + name + " is also defined by a different program, at node " +
                (member != nullptr ? member->about().name : node.hex()) +
                ". The two share one schedule, so each gets only some of the runs. Give one of them "
                "another name (in Python with name=), unless they are two versions of one program");

@@ -65,8 +65,8 @@ void Peer::follow_durable(const std::string& name) {
   std::optional<DurableRecord> record;
   if (const StoredSetting* found = settings_->find(name); found != nullptr && !retired) {
     if (!call::from_body(*found->value, record.emplace()))
-      return turn_.note("the shared record " + shown(name) +
-                        " is no durable registration; it is passed over");
+      return turn_.note("ignoring the cluster setting " + shown(name) +
+                        ": it is not a valid durable registration");
   }
   relay_->set_registration(turn_, *node, rest.substr(dot + 1), std::move(record));
 }
@@ -249,7 +249,7 @@ void Peer::make_change(Ticket ticket, const call::ChangeOutbox& call) {
     return close_call(ticket, fail(Code::kNotFound,
                                    "there is no durable registration " + shown(call.destination)));
   if (found.size() > 1) {
-    auto why = shown(call.destination) + " stands at several nodes; name one:";
+    auto why = shown(call.destination) + " is registered at several nodes; name one:";
     for (const auto& [record, label] : found) why.append(" ").append(label);
     return close_call(ticket, fail(Code::kInvalid, fit_text(why, limits::kErrorBytes)));
   }

@@ -60,8 +60,8 @@ void Peer::record_generation() {
   });
   if (recorded) return;
   turn_.note(
-      "other stores will forget at their next start that this node was restored, so never "
-      "start its original: " +
+      "cannot record in the cluster that this node was restored, so never start a node on the "
+      "original data directory: " +
       recorded.error().message);
 }
 

@@ -28,7 +28,8 @@ void Peer::serve(const Now& now, Ticket ticket, call::AddJobs& call) {
   if (open.caller.kind != Caller::Kind::kProgram) {
     if (auto good = check_new(call.jobs); !good) return close_call(ticket, fail(good.error()));
   }
-  if (call.jobs.empty()) return close_call(ticket, fail(Code::kInvalid, "an add without jobs"));
+  if (call.jobs.empty())
+    return close_call(ticket, fail(Code::kInvalid, "the list of jobs to add is empty"));
   open.adds = true;
   for (auto& job : call.jobs) {
     if (!job.id && !owner_) job.id = random_id<JobId>(random_);

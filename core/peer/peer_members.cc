@@ -135,7 +135,8 @@ void Peer::follow(const Now& now, const AdvertChanged& change) {
   const auto bytes = membership_.advert(change.id);
   if (bytes.empty()) return;
   const auto advert = decode_advert(bytes);
-  if (!advert) return turn_.note(advert.error().message + ": of node " + change.id.hex());
+  if (!advert)
+    return turn_.note("ignoring an update from node " + change.id.hex() + ": " + advert.error().message);
   const auto life = member->life->incarnation;
   declared_.set(change.id, advert->declared, advert->declared_hashes);
   tell_scheduler(change.id);

@@ -84,7 +84,7 @@ void Peer::seek_on(const Now& now, Ticket ticket, const Error& not_found) {
     if (call.searched->contains(owner.id)) continue;
     if (!owner.away) return forward(now, ticket, std::move(*call.question), owner.id);
     if (jobs_travel_ || has_made(owner.id, job)) likely = &owner;
-    away += (away.empty() ? "; or it is with an owner that is away: " : ", ") + owner.name;
+    away += (away.empty() ? "; it may be stored at an owner that is offline: " : ", ") + owner.name;
   }
   if (jobs_travel_ && !std::exchange(call.last_round, true)) {  // it may have gone to one that had been asked
     call.searched->clear();
@@ -99,19 +99,19 @@ void Peer::seek_on(const Now& now, Ticket ticket, const Error& not_found) {
   }
   if (likely == nullptr) return close_call(ticket, fail(Code::kNotFound, fit_text(not_found.message + away, limits::kErrorBytes)));
   close_call(ticket, fail(Code::kUnreachable, "node " + likely->name + (jobs_travel_ ? ", which may have" : ", the owner of") +
-                                                  " job " + job.hex() + ", is away"));
+                                                  " job " + job.hex() + ", is offline"));
 }
 
 // The node that a call names.
 void Peer::is_away(const Now& now, Ticket ticket) {
   const Desk::Entry& call = desk_.at(ticket);
   const auto* member = membership_.find(call.to);
-  const auto why = "node " + (member != nullptr ? member->about().name : call.to.hex()) + " is away";
+  const auto why = "node " + (member != nullptr ? member->about().name : call.to.hex()) + " is offline";
   if (call.waits && call.state == Desk::State::kAsked && !jobs_travel_) return;  // it has not denied the job, and may come back
   if (call.searched)
     return seek_on(
         now, ticket,
-        {Code::kNotFound, "no owner that is there has job " + job_of(*call.question).hex()});
+        {Code::kNotFound, "no reachable owner has job " + job_of(*call.question).hex()});
   close_call(ticket, fail(call.changes && call.state == Desk::State::kAsked
                               ? unknown_change(why)
                               : Error{Code::kUnreachable, why}));
@@ -121,7 +121,8 @@ void Peer::is_away(const Now& now, Ticket ticket) {
 void Peer::forward(const Now& now, Ticket ticket, call::Any question, const NodeId& to) {
   Desk::Entry& call = desk_.at(ticket);
   if (call.caller.kind == Caller::Kind::kNode) {
-    return close_call(ticket, fail(Code::kNoStore, "node " + config_.name + " has no data directory: ask one that has"));
+    return close_call(ticket,
+                      fail(Code::kNoStore, "node " + config_.name + " has no data directory: use a node that has one"));
   }
   if (to.is_zero() && !owner_choice_.choose() && !owner_choice_.may_find_owner()) {
     return close_call(ticket, fail(why_not_asked()));
@@ -141,12 +142,12 @@ void Peer::forward(const Now& now, Ticket ticket, call::Any question, const Node
 Error Peer::why_not_asked() const {
   if (owner_choice_.knows_nobody()) {
     return {Code::kNoStore, "this node has no data directory and knows no node that has one: "
-                            "give it `data`, or `join` a node that has"};
+                            "give it `data`, or `join` a node that has one"};
   }
   const auto& owner = owner_choice_.chosen();
   if (!owner) {
-    return {Code::kUnreachable, "no node with a store was met in time: is the node that this "
-                                "one joins through running, with a data directory?"};
+    return {Code::kUnreachable, "no node with a data directory was found in time: check that the "
+                                "node named in `join` is running and has a data directory"};
   }
   const auto* member = membership_.find(*owner);
   return {Code::kUnreachable, "the call was not sent, because this node's owner, node " +
@@ -245,8 +246,8 @@ void Peer::ask_again(const Now& now, Ticket ticket) {
   const bool guessed = call.searched && !call.waits && !call.to.is_zero() && !has_made(call.to, job_of(*call.question));
   if (guessed && !comes && ++call.asked >= kAskInSearch) {
     call.searched->insert(call.to);
-    return seek_on(now, ticket, {Code::kNotFound, "no owner that answers has job " + job_of(*call.question).hex() +
-                                                      "; node " + call.to.hex() + " is silent"});
+    return seek_on(now, ticket, {Code::kNotFound, "no reachable owner has job " + job_of(*call.question).hex() +
+                                                      "; node " + call.to.hex() + " does not answer"});
   }
   if (!comes || call.put_off++ >= kPutOff) return ask_owner(now, ticket);
   desk_.ask_at(ticket, now.mono + kAskAgain);

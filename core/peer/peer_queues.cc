@@ -41,7 +41,7 @@ job::QueueTablePtr Peer::read_queues() {
     if (good)
       good = read_options(queues.emplace_back(job::QueueSpec{name}),
                           options.as<ParamSet>().value_or(ParamSet{}));
-    if (!good) turn_.note(good.error().message + "; that is passed over");
+    if (!good) turn_.note(good.error().message + "; the invalid value is ignored");
   });
   std::set<std::string> suspended;
   each_record(*settings_, job::kSuspendedRecords, [&](const std::string&, const Value& node) {
@@ -161,7 +161,7 @@ void Peer::make_change(Ticket ticket, const call::ChangeQueue& call) {
       return close_call(
           ticket,
           fail(Code::kFull, "there are " + std::to_string(limits::kQueues) +
-                                " queues already: remove some, or tell jobs apart by keys"));
+                                " queues already: remove some, or separate jobs by `key` instead"));
     }
   }
   const auto before = map_at(*settings_, name);

@@ -110,8 +110,8 @@ void Peer::serve(const Now& now, Ticket ticket, call::ChangeSchedule& call) {
   if (from == Caller::Kind::kClient) {  // nobody would know when it declares no more
     if (call.how == How::kPrune || call.by.kind == DeclaredBy::kFile)
       return close_call(ticket, fail(Code::kForbidden,
-                                     "what a client sets stays until it is removed: only a node's "
-                                     "own program declares and prunes"));
+                                     "a client cannot prune schedules or define them from a file: "
+                                     "only the program that runs a node can"));
     call.by.kind = DeclaredBy::kPerson;
   }
   const bool changed = from == Caller::Kind::kProgram && declared_.follow(call);

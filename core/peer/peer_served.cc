@@ -33,7 +33,8 @@ void Peer::serve(const Now& now, Ticket ticket, call::Subscribe& call) {
   const Caller& caller = desk_.at(ticket).caller;
   if (auto wanted = to_registration(call.wanted); !wanted) return close_call(ticket, fail(wanted.error()));
   if (!clients_.contains(caller.client) && clients_.size() >= limits::kClients) {
-    return close_call(ticket, fail(Code::kFull, std::to_string(limits::kClients) + " clients are served already"));
+    return close_call(ticket, fail(Code::kFull, std::to_string(limits::kClients) +
+                                                    " clients have registrations at this node, which is the limit"));
   }
   Client& client = clients_[caller.client];
   client.heard = now.mono;
@@ -41,8 +42,9 @@ void Peer::serve(const Now& now, Ticket ticket, call::Subscribe& call) {
   if (!client.subscriptions.contains(call.subscription)) {  // else a repeat
     if (client.subscriptions.size() >= limits::kClientSubscriptions) {
       return close_call(ticket, fail(Code::kFull, std::to_string(limits::kClientSubscriptions) +
-                                                      " registrations of this client are served already: give some "
-                                                      "back, or register a pattern"));
+                                                      " registrations of this client are active, which "
+                                                      "is the limit: remove some, or use a "
+                                                      "wildcard pattern"));
     }
     const auto number = ++last_subscription_;
     client.subscriptions[call.subscription] = number;

@@ -35,7 +35,7 @@ Result<void> Peer::open_settings(const Now& now, const Snapshot& store) {
   if (!unreadable) return fail(unreadable.error());
   if (*unreadable > 0) {
     turn_.note(std::to_string(*unreadable) +
-         " shared records could not be read and were set aside; other nodes still have them");
+         " cluster settings could not be read and were moved to quarantine; other nodes still have them");
   }
   return {};
 }

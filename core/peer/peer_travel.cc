@@ -24,8 +24,8 @@ Result<void> Peer::open_porter(const Snapshot& store) {
 
 Error Peer::has_retired() const {
   return {Code::kForbidden, "node " + config_.name +
-                                " has retired, and others have its jobs: begin anew with an empty "
-                                "data directory"};
+                                " has retired and handed its jobs over to other nodes: start with "
+                                "an empty data directory"};
 }
 
 void Peer::follow_whereabouts() {
@@ -59,9 +59,10 @@ bool Peer::hold_add(Ticket ticket, call::Any& call) {
   const bool of_program = desk_.at(ticket).caller.kind == Caller::Kind::kProgram;
   if (!call::adds(call) || (of_program && !porter_->holds_adds())) return false;
   if (held_adds_.hold(ticket, call, of_program)) return true;
-  close_call(ticket, fail(Code::kFull, "node " + config_.name +
-                                           " is handing over its last jobs, and too many adds wait "
-                                           "for that to end: add again in a moment"));
+  close_call(ticket,
+             fail(Code::kFull, "node " + config_.name +
+                                   " is handing over its last jobs, and too many new jobs are "
+                                   "waiting for the hand-over to finish: try again in a moment"));
   return true;
 }
 

@@ -142,7 +142,7 @@ void Porter::settled(Turn& turn, const NodeId& to, const std::optional<std::stri
     const auto before = std::exchange(route.before_parcel, {});
     route.trouble.clear();
     if (refusal) {
-      put_off(turn, route, "node " + where().name_of(to) + " refuses: " + *refusal);
+      put_off(turn, route, "node " + where().name_of(to) + " refuses the jobs: " + *refusal);
       route.last_key.clear();
       rewound = before.has_value();
       if (rewound) route.order = *before;
@@ -173,8 +173,9 @@ void Porter::settle_unanswered(Turn& turn) {
     const bool damaged = stream.pending() == 0;
     if (!damaged && !parts_.settings.is_retired(to)) continue;
     if (damaged || !parts_.settings.has_retired_itself(to)) {
-      turn.note("nobody can tell whether node " + where().name_of(to) + " has got " +
-                std::to_string(count) + " jobs: they go on here, and may run twice");
+      turn.note("it is unknown whether node " + where().name_of(to) + " received " +
+                std::to_string(count) +
+                " transferred jobs: they stay on this node, and may run twice");
     }
     const bool taken = !damaged && where().has_taken(to, stream.last_position().receipt());
     settled(turn, to, taken ? std::nullopt : std::optional<std::string>("it is gone"));

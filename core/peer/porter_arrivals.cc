@@ -43,7 +43,8 @@ void Porter::deliver(Turn& turn, const NodeId& from, const outbox::Rows& rows, j
 
 std::optional<outbox::Refusal> Porter::take_parcel(const Now& now, BytesView row) {
   auto parcel = std::exchange(offered_, {});
-  if (!parcel && job::read_parcel(row)) return outbox::Refusal{false, "it takes one at a time"};
+  if (!parcel && job::read_parcel(row))
+    return outbox::Refusal{false, "it accepts one transfer at a time"};
   auto why = parcel ? why_refused(now, *parcel) : "it cannot read them";
   if (!why.empty()) return outbox::Refusal{true, std::move(why)};
   if (parcel->label.purpose == Purpose::kMove)
@@ -56,13 +57,13 @@ std::string Porter::why_refused(const Now& now, const job::Parcel& parcel) {
   const job::ParcelLabel& label = parcel.label;
   if (parts_.settings.is_retired(self_)) return "it has retired";
   if (!parts_.relay.conditions().room) return "its disk is full";
-  if (label.purpose == Purpose::kBequest) return leaving_ ? "it is leaving itself" : "";
+  if (label.purpose == Purpose::kBequest) return leaving_ ? "it is leaving the cluster too" : "";
   const job::QueueSpec* queue = parts_.owner.queues().find(label.queue);
-  if (queue == nullptr || !queue->cluster) return "it knows no such queue of the cluster";
+  if (queue == nullptr || !queue->cluster) return "it does not know this cluster queue";
   const Home home = where().home(label.queue);
   if (label.purpose == Purpose::kMove)
-    return home.node == label.from && home.next == self_ ? "" : "it knows of no such move";
-  if (home.node != self_ || !home.takes_jobs_in()) return "it is not the home";
+    return home.node == label.from && home.next == self_ ? "" : "it does not know of this move";
+  if (home.node != self_ || !home.takes_jobs_in()) return "it is not the queue's home node";
   return parts_.owner.has_room_for(now, parcel) ? "" : "the queue is at its max_length";
 }
 

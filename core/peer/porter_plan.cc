@@ -136,42 +136,46 @@ Porter::Aim Porter::aim_of(const Now& now, const job::QueueSpec& queue, const Ho
   if (home.node == self_) return aim_at_home(now, queue, home);
   const auto its_home = "node " + home.name + ", the home of queue " + queue.name;
   if (home.next == self_ && !home.gathers) {
-    return {"queue " + queue.name + (home.undo_rank != 0 ? " comes back" : " moves here") +
+    return {"queue " + queue.name + (home.undo_rank != 0 ? " moves back here" : " moves here") +
             " from node " + home.name};
   }
   if (has_heir() ? where().takes_jobs(home.node) : where().is_there(home.node)) {
-    if (home.takes_jobs_in()) return {"its jobs go to " + its_home, home.node};
+    if (home.takes_jobs_in()) return {"its jobs are being sent to " + its_home, home.node};
     return {"queue " + queue.name + " moves to node " + where().name_of(home.next)};
   }
   if (!heir().is_zero())
-    return {"its owner hands over to node " + where().name_of(heir()), heir(), Purpose::kBequest};
+    return {"its owner is handing over to node " + where().name_of(heir()), heir(),
+            Purpose::kBequest};
   if (!queue.cluster) return {};
   if (home.node.is_zero())
-    return {"queue " + queue.name + " has no home: `headrace queue move --force` gives it one"};
-  return {its_home + ", is away", home.node};
+    return {"queue " + queue.name + " has no home node: run `headrace queue move " + queue.name +
+            " NODE --force`"};
+  return {its_home + ", is offline", home.node};
 }
 
 Porter::Aim Porter::aim_at_home(const Now& now, const job::QueueSpec& queue, const Home& home) {
   const auto named = "queue " + queue.name;
   if (!parts_.relay.conditions().view) return {"the home of " + named + " has just started"};
   if (home.waits && job::is_limited(parts_.owner.queue(queue)))
-    return {named + " was moved by force, and waits out the leases of its last home"};
+    return {named +
+            " was moved by force, and is waiting for the leases of its previous home to expire"};
   if (home.gathers) {
-    return {named + " moves to node " + where().name_of(home.next) +
-            " when its running jobs have ended, and one of them waits for a job at another node"};
-  }
-  if (!home.next.is_zero()) {
     return {
         named + " moves to node " + where().name_of(home.next) +
-            (where().is_there(home.next) ? " when its running jobs have ended"
-                                         : ", which is away: a move by `force` goes on without it"),
-        home.next, Purpose::kMove};
+        " when its running jobs have finished, and one of them waits for a job at another node"};
+  }
+  if (!home.next.is_zero()) {
+    return {named + " moves to node " + where().name_of(home.next) +
+                (where().is_there(home.next) ? " when its running jobs have finished"
+                                             : ", which is offline: to continue without that node, "
+                                               "move the queue with --force (Python: force=True)"),
+            home.next, Purpose::kMove};
   }
   const auto at = fenced_.find(queue.name);
   if (at == fenced_.end() || at->second.version <= home.version || at->second.time <= now.mono)
     return {};
   plan_at_ = std::min(plan_at_, at->second.time);
-  return {"a consumer knows a later home of " + named};
+  return {"a consumer reports that " + named + " has a newer home node"};
 }
 
 // A parcel holds up the jobs behind it, unless their order is given up anyway.
@@ -182,8 +186,8 @@ std::string Porter::awaited(const job::QueueSpec& queue, const Home& home) const
                               : queue.cluster && sent.label.forces == home.forces;
     if (sent.label.queue != queue.name || !in_order) continue;
     const auto why = parts_.relay.parcels_to(to).why();
-    return std::to_string(sent.jobs.size()) + " are on their way to node " + where().name_of(to) +
-           (why.empty() ? "" : " (" + why + ")");
+    return std::to_string(sent.jobs.size()) + " jobs are on their way to node " +
+           where().name_of(to) + (why.empty() ? "" : " (" + why + ")");
   }
   return {};
 }

@@ -13,11 +13,11 @@ Error no_room_at(const std::string& node, const std::string& queue) {
 }
 
 Error jobs_are_away(const std::string& node, const std::string& queue, const std::string& home) {
-  return {Code::kUnreachable,
-          "the move of queue " + queue + " cannot be undone now, because node " + node +
-              " may have some of its jobs and is away: start that node, or go on without its jobs "
-              "by `headrace queue move " +
-              queue + " " + home + " --force`"};
+  return {Code::kUnreachable, "the move of queue " + queue +
+                                  " cannot be undone now, because node " + node +
+                                  " may have some of its jobs and is offline: start that node, or "
+                                  "continue without its jobs by running `headrace queue move " +
+                                  queue + " " + home + " --force`"};
 }
 
 }  // namespace
@@ -35,8 +35,10 @@ Result<Headway> Porter::move(const call::MoveQueue& call) {
   const job::QueueSpec* queue = parts_.owner.queues().find(call.name);
   if (queue == nullptr) return fail(job::no_such_queue(call.name));
   if (!queue->cluster) {
-    return fail(Code::kInvalid,
-                "queue " + call.name + " has no home to move: set its scope to cluster");
+    return fail(
+        Code::kInvalid,
+        "queue " + call.name +
+            " cannot be moved, because it is not a cluster queue: set its scope to cluster");
   }
   if (call.step == Step::kCancel) return cancel_move(call.name);
   Home home = where().home(call.name);
@@ -52,8 +54,9 @@ Result<Headway> Porter::move(const call::MoveQueue& call) {
     if (call.to != self_ && where().is_full(call.to))
       return fail(no_room_at(where().name_of(call.to), call.name));
     if (call.to == self_ ? leaving_.has_value() : !where().may_inherit(call.to)) {
-      return Headway{"node " + where().name_of(call.to) + " is away, leaves, or runs release 0.1",
-                     self_, 0, Move::kNone};
+      return Headway{
+          "node " + where().name_of(call.to) + " is offline, is leaving, or runs release 0.1",
+          self_, 0, Move::kNone};
     }
     changed = begin_move(*queue, home, call);
   } else if (call.step == Step::kBegin && call.to == self_ && may_undo(home) && !leaving_) {
@@ -64,7 +67,7 @@ Result<Headway> Porter::move(const call::MoveQueue& call) {
   if (home.node == call.to && home.node == self_ && home.next.is_zero()) return Headway{{}, self_};
   const auto& halted = parts_.owner.queue(*queue).halted;
   const bool under_way = home.next == call.to || (home.node == call.to && home.next.is_zero());
-  return Headway{halted.empty() ? "its move begins" : halted, home.node, 0,
+  return Headway{halted.empty() ? "its move is starting" : halted, home.node, 0,
                  under_way ? Move::kUnderWay : Move::kNone};
 }
 
@@ -86,8 +89,9 @@ Result<Headway> Porter::cancel_move(const std::string& queue) {
   auto state = Move::kNone;
   if (home.node == self_ && !home.next.is_zero() && home.undo_rank == 0) {
     if (leaving_ && home.next == leaving_->heir) {
-      return fail(Code::kInvalid, "queue " + queue + " moves because node " + home.name +
-                                      " hands over its jobs: interrupt that hand-over instead");
+      return fail(Code::kInvalid,
+                  "queue " + queue + " is moving because node " + home.name +
+                      " is handing over its jobs: interrupt that hand-over instead");
     }
     if (!may_undo(home)) return fail(jobs_are_away(where().name_of(home.next), queue, home.name));
     if (auto undone = undo_move(queue, home); !undone) return fail(undone.error());
@@ -97,7 +101,7 @@ Result<Headway> Porter::cancel_move(const std::string& queue) {
   if (home.undo_rank != 0) {
     if (home.next == self_ && !where().is_there(home.node))
       return fail(jobs_are_away(home.name, queue, where().name_of(self_)));
-    return Headway{"its jobs come back from node " + home.name, home.next, 0, Move::kUndone};
+    return Headway{"its jobs are coming back from node " + home.name, home.next, 0, Move::kUndone};
   }
   if (home.node == self_ || home.node.is_zero()) return Headway{{}, self_, 0, state};
   return Headway{"its home is node " + home.name, home.node, 0, Move::kNone};
@@ -160,9 +164,9 @@ Result<std::string> Porter::choose_heir(const call::HandOver& call) {
   const NodeId last = leaving_->heir;
   leaving_.emplace(Leaving{where().find_heir(call.heir)});
   if (leaving_->heir.is_zero()) {
-    auto none = "no other node with a store" +
-                (call.heir.empty() ? "" : " by the name or id " + shown(call.heir)) +
-                " is there, stays, and has room on its disk";
+    auto none = "no other node with a data directory" +
+                (call.heir.empty() ? "" : " and the name or id " + shown(call.heir)) +
+                " can take the jobs: it must be online, not leaving, and have free disk space";
     if (!last.is_zero()) static_cast<void>(parts_.where.set_heir(last, false));
     if (call.step == call::HandOver::Step::kPress) return fail(Code::kUnreachable, std::move(none));
     return none;
@@ -176,8 +180,10 @@ Result<std::string> Porter::choose_heir(const call::HandOver& call) {
 Result<std::string> Porter::leave_on(Turn& turn, const call::HandOver& call) {
   SharedSettings& settings = parts_.settings;
   if (settings.has_retired_itself(self_))
-    return settings.tell_retirement(turn.mono) ? "" : "no other node has heard that it retires";
-  if (parts_.relay.conditions().held) return "it is held, as its data directory may be a copy";
+    return settings.tell_retirement(turn.mono) ? ""
+                                               : "no other node has confirmed its retirement yet";
+  if (parts_.relay.conditions().held)
+    return "it is in a start-up hold, because its data directory may be a copy";
   auto left = what_is_left();
   if (left.empty() && !call.retire && leaving_->heir.is_zero()) return "";
   // The relay's conditions follow the settings later in the turn, so the cause may be gone by now.
@@ -200,12 +206,12 @@ Result<std::string> Porter::leave_on(Turn& turn, const call::HandOver& call) {
   if (!std::exchange(leaving.emptied, left.empty()) && left.empty())
     leaving.records = settings.table().top();
   if (!settings.share_with(turn.mono, leaving.heir, leaving.records))
-    return "node " + where().name_of(leaving.heir) + " lacks some shared records";
+    return "node " + where().name_of(leaving.heir) + " has not received all cluster settings yet";
   leaving.begun = true;
   if (call.step == call::HandOver::Step::kPress) parts_.owner.revoke_runs(turn);
   if (!left.empty() || !call.retire) return left;
   return parts_.where.retire(leaving.heir, parts_.relay.receipts()).map([] {
-    return std::string("it retires");
+    return std::string("it is retiring");
   });
 }
 
@@ -215,12 +221,12 @@ std::string Porter::what_is_left() const {
     const Home home = spec.cluster ? where().home(name) : Home{};
     const bool homes = home.node == self_ || (home.next == self_ && where().is_there(home.node));
     if (queue.unfinished == 0 && !homes) continue;
-    return "queue " + name + " has " + std::to_string(queue.unfinished) + " jobs here, of which " +
-           std::to_string(queue.running) + " run" +
+    return "queue " + name + " has " + std::to_string(queue.unfinished) + " jobs here, " +
+           std::to_string(queue.running) + " of them running" +
            (queue.halted.empty() ? "" : ": " + queue.halted);
   }
   // For a moment after a queue is removed, its jobs are counted in none of the others.
-  return parts_.owner.counts().unfinished > 0 ? "jobs are changing their queues" : "";
+  return parts_.owner.counts().unfinished > 0 ? "jobs are being reassigned to other queues" : "";
 }
 
 std::string Porter::events_left(const Now& now) const {
@@ -229,7 +235,7 @@ std::string Porter::events_left(const Now& now) const {
     if (one.pending + one.dead == 0) continue;
     return std::to_string(one.pending + one.dead) + " durable events are kept for " + one.label() +
            (one.why.empty() ? "" : " (" + one.why + ")") + "; `headrace outbox " +
-           (one.pending > 0 ? "drop" : "discard") + "` gives them up";
+           (one.pending > 0 ? "drop" : "discard") + "` deletes them";
   }
   return outbox.unrouted > 0 ? "durable events are not routed yet" : "";
 }

@@ -29,9 +29,11 @@ Result<void> StoreGeneration::open(Turn& turn, const Snapshot& store, Start star
   } else {
     held_copy_ = true;
     turn.note(
-        "the data directory was copied, restored or moved: jobs and durable events are held until "
-        "no other node has had its identity for " +
-        format_duration(kCopyHeldFor) + "; the option `moved` spares that");
+        "this data directory was copied, restored or moved; pausing jobs and durable events for at "
+        "least " +
+        format_duration(kCopyHeldFor) +
+        " to check that the original node is not running; if you know that it is not, start with "
+        "--moved (Python: moved=True)");
   }
   return {};
 }

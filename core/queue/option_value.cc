@@ -35,12 +35,12 @@ std::vector<std::string> OptionValue::texts() {
   std::vector<std::string> all;
   if (const auto list = value_.as_array()) {
     for (const auto& one : **list) {
-      if (!one.as_text()) wants("a list of texts");
+      if (!one.as_text()) wants("a list of strings");
       all.emplace_back(one.as_text().value_or(""));
     }
     return all;
   }
-  if (!value_.as_text()) wants("a text, or a list of them");
+  if (!value_.as_text()) wants("a string or a list of strings");
   for (std::size_t at = 0; (at = text_.find_first_not_of(", ", at)) != std::string::npos;
        at += all.back().size()) {
     all.push_back(text_.substr(at, text_.find_first_of(", ", at) - at));
@@ -106,7 +106,7 @@ Nanos OptionValue::interval() {
     if (interval >= Micros{1} && interval <= std::chrono::days{366})
       return std::chrono::ceil<Nanos>(interval);
   }
-  wants("a rate as 10/s, 100/m or 5/10m, from one a year to a million a second");
+  wants("a rate such as 10/s, 100/m or 5/10m, from one a year to a million a second");
   return {};
 }
 

@@ -20,13 +20,15 @@ constexpr std::uint64_t kMostJobs = 1'000'000'000'000;
 
 void read_topics(QueueSpec& queue, OptionValue& value) {
   if (queue.name == kDefaultQueue)
-    return value.refuse("this queue takes what no other does, and has no topics");
+    return value.refuse(
+        "the default queue cannot have topics, because it receives all jobs that match no other "
+        "queue");
   for (const auto& text : value.texts()) {
     auto pattern = TopicPattern::parse(text);
     if (!pattern) return value.refuse(pattern.error().message);
     if (queue.shape.topics.size() == limits::kQueuePatterns) {
-      return value.refuse("at most " + std::to_string(limits::kQueuePatterns) +
-                          " are taken: use patterns, as mail.>");
+      return value.refuse("the limit is " + std::to_string(limits::kQueuePatterns) +
+                          " topics: use wildcard patterns such as mail.>");
     }
     queue.shape.topics.push_back(std::move(*pattern));
   }
@@ -86,7 +88,7 @@ Result<const QueueOption*> find_option(std::string_view name) {
     if (option.name == name) return &option;
     all.append(all.empty() ? "" : ", ").append(option.name);
   }
-  return fail(Code::kInvalid, "queues have no option " + shown(name) + "; there are " + all);
+  return fail(Code::kInvalid, "queues have no option " + shown(name) + "; the options are " + all);
 }
 
 Result<void> read_option(QueueSpec& queue, const Param& given) {
@@ -104,14 +106,14 @@ Result<void> read_option(QueueSpec& queue, const Param& given) {
 
 const char* contradiction(const QueueSpec& queue) {
   if (queue.shape.type == QueueType::kOrdered && queue.shape.per_key != 0) {
-    return "an ordered queue runs one job at a time, whatever its key: use type keyed, or no "
-           "per_key";
+    return "an ordered queue runs one job at a time, whatever its key: use type keyed, or leave "
+           "out per_key";
   }
   if (queue.lwm != kNoLimit && (queue.hwm == kNoLimit || queue.lwm >= queue.hwm))
     return "lwm needs an hwm above it";
   if (queue.drop_oldest && queue.max_length == kNoLimit) return "overflow needs a max_length";
   if (queue.time_limit != Millis{} && queue.soft_time_limit > queue.time_limit)
-    return "soft_time_limit lies above time_limit";
+    return "soft_time_limit must not be greater than time_limit";
   return nullptr;
 }
 
@@ -161,9 +163,9 @@ Result<void> check_queue_name(std::string_view name) {
       name.find_first_of("@$") == std::string_view::npos) {
     return {};
   }
-  return fail(Code::kInvalid, shown(name) + " is no name for a queue: give up to " +
+  return fail(Code::kInvalid, "invalid queue name " + shown(name) + ": give up to " +
                                   std::to_string(limits::kQueueNameBytes) +
-                                  " bytes that would do as a topic, without blanks, *, >, $ and @");
+                                  " bytes that form a valid topic, without spaces, *, >, $ or @");
 }
 
 Result<void> read_options(QueueSpec& queue, const ParamSet& options) {

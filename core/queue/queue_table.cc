@@ -37,7 +37,7 @@ const QueueSpec& QueueTable::of(std::string_view topic, std::string_view asked) 
 Error no_such_queue(std::string_view name) {
   return {Code::kNotFound,
           "there is no queue " + shown(name) +
-              ": `headrace queue list` shows those there are, and setting a queue makes it"};
+              ": `headrace queue list` shows the queues, and `headrace queue set` creates one"};
 }
 
 }  // namespace headrace::job

@@ -23,8 +23,8 @@ Result<JobState> parse_job_state(std::string_view text) {
   for (std::size_t i = 1; i < kStates.size(); ++i) {
     if (plain_name(kStates[i]) == plain_name(text)) return static_cast<JobState>(i);
   }
-  return fail(Code::kInvalid, "'" + std::string(text.substr(0, 80)) +
-                                  "' is no job state: use QUEUED, DELAYED, ACTIVE, SUCCEEDED, STOPPED, GIVEN_UP, "
+  return fail(Code::kInvalid, "invalid job state '" + std::string(text.substr(0, 80)) +
+                                  "': use QUEUED, DELAYED, ACTIVE, SUCCEEDED, STOPPED, GIVEN_UP, "
                                   "ERROR, DROPPED or EXPIRED");
 }
 
@@ -35,13 +35,13 @@ Result<Level> parse_level(std::string_view text) {
     if (kLevels[i] == text) return static_cast<Level>(i);
   }
   return fail(Code::kInvalid,
-              "'" + std::string(text.substr(0, 80)) + "' is no level: use disk, os or memory");
+              "invalid durability level '" + std::string(text.substr(0, 80)) + "': use disk, os or memory");
 }
 
 Result<UniqueUntil> parse_unique_until(std::string_view text) {
   if (plain_name(text) == "done") return UniqueUntil::kDone;
   if (plain_name(text) == "started") return UniqueUntil::kStarted;
-  return fail(Code::kInvalid, "a job is unique until it is 'done' or 'started', not " + shown(text));
+  return fail(Code::kInvalid, "unique_until must be 'done' or 'started', not " + shown(text));
 }
 
 }  // namespace headrace

@@ -18,9 +18,9 @@ Result<Overflow> parse_overflow(std::string_view text) {
        {Overflow::kDropNewest, Overflow::kDropOldest, Overflow::kKeepLatest}) {
     if (text == to_string(overflow)) return overflow;
   }
-  return fail(Code::kInvalid, "overflow '" + std::string(text) +
-                                  "' is none of newest, oldest (which are dropped) and latest "
-                                  "(which is kept of each topic)");
+  return fail(Code::kInvalid, "invalid overflow '" + std::string(text) +
+                                  "': use newest (drop the newest event), oldest (drop the oldest "
+                                  "event) or latest (keep the latest event of each topic)");
 }
 
 }  // namespace headrace

@@ -17,7 +17,7 @@ Result<Bytes> with_occasion(BytesView params, const Occasion& occasion) {
       .and_then([&](ParamSet all) -> Result<Bytes> {
         if (all.contains("$due") || all.contains("$schedule"))
           return fail(Code::kInvalid,
-                      "it sets the parameters $due and $schedule itself: give yours other names");
+                      "the parameters $due and $schedule are set by the schedule: use other names");
         return encode(all.set("$due", occasion.due).set("$schedule", occasion.name));
       });
 }
@@ -36,16 +36,17 @@ void set_overlap(JobExtras& extras, const ScheduleDefinition& of, const Occasion
 Result<Made> make_job(NewJob job, const ScheduleDefinition& of, const Occasion& occasion) {
   JobExtras& extras = job.extras.edit();
   if (job.not_before || extras.expires)
+    return fail(Code::kInvalid,
+                "the job of a schedule cannot have a fixed time in `not_before` or `expires`: give "
+                "`delay`, or `expires` as a duration");
+  if (job.level != Level::kDisk)
     return fail(
         Code::kInvalid,
-        "the jobs of a schedule can't share one time: give `delay`, or `expires` as a duration");
-  if (job.level != Level::kDisk)
-    return fail(Code::kInvalid,
-                "the jobs of a schedule are of level disk, so that a time fires once");
+        "the job of a schedule must have level disk, so that each scheduled time fires only once");
   if (extras.tags.size() >= limits::kJobTags) {
-    return fail(Code::kInvalid, "the jobs of a schedule take " +
+    return fail(Code::kInvalid, "the job of a schedule can have at most " +
                                     std::to_string(limits::kJobTags - 1) +
-                                    " tags: one more names the schedule");
+                                    " tags, because the schedule adds a tag with its name");
   }
   auto params = with_occasion(job.params, occasion);
   if (!params) return fail(params.error());
@@ -82,7 +83,7 @@ Result<Made> make(const ScheduleDefinition& definition, const Occasion& occasion
   if (!items) return fail(items.error());
   if (!items->jobs.empty()) return make_job(std::move(items->jobs.front()), definition, occasion);
   const auto event = items->events.empty() ? std::nullopt : EventRow::read(items->events.front());
-  if (!event) return fail(Code::kInvalid, "it makes neither a job nor an event");
+  if (!event) return fail(Code::kInvalid, "it has neither a job nor an event");
   return make_event(*event, occasion);
 }
 

@@ -61,9 +61,9 @@ Result<void> Marks::open(Turn& turn, const Snapshot& store) {
       continue;
     }
     const auto why =
-        "what schedule " + shown(cursor->key().substr(1)) + " has fired cannot be read";
+        "the last-fired time of schedule " + shown(cursor->key().substr(1)) + " cannot be read";
     quarantine(turn.batch(Level::kDisk), cursor->key(), cursor->value(), why);
-    turn.note(why + ": unless another node knows, it catches up as after a pause");
+    turn.note(why + ": unless another node has a copy, the schedule applies its `catch_up` rule");
   }
   return cursor->status();
 }

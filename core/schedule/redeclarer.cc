@@ -53,9 +53,9 @@ std::vector<Redeclarer::Change> Redeclarer::on_answer(MonoTime now, const Schedu
                         .handler = ours.hashes.handler}});
     if (differs) {
       changes.back().note = "schedule " + ours.name +
-                            " is changed back to this node's declaration, because " +
+                            " is changed back to this node's definition, because " +
                             info.declarer.source + " of node " + info.declarer.node_name +
-                            ", which declared it differently, has ended or has dropped it";
+                            ", which defined it differently, has stopped or no longer defines it";
     }
   }
   if (prunes && own.pruner) {

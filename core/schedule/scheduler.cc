@@ -65,7 +65,7 @@ void Scheduler::follow(Turn& turn, const std::string& name, bool made_here) {
     return;
   Record record;
   if (!check_schedule_name(name) || !call::from_bytes(*stored->value, record)) {
-    turn.note("the shared record " + record_name + " is no schedule; it is passed over");
+    turn.note("ignoring the cluster setting " + record_name + ": it is not a valid schedule");
     return forget(name);
   }
   const bool is_new = find(name, record.born) == nullptr;
@@ -87,7 +87,7 @@ void Scheduler::follow(Turn& turn, const std::string& name, bool made_here) {
   }
   assign(turn, entry);
   if (!entry.times && entry.role != Role::kNone)
-    turn.note(entry.times.error().message + "; it does not fire");
+    turn.note(entry.times.error().message + "; the schedule does not fire");
 }
 
 void Scheduler::count(const Entry& entry, bool in) {

@@ -91,23 +91,25 @@ bool Scheduler::stays_removed(const Record& before, const Declarer& by, bool cha
 // Where a declaration undoes what somebody else has done, or will be undone.
 std::string Scheduler::warning_for(const Record& before, const call::ChangeSchedule& call,
                                    bool changes) const {
-  const auto declares = describe(call.by) + " declares schedule " + call.name;
+  const auto declares = describe(call.by) + " defines schedule " + call.name;
   const bool by_person = call.by.kind == DeclaredBy::kPerson;
   if (const auto& ended = before.ended) {
     if (by_person || (!ended->pruned && is_same(ended->by, call.by))) return {};
     return declares + ", which " + describe(ended->by) + " removed at " +
            format_rfc3339(ended->at) +
-           (stays_removed(before, call.by, changes) ? ": it stays removed until it is changed, or "
-                                                      "`headrace schedule resume` brings it back"
-                                                    : ": it is back");
+           (stays_removed(before, call.by, changes)
+                ? ": it stays removed until its definition changes or you run `headrace schedule "
+                  "resume`"
+                : ": the schedule is restored");
   }
   if (!changes || is_same(before.declarer, call.by)) return {};
   if (!by_person)
-    return declares + " otherwise than " + describe(before.declarer) + " did: it is changed";
+    return declares + " differently than " + describe(before.declarer) +
+           " did: the new definition applies";
   if (before.declarer.kind == DeclaredBy::kPerson || before.declarer.source == call.by.source)
     return {};
   return describe(before.declarer) + " will change schedule " + call.name +
-         " back when it declares it again";
+         " back the next time it defines the schedule";
 }
 
 Result<ScheduleAnswer> Scheduler::set(Turn& turn, const call::ChangeSchedule& call, bool room) {
@@ -211,7 +213,8 @@ Result<ScheduleAnswer> Scheduler::prune(Turn& turn, const call::ChangeSchedule& 
     if (auto ended = end(turn, name, call); !ended) return fail(ended.error());
     answer.ended.push_back(name);
     if (answer.warning.empty())
-      answer.warning = describe(call.by) + " declares these schedules no more, and they are ended:";
+      answer.warning =
+          describe(call.by) + " no longer defines these schedules, so they were removed:";
     answer.warning.append(" ").append(name);
   }
   return answer;

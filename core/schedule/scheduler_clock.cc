@@ -24,7 +24,7 @@ void Scheduler::follow_clock(Turn& turn) {
     const bool waits = entry.role != Role::kNone && entry.floor() > turn.wall + kFarAhead &&
                        !is_stranded(entry, turn.wall);
     if (waits && !std::exchange(told, true))
-      turn.note("schedule " + name + ", and any like it: " + clock_remark(entry, turn.wall));
+      turn.note("schedule " + name + " (and possibly others): " + clock_remark(entry, turn.wall));
   }
 }
 
@@ -44,9 +44,10 @@ void Scheduler::restart(Turn& turn, Entry& entry) {
   const auto kept = put(turn, before.name, record, random_id<wire::ChangeId>(random_));
   if (turn.mono >= tell_restart_at_) {
     tell_restart_at_ = turn.mono + kTellRestartAgain;
-    turn.note("schedule " + before.name + ", and any like it, had come to " +
+    turn.note("schedule " + before.name + " (and possibly others) had already reached " +
               format_rfc3339(record.reached) + ", but the clock shows " +
-              format_rfc3339(turn.wall) + ". A clock was wrong, or this one is. " +
+              format_rfc3339(turn.wall) +
+              ". Either a clock was ahead earlier, or this node's clock is behind. " +
               (kept ? "The schedule continues from the present time"
                     : "The schedule cannot continue: " + kept.error().message));
   }
@@ -58,12 +59,13 @@ void Scheduler::restart(Turn& turn, Entry& entry) {
 }
 
 std::string Scheduler::clock_remark(const Entry& entry, WallTime now) {
-  const std::string cause = "a clock was ahead, or this one is behind: ";
+  const std::string cause = "a clock was ahead earlier, or this node's clock is behind: ";
   if (is_stranded(entry, now))
-    return cause + "the node that fires it goes by its own clock, and does not wait until " +
+    return cause +
+           "the node that fires the schedule follows its own clock, and does not wait until " +
            format_rfc3339(entry.floor());
   return cause + "nothing fires until " + format_rfc3339(entry.floor()) +
-         ", unless it is removed and resumed";
+         ", unless you remove the schedule and then resume it";
 }
 
 }  // namespace headrace::schedule

@@ -99,8 +99,9 @@ void Scheduler::warn(Turn& turn, Entry& entry) {
   const bool orphan = is_orphan(turn, entry);
   if (std::exchange(entry.told_orphan, orphan) || !orphan) return;
   turn.note("schedule " + entry.name() +
-            " fires on as an orphan: " + describe(entry.record.declarer) +
-            " declared it, and no node that runs does; `headrace schedule remove` ends it");
+            " is orphaned but keeps firing: " + describe(entry.record.declarer) +
+            " defined it, but no running node does; to stop it, run `headrace schedule remove " +
+            entry.name() + "`");
 }
 
 // The job may have to be looked up first, and anything may happen meanwhile.
@@ -139,7 +140,7 @@ void Scheduler::fired(Turn& turn, Entry& entry, const Occasion& occasion,
     return arm(entry, run.error().code == Code::kClosed ? WallTime{} : turn.wall + kTryAgain);
   const auto refusal = run ? std::string() : fit_text(run.error().message, limits::kErrorBytes / 2);
   if (std::exchange(mark.refusal, refusal).empty() && !run)
-    turn.note("schedule " + mark.name + " has lost a time: " + refusal);
+    turn.note("schedule " + mark.name + " lost a run: " + refusal);
   if (!run) {
     mark.through = std::max(mark.through, occasion.due);
     ++mark.counts.refused;

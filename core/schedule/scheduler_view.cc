@@ -56,20 +56,23 @@ ScheduleRow Scheduler::row_of(const Now& now, const Entry& entry) const {
     return is(ScheduleState::kFinished,
               mark.through > record.since
                   ? ""
-                  : "it has had no time since it was declared or resumed, and has none to come");
+                  : "it has not been due since it was defined or resumed, and has no future run");
   if (info.fires_at.is_zero())
-    return is(ScheduleState::kWaiting,
-              "its home " + info.home_name + " is away; if for good, remove and resume it");
+    return is(
+        ScheduleState::kWaiting,
+        "its home node " + info.home_name +
+            " is offline; if that node will not return, remove the schedule and then resume it");
   if (entry.role != Role::kNone && conditions_.view && !conditions_.open)
     return is(ScheduleState::kWaiting,
               "node " + info.fires_at_name +
-                  " takes no new work: its disk is full, or it is closing, held or superseded");
+                  " accepts no new work: its disk is full, or it is closing, in a start-up hold, "
+                  "or superseded by a restored copy");
   if (const auto job = to_spec(record.definition).job;
       job && !job->queue.empty() && !port_.has_queue(job->queue))
     return is(ScheduleState::kActive,
-              "there is no queue " + job->queue + ": its times are lost until there is");
+              "there is no queue " + job->queue + ": runs are lost until you create that queue");
   if (!mark.refusal.empty())
-    return is(ScheduleState::kActive, "its last time was lost: " + mark.refusal);
+    return is(ScheduleState::kActive, "its last run was lost: " + mark.refusal);
   return is(ScheduleState::kActive, entry.floor() > now.wall + kFarAhead
                                         ? clock_remark(entry, now.wall)
                                         : entry.times->warning());

@@ -18,15 +18,15 @@ Result<void> check_bounds(const ScheduleDefinition& of) {
   constexpr WallTime kEnd = std::chrono::sys_days{std::chrono::year{9999} / 1 / 1};
   for (const auto bound : {of.first, of.last}) {
     if (bound && (*bound < WallTime{} || *bound > kEnd))
-      return fail(Code::kInvalid, "`first` and `last` lie between the years 1970 and 9999");
+      return fail(Code::kInvalid, "`first` and `last` must be between the years 1970 and 9999");
   }
   if (of.first && of.last && *of.first > *of.last)
-    return fail(Code::kInvalid, "`first` lies behind `last`");
+    return fail(Code::kInvalid, "`first` must not be after `last`");
   const auto bytes = call::to_bytes(of).size();
   if (bytes <= kDefinitionBytes) return {};
   return fail(Code::kInvalid, "with parameters and payload it has " + std::to_string(bytes) +
-                                  " bytes; at most " + std::to_string(kDefinitionBytes) +
-                                  " are taken: store the bulk elsewhere");
+                                  " bytes; the limit is " + std::to_string(kDefinitionBytes) +
+                                  ": store large data elsewhere");
 }
 
 Result<calendar::ZonePtr> zone_of(const std::string& name, const calendar::FindZone& find_zone) {

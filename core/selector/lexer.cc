@@ -65,7 +65,7 @@ std::string Token::description() const {
   switch (kind) {
     case Kind::kEnd: return "the end";
     case Kind::kName: return "the name " + shown(spelled);
-    case Kind::kText: return "the text " + shown(text);
+    case Kind::kText: return "the string " + shown(text);
     case Kind::kNumber: return "the number " + std::string(spelled);
     default: return shown(spelled);
   }
@@ -148,7 +148,7 @@ Lexer::Next Lexer::quoted() {
   while (true) {
     const auto quote = text_.find('\'', end);
     if (quote == std::string_view::npos) {
-      return refuse(at_, "a text has no closing quote, found " + shown(text_.substr(at_)));
+      return refuse(at_, "a string has no closing quote, found " + shown(text_.substr(at_)));
     }
     text.append(text_, end, quote - end);
     end = quote + 1;
@@ -182,7 +182,7 @@ Lexer::Next Lexer::number() {
   if (suffix == 'F' || suffix == 'D' || (suffix == 'L' && exact)) ++end;
   if (const auto further = word_end(end); further != end || at(end) == '.') {
     const auto whole = text_.substr(at_, std::max(further, end + 1) - at_);
-    return refuse(at_, "this is no number, found " + shown(whole));
+    return refuse(at_, "invalid number, found " + shown(whole));
   }
   const auto out_of_range = [&](const char* range) {
     return refuse(at_, "the number is out of the range of " + std::string(range) + ", found " +
@@ -217,13 +217,13 @@ Lexer::Next Lexer::symbol() {
     case '>':
       return second == '=' ? token(Kind::kGreaterEqual, at_ + 2) : token(Kind::kGreater, at_ + 1);
     case '!': return refuse(at_, "not equal is written <>, found '!'");
-    case '"': return refuse(at_, "a text stands between single quotes, found '\"'");
+    case '"': return refuse(at_, "a string must be in single quotes, found '\"'");
     default: break;
   }
   auto rest = text_.substr(at_);
   const auto before = rest;
   take_code_point(rest);
-  return refuse(at_, "nothing begins with this character, found " +
+  return refuse(at_, "unexpected character, found " +
                          shown(before.substr(0, before.size() - rest.size())));
 }
 

@@ -72,7 +72,7 @@ void Parser::need_number(const Expr& expr, const char* who) {
 void Parser::need_name(const Expr& expr, const char* who, bool of_text) {
   if (!expr.named || (of_text && expr.type == Type::kNumber)) {
     refuse_found(expr.token, std::string(who) + " takes the name of a parameter" +
-                                 (of_text ? " with a text" : ""));
+                                 (of_text ? " with a string value" : ""));
   }
 }
 

@@ -54,7 +54,7 @@ Parser::Expr Parser::compare(const Expr& left) {
   step.second = right.ref;
   if (step.comparison != Comparison::kEqual && step.comparison != Comparison::kNotEqual) {
     if (left.type == Type::kCondition || right.type == Type::kCondition) {
-      refuse_found(token, "a condition has no order (a range is written with BETWEEN)");
+      refuse_found(token, "conditions cannot be compared with < or > (use BETWEEN for a range)");
     }
   }
   return emit(step, Type::kCondition, left);
@@ -104,9 +104,9 @@ Step Parser::in(const Expr& left) {
   std::vector<std::string> texts;
   do {
     if (texts.size() == limits::kSelectorInList && is(Kind::kText)) {
-      refuse_found(now_, "more than " + std::to_string(limits::kSelectorInList) + " texts in IN");
+      refuse_found(now_, "more than " + std::to_string(limits::kSelectorInList) + " strings in IN");
     }
-    texts.push_back(quoted("a text"));
+    texts.push_back(quoted("a string"));
   } while (take(Kind::kComma));
   expect(Kind::kClose, "',' or ')'");
   return fault_ ? Step{} : builder_.in_list(left.ref, std::move(texts));
@@ -122,7 +122,7 @@ Step Parser::like(const Expr& left) {
     escape = quoted("an escape character");
     std::string_view rest = escape;
     if (!rest.empty()) take_code_point(rest);
-    if (escape.empty() || !rest.empty()) refuse_found(at, "an escape is one character");
+    if (escape.empty() || !rest.empty()) refuse_found(at, "ESCAPE takes exactly one character");
   }
   if (fault_) return {};
   auto made = LikePattern::compile(pattern, escape);

@@ -70,7 +70,9 @@ Parser::Expr Parser::primary() {
     case Kind::kNumber:
     case Kind::kTrue:
     case Kind::kFalse: return literal();
-    case Kind::kNull: refuse_found(now_, "a null equals nothing; ask by IS NULL"); return {};
+    case Kind::kNull:
+      refuse_found(now_, "NULL cannot be used as a value (use IS NULL or IS NOT NULL)");
+      return {};
     default: refuse_found(now_, "expected a value"); return {};
   }
 }

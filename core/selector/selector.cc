@@ -47,7 +47,7 @@ Result<Selector> Selector::parse(std::string_view text) {
   if (!program) return refuse(text, program.error().offset, program.error().reason);
   program->text = selector::print(*program);
   if (program->text.size() > limits::kSelectorBytes) {
-    return refuse(text, 0, "written with spaces it has " + too_long(program->text.size()));
+    return refuse(text, 0, "with spaces around its operators it has " + too_long(program->text.size()));
   }
   Selector made;
   made.program_ = std::make_shared<const selector::Program>(std::move(*program));

@@ -82,7 +82,7 @@ MonoTime ExpectedRecords::next_timer() const {
 
 std::string ExpectedRecords::lack_text(const NodeId& node) const {
   return "node " + name_of_(node) +
-         " has announced a durable registration whose shared record has not arrived here";
+         " has announced a durable registration whose definition has not arrived here";
 }
 
 std::string ExpectedRecords::why() const {

@@ -35,11 +35,11 @@ void Freshness::restart(MonoTime now) {
 void Freshness::set_written_off(MonoTime now, bool written_off) {
   if (std::exchange(written_off_, written_off) == written_off) return;
   restart(now);
-  notes_.push_back(written_off ? why() +
-                                     ". Until then, its durable events stay unrouted and its "
-                                     "schedules do not fire"
-                               : "this node is no longer written off, and catches up on the "
-                                 "shared records");
+  notes_.push_back(
+      written_off ? why() +
+                        ". Until then, its durable events stay unrouted and its "
+                        "schedules do not fire"
+                  : "this node is no longer written off, and catches up on the cluster settings");
 }
 
 bool Freshness::pulled(const NodeId& store, bool store_up_to_date) {
@@ -76,8 +76,8 @@ void Freshness::review(MonoTime now, const Stores& stores) {
   if (may_end(waited)) {
     if (const auto missing = awaited_text(); !vouched_ && !missing.empty()) {
       notes_.push_back(
-          "this node stopped waiting for the shared records of other stores (" + missing +
-          "). It continues with the records that it has. A durable registration that only those "
+          "this node stopped waiting for the cluster settings of other stores (" + missing +
+          "). It continues with the settings that it has. A durable registration that only those "
           "stores know gets no events from this node until one of them answers");
     }
     up_to_date_ = true;
@@ -107,20 +107,20 @@ std::string Freshness::awaited_text() const {
 std::string Freshness::why() const {
   if (up_to_date_) return {};
   if (written_off_) {
-    return "this node is written off (retired by hand), so the other stores exchange no shared "
-           "records with it. To take it back, run `headrace settings remove '$store." +
+    return "this node is written off (retired by hand), so the other stores exchange no cluster "
+           "settings with it. To undo this, run `headrace settings remove '$store." +
            self_.hex() + "'` against another node";
   }
   if (never_joined_ && !discovery_.silent_seeds.empty()) {
     return "none of the nodes in `join` has answered (" +
            some_of(discovery_.silent_seeds, std::identity{}) +
-           "), so this node does not know the shared records of its cluster. Start one of those "
+           "), so this node does not know the cluster settings. Start one of those "
            "nodes, or leave out `join` on the first node of a cluster";
   }
   const auto missing = awaited_text();
   if (missing.empty()) return "this node has just started and is still looking for other stores";
   return "this node waits up to " + format_duration(kSilentStoreWait) +
-         " for the shared records of other stores (" + missing + ")";
+         " for the cluster settings of other stores (" + missing + ")";
 }
 
 }  // namespace headrace

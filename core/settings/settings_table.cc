@@ -53,7 +53,7 @@ Result<StoredSetting> decode_row(BytesView row) {
     const auto id = in.id<wire::ChangeId>();
     setting.changes.push_back({id, in.u64()});
   }
-  if (!in.ok()) return fail(Code::kStore, "its fields are not those of a shared record");
+  if (!in.ok()) return fail(Code::kStore, "its fields are not those of a cluster setting");
   return setting;
 }
 

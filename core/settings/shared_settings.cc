@@ -57,8 +57,8 @@ Result<wire::SettingStamp> SharedSettings::change(std::string_view name,
   if (auto good = check_setting_name(name); !good) return fail(good.error());
   if (value && value->size() > limits::kSettingBytes) {
     return fail(Code::kInvalid, "the value of setting " + std::string(name) + " has " +
-                                    std::to_string(value->size()) + " bytes; at most " +
-                                    std::to_string(limits::kSettingBytes) + " are taken");
+                                    std::to_string(value->size()) + " bytes; the limit is " +
+                                    std::to_string(limits::kSettingBytes));
   }
   const auto* before = table_.find(name);
   if (before != nullptr) {
@@ -70,15 +70,15 @@ Result<wire::SettingStamp> SharedSettings::change(std::string_view name,
     return fail(Code::kNotFound, "there is no setting " + std::string(name));
   }
   if (clock_ >= limits::kSettingCounter) {
-    return fail(Code::kFull, "the versions of shared records are used up");
+    return fail(Code::kFull, "cannot change cluster settings: their version counter has reached its limit");
   }
   const wire::SettingStamp stamp{clock_ + 1, self_, wire::setting_sum(value)};
   if (table_.put(name, stamp, value, 1, change) == SettingsTable::Outcome::kNoRoom) {
     return fail(Code::kFull,
-                "there are " + std::to_string(table_.all().size()) +
-                    " shared records: remove some first; those removed already (" +
-                    std::to_string(table_.removed()) +
-                    ") count until every node with a store has heard of it, or is retired");
+                "the limit on the number or total size of cluster settings is reached with " +
+                std::to_string(table_.all().size()) + " entries: remove some; removed entries (" +
+                std::to_string(table_.removed()) + ") still count until every node with a store has "
+                "seen the removal or has retired");
   }
   changed(name, stamp);
   news_.emplace_back(name);

@@ -117,9 +117,10 @@ Result<Moment> take(const fs::path& database) {
     if (*taken) return moment;
     ::usleep(1000);
   }
-  return fail(Code::kStore, "the store in " + database.parent_path().string() +
-                                " is not whole, so there is nothing to copy: start a node on it, "
-                                "which says what is wrong");
+  return fail(
+      Code::kStore,
+      "the store in " + database.parent_path().string() +
+          " is incomplete and cannot be copied: run `headrace store check` to see what is wrong");
 }
 
 Result<void> write_all(int fd, BytesView bytes, const fs::path& path) {
@@ -134,7 +135,7 @@ Result<void> write_all(int fd, BytesView bytes, const fs::path& path) {
 
 Result<void> copy(const OpenFile& from, std::uint64_t size, const fs::path& to) {
   const int fd = ::open(to.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, S_IRUSR | S_IWUSR);
-  if (fd < 0) return failed(to, "made");
+  if (fd < 0) return failed(to, "created");
   Result<void> done;
   Bytes piece(kPiece, '\0');
   for (std::uint64_t at = 0; done && at < size;) {
@@ -152,7 +153,7 @@ Result<void> copy(const OpenFile& from, std::uint64_t size, const fs::path& to) 
 
 Result<void> write(BytesView bytes, const fs::path& to) {
   const int fd = ::open(to.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, S_IRUSR | S_IWUSR);
-  if (fd < 0) return failed(to, "made");
+  if (fd < 0) return failed(to, "created");
   auto done = write_all(fd, bytes, to);
   if (::close(fd) != 0 && done) done = failed(to, "written");
   return done;
@@ -243,13 +244,13 @@ Result<void> make_copy(const fs::path& data, const fs::path& wanted, bool with_i
   for (const auto& path : {target, unfinished}) {
     if (!fs::exists(path, ignored)) continue;
     return fail(Code::kInvalid,
-                path.string() + " is there already: remove it, or name a new directory");
+                path.string() + " already exists: remove it, or name a new directory");
   }
   if (auto made = make_directory(unfinished); !made) return fail(made.error());
   auto done = fill(unfinished);
   if (done && with_identity) done = copy_identity(data, unfinished);
   if (done) done = finish(data, unfinished);
-  if (done && ::rename(unfinished.c_str(), target.c_str()) != 0) done = failed(target, "made");
+  if (done && ::rename(unfinished.c_str(), target.c_str()) != 0) done = failed(target, "created");
   if (!done) {
     fs::remove_all(unfinished, ignored);
     return fail(done.error());

@@ -90,8 +90,8 @@ Result<DirectoryHold> DirectoryHold::take(const std::filesystem::path& directory
     if (errno != EWOULDBLOCK) return refuse(directory, "cannot be locked", errno);
     const bool read = ::flock(fd, LOCK_SH | LOCK_NB) == 0;
     return fail(Code::kInUse, "the data directory " + directory.string() + " is in use by " +
-                                  (read ? "a command `headrace store`" : describe_holder(file)) +
-                                  "; end that one or name another data directory");
+                                  (read ? "a `headrace store` command" : describe_holder(file)) +
+                                  "; stop that process or name another data directory");
   }
   // A full disk must not keep a node from opening: then the holder goes without a name.
   if (!write_pid(fd) && errno != ENOSPC) return refuse(directory, "cannot be written", errno);
@@ -105,7 +105,7 @@ Result<DirectoryHold> DirectoryHold::share(const std::filesystem::path& director
   if (hold.fd_ < 0 || ::flock(hold.fd_, LOCK_SH | LOCK_NB) == 0 || errno != EWOULDBLOCK) return hold;
   return fail(Code::kInUse, "the data directory " + directory.string() + " is in use by " +
                                 describe_holder(file) +
-                                "; end that one, or take a copy made by `headrace store backup`");
+                                "; stop that process, or use a copy made by `headrace store backup`");
 }
 
 DirectoryHold::DirectoryHold(DirectoryHold&& other) noexcept : fd_(std::exchange(other.fd_, -1)) {}

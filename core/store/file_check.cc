@@ -27,7 +27,7 @@ using Files = DatabaseFiles;
 tl::unexpected<Error> lost(const std::string& what) {
   return fail(Code::kStore,
               what +
-                  ". The directory is not whole: a file was lost, or it was copied while a node "
+                  ". The directory is incomplete: a file was lost, or it was copied while a node "
                   "used it" +
                   kAfterDamage);
 }
@@ -48,12 +48,13 @@ Result<void> cut_lost_tail(const File& file, const std::function<void(const std:
   if (!at) return {};
   const auto aside = fs::path(file.path) += ".cut";
   if (!cut_off(file.path, *at, aside)) {
-    return fail(Code::kStore, "a power loss took the end of " + shown(file.path) +
-                                  ", and what is left of its last record cannot be moved to " +
-                                  shown(aside) + ": make room on the disk, and the file writable");
+    return fail(Code::kStore, "a power loss cut off the end of " + shown(file.path) +
+                                  ", and its incomplete last record cannot be moved to " +
+                                  shown(aside) +
+                                  ": free some disk space and make the file writable");
   }
   if (note) {
-    note("a power loss took the end of the last record in " + file.path.string() +
+    note("a power loss cut off the end of the last record in " + file.path.string() +
          ", which was not synced and not acknowledged as safe on disk; its " +
          std::to_string(file.size - *at) + " bytes are kept in " + aside.string());
   }
@@ -143,7 +144,7 @@ std::vector<std::string> misfits_of(const Files& files, const Catalogue& catalog
     if (catalogue.tables.contains(number)) continue;
     if (!rows) rows = std::make_unique<Rows>(files, catalogue);
     if (has_more(file, env, *rows)) {
-      found.push_back(shown(file.path) + " has data that the catalogue of db does not know of");
+      found.push_back(shown(file.path) + " has data that the MANIFEST file in db does not list");
     }
   }
   return found;
@@ -167,11 +168,11 @@ Result<void> check_files(const fs::path& database, leveldb::Env& env,
   const auto name = manifest_name(database);
   if (!name) {
     if (files.logs.empty() && files.tables.empty()) return {};
-    return lost("db/CURRENT is missing or damaged, though data is there");
+    return lost("db/CURRENT is missing or damaged, although db contains data");
   }
   std::error_code missing;
   const File manifest{database / *name, fs::file_size(database / *name, missing)};
-  if (missing) return lost(shown(manifest.path) + " is missing, which db/CURRENT names");
+  if (missing) return lost(shown(manifest.path) + " is missing, although db/CURRENT names it");
   if (auto right = check_length(manifest); !right) return right;
   if (auto cut = cut_lost_tail(manifest, note); !cut) return cut;
   const auto bytes = read_file(manifest.path);

@@ -38,7 +38,7 @@ std::vector<std::string> misfits_of(const DatabaseFiles& files, const Catalogue&
 
 // The end of each message that tells of damage.
 inline constexpr const char* kAfterDamage =
-    ". Nothing was deleted; restore the directory from a backup, or let `headrace store repair` "
-    "save what is left into a new one";
+    ". Nothing was deleted; restore the directory from a backup, or run `headrace store repair` to "
+    "save the readable data into a new directory";
 
 }  // namespace headrace

@@ -51,7 +51,7 @@ std::optional<Error> foreign_file(const fs::path& directory) {
     std::ostringstream text;
     text << "the data directory " << directory.string() << " cannot be used by " << us << ": "
          << file.string() << " belongs to " << user_name(*owner)
-         << ", as after a start by that user; run `sudo chown -R " << us << " "
+         << ", probably because that user started a node on it; run `sudo chown -R " << us << " "
          << directory.string() << "`, or name another data directory";
     return Error{Code::kInvalid, text.str()};
   }

@@ -135,7 +135,8 @@ Result<void> LevelDbStore::check_format() {
       const auto first = (*now)->cursor();
       first->seek({});
       if (first->valid() || !first->status()) {
-        return cannot_open(directory_, "its db holds data, but not ours; name another directory");
+        return cannot_open(directory_,
+                           "its db directory holds data of another program; name another directory");
       }
     }
   }

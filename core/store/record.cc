@@ -46,7 +46,7 @@ void put(WriteBatch& batch, BytesView key, std::uint8_t version, BytesView body)
 Result<Opened> open(BytesView sealed) {
   if (sealed.size() < kHeadBytes) {
     return fail(Code::kStore, "a stored record of " + std::to_string(sealed.size()) +
-                                  " bytes is too short to be one");
+                                  " bytes is too short to be valid");
   }
   const auto version = static_cast<std::uint8_t>(sealed.front());
   const auto body = sealed.substr(kHeadBytes);

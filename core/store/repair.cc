@@ -90,7 +90,8 @@ Result<Repaired> repair(const std::filesystem::path& data, const std::filesystem
   const auto hold = hold_to_read(data);
   if (!hold) return fail(hold.error());
   if (lies_in(target, data)) {
-    return fail(Code::kInvalid, data.string() + " stays as it is: name a new directory outside it");
+    return fail(Code::kInvalid, "cannot write the repaired store inside " + data.string() +
+                                    ": name a new directory outside it");
   }
   Repaired done;
   const auto made = make_copy(data, target, with_identity, [&](const auto& path) -> Result<void> {

@@ -27,8 +27,8 @@ std::string bound(const Bytes& key) {
 Result<Bytes> read_whole(const std::filesystem::path& file) {
   if (auto bytes = read_file(file)) return std::move(*bytes);
   return fail(Code::kStore, file.string() +
-                                " cannot be read: see to its rights; from a disk that fails, copy "
-                                "the directory first with a program that passes over bad sectors");
+                                " cannot be read: check its permissions; if the disk is failing, "
+                                "first copy the directory with a program that skips bad sectors");
 }
 
 bool comes_before(const RowChange& a, const RowChange& b) {
@@ -93,7 +93,8 @@ class Salvage final {
   }
 
   Result<void> without_catalogue(const std::string& why) {
-    found_.damage.push_back(why + ": all tables and logs are read; one that is gone is not missed");
+    found_.damage.push_back(
+        why + ": all table and log files are read, but a missing file cannot be detected");
     return {};
   }
 
@@ -107,14 +108,15 @@ class Salvage final {
     const auto end = read_log(*bytes, take);
     if (end.damage || has_wrong_length(*bytes)) {
       const auto skipped = read_log_behind(*bytes, end.whole, take);
-      found_.damage.push_back(in_db(file) + " is damaged behind byte " + std::to_string(end.whole) +
+      found_.damage.push_back(in_db(file) + " is damaged after byte " + std::to_string(end.whole) +
                               ": " + std::to_string(skipped) + " bytes of batches are lost");
       found_.lost = found_.lost || skipped > 0;
     } else if (end.whole < size) {
-      found_.notes.push_back(in_db(file) + " ends in " + std::to_string(size - end.whole) +
-                             " bytes of an unfinished batch, as after a crash: they do not count");
+      found_.notes.push_back(
+          in_db(file) + " ends in " + std::to_string(size - end.whole) +
+          " bytes of an unfinished batch, which is normal after a crash: they are ignored");
     }
-    if (missing > 0) lose(in_db(file) + " lacks " + std::to_string(missing) + " changes of rows");
+    if (missing > 0) lose(in_db(file) + " lacks " + std::to_string(missing) + " row changes");
     return {};
   }
 

@@ -38,7 +38,7 @@ const char* word_fault(std::string_view word) {
     if (c == kBadUtf8) return "it is not UTF-8";
     if (is_white_space(c)) return "white space is not allowed";
     if (is_control(c)) return "control characters are not allowed";
-    if (c == '*' || c == '>') return "'*' and '>' are not part of a word";
+    if (c == '*' || c == '>') return "'*' and '>' are not allowed inside a word";
   }
   return nullptr;
 }
@@ -55,7 +55,7 @@ const char* name_fault(std::string_view text, NameKind kind) {
     const bool last = dot == std::string_view::npos;
     if (++words > limits::kTopicWords) return "it has more than 128 words";
     if (kind == NameKind::kTopic && (word == "*" || word == ">")) {
-      return "wildcards stand for many topics and cannot be one";
+      return "wildcards are allowed only in patterns, not in a topic name";
     }
     if (word == ">" && !last) return "'>' is allowed as the last word only";
     if (word != "*" && word != ">") {

@@ -155,7 +155,8 @@ struct MembersChanged {};          // Peer::members() has changed
 struct ReadyNow {};                // Peer::ready() has become true
 struct IncarnationNeeded {         // open anew above it: a peer knows a higher one of this node, unless `why` says otherwise
   Incarnation above = 0;
-  std::string why = "this node was known in a later incarnation; it starts anew above it";
+  std::string why =
+      "other nodes know a later start of this node, so it restarts with a higher incarnation number";
 };
 struct Note {
   std::string text;

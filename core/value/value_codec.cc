@@ -56,8 +56,8 @@ class Encoder final {
   bool has_room(std::size_t more) {
     if (out_.bytes.size() + more <= most_) return true;
     return refuse("more than " + std::to_string(most_) + " bytes in all; " +
-                  (most_ > limits::kParamsBytes ? "store bulk elsewhere and say where it is"
-                                                : "put bulk into the payload"));
+                  (most_ > limits::kParamsBytes ? "store large data elsewhere and send its location"
+                                                : "put large data in the payload"));
   }
   bool enter(std::size_t elements) {
     if (elements > limits::kValueElements) return refuse(too_many(elements));
@@ -230,7 +230,7 @@ class Builder final : public msgpack::null_visitor {
     const BytesView body(data + 1, size - 1);
     if (type != kTimestamp) return put(Ext{type, Bytes(body)});
     const auto time = decode_timestamp(body);
-    return time ? put(*time) : refuse("not a timestamp that fits");
+    return time ? put(*time) : refuse("the timestamp is malformed or out of range");
   }
   bool start_array(std::uint32_t size) { return enter(false, size); }
   bool start_map(std::uint32_t size) { return enter(true, size); }
@@ -252,11 +252,11 @@ class Builder final : public msgpack::null_visitor {
     const auto count = params.size();
     ParamSet map(std::move(params));
     stack_.back().name = {};
-    if (map.size() != count) return refuse("a name stands twice");
+    if (map.size() != count) return refuse("a name occurs twice");
     stack_.pop_back();
     return put(std::move(map));
   }
-  void parse_error(std::size_t, std::size_t) { refuse("a byte that is no msgpack"); }
+  void parse_error(std::size_t, std::size_t) { refuse("invalid msgpack byte"); }
   void insufficient_bytes(std::size_t, std::size_t) { refuse("the bytes end too early"); }
 
   Value take() { return std::move(root_); }

@@ -446,7 +446,7 @@ Result<MemberMessage> decode_member(BytesView message) {
   const auto kind = in.u64(UINT8_MAX);
   auto decoded = in.ok() ? read_kind(in, kind, count - 1) : std::nullopt;
   if (!decoded) {
-    return fail(Code::kProtocol, "kind " + std::to_string(kind) + " is no membership message");
+    return fail(Code::kProtocol, "kind " + std::to_string(kind) + " is not a membership message");
   }
   if (!in.ok()) {
     return fail(Code::kProtocol, "membership message of kind " + std::to_string(kind) +
