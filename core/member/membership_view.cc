@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "core/base/name.h"
 #include "core/member/membership.h"
 
 namespace headrace {
@@ -103,9 +104,12 @@ void Membership::join(const Update& update) {
 void Membership::warn_of_namesake(const MemberRecord& member) {
   const auto& name = shared_.self().about().name;
   if (warned_of_namesake_ || name.empty() || member.about().name != name) return;
+  // There are only 4,096 generated names, so they coincide in any large cluster. That is no mistake.
+  if (name == name_of(shared_.self().id()) && name == name_of(member.id())) return;
   warned_of_namesake_ = true;
   note("node " + member.id().hex() + " at " + member.about().control_endpoint +
-       " has this node's name, " + name + "; who reads it cannot tell them apart");
+       " has this node's name, " + name +
+       "; give each node a name of its own with --name (Python: name=)");
 }
 
 const MemberRecord& Membership::add(const LifeRef& life, std::uint64_t refutation,

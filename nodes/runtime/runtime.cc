@@ -9,10 +9,10 @@
 #include <cerrno>
 #include <utility>
 
+#include "core/base/name.h"
 #include "headrace/limits.h"
 #include "nodes/events/event_clock.h"
 #include "nodes/runtime/clock.h"
-#include "nodes/runtime/name.h"
 #include "nodes/storage/incarnation.h"
 #include "nodes/threads/interrupt.h"
 #include "nodes/threads/signals.h"
@@ -52,7 +52,7 @@ Result<std::shared_ptr<Runtime>> Runtime::open(NodeOptions options, InternalOpti
 
 Result<void> Runtime::inherited() {
   return fail(Code::kClosed,
-              "this node was opened by the process that forked this one; open one of your own here");
+              "this node belongs to the parent process; open a new node in a forked child");
 }
 
 Result<void> Runtime::bring_up() {
@@ -71,7 +71,7 @@ Result<void> Runtime::bring_up() {
   if (auto bound = open_sockets(); !bound) return bound;
   stop_fd_ = ::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
   if (stop_fd_ < 0)
-    return fail(Code::kFull, "no descriptors are left: raise the limit (ulimit -n)");
+    return fail(Code::kFull, "out of file descriptors; raise the limit of open files (ulimit -n)");
   make_plane(*incarnation);
   return start_threads(std::move(storage), *incarnation);
 }
@@ -150,7 +150,8 @@ Result<void> Runtime::close(Millis drain) {
   if (!usable()) return {};
   if (in_callback()) {
     return fail(Code::kInvalid,
-                "a callback cannot close its node, which waits for it; call stop()");
+                "a callback cannot close its own node, because close() waits for callbacks; call "
+                "stop() instead");
   }
   const std::lock_guard lock(close_mutex_);
   auto drained_by = deadline_after(mono_now(), drain);
@@ -162,9 +163,10 @@ Result<void> Runtime::close(Millis drain) {
   if (end_callbacks(std::max(drained_by, mono_now() + kReturnWithin))) return {};
   std::string left;
   for (const auto& text : running()) left += (left.empty() ? "" : ", ") + text;
-  return fail(Code::kTimeout, "the node is closed, and its jobs were handed back, but callbacks " +
-                                  std::string("still run: ") +
-                                  (left.empty() ? "an answer of add_async, or that for notes" : left));
+  return fail(Code::kTimeout,
+              "the node is closed and its jobs were requeued, but callbacks " +
+                  std::string("are still running: ") +
+                  (left.empty() ? "a callback of add_async, or the log callback" : left));
 }
 
 void Runtime::end() {
@@ -249,7 +251,8 @@ void Runtime::stop() {
 Result<void> Runtime::run() {
   if (auto ours = usable(); !ours) return ours;
   if (in_callback()) {
-    return fail(Code::kInvalid, "a callback cannot run its node, which runs already");
+    return fail(Code::kInvalid,
+                "a callback cannot call run() on its own node, which is already running");
   }
   const auto signals = SignalWatch::start();
   if (!signals) return fail(signals.error());

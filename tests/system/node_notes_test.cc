@@ -1,7 +1,10 @@
 // What a node has to say reaches its program.
 #include <filesystem>
 #include <fstream>
+#include <map>
 
+#include "core/base/name.h"
+#include "nodes/storage/identity.h"
 #include "tests/system/node_support.h"
 
 using namespace headrace;
@@ -28,6 +31,19 @@ void lose_the_end(const std::filesystem::path& data) {
   }
 }
 
+// Two data directories under `parent` whose identities give the same generated name.
+std::pair<std::filesystem::path, std::filesystem::path> namesakes(
+    const std::filesystem::path& parent) {
+  std::map<std::string, std::filesystem::path> seen;
+  for (;;) {
+    const auto data = parent / std::to_string(seen.size());
+    std::filesystem::create_directory(data);
+    const auto [earlier, is_new] =
+        seen.emplace(name_of(must(runtime::keep_identity(data)).id), data);
+    if (!is_new) return {earlier->second, data};
+  }
+}
+
 }  // namespace
 
 TEST_CASE("two nodes of one name are a warning, and whoever takes it may call the node") {
@@ -50,6 +66,21 @@ TEST_CASE("two nodes of one name are a warning, and whoever takes it may call th
   CHECK(refused.get() == Code::kInvalid);
 }
 
+TEST_CASE("generated names that coincide are no warning") {
+  TemporaryDirectory directory;
+  const auto [one, other] = namesakes(directory.path());
+  Slot<Texts> warnings;
+  auto first = must(Node::open({.data = one, .note = keep(warnings)}));
+  auto second =
+      must(Node::open({.data = other, .join = {first.endpoint()}, .note = keep(warnings)}));
+  REQUIRE(first.name() == second.name());
+  must(second.wait_ready(kLong));
+  REQUIRE(second.members().size() == 2);
+  REQUIRE(second.close());
+  REQUIRE(first.close());
+  CHECK(warnings.get() == Texts{});
+}
+
 TEST_CASE("a program that is slow to take a note holds up nothing else") {
   TemporaryDirectory directory;
   Slot<int> taken;
@@ -69,7 +100,7 @@ TEST_CASE("a program that is slow to take a note holds up nothing else") {
   CHECK(heard.wait([](int count) { return count == 1; }));
   const auto closed = node.close(Millis{10});
   REQUIRE_FALSE(closed);
-  CHECK(closed.error().message.find("notes") != std::string::npos);
+  CHECK(closed.error().message.find("log callback") != std::string::npos);
   go.change([](bool& may) { may = true; });
 }
 
@@ -84,7 +115,7 @@ TEST_CASE("what a node says before it fails to open is told before the error") {
   REQUIRE_FALSE(refused);
   CHECK(refused.error().code == Code::kInUse);
   REQUIRE(warnings.get().size() == 1);
-  CHECK(warnings.get().front().starts_with("a power loss took the end of the last record"));
+  CHECK(warnings.get().front().starts_with("a power loss cut off the end of the last record"));
 }
 
 TEST_CASE("a handler that throws is a warning at its node, and one that gives up is not") {

@@ -11,7 +11,7 @@
 #include <sstream>
 
 #include "core/store/memory_store.h"
-#include "nodes/runtime/name.h"
+#include "core/base/name.h"
 #include "nodes/storage/incarnation.h"
 #include "tests/unit/nodes/support.h"
 

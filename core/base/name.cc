@@ -1,8 +1,8 @@
-#include "nodes/runtime/name.h"
+#include "core/base/name.h"
 
 #include <array>
 
-namespace headrace::runtime {
+namespace headrace {
 
 namespace {
 
@@ -32,4 +32,4 @@ std::string name_of(const NodeId& id) {
   return std::string(kHow[id.high() >> 58]) + "-" + kWho[id.high() >> 52 & 63];
 }
 
-}  // namespace headrace::runtime
+}  // namespace headrace

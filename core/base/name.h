@@ -6,8 +6,8 @@
 
 #include "headrace/ids.h"
 
-namespace headrace::runtime {
+namespace headrace {
 
 std::string name_of(const NodeId& id);
 
-}  // namespace headrace::runtime
+}  // namespace headrace
