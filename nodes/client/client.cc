@@ -70,6 +70,7 @@ const std::string& Client::cluster() const { return connection_->greeting().clus
 
 Result<void> Client::add_async(JobSpec spec, std::function<void(Result<JobId>)> done,
                                Millis timeout) {
+  if (!done) return fail(Code::kInvalid, "`done` is empty; give a function");
   auto job = to_new_job(std::move(spec));
   if (!job) return fail(job.error());
   call::AddJobs add{job->id.has_value()};  // it may have been added before

@@ -89,7 +89,7 @@ class Client {
   Result<JobId> add(JobSpec spec, Millis timeout = Millis{30000});
 
   // Sends a job to the node and returns. `done` runs on the client's thread when the job is stored
-  // or the add has failed. `done` must not be empty, block or throw. The call blocks only while
+  // or the add has failed. `done` must not block or throw. The call blocks only while
   // 16,384 calls (limits::kClientCalls) or 64 MiB are unanswered, and fails with kFull if that
   // lasts for `timeout`.
   Result<void> add_async(JobSpec spec, std::function<void(Result<JobId>)> done,

@@ -107,8 +107,7 @@ struct NodeOptions {
   // close() returns. There, kInformation appears only if $HEADRACE_LOG is set.
   std::function<void(const NodeNote&)> note{};
   // The most job handlers that run at once, over all consumers of this node. 0: no limit.
-  unsigned parallel =
-      0;
+  unsigned parallel = 0;
   // Set this if `data` was moved or restored and no other copy of it is running. The node then
   // skips the duplicate-identity check at start-up (docs/operations/storage.md).
   bool moved = false;
@@ -117,8 +116,7 @@ struct NodeOptions {
 // The options of Node::hand_over().
 struct HandOverOptions {
   // The name or ID of the successor node. Empty: the longest-running node that has a store.
-  std::string
-      to{};
+  std::string to{};
   // Leave the cluster permanently. The data directory cannot be opened again, and the results of
   // its finished jobs are lost.
   bool retire = false;

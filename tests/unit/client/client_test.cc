@@ -56,6 +56,13 @@ TEST_CASE("a node that says nothing is unreachable once the time is over") {
   CHECK(client.error().code == Code::kUnreachable);
 }
 
+TEST_CASE("an asynchronous add without a function for its answer is refused") {
+  FakeNode node({}, answer_all);
+  const auto sent = connect_to(node).add_async({.topic = "a"}, {});
+  REQUIRE_FALSE(sent.has_value());
+  CHECK(sent.error().code == Code::kInvalid);
+}
+
 TEST_CASE("a client finds out about a node's cluster, and refuses another than it was told") {
   FakeNode node({.cluster = "mill"}, answer_all);
   CHECK(connect_to(node).node() == node.id());
