@@ -1,4 +1,4 @@
-"""Schedules in processes that are killed and stopped, and whose clock jumps, by docs/guides/schedules.md.
+"""Schedules in processes that are killed and stopped, and whose clock jumps.
 
 What ran and arrived is noted in a plain file. Times are milliseconds since 1970.
 HEADRACE_ROUNDS: how many kills. HEADRACE_SEED: when.
@@ -8,9 +8,7 @@ import collections
 import contextlib
 import itertools
 import os
-import re
 import signal
-import subprocess
 import sys
 import time
 from datetime import datetime, timedelta, timezone
@@ -18,7 +16,7 @@ from zoneinfo import ZoneInfo
 
 import pytest
 from cronsim import CronSim
-from harness import HERE, Refused, Scripted, seeded, wait_for
+from harness import Refused, Scripted, seeded, wait_for
 
 DEADLINE = 60
 ROUNDS = int(os.environ.get("HEADRACE_ROUNDS", "3"))
@@ -584,13 +582,3 @@ def test_what_a_program_declares_no_more_is_an_orphan_and_fires_until_it_is_prun
     shop = site.start("shop", other, store=store)
     shop.until("list(schedules) == ['foreign', 'kept', 'stays']")
     assert shop.set("old", "every 100ms", job="work", overlap="allow")["state"] == "active"
-
-
-def test_the_example_of_the_manual_runs():
-    manual = (HERE.parents[1] / "docs" / "guides/schedules.md").read_text()
-    block = re.search(r"^```python\n(.*?)^```", manual, re.MULTILINE | re.DOTALL)[1]
-    done = subprocess.run(
-        [sys.executable, "-c", block], capture_output=True, text=True, timeout=DEADLINE, check=False
-    )
-    assert (done.returncode, done.stderr) == (0, "")
-    assert re.match(r"\S+ 03:00:00\+0[12]:00\ntick for \S+ \S+\n", done.stdout)

@@ -26,8 +26,8 @@ def test_arguments_go_by_position_or_by_name(node: headrace.Node) -> None:
 @pytest.mark.parametrize(
     ("given", "named", "words"),
     [
-        ((), {}, "publish() misses the argument 'topic'"),
-        ((), {"payload": b"x"}, "publish() misses the argument 'topic'"),
+        ((), {}, "publish() missing required argument 'topic'"),
+        ((), {"payload": b"x"}, "publish() missing required argument 'topic'"),
         (("t",), {"topic": "t"}, "publish() got multiple values for argument 'topic'"),
         (("t",), {"size": 1}, "publish() got an unexpected keyword argument 'size'"),
         (("t",) * 12, {}, "publish() takes at most 11 arguments"),

@@ -456,7 +456,7 @@ def test_topics_lists_what_a_node_holds_registered(daemon: Daemon) -> None:
         heading, line = run("topics", *at(daemon)).stdout.splitlines()
         assert heading.split()[:2] == ["ID", "TOPIC"]
         assert line.endswith("overflow=latest queue=3 where=n > 1")
-    assert "newest, oldest" in complaint("sub", "lines", "--overflow", "some", code=2)
+    assert "invalid overflow 'some': use newest" in complaint("sub", "lines", "--overflow", "some", code=2)
 
 
 def test_publishing_to_nobody_is_no_failure(daemon: Daemon) -> None:
@@ -511,7 +511,7 @@ def test_a_list_that_leaves_out_jobs_says_so(daemon: Daemon) -> None:
     listing = ["job", "list", "--topic", "many", "--json", *at(daemon)]
     some = run(*listing, "--limit", "2")
     assert [job["id"] for job in json.loads(some.stdout)] == ids[:2]
-    assert "more than these 2" in some.stderr
+    assert "more jobs match than the 2 shown" in some.stderr
     newest = run(*listing, "--limit", "2", "--newest")
     assert [job["id"] for job in json.loads(newest.stdout)] == [ids[2], ids[1]]
     all_of_them = run(*listing, "--limit", "3")

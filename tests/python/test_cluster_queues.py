@@ -1,4 +1,4 @@
-"""Queues of scope cluster as docs/guides/cluster-queues.md promises them: one home, and its moves."""
+"""Queues of scope cluster as the manual promises them: one home, and its moves."""
 
 from __future__ import annotations
 
@@ -14,13 +14,9 @@ from conftest import wait_for
 from test_cli import at, complaint
 from test_job_commands import ask, say
 from test_queues import DEADLINE, Gate, add, ending, give_up, ids, joined, results, settle, states
-from travel_site import agree, consume, holds, misses, needs_program, run_example
+from travel_site import agree, consume, holds, misses, needs_program
 
 owners, ahead = travel_site.owners, travel_site.ahead
-
-
-def test_the_render_queue_of_the_docs_runs(tmp_path):
-    run_example("guides/cluster-queues.md", "A queue for the whole cluster", tmp_path)
 
 
 # --- One queue for all.
@@ -295,7 +291,7 @@ def test_while_the_home_is_away_adds_are_taken_and_wait_and_say_why(owners):
     misses(b, "a"), misses(c, "a")
     ran = consume(b)
     jobs = add(b, 3)
-    why = "node a, the home of queue work, is away"
+    why = "node a, the home of queue work, is offline"
     wait_for(lambda: why in jobs[0].info().why)
     assert why in c.queues["work"].info().why
     for call in (b.jobs.get, b.jobs.stop, c.jobs.get):
@@ -453,7 +449,7 @@ def test_a_move_goes_on_through_restarts_of_both_nodes(owners):
     misses(a, "c")
     gate.let()
     holds(a, 4)
-    assert "away" in queue.info().why
+    assert "offline" in queue.info().why
     a.close()
     a, c = owners.open("a", b), owners.open("c", b)
     assert results([b.jobs.handle(job.id) for job in jobs]) == [None] * 5
@@ -575,9 +571,9 @@ def test_a_move_that_cannot_be_says_why_and_changes_nothing(owners):
             ("typo", "b", headrace.NotFound, "typo"),
             ("default", "b", headrace.Invalid, "scope"),
             ("work", "nobody", headrace.NotFound, "nobody"),
-            ("work", "storeless", headrace.NotFound, "with a store"),
+            ("work", "storeless", headrace.NotFound, "with a data directory"),
             ("work", "", (headrace.NotFound, headrace.Invalid), "name"),
-            ("work", "c", headrace.Unreachable, "away"),
+            ("work", "c", headrace.Unreachable, "offline"),
             ("work", None, headrace.Invalid, "to"),
         ]:
             for force in (False, True):

@@ -57,7 +57,7 @@ def test_a_daemon_reads_the_registrations_of_its_file_again(
         ):
             config.write_text(wrong)
             node.process.send_signal(signal.SIGHUP)
-            assert named in line_with(node, "as it was" if "name" in wrong else "as they were")
+            assert named in line_with(node, "is unchanged" if "name" in wrong else "as they were")
         assert topics(node) == {"added": 0, "comes": 0, "stays": 1}
 
 
@@ -73,10 +73,10 @@ def test_what_a_file_registers_too_early_is_tried_again(tmp_path: pathlib.Path) 
     config = tmp_path / "node.toml"
     config.write_text(table("a", action="log", file=f"{later}/log"))
     with Daemon("--config", str(config), "--data", str(tmp_path / "data")) as node:
-        assert str(later) in line_with(node, "tried again")
+        assert str(later) in line_with(node, "will retry")
         assert str(later) in row(node, None)["error"]
         later.mkdir()
-        line_with(node, "hears events now")
+        line_with(node, "now receives events")
         publish(node, "a")
         wait_for(lambda: row(node, None)["acted"] == 1)
         assert (later / "log").exists()
@@ -170,9 +170,9 @@ def test_what_a_registration_leaves_undone_is_told(tmp_path: pathlib.Path) -> No
         wait_for(began.exists)
         wait_for(lambda: row(node, number)["offered"] == 3)
         run("register", "remove", str(number), *at(node))
-        line = line_with(node, "gave up an event")
-    assert f"registration {number} (exec a) ends" in line
-    assert "dropped 2 that waited" in line
+        line = line_with(node, "abandoned an event")
+    assert f"registration {number} (exec a) stopped" in line
+    assert "dropped 2 buffered events" in line
 
 
 def test_a_daemon_that_inherited_ignored_signals_sees_its_commands_end(
@@ -196,6 +196,6 @@ def test_a_daemon_ends_though_an_action_does_not_stop(tmp_path: pathlib.Path) ->
         publish(node, "t", "--payload", "-", input="x" * 200_000)  # more than a pipe holds
         wait_for(lambda: kept(node)[0]["offered"] == 1)
         node.process.send_signal(signal.SIGTERM)
-        assert "left behind" in line_with(node, "does not stop")
+        assert "exiting without it" in line_with(node, "did not stop")
         assert node.process.wait(DEADLINE) == 0
     os.close(reader)

@@ -220,7 +220,7 @@ def test_a_relay_outlasts_a_crash_of_the_server(
         wait_for(lambda: jobs_at(node))
         server.stop()
         try:
-            wait_for(lambda: "rows wait, and it tries again: the database" in caplog.text)
+            wait_for(lambda: "rows wait, and the relay will retry: the database" in caplog.text)
         finally:
             server.start()
         with closing(db.connect()) as again:
@@ -281,7 +281,7 @@ def test_a_table_stays_with_its_relay_until_that_stops(
         with node.relay(db.connect, lease=3600):
             wait_for(lambda: "max_length" in caplog.text)
             other.relay(db.connect, lease=0.2)
-            wait_for(lambda: f"stands by, as node {node.id} relays" in caplog.text)
+            wait_for(lambda: f"stands by while node {node.id} relays" in caplog.text)
         wait_for(lambda: db.states() == [])
         assert (jobs_at(node), jobs_at(other)) == ([1], [2])
 
@@ -384,7 +384,7 @@ def test_a_daemon_waits_for_a_file_and_does_not_make_it(tmp_path: Path) -> None:
         assert str(file) in line_with(daemon, "rows wait")
         assert not file.exists()
         file.touch()
-        line_with(daemon, "goes on")
+        line_with(daemon, "has resumed")
 
 
 @with_program

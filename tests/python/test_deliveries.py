@@ -165,7 +165,8 @@ def test_the_error_of_a_redirection_says_where_to(daemon: Daemon) -> None:
         wait_for(lambda: row(daemon, number)["failed"] == 1)
         assert len(seen) == 1
     assert (
-        row(daemon, number)["error"] == "the server answers 301: it is at https://***@new.test/hook"
+        row(daemon, number)["error"]
+        == "the server answers 301: it redirects to https://***@new.test/hook"
     )
 
 

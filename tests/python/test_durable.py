@@ -3,13 +3,11 @@
 from __future__ import annotations
 
 import contextlib
-import re
 import socket
 import threading
 import time
 import uuid
 from concurrent.futures import Future, ThreadPoolExecutor
-from pathlib import Path
 
 import durable_site
 import headrace
@@ -37,14 +35,6 @@ def empty(tmp_path):
         yield opened
 
 
-def test_the_example_of_the_docs_prints_both_events(tmp_path):
-    text = (Path(__file__).resolve().parents[2] / "docs/guides/durable-events.md").read_text()
-    (block,) = re.findall(r"^```python\n(.*?)^```", text, re.MULTILINE | re.DOTALL)
-    done = run_script(f"import headrace, os, sys\nos.chdir(sys.argv[1])\n{block}", tmp_path)
-    assert (done.returncode, done.stderr) == (0, "")
-    assert done.stdout == "order.paid {'order': 17}\norder.shipped {'order': 17}\n"
-
-
 @pytest.mark.parametrize("level", ["disk", "os"])
 def test_an_event_arrives_as_it_was_published(site, level):
     shop, _, heard = site.billing()
@@ -62,7 +52,7 @@ def test_kept_events_outlast_both_ends_and_come_before_new_ones(site):
     bank.close()
     for n in range(20):
         send(shop, n, topic=f"order.kind{n % 3}")
-    wait_for(lambda: "away" in stream(shop).why)
+    wait_for(lambda: "offline" in stream(shop).why)
     shop.close()
     shop, bank = site.two()
     send(shop, 20)
@@ -227,7 +217,7 @@ def test_a_catch_all_hears_only_what_nobody_registered_for(site):
     rest = plain(shop, "*")
     send(shop, 1)
     bank.close()
-    wait_for(lambda: "away" in stream(shop).why)
+    wait_for(lambda: "offline" in stream(shop).why)
     send(shop, 2)
     send(shop, 3, topic="other")
     rest.expect(3)

@@ -222,7 +222,7 @@ def test_a_copy_is_held_through_restarts_until_it_is_said_to_be_moved(site):
     for n in (1, 2):
         with site.open("shop", bank, data=copy) as shop:
             send(shop, n, require=1)
-            assert shop.outbox.info().held and "held" in stream(shop).why
+            assert shop.outbox.info().held and "start-up hold" in stream(shop).why
             assert shop.outbox.relay_once() == 0 and not heard
     with site.open("shop", bank, data=copy, moved=True):
         heard.expect(1, 2)

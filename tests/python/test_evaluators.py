@@ -1,4 +1,4 @@
-"""Evaluators by name as docs/reference/selectors.md promises them: who evaluates, and what is sent."""
+"""Evaluators by name as the manual promises them: who evaluates, and what is sent."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from headrace import Evaluator
 from test_cli import at, run
 from test_notes import records
 from test_queues import DEADLINE, joined
-from travel_site import needs_program, run_example
+from travel_site import needs_program
 
 
 class Above(list):
@@ -55,10 +55,6 @@ def counters(node, heard_at="t"):
 def two():
     with headrace.Node(name="truck") as truck, joined(truck, name="depot") as depot:
         yield truck, depot
-
-
-def test_the_geofence_of_the_docs_runs(tmp_path):
-    run_example("reference/selectors.md", "Evaluators by name", tmp_path)
 
 
 @pytest.mark.parametrize("phase", [True, False])
@@ -302,7 +298,7 @@ def test_where_nobody_offers_it_events_are_passed_over_counted_and_logged(two, c
     wait_for(lambda: publish(truck, 1) and all(one.failed for one in depot.registrations()[:2]))
     wait_for(lambda: records(caplog, logging.WARNING))
     (warning,) = records(caplog, logging.WARNING)
-    assert "evaluator typo is not offered here" in warning
+    assert "evaluator typo is not offered on this node" in warning
     assert heard == [[], []]
 
 
@@ -356,7 +352,7 @@ def test_an_offer_that_cannot_be_is_told_why(node):
     with pytest.raises(headrace.Invalid, match="async"):
         node.offer_evaluator("a", never)
     for name in ("", "two words", "x" * 256):
-        with pytest.raises(headrace.Invalid, match="no name for an evaluator"):
+        with pytest.raises(headrace.Invalid, match="invalid evaluator name"):
             node.offer_evaluator(name, print)
     with pytest.raises(headrace.Invalid, match="fn"):
         node.offer_evaluator("a", "no function")

@@ -343,7 +343,7 @@ def test_a_slow_function_misses_what_its_overflow_says(node: headrace.Node) -> N
     wait_for(lambda: seen == {"oldest": [0, 2, 3], "latest": [0, 3, 2]})
     told = {info.overflow: (info.topic, info.queue, info.dropped) for info in node.registrations()}
     assert told == {"oldest": ("t.*", 2, 1), "latest": ("t.*", None, 1)}
-    with pytest.raises(headrace.Invalid, match="newest, oldest"):
+    with pytest.raises(headrace.Invalid, match="invalid overflow 'some': use newest"):
         node.register("t", print, overflow="some")  # type: ignore[arg-type]
 
 

@@ -73,7 +73,7 @@ print(time.monotonic() - begun < 4, flush=True)  # an exit's own drain takes 5 s
         timeout=20,
     )
     assert (done.returncode, done.stdout) == (0, "True\n"), done.stderr
-    assert "still run: job" in done.stderr and "left behind" not in done.stderr
+    assert "still running: job" in done.stderr and "exiting without it" not in done.stderr
 
 
 @pytest.mark.parametrize("body", ["time.sleep(0.001)", "pass", "threading.Event().wait()"])
@@ -94,7 +94,7 @@ print("ends", flush=True)
     assert (done.returncode, done.stdout) == (0, "ends\n"), done.stderr
     assert (
         done.stderr
-        == f"headrace: a callback of node {name_in(done.stderr)} still runs; it is left behind\n"
+        == f"headrace: a callback of node {name_in(done.stderr)} is still running; exiting without it\n"
     )
 
 

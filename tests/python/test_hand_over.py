@@ -14,17 +14,13 @@ from durable_site import callbacks_raise, labels, listen, send
 from test_cli import ANY_PORT, Daemon, complaint, run
 from test_job_commands import ask, with_file
 from test_queues import DEADLINE, Gate, add, ids, joined, queue_of, results
-from travel_site import agree, consume, holds, misses, needs_program, run_example
+from travel_site import agree, consume, holds, misses, needs_program
 
 owners, ahead = travel_site.owners, travel_site.ahead
 
 
 def results_at(node, jobs):
     return results([node.jobs.handle(job.id) for job in jobs])
-
-
-def test_the_laptop_of_the_docs_hands_over(tmp_path):
-    run_example("guides/cluster-queues.md", "Handing over", tmp_path)
 
 
 # --- For a while.
@@ -97,7 +93,7 @@ def test_a_node_without_a_store_closes_with_hand_over_and_its_owner_stays(owners
 @pytest.mark.parametrize("retire", [False, True])
 def test_without_an_heir_it_fails_and_the_node_goes_on(node, retire):
     jobs = add(node, 3)
-    with pytest.raises(headrace.Unreachable, match="no other node with a store"):
+    with pytest.raises(headrace.Unreachable, match="no other node with a data directory"):
         node.hand_over(retire=retire, drain=0.1)
     consume(node).expect(jobs)
 
@@ -105,7 +101,7 @@ def test_without_an_heir_it_fails_and_the_node_goes_on(node, retire):
 def test_a_close_that_cannot_retire_closes_and_leaves_all_in_the_store(tmp_path):
     node = headrace.Node(data=tmp_path)
     jobs = add(node, 3)
-    with pytest.raises(headrace.Unreachable, match="stays in the store"):
+    with pytest.raises(headrace.Unreachable, match="stay in this node's store"):
         node.close(0.1, retire=True)
     with pytest.raises(headrace.Closed):
         node.jobs.add("work.a")
@@ -137,7 +133,7 @@ def test_a_job_that_ends_within_the_drain_ends_here(owners):
     gate.wait(1)
     with ThreadPoolExecutor(1) as pool:
         handed = pool.submit(c.hand_over, drain=DEADLINE)
-        wait_for(lambda: "hands over" in (others[-1].info().why or ""))
+        wait_for(lambda: "is handing over" in (others[-1].info().why or ""))
         gate.let()
         assert handed.result() == 3
     results([first, *others])
@@ -171,7 +167,7 @@ def test_a_job_of_an_order_stays_while_its_handler_will_not_let_go(owners):
     b.consume("work.>", gate, parallel=2)
     jobs = add(c, 3)
     gate.wait(1)
-    with pytest.raises(headrace.Timeout, match="queue work has 3 jobs here, of which 1 run"):
+    with pytest.raises(headrace.Timeout, match="queue work has 3 jobs here, 1 of them running"):
         c.hand_over(drain=0.2, timeout=0.5)
     assert a.jobs.count() == 0
     gate.let()
@@ -368,7 +364,7 @@ def test_a_daemon_that_finds_no_heir_says_so_fails_and_keeps_its_jobs(tmp_path):
         daemon.process.terminate()
         _, errors = daemon.process.communicate(timeout=DEADLINE)
         assert daemon.process.returncode == 1
-        assert b"no other node with a store" in errors
+        assert b"no other node with a data directory" in errors
     with headrace.Node(data=tmp_path) as node:
         assert node.jobs.get(job).state == "QUEUED"
 

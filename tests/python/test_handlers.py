@@ -161,7 +161,7 @@ def test_a_callback_cannot_close_or_run_its_node(node: headrace.Node) -> None:
 
     node.consume("work", handler)
     said = node.jobs.add("work").result(30)
-    assert "cannot close" in said and "cannot run" in said
+    assert "cannot close" in said and "cannot call run()" in said
 
 
 def test_handlers_do_not_leak_what_they_get(node: headrace.Node) -> None:

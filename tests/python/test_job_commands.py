@@ -124,7 +124,7 @@ def test_jobs_are_listed_by_pages_and_changed_by_id_or_filter(node):
     assert say(node, "job remove", *jobs[:2]).stdout.split() == jobs[:2]
     assert say(node, "job count --state STOPPED,DROPPED --since 1h").stdout == "4\n"
     assert ask(node, "job wait", jobs[0], code=1)["state"] == "DROPPED"
-    assert "ended" in say(node, "job stop", jobs[0], code=1).stderr
+    assert "finished" in say(node, "job stop", jobs[0], code=1).stderr
     assert node.jobs.get(ask(node, "job retry", jobs[0])["id"]).retry_of == jobs[0]
     assert ask(node, "job retry --yes --tag t")["count"] == 0
     assert ask(node, "job retry --yes --state STOPPED")["count"] == 2

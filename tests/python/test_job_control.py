@@ -1,4 +1,4 @@
-"""Adding, finding and changing jobs as docs/guides/jobs.md promises it, at one owner and at several."""
+"""Adding, finding and changing jobs as the manual promises it, at one owner and at several."""
 
 from __future__ import annotations
 

@@ -1,8 +1,7 @@
-"""What a handler can do with its job, and the examples of docs/guides/jobs.md and docs/guides/queues.md."""
+"""What a handler can do with its job."""
 
 from __future__ import annotations
 
-import re
 import time
 from concurrent.futures import Future
 from datetime import datetime, timedelta, timezone
@@ -10,7 +9,7 @@ from datetime import datetime, timedelta, timezone
 import headrace
 import pytest
 from conftest import wait_for
-from test_queues import DEADLINE, DOCS, Gate, add, ending, queue_of, results, settle
+from test_queues import DEADLINE, Gate, add, ending, queue_of, results, settle
 
 
 @pytest.fixture(params=["at the owner", "elsewhere"])
@@ -34,15 +33,6 @@ def refused(call, *arguments, **options):
     except (headrace.Invalid, headrace.Full):
         return True
     return False
-
-
-@pytest.mark.parametrize("name", ["guides/jobs.md", "guides/queues.md"])
-def test_the_examples_of_the_docs_run(tmp_path, name):
-    blocks = re.findall(r"```python\n(.*?)```", (DOCS / name).read_text(), re.DOTALL)
-    assert blocks
-    for n, block in enumerate(blocks):
-        with headrace.Node(data=tmp_path / str(n)) as node:
-            exec(compile(block, f"{name}, example {n}", "exec"), dict(node=node, headrace=headrace))
 
 
 def test_the_next_attempt_comes_when_retry_says_and_sees_what_went_before(worker):

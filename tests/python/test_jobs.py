@@ -152,7 +152,7 @@ def test_add_many_stores_all_or_none(node: headrace.Node) -> None:
     wrong: list[tuple[Any, str]] = [
         ([{"topic": "c"}, {"topic": "d.."}], "job 2 of the list"),
         ([{"topic": "c"}, {"params": {}}], "job 2 of the list: it has no topic"),
-        ([{"topic": "c", "prio": 1}], "job 1 of the list: add.. takes no 'prio'"),
+        ([{"topic": "c", "prio": 1}], "job 1 of the list: add.. has no argument 'prio'"),
         (
             [{"topic": "c"}, {"topic": "d", "params": {"x": {"y": 2**64}}}],
             "job 2 of the list: params.x.y",

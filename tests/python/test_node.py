@@ -98,7 +98,7 @@ def test_two_nodes_of_one_machine_find_each_other_without_being_told(
         ({"tags": {"a": 5}}, headrace.Invalid, "tags"),
         ({"tags": "a"}, headrace.Invalid, "tags"),
         ({"listen": "tcp://0.0.0.0:0"}, headrace.Forbidden, "insecure"),
-        ({"lan": True}, headrace.Forbidden, "secret"),
+        ({"lan": True}, headrace.Forbidden, "no authentication"),
         ({"data": "/proc/no/such"}, headrace.Invalid, "/proc/no"),
     ],
 )
@@ -207,7 +207,7 @@ def test_close_leaves_a_handler_behind_after_its_drain_and_others_get_the_job(
         worker.consume("work", handler)
         job = owner.jobs.add("work")
         assert entered.wait(20)
-        with pytest.warns(RuntimeWarning, match=f"worker.* still run: job {job.id} at work"):
+        with pytest.warns(RuntimeWarning, match=f"worker.* still running: job {job.id} at work"):
             worker.close(0.01)
         worker.close()  # says it once
         owner.consume("work", lambda job: "elsewhere")

@@ -114,7 +114,7 @@ def test_a_daemon_refuses_a_key_with_too_many_parts_and_goes_on(tmp_path):
         for parts, cause in ((200_000, "the line is longer"), (100_000, "the key has more")):
             config.write_text(".".join("a" * parts) + " = 1\n")
             daemon.process.send_signal(signal.SIGHUP)
-            assert f"{config}:1: {cause}" in line_with(daemon, "as it was")
+            assert f"{config}:1: {cause}" in line_with(daemon, "is unchanged")
         assert daemon.end() == 0
 
 
@@ -172,4 +172,4 @@ def test_a_result_that_cannot_be_encoded_is_logged_by_its_worker(node, caplog, r
     wait_for(lambda: job.info().state == "ERROR" and job.id in caplog.text)
     (record,) = (record for record in caplog.records if job.id in record.getMessage())
     assert record.levelname == "WARNING"
-    assert "at invoice ends in ERROR: its result cannot be kept" in record.getMessage()
+    assert "at invoice ends in ERROR: its result cannot be stored" in record.getMessage()

@@ -1,4 +1,4 @@
-"""Queues as docs/guides/queues.md promises them: order, limits, options, and what is told of them."""
+"""Queues as the manual promises them: order, limits, options, and what is told of them."""
 
 from __future__ import annotations
 
@@ -331,7 +331,8 @@ def test_options_that_are_set_anywhere_hold_at_every_owner(pair, tmp_path):
 
 
 def test_topics_go_to_queues_as_the_table_of_the_docs_says(node):
-    section = (DOCS / "guides/queues.md").read_text().split("## Which queue")[1].split("\n## ")[0]
+    page = (DOCS / "reference/queues.md").read_text()
+    section = page.split("## Which queue")[1].split("\n## ")[0]
     (_, *patterns), *rows = (
         [cell.strip(" `") for cell in line.split("|")[1:-1]]
         for line in section.splitlines()
@@ -401,7 +402,7 @@ def test_a_queue_chooses_its_nodes_by_their_tags(node):
         small.consume("work.>", lambda job: "small")
         jobs = add(node, 20)
         settle(small)
-        assert "not among" in queue.info().why
+        assert "`nodes` option" in queue.info().why
         large.consume("work.>", lambda job: "large")
         assert set(results(jobs)) == {"large"}
         assert {one.name for one in queue.info().consumers if one.barred} == {"alone", "small"}

@@ -231,7 +231,7 @@ def test_trouble_is_listed_before_the_last_attempt(daemon: Daemon) -> None:
     number = register(daemon, "down", "webhook", url, "backoff=60")
     publish(daemon, "down")
     wait_for(lambda: row(daemon, number)["error"])
-    assert "tries again" in row(daemon, number)["error"]
+    assert "retrying" in row(daemon, number)["error"]
     assert row(daemon, number)["failed"] == 0
     run("register", "remove", str(number), *at(daemon))
 
@@ -388,7 +388,7 @@ def test_an_event_is_published_again_and_no_loop_goes_on(daemon: Daemon) -> None
     [event] = lines_of(pathlib.Path(daemon.data) / "log" / "new")
     assert (event["params"], event["payload"]) == ({"$hops": 1, "k": "v"}, "hi")
 
-    assert "for ever" in complaint("register", "add", "x", "republish", "to=x", *at(daemon), code=2)
+    assert "loop forever" in complaint("register", "add", "x", "republish", "to=x", *at(daemon), code=2)
     ping = register(daemon, "ping", "republish", "to=pong")
     pong = register(daemon, "pong", "republish", "to=ping")
     publish(daemon, "ping")
@@ -429,7 +429,7 @@ def test_a_node_that_is_no_daemon_says_so() -> None:
     with headrace.Node() as node:
         for command in (["list"], ["add", "a", "null"], ["remove", "1"]):
             line = complaint("register", *command, "--node", node.endpoint, code=1)
-            assert "keeps no registrations" in line
+            assert "does not store registrations" in line
 
 
 # --- The daemon's file.

@@ -188,7 +188,7 @@ def test_a_schedule_that_is_dropped_from_the_file_is_ended(tmp_path):
         wait_for(lambda: names(node) == ["b", "c", "d", "own"])
         with_file(tmp_path, table("b", when="soon"))
         node.process.send_signal(signal.SIGHUP)
-        assert "node.toml:3: " in line_with(node, "as it was")
+        assert "node.toml:3: " in line_with(node, "is unchanged")
         assert names(node) == ["b", "c", "d", "own"]
     with_file(tmp_path, table("b"))
     with Daemon("--config", "./node.toml", "--data", "data", cwd=tmp_path) as node:

@@ -54,7 +54,7 @@ def test_two_programs_with_functions_of_one_name_are_both_warned(node, tmp_path,
         start("shop1", "shop.py", "carts")
         start("shop2", "shop.py", "carts")
         start("mail", path, "mails" if path == "shop.py" else "carts")
-        warning = "schedule cleanup is also declared by a different program, at node "
+        warning = "schedule cleanup is also defined by a different program, at node "
         wait_for(lambda: all(warning + "mail" in log(name) for name in ("shop1", "shop2")))
         wait_for(lambda: warning + "shop" in log("mail"))
     assert [log(name).count(warning) for name in ("shop1", "shop2", "mail")] == [1, 1, 1]

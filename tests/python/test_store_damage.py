@@ -149,7 +149,7 @@ def test_a_refusal_names_the_repair_whose_result_is_the_same_node(data):
     assert "outside" in complaint("store", "repair", data / "in", "--data", data, code=2)
     assert "no store" in complaint("store", "check", "--data", data / "db", code=2)
     assert "150 unfinished" in run("store", "repair", f"{data}.new", "--data", data).stdout
-    assert "there already" in complaint("store", "repair", f"{data}.new", "--data", data, code=2)
+    assert "already exists" in complaint("store", "repair", f"{data}.new", "--data", data, code=2)
     with Daemon("--data", f"{data}.new") as repaired:
         assert repaired.ready["id"] == daemon.ready["id"]
 
@@ -157,7 +157,7 @@ def test_a_refusal_names_the_repair_whose_result_is_the_same_node(data):
 def test_without_its_key_a_repaired_store_keeps_its_jobs(data):
     (data / "identity.key").write_text("damaged")
     told = repair(data)
-    assert "new node" in told["before"]["damage"][0]
+    assert "new identity" in told["before"]["damage"][0]
     with headrace.Node(data=told["dir"], moved=True) as node:
         assert len(node.jobs.find(limit=999)) == 300
 

@@ -23,8 +23,8 @@ GOOD = [
 
 WHITE = "white space is not allowed"
 CONTROL = "control characters are not allowed"
-WILD = "wildcards stand for many topics and cannot be one"
-STAR = "'*' and '>' are not part of a word"
+WILD = "wildcards are allowed only in patterns, not in a topic name"
+STAR = "'*' and '>' are not allowed inside a word"
 BAD = [
     ("", "it is empty"),
     (".", "a word is empty"),

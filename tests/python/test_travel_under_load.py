@@ -34,7 +34,7 @@ def test_an_add_repeated_after_a_restart_is_the_job_that_left_even_if_its_owner_
     misses(b, "a")
     assert b.jobs.add("work.a", {"n": 7}, id=job.id).id == job.id
     assert b.jobs.count() == 0
-    with pytest.raises(headrace.Invalid, match="an id of its own"):
+    with pytest.raises(headrace.Invalid, match="its own id"):
         b.jobs.add("work.a", {"n": 8}, id=job.id)
 
 
@@ -130,7 +130,7 @@ def test_a_drain_that_timed_out_says_what_continues_and_how_to_end_it(node):
     queue = node.queues["work"]
     queue.set(topics="work.>")
     jobs = add(node, 1)
-    with pytest.raises(headrace.Timeout, match="goes on draining.*queue resume work"):
+    with pytest.raises(headrace.Timeout, match="still draining.*queue resume work"):
         queue.drain(0.1)
     with pytest.raises(headrace.Full):
         add(node, 1)

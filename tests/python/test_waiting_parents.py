@@ -68,7 +68,7 @@ def test_waiting_for_a_job_behind_oneself_fails_at_once(
 
     worker.consume("book.whole", whole)
     worker.consume("book.page", lambda job: "page")
-    assert "same order" in owner.jobs.add("book.whole", max_attempts=1, **key).result(timeout=20)
+    assert "ordered after" in owner.jobs.add("book.whole", max_attempts=1, **key).result(timeout=20)
     assert pages[0].result(timeout=20) == "page"
 
 

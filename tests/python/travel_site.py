@@ -2,13 +2,11 @@
 
 from __future__ import annotations
 
-import re
-
 import pytest
-from conftest import run_script, wait_for
+from conftest import wait_for
 from durable_site import Site
 from test_cli import BIN
-from test_queues import DEADLINE, DOCS
+from test_queues import DEADLINE
 
 needs_program = pytest.mark.skipif(BIN is None, reason="HEADRACE_BIN names no folder of programs")
 UNFINISHED = ["QUEUED", "DELAYED", "ACTIVE"]
@@ -81,11 +79,3 @@ def consume(node, topics="work.>", **options):
     ran = Ran()
     node.consume(topics, ran, **options)
     return ran
-
-
-def run_example(document, section, folder):
-    """The Python of that section as a program, which has nothing to complain of."""
-    text = (DOCS / document).read_text().split(f"\n## {section}\n")[1].split("\n## ")[0]
-    (block,) = re.findall(r"^```python\n(.*?)^```", text, re.MULTILINE | re.DOTALL)
-    done = run_script(f"import headrace, math, os, sys\nos.chdir(sys.argv[1])\n{block}", folder)
-    assert (done.returncode, done.stderr) == (0, "")

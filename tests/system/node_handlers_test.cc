@@ -117,7 +117,7 @@ TEST_CASE("a handler that waits for what its own window has no place for is told
   // Of three that wait for each other two find a place.
   const auto result = must(node.jobs().add(spec("t", {{"depth", 2}}))).result(kLong);
   REQUIRE_FALSE(result);
-  CHECK(result.error().message.find("no other job can take the place") != std::string::npos);
+  CHECK(result.error().message.find("cannot free its slot") != std::string::npos);
   CHECK(must(must(node.jobs().add(spec("t", {{"depth", 1}}))).result(kLong)) == Value(2));
 }
 

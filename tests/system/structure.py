@@ -124,9 +124,6 @@ def readme_is_true(root: Root) -> Violations:
             yield f"README.md: {command} cannot be run"
     for program in sorted(set(re.findall(r"build/\w+/bin/([\w-]+)", text)) - PROGRAMS):
         yield f"README.md: names a program {program}, which is not built"
-    for link in re.findall(r"\]\(([^)#:]+)(?:#[^)]*)?\)", text):
-        if not (root / link).exists():
-            yield f"README.md: links to {link}, which is not there"
 
 
 CHECKS: Dict[str, Callable[[Root], Violations]] = {

@@ -44,8 +44,7 @@ enum class Level : std::uint8_t {
   kDisk = 0,  // Synced to disk. Survives a power failure.
   kOs = 1,    // Written but not synced. Survives a crash of the process.
   // Never written, so lost when the owner node stops. The newest 10,000 finished jobs are kept.
-  kMemory =
-      2,
+  kMemory = 2,
 };
 std::string_view to_string(Level level);           // "disk", "os" or "memory".
 Result<Level> parse_level(std::string_view text);  // kInvalid for an unknown name.
@@ -118,13 +117,11 @@ struct JobInfo {
   std::optional<WallTime> started{};     // When the job was last dispatched.
   std::optional<WallTime> finished{};
   // The result of a job that succeeded. Lists omit results above 1 MiB (limits::kResultInRow).
-  std::optional<Value>
-      result{};
+  std::optional<Value> result{};
   std::string error;  // The error of the last failed attempt, or why the job was given up.
   std::vector<std::string> errors;  // The errors of the last 20 failed attempts, oldest first.
   // The handler's traceback for `error`, if any. Empty in lists, and once the job has succeeded.
-  std::string
-      traceback{};
+  std::string traceback{};
   // Increases with each job that the owner node adds. 0 if the owner runs an old release, which
   // does not report the fields below either (see CHANGELOG.md).
   std::uint64_t number = 0;
@@ -132,8 +129,7 @@ struct JobInfo {
   bool by_client = false;            // A client of `added_by` added the job.
   std::optional<ParamSet> params{};  // Lists omit parameters above 16 KiB (limits::kListedParams).
   // Normally unset: use JobControl::payload(). A job that succeeds keeps no payload over 512 bytes.
-  std::optional<Bytes>
-      payload{};
+  std::optional<Bytes> payload{};
   std::uint64_t payload_bytes = 0;
   std::string key{}, unique{}, title{};
   std::vector<std::string> tags{};

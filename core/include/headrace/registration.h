@@ -23,8 +23,7 @@ struct Wanted {
   bool latest = false;
   Overflow overflow = Overflow::kDropNewest;
   // The most events that may wait, never 0. Unset: only the byte limit applies.
-  std::optional<std::uint64_t>
-      queue{};
+  std::optional<std::uint64_t> queue{};
   bool aside = false;  // Made by subscribe(), so it claims no events.
 
   bool operator==(const Wanted&) const = default;

@@ -8,8 +8,6 @@ target_link_libraries(use_core PRIVATE headrace::core)
 if(TARGET headrace::node)
   add_executable(use_node use_node.cc)
   target_link_libraries(use_node PRIVATE headrace::node)
-  add_executable(use_readme ${README_EXAMPLE})
-  target_link_libraries(use_readme PRIVATE headrace::node)
   add_library(offer SHARED offer.cc)
   target_link_libraries(offer PRIVATE headrace::node)
   # What was written against a release compiles; new warnings are allowed.

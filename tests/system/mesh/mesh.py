@@ -261,7 +261,7 @@ def lan():
     with Folder() as folder:
         refused = folder.start("refused", "--lan")
         assert refused.process.wait(PATIENCE) == 2
-        assert "secret" in refused.notes.read_text() and "--insecure" in refused.notes.read_text()
+        assert "no authentication" in refused.notes.read_text() and "--insecure" in refused.notes.read_text()
 
 
 CHECKS = {check.__name__: check

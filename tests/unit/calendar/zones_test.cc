@@ -43,8 +43,8 @@ TEST_CASE("What is no zone of IANA's is refused with advice") {
     CHECK_THAT(name_or_refusal(path), Contains("is a path"));
   for (const auto* name :
        {"Mars/Olympus", "Europe", "zone.tab", "localtime", "right/UTC", "+01:00"})
-    CHECK_THAT(name_or_refusal(name), Contains("is no time zone"));
-  CHECK_THAT(name_or_refusal({"Europe/Berlin\0x", 15}), Contains("is no time zone"));
+    CHECK_THAT(name_or_refusal(name), Contains("is not a time zone"));
+  CHECK_THAT(name_or_refusal({"Europe/Berlin\0x", 15}), Contains("is not a time zone"));
 }
 
 TEST_CASE("A child finds zones, though another thread was looking for one at its fork") {

@@ -167,7 +167,7 @@ TEST_CASE("what a stopped action leaves undone is told") {
   began.get_future().wait();
   runner->stop();
   CHECK(notes ==
-        std::vector<std::string>{"ends, gave up an event (killed), dropped 2 that waited"});
+        std::vector<std::string>{"stopped, abandoned an event (killed), dropped 2 buffered events"});
 }
 
 TEST_CASE("an action with a count ends after so many events that went well") {
@@ -199,8 +199,8 @@ TEST_CASE("trouble is seen while the action still tries") {
       [&](const std::string& text) { notes.push_back(text); });
   offer(*runner);
   runner->drain(std::chrono::steady_clock::now(), kSoon);
-  CHECK(seen == "nobody there; it tries again");
-  CHECK(notes == std::vector<std::string>{"fails: nobody there; it tries again", "works again"});
+  CHECK(seen == "nobody there; retrying");
+  CHECK(notes == std::vector<std::string>{"fails: nobody there; retrying", "works again"});
   CHECK(figures(*runner).failed == 0);
 }
 

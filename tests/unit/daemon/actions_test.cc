@@ -155,7 +155,7 @@ TEST_CASE("settings that an action cannot use are refused when it is registered"
   const std::vector<std::tuple<std::string, std::vector<KeyValue>, std::string>> wrong{
       {"null", {{"x", "1"}}, "unknown key 'x'"},
       {"udp", {{"to", "here"}}, "HOST:PORT"},
-      {"udp", {}, "to: is needed"},
+      {"udp", {}, "to: is required"},
       {"webhook", {{"url", "ftp://h/"}}, "http"},
       {"webhook", {{"url", "file:///etc/passwd"}}, "http"},
       {"webhook", {{"url", "http://u:secret@/"}}, "url: "},
@@ -164,7 +164,7 @@ TEST_CASE("settings that an action cannot use are refused when it is registered"
       {"email", {{"to", "a@b"}, {"smtp", "h"}}, "HOST:PORT"},
       {"email", {{"to", "a@b"}, {"smtp", "h:1"}, {"tls", "maybe"}}, "off, try or required"},
       {"email", {{"to", "a@b"}, {"smtp", "smtps://h:x"}}, "HOST:PORT"},
-      {"email", {{"to", "a@b"}, {"smtp", "smtps://h"}, {"tls", "off"}}, "smtps:// is TLS"},
+      {"email", {{"to", "a@b"}, {"smtp", "smtps://h"}, {"tls", "off"}}, "always uses TLS"},
       {"email", {{"to", "a@b"}}, "/nowhere/sendmail"},
   };
   for (const auto& [action, settings, named] : wrong) {

@@ -50,7 +50,7 @@ TEST_CASE("a setting that nobody takes is refused, one that is needed is asked f
   CHECK(why(KeyValues({{"colour", "red", "f:9: "}})) == "f:9: unknown key 'colour'");
   KeyValues none({});
   none.required("url");
-  CHECK(why(none) == "url: is needed");
+  CHECK(why(none) == "url: is required");
 }
 
 TEST_CASE("the options of a registration come from its settings") {

@@ -25,7 +25,7 @@ TEST_CASE("a low mark lies between the slots and the high mark") {
     REQUIRE_FALSE(marks);
     CHECK(marks.error().code == Code::kInvalid);
     CHECK(marks.error().message ==
-          "lwm is " + std::to_string(low) + ", allowed is 4 to 7 with hwm 8 and parallel 4");
+          "lwm is " + std::to_string(low) + ", but must be 4 to 7 with hwm 8 and parallel 4");
   }
 }
 

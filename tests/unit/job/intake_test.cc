@@ -338,7 +338,7 @@ TEST_CASE(
   w.end(2, end);
   CHECK(w.dones.back().end == static_cast<std::uint8_t>(JobEnd::Kind::kCancel));
   CHECK(w.dones.back().error.find("1048577") != std::string::npos);
-  CHECK(w.dones.back().error.find("at most 1048576") != std::string::npos);
+  CHECK(w.dones.back().error.find("the limit is 1048576") != std::string::npos);
 }
 
 TEST_CASE("A larger result crosses in pieces, again until its owner has it") {
@@ -361,7 +361,7 @@ TEST_CASE("A larger result crosses in pieces, again until its owner has it") {
   end.result += 'r';
   w.end(1, end);
   CHECK(w.dones.back().end == static_cast<std::uint8_t>(JobEnd::Kind::kCancel));
-  CHECK(w.dones.back().error.find("at most 16778240") != std::string::npos);
+  CHECK(w.dones.back().error.find("the limit is 16778240") != std::string::npos);
 }
 
 TEST_CASE("Large results go to an owner one after the other, and small ones beside them") {

@@ -24,7 +24,7 @@ TEST_CASE("A damaged row of standings goes to quarantine once, and newer jobs st
   const auto newer = w.add(spec());
   REQUIRE(w.store.write(batch, true));
   w.reopen();
-  CHECK_THAT(w.log().notes.at(0), Catch::Contains("1 of them stay, 3 rows go to quarantine"));
+  CHECK_THAT(w.log().notes.at(0), Catch::Contains("1 of these jobs were recovered, and 3 records"));
   w.finish(w.consumer(2));
   w.reopen();
   CHECK(w.state(newer) == JobState::kSucceeded);

@@ -88,7 +88,7 @@ TEST_CASE(
   REQUIRE(eventually([&] { return count() == Notes::kMost + 2; }));
   const auto told = fixture.told.get();
   CHECK(told[Notes::kMost - 1] == "a");
-  CHECK(told[Notes::kMost] == "notes that were left out here: 1");
+  CHECK(told[Notes::kMost] == "log messages dropped because too many arrived at once: 1");
   CHECK(told[Notes::kMost + 1] == "b");
 }
 
@@ -120,8 +120,7 @@ TEST_CASE("a note is not lost with an exception of the program's function, which
     fixture.warn("the store failed");
     fixture.notes.close(kNever);
   });
-  CHECK(text ==
-        "headrace n: the store failed\nheadrace n: the function for notes threw: no room\n");
+  CHECK(text == "headrace n: the store failed\nheadrace n: the log callback threw: no room\n");
 }
 
 TEST_CASE("without a function warnings are printed, and information if HEADRACE_LOG asks for it") {

@@ -70,7 +70,7 @@ TEST_CASE("a row that is refused for good is DEAD at once, and may freeze its st
   world.restart(world.sender);
   world.run(1h);
   CHECK(world.offered.size() == 1);
-  CHECK(world.stream->why() == "frozen behind a DEAD row");
+  CHECK(world.stream->why() == "frozen after a DEAD event");
   world.stream->pause(world.sender.turn, false);
   world.run();
   CHECK(world.stored == Ids{2});

@@ -173,7 +173,7 @@ TEST_CASE("An id that nobody has is not found, though another owner is silent") 
   w.loses = [](BytesView message) { return kind_of(message) == call::GetJob::kKind; };
   const auto missing = w.request(call::GetJob{JobId::from_halves(77, 7)}).error();
   CHECK(missing.code == Code::kNotFound);
-  CHECK_THAT(missing.message, Catch::Contains("is silent"));
+  CHECK_THAT(missing.message, Catch::Contains("does not answer"));
 }
 
 TEST_CASE("A lone run holds up the others for ten minutes at most") {

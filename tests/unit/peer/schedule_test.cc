@@ -228,7 +228,7 @@ TEST_CASE("A thousand removals of declared schedules are remembered") {
   CHECK_THAT(remembered.warning,
              Catch::Contains("somebody removed") && Catch::Contains("stays removed"));
   CHECK(w.set({{"@yearly"}}, "0", file).value().rows.at(0).info.state == ScheduleState::kActive);
-  CHECK_THAT(w.set({{"@daily"}}, "1", file).value().warning, Catch::Contains("it is back"));
+  CHECK_THAT(w.set({{"@daily"}}, "1", file).value().warning, Catch::Contains("is restored"));
 }
 
 TEST_CASE("A schedule is taken at its limits, and refused past them") {

@@ -34,7 +34,7 @@ TEST_CASE("the canonical form has the same length") {
   const auto with = [](std::size_t bytes) { return "a='" + std::string(bytes - 4, 'x') + "'"; };
   CHECK(parse(with(limits::kSelectorBytes - 2)).text().size() == limits::kSelectorBytes);
   CHECK(fault(with(limits::kSelectorBytes - 1)) ==
-        column(1) + "written with spaces it has 8193 bytes, more than 8192");
+        column(1) + "with spaces around its operators it has 8193 bytes, more than 8192");
 }
 
 TEST_CASE("parentheses, NOTs and signs nest up to a depth") {
@@ -106,14 +106,14 @@ TEST_CASE("a list of IN has a length") {
   CHECK(answer(text, {{"a", "511"}}) == T);
   CHECK(answer(text, {{"a", "512"}}) == F);
   CHECK(fault(in(limits::kSelectorInList + 1)) ==
-        column(text.size() + 1) + "more than 512 texts in IN, found the text '512'");
+        column(text.size() + 1) + "more than 512 strings in IN, found the string '512'");
 }
 
 TEST_CASE("a pattern of LIKE has a length in characters") {
   const auto pattern = repeat("\xC3\xA4", limits::kSelectorLikeSteps);
   CHECK(answer("a LIKE '" + pattern + "'", {{"a", pattern}}) == T);
   CHECK(fault("a LIKE '" + pattern + "_'")
-            .starts_with(column(8) + "the pattern has more than 256 characters, found the text '"));
+            .starts_with(column(8) + "the pattern has more than 256 characters, found the string '"));
   // An escaped wildcard is one.
   const auto escaped = repeat("!%", limits::kSelectorLikeSteps);
   CHECK(fault("a LIKE '" + escaped + "' ESCAPE '!'") == "none");

@@ -78,7 +78,7 @@ TEST_CASE("a copy has the identity, is for its owner only, and stands where it w
   struct stat key {};
   REQUIRE(::stat((target / "identity.key").c_str(), &key) == 0);
   CHECK((key.st_mode & 0777) == 0600);
-  CHECK(refusal(data, target).find("is there already") != std::string::npos);
+  CHECK(refusal(data, target).find("already exists") != std::string::npos);
   CHECK(refusal(directory.path() / "nothing", directory.path() / "x").find("no store") !=
         std::string::npos);
 

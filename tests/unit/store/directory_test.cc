@@ -205,5 +205,5 @@ TEST_CASE("a db folder of another program is refused") {
     batch.put("theirs", "1");
     REQUIRE(store->write(batch, true));
   }
-  CHECK(contains(refusal(directory.path(), Code::kStore), "not ours"));
+  CHECK(contains(refusal(directory.path(), Code::kStore), "data of another program"));
 }

@@ -208,7 +208,7 @@ TEST_CASE("parameters are read as any other map is, damaged or not") {
 TEST_CASE("an error of decoding names the place") {
   CHECK(decode_params("\x81\xa4size\x81\xa1x\xa1\xff"s).error().message ==
         "params.size.x: the text '\\xff' is not UTF-8");
-  CHECK(error_of("\x92\x01\xc1"s).message == "value.1: a byte that is no msgpack");
+  CHECK(error_of("\x92\x01\xc1"s).message == "value.1: invalid msgpack byte");
   CHECK(error_of("\x92\x01\xa5"
                  "ab"s)
             .message == "value.1: the bytes end too early");
@@ -217,10 +217,10 @@ TEST_CASE("an error of decoding names the place") {
   CHECK(error_of("\x81\xa1k\x82\xa1"
                  "a\x01\xa1"
                  "a\x02"s)
-            .message == "value.k: a name stands twice");
+            .message == "value.k: a name occurs twice");
   CHECK(error_of("\x91\xc7\x03\xff"
                  "abc"s)
-            .message == "value.0: not a timestamp that fits");
+            .message == "value.0: the timestamp is malformed or out of range");
   CHECK(error_of("\x01\x02"s).message == "value: 1 bytes too many");
   CHECK(error_of("").message == "value: the bytes end too early");
 }

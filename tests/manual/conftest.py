@@ -1,0 +1,55 @@
+import os
+import shutil
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+from machines import Machines, Unavailable
+from page import ROOT
+from reader import Reader
+
+
+@pytest.fixture(scope="session")
+def programs():
+    """The folder that holds the program headrace."""
+    return Path(os.environ.get("HEADRACE_BIN", ROOT / "build/release/bin")).resolve()
+
+
+@pytest.fixture(scope="session")
+def installed(programs, tmp_path_factory):
+    """The environment in which compilers find the installed C++ library."""
+    prefix = tmp_path_factory.mktemp("prefix")
+    install = ["cmake", "--install", programs.parent, "--prefix", prefix]
+    subprocess.run(install, check=True, stdout=subprocess.DEVNULL)
+    library = next(prefix.rglob("libheadrace.so")).parent
+    yield {
+        "CMAKE_PREFIX_PATH": str(prefix),
+        "PKG_CONFIG_PATH": str(library / "pkgconfig"),
+        "LD_LIBRARY_PATH": str(library),
+    }
+    shutil.rmtree(prefix)
+
+
+@pytest.fixture
+def reader(programs, tmp_path):
+    """A reader in an empty folder, with Headrace on the PATH and no settings."""
+    if not shutil.which("ip"):
+        pytest.skip("there is no ip: install iproute2")
+    try:
+        machines = Machines()
+    except Unavailable as error:
+        pytest.skip(f"this system allows no namespaces: {error}")
+    folder = tmp_path / "home"
+    folder.mkdir()
+    environment = {
+        "PATH": f"{programs}:{Path(sys.executable).parent}:{os.environ['PATH']}",
+        "PYTHONPATH": os.environ.get("PYTHONPATH", ""),
+        "HOME": str(folder),
+        "LANG": "C.UTF-8",
+        "TERM": "dumb",
+        "TZ": "UTC",
+    }
+    reader = Reader(machines, folder, environment)
+    yield reader
+    reader.close()

@@ -1,0 +1,70 @@
+"""Two simulated machines on a private network, on which the commands of one page run.
+
+The machines are namespaces. A page can therefore use the default port, the beacon and `--lan`, and
+meets no node of another test. When the first process ends, the kernel ends all the others.
+"""
+
+import os
+import subprocess
+from pathlib import Path
+
+ADDRESSES = {"1": "192.168.1.10", "2": "192.168.1.11"}
+USER = [] if os.geteuid() == 0 else ["--user"]
+
+
+class Unavailable(Exception):
+    """This system does not allow the namespaces."""
+
+
+class Machines:
+    def __init__(self):
+        as_root = [*USER, "--map-root-user"] if USER else []
+        self.holders = []
+        self.namespaces = {}
+        try:
+            self.start("1", ["unshare", *as_root, "--net", "--uts", "--pid", "--mount-proc"])
+            self.start("2", [*self.prefix("1", "/"), "unshare", "--net", "--uts"])
+            self.connect()
+        except BaseException:
+            self.close()
+            raise
+
+    def start(self, machine, unshare):
+        """Starts a process that keeps the namespaces of a machine until its input is closed."""
+        holder = subprocess.Popen(
+            [*unshare, "--fork", "bash", "-c", "echo $$; read"],
+            stdin=subprocess.PIPE,
+            stdout=subprocess.PIPE,
+            stderr=subprocess.STDOUT,
+            text=True,
+        )
+        self.holders.append(holder)
+        self.inner_pid = holder.stdout.readline().strip()
+        if not self.inner_pid.isdigit():
+            raise Unavailable(self.inner_pid)
+        pid = holder.pid
+        while children := Path(f"/proc/{pid}/task/{pid}/children").read_text().split():
+            pid = children[0]
+        self.namespaces[machine] = str(pid)
+
+    def connect(self):
+        self.run("1", f"ip link add eth0 type veth peer name eth0 netns {self.inner_pid}")
+        for machine, address in ADDRESSES.items():
+            self.run(
+                machine,
+                f"hostname machine{machine} && ip link set lo up && "
+                f"ip address add {address}/24 broadcast + dev eth0 && ip link set eth0 up",
+            )
+
+    def run(self, machine, command):
+        subprocess.run([*self.prefix(machine, "/"), "sh", "-c", command], check=True, timeout=30)
+
+    def prefix(self, machine, folder):
+        """The words in front of a command that runs it on that machine, in that folder."""
+        user = [*USER, "--preserve-credentials"] if USER else []
+        kinds = ["--net", "--uts", "--pid", "--mount"]
+        return ["nsenter", "--target", self.namespaces[machine], *user, *kinds, "env", "-C", folder]
+
+    def close(self):
+        for holder in reversed(self.holders):
+            holder.communicate(timeout=60)

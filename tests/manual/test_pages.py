@@ -1,0 +1,36 @@
+"""Every block of the user's pages and of the examples runs, and prints what its page shows."""
+
+import shutil
+
+import pytest
+from page import ROOT, blocks, pages
+
+GENERATED = [ROOT / "docs/reference/python.md", ROOT / "docs/reference/cli.md"]
+PAGES = [
+    page
+    for page in pages()
+    if page.parent.name != "internals" and page not in GENERATED and blocks(page.read_text())
+]
+EXAMPLES = sorted(folder for folder in (ROOT / "examples").iterdir() if folder.is_dir())
+
+
+@pytest.mark.parametrize("page", PAGES, ids=lambda page: str(page.relative_to(ROOT)))
+def test_a_page_does_what_it_shows(page, reader, request):
+    text = page.read_text()
+    if page.parent in EXAMPLES:
+        shutil.copytree(page.parent, reader.folder, dirs_exist_ok=True)
+    if "```cpp" in text or list(reader.folder.glob("*.cc")):
+        reader.environment.update(request.getfixturevalue("installed"))
+    reader.follow(blocks(text))
+
+
+@pytest.mark.parametrize("folder", EXAMPLES, ids=lambda folder: folder.name)
+def test_an_example_is_listed_and_uses_each_of_its_programs(folder):
+    assert f"]({folder.name}" in (ROOT / "examples/README.md").read_text()
+    shown = blocks((folder / "README.md").read_text())
+    commands = "".join(block.text for block in shown if block.language == "console")
+    files = [file for file in folder.iterdir() if file.is_file() and file.name != "README.md"]
+    for program in files:
+        others = "".join(file.read_text() for file in files if file != program)
+        if program.suffix in (".py", ".cc", ".sh"):
+            assert program.stem in commands + others, f"nothing runs {program.name}"

@@ -1,0 +1,74 @@
+"""The reader of the other tests notices each kind of mistake in a page."""
+
+import pytest
+import terminal
+from page import blocks
+
+RIGHT = """
+```python
+# wait.py
+import signal, sys
+print("waiting", flush=True)
+try:
+    signal.pause()
+except KeyboardInterrupt:
+    sys.exit("interrupted")
+```
+<!-- terminal: 1 -->
+<!-- machine: 2 -->
+```console
+$ python wait.py
+waiting
+```
+```console
+$ word=0123456789abcdef0123456789abcdef
+$ echo job $word \\
+    on $(hostname); seq 3
+job ffffffffffffffffffffffffffffffff on ...1
+...
+3
+```
+<!-- terminal: 1 -->
+<!-- machine: 2 -->
+```console
+^C
+interrupted
+```
+```python
+number = 6
+```
+```python
+print(number * 7)
+```
+```text
+42
+```
+"""
+
+WRONG = {
+    "```console\n$ echo a\nb\n```": "but it printed",
+    "```console\n$ seq 2\n1\n```": "but it printed",
+    "```console\n$ false\n```": "exit code 1",
+    "<!-- fails -->\n```console\n$ true\n```": "no command failed",
+    "<!-- terminal: 1 -->\n```console\n$ echo a\nb\n```": "but it printed",
+    "<!-- terminal: 1 -->\n```console\n$ sleep 60\nready\n```": "waited in vain",
+    "```python\n1 / 0\n```": "ZeroDivisionError",
+    "```python\nprint(1)\n```": "does not show this output",
+    "```python\nprint(1)\n```\n```text\n2\n```": "waited in vain",
+    "```python\n# lonely.py\n```": "nothing runs",
+    "```cpp\nint main() {}\n```": "name the file",
+    "<!-- tested by: tests/none.py -->\n```sh\nls\n```": "no such test",
+    "<!-- skip -->\n```sh\nls\n```": "unknown directive",
+}
+
+
+def test_a_right_page_passes(reader):
+    reader.follow(blocks(RIGHT))
+
+
+@pytest.mark.parametrize("page", WRONG)
+def test_a_wrong_page_fails(reader, page, monkeypatch):
+    if WRONG[page] == "waited in vain":
+        monkeypatch.setattr(terminal, "PATIENCE", 1)
+    with pytest.raises(AssertionError, match=WRONG[page]):
+        reader.follow(blocks(page))
