@@ -83,6 +83,9 @@ class Terminal:
         self.unread = self.unread[end:]
 
     def take(self):
+        """Takes all that the program has printed so far."""
+        while select.select([self.fd], [], [], 0)[0] and self.receive(0):
+            pass
         printed, self.unread = self.unread, ""
         return printed
 
