@@ -7,6 +7,12 @@ file(GLOB sources CONFIGURE_DEPENDS *.cc)
 # Without pybind11's link-time optimisation: it makes the build slow and the module no faster.
 pybind11_add_module(_headrace MODULE NO_EXTRAS ${sources})
 headrace_groups(_headrace APART database.cc publish.cc settings.cc)
+# The docstrings come from the stubs. The table is in no group, so a changed stub compiles nothing else.
+file(GLOB stubs CONFIGURE_DEPENDS headrace/*.pyi)
+add_custom_command(OUTPUT docstring_table.cc
+                   COMMAND Python::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/docstring_table.py docstring_table.cc ${stubs}
+                   DEPENDS docstring_table.py ${stubs} VERBATIM)
+target_sources(_headrace PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/docstring_table.cc)
 set_target_properties(_headrace PROPERTIES CXX_VISIBILITY_PRESET hidden)
 target_compile_definitions(_headrace PRIVATE HEADRACE_VERSION="${PROJECT_VERSION}")
 target_link_libraries(_headrace PRIVATE headrace_warnings headrace::node headrace_database)

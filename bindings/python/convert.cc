@@ -3,6 +3,7 @@
 #include <limits>
 #include <vector>
 
+#include "bindings/python/docstrings.h"
 #include "bindings/python/errors.h"
 #include "headrace/limits.h"
 
@@ -225,8 +226,7 @@ Buffer::~Buffer() {
 
 void bind_convert(py::module_& module) {
   start_time();
-  py::class_<Ext>(module, "Ext",
-                  "An application's own msgpack extension, carried unread. Immutable.")
+  py::class_<Ext>(module, "Ext", class_docstring("Ext"))
       .def(py::init([](int type, const py::object& data) {
              if (type == -1)
                raise_invalid("type -1 is reserved for timestamps; pass a datetime instead");

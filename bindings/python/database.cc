@@ -178,7 +178,7 @@ std::vector<std::string> statements(bool sqlite, py::handle table, bool notify) 
 }  // namespace
 
 void bind_database(py::module_& module, NodeClass& node) {
-  py::class_<RelayObject>(module, "_Relay", "What headrace.outbox.Relay runs.")
+  py::class_<RelayObject>(module, "_Relay")
       .def("arm", &RelayObject::arm)
       .def("stop", &RelayObject::stop)
       .def("run", &RelayObject::run)
@@ -213,9 +213,7 @@ void bind_database(py::module_& module, NodeClass& node) {
             .attr("Relay")(py::cast(&self), connect, **options)
             .attr("start")();
       },
-      py::arg("connect"),
-      "Starts a headrace.outbox.Relay. `connect` is a URL, a SQLAlchemy engine, or a function that "
-      "makes a new connection.");
+      py::arg("connect"));
 }
 
 void stop_relays(const NodeObject& node) {

@@ -152,35 +152,30 @@ void set_durable(OnOptions& options, const py::object& durable) {
 }
 
 void bind_durable(py::module_& module, NodeClass& node) {
-  py::class_<ItemsObject>(module, "_Items", "What a Transaction holds.")
+  py::class_<ItemsObject>(module, "_Items")
       .def("publish", publish_item)
       .def("add", add_item)
       .def("commit", commit_items);
   const auto one = py::arg("destination");
   const auto any = py::arg("destination") = py::none();
   const auto id = py::arg("id") = py::none();
-  py::class_<OutboxObject>(module, "Outbox",
-                           "What a node keeps for durable registrations. Calls from any thread.")
-      .def("info", outbox_info, any, "How its streams and inboxes stand.")
+  py::class_<OutboxObject>(module, "Outbox")
+      .def("info", outbox_info, any)
       .def("rows", outbox_rows, any, py::arg("state") = "DEAD", id, py::arg("after") = 0,
-           py::arg("limit") = 100,
-           "DEAD, PENDING or SENT; with their payloads, if asked for by id.")
-      .def("retry", of_dead<&Outbox::retry>, any, id, "DEAD rows join the end. How many.")
-      .def("discard", of_dead<&Outbox::discard>, any, id, "Erases DEAD rows. How many.")
-      .def("drop", of_destination<&Outbox::drop>, one, "Erases what waits. How many.")
-      .def("pause", of_destination<&Outbox::pause>, one, "Its rows wait, through restarts.")
-      .def("resume", of_destination<&Outbox::resume>, one, "Ends a pause or a freeze.")
-      .def("remove", of_destination<&Outbox::remove>, one,
-           "The registration, for the whole cluster.")
-      .def("relay_once", of_relay<&Outbox::relay_once>,
-           "Sends what waits, also while stopped. How many.")
-      .def("purge_once", of_relay<&Outbox::purge_once>,
-           "Erases SENT rows beyond `keep_sent`. How many.")
-      .def("nudge", of_relay<&Outbox::nudge>, "What waits for its next attempt has it now.")
-      .def("stop", of_relay<&Outbox::stop>, "No stream sends.")
-      .def("start", of_relay<&Outbox::start>, "Ends that.")
-      .def("is_running", of_relay<&Outbox::is_running>, "False after stop().");
-  node.def("transaction", begin_transaction, "For `with`: durable events and jobs, all or none.")
+           py::arg("limit") = 100)
+      .def("retry", of_dead<&Outbox::retry>, any, id)
+      .def("discard", of_dead<&Outbox::discard>, any, id)
+      .def("drop", of_destination<&Outbox::drop>, one)
+      .def("pause", of_destination<&Outbox::pause>, one)
+      .def("resume", of_destination<&Outbox::resume>, one)
+      .def("remove", of_destination<&Outbox::remove>, one)
+      .def("relay_once", of_relay<&Outbox::relay_once>)
+      .def("purge_once", of_relay<&Outbox::purge_once>)
+      .def("nudge", of_relay<&Outbox::nudge>)
+      .def("stop", of_relay<&Outbox::stop>)
+      .def("start", of_relay<&Outbox::start>)
+      .def("is_running", of_relay<&Outbox::is_running>);
+  node.def("transaction", begin_transaction)
       .def_property_readonly("outbox",
                              [](const NodeObject& self) { return OutboxObject{self.node}; });
 }

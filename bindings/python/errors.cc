@@ -23,39 +23,12 @@ PyObject* also(Code code) {  // the built-in exception that it is as well
   }
 }
 
-const char* meaning(Code code) {
-  switch (code) {
-    case Code::kInvalid: return "An argument breaks a rule.";
-    case Code::kTimeout:
-      return "Not done in the time given. What a call has begun may continue, such as a drain, a "
-             "move or a job that was awaited. The message then says so, and how to cancel it.";
-    case Code::kNotFound: return "No such job, node or registration.";
-    case Code::kFull: return "A limit is reached; try again later.";
-    case Code::kUnreachable: return "Nobody answers at that address.";
-    case Code::kOutcomeUnknown:
-      return "Stored or not, nobody knows. `id` is the job's: add it again with that id, and it is "
-             "the same job.";
-    case Code::kClosed:
-      return "The node is closed, or belongs to the process that forked this one.";
-    case Code::kInUse: return "Somebody else holds the port or the data directory.";
-    case Code::kNoStore: return "Needs a data directory or an owner, and has neither.";
-    case Code::kStore: return "The disk or the database failed.";
-    case Code::kForbidden: return "Not allowed.";
-    case Code::kProtocol: return "A peer broke the protocol.";
-    case Code::kJobFailed: return "The job ended, but not in success.";
-    case Code::kInternal: return "A fault of Headrace's own.";
-    case Code::kRequestFailed: return "Those who got the request failed to answer it.";
-  }
-  return "";
-}
-
-py::object new_class(py::module_& module, const char* name, const char* doc, const py::tuple& bases,
-                     int code) {
+py::object new_class(py::module_& module, const char* name, const py::tuple& bases, int code) {
   py::dict members;
   members["code"] = code;
   const std::string path = std::string("headrace.") + name;
   auto made = py::reinterpret_steal<py::object>(
-      PyErr_NewExceptionWithDoc(path.c_str(), doc, bases.ptr(), members.ptr()));
+      PyErr_NewException(path.c_str(), bases.ptr(), members.ptr()));
   if (!made) throw py::error_already_set();
   module.attr(name) = made;
   return made;
@@ -76,10 +49,7 @@ std::string id_in(const std::string& message) {
 }  // namespace
 
 void bind_errors(py::module_& module) {
-  const auto base = new_class(module, "Error",
-                              "What Headrace could not do: one sentence, and `code`, a stable "
-                              "number. Each code has its subclass.",
-                              py::make_tuple(py::handle(PyExc_Exception)), 0);
+  const auto base = new_class(module, "Error", py::make_tuple(py::handle(PyExc_Exception)), 0);
   classes[0] = base.ptr();
   for (std::size_t number = 1; number < kCodes; ++number) {
     const auto code = static_cast<Code>(number);
@@ -87,7 +57,7 @@ void bind_errors(py::module_& module) {
     py::tuple bases = py::make_tuple(base);
     if (builtin != nullptr) bases = py::make_tuple(base, py::handle(builtin));
     const std::string name(code_name(code));
-    auto made = new_class(module, name.c_str(), meaning(code), bases, static_cast<int>(number));
+    auto made = new_class(module, name.c_str(), bases, static_cast<int>(number));
     if (code == Code::kOutcomeUnknown) made.attr("id") = py::none();
     if (code == Code::kJobFailed) {
       for (const auto* field : {"id", "state", "attempts", "traceback"}) {

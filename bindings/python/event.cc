@@ -8,6 +8,7 @@
 
 #include "bindings/python/arguments.h"
 #include "bindings/python/convert.h"
+#include "bindings/python/docstrings.h"
 #include "bindings/python/errors.h"
 
 namespace headrace::python {
@@ -129,63 +130,53 @@ PyObject* published_repr(PyObject* self) {
 }
 
 std::array<PyMemberDef, 5> event_members{{
-    {"attempt", T_UINT, offsetof(EventObject, attempt), READONLY, "at a durable registration, from 1"},
-    {"durable", T_BOOL, offsetof(EventObject, durable), READONLY, "it was published so"},
+    {"attempt", T_UINT, offsetof(EventObject, attempt), READONLY, nullptr},
+    {"durable", T_BOOL, offsetof(EventObject, durable), READONLY, nullptr},
     {"topic", T_OBJECT_EX, offsetof(EventObject, topic), READONLY, nullptr},
     {"payload", T_OBJECT_EX, offsetof(EventObject, payload), READONLY, nullptr},
     {},
 }};
 std::array<PyGetSetDef, 8> event_getters{{
     {"params", event_params, nullptr, nullptr, nullptr},
-    {"headers", event_headers, nullptr, "beside the parameters, str to str", nullptr},
-    {"node", event_node, nullptr, "the publisher's id", nullptr},
+    {"headers", event_headers, nullptr, nullptr, nullptr},
+    {"node", event_node, nullptr, nullptr, nullptr},
     {"id", event_id, nullptr, nullptr, nullptr},
-    {"time", event_time, nullptr, "by the publisher's clock, UTC", nullptr},
-    {"seq", event_seq, nullptr, "counts the publisher's events", nullptr},
-    {"is_request", event_is_request, nullptr, "somebody waits for reply()", nullptr},
+    {"time", event_time, nullptr, nullptr, nullptr},
+    {"seq", event_seq, nullptr, nullptr, nullptr},
+    {"is_request", event_is_request, nullptr, nullptr, nullptr},
     {},
 }};
 std::array<PyMethodDef, 3> event_methods{{
     {"reply", reinterpret_cast<PyCFunction>(reinterpret_cast<void (*)()>(event_reply)),
-     METH_VARARGS | METH_KEYWORDS,
-     "Answers a request, once, while its callback runs. What the callback raises instead is the "
-     "answer too."},
-    {"reply_later", event_reply_later, METH_NOARGS,
-     "reply() may follow when the callback has returned, from any thread or event loop."},
+     METH_VARARGS | METH_KEYWORDS, nullptr},
+    {"reply_later", event_reply_later, METH_NOARGS, nullptr},
     {},
 }};
-constexpr const char* kEventDoc =
-    "What a callback gets. It may be kept: everything in it is its own. `payload` is a copy as "
-    "bytes, because the memory that the event came in is shared with many others and goes back "
-    "when the callback returns.";
 std::array<PyType_Slot, 7> event_slots{{
     {Py_tp_dealloc, reinterpret_cast<void*>(free_event)},
     {Py_tp_members, event_members.data()},
     {Py_tp_getset, event_getters.data()},
     {Py_tp_methods, event_methods.data()},
     {Py_tp_repr, reinterpret_cast<void*>(event_repr)},
-    {Py_tp_doc, const_cast<char*>(kEventDoc)},
+    {Py_tp_doc, const_cast<char*>(class_docstring("Event"))},
     {},
 }};
 
 std::array<PyMemberDef, 3> published_members{{
-    {"destinations", T_UINT, offsetof(PublishedObject, value.destinations), READONLY,
-     "nodes it went to, this one included"},
-    {"dropped", T_UINT, offsetof(PublishedObject, value.dropped), READONLY,
-     "nodes it did not go to for want of room"},
+    {"destinations", T_UINT, offsetof(PublishedObject, value.destinations), READONLY, nullptr},
+    {"dropped", T_UINT, offsetof(PublishedObject, value.dropped), READONLY, nullptr},
     {},
 }};
 std::array<PyGetSetDef, 2> published_getters{{
-    {"id", published_id, nullptr, "of the event", nullptr},
+    {"id", published_id, nullptr, nullptr, nullptr},
     {},
 }};
-constexpr const char* kPublishedDoc = "What became of a publish.";
 std::array<PyType_Slot, 6> published_slots{{
     {Py_tp_dealloc, reinterpret_cast<void*>(free_object)},
     {Py_tp_members, published_members.data()},
     {Py_tp_getset, published_getters.data()},
     {Py_tp_repr, reinterpret_cast<void*>(published_repr)},
-    {Py_tp_doc, const_cast<char*>(kPublishedDoc)},
+    {Py_tp_doc, const_cast<char*>(class_docstring("Published"))},
     {},
 }};
 

@@ -142,26 +142,15 @@ py::object to_tally(const JobTally& tally) {
 
 void bind_job_control(py::class_<JobsObject>& jobs) {
   const auto id = py::arg("id") = py::none(), timeout = py::arg("timeout") = 30.0;
-  jobs.def("handle", handle_of_job, py::arg("id"), py::arg("timeout") = py::none(),
-           "Returns the handle of any job, to wait for its result. With `timeout`, waits that long "
-           "for a job that has not arrived yet. NotFound if no owner has the job.")
-      .def("payload", payload_of_job, py::arg("id"), timeout,
-           "NotFound if it has succeeded and given that up.")
+  jobs.def("handle", handle_of_job, py::arg("id"), py::arg("timeout") = py::none())
+      .def("payload", payload_of_job, py::arg("id"), timeout)
       .def("find", find_jobs, py::arg("state") = py::none(), py::arg("topic") = py::none(),
            py::arg("limit") = 100, py::arg("timeout") = 5.0, py::kw_only(),
-           py::arg("newest") = false, py::arg("after") = py::none(),
-           "Jobs of the node's own store, else of its owner's: the oldest `limit` of them, or the "
-           "`newest`, those first. "
-           "`after` takes the `cursor` of the list before. headrace.JobFilter has the other "
-           "criteria.")
-      .def("count", for_all<&Jobs::count>, py::kw_only(), timeout,
-           "Of the jobs that a headrace.JobFilter finds.")
-      .def("stop", change_jobs<stop_job, &Jobs::stop_all>, id, timeout,
-           "One job, or all that a headrace.JobFilter finds: they end STOPPED.")
-      .def("remove", change_jobs<remove_job, &Jobs::remove_all>, id, timeout,
-           "Likewise: they end DROPPED, or leave the history if they had ended.")
-      .def("retry", change_jobs<retry_job, &Jobs::retry_all>, id, timeout,
-           "Likewise: a new job for each that has ended; by default for those GIVEN_UP.");
+           py::arg("newest") = false, py::arg("after") = py::none())
+      .def("count", for_all<&Jobs::count>, py::kw_only(), timeout)
+      .def("stop", change_jobs<stop_job, &Jobs::stop_all>, id, timeout)
+      .def("remove", change_jobs<remove_job, &Jobs::remove_all>, id, timeout)
+      .def("retry", change_jobs<retry_job, &Jobs::retry_all>, id, timeout);
 }
 
 }  // namespace headrace::python

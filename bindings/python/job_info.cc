@@ -45,22 +45,15 @@ py::object result_of(const HandleObject& object, const py::object& timeout) {
 }
 
 void bind_handle(py::module_& module) {
-  py::class_<HandleObject>(module, "JobHandle", "A job that was added.")
+  py::class_<HandleObject>(module, "JobHandle")
       .def_property_readonly("id", [](const HandleObject& job) { return job.handle->id().hex(); })
       .def_property_readonly(
           "level",
-          [](const HandleObject& job) { return std::string(to_string(job.handle->level())); },
-          "'disk', 'os' or 'memory': how safe it was when the add was acknowledged.")
-      .def_property_readonly("existed", [](const HandleObject& job) { return job.existed; },
-                             "It held the unique key already, and nothing was added.")
-      .def("info", info_of, py::arg("timeout") = 5.0, "The job as its owner has it now.")
-      .def("result", result_of, py::arg("timeout") = py::none(),
-           "Waits for the job's end and returns its result. JobFailed tells the state it ended in "
-           "and the reason; Timeout. None: waits for ever.")
-      .def(
-          "future", [](const HandleObject& object) { return result_future(object.get()); },
-          "A concurrent.futures.Future of the result, with no thread of its own. Cancel it to give "
-          "up waiting; the job goes on. Closed if the node closes first.")
+          [](const HandleObject& job) { return std::string(to_string(job.handle->level())); })
+      .def_property_readonly("existed", [](const HandleObject& job) { return job.existed; })
+      .def("info", info_of, py::arg("timeout") = 5.0)
+      .def("result", result_of, py::arg("timeout") = py::none())
+      .def("future", [](const HandleObject& object) { return result_future(object.get()); })
       .def("__repr__", [](const HandleObject& job) {
         return "<headrace.JobHandle " + job.handle->id().hex() + " " +
                std::string(to_string(job.handle->level())) + ">";
@@ -113,7 +106,7 @@ py::object to_result(const JobInfo& ended) {
 
 void bind_job_info(py::module_& module) {
   bind_handle(module);
-  py::class_<JobInfo>(module, "JobInfo", "A job at one moment, as its owner had it.")
+  py::class_<JobInfo>(module, "JobInfo")
       .def_property_readonly("id", [](const JobInfo& job) { return job.id.hex(); })
       .def_property_readonly("topic", [](const JobInfo& job) { return from_text(job.topic); })
       .def_property_readonly("queue", [](const JobInfo& job) { return from_text(job.queue); })
@@ -160,9 +153,7 @@ void bind_job_info(py::module_& module) {
       .def_readonly("probation", &JobInfo::probation)
       .def_readonly("crashes", &JobInfo::crashes)
       .def_readonly("stopping", &JobInfo::stopping)
-      .def_property_readonly(
-          "traceback", [](const JobInfo& job) { return from_text(job.traceback); },
-          "Of the last attempt, if that failed; empty in a list.")
+      .def_property_readonly("traceback", [](const JobInfo& job) { return from_text(job.traceback); })
       .def("__repr__", [](const JobInfo& job) {
         return "<headrace.JobInfo " + job.id.hex() + " '" + job.topic + "' " +
                std::string(to_string(job.state)) + ">";

@@ -52,20 +52,14 @@ JobId to_job_id(py::handle object) { return take(JobId::parse(to_text(object, "i
 
 void bind_jobs(py::module_& module) {
   const py::bytes nothing;
-  py::class_<JobsObject> jobs(module, "Jobs", "The durable jobs of a node. Calls from any thread.");
+  py::class_<JobsObject> jobs(module, "Jobs");
   bind_job_control(jobs);
   jobs.def("add", add, py::arg("topic"), py::arg("params") = py::none(),
-           py::arg("payload") = nothing, py::kw_only(), py::arg("timeout") = 30.0,
-           "Stores a job at its owner and returns when it is as safe as `level` says. Timeout: "
-           "nothing was stored. OutcomeUnknown: nobody knows; add it again with the error's id. "
-           "headrace.JobOptions has the options.")
+           py::arg("payload") = nothing, py::kw_only(), py::arg("timeout") = 30.0)
       .def("submit", submit, py::arg("topic"), py::arg("params") = py::none(),
-           py::arg("payload") = nothing,
-           "As add, but returns a concurrent.futures.Future of the JobHandle, so that many adds "
-           "share one sync. Waits only while too many are pending. Not inside a callback.")
-      .def("add_many", add_many, py::arg("jobs"), py::arg("timeout") = 30.0,
-           "Stores all or none, in one commit. Each is a dict of what add() takes.")
-      .def("get", get, py::arg("id"), py::arg("timeout") = 5.0, "NotFound if there is none.");
+           py::arg("payload") = nothing)
+      .def("add_many", add_many, py::arg("jobs"), py::arg("timeout") = 30.0)
+      .def("get", get, py::arg("id"), py::arg("timeout") = 5.0);
 }
 
 }  // namespace headrace::python

@@ -4,6 +4,7 @@
 
 #include "bindings/python/callbacks.h"
 #include "bindings/python/convert.h"
+#include "bindings/python/docstrings.h"
 #include "bindings/python/errors.h"
 #include "bindings/python/event.h"
 #include "bindings/python/interpreter.h"
@@ -32,6 +33,8 @@ void close_classes(const pybind11::module_& module) {
 PYBIND11_MODULE(_headrace, module) {
   using namespace headrace::python;
   module.attr("__version__") = HEADRACE_VERSION;
+  py::options options;
+  options.disable_function_signatures();  // they show C++ types; the stubs have better ones
   start_interpreter_rules();
   bind_errors(module);
   bind_convert(module);
@@ -43,6 +46,7 @@ PYBIND11_MODULE(_headrace, module) {
   bind_settings(module);
   bind_node(module);
   close_classes(module);
+  apply_docstrings(module);
   py::module_::import("atexit").attr("register")(py::cpp_function(&OpenNode::close_all));
 }
 #undef PyInit__headrace

@@ -15,6 +15,7 @@
 #include "bindings/python/callbacks.h"
 #include "bindings/python/convert.h"
 #include "bindings/python/database.h"
+#include "bindings/python/docstrings.h"
 #include "bindings/python/durable.h"
 #include "bindings/python/errors.h"
 #include "bindings/python/jobs.h"
@@ -156,10 +157,10 @@ py::list members(const NodeObject& self) {
 }
 
 void bind_member(py::module_& module) {
-  py::class_<Member>(module, "Member", "A node of the cluster, as this node believes it to be.")
+  py::class_<Member>(module, "Member")
       .def_property_readonly("id", [](const Member& member) { return member.id.hex(); })
       .def_property_readonly("name", [](const Member& member) { return from_text(member.name); })
-      .def_readonly("state", &Member::state, "'alive', 'suspect', 'dead' or 'left'")
+      .def_readonly("state", &Member::state)
       .def_property_readonly("endpoint",
                              [](const Member& member) { return from_text(member.endpoint); })
       .def_readonly("incarnation", &Member::incarnation)
@@ -185,7 +186,7 @@ void bind_member(py::module_& module) {
 }
 
 void bind_reply(py::module_& module) {
-  py::class_<Reply>(module, "Reply", "An answer to a request.")
+  py::class_<Reply>(module, "Reply")
       .def_property_readonly("params", [](const Reply& reply) { return from_params(reply.params); })
       .def_property_readonly("payload",
                              [](const Reply& reply) { return from_bytes(reply.payload); })
@@ -194,23 +195,20 @@ void bind_reply(py::module_& module) {
           "error",
           [](const Reply& reply) -> py::object {
             return reply.error.empty() ? py::object(py::none()) : from_text(reply.error);
-          },
-          "Why the callback failed to answer.")
+          })
       .def("__repr__",
            [](const Reply& reply) { return "<headrace.Reply of " + reply.node.hex() + ">"; });
 }
 
 void bind_handles(py::module_& module) {
-  py::class_<ConsumerObject>(module, "Consumer",
-                             "A handler of jobs. Lasts as long as the node, unless ended.")
+  py::class_<ConsumerObject>(module, "Consumer")
       .def(
           "stop",
           [](ConsumerObject& self) {
             self.node->get();
             self.handle.stop();
             drop_kept();
-          },
-          "Takes no more jobs and hands back what has not started; what runs goes on.");
+          });
 }
 
 std::uint64_t hand_over(const NodeObject& self, const py::object& to, bool retire, const py::object& drain,
@@ -244,26 +242,14 @@ void bind_life(NodeClass& node) {
            py::arg("moved") = false)
       .def(
           "close", close_node, py::arg("drain") = 5.0, py::kw_only(), py::arg("hand_over").noconvert() = false,
-          py::arg("retire").noconvert() = false,
-          "Tells handlers to stop, lets callbacks end within `drain` seconds, hands back the jobs "
-          "of "
-          "the rest, flushes, leaves. A RuntimeWarning names the callbacks that still run then; "
-          "what "
-          "they return is lost. Not inside a callback of this node.")
+          py::arg("retire").noconvert() = false)
       .def("hand_over", hand_over, py::arg("to") = py::none(), py::kw_only(), py::arg("retire").noconvert() = false,
-           py::arg("drain") = 5.0, py::arg("timeout") = 40.0,
-           "Before close(): gives its unfinished jobs to another node, and tells how many have left.")
+           py::arg("drain") = 5.0, py::arg("timeout") = 40.0)
       .def("__enter__", [](const py::object& self) { return self; })
       .def("__exit__", [](const NodeObject& self, const py::args&) { stop_relays(self), self.node->close(); })
-      .def(
-          "stop", [](const NodeObject& self) { self.node->stop(); },
-          "Ends run(), now or when it is called. Never waits.")
-      .def(
-          "run", [](const NodeObject& self) { self.node->run(); },
-          "Returns after Ctrl-C, SIGTERM, stop() or close(). Not inside a callback of this node.")
-      .def("wait_ready", wait_ready, py::arg("timeout") = 5.0,
-           "Waits until it knows every member that the nodes it joined through know, with what "
-           "they registered. Timeout.")
+      .def("stop", [](const NodeObject& self) { self.node->stop(); })
+      .def("run", [](const NodeObject& self) { self.node->run(); })
+      .def("wait_ready", wait_ready, py::arg("timeout") = 5.0)
       .def_property_readonly("id", [](const NodeObject& self) { return self.node->id(); })
       .def_property_readonly("name",
                              [](const NodeObject& self) { return from_text(self.node->name()); })
@@ -272,7 +258,7 @@ void bind_life(NodeClass& node) {
       .def_property_readonly("jobs", [](const NodeObject& self) { return self.jobs; })
       .def_property_readonly("queues", [](const NodeObject& self) { return QueuesObject{self.node}; })
       .def_property_readonly("settings", [](const NodeObject& self) { return self.settings; })
-      .def("members", members, "This node and those it knows of.")
+      .def("members", members)
       .def("__repr__", [](const NodeObject& self) {
         return "<headrace.Node " + self.node->name() + " " + self.node->endpoint() + ">";
       });
@@ -281,22 +267,17 @@ void bind_life(NodeClass& node) {
 void bind_events(NodeClass& node) {
   node.def("request", request, py::arg("topic"), py::arg("params") = py::none(),
            py::arg("payload") = py::bytes(), py::arg("timeout") = 5.0,
-           py::arg("headers") = py::none(),
-           "Publishes an event and waits for the first answer that a callback gives with "
-           "event.reply(). NotFound, at once: nobody is registered there, or nobody replies; "
-           "RequestFailed; Timeout.")
+           py::arg("headers") = py::none())
       .def("request_all", request_all, py::arg("topic"), py::arg("params") = py::none(),
            py::arg("payload") = py::bytes(), py::arg("timeout") = 5.0,
-           py::arg("headers") = py::none(),
-           "All answers, until everybody has answered or the time is over.")
+           py::arg("headers") = py::none())
       .def(
           "match_count",
           [](const NodeObject& self, const py::object& topic) {
             return self.node->get().match_count(to_text(topic, "topic"));
           },
-          py::arg("topic"), "Nodes that an event there may go to.")
-      .def("wait_listener", wait_listener, py::arg("topic"), py::arg("timeout") = 5.0,
-           "Waits until an event there would go to somebody. Timeout.");
+          py::arg("topic"))
+      .def("wait_listener", wait_listener, py::arg("topic"), py::arg("timeout") = 5.0);
 }
 
 void bind_consumers(NodeClass& node) {
@@ -307,14 +288,9 @@ void bind_consumers(NodeClass& node) {
             return consume(self, topics, function, {parallel, hwm, lwm});
           },
           py::arg("topics"), py::arg("fn"), py::arg("parallel") = 1, py::arg("hwm") = py::none(),
-          py::arg("lwm") = py::none(),
-          "Calls fn(job) for each job at a topic or pattern, up to `parallel` at once, each on a "
-          "thread of Headrace's. What it returns is the job's result; what it raises fails the "
-          "attempt: headrace.Cancel for good, headrace.Retry after its time, all else after the "
-          "backoff. hwm, lwm: how many jobs it holds; None: automatic.")
+          py::arg("lwm") = py::none())
       .def("consumer", consumer, py::arg("topics"), py::arg("parallel") = 1,
-           py::arg("hwm") = py::none(), py::arg("lwm") = py::none(),
-           "Decorator: consume(), for as long as the node lasts.");
+           py::arg("hwm") = py::none(), py::arg("lwm") = py::none());
 }
 
 }  // namespace
@@ -323,10 +299,7 @@ void bind_node(py::module_& module) {
   bind_member(module);
   bind_reply(module);
   bind_handles(module);
-  NodeClass node(module, "Node",
-                 "A program's membership in a cluster: events, durable jobs, members. Open at "
-                 "once. Calls from any thread, callbacks included, unless they say otherwise; none "
-                 "blocks other Python threads while it waits, and Ctrl-C ends every wait.");
+  NodeClass node(module, "Node", class_docstring("Node"));
   bind_life(node);
   bind_events(node);
   bind_registrations(module, node);

@@ -103,19 +103,6 @@ PyObject* try_publish(PyObject* self, PyObject* const* given, Py_ssize_t count,
   });
 }
 
-// The first lines are what inspect.signature() reads.
-constexpr const char* kPublishDoc =
-    "publish($self, topic, params=None, payload=b'', timeout=1.0, headers=None, retain=False, "
-    "local=False, durable=False, require=0, level=None, id=None)\n"
-    "--\n\n"
-    "Waits up to `timeout` seconds for destinations without room that can be expected to have some "
-    "by then; one that can't is dropped and counted. None: nothing is dropped. durable: returns when it "
-    "is stored for the durable registrations, for which it has 30 seconds unless told otherwise.";
-constexpr const char* kTryPublishDoc =
-    "try_publish($self, topic, params=None, payload=b'', headers=None, retain=False, local=False)\n"
-    "--\n\n"
-    "As publish, but never waits.";
-
 template <typename Function>
 PyCFunction as_method(Function* function) {
   return reinterpret_cast<PyCFunction>(reinterpret_cast<void (*)()>(function));
@@ -129,8 +116,8 @@ void bind_publish(const NodeClass& node) {
   try_publish_signature =
       new Signature<6>("try_publish", {"topic", "params", "payload", "headers", "retain", "local"});
   static std::array<PyMethodDef, 2> methods{{
-      {"publish", as_method(publish), METH_FASTCALL | METH_KEYWORDS, kPublishDoc},
-      {"try_publish", as_method(try_publish), METH_FASTCALL | METH_KEYWORDS, kTryPublishDoc},
+      {"publish", as_method(publish), METH_FASTCALL | METH_KEYWORDS, nullptr},
+      {"try_publish", as_method(try_publish), METH_FASTCALL | METH_KEYWORDS, nullptr},
   }};
   for (auto& method : methods) {
     const auto made = py::reinterpret_steal<py::object>(

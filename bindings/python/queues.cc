@@ -79,28 +79,21 @@ py::object list_queues(const QueuesObject& self, const py::object& timeout) {
 
 void bind_queues(py::module_& module) {
   const auto timeout = py::arg("timeout") = 30.0;
-  py::class_<QueueObject>(module, "Queue", "A queue of the cluster, by its name.")
+  py::class_<QueueObject>(module, "Queue")
       .def_readonly("name", &QueueObject::name)
-      .def("set", set_queue,
-           "Makes it, or changes these options; None puts one back. Returns all that are set.")
-      .def("info", show_queue, py::arg("timeout") = 5.0, "How it stands, over all owners.")
-      .def("suspend", with_name<&Queues::suspend>, timeout,
-           "What runs goes on, and nothing begins.")
-      .def("drain", drain_queue, py::arg("timeout") = py::none(),
-           "Refuses adds, and waits until it is empty.")
-      .def("resume", with_name<&Queues::resume>, timeout, "Ends suspend() and drain().")
+      .def("set", set_queue)
+      .def("info", show_queue, py::arg("timeout") = 5.0)
+      .def("suspend", with_name<&Queues::suspend>, timeout)
+      .def("drain", drain_queue, py::arg("timeout") = py::none())
+      .def("resume", with_name<&Queues::resume>, timeout)
       .def("move", move_queue, py::arg("to"), py::kw_only(), py::arg("force").noconvert() = false,
-           py::arg("timeout") = py::none(),
-           "Of scope cluster: waits until that node is its home, with all its jobs.")
-      .def("cancel_move", cancel_queue_move, py::arg("timeout") = py::none(),
-           "Undoes the move that is under way. Returns False if the queue was not moving.")
-      .def("purge", purge_queue, timeout, "What waits ends DROPPED.")
-      .def("remove", with_name<&Queues::remove>, timeout,
-           "Its jobs go on in the queues that take their topics then.")
+           py::arg("timeout") = py::none())
+      .def("cancel_move", cancel_queue_move, py::arg("timeout") = py::none())
+      .def("purge", purge_queue, timeout)
+      .def("remove", with_name<&Queues::remove>, timeout)
       .def("__repr__",
            [](const QueueObject& self) { return "<headrace.Queue " + self.name + ">"; });
-  py::class_<QueuesObject>(module, "Queues",
-                           "The queues of the cluster, by name. Calls from any thread.")
+  py::class_<QueuesObject>(module, "Queues")
       .def(
           "__getitem__",
           [](const QueuesObject& self, const py::object& name) {
@@ -111,10 +104,9 @@ void bind_queues(py::module_& module) {
            [](const QueuesObject& self) {
              return py::iter(list_queues(self, py::float_(5.0)).attr("queues"));
            })
-      .def("info", list_queues, py::arg("timeout") = 5.0, "How they all stand, over all owners.")
-      .def("suspend_node", with_node<&Queues::suspend_node>, py::arg("node"), timeout,
-           "By name or id: it gets no more jobs.")
-      .def("resume_node", with_node<&Queues::resume_node>, py::arg("node"), timeout, "Ends that.");
+      .def("info", list_queues, py::arg("timeout") = 5.0)
+      .def("suspend_node", with_node<&Queues::suspend_node>, py::arg("node"), timeout)
+      .def("resume_node", with_node<&Queues::resume_node>, py::arg("node"), timeout);
 }
 
 }  // namespace headrace::python

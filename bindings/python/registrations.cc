@@ -213,7 +213,7 @@ void end(SubscriptionObject& self) {
 
 void bind_registration_info(py::module_& module) {
   using Info = RegistrationInfo;
-  py::class_<Info>(module, "RegistrationInfo", "A registration of a node, and its counters.")
+  py::class_<Info>(module, "RegistrationInfo")
       .def_readonly("id", &Info::id)
       .def_property_readonly("topic", [](const Info& info) { return from_text(info.topic); })
       .def_readonly("sink", &Info::sink)
@@ -233,25 +233,16 @@ void bind_registration_info(py::module_& module) {
 }
 
 void bind_classes(py::module_& module) {
-  py::class_<RegistrationObject>(module, "Registration",
-                                 "An interest in a topic. Lasts as long as the node, unless ended.")
+  py::class_<RegistrationObject>(module, "Registration")
       .def_property_readonly("id", [](const RegistrationObject& self) { return self.handle.id(); })
-      .def("unregister", unregister,
-           "True once. None of its callbacks starts afterwards; waits for one that runs, unless "
-           "called inside it.");
-  py::class_<SubscriptionObject>(
-      module, "Subscription",
-      "Events to take one by one: `for event in subscription`. Ends with "
-      "close(), or with its node.")
-      .def("next", next_event, py::arg("timeout") = py::none(),
-           "The next event; None when the time is over. Closed once no more will come and all is "
-           "taken.")
+      .def("unregister", unregister);
+  py::class_<SubscriptionObject>(module, "Subscription")
+      .def("next", next_event, py::arg("timeout") = py::none())
       .def("__iter__", [](const py::object& self) { return self; })
       .def("__next__", iterate)
-      .def_property_readonly(
-          "dropped", [](const SubscriptionObject& self) { return self.events.dropped(); },
-          "Events that were lost because they were not taken soon enough.")
-      .def("close", end, "No more come. What is there can be taken still.")
+      .def_property_readonly("dropped",
+                             [](const SubscriptionObject& self) { return self.events.dropped(); })
+      .def("close", end)
       .def("__enter__", [](const py::object& self) { return self; })
       .def("__exit__", [](SubscriptionObject& self, const py::args&) { end(self); });
 }
@@ -265,27 +256,20 @@ void bind_registrations(py::module_& module, NodeClass& node) {
            py::arg("where") = py::none(), py::arg("every") = 0, py::arg("evaluate") = py::none(),
            py::arg("phase") = true, py::arg("count") = py::none(), py::arg("group") = py::none(),
            py::arg("latest") = false, py::arg("overflow") = "newest", py::arg("queue") = py::none(),
-           py::arg("durable") = py::none(),
-           "Calls fn(event) for every event at `topic` or below that no more specific topic took; "
-           "a sink gets those too. One at a time and in order, on a thread of Headrace's. What it "
-           "raises goes to sys.unraisablehook.")
+           py::arg("durable") = py::none())
       .def("on", on, py::arg("topic"), py::arg("sink") = false, py::arg("where") = py::none(),
            py::arg("every") = 0, py::arg("evaluate") = py::none(), py::arg("phase") = true,
            py::arg("count") = py::none(), py::arg("group") = py::none(), py::arg("latest") = false,
            py::arg("overflow") = "newest", py::arg("queue") = py::none(),
-           py::arg("durable") = py::none(), "Decorator: register(), for as long as the node lasts.")
+           py::arg("durable") = py::none())
       .def("subscribe", subscribe, py::arg("topic"), py::arg("fn") = py::none(),
            py::arg("where") = py::none(), py::arg("every") = 0, py::arg("evaluate") = py::none(),
            py::arg("phase") = true, py::arg("count") = py::none(), py::arg("group") = py::none(),
            py::arg("latest") = false, py::arg("overflow") = "newest", py::arg("queue") = py::none(),
-           py::arg("durable") = py::none(),
-           "Every event at `topic` and below, whoever else gets it; nothing is taken from anybody. "
-           "Calls fn(event) as register() does, or gives a Subscription to take them from.")
-      .def("offer_evaluator", offer_evaluator, py::arg("name"), py::arg("fn"),
-           "fn(event, **params) decides for the registrations anywhere that name it, before an "
-           "event is sent.")
-      .def("evaluator", evaluator, py::arg("name"), "Decorator: offer_evaluator().")
-      .def("registrations", registrations, "This node's own, with what became of their events.");
+           py::arg("durable") = py::none())
+      .def("offer_evaluator", offer_evaluator, py::arg("name"), py::arg("fn"))
+      .def("evaluator", evaluator, py::arg("name"))
+      .def("registrations", registrations);
 }
 
 }  // namespace headrace::python

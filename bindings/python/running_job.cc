@@ -130,34 +130,25 @@ DeferredJob RunningJobObject::defer() const {
 }
 
 void bind_running_job(py::module_& module) {
-  py::class_<Run>(module, "RunningJob", py::buffer_protocol(),
-                  "What a handler gets: one attempt at a job. Its fields may be read after the "
-                  "handler has returned (`params` if they were read before).")
+  py::class_<Run>(module, "RunningJob", py::buffer_protocol())
       .def_buffer(buffer_of)
       .def_property_readonly("id", [](const Run& run) { return run.id.hex(); })
       .def_property_readonly("topic", [](const Run& run) { return from_text(run.topic); })
       .def_property_readonly("params", params_of)
-      .def_property_readonly("payload", payload_of,
-                             "A read-only memoryview over the bytes as they came: no copy, and "
-                             "they stay as long as the view does.")
+      .def_property_readonly("payload", payload_of)
       .def_property_readonly("attempt", [](const Run& run) { return run.attempt; })
       .def_property_readonly("deliveries", [](const Run& run) { return run.deliveries; })
       .def_property_readonly(
-          "stopping", [](const Run& run) { return !run.live || run.live->stopping(); },
-          "True once it is to end soon; to break off, raise headrace.HandBack.")
+          "stopping", [](const Run& run) { return !run.live || run.live->stopping(); })
       .def_property_readonly("added", [](const Run& run) { return from_time(run.added); })
       .def_property_readonly("key", [](const Run& run) { return text_or_none(run.key); })
       .def_property_readonly("last_error", [](const Run& run) { return text_or_none(run.last_error); })
-      .def_property_readonly("kept", [](const Run& run) { return from_params(live_of(run).kept()); },
-                             "What this attempt and earlier ones gave to keep().")
-      .def("progress", tell_progress, py::arg("done"), py::arg("of") = py::none(), "Steps that are done. Never waits.")
-      .def("log", add_to_log, py::arg("line"), "A line that is shown with the job. Never waits.")
-      .def("keep", keep_value, py::arg("name"), py::arg("value"), py::arg("timeout") = 5.0,
-           "For later attempts. Returns when the owner has it; False if it is still on its way after `timeout`.")
-      .def("add", add_output, py::arg("topic"), py::arg("params") = py::none(), py::arg("payload") = py::bytes(),
-           "A job that is added with this one's success, or not at all. Returns its id.")
-      .def("publish", publish_output, py::arg("topic"), py::arg("params") = py::none(), py::arg("payload") = py::bytes(),
-           "A durable event that is published with this job's success, or not at all. Returns its id.")
+      .def_property_readonly("kept", [](const Run& run) { return from_params(live_of(run).kept()); })
+      .def("progress", tell_progress, py::arg("done"), py::arg("of") = py::none())
+      .def("log", add_to_log, py::arg("line"))
+      .def("keep", keep_value, py::arg("name"), py::arg("value"), py::arg("timeout") = 5.0)
+      .def("add", add_output, py::arg("topic"), py::arg("params") = py::none(), py::arg("payload") = py::bytes())
+      .def("publish", publish_output, py::arg("topic"), py::arg("params") = py::none(), py::arg("payload") = py::bytes())
       .def("__repr__", repr);
 }
 

@@ -125,7 +125,7 @@ py::object make_schedules(std::shared_ptr<OpenNode> node) {
 }
 
 void bind_schedules(py::module_& module, NodeClass& node) {
-  py::class_<ScheduleCalls>(module, "_ScheduleCalls", "What Schedules stands on.")
+  py::class_<ScheduleCalls>(module, "_ScheduleCalls")
       .def("check", check_spec)
       .def("set", set_spec)
       .def("show", told_of<&Schedules::show>)
@@ -136,9 +136,7 @@ void bind_schedules(py::module_& module, NodeClass& node) {
       .def("list", list_all)
       .def("prune", prune_own);
   node.def_property_readonly("schedules", [](const NodeObject& self) { return self.schedules; })
-      .def("schedule", schedule_decorator, py::arg("when"),
-           "Decorator: sets the schedule that is named as the function, or `name`, and consumes "
-           "its jobs with the function. The options are those of schedules.set().");
+      .def("schedule", schedule_decorator, py::arg("when"));
 }
 
 }  // namespace headrace::python

@@ -87,17 +87,11 @@ void delete_item(const SettingsObject& self, const py::object& name) {
 }  // namespace
 
 void bind_settings(py::module_& module) {
-  py::class_<SettingsObject>(module, "Settings",
-                             "Settings that all nodes share, as a mapping of names to values. "
-                             "Calls from any thread.")
-      .def("get", get, py::arg("name"), py::arg("default") = py::none(), py::arg("timeout") = 5.0,
-           "The value, or `default` where there is none.")
-      .def("set", set, py::arg("name"), py::arg("value"), py::arg("timeout") = 30.0,
-           "Returns when it is on disk. OutcomeUnknown: nobody knows; set it again.")
-      .def("remove", remove, py::arg("name"), py::arg("timeout") = 30.0,
-           "NotFound if there is none.")
-      .def("items", items, py::arg("prefix") = "", py::arg("timeout") = 5.0,
-           "(name, value) of each whose name begins with `prefix`, by name.")
+  py::class_<SettingsObject>(module, "Settings")
+      .def("get", get, py::arg("name"), py::arg("default") = py::none(), py::arg("timeout") = 5.0)
+      .def("set", set, py::arg("name"), py::arg("value"), py::arg("timeout") = 30.0)
+      .def("remove", remove, py::arg("name"), py::arg("timeout") = 30.0)
+      .def("items", items, py::arg("prefix") = "", py::arg("timeout") = 5.0)
       .def("__iter__", [](const SettingsObject& self) {
         py::list names;
         for (const auto& item : items(self, py::str(), py::float_(5.0))) {

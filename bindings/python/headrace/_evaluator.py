@@ -10,6 +10,10 @@ class Evaluator:
     """
 
     __slots__ = ("name", "params")
+    name: str
+    """The name under which the function is offered."""
+    params: dict[str, Any]
+    """The keyword arguments that the function receives."""
 
     def __init__(self, name: str, /, **params: Any) -> None:
         self.name = name

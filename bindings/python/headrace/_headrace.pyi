@@ -46,10 +46,14 @@ from ._types import Overflow, Params, Seconds
 from .outbox import Relay
 
 __version__: str
+"""The version of Headrace."""
 
 _Evaluates = TypeVar("_Evaluates", bound=Callable[..., object])
+"""A filter function, which the decorator returns unchanged."""
 _OnEvent = TypeVar("_OnEvent", bound=Callable[[Event], object])
+"""An event callback, which the decorator returns unchanged."""
 _OnJob = TypeVar("_OnJob", bound=Callable[[RunningJob], object])
+"""A job handler, which the decorator returns unchanged."""
 
 class Ext:
     """An immutable MessagePack extension value, which Headrace passes on unchanged."""
@@ -63,7 +67,7 @@ class Ext:
     def data(self) -> bytes:
         """The value's bytes."""
 
-    def __eq__(self, other: object) -> bool: ...
+    def __eq__(self, other: object, /) -> bool: ...
     def __hash__(self) -> int: ...
 
 class Consumer:

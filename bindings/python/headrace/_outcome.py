@@ -38,6 +38,7 @@ class HandBack(Exception):
     """
 
     after: float | timedelta | None = None
+    """How long the job waits before it may run again."""
 
     def __init__(self, *args: object, after: float | timedelta | None = None) -> None:
         super().__init__(*args)
@@ -51,6 +52,9 @@ class Retry(Exception):
     For example, `raise Retry(after=30)`. Without `after`, the queue's backoff applies. The attempt
     counts against `max_attempts`, and `why` becomes the job's error.
     """
+
+    after: float | timedelta | None
+    """The delay before the next attempt."""
 
     def __init__(self, why: str = _AGAIN, after: float | timedelta | None = None) -> None:
         super().__init__(why)

@@ -13,8 +13,11 @@ from ._headrace import Invalid
 from ._types import CatchUp, Overlap, Params, Seconds
 
 When = str | datetime | timedelta
+"""A time or a rule for times, as described for `Schedules.set()`."""
 Whens = When | Iterable[When]
+"""All times of a schedule."""
 Made = str | tuple[str, Params | None]
+"""The job or event that a schedule creates: a topic, or `(topic, params)`."""
 
 
 class _Timing(TypedDict, total=False):
@@ -71,7 +74,10 @@ class ScheduleOptions(_Timing, _OfJob, _OfEvent, total=False):
 
 
 class HandlerOptions(_Timing, _OfJob, total=False):
-    """The keyword options of `Node.schedule()`, which include those of a job's schedule."""
+    """The keyword options of `Node.schedule()`, which include those of a job's schedule.
+
+    The options without a description apply to the job (see `JobOptions`).
+    """
 
     name: str | None
     """The schedule's name. By default, the function's name."""

@@ -30,6 +30,9 @@ class Schedule:
     The methods and `next` raise `NotFound` if the schedule does not exist.
     """
 
+    name: str
+    """The schedule's name."""
+
     def __init__(self, of: Schedules, name: str) -> None:
         self._of = of
         self._calls = of._calls

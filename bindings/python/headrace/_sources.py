@@ -26,6 +26,7 @@ class Engine(Protocol):
 
 
 Source = str | Engine | Callable[[], Any]
+"""A relay's database: a URL, a SQLAlchemy engine, or a function that returns a new connection."""
 
 
 def to_connect(source: Any) -> Callable[[], Any]:

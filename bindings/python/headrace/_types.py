@@ -7,16 +7,23 @@ from datetime import datetime, timedelta
 from typing import Any, Literal, TypedDict, Union
 
 Seconds = Union[float, timedelta]
+"""A duration, as a number of seconds or a `timedelta`."""
 Params = dict[str, Any]
-"""Named values. The docstring of `headrace` lists the types that a value can have."""
+"""Named values. See docs/guides/python.md for the types that a value can have."""
 Level = Literal["disk", "os", "memory"]
+"""A durability level, explained in docs/guarantees.md."""
 JobState = Literal[
     "QUEUED", "DELAYED", "ACTIVE", "SUCCEEDED", "STOPPED", "GIVEN_UP", "ERROR", "DROPPED", "EXPIRED"
 ]
+"""The state of a job, explained in docs/guides/jobs.md."""
 MemberState = Literal["alive", "suspect", "dead", "left", "duplicate"]
+"""The state of a member, explained in docs/operations/network.md."""
 Overflow = Literal["newest", "oldest", "latest"]
+"""What the full buffer of a registration drops. See `Node.register()`."""
 CatchUp = Literal["none", "one", "all"]
+"""Which missed times of a schedule fire later. See docs/guides/schedules.md."""
 Overlap = Literal["skip", "queue", "allow", "cancel"]
+"""What a schedule does if its previous job has not finished. See docs/guides/schedules.md."""
 
 
 class _JobSpecNeeded(TypedDict):
