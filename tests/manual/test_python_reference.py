@@ -1,0 +1,77 @@
+"""The Python reference is current, and has every public name of the imported package."""
+
+import builtins
+import collections.abc
+import inspect
+import re
+import subprocess
+import sys
+import typing
+
+import headrace
+import pytest
+from headrace import outbox
+from page import ROOT
+
+PAGE = (ROOT / "docs/reference/python.md").read_text()
+SECTIONS = dict(re.findall(r"^#{3,4} `?([\w.]+)`?\n(.*?)(?=^#|\Z)", PAGE, re.M | re.S))
+PUBLIC = {
+    f"{module.__name__}.{name}": getattr(module, name)
+    for module in (headrace, outbox)
+    for name in module.__all__
+}
+CLASSES = {title: value for title, value in PUBLIC.items() if isinstance(value, type)}
+
+
+def rows(text):
+    return set(re.findall(r"^\| `(\w+)` \|", text, re.M))
+
+
+def documented(title):
+    """Returns the attributes in a class's section, and in those of the bases that it names."""
+    section, prefix = SECTIONS[title], title.rpartition(".")[2] + "."
+    names = rows(section) | {name.removeprefix(prefix) for name in SECTIONS}
+    for line in re.findall(r"^Inherits from .*", section, re.M):
+        for base in re.findall(r"\[`(\w+)`\]", line):
+            names |= documented(f"headrace.{base}")
+    return names
+
+
+def attributes(cls):
+    """Returns the public attributes of a class, except those from Python's own classes."""
+    own = [base for base in cls.__mro__ if base.__module__.startswith("headrace")]
+    names = {name for base in own for name in [*vars(base), *inspect.get_annotations(base)]}
+    return {name for name in names if not name.startswith("_")}
+
+
+def test_the_page_is_current():
+    generator = ROOT / "tools/reference/python_page.py"
+    printed = subprocess.check_output([sys.executable, generator], text=True)
+    assert printed == PAGE, "run python3 tools/reference/python_page.py > docs/reference/python.md"
+
+
+def test_every_public_name_has_a_section():
+    assert PUBLIC.keys() - SECTIONS.keys() == set()
+
+
+@pytest.mark.parametrize("title", CLASSES)
+def test_every_attribute_of_a_class_is_there(title):
+    assert attributes(CLASSES[title]) - documented(title) == set()
+
+
+def test_every_attribute_that_a_constructor_sets_is_there():
+    for title, cls in CLASSES.items():
+        init = vars(cls).get("__init__")
+        if inspect.isfunction(init) and init.__code__.co_filename.endswith(".py"):
+            assigned = set(re.findall(r"self\.([a-z]\w*) = ", inspect.getsource(init)))
+            assert assigned - documented(title) == set(), title
+
+
+def test_every_type_in_a_signature_or_table_is_explained():
+    signatures = re.findall(r"```python\n((?:def|async|class) .*?)```", PAGE, re.S)
+    cells = re.findall(r"^\| `\w+` \| `(.*?)` \|", PAGE, re.M)
+    source = re.sub(r'"[^"]*"', "", "\n".join(signatures + cells))
+    standard = {*dir(builtins), *dir(typing), *dir(collections.abc)}
+    standard |= {"Buffer", "Future", "PathLike", "Self", "Unpack", "ZoneInfo"}
+    explained = {title.rpartition(".")[2] for title in SECTIONS} | rows(PAGE)
+    assert set(re.findall(r"\b_?[A-Z]\w+", source)) - standard - explained == set()

@@ -1,0 +1,209 @@
+"""Prints docs/reference/python.md, from the stubs and the modules of the package headrace."""
+
+import posixpath
+import re
+import textwrap
+from collections.abc import Iterable, Iterator
+
+from python_api import Definition, code, exported, module_doc, parameters, read_package
+
+FIRST_LINE = (
+    "<!-- Do not edit. Regenerate with: "
+    "python3 tools/reference/python_page.py > docs/reference/python.md -->"
+)
+
+# The sections of each subject, in order. A method that is named here is left out of its class.
+SUBJECTS = {
+    "Node": "Node Member",
+    "Events": """Node.publish Node.try_publish Node.subscribe Node.register Node.on Node.request
+        Node.request_all Node.wait_listener Node.match_count Node.registrations
+        Node.offer_evaluator Node.evaluator Event Published Reply Subscription Registration
+        RegistrationInfo Evaluator""",
+    "Jobs": """Jobs JobOptions JobSpec JobHandle Node.consume Node.consumer Consumer RunningJob
+        Retry HandBack GiveUp Cancel JobInfo Progress JobFilter JobList Tally OwnerInfo""",
+    "Queues": "Queues Queue QueueReport QueueInfo QueuePart JobFigures QueueConsumer Timing",
+    "Schedules": """Schedules ScheduleOptions Node.schedule HandlerOptions Schedule ScheduleInfo
+        ScheduleCounts ScheduleOutcome Firing Declarer""",
+    "Durable events": """Durable Stored Node.transaction Transaction EventOptions Committed Outbox
+        OutboxInfo DestinationInfo OutboxRow""",
+    "Database outbox": """schema create publish add lookup first_time purge acreate apublish aadd
+        alookup afirst_time apurge JobStatus Node.relay Relay TABLE""",
+    "Settings": "Settings",
+    "Errors": """Error Closed Forbidden Full Internal InUse Invalid JobFailed NoStore NotFound
+        OutcomeUnknown Protocol RequestFailed Store Timeout Unreachable""",
+    "Types": "Ext __version__",
+}
+# The remaining names that signatures mention. They share one table at the end of the page.
+ALIASES = """Seconds Params Level JobState MemberState Overflow Criteria When Whens Made CatchUp
+    Overlap Source Engine _OnEvent _OnJob _Evaluates"""
+# The classes that users construct. The page leaves out all other constructors.
+CONSTRUCTED = "Node Evaluator Retry HandBack GiveUp Cancel Durable Relay Ext"
+
+API = read_package()
+SECTIONS = " ".join(SUBJECTS.values()).split()
+TITLES = {name: f"headrace.{name}" for name in exported("__init__.py")} | {
+    name: f"headrace.outbox.{name}" for name in exported("outbox.py")
+}
+
+
+def anchor(heading: str) -> str:
+    return "#" + re.sub(r"[^\w -]", "", heading.lower()).replace(" ", "-")
+
+
+def link_name(span: re.Match[str]) -> str:
+    """Links a code span if it names a class or a method that has a heading."""
+    name = span[1].removeprefix("headrace.outbox.").removesuffix("()")
+    owner, _, member = name.partition(".")
+    if owner not in SECTIONS or owner.islower():
+        return span[0]
+    is_method = member in API[owner].members and API[owner].members[member].overloads
+    return f"[{span[0]}]({anchor(name if is_method else TITLES.get(owner, owner))})"
+
+
+def link_page(path: re.Match[str]) -> str:
+    return f"[{path[0].removeprefix('docs/')}]({posixpath.relpath(path[0], 'docs/reference')})"
+
+
+def inline(text: str) -> str:
+    """Returns text on one line, with links."""
+    text = re.sub(r"`([^`]+)`", link_name, " ".join(text.split()))
+    return re.sub(r"\bdocs/[\w/-]+\.(?:md|toml)", link_page, text)
+
+
+def wrap(text: str, indent: str = "") -> str:
+    """Wraps a paragraph, but not inside a code span."""
+    text = re.sub(r"`[^`]+`", lambda span: span[0].replace(" ", "\0"), inline(text))
+    wrapper = textwrap.TextWrapper(120, subsequent_indent=indent)
+    wrapper.break_long_words = wrapper.break_on_hyphens = False
+    return wrapper.fill(text).replace("\0", " ")
+
+
+def python_block(source: str) -> str:
+    return f"```python\n{source}\n```"
+
+
+def prose(doc: str) -> Iterator[str]:
+    """Yields the Markdown blocks of a docstring."""
+    # A part is an indented example, which may have empty lines, or a paragraph.
+    for lines in re.findall(r"(?: .*\n+)+|(?:.+\n)+", doc + "\n"):
+        part = lines.rstrip()
+        first, _, rest = part.partition("\n")
+        if first in ("Args:", "Raises:"):
+            yield "Arguments:" if first == "Args:" else first
+            items = (item.split(":", 1) for item in re.split(r"\n(?=\S)", textwrap.dedent(rest)))
+            yield "\n".join(wrap(f"- `{name}`:{text}", "  ") for name, text in items)
+        elif part.startswith(" "):
+            yield python_block(textwrap.dedent(part))
+        else:
+            yield wrap(part)
+
+
+def table(headings: str, rows: Iterable[tuple[str, str, str]]) -> str:
+    lines = [
+        f"| `{name}` | `{source}` | {inline(doc)} |"
+        for name, source, doc in ([cell.replace("|", r"\|") for cell in row] for row in rows)
+    ]
+    return "\n".join([f"| {headings} | Description |", "|---|---|---|", *lines])
+
+
+def signature(start: str, named: Iterable[tuple[str, str]], end: str = "") -> str:
+    """Formats parameters with their defaults, on one line if that is short."""
+    parts = []
+    for parameter, default in named:
+        value = API[default].value if default in API else default  # a constant's value
+        parts.append(f"{parameter} = {value}" if value else parameter)
+    if len(line := f"{start}({', '.join(parts)}){end}") <= 100:
+        return line
+    return "".join([f"{start}(\n", *(f"    {part},\n" for part in parts), f"){end}"])
+
+
+def function_blocks(function: Definition) -> Iterator[str]:
+    starts = {"FunctionDef": "def", "AsyncFunctionDef": "async def"}
+    signatures = (
+        signature(
+            f"{starts[type(overload).__name__]} {function.name}",
+            parameters(overload),
+            f" -> {code(overload.returns)}",
+        )
+        for overload in function.overloads
+    )
+    yield python_block("\n".join(signatures))
+    yield from prose(function.doc)
+
+
+def constructor(cls: Definition) -> str:
+    if init := cls.members.get("__init__"):
+        return signature(f"class {cls.name}", parameters(init.overloads[0]))
+    fields = [
+        ("*" if each.type == "KW_ONLY" else f"{each.name}: {each.type}", each.value)
+        for each in cls.members.values()
+    ]
+    return signature(f"class {cls.name}", fields)
+
+
+def flatten(cls: Definition) -> tuple[list[str], dict[str, Definition]]:
+    """Returns the bases and members of a class. A base without a section is merged into it."""
+    bases: list[str] = []
+    members: dict[str, Definition] = {}
+    for base in cls.bases:
+        is_hidden = base in API and base not in SECTIONS
+        more_bases, more_members = flatten(API[base]) if is_hidden else ([base], {})
+        bases += [name for name in more_bases if name not in bases]
+        members |= more_members
+    return bases, members | cls.members
+
+
+def class_blocks(cls: Definition) -> Iterator[str]:
+    bases, members = flatten(cls)
+    public = [member for name, member in members.items() if not name.startswith("_")]
+    if cls.name in CONSTRUCTED.split():
+        yield python_block(constructor(cls))
+    yield from prose(cls.doc)
+    if bases:
+        yield wrap("Inherits from " + " and ".join(f"`{base}`" for base in bases) + ".")
+    if fields := [(each.name, each.type, each.doc) for each in public if each.type]:
+        yield table("Name | Type", fields)
+    for method in public:
+        if method.overloads and f"{cls.name}.{method.name}" not in SECTIONS:
+            yield f"#### {cls.name}.{method.name}"
+            yield from function_blocks(method)
+
+
+def section_blocks(name: str) -> Iterator[str]:
+    owner, _, member = name.partition(".")
+    definition = API[owner].members[member] if member else API[owner]
+    yield f"### `{TITLES[name]}`" if "__" in name else f"### {TITLES.get(name, name)}"
+    if definition.overloads:
+        yield from function_blocks(definition)
+    elif definition.value or definition.type:
+        suffix = f" = {definition.value}" if definition.value else f": {definition.type}"
+        yield python_block(name + suffix)
+        yield from prose(definition.doc)
+    else:
+        yield from class_blocks(definition)
+
+
+def page_blocks() -> Iterator[str]:
+    yield FIRST_LINE
+    yield "# Python reference"
+    yield "\n".join(f"- [{subject}]({anchor(subject)})" for subject in SUBJECTS)
+    yield from prose(module_doc("__init__.py"))
+    for subject, names in SUBJECTS.items():
+        yield f"## {subject}"
+        if subject == "Database outbox":
+            yield python_block("from headrace import outbox")
+            yield from prose(module_doc("outbox.py"))
+        for name in names.split():
+            yield from section_blocks(name)
+    yield "### Names in signatures"
+    yield wrap(
+        "These names, `EventOptions` and `HandlerOptions` only describe arguments and results. "
+        "You cannot import them from `headrace`."
+    )
+    aliases = [API[name] for name in ALIASES.split()]
+    rows = [(each.name, each.value or f"typing.{each.bases[0]}", each.doc) for each in aliases]
+    yield table("Name | Definition", rows)
+
+
+if __name__ == "__main__":
+    print("\n\n".join(page_blocks()))
