@@ -133,6 +133,7 @@ class Runtime final : public CallTarget, public std::enable_shared_from_this<Run
   std::unique_ptr<Loop> loop_;  // uses all of the above
 
   std::atomic<std::uint64_t> last_consumer_{0};
+  std::atomic<std::size_t> consumers_{0};  // added and not stopped
   std::mutex slots_mutex_;
   std::vector<std::weak_ptr<Slots>> slots_;  // of all consumers; guarded by slots_mutex_
   const std::shared_ptr<std::atomic<std::size_t>> open_results_ =

@@ -196,6 +196,13 @@ Result<std::shared_ptr<ConsumerHandle>> Runtime::consume(job::ConsumerConfig con
     std::erase_if(slots_, [](const auto& one) { return one.expired(); });
     slots_.push_back(slots);
   }
+  // Other nodes cannot read an advert with more consumers.
+  if (consumers_++ >= limits::kConsumers) {
+    --consumers_;
+    return fail(Code::kFull, "this node has " + std::to_string(limits::kConsumers) +
+                                 " consumers, which is the limit; use a wildcard pattern to "
+                                 "consume several topics with one consumer");
+  }
   if (!loop_->post([entry](Loop& loop) { loop.add_consumer(entry); })) return closed();
   return handle;
 }
@@ -203,6 +210,7 @@ Result<std::shared_ptr<ConsumerHandle>> Runtime::consume(job::ConsumerConfig con
 void Runtime::stop_consumer(std::uint64_t key) {
   if (!usable()) return;
   loop_->post([key](Loop& loop) { loop.stop_consumer(key); });
+  --consumers_;
 }
 
 void ConsumerHandle::stop() {

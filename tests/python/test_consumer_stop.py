@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import headrace
+import pytest
 from conftest import run_script
 
 JOBS = 20_000
@@ -33,3 +34,14 @@ def test_a_consumer_stops_at_any_moment_without_an_abort(node: headrace.Node) ->
     )
     assert worker.returncode == 0, worker.stderr
     assert node.jobs.count(state="SUCCEEDED") >= 10
+
+
+def test_a_consumer_past_the_limit_is_refused_and_the_others_get_jobs(pair):
+    owner, worker = pair
+    consumers = [worker.consume(f"work.{n}", lambda job: job.topic) for n in range(1024)]
+    with pytest.raises(headrace.Full, match="1024 consumers"):
+        worker.consume("more", lambda job: job.topic)
+    assert owner.jobs.add("work.1023").result(30) == "work.1023"
+    consumers[0].stop()
+    worker.consume("more", lambda job: job.topic)
+    assert owner.jobs.add("more").result(30) == "more"
