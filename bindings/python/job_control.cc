@@ -97,7 +97,7 @@ py::object change_jobs(const JobsObject& self, const py::object& id, const py::o
     return !one.second.is_none() && std::string(py::str(one.first)) != "everywhere";
   };
   if (id.is_none() != std::any_of(criteria.begin(), criteria.end(), narrows)) {
-    raise_invalid("pass either a job id or a filter, but not both; topic='*' matches all jobs");
+    raise_invalid("pass exactly one of a job id and a filter; topic='*' matches all jobs");
   }
   if (id.is_none()) return for_all<kAll>(self, timeout, criteria);
   return kOne(self.node->get().jobs(), to_job_id(id), to_millis(timeout, "timeout"));

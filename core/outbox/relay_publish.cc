@@ -31,10 +31,11 @@ Result<void> Relay::check(const Now& now, const std::vector<BytesView>& rows, bo
     event.time = now.wall;
     const auto found = registrations_.route(event).to.size();
     if (found < event.require) {
-      return fail(Code::kNotFound, "the event at " + shown(event.topic) + " requires " +
+      return fail(Code::kNotFound, "the event at " + shown(event.topic) +
+                                       " was not stored: require is " +
                                        std::to_string(event.require) +
-                                       " durable destinations and has " + std::to_string(found) +
-                                       "; nothing was stored");
+                                       ", but the number of matching durable registrations is " +
+                                       std::to_string(found));
     }
     bytes += found * row.size();
     if (event.has(EventRow::kRetain)) retains[event.topic] = clears(event) ? 0 : row.size();

@@ -61,7 +61,10 @@ ScheduleRow Scheduler::row_of(const Now& now, const Entry& entry) const {
     return is(
         ScheduleState::kWaiting,
         "its home node " + info.home_name +
-            " is offline; if that node will not return, remove the schedule and then resume it");
+            (record.definition.failover
+                 ? " is offline; another node with a data directory takes over in a few seconds"
+                 : " is offline; if that node will not return, remove the schedule and then resume "
+                   "it"));
   if (entry.role != Role::kNone && conditions_.view && !conditions_.open)
     return is(ScheduleState::kWaiting,
               "node " + info.fires_at_name +

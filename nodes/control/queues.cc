@@ -141,7 +141,8 @@ Result<std::vector<OwnerInfo>> Queues::drain(const std::string& name,
     if (left == 0) return std::move(report->away);
     if (runtime::mono_now() < deadline && !runtime::interrupted()) continue;
     const auto& why = report->queues.front().why;
-    auto message = "queue " + name + " still has " + std::to_string(left) + " unfinished jobs";
+    auto message = "queue " + name + " still has " + std::to_string(left) +
+                   (left == 1 ? " unfinished job" : " unfinished jobs");
     if (!why.empty()) message += ": " + why;
     return fail(Code::kTimeout, message + continues);
   }

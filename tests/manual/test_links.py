@@ -56,13 +56,17 @@ def test_every_page_can_be_reached_from_the_readme():
     assert set(pages()) - reached == set()
 
 
+def text_of(file):
+    return file.read_text(errors="replace")
+
+
 def test_the_pages_that_sources_name_exist():
     files = [path for folder in SOURCE_FOLDERS for path in (ROOT / folder).rglob("*")]
     missing = [
         f"{file.relative_to(ROOT)}: {name}"
         for file in [*files, *ROOT.glob("docs/**/*")]
         if file.is_file() and file.suffix != ".pyc"
-        for name in re.findall(r"\bdocs/[\w/-]+\.(?:md|toml)(?:#[\w-]+)?", file.read_text())
+        for name in re.findall(r"\bdocs/[\w/-]+\.(?:md|toml)(?:#[\w-]+)?", text_of(file))
         if not leads_somewhere(name, ROOT / "README.md")
     ]
     assert missing == []

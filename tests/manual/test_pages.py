@@ -12,14 +12,16 @@ PAGES = [
     if page.parent.name != "internals" and page not in GENERATED and blocks(page.read_text())
 ]
 EXAMPLES = sorted(folder for folder in (ROOT / "examples").iterdir() if folder.is_dir())
+IGNORED = (ROOT / "examples/.gitignore").read_text().splitlines()
+LEFT_BY_RUNS = shutil.ignore_patterns(*(line.rstrip("/").rpartition("/")[2] for line in IGNORED))
 
 
 @pytest.mark.parametrize("page", PAGES, ids=lambda page: str(page.relative_to(ROOT)))
 def test_a_page_does_what_it_shows(page, reader, request):
     text = page.read_text()
     if page.parent in EXAMPLES:
-        shutil.copytree(page.parent, reader.folder, dirs_exist_ok=True)
-    if "```cpp" in text or list(reader.folder.glob("*.cc")):
+        shutil.copytree(page.parent, reader.folder, ignore=LEFT_BY_RUNS, dirs_exist_ok=True)
+    if "```cpp" in text or list(reader.folder.rglob("*.cc")):
         reader.environment.update(request.getfixturevalue("installed"))
     reader.follow(blocks(text))
 
@@ -31,6 +33,6 @@ def test_an_example_is_listed_and_uses_each_of_its_programs(folder):
     commands = "".join(block.text for block in shown if block.language == "console")
     files = [file for file in folder.iterdir() if file.is_file() and file.name != "README.md"]
     for program in files:
-        others = "".join(file.read_text() for file in files if file != program)
+        others = "".join(file.read_text(errors="replace") for file in files if file != program)
         if program.suffix in (".py", ".cc", ".sh"):
             assert program.stem in commands + others, f"nothing runs {program.name}"

@@ -79,7 +79,7 @@ def test_close_sends_what_waits(site):
 def test_require_counts_durable_destinations_alone_and_a_refusal_stores_nothing(site):
     shop, _, heard = site.billing()
     beside, id = plain(shop, "order.>"), uuid.uuid4().hex
-    with pytest.raises(headrace.NotFound, match="requires 2"):
+    with pytest.raises(headrace.NotFound, match="require is 2"):
         send(shop, 1, require=2, id=id)
     send(shop, 2, require=1, id=id)
     heard.expect(2)

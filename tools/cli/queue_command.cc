@@ -60,7 +60,7 @@ int run_queue_set(const Arguments& arguments) {
       "queue set", "NAME [KEY=VALUE...] [OPTION...]",
       "Makes a queue, or changes it, for the whole cluster; KEY= puts an option back.\n"
       "  headrace queue set images topics='image.>' type=keyed parallel=50% rate=100/m\n"
-      "docs/guides/queues.md explains the keys; one that is unknown has them all listed.");
+      "docs/reference/queues.md explains the keys. An unknown key lists them all.");
   options.positional("name");
   options.rest("setting");
   return with_queues(options, arguments, [&](Queues& queues) -> int {

@@ -260,6 +260,7 @@ class Node:
     ) -> Registration:
         """Calls `fn(event)` for the events at `topic` and below, and claims them.
 
+        `topic` may be a wildcard pattern, which does not include the subtopics of its matches.
         Registrations on parent topics do not receive a claimed event. To receive events without
         claiming them, use `subscribe()`. See docs/guides/events.md.
 
@@ -325,7 +326,7 @@ class Node:
 
         With `fn`, it calls `fn(event)` and returns a `Registration`. Without `fn`, it returns a
         `Subscription`, which buffers up to 16 MiB. The options are those of `register()`, but
-        `durable` needs `fn`.
+        `durable`, backpressure and replies to requests need `fn`.
         """
 
     @overload

@@ -54,7 +54,7 @@ inline constexpr unsigned kUnlimited = UINT32_MAX;  // For `max_attempts`: retry
 // How long a job holds its deduplication key (JobSpec::unique).
 enum class UniqueUntil : std::uint8_t {
   kDone = 0,     // Until the job has finished.
-  kStarted = 1,  // Until the job is first given to a consumer.
+  kStarted = 1,  // Until the job's handler first starts.
 };
 Result<UniqueUntil> parse_unique_until(std::string_view text);  // "done" or "started".
 
@@ -107,7 +107,7 @@ struct JobInfo {
   JobState state = JobState::kQueued;
   Level level = Level::kDisk;
   int priority = 4;
-  unsigned attempt = 0;  // The attempts so far, including one that is running.
+  unsigned attempt = 0;  // The failed attempts, plus one while the job is active.
   unsigned max_attempts = 10;
   unsigned deliveries = 0;  // Dispatches to a consumer, except those returned without running.
   NodeId owner{};

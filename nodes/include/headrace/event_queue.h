@@ -2,7 +2,7 @@
 //
 // The buffer holds up to 16 MiB (limits::kClientEventBytes) and up to OnOptions::queue events.
 // OnOptions::overflow decides which events a full buffer drops. Dropped events are counted. An
-// empty buffer accepts one event of any size.
+// empty buffer accepts one event of any size. Publishers never wait for this buffer.
 #pragma once
 
 #include <condition_variable>

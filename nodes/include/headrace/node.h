@@ -174,17 +174,17 @@ class Node {
   const std::string& endpoint() const;
 
   // Blocks until this node knows every member that its seeds know, and the registrations of those
-  // members. Without seeds, there is nothing to wait for. [no callback]
+  // members. Without seeds, there is nothing to wait for.
   Result<void> wait_ready(Millis timeout = Millis{5000});
 
-  // Calls `callback` for the events at `topic` and below it. `topic` may be a wildcard pattern. The
+  // Calls `callback` for the events at `topic` and below it, or that match a wildcard pattern. The
   // most specific registration in the cluster claims an event, and registrations on parent topics
   // do not receive it unless they are sinks. See docs/guides/events.md. Keep the returned
   // Registration, because its destructor unregisters. OnOptions::durable makes the call block.
   Result<Registration> on(std::string topic, std::function<void(const Event&)> callback,
                           OnOptions options = {});
 
-  // Like on(), but receives every event at `topic` and below it, and never claims an event. A
+  // Like on(), but also receives the events that others claim, and never claims an event. A
   // subscription counts in Published::destinations, match_count() and wait_listener().
   // OnOptions::sink has no effect.
   Result<Registration> subscribe(std::string topic, std::function<void(const Event&)> callback,
@@ -203,7 +203,8 @@ class Node {
 
   // Starts a worker that calls `handler` for the jobs whose topic matches `topics`, which is a
   // topic or a wildcard pattern. A job can run more than once, so make the handler idempotent. Keep
-  // the returned Consumer, because its destructor stops the worker. See docs/guides/jobs.md.
+  // the returned Consumer, because its destructor stops the worker. Fails with kFull if the node
+  // has 1,024 consumers (limits::kConsumers). See docs/guides/jobs.md.
   Result<Consumer> consume(std::string topics, std::function<JobOutcome(RunningJob&)> handler,
                            ConsumerOptions options = {});
 
