@@ -36,6 +36,7 @@ Result<void> Membership::receive(MonoTime now, NodeId from, BytesView message) {
   if (left_ && !std::holds_alternative<wire::Ping>(*decoded)) return {};
   begin(now);
   std::visit([&](const auto& m) { on(from, m); }, *decoded);
+  if (const MemberRecord* sender = shared_.table.find(from)) warn_of_namesake(*sender);
   finish();
   return {};
 }

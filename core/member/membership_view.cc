@@ -87,7 +87,7 @@ bool Membership::unexpected(const MemberRecord& member, const Update& death) con
 
 void Membership::join(const Update& update) {
   if (shared_.table.all().size() >= limits::kMembers) {
-    if (!full_) note("no place for " + update.about->name + ": the limit of members is reached");
+    if (!full_) note("ignoring node " + update.about->name + ": the limit of members is reached");
     full_ = true;
     return;
   }
@@ -98,12 +98,14 @@ void Membership::join(const Update& update) {
                                           MemberChanged::What::kJoined});
   shared_.gossip.put(update, false);
   adverts_.member_changed(added);
-  warn_of_namesake(added);
 }
 
+// Called for the sender of a message. A member that is known only from gossip may be this program's
+// predecessor, whose death nobody has noticed yet.
 void Membership::warn_of_namesake(const MemberRecord& member) {
   const auto& name = shared_.self().about().name;
   if (warned_of_namesake_ || name.empty() || member.about().name != name) return;
+  if (member.id() == shared_.self_id || !member.live()) return;
   // There are only 4,096 generated names, so they coincide in any large cluster. That is no mistake.
   if (name == name_of(shared_.self().id()) && name == name_of(member.id())) return;
   warned_of_namesake_ = true;
@@ -170,7 +172,6 @@ void Membership::learn_alive(const MemberRecord& member, const Update& update) {
   shared_.table.set_state(member, MemberState::kAlive, shared_.now);
   if (before > MemberState::kSuspect) prober_.member_added(member);
   if (restarted) {
-    warn_of_namesake(member);
     adverts_.forget(id);
     shared_.outputs.push_back(
         MemberRestarted{id, life_before, update.numbers.incarnation, update.about->reopened});
@@ -246,8 +247,8 @@ void Membership::begin_above(Incarnation incarnation) {
   if (incarnation < numbers().incarnation || incarnation <= highest_seen_) return;
   highest_seen_ = incarnation;
   if (incarnation >= limits::kIncarnations) {
-    return note("others know this node in the last incarnation that there is: it is not heard "
-                "until it has a new identity, that is, a new data directory");
+    return note("this node's incarnation number has reached its limit, so other nodes ignore it; "
+                "start it with a new data directory to give it a new identity");
   }
   shared_.outputs.push_back(IncarnationSeen{incarnation});
 }

@@ -147,3 +147,17 @@ def test_a_program_may_end_while_notes_come(handler: str) -> None:
     )
     assert ran.returncode == 3, ran.stderr
     assert "Traceback" not in ran.stderr
+
+
+def test_a_program_that_restarts_after_a_kill_does_not_warn_of_its_own_name(node) -> None:
+    code = """
+        import os, signal, sys
+        import headrace
+        with headrace.Node(name="scanner", join=sys.argv[1]) as scanner:
+            scanner.wait_ready(20)
+            if sys.argv[2] == "killed":
+                os.kill(os.getpid(), signal.SIGKILL)
+        """
+    assert run_script(code, node.endpoint, "killed").returncode == -9
+    restarted = run_script(code, node.endpoint, "closed")
+    assert (restarted.returncode, restarted.stderr) == (0, "")

@@ -139,6 +139,7 @@ TEST_CASE("two nodes of one name are both kept, and both warn") {
   cluster.start(1, options);
   cluster.start(2, options);
   REQUIRE(cluster.run_until(5s, [&] { return cluster.agreed(); }));
+  cluster.run(5s);  // until each has had a message from the other
   CHECK(notes(cluster, 0, "name") == 0);
   CHECK(notes(cluster, 1, "name") == 1);
   CHECK(notes(cluster, 2, "name") == 1);
