@@ -179,6 +179,12 @@ Result<std::string> Porter::choose_heir(const call::HandOver& call) {
 // The next step, and what the one behind it waits for.
 Result<std::string> Porter::leave_on(Turn& turn, const call::HandOver& call) {
   SharedSettings& settings = parts_.settings;
+  if (settings.has_retired_itself(self_) && parts_.owner.counts().unfinished > 0)
+    return fail(
+        Code::kForbidden,
+        "cannot hand over the unfinished jobs: this data directory is a copy of a node that "
+        "has retired, so other nodes accept no jobs from it; list the jobs with `headrace job "
+        "list`, and add the missing ones at another node");
   if (settings.has_retired_itself(self_))
     return settings.tell_retirement(turn.mono) ? ""
                                                : "no other node has confirmed its retirement yet";

@@ -287,6 +287,8 @@ def test_a_copy_from_before_it_retired_runs_no_job_again(owners):
     copy = headrace.Node(name="c", data=owners.folder / "copy", join=b.endpoint, moved=True)
     with copy:
         wait_for(lambda: "retired" in (copy.jobs.get(jobs[0].id).why or ""))
+        with pytest.raises(headrace.Forbidden, match="a copy of a node that has retired"):
+            copy.hand_over(retire=True)
         assert ran == ids(jobs)
 
 
