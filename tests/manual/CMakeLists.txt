@@ -1,7 +1,12 @@
-# The manual and the examples, followed with the real program and the Python package of tools/setup.
+# The manual and the examples, checked with the real program and the Python package of tools/setup.
 if(TARGET headrace_cli AND NOT HEADRACE_SANITIZE)
-  add_test(NAME manual COMMAND ${PROJECT_SOURCE_DIR}/tests/python/run tests/manual
-           WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
-  set_tests_properties(manual PROPERTIES TIMEOUT 900 SKIP_RETURN_CODE 77 COST 150
+  set(run ${PROJECT_SOURCE_DIR}/tests/python/run)
+  # These need namespaces, and are skipped as a whole without them.
+  set(pages tests/manual/test_reader.py tests/manual/test_pages.py)
+  list(TRANSFORM pages PREPEND --ignore= OUTPUT_VARIABLE without_pages)
+  add_test(NAME manual_pages COMMAND ${run} ${pages} WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
+  add_test(NAME manual_reference COMMAND ${run} tests/manual ${without_pages} WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
+  set_tests_properties(manual_pages manual_reference PROPERTIES TIMEOUT 900 SKIP_RETURN_CODE 77
                        ENVIRONMENT HEADRACE_BIN=${PROJECT_BINARY_DIR}/bin)
+  set_tests_properties(manual_pages PROPERTIES COST 150)
 endif()

@@ -9,6 +9,8 @@ from machines import Machines, Unavailable
 from page import ROOT
 from reader import Reader
 
+SKIPPED = 77  # the exit code for which CTest reports a test as skipped
+
 
 @pytest.fixture(scope="session")
 def programs():
@@ -35,11 +37,11 @@ def installed(programs, tmp_path_factory):
 def reader(programs, tmp_path):
     """A reader in an empty folder, with Headrace on the PATH and no settings."""
     if not shutil.which("ip"):
-        pytest.skip("there is no ip: install iproute2")
+        pytest.exit("skipped, because there is no ip: install iproute2", SKIPPED)
     try:
         machines = Machines()
     except Unavailable as error:
-        pytest.skip(f"this system allows no namespaces: {error}")
+        pytest.exit(f"skipped, because this system allows no namespaces: {error}", SKIPPED)
     folder = tmp_path / "home"
     folder.mkdir()
     environment = {

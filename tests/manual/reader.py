@@ -34,10 +34,9 @@ class Reader:
                 raise AssertionError(f"the block at line {block.line}: {error}") from None
         assert not self.unused_files, f"nothing runs {sorted(self.unused_files)}"
         for terminal in self.terminals.values():
-            terminal.receive(0)
-            ended = PROMPT.search(terminal.unread)
-            assert not ended or ended[1] == "0", f"a command failed:\n{terminal.unread}"
-            assert "Traceback" not in terminal.unread, terminal.unread
+            printed = skip_output(terminal)
+            ended = PROMPT.search(printed)
+            assert not ended or ended[1] == "0", f"a command failed:\n{printed}"
 
     def follow_block(self, block, following):
         directives = block.directives
@@ -96,14 +95,14 @@ class Reader:
         while steps:
             command, key, shown, *steps = steps
             if key:
-                terminal.take()
+                skip_output(terminal)
                 terminal.type(KEYS[key])
                 terminal.finish()
                 compare(shown, terminal.take())
                 continue
             if terminal.busy:
                 assert terminal.finish() == 0, f"the earlier command failed:\n{terminal.unread}"
-            terminal.take()
+            skip_output(terminal)
             if (not steps and "terminal" in directives) or (steps and steps[1]):
                 terminal.start(command)
                 terminal.expect(shown)
@@ -117,6 +116,13 @@ class Reader:
         self.machines.close()
         for terminal in self.terminals.values():
             terminal.close()
+
+
+def skip_output(terminal):
+    """Takes what a running program has printed beyond the lines that the page shows."""
+    printed = terminal.take()
+    assert "Traceback" not in printed, printed
+    return printed
 
 
 def compare(shown, printed):

@@ -122,7 +122,7 @@ def readme_is_true(root: Root) -> Violations:
     for command in re.findall(r"^\s*(?:\$ )?((?:tools|\.ci)/\S+)", commands, re.MULTILINE):
         if (root / command).is_file() and not (root / command).stat().st_mode & 0o111:
             yield f"README.md: {command} cannot be run"
-    for program in sorted(set(re.findall(r"build/\w+/bin/([\w-]+)", text)) - PROGRAMS):
+    for program in sorted(set(re.findall(r"build/(?!venv)\w+/bin/([\w-]+)", text)) - PROGRAMS):
         yield f"README.md: names a program {program}, which is not built"
 
 
