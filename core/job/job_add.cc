@@ -51,10 +51,13 @@ Result<void> takes_more(const Queue& queue, std::uint64_t jobs, std::uint64_t re
   if (spec.drop_oldest || queue.length() + jobs + reserved <= spec.max_length) return {};
   const auto others =
       reserved == 0 ? "" : ", and " + std::to_string(reserved) + " places are reserved for jobs of another node";
-  return fail(Code::kFull, "queue " + spec.name + " is full: its length is " + std::to_string(queue.length()) +
-                               " and its max_length is " +
+  return fail(Code::kFull, "queue " + spec.name + " has no room for " + std::to_string(jobs) +
+                               (jobs == 1 ? " more job" : " more jobs") + ": its length is " +
+                               std::to_string(queue.length()) + " and its max_length is " +
                                std::to_string(spec.max_length) + others +
-                               ": try again when some have started, or raise max_length");
+                               (jobs > spec.max_length ? "; add fewer jobs at once"
+                                                       : "; try again when waiting jobs have started") +
+                               ", or raise max_length");
 }
 
 void set_times(Job& job, WallTime now, StoreTime time) {

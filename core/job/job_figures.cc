@@ -31,11 +31,17 @@ std::string JobOwner::why_waits(const Lane& lane) {
            " are suspended, or excluded by the `nodes` option of " + queue;
   if (const Group* group = lane.in ? lane.in->group : nullptr;
       group != nullptr && group->next != &lane) {
-    const std::string behind = queue + " runs jobs in order, and ";
+    const std::string behind =
+        queue +
+        (spec.shape.type == QueueType::kOrdered ? " runs jobs" : " runs the jobs of each key") +
+        " in order, and ";
     if (group->next != nullptr) return behind + why_waits(*group->next);
     const bool pauses = lane.pausing > 0 || lane.queue->running == 0;
+    if (pauses) return behind + "the job ahead waits for its next attempt";
+    if (detached_.empty()) return behind + "the job ahead has not finished";
     return behind +
-           (pauses ? "the job ahead waits for its next attempt" : "the job ahead has not finished");
+           "the job ahead has not finished; if its worker was lost, it is requeued after " +
+           format_duration(std::chrono::ceil<Micros>(spec.lease * 11 / 10));
   }
   if (lane.queue->running >= spec.concurrency)
     return queue + " is at its concurrency of " + std::to_string(spec.concurrency);

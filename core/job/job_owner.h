@@ -41,6 +41,7 @@
 namespace headrace::job {
 
 inline constexpr const char* kIsSent = "it was sent to another owner, which has not answered";
+// Stored as the error of a job and compared later, so the text must not change.
 inline constexpr const char* kGaveWay = "another node has made it, too, while this one was away";
 
 struct OwnerConfig {

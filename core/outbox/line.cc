@@ -229,7 +229,7 @@ const char* Line::why_expired(Turn& turn) {
   if (now >= due) {
     return heavy
                ? "dropped, because the receiver was absent and the backlog exceeded `disk_percent`"
-               : "dropped, because the receiver was absent for longer than `expires`";
+               : "dropped, because they were older than `expires` and the receiver was absent";
   }
   wake_at(std::min<MonoTime>(due, now + Uptime::kSaveEvery));
   return nullptr;

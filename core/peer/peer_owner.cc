@@ -152,7 +152,8 @@ Error Peer::why_not_asked() const {
   const auto* member = membership_.find(*owner);
   return {Code::kUnreachable, "the call was not sent, because this node's owner, node " +
                                   (member != nullptr ? member->about().name : owner->hex()) +
-                                  ", is offline or has not answered earlier calls: check that it runs, and try again"};
+                                  ", is offline or has not answered earlier calls: check that it runs, and try again, "
+                                  "or choose an owner that stays up with `join` or `owner`"};
 }
 
 void Peer::send_adds(const Now& now) {

@@ -25,7 +25,8 @@ std::uint64_t random_number() {
 
 std::string nobody_at(const transport::Endpoint& node) {
   return "no answer from " + node.text() +
-         ": is a node running there? Start one with: headrace node --listen " + node.text();
+         ": is a node running there? Start one with `headrace node --listen " + node.text() +
+         "`, or name another node with --node";
 }
 
 Error parents() {

@@ -246,7 +246,7 @@ void Connection::look_at(Steady::time_point now, std::uint64_t number, bool& sil
   if (now >= request.deadline) {
     const auto why = "the node at " + node_.text() +
                      (online_ ? " did not answer in the time given"
-                              : " went away and did not come back in the time given") +
+                              : " disconnected and did not reconnect before the timeout") +
                      (online_ && !pending.wait_cause.empty() ? ": " + pending.wait_cause : "");
     ended.emplace_back(request.done, given_up(pending, why));
     remove(at);

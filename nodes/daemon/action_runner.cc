@@ -189,7 +189,8 @@ void ActionRunner::stop() {
     const std::lock_guard lock(mutex_);
     if (!cut_.empty()) undone = ", abandoned an event (" + cut_ + ")";
     if (!waiting_.empty())
-      undone += ", dropped " + std::to_string(waiting_.size()) + " buffered events";
+      undone += ", dropped " + std::to_string(waiting_.size()) + 
+                (waiting_.size() == 1 ? " buffered event" : " buffered events");
   }
   if (!undone.empty()) note("stopped" + undone);
 }

@@ -8,7 +8,7 @@ namespace headrace::daemon {
 
 const std::vector<ActionKind>& action_kinds() {
   static const std::vector<ActionKind> kinds{
-      {"null", "count them, no more", make_null},
+      {"null", "only count the events", make_null},
       {"log", "append a line to a file: file, max-bytes, keep", make_log},
       {"udp", "send a datagram: to=HOST:PORT", make_udp},
       {"email",

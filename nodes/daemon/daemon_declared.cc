@@ -114,7 +114,7 @@ void Daemon::replace_declared(const std::vector<Declared>& declared) {
   std::move(begun.begin(), begun.end(), std::back_inserter(all));
   entries_ = std::move(all);
   options_.note("the file was read again: " + std::to_string(begun.size()) +
-                " registrations began, " + std::to_string(ended) + " ended");
+                " registrations started, " + std::to_string(ended) + " stopped");
 }
 
 }  // namespace headrace::daemon

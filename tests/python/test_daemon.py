@@ -48,7 +48,7 @@ def test_a_daemon_reads_the_registrations_of_its_file_again(
         )
         node.process.send_signal(signal.SIGHUP)
         assert f"{config}:1: name has changed" in line_with(node, "name")
-        assert "1 registrations began, 1 ended" in line_with(node, "read again")
+        assert "1 registrations started, 1 stopped" in line_with(node, "read again")
         assert topics(node) == {"added": 0, "comes": 0, "stays": 1}
 
         for wrong, named in (

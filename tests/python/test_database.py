@@ -166,7 +166,7 @@ def test_a_bad_row_is_dead_and_holds_up_nothing(db: Database, node: headrace.Nod
         ("id = 'x'", "id"),
         (f"id = '{taken}'", "belongs to a job"),
         ("""options = '{"queue": "none"}'""", "queue"),
-        ("""kind = 'event', options = '{"require": 1}'""", "requires"),
+        ("""kind = 'event', options = '{"require": 1}'""", "require is 1"),
         (f"payload = {large}", "bytes"),
         *([("params = CAST(x'7b22ff' AS TEXT)", "params")] if sqlite else []),
     ]

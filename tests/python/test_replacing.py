@@ -92,5 +92,5 @@ def test_so_does_what_waits_for_an_entry_of_the_file(tmp_path: pathlib.Path) -> 
             wait_for(lambda: row(node, None)["offered"] == 3 and row(node, None)["error"])
             config.write_text(table("b", action="null") + table("a", action="webhook", url=right))
             node.process.send_signal(signal.SIGHUP)
-            assert "2 registrations began, 1 ended" in line_with(node, "read again")
+            assert "2 registrations started, 1 stopped" in line_with(node, "read again")
             wait_for(lambda: len(hook.posts) == 3)

@@ -62,7 +62,8 @@ struct Event {
   // Answers the request, like Replier::reply(). kInvalid: the event is not a request.
   Result<void> reply(const ParamSet& answer = {}, BytesView body = {}) const {
     if (is_request()) return (*replier)->reply(answer, body);
-    return fail(Code::kInvalid, "nobody waits for an answer: the event is no request");
+    return fail(Code::kInvalid,
+                "cannot reply: the event is not a request; check is_request() first");
   }
 
   // Lets you answer after the callback has returned, from any thread, until the requester's
