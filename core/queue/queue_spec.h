@@ -1,5 +1,5 @@
 // What a queue is: its options, as a file, a command line or a program gives them, and what they mean.
-// docs/guides/queues.md lists them. A value; any thread.
+// docs/reference/queues.md lists them. A value; any thread.
 #pragma once
 
 #include <map>
