@@ -3,6 +3,7 @@
 
 #include "core/base/words.h"
 #include "core/job/job_owner.h"
+#include "core/job/limited.h"
 
 namespace headrace::job {
 namespace {
@@ -41,7 +42,7 @@ std::string JobOwner::why_waits(const Lane& lane) {
     if (detached_.empty()) return behind + "the job ahead has not finished";
     return behind +
            "the job ahead has not finished; if its worker was lost, it is requeued after " +
-           format_duration(std::chrono::ceil<Micros>(spec.lease * 11 / 10));
+           format_duration(place_is_kept_for(spec.lease));
   }
   if (lane.queue->running >= spec.concurrency)
     return queue + " is at its concurrency of " + std::to_string(spec.concurrency);
