@@ -46,7 +46,7 @@ class Reader:
         if "not run" in directives:
             assert directives["not run"], "say why the block is not run"
             return
-        self.unused_files -= {name for name in self.unused_files if Path(name).stem in block.text}
+        self.unused_files -= {name for name in self.unused_files if Path(name).name in block.text}
         if "await" in directives:
             self.wait_for_success(directives["await"], directives.get("machine", "1"))
         if block.file_name:

@@ -55,7 +55,7 @@ WRONG = {
     "```python\n1 / 0\n```": "ZeroDivisionError",
     "```python\nprint(1)\n```": "does not show this output",
     "```python\nprint(1)\n```\n```text\n2\n```": "waited in vain",
-    "```python\n# lonely.py\n```": "nothing runs",
+    "```python\n# lonely.py\n```\n```text\nlonely\n```": "nothing runs",
     "```cpp\nint main() {}\n```": "name the file",
     "<!-- tested by: tests/none.py -->\n```sh\nls\n```": "no such test",
     "<!-- skip -->\n```sh\nls\n```": "unknown directive",
