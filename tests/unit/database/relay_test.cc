@@ -96,8 +96,11 @@ TEST_CASE_METHOD(Shop, "A batch that was read before another relay had the lease
 
 TEST_CASE_METHOD(Shop, "A steady flow is marked about once a second, and in full at the end") {
   std::atomic<int> marks = 0;
+  std::string previous;
   const auto count = [&](const std::string& statement) {
-    if (statement.starts_with("DELETE")) ++marks;
+    // The relay repeats a statement while this test's own INSERT holds the write lock.
+    const bool repeated = std::exchange(previous, statement) == statement;
+    if (statement.starts_with("DELETE") && !repeated) ++marks;
   };
   const auto began = std::chrono::steady_clock::now();
   {
