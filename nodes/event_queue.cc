@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "core/value/value_codec.h"
-#include "headrace/limits.h"
+#include "headrace/limits/clients.h"
 #include "headrace/node.h"
 #include "nodes/threads/interrupt.h"
 #include "transport/forks.h"

@@ -5,14 +5,14 @@
 #include "core/base/check.h"
 #include "core/flow/marks.h"
 #include "core/value/value_codec.h"
-#include "headrace/limits.h"
+#include "headrace/limits/jobs.h"
 #include "headrace/topic.h"
 #include "nodes/control/arrival.h"
 #include "nodes/control/transaction.h"
 #include "nodes/job_failure.h"
 #include "nodes/on_options.h"
-#include "nodes/runtime/clock.h"
 #include "nodes/runtime/runtime.h"
+#include "nodes/threads/clock.h"
 
 namespace headrace {
 

@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <charconv>
 
-#include "headrace/limits.h"
+#include "headrace/limits/messages.h"
 
 namespace headrace::transport {
 

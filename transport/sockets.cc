@@ -7,7 +7,8 @@
 
 #include "core/base/check.h"
 #include "core/base/program_signals.h"
-#include "headrace/limits.h"
+#include "headrace/limits/messages.h"
+#include "headrace/limits/sockets.h"
 
 namespace headrace::transport {
 

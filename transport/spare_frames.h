@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "headrace/bytes.h"
-#include "headrace/limits.h"
+#include "headrace/limits/messages.h"
 
 namespace headrace::transport {
 

@@ -12,7 +12,8 @@
 #include <utility>
 #include <vector>
 
-#include "headrace/limits.h"
+#include "headrace/limits/sockets.h"
+#include "headrace/limits/windows.h"
 #include "transport/endings.h"
 #include "transport/file_limit.h"
 #include "transport/forks.h"

@@ -34,7 +34,7 @@
 #include "headrace/bytes.h"
 #include "headrace/error.h"
 #include "headrace/ids.h"
-#include "headrace/limits.h"
+#include "headrace/limits/sockets.h"
 #include "headrace/time.h"
 #include "transport/endpoint.h"
 #include "transport/frame.h"

@@ -5,7 +5,7 @@
 #include <set>
 #include <utility>
 
-#include "headrace/limits.h"
+#include "headrace/limits/membership.h"
 #include "transport/interfaces.h"
 
 namespace headrace::transport {

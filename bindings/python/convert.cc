@@ -5,7 +5,7 @@
 
 #include "bindings/python/docstrings.h"
 #include "bindings/python/errors.h"
-#include "headrace/limits.h"
+#include "headrace/limits/messages.h"
 
 namespace headrace::python {
 

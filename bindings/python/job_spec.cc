@@ -7,7 +7,7 @@
 #include "bindings/python/errors.h"
 #include "bindings/python/jobs.h"
 #include "core/base/words.h"
-#include "headrace/limits.h"
+#include "headrace/limits/jobs.h"
 
 namespace headrace::python {
 namespace {

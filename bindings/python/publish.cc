@@ -7,7 +7,7 @@
 #include "bindings/python/errors.h"
 #include "bindings/python/event.h"
 #include "bindings/python/node.h"
-#include "headrace/limits.h"
+#include "headrace/limits/messages.h"
 
 namespace headrace::python {
 

@@ -4,13 +4,9 @@
 #include <iterator>
 #include <utility>
 
-namespace headrace::call {
+#include "headrace/limits/clients.h"
 
-std::uint64_t* follows_of(Any& call) {
-  if (auto* add = std::get_if<AddJobs>(&call)) return &add->follows;
-  if (auto* transaction = std::get_if<Transact>(&call)) return &transaction->follows;
-  return nullptr;
-}
+namespace headrace::call {
 
 void AddOrder::open(std::uint64_t number, const Any& call) {
   const Add add{sizeof call + bytes_of(call), std::holds_alternative<AddJobs>(call)};

@@ -15,11 +15,9 @@
 #include <unordered_map>
 
 #include "core/call/calls.h"
+#include "headrace/limits/node.h"
 
 namespace headrace::call {
-
-// The field `follows` of a call that keeps its order, or null for any other call.
-std::uint64_t* follows_of(Any& call);
 
 class AddOrder final {
  public:

@@ -6,6 +6,10 @@
 #include "core/call/fields.h"
 #include "core/call/info_codec.h"
 #include "core/call/wanted_fields.h"
+#include "headrace/limits/events.h"
+#include "headrace/limits/membership.h"
+#include "headrace/limits/messages.h"
+#include "headrace/limits/settings.h"
 
 namespace headrace::call {
 namespace {

@@ -4,6 +4,8 @@
 #include <array>
 #include <utility>
 
+#include "headrace/limits/jobs.h"
+
 namespace headrace::call {
 namespace {
 
@@ -84,6 +86,33 @@ std::size_t bytes_of(const Any& call) {
 
 bool changes(const Any& call) {
   return std::visit([](const auto& which) { return requires { which.kChanges; }; }, call);
+}
+
+Action action_of(const Any& call) {
+  return std::visit(
+      [](const auto& which) {
+        if constexpr (requires { which.action(); }) {
+          return which.action();
+        } else {
+          return which.kAction;
+        }
+      },
+      call);
+}
+
+Topics topics_of(const Any& call) {
+  return std::visit(
+      [](const auto& which) {
+        if constexpr (requires { which.topics(); }) return which.topics();
+        return Topics{};
+      },
+      call);
+}
+
+std::uint64_t* follows_of(Any& call) {
+  if (auto* add = std::get_if<AddJobs>(&call)) return &add->follows;
+  if (auto* transaction = std::get_if<Transact>(&call)) return &transaction->follows;
+  return nullptr;
 }
 
 bool adds(const Any& call) {

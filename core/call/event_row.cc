@@ -2,6 +2,9 @@
 
 #include "core/call/fields.h"
 #include "headrace/endian.h"
+#include "headrace/limits/durable.h"
+#include "headrace/limits/events.h"
+#include "headrace/limits/messages.h"
 #include "headrace/topic.h"
 
 namespace headrace {
@@ -18,6 +21,20 @@ Result<void> check_published(const EventRow& event) {
   return fail(Code::kInvalid, "the payload of a durable event has " +
                                   std::to_string(event.payload.size()) + " bytes; the limit is " +
                                   std::to_string(limits::kDurablePayloadBytes));
+}
+
+// Reads the next item and passes it on. Fails `in` if the item is malformed.
+template <typename OnEvent, typename OnJob>
+void read_item(wire::Reader& in, const OnEvent& on_event, const OnJob& on_job) {
+  wire::Reader as_event = in;
+  const auto row = as_event.bin(limits::kDurableRowBytes);
+  if (const auto event = EventRow::read(row)) {
+    in = as_event;
+    return on_event(*event, row);
+  }
+  NewJob job;
+  if (!call::Get::whole(in, job)) return in.fail();
+  on_job(job);
 }
 
 }  // namespace
@@ -97,21 +114,41 @@ Result<void> append_item(Bytes& items, const DurableEvent& event, const EventId&
 
 Result<Items> read_items(BytesView bytes, std::size_t most) {
   Items items;
+  Result<void> published;
   for (wire::Reader in(bytes); !in.at_end();) {
-    wire::Reader as_event = in;
-    const auto row = as_event.bin(limits::kDurableRowBytes);
-    if (const auto event = EventRow::read(row)) {
-      if (auto good = check_published(*event); !good) return fail(good.error());
-      items.events.push_back(row);
-      in = as_event;
-    } else if (!call::Get::whole(in, items.jobs.emplace_back())) {
-      in.fail();
-    }
+    read_item(
+        in,
+        [&](const EventRow& event, BytesView row) {
+          published = check_published(event);
+          items.events.push_back(row);
+        },
+        [&](NewJob& job) { items.jobs.push_back(std::move(job)); });
+    if (!published) return fail(published.error());
     if (!in.ok() || items.jobs.size() + items.events.size() > most)
       return fail(Code::kInvalid, "the list of jobs and events is malformed or too long");
   }
   if (auto good = check_new(items.jobs); !good) return fail(good.error());
   return items;
+}
+
+bool has_local_event(BytesView items) {
+  bool local = false;
+  for (wire::Reader in(items); !local && in.ok() && !in.at_end();) {
+    read_item(
+        in, [&](const EventRow& event, BytesView) { local = event.has(EventRow::kLocal); },
+        [](NewJob&) {});
+  }
+  return local;
+}
+
+std::vector<std::string> topics_of_items(BytesView items) {
+  std::vector<std::string> topics;
+  for (wire::Reader in(items); in.ok() && !in.at_end();) {
+    read_item(
+        in, [&](const EventRow& event, BytesView) { topics.emplace_back(event.topic); },
+        [&](NewJob& job) { topics.push_back(std::move(job.topic)); });
+  }
+  return topics;
 }
 
 }  // namespace headrace

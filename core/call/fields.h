@@ -23,7 +23,7 @@
 #include "core/value/value_codec.h"
 #include "core/wire/codec.h"
 #include "core/wire/kinds.h"
-#include "headrace/limits.h"
+#include "headrace/limits/messages.h"
 
 namespace headrace::call {
 

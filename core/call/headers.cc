@@ -3,7 +3,8 @@
 #include "core/base/utf8.h"
 #include "core/call/event_row.h"
 #include "core/wire/codec.h"
-#include "headrace/limits.h"
+#include "headrace/limits/events.h"
+#include "headrace/limits/messages.h"
 
 namespace headrace {
 namespace {

@@ -8,6 +8,8 @@
 #include "core/call/job_query.h"
 #include "core/queue/queue_spec.h"
 #include "core/value/value_codec.h"
+#include "headrace/limits/jobs.h"
+#include "headrace/limits/messages.h"
 #include "headrace/topic.h"
 
 namespace headrace {

@@ -11,7 +11,9 @@
 #include "headrace/error.h"
 #include "headrace/ids.h"
 #include "headrace/job.h"
-#include "headrace/limits.h"
+#include "headrace/limits/jobs.h"
+#include "headrace/limits/messages.h"
+#include "headrace/limits/queues.h"
 #include "headrace/time.h"
 
 namespace headrace {

@@ -2,6 +2,10 @@
 
 #include "core/base/utf8.h"
 #include "core/call/event_row.h"
+#include "headrace/limits/jobs.h"
+#include "headrace/limits/messages.h"
+#include "headrace/limits/schedules.h"
+#include "headrace/limits/settings.h"
 
 namespace headrace {
 namespace {

@@ -2,6 +2,9 @@
 #pragma once
 
 #include "core/call/fields.h"
+#include "headrace/limits/messages.h"
+#include "headrace/limits/schedules.h"
+#include "headrace/limits/settings.h"
 #include "headrace/schedule.h"
 
 namespace headrace {

@@ -2,7 +2,8 @@
 
 #include <utility>
 
-#include "headrace/limits.h"
+#include "headrace/limits/events.h"
+#include "headrace/limits/messages.h"
 
 namespace headrace {
 

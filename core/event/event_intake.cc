@@ -7,7 +7,10 @@
 #include "core/wire/event.h"
 #include "core/wire/event_extras.h"
 #include "core/wire/kinds.h"
-#include "headrace/limits.h"
+#include "headrace/limits/events.h"
+#include "headrace/limits/membership.h"
+#include "headrace/limits/messages.h"
+#include "headrace/limits/windows.h"
 
 namespace headrace {
 namespace {

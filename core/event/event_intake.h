@@ -46,6 +46,7 @@
 #include "core/wire/event_frame.h"
 #include "headrace/error.h"
 #include "headrace/ids.h"
+#include "headrace/limits/events.h"
 #include "headrace/published.h"
 #include "headrace/time.h"
 

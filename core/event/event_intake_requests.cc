@@ -5,7 +5,7 @@
 #include "core/event/event_id.h"
 #include "core/event/event_intake.h"
 #include "core/event/event_lane.h"
-#include "headrace/limits.h"
+#include "headrace/limits/messages.h"
 
 namespace headrace {
 namespace {

@@ -7,7 +7,8 @@
 #include "core/wire/blob.h"
 #include "core/wire/event_frame.h"
 #include "core/wire/kinds.h"
-#include "headrace/limits.h"
+#include "headrace/limits/events.h"
+#include "headrace/limits/messages.h"
 
 namespace headrace {
 namespace {

@@ -20,6 +20,7 @@
 #include "core/wire/frame.h"
 #include "headrace/bytes.h"
 #include "headrace/ids.h"
+#include "headrace/limits/messages.h"
 #include "headrace/time.h"
 
 namespace headrace {

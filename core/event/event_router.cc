@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "core/base/utf8.h"
-#include "headrace/limits.h"
+#include "headrace/limits/events.h"
 
 namespace headrace {
 namespace {

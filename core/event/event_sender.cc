@@ -6,7 +6,9 @@
 #include "core/event/event_id.h"
 #include "core/flow/period.h"
 #include "core/wire/kinds.h"
-#include "headrace/limits.h"
+#include "headrace/limits/events.h"
+#include "headrace/limits/membership.h"
+#include "headrace/limits/messages.h"
 
 namespace headrace {
 namespace {

@@ -39,7 +39,7 @@
 #include "headrace/bytes.h"
 #include "headrace/error.h"
 #include "headrace/ids.h"
-#include "headrace/limits.h"
+#include "headrace/limits/events.h"
 #include "headrace/time.h"
 
 namespace headrace {

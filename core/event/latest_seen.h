@@ -13,7 +13,7 @@
 #include <unordered_map>
 
 #include "headrace/ids.h"
-#include "headrace/limits.h"
+#include "headrace/limits/events.h"
 #include "headrace/time.h"
 
 namespace headrace {

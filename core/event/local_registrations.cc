@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "core/base/check.h"
+#include "headrace/limits/events.h"
 #include "headrace/topic.h"
 
 namespace headrace {

@@ -20,7 +20,6 @@
 #include "core/event/registration_advert.h"
 #include "core/topic/topic_tree.h"
 #include "headrace/error.h"
-#include "headrace/limits.h"
 
 namespace headrace {
 

@@ -4,7 +4,7 @@
 
 #include "core/base/check.h"
 #include "core/base/utf8.h"
-#include "headrace/limits.h"
+#include "headrace/limits/events.h"
 
 namespace headrace {
 

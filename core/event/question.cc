@@ -4,7 +4,8 @@
 #include "core/value/value_codec.h"
 #include "core/wire/frame.h"
 #include "headrace/ids.h"
-#include "headrace/limits.h"
+#include "headrace/limits/events.h"
+#include "headrace/limits/messages.h"
 #include "headrace/topic.h"
 
 namespace headrace {

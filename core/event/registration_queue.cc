@@ -4,6 +4,7 @@
 #include <limits>
 
 #include "core/event/event_lane.h"
+#include "headrace/limits/events.h"
 
 namespace headrace {
 namespace {

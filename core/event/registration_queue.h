@@ -22,7 +22,7 @@
 #include "core/event/registration.h"
 #include "core/wire/event.h"
 #include "headrace/ids.h"
-#include "headrace/limits.h"
+#include "headrace/limits/events.h"
 #include "headrace/overflow_queue.h"
 #include "headrace/time.h"
 

@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "headrace/limits.h"
+#include "headrace/limits/events.h"
 
 namespace headrace {
 

@@ -4,7 +4,7 @@
 #include <set>
 #include <tuple>
 
-#include "headrace/limits.h"
+#include "headrace/limits/events.h"
 
 namespace headrace {
 

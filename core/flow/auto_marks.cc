@@ -3,7 +3,8 @@
 #include <algorithm>
 
 #include "core/base/check.h"
-#include "headrace/limits.h"
+#include "headrace/limits/jobs.h"
+#include "headrace/limits/node.h"
 
 namespace headrace {
 namespace {

@@ -21,7 +21,7 @@
 
 #include "core/wire/window.h"
 #include "headrace/ids.h"
-#include "headrace/limits.h"
+#include "headrace/limits/windows.h"
 #include "headrace/time.h"
 
 namespace headrace {

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "headrace/limits.h"
+#include "headrace/limits/jobs.h"
 
 namespace headrace {
 

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "core/flow/period.h"
-#include "headrace/limits.h"
+#include "headrace/limits/node.h"
 
 namespace headrace::job {
 namespace {

@@ -2,7 +2,9 @@
 #include "core/base/words.h"
 #include "core/call/event_row.h"
 #include "core/job/job_owner.h"
-#include "headrace/limits.h"
+#include "headrace/limits/jobs.h"
+#include "headrace/limits/messages.h"
+#include "headrace/limits/node.h"
 
 namespace headrace::job {
 

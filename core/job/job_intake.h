@@ -27,6 +27,7 @@
 #include "core/job/prefetch.h"
 #include "core/turn/turn.h"
 #include "core/wire/job.h"
+#include "headrace/queue.h"
 #include "headrace/topic.h"
 
 namespace headrace::job {

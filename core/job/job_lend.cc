@@ -7,7 +7,8 @@
 #include <algorithm>
 
 #include "core/job/job_owner.h"
-#include "headrace/limits.h"
+#include "headrace/limits/jobs.h"
+#include "headrace/limits/node.h"
 
 namespace headrace::job {
 namespace {

@@ -2,6 +2,8 @@
 #include "core/base/words.h"
 #include "core/job/job_owner.h"
 #include "core/value/value_codec.h"
+#include "headrace/limits/jobs.h"
+#include "headrace/limits/messages.h"
 
 namespace headrace::job {
 namespace {

@@ -20,6 +20,7 @@
 #include <vector>
 
 #include "core/base/random.h"
+#include "core/call/job_calls.h"
 #include "core/call/new_job.h"
 #include "core/job/caller_ids.h"
 #include "core/job/delayed_set.h"

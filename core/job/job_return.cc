@@ -8,7 +8,7 @@
 
 #include "core/job/job_owner.h"
 #include "core/job/limited.h"
-#include "headrace/limits.h"
+#include "headrace/limits/jobs.h"
 
 namespace headrace::job {
 namespace {

@@ -8,6 +8,10 @@
 #include "core/queue/queue_spec.h"
 #include "core/turn/turn.h"
 #include "core/wire/job.h"
+#include "headrace/limits/jobs.h"
+#include "headrace/limits/messages.h"
+#include "headrace/limits/queues.h"
+#include "headrace/limits/windows.h"
 
 namespace headrace::job {
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "core/job/job_intake.h"
+#include "headrace/limits/windows.h"
 
 namespace headrace::job {
 namespace {

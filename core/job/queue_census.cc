@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "headrace/limits/queues.h"
+
 namespace headrace::job {
 namespace {
 

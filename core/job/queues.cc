@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "core/base/check.h"
+#include "headrace/limits/queues.h"
 
 namespace headrace::job {
 namespace {

@@ -1,7 +1,8 @@
 #include "core/job/unstored.h"
 
 #include "core/job_store/retention.h"
-#include "headrace/limits.h"
+#include "headrace/limits/jobs.h"
+#include "headrace/limits/node.h"
 
 namespace headrace::job {
 namespace {

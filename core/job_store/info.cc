@@ -1,7 +1,7 @@
 #include "core/job_store/info.h"
 
 #include "core/value/value_codec.h"
-#include "headrace/limits.h"
+#include "headrace/limits/jobs.h"
 
 namespace headrace::job {
 namespace {

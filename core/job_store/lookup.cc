@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "headrace/limits.h"
+#include "headrace/limits/node.h"
 
 namespace headrace::job {
 namespace {

@@ -7,6 +7,7 @@
 #include "core/job_store/journal.h"
 #include "core/job_store/rows.h"
 #include "core/store/quarantine.h"
+#include "headrace/limits/node.h"
 
 namespace headrace::job {
 namespace {

@@ -4,7 +4,8 @@
 
 #include "core/call/fields.h"
 #include "core/wire/codec.h"
-#include "headrace/limits.h"
+#include "headrace/limits/jobs.h"
+#include "headrace/limits/messages.h"
 
 namespace headrace::job {
 namespace {

@@ -17,6 +17,7 @@
 #include "core/wire/job.h"
 #include "headrace/ids.h"
 #include "headrace/job.h"
+#include "headrace/limits/queues.h"
 
 namespace headrace::job {
 

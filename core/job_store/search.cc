@@ -2,7 +2,8 @@
 
 #include <algorithm>
 
-#include "headrace/limits.h"
+#include "headrace/limits/jobs.h"
+#include "headrace/limits/node.h"
 
 namespace headrace::job {
 namespace {

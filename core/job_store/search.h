@@ -7,6 +7,7 @@
 #include <functional>
 #include <vector>
 
+#include "core/call/answers.h"
 #include "core/job_store/chapter_index.h"
 #include "core/job_store/info.h"
 

@@ -6,7 +6,8 @@
 #include "core/job_store/journal.h"
 #include "core/job_store/rows.h"
 #include "core/store/meta.h"
-#include "headrace/limits.h"
+#include "headrace/limits/jobs.h"
+#include "headrace/limits/messages.h"
 
 namespace headrace::job {
 namespace {

@@ -4,7 +4,7 @@
 
 #include "core/wire/codec.h"
 #include "headrace/endian.h"
-#include "headrace/limits.h"
+#include "headrace/limits/membership.h"
 
 namespace headrace {
 namespace {

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "headrace/limits/membership.h"
+
 namespace headrace {
 namespace {
 

@@ -8,7 +8,7 @@
 #include <map>
 
 #include "headrace/ids.h"
-#include "headrace/limits.h"
+#include "headrace/limits/membership.h"
 
 namespace headrace {
 

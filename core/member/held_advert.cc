@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "core/member/advert_edit.h"
-#include "headrace/limits.h"
+#include "headrace/limits/membership.h"
 
 namespace headrace {
 namespace {

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "core/base/check.h"
+#include "headrace/limits/membership.h"
 
 namespace headrace {
 

@@ -14,7 +14,6 @@
 #include "core/member/outputs.h"
 #include "core/member/profile.h"
 #include "core/member/suspicion.h"
-#include "headrace/limits.h"
 
 namespace headrace {
 

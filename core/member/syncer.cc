@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "headrace/limits/membership.h"
+
 namespace headrace {
 
 void Syncer::begin(const MemberRecord& peer) {

@@ -1,5 +1,8 @@
 #include "core/outbox/inbox.h"
 
+#include "headrace/limits/durable.h"
+#include "headrace/limits/messages.h"
+
 namespace headrace::outbox {
 namespace {
 

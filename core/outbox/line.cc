@@ -3,6 +3,8 @@
 #include <cmath>
 
 #include "core/store/quarantine.h"
+#include "headrace/limits/durable.h"
+#include "headrace/limits/messages.h"
 
 namespace headrace::outbox {
 namespace {

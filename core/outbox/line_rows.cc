@@ -4,6 +4,7 @@
 #include "core/store/keys.h"
 #include "core/store/quarantine.h"
 #include "headrace/endian.h"
+#include "headrace/limits/durable.h"
 
 namespace headrace::outbox {
 namespace {

@@ -10,6 +10,9 @@
 #include "core/store/record.h"
 #include "core/store/store.h"
 #include "headrace/durable.h"
+#include "headrace/limits/durable.h"
+#include "headrace/limits/messages.h"
+#include "headrace/limits/windows.h"
 
 namespace headrace::outbox {
 

@@ -3,6 +3,8 @@
 #include "core/call/event_row.h"
 #include "core/store/keys.h"
 #include "core/store/quarantine.h"
+#include "headrace/limits/durable.h"
+#include "headrace/limits/node.h"
 
 namespace headrace::outbox {
 namespace {

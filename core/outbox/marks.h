@@ -7,6 +7,7 @@
 
 #include "core/outbox/lines.h"
 #include "core/outbox/messages.h"
+#include "headrace/limits/durable.h"
 
 namespace headrace::outbox {
 

@@ -3,6 +3,8 @@
 #pragma once
 
 #include "core/outbox/line_rows.h"
+#include "headrace/limits/durable.h"
+#include "headrace/limits/messages.h"
 
 namespace headrace::outbox {
 

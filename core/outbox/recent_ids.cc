@@ -1,6 +1,7 @@
 #include "core/outbox/recent_ids.h"
 
 #include "core/store/keys.h"
+#include "headrace/limits/durable.h"
 
 namespace headrace::outbox {
 namespace {

@@ -1,5 +1,7 @@
 #include "core/outbox/relay.h"
 
+#include "headrace/limits/durable.h"
+
 namespace headrace::outbox {
 namespace {
 

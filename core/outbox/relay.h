@@ -6,6 +6,7 @@
 
 #include <memory>
 
+#include "core/call/durable_calls.h"
 #include "core/outbox/inbox.h"
 #include "core/outbox/marks.h"
 #include "core/outbox/recent_ids.h"

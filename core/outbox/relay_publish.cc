@@ -3,6 +3,9 @@
 #include "core/outbox/relay.h"
 #include "core/store/keys.h"
 #include "core/store/quarantine.h"
+#include "headrace/limits/durable.h"
+#include "headrace/limits/events.h"
+#include "headrace/limits/messages.h"
 
 namespace headrace::outbox {
 namespace {

@@ -1,6 +1,8 @@
 #include "core/outbox/stream.h"
 
 #include "core/wire/blob.h"
+#include "headrace/limits/durable.h"
+#include "headrace/limits/messages.h"
 
 namespace headrace::outbox {
 namespace {

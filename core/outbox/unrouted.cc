@@ -2,6 +2,7 @@
 
 #include "core/base/utf8.h"
 #include "core/outbox/stream.h"
+#include "headrace/limits/node.h"
 
 namespace headrace::outbox {
 namespace {

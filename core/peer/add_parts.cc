@@ -3,7 +3,8 @@
 #include <algorithm>
 #include <iterator>
 
-#include "headrace/limits.h"
+#include "headrace/limits/messages.h"
+#include "headrace/limits/node.h"
 
 namespace headrace {
 namespace {

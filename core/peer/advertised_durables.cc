@@ -3,6 +3,8 @@
 #include "core/call/event_row.h"
 #include "core/event/registration_advert.h"
 #include "core/outbox/registrations.h"
+#include "headrace/limits/durable.h"
+#include "headrace/limits/settings.h"
 
 namespace headrace {
 namespace {

@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "core/turn/turn.h"
-#include "headrace/limits.h"
+#include "headrace/limits/node.h"
 
 namespace headrace {
 

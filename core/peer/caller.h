@@ -5,7 +5,7 @@
 
 #include "headrace/bytes.h"
 #include "headrace/ids.h"
-#include "headrace/limits.h"
+#include "headrace/limits/jobs.h"
 
 namespace headrace {
 

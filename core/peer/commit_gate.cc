@@ -30,7 +30,7 @@ void CommitGate::release(std::vector<Action>& out) {
 std::vector<AnswerCall> CommitGate::abandon(const Error& why) {
   std::vector<AnswerCall> answers;
   waiting_.drain([&](Action action) {
-    auto* call = std::get_if<AnswerCall>(&action);
+    auto* call = unbox_if<AnswerCall>(action);
     if (call == nullptr) return;
     const auto* added = call->answer ? std::get_if<Added>(&*call->answer) : nullptr;
     if (added != nullptr) call->unsure = added->ids;
@@ -41,7 +41,7 @@ std::vector<AnswerCall> CommitGate::abandon(const Error& why) {
     answers.push_back(std::move(*call));
   });
   for (auto& action : std::exchange(free_, {})) {  // waits for nothing: it stands as it is
-    if (auto* call = std::get_if<AnswerCall>(&action)) answers.push_back(std::move(*call));
+    if (auto* call = unbox_if<AnswerCall>(action)) answers.push_back(std::move(*call));
   }
   return answers;
 }

@@ -6,6 +6,7 @@
 
 #include <vector>
 
+#include "core/router/call_actions.h"
 #include "core/turn/after_queue.h"
 #include "core/turn/turn.h"
 

@@ -4,7 +4,8 @@
 #include <string>
 #include <utility>
 
-#include "headrace/limits.h"
+#include "headrace/limits/clients.h"
+#include "headrace/limits/node.h"
 
 namespace headrace {
 

@@ -11,6 +11,7 @@
 
 #include "core/call/calls.h"
 #include "core/peer/caller.h"
+#include "headrace/limits/node.h"
 
 namespace headrace {
 

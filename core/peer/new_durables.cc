@@ -1,6 +1,8 @@
 #include "core/peer/new_durables.h"
 
 #include "core/peer/advertised_durables.h"
+#include "headrace/limits/durable.h"
+#include "headrace/limits/settings.h"
 
 namespace headrace {
 namespace {

@@ -1,7 +1,11 @@
 #include "core/peer/node_advert.h"
 
 #include "core/wire/codec.h"
-#include "headrace/limits.h"
+#include "headrace/limits/jobs.h"
+#include "headrace/limits/membership.h"
+#include "headrace/limits/messages.h"
+#include "headrace/limits/node.h"
+#include "headrace/limits/settings.h"
 
 namespace headrace {
 

@@ -9,7 +9,6 @@
 #include "core/schedule/scheduler.h"
 #include "core/settings/shared_settings.h"
 #include "core/store/meta.h"
-#include "headrace/limits.h"
 
 namespace headrace {
 namespace {

@@ -3,7 +3,8 @@
 #include <algorithm>
 
 #include "core/peer/peer.h"
-#include "headrace/limits.h"
+#include "headrace/limits/messages.h"
+#include "headrace/limits/node.h"
 
 namespace headrace {
 namespace {
@@ -118,7 +119,7 @@ void Peer::close_call(Ticket ticket, Result<Answer> answer, const After& after) 
     return;
   }
   const Caller& caller = call->caller;
-  if (caller.kind == Caller::Kind::kProgram) return turn_.act(AnswerCall{caller.call, std::move(answer), call->changes}, after);
+  if (caller.kind == Caller::Kind::kProgram) return turn_.act(box(AnswerCall{caller.call, std::move(answer), call->changes}), after);
   if (!answer && call->changes && answer.error().code != Code::kInvalid) desk_.refuse(caller, answer.error());
   if (!answer) return reply(caller, fail(answer.error()), after);
   reply(caller, call::to_body(*answer, {caller.result_bytes, turn_.wall}), after);

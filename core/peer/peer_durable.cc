@@ -9,6 +9,8 @@
 #include "core/settings/shared_settings.h"
 #include "core/store/meta.h"
 #include "core/value/value_codec.h"
+#include "headrace/limits/durable.h"
+#include "headrace/limits/messages.h"
 
 namespace headrace {
 namespace {

@@ -5,6 +5,7 @@
 #include "core/peer/peer.h"
 #include "core/settings/shared_settings.h"
 #include "core/value/value_codec.h"
+#include "headrace/limits/membership.h"
 
 namespace headrace {
 namespace {

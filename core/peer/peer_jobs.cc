@@ -5,7 +5,8 @@
 #include "core/job/job_owner.h"
 #include "core/peer/peer.h"
 #include "core/schedule/scheduler.h"
-#include "headrace/limits.h"
+#include "headrace/limits/jobs.h"
+#include "headrace/limits/node.h"
 
 namespace headrace {
 namespace {

@@ -8,7 +8,9 @@
 #include "core/schedule/scheduler.h"
 #include "core/settings/shared_settings.h"
 #include "core/wire/kinds.h"
-#include "headrace/limits.h"
+#include "headrace/limits/jobs.h"
+#include "headrace/limits/messages.h"
+#include "headrace/limits/node.h"
 
 namespace headrace {
 namespace {

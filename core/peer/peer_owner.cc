@@ -4,7 +4,8 @@
 #include "core/peer/node_advert.h"
 #include "core/peer/peer.h"
 #include "core/peer/porter.h"
-#include "headrace/limits.h"
+#include "headrace/limits/jobs.h"
+#include "headrace/limits/messages.h"
 
 namespace headrace {
 namespace {

@@ -8,6 +8,8 @@
 #include "core/schedule/scheduler.h"
 #include "core/settings/shared_settings.h"
 #include "core/value/value_codec.h"
+#include "headrace/limits/messages.h"
+#include "headrace/limits/queues.h"
 
 namespace headrace {
 namespace {

@@ -5,7 +5,9 @@
 #include "core/base/check.h"
 #include "core/event/registration.h"
 #include "core/peer/peer.h"
-#include "headrace/limits.h"
+#include "headrace/limits/clients.h"
+#include "headrace/limits/messages.h"
+#include "headrace/limits/node.h"
 
 namespace headrace {
 namespace {
@@ -26,7 +28,7 @@ void Peer::serve(const Now&, Ticket ticket, call::ListRegistrations&) {
 }
 
 void Peer::serve(const Now&, Ticket ticket, call::Publish& call) {
-  turn_.act(ClientPublish{ticket, std::move(call)});
+  turn_.act(box(ClientPublish{ticket, std::move(call)}));
 }
 
 void Peer::serve(const Now& now, Ticket ticket, call::Subscribe& call) {
@@ -49,7 +51,7 @@ void Peer::serve(const Now& now, Ticket ticket, call::Subscribe& call) {
     const auto number = ++last_subscription_;
     client.subscriptions[call.subscription] = number;
     subscriptions_[number] = {caller.client, call.subscription};
-    turn_.act(ClientSubscribe{number, std::move(call.wanted)});
+    turn_.act(box(ClientSubscribe{number, std::move(call.wanted)}));
   }
   close_call(ticket, Nothing{});
 }
@@ -69,10 +71,10 @@ void Peer::serve(const Now&, Ticket ticket, call::Unsubscribe& call) {
 // --- The daemon's.
 
 void Peer::serve(const Now&, Ticket ticket, call::KeepRegistration& call) {
-  turn_.act(ServeCall{ticket, std::move(call)});
+  turn_.act(box(ServeCall{ticket, std::move(call)}));
 }
-void Peer::serve(const Now&, Ticket ticket, call::ListKept& call) { turn_.act(ServeCall{ticket, call}); }
-void Peer::serve(const Now&, Ticket ticket, call::RemoveKept& call) { turn_.act(ServeCall{ticket, call}); }
+void Peer::serve(const Now&, Ticket ticket, call::ListKept& call) { turn_.act(box(ServeCall{ticket, call})); }
+void Peer::serve(const Now&, Ticket ticket, call::RemoveKept& call) { turn_.act(box(ServeCall{ticket, call})); }
 
 void Peer::served(Ticket ticket, const Result<Bytes>& body, const WriteBatch& rows) {
   After after;

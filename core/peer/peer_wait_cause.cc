@@ -5,6 +5,7 @@
 #include "core/base/utf8.h"
 #include "core/peer/peer.h"
 #include "core/settings/shared_settings.h"
+#include "headrace/limits/messages.h"
 
 namespace headrace {
 

@@ -1,6 +1,8 @@
 // Porter: the parcels that leave.
 #include "core/peer/porter.h"
 
+#include "headrace/limits/queues.h"
+
 namespace headrace {
 namespace {
 

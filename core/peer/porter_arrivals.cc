@@ -2,6 +2,7 @@
 // looked up, so that a job which is here already does not become a second job.
 #include "core/peer/porter.h"
 #include "core/schedule/firing.h"
+#include "headrace/limits/durable.h"
 
 namespace headrace {
 namespace {

@@ -1,6 +1,7 @@
 // Porter: what each queue does at this node, by the records and by who is there.
 #include "core/job/limited.h"
 #include "core/peer/porter.h"
+#include "headrace/limits/messages.h"
 
 namespace headrace {
 namespace {

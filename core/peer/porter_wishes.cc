@@ -1,6 +1,7 @@
 // Porter: queues that are to move, and a node that is to leave.
 #include "core/base/utf8.h"
 #include "core/peer/porter.h"
+#include "headrace/limits/messages.h"
 
 namespace headrace {
 namespace {

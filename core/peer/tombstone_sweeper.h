@@ -8,7 +8,7 @@
 // Owned by the Porter. One thread, one batch of ids at a time, and nothing blocks.
 #pragma once
 
-#include "core/call/calls.h"
+#include "core/call/queue_calls.h"
 #include "core/job/job_owner.h"
 #include "core/peer/whereabouts.h"
 

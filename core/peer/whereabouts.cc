@@ -5,6 +5,8 @@
 #include "core/base/words.h"
 #include "core/peer/node_advert.h"
 #include "core/value/value_codec.h"
+#include "headrace/limits/membership.h"
+#include "headrace/limits/messages.h"
 
 namespace headrace {
 namespace {

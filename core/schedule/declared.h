@@ -8,7 +8,7 @@
 #include <set>
 #include <vector>
 
-#include "core/call/calls.h"
+#include "core/call/schedule_calls.h"
 
 namespace headrace::schedule {
 

@@ -10,6 +10,7 @@
 #include <functional>
 
 #include "core/schedule/marks.h"
+#include "headrace/limits/settings.h"
 
 namespace headrace::schedule {
 

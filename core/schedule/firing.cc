@@ -1,6 +1,7 @@
 #include "core/schedule/firing.h"
 
 #include "core/wire/frame.h"
+#include "headrace/limits/jobs.h"
 
 namespace headrace::schedule {
 namespace {

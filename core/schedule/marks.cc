@@ -4,6 +4,7 @@
 #include "core/store/keys.h"
 #include "core/store/quarantine.h"
 #include "core/store/record.h"
+#include "headrace/limits/node.h"
 
 namespace headrace::schedule {
 namespace {

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "core/call/schedule_codec.h"
+#include "headrace/limits/messages.h"
 
 namespace headrace::schedule {
 

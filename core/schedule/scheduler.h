@@ -9,7 +9,7 @@
 // is due in it.
 #pragma once
 
-#include "core/call/calls.h"
+#include "core/call/schedule_calls.h"
 #include "core/schedule/declared.h"
 #include "core/schedule/exchange.h"
 #include "core/schedule/firing.h"

@@ -1,6 +1,9 @@
 // Scheduler: the calls that change schedules.
 #include "core/base/random_id.h"
 #include "core/schedule/scheduler.h"
+#include "headrace/limits/messages.h"
+#include "headrace/limits/schedules.h"
+#include "headrace/limits/settings.h"
 
 namespace headrace::schedule {
 namespace {

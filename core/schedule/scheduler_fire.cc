@@ -1,5 +1,7 @@
 // Scheduler: the times that have come.
 #include "core/schedule/scheduler.h"
+#include "headrace/limits/messages.h"
+#include "headrace/limits/schedules.h"
 
 namespace headrace::schedule {
 namespace {

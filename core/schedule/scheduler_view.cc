@@ -1,6 +1,7 @@
 // Scheduler: what people are told.
 #include "core/base/utf8.h"
 #include "core/schedule/scheduler.h"
+#include "headrace/limits/messages.h"
 
 namespace headrace::schedule {
 namespace {

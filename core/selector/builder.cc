@@ -4,6 +4,7 @@
 #include <charconv>
 
 #include "core/base/check.h"
+#include "headrace/limits/selectors.h"
 
 namespace headrace::selector {
 namespace {

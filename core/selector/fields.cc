@@ -5,6 +5,7 @@
 
 #include "core/selector/same_text.h"
 #include "core/value/value_codec.h"
+#include "headrace/limits/messages.h"
 
 namespace headrace::selector {
 namespace {

@@ -12,7 +12,8 @@
 #include "core/selector/program.h"
 #include "core/selector/selector.h"
 #include "core/wire/codec.h"
-#include "headrace/limits.h"
+#include "headrace/limits/messages.h"
+#include "headrace/limits/selectors.h"
 
 namespace headrace::selector {
 

@@ -1,7 +1,7 @@
 #include "core/selector/like_pattern.h"
 
 #include "core/base/utf8.h"
-#include "headrace/limits.h"
+#include "headrace/limits/selectors.h"
 
 namespace headrace::selector {
 namespace {

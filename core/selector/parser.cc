@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "headrace/limits/selectors.h"
+
 namespace headrace::selector {
 namespace {
 

@@ -3,6 +3,7 @@
 
 #include "core/base/utf8.h"
 #include "core/selector/parser.h"
+#include "headrace/limits/selectors.h"
 
 namespace headrace::selector {
 namespace {

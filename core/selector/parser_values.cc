@@ -1,5 +1,6 @@
 // Arithmetic, and what stands for a value.
 #include "core/selector/parser.h"
+#include "headrace/limits/selectors.h"
 
 namespace headrace::selector {
 namespace {

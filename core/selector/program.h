@@ -14,7 +14,7 @@
 
 #include "core/selector/like_pattern.h"
 #include "core/selector/operand.h"
-#include "headrace/limits.h"
+#include "headrace/limits/selectors.h"
 
 namespace headrace::selector {
 

@@ -7,7 +7,7 @@
 #include "core/selector/evaluation.h"
 #include "core/selector/parser.h"
 #include "core/selector/printer.h"
-#include "headrace/limits.h"
+#include "headrace/limits/selectors.h"
 
 namespace headrace {
 namespace {

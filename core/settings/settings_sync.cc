@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "core/settings/shared_settings.h"
-#include "headrace/limits.h"
+#include "headrace/limits/settings.h"
 
 namespace headrace {
 namespace {

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "headrace/limits.h"
+#include "headrace/limits/settings.h"
 
 namespace headrace {
 namespace {

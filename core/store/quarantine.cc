@@ -2,7 +2,7 @@
 
 #include "core/store/keys.h"
 #include "core/store/record.h"
-#include "headrace/limits.h"
+#include "headrace/limits/messages.h"
 
 namespace headrace {
 

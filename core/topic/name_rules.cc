@@ -4,7 +4,7 @@
 #include <string>
 
 #include "core/base/utf8.h"
-#include "headrace/limits.h"
+#include "headrace/limits/messages.h"
 
 namespace headrace {
 namespace {

@@ -12,7 +12,6 @@
 #include <variant>
 #include <vector>
 
-#include "core/call/calls.h"
 #include "core/store/batch.h"
 #include "core/store/store.h"
 #include "core/turn/after.h"
@@ -123,32 +122,17 @@ struct DurableEnded {  // removed, or its count has run out
   std::string name;
 };
 
-// The answer to a call of this node's own program.
+// The actions about calls stand in core/router/call_actions.h. They are large and depend on every
+// call type, so an Action holds them by pointer.
+struct AnswerCall;
+struct ClientSubscribe;
+struct ClientPublish;
+struct ServeCall;
+template <typename Large>
+using Boxed = std::shared_ptr<Large>;
 using CallNumber = std::uint64_t;
-struct AnswerCall {
-  CallNumber call = 0;
-  Result<Answer> answer;
-  bool changes = false;  // the call did: call::changes()
-  std::vector<JobId> unsure{};  // the jobs of an add that ended while it waited for its commit
-};
-
-// A client wants events: Peer::client_event() passes them on. Register and unregister them like a program's own.
-struct ClientSubscribe {
-  std::uint64_t subscription = 0;  // Peer's number
-  Wanted wanted;                   // valid
-};
 struct ClientUnsubscribe {
   std::uint64_t subscription = 0;
-};
-// A client publishes; or calls what the daemon around the Peer answers, only with PeerConfig::daemon. Report with
-// Peer::served.
-struct ClientPublish {
-  std::uint64_t ticket = 0;
-  call::Publish event;
-};
-struct ServeCall {
-  std::uint64_t ticket = 0;
-  call::Any call;
 };
 
 struct MembersChanged {};          // Peer::members() has changed
@@ -163,8 +147,8 @@ struct Note {
 };
 
 using Action = std::variant<Send, SendEndpoint, SendClient, Reach, Unreach, StartJob, StopJob, WithdrawJobs, JobNoted,
-                            WaitRefused, SystemEvent, HandleRows, DurableEnded, AnswerCall,
-                            ClientSubscribe, ClientUnsubscribe, ClientPublish, ServeCall,
+                            WaitRefused, SystemEvent, HandleRows, DurableEnded, Boxed<AnswerCall>,
+                            Boxed<ClientSubscribe>, ClientUnsubscribe, Boxed<ClientPublish>, Boxed<ServeCall>,
                             MembersChanged, ReadyNow, IncarnationNeeded, Note>;
 
 struct TurnOutput {

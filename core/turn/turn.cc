@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "core/base/check.h"
-#include "headrace/limits.h"
+#include "headrace/limits/node.h"
 
 namespace headrace {
 

@@ -9,7 +9,7 @@
 
 #include "core/base/utf8.h"
 #include "core/wire/codec.h"
-#include "headrace/limits.h"
+#include "headrace/limits/messages.h"
 
 namespace headrace {
 namespace {

@@ -13,7 +13,7 @@
 
 #include "headrace/bytes.h"
 #include "headrace/error.h"
-#include "headrace/limits.h"
+#include "headrace/limits/messages.h"
 #include "headrace/params.h"
 #include "headrace/value.h"
 

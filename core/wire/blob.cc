@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "core/wire/kinds.h"
-#include "headrace/limits.h"
+#include "headrace/limits/messages.h"
 
 namespace headrace::wire {
 

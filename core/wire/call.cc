@@ -1,6 +1,7 @@
 #include "core/wire/call.h"
 
-#include "headrace/limits.h"
+#include "headrace/limits/events.h"
+#include "headrace/limits/messages.h"
 
 namespace headrace::wire {
 namespace {

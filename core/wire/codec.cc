@@ -1,6 +1,6 @@
 #include "core/wire/codec.h"
 
-#include "headrace/limits.h"
+#include "headrace/limits/messages.h"
 
 namespace headrace::wire {
 

@@ -3,7 +3,8 @@
 #include <cstring>
 
 #include "core/wire/kinds.h"
-#include "headrace/limits.h"
+#include "headrace/limits/events.h"
+#include "headrace/limits/messages.h"
 
 namespace headrace::wire {
 namespace {

@@ -4,7 +4,8 @@
 #include <iterator>
 
 #include "core/wire/codec.h"
-#include "headrace/limits.h"
+#include "headrace/limits/events.h"
+#include "headrace/limits/messages.h"
 
 namespace headrace::wire {
 namespace {

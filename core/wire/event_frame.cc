@@ -2,7 +2,7 @@
 
 #include "core/base/check.h"
 #include "core/wire/kinds.h"
-#include "headrace/limits.h"
+#include "headrace/limits/messages.h"
 
 namespace headrace::wire {
 namespace {

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "headrace/limits/messages.h"
+
 namespace headrace::wire {
 
 namespace {

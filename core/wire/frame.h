@@ -24,7 +24,7 @@
 #include "core/wire/codec.h"
 #include "headrace/bytes.h"
 #include "headrace/ids.h"
-#include "headrace/limits.h"
+#include "headrace/limits/messages.h"
 
 namespace headrace::wire {
 

@@ -4,7 +4,9 @@
 #include <tuple>
 
 #include "core/wire/kinds.h"
-#include "headrace/limits.h"
+#include "headrace/limits/jobs.h"
+#include "headrace/limits/messages.h"
+#include "headrace/limits/windows.h"
 
 namespace headrace::wire {
 namespace {

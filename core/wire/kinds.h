@@ -63,7 +63,7 @@ enum class Kind : std::uint8_t {
   kLaneQuery = 74,  // control
   kEventFrame = 75, // data: a frame of kEvent messages, and its place in the lane's window
 
-  // Calls, whose kinds stand with them in core/call/calls.h: 91 to 98, 101 to 119, 124 to 198.
+  // Calls, whose kinds stand with them in core/call/*_calls.h: 91 to 98, 101 to 119, 124 to 198.
   kAnswer = 90,
   kClientEvent = 99,
   kClientAlive = 100,

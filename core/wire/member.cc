@@ -3,6 +3,8 @@
 #include <utility>
 
 #include "core/wire/codec.h"
+#include "headrace/limits/membership.h"
+#include "headrace/limits/messages.h"
 
 namespace headrace::wire {
 namespace {

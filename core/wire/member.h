@@ -19,7 +19,6 @@
 #include "headrace/bytes.h"
 #include "headrace/error.h"
 #include "headrace/ids.h"
-#include "headrace/limits.h"
 #include "headrace/time.h"
 
 namespace headrace::wire {

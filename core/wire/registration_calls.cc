@@ -1,6 +1,7 @@
 #include "core/wire/registration_calls.h"
 
-#include "headrace/limits.h"
+#include "headrace/limits/daemon.h"
+#include "headrace/limits/messages.h"
 
 namespace headrace::wire {
 

@@ -2,7 +2,7 @@
 
 #include "core/wire/frame.h"
 #include "core/wire/kinds.h"
-#include "headrace/limits.h"
+#include "headrace/limits/settings.h"
 
 namespace headrace::wire {
 namespace {

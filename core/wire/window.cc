@@ -2,7 +2,8 @@
 
 #include <algorithm>
 
-#include "headrace/limits.h"
+#include "headrace/limits/messages.h"
+#include "headrace/limits/windows.h"
 
 namespace headrace::wire {
 namespace {

@@ -10,7 +10,7 @@
 #include "core/peer/add_parts.h"
 #include "core/settings/settings_table.h"
 #include "core/value/value_codec.h"
-#include "headrace/limits.h"
+#include "headrace/limits/messages.h"
 #include "headrace/topic.h"
 #include "nodes/client/connection.h"
 #include "nodes/control/transaction.h"

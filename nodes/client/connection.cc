@@ -7,7 +7,8 @@
 
 #include "core/base/check.h"
 #include "core/wire/kinds.h"
-#include "headrace/limits.h"
+#include "headrace/limits/clients.h"
+#include "headrace/limits/messages.h"
 #include "transport/thread.h"
 
 namespace headrace::client {

@@ -8,6 +8,7 @@
 #include <fstream>
 
 #include "core/schedule/firing.h"
+#include "headrace/limits/messages.h"
 
 namespace headrace::control {
 namespace {

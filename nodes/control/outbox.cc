@@ -1,5 +1,7 @@
 #include "headrace/outbox.h"
 
+#include "headrace/limits/jobs.h"
+#include "headrace/limits/messages.h"
 #include "nodes/control/owners.h"
 
 namespace headrace {

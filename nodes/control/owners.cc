@@ -2,6 +2,7 @@
 
 #include <map>
 
+#include "headrace/limits/jobs.h"
 #include "nodes/threads/interrupt.h"
 
 namespace headrace::control {

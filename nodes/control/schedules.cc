@@ -4,10 +4,11 @@
 
 #include "core/schedule/firing.h"
 #include "core/schedule/times.h"
+#include "headrace/limits/settings.h"
 #include "nodes/control/declarer.h"
 #include "nodes/control/owners.h"
-#include "nodes/runtime/clock.h"
 #include "nodes/runtime/zones.h"
+#include "nodes/threads/clock.h"
 
 namespace headrace {
 namespace {

@@ -3,6 +3,7 @@
 #include <sodium.h>
 
 #include "core/call/event_row.h"
+#include "headrace/limits/durable.h"
 #include "headrace/outbox.h"
 #include "nodes/control/owners.h"
 

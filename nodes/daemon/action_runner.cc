@@ -5,7 +5,8 @@
 
 #include "core/base/utf8.h"
 #include "core/value/value_codec.h"
-#include "headrace/limits.h"
+#include "headrace/limits/daemon.h"
+#include "headrace/limits/messages.h"
 #include "nodes/threads/thread.h"
 
 namespace headrace::daemon {

@@ -5,7 +5,8 @@
 #include <utility>
 
 #include "core/base/utf8.h"
-#include "headrace/limits.h"
+#include "headrace/limits/daemon.h"
+#include "headrace/limits/messages.h"
 #include "nodes/daemon/kept_rows.h"
 #include "nodes/daemon/registration_options.h"
 #include "nodes/daemon/retry.h"

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "core/base/utf8.h"
-#include "headrace/limits.h"
+#include "headrace/limits/daemon.h"
 #include "nodes/daemon/daemon.h"
 #include "nodes/daemon/registration_options.h"
 #include "nodes/daemon/retry.h"

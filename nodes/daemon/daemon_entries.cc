@@ -4,7 +4,6 @@
 
 #include "core/base/utf8.h"
 #include "core/event/registration.h"
-#include "headrace/limits.h"
 #include "nodes/daemon/action_table.h"
 #include "nodes/daemon/daemon.h"
 #include "nodes/daemon/kept_rows.h"

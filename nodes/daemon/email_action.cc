@@ -6,7 +6,6 @@
 #include <array>
 
 #include "core/base/utf8.h"
-#include "headrace/limits.h"
 #include "nodes/daemon/action_table.h"
 #include "nodes/daemon/child_process.h"
 #include "nodes/daemon/host_port.h"

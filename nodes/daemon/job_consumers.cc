@@ -8,7 +8,8 @@
 
 #include "core/base/utf8.h"
 #include "core/base/words.h"
-#include "headrace/limits.h"
+#include "headrace/limits/jobs.h"
+#include "headrace/limits/messages.h"
 #include "nodes/daemon/action_table.h"
 #include "nodes/daemon/child_process.h"
 #include "nodes/daemon/command_environment.h"

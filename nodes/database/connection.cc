@@ -6,7 +6,7 @@
 #include <cstdlib>
 
 #include "core/base/utf8.h"
-#include "nodes/runtime/clock.h"
+#include "nodes/threads/clock.h"
 
 namespace headrace::database {
 namespace {

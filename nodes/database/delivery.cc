@@ -1,7 +1,7 @@
 #include "nodes/database/delivery.h"
 
 #include "core/base/utf8.h"
-#include "nodes/runtime/clock.h"
+#include "nodes/threads/clock.h"
 
 namespace headrace::database {
 namespace {

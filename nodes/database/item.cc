@@ -7,6 +7,7 @@
 #include "core/base/words.h"
 #include "core/call/event_row.h"
 #include "core/call/new_job.h"
+#include "headrace/limits/messages.h"
 #include "nodes/database/json_parse.h"
 #include "nodes/database/typed_json.h"
 

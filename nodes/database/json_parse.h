@@ -3,7 +3,7 @@
 
 #include <string_view>
 
-#include "headrace/limits.h"
+#include "headrace/limits/messages.h"
 #include "headrace/value.h"
 
 namespace headrace::database {

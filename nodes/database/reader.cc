@@ -2,7 +2,9 @@
 
 #include <algorithm>
 
-#include "headrace/limits.h"
+#include "headrace/limits/durable.h"
+#include "headrace/limits/messages.h"
+#include "headrace/limits/node.h"
 #include "nodes/database/row_sql.h"
 
 namespace headrace::database {

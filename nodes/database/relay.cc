@@ -12,7 +12,7 @@
 #include "nodes/database/reader.h"
 #include "nodes/database/survey.h"
 #include "nodes/database/trouble.h"
-#include "nodes/runtime/clock.h"
+#include "nodes/threads/clock.h"
 #include "nodes/threads/interrupt.h"
 #include "transport/thread.h"
 

@@ -3,7 +3,7 @@
 #include <sys/socket.h>
 
 #include "core/base/words.h"
-#include "nodes/runtime/clock.h"
+#include "nodes/threads/clock.h"
 #include "transport/thread.h"
 
 namespace headrace::database {

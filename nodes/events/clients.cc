@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "core/value/value_codec.h"
-#include "headrace/limits.h"
+#include "headrace/limits/node.h"
 
 namespace headrace::runtime {
 

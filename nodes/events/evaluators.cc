@@ -2,9 +2,9 @@
 
 #include "core/base/utf8.h"
 #include "core/value/value_codec.h"
-#include "headrace/limits.h"
+#include "headrace/limits/events.h"
 #include "nodes/events/told_already.h"
-#include "nodes/runtime/clock.h"
+#include "nodes/threads/clock.h"
 
 namespace headrace::runtime {
 namespace {

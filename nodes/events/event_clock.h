@@ -9,7 +9,7 @@
 #include <cstdint>
 
 #include "headrace/time.h"
-#include "nodes/runtime/clock.h"
+#include "nodes/threads/clock.h"
 
 #if defined(__x86_64__)
 #include <x86intrin.h>

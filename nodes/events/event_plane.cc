@@ -4,6 +4,7 @@
 
 #include "core/base/utf8.h"
 #include "core/wire/event_extras.h"
+#include "headrace/limits/messages.h"
 #include "headrace/topic.h"
 #include "nodes/events/answering.h"
 #include "nodes/threads/interrupt.h"

@@ -5,10 +5,10 @@
 #include "core/base/utf8.h"
 #include "core/value/value_codec.h"
 #include "core/wire/event_extras.h"
-#include "headrace/limits.h"
+#include "headrace/limits/messages.h"
 #include "nodes/events/answering.h"
 #include "nodes/events/event_plane.h"
-#include "nodes/runtime/clock.h"
+#include "nodes/threads/clock.h"
 
 namespace headrace::runtime {
 namespace {

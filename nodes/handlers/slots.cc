@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "nodes/events/waits.h"
-#include "nodes/runtime/clock.h"
+#include "nodes/threads/clock.h"
 #include "nodes/threads/interrupt.h"
 
 namespace headrace::runtime {

@@ -4,7 +4,9 @@
 #include <iterator>
 #include <utility>
 
-#include "nodes/runtime/clock.h"
+#include "headrace/limits/membership.h"
+#include "headrace/limits/node.h"
+#include "nodes/threads/clock.h"
 #include "transport/interfaces.h"
 
 namespace headrace::runtime {

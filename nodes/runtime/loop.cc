@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "nodes/runtime/clock.h"
+#include "nodes/threads/clock.h"
 #include "nodes/threads/interrupt.h"
 #include "nodes/threads/thread.h"
 

@@ -185,6 +185,8 @@ class Loop final : private transport::TransportEvents {
   void act(SystemEvent& action) { parts_.plane.publish_system(action.topic, action.params); }
   void act(HandleRows& action);
   void act(DurableEnded& action);
+  template <typename Large>
+  void act(Boxed<Large>& action) { act(*action); }
   void act(AnswerCall& action);
   void act(ClientSubscribe& action);
   void act(ClientUnsubscribe& action);

@@ -6,7 +6,7 @@
 #include <exception>
 #include <utility>
 
-#include "nodes/runtime/clock.h"
+#include "nodes/threads/clock.h"
 #include "nodes/threads/interrupt.h"
 #include "transport/thread.h"
 

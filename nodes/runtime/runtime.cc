@@ -10,10 +10,11 @@
 #include <utility>
 
 #include "core/base/name.h"
-#include "headrace/limits.h"
+#include "headrace/limits/events.h"
+#include "headrace/limits/node.h"
 #include "nodes/events/event_clock.h"
-#include "nodes/runtime/clock.h"
 #include "nodes/storage/incarnation.h"
+#include "nodes/threads/clock.h"
 #include "nodes/threads/interrupt.h"
 #include "nodes/threads/signals.h"
 #include "transport/standard_streams.h"

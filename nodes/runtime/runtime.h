@@ -23,6 +23,7 @@
 #include <string>
 #include <vector>
 
+#include "headrace/limits/clients.h"
 #include "headrace/node.h"
 #include "nodes/call_target.h"
 #include "nodes/events/event_plane.h"

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "core/base/answer_time.h"
-#include "headrace/limits.h"
+#include "headrace/limits/node.h"
 #include "nodes/handlers/job_rounds.h"
 #include "nodes/runtime/runtime.h"
 #include "nodes/threads/interrupt.h"

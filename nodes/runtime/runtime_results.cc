@@ -2,10 +2,10 @@
 #include <algorithm>
 #include <utility>
 
-#include "headrace/limits.h"
+#include "headrace/limits/node.h"
 #include "nodes/handlers/job_rounds.h"
-#include "nodes/runtime/clock.h"
 #include "nodes/runtime/runtime.h"
+#include "nodes/threads/clock.h"
 
 namespace headrace::runtime {
 

@@ -9,7 +9,8 @@
 
 #include "core/base/utf8.h"
 #include "core/wire/frame.h"
-#include "headrace/limits.h"
+#include "headrace/limits/membership.h"
+#include "headrace/limits/messages.h"
 #include "nodes/storage/data_directory.h"
 #include "transport/beacon.h"
 #include "transport/interfaces.h"

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "headrace/limits.h"
+#include "headrace/limits/node.h"
 #include "nodes/threads/thread.h"
 
 namespace headrace::runtime {

@@ -19,7 +19,7 @@
 
 #include "core/turn/actions.h"
 #include "core/store/store.h"
-#include "nodes/runtime/clock.h"
+#include "nodes/threads/clock.h"
 
 namespace headrace::runtime {
 

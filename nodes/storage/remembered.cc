@@ -2,7 +2,8 @@
 
 #include "core/store/meta.h"
 #include "core/wire/codec.h"
-#include "headrace/limits.h"
+#include "headrace/limits/membership.h"
+#include "headrace/limits/messages.h"
 
 namespace headrace::runtime {
 

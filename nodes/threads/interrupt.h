@@ -12,7 +12,7 @@
 #include <mutex>
 
 #include "headrace/time.h"
-#include "nodes/runtime/clock.h"
+#include "nodes/threads/clock.h"
 #include "nodes/threads/host_lock.h"
 #include "nodes/threads/lead.h"
 #include "transport/mutex.h"

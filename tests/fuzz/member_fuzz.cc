@@ -8,6 +8,7 @@
 #include <cstdint>
 
 #include "core/base/check.h"
+#include "headrace/limits/membership.h"
 #include "tests/unit/member/cluster.h"
 
 using namespace headrace;

@@ -6,7 +6,6 @@
 #include "core/settings/shared_settings.h"
 #include "core/store/memory_store.h"
 #include "core/wire/frame.h"
-#include "headrace/limits.h"
 
 using namespace headrace;
 

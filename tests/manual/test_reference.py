@@ -213,7 +213,8 @@ def test_a_command_exits_as_the_errors_page_says(error, command, node, programs)
 @functools.cache
 def constant(name):
     """The value of a constant in limits.h, whose arithmetic is also valid in Python."""
-    (expression,) = find(rf" {name} = (.*?);", read("core/include/headrace/limits.h"))
+    headers = "".join(one.read_text() for one in ROOT.glob("core/include/headrace/limits/*.h"))
+    (expression,) = find(rf" {name} = (.*?);", headers)
     expression = re.sub(r"\bk\w+", lambda other: str(constant(other[0])), expression)
     return eval(expression.replace("'", ""), {"__builtins__": {}})
 

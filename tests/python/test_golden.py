@@ -290,7 +290,7 @@ def test_each_vector_is_read_here() -> None:
 def kinds_of_the_code() -> dict[int, str]:
     text = (ROOT / "core/wire/kinds.h").read_text()
     kinds = {int(number): name for name, number in re.findall(r"^  k(\w+) = (\d+),", text, re.MULTILINE)}
-    calls = (ROOT / "core/call/calls.h").read_text()
+    calls = "".join(header.read_text() for header in ROOT.glob("core/call/*_calls.h"))
     named = re.findall(r"^struct (\w+) \{[^\n]*\n  static constexpr Kind kKind\{(\d+)\};", calls, re.MULTILINE)
     return kinds | {int(number): "Call" + name for name, number in named}
 

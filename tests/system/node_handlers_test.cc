@@ -4,7 +4,7 @@
 #include <optional>
 #include <vector>
 
-#include "headrace/limits.h"
+#include "headrace/limits/node.h"
 #include "tests/system/node_support.h"
 
 using namespace headrace;

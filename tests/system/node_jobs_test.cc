@@ -2,7 +2,7 @@
 #include <atomic>
 #include <set>
 
-#include "headrace/limits.h"
+#include "headrace/limits/messages.h"
 #include "tests/system/node_support.h"
 
 using namespace headrace;

@@ -4,7 +4,7 @@
 #include <stop_token>
 
 #include "headrace/client.h"
-#include "headrace/limits.h"
+#include "headrace/limits/messages.h"
 #include "tests/system/node_support.h"
 
 using namespace headrace;

@@ -10,6 +10,8 @@
 #include <thread>
 
 #include "core/selector/selector.h"
+#include "headrace/limits/events.h"
+#include "headrace/limits/messages.h"
 #include "headrace/node.h"
 #include "tools/bench/limits.h"
 #include "tools/bench/meeting.h"

@@ -3,7 +3,9 @@
 #include <nlohmann/json.hpp>
 #include <thread>
 
-#include "headrace/limits.h"
+#include "headrace/limits/jobs.h"
+#include "headrace/limits/messages.h"
+#include "headrace/limits/node.h"
 #include "tools/bench/in_range.h"
 #include "tools/bench/jobs_roles.h"
 #include "tools/bench/scratch.h"

@@ -2,6 +2,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include "headrace/limits/messages.h"
 #include "headrace/node.h"
 #include "tools/bench/meeting.h"
 #include "tools/bench/stats.h"

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
-#include "headrace/limits.h"
+#include "headrace/limits/messages.h"
 #include "tools/bench/scratch.h"
 
 namespace headrace::bench {

@@ -8,7 +8,7 @@
 #include <cstdint>
 
 #include "headrace/error.h"
-#include "headrace/limits.h"
+#include "headrace/limits/messages.h"
 #include "headrace/node.h"
 #include "headrace/time.h"
 

@@ -6,6 +6,7 @@
 #include <nlohmann/json.hpp>
 #include <thread>
 
+#include "headrace/limits/durable.h"
 #include "tools/bench/in_range.h"
 #include "tools/bench/limits.h"
 #include "tools/bench/must.h"

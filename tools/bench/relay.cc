@@ -6,6 +6,7 @@
 #include <random>
 #include <thread>
 
+#include "headrace/limits/durable.h"
 #include "nodes/database/drivers.h"
 #include "nodes/database/relay.h"
 #include "tools/bench/in_range.h"

@@ -7,8 +7,9 @@
 
 #include "core/base/words.h"
 #include "core/calendar/calendar.h"
-#include "nodes/runtime/clock.h"
+#include "headrace/limits/settings.h"
 #include "nodes/runtime/zones.h"
+#include "nodes/threads/clock.h"
 #include "tools/bench/in_range.h"
 #include "tools/bench/must.h"
 #include "tools/bench/scratch.h"

@@ -9,6 +9,8 @@
 #include <nlohmann/json.hpp>
 #include <thread>
 
+#include "headrace/limits/messages.h"
+#include "headrace/limits/windows.h"
 #include "headrace/node.h"
 #include "tools/bench/meeting.h"
 #include "tools/bench/stats.h"

@@ -3,6 +3,7 @@
 #include <cstring>
 #include <nlohmann/json.hpp>
 
+#include "headrace/limits/messages.h"
 #include "tools/bench/in_range.h"
 #include "tools/bench/jobs_producer.h"
 #include "tools/bench/must.h"

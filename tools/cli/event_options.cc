@@ -1,6 +1,6 @@
 #include "tools/cli/event_options.h"
 
-#include "headrace/limits.h"
+#include "headrace/limits/messages.h"
 #include "headrace/topic.h"
 #include "tools/cli/inputs.h"
 

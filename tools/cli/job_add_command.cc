@@ -5,7 +5,7 @@
 #include <iostream>
 
 #include "core/base/utf8.h"
-#include "headrace/limits.h"
+#include "headrace/limits/messages.h"
 #include "tools/cli/commands.h"
 #include "tools/cli/inputs.h"
 #include "tools/cli/job_filter.h"

@@ -1,7 +1,7 @@
 #include "tools/cli/job_options.h"
 
 #include "core/queue/option_value.h"
-#include "headrace/limits.h"
+#include "headrace/limits/jobs.h"
 #include "headrace/topic.h"
 #include "tools/cli/inputs.h"
 

@@ -3,7 +3,7 @@
 #include <iostream>
 
 #include "core/base/utf8.h"
-#include "headrace/limits.h"
+#include "headrace/limits/jobs.h"
 #include "nodes/daemon/job_consumers.h"
 #include "tools/cli/commands.h"
 #include "tools/cli/daemon_signals.h"

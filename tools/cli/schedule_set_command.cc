@@ -2,7 +2,7 @@
 #include <iostream>
 
 #include "core/base/utf8.h"
-#include "headrace/limits.h"
+#include "headrace/limits/messages.h"
 #include "nodes/daemon/schedule_keys.h"
 #include "tools/cli/inputs.h"
 #include "tools/cli/job_options.h"

@@ -3,6 +3,7 @@
 
 #include "core/call/event_row.h"
 #include "core/store/meta.h"
+#include "headrace/limits/durable.h"
 
 namespace headrace::sim {
 

@@ -2,6 +2,7 @@
 
 #include "core/base/random_id.h"
 #include "core/outbox/registrations.h"
+#include "headrace/limits/messages.h"
 
 namespace headrace::sim {
 namespace {

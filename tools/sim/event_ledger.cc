@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "core/wire/codec.h"
-#include "headrace/limits.h"
+#include "headrace/limits/events.h"
 
 namespace headrace::sim {
 namespace {

@@ -1,7 +1,8 @@
 // What the programs of a simulated world do with events.
 #include <algorithm>
 
-#include "headrace/limits.h"
+#include "headrace/limits/events.h"
+#include "headrace/limits/messages.h"
 #include "tools/sim/world.h"
 
 namespace headrace::sim {

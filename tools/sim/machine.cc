@@ -6,7 +6,8 @@
 #include "core/base/check.h"
 #include "core/job_store/numbering.h"
 #include "core/store/meta.h"
-#include "headrace/limits.h"
+#include "headrace/limits/membership.h"
+#include "headrace/limits/messages.h"
 #include "tools/sim/process.h"
 
 namespace headrace::sim {

@@ -206,6 +206,8 @@ class Machine final {
   void act(HandleRows& action) { program_->handle(plan_.number, action); }
   void act(DurableEnded& action) { program_->removed(plan_.number, action.name); }
   void act(SystemEvent&) {}
+  template <typename Large>
+  void act(Boxed<Large>& action) { act(*action); }
   void act(AnswerCall& action);
   void act(ClientSubscribe&) {}
   void act(ClientUnsubscribe&) {}

@@ -1,6 +1,6 @@
 // What a turn of the Peer asks for, carried out.
 #include "core/wire/kinds.h"
-#include "headrace/limits.h"
+#include "headrace/limits/jobs.h"
 #include "tools/sim/describe.h"
 #include "tools/sim/process.h"
 

@@ -2,7 +2,7 @@
 #include <algorithm>
 
 #include "core/base/random_id.h"
-#include "headrace/limits.h"
+#include "headrace/limits/messages.h"
 #include "tools/sim/world.h"
 
 namespace headrace::sim {

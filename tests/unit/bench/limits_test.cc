@@ -4,7 +4,7 @@
 #include <filesystem>
 #include <nlohmann/json.hpp>
 
-#include "headrace/limits.h"
+#include "headrace/limits/messages.h"
 
 using namespace headrace;
 using namespace headrace::bench;

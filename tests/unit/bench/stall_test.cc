@@ -3,7 +3,7 @@
 #include <catch2/catch.hpp>
 #include <nlohmann/json.hpp>
 
-#include "headrace/limits.h"
+#include "headrace/limits/windows.h"
 
 using namespace headrace;
 using namespace headrace::bench;

@@ -1,4 +1,4 @@
-#include "headrace/limits.h"
+#include "headrace/limits/schedules.h"
 #include "tests/unit/calendar/times.h"
 
 namespace headrace::calendar {

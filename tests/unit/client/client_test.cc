@@ -7,7 +7,8 @@
 #include "core/call/info_codec.h"
 #include "core/value/value_codec.h"
 #include "fake_node.h"
-#include "headrace/limits.h"
+#include "headrace/limits/clients.h"
+#include "headrace/limits/messages.h"
 
 using namespace headrace;
 using headrace::test::FakeNode;

@@ -2,7 +2,7 @@
 
 #include <catch2/catch.hpp>
 
-#include "headrace/limits.h"
+#include "headrace/limits/clients.h"
 
 using namespace headrace;
 

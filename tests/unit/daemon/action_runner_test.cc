@@ -4,7 +4,7 @@
 #include <catch2/catch.hpp>
 #include <future>
 
-#include "headrace/limits.h"
+#include "headrace/limits/daemon.h"
 #include "support.h"
 
 using namespace headrace;

@@ -3,7 +3,7 @@
 #include <catch2/catch.hpp>
 
 #include "core/topic/topic_cache.h"
-#include "headrace/limits.h"
+#include "headrace/limits/events.h"
 #include "tests/unit/event/cluster.h"
 
 using namespace headrace;

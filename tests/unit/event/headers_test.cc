@@ -4,7 +4,8 @@
 #include <catch2/catch.hpp>
 
 #include "core/value/value_codec.h"
-#include "headrace/limits.h"
+#include "headrace/limits/events.h"
+#include "headrace/limits/messages.h"
 
 using namespace headrace;
 

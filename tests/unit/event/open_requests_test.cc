@@ -4,7 +4,7 @@
 #include <catch2/catch.hpp>
 #include <optional>
 
-#include "headrace/limits.h"
+#include "headrace/limits/events.h"
 
 using namespace headrace;
 

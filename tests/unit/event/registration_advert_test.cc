@@ -3,7 +3,6 @@
 #include <catch2/catch.hpp>
 
 #include "core/event/event_id.h"
-#include "headrace/limits.h"
 
 using namespace headrace;
 using namespace std::string_literals;

@@ -6,6 +6,7 @@
 #include <string>
 
 #include "core/base/random.h"
+#include "headrace/limits/events.h"
 
 using namespace headrace;
 

@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "core/event/latest_seen.h"
-#include "headrace/limits.h"
+#include "headrace/limits/events.h"
 
 using namespace headrace;
 

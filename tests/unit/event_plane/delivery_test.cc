@@ -1,6 +1,7 @@
 #include <catch2/catch.hpp>
 
 #include "core/value/value_codec.h"
+#include "headrace/limits/messages.h"
 #include "tests/unit/event_plane/world.h"
 
 using namespace headrace;

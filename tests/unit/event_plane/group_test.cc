@@ -3,6 +3,7 @@
 #include <numeric>
 
 #include "core/value/value_codec.h"
+#include "headrace/limits/windows.h"
 #include "tests/unit/event_plane/world.h"
 
 using namespace headrace;

@@ -4,6 +4,8 @@
 #include <stdexcept>
 #include <string>
 
+#include "headrace/limits/events.h"
+#include "headrace/limits/messages.h"
 #include "nodes/threads/host_lock.h"
 #include "tests/unit/event_plane/world.h"
 

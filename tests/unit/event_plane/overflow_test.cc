@@ -1,7 +1,6 @@
 // What a registration that is too slow loses, by its own policy.
 #include <catch2/catch.hpp>
 
-#include "headrace/limits.h"
 #include "tests/unit/event_plane/world.h"
 
 using namespace headrace;

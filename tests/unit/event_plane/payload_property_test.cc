@@ -5,6 +5,7 @@
 #include <map>
 
 #include "core/base/random.h"
+#include "headrace/limits/messages.h"
 #include "tests/unit/event_plane/world.h"
 
 using namespace headrace;

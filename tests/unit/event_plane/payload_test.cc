@@ -2,6 +2,8 @@
 #include <catch2/catch.hpp>
 #include <optional>
 
+#include "headrace/limits/events.h"
+#include "headrace/limits/messages.h"
 #include "tests/unit/event_plane/world.h"
 
 using namespace headrace;

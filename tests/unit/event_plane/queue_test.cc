@@ -1,5 +1,6 @@
 #include <catch2/catch.hpp>
 
+#include "headrace/limits/events.h"
 #include "tests/unit/event_plane/world.h"
 
 using namespace headrace;

@@ -4,6 +4,7 @@
 #include <stdexcept>
 
 #include "core/value/value_codec.h"
+#include "headrace/limits/messages.h"
 #include "tests/unit/event_plane/world.h"
 
 using namespace headrace;

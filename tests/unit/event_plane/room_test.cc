@@ -1,6 +1,8 @@
 #include <catch2/catch.hpp>
 #include <future>
 
+#include "headrace/limits/events.h"
+#include "headrace/limits/windows.h"
 #include "tests/unit/event_plane/world.h"
 
 using namespace headrace;

@@ -3,7 +3,7 @@
 
 #include "core/event/registration_advert.h"
 #include "core/value/value_codec.h"
-#include "headrace/limits.h"
+#include "headrace/limits/events.h"
 #include "tests/unit/event_plane/world.h"
 
 using namespace headrace;

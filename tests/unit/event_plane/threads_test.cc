@@ -9,7 +9,7 @@
 
 #include "core/wire/frame.h"
 #include "nodes/events/event_plane.h"
-#include "nodes/runtime/clock.h"
+#include "nodes/threads/clock.h"
 
 using namespace headrace;
 using namespace headrace::runtime;

@@ -2,7 +2,7 @@
 
 #include <catch2/catch.hpp>
 
-#include "headrace/limits.h"
+#include "headrace/limits/jobs.h"
 
 using namespace headrace;
 

@@ -2,7 +2,8 @@
 
 #include "core/base/random.h"
 #include "core/wire/window.h"
-#include "headrace/limits.h"
+#include "headrace/limits/messages.h"
+#include "headrace/limits/windows.h"
 
 using namespace headrace;
 using namespace headrace::wire;

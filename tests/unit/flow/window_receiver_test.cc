@@ -5,7 +5,7 @@
 
 #include "core/flow/period.h"
 #include "core/flow/window_sender.h"
-#include "headrace/limits.h"
+#include "headrace/limits/windows.h"
 
 using namespace headrace;
 

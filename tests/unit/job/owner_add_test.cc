@@ -1,4 +1,6 @@
 // How jobs come in: rows, levels, ids, and what is dispatched at once.
+#include "headrace/limits/messages.h"
+#include "headrace/limits/node.h"
 #include "tests/unit/job/owner_world.h"
 
 namespace headrace::job {

@@ -1,4 +1,5 @@
 // What an owner keeps in memory, and what clocks and disks that misbehave do to it.
+#include "headrace/limits/node.h"
 #include "tests/unit/job/owner_world.h"
 
 namespace headrace::job {

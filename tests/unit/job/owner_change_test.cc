@@ -1,5 +1,6 @@
 // Jobs that are stopped, removed, retried or expire, while all else goes on.
 #include "core/base/words.h"
+#include "headrace/limits/jobs.h"
 #include "tests/unit/job/owner_world.h"
 
 namespace headrace::job {

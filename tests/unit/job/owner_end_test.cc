@@ -1,6 +1,7 @@
 // How jobs end, and what a completion counts for.
 #include "core/value/value_codec.h"
-#include "headrace/limits.h"
+#include "headrace/limits/jobs.h"
+#include "headrace/limits/messages.h"
 #include "tests/unit/job/owner_world.h"
 
 namespace headrace::job {

@@ -1,7 +1,7 @@
 // How a dispatch ends without an outcome: handed back, taken back, claimed or not.
 #include <set>
 
-#include "headrace/limits.h"
+#include "headrace/limits/jobs.h"
 #include "tests/unit/job/owner_world.h"
 
 namespace headrace::job {

@@ -4,7 +4,7 @@
 #include "core/member/advert_edit.h"
 #include "core/member/held_advert.h"
 #include "core/wire/codec.h"
-#include "headrace/limits.h"
+#include "headrace/limits/membership.h"
 
 using namespace headrace;
 

@@ -5,6 +5,8 @@
 #include "core/base/random.h"
 #include "core/wire/codec.h"
 #include "core/wire/kinds.h"
+#include "headrace/limits/membership.h"
+#include "headrace/limits/messages.h"
 #include "tests/unit/member/cluster.h"
 
 using namespace headrace;

@@ -3,6 +3,8 @@
 #include "core/base/random.h"
 #include "core/wire/codec.h"
 #include "core/wire/member.h"
+#include "headrace/limits/membership.h"
+#include "headrace/limits/messages.h"
 
 using namespace headrace;
 using namespace headrace::wire;

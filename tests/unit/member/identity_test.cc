@@ -1,6 +1,7 @@
 // One identity at two places, one place after another, and one name of two.
 #include <catch2/catch.hpp>
 
+#include "headrace/limits/membership.h"
 #include "tests/unit/member/cluster.h"
 
 using namespace headrace;

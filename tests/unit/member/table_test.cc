@@ -3,6 +3,7 @@
 #include <map>
 
 #include "core/member/member_table.h"
+#include "headrace/limits/membership.h"
 
 using namespace headrace;
 

@@ -4,6 +4,7 @@
 #include <string>
 #include <vector>
 
+#include "headrace/limits/node.h"
 #include "tests/unit/nodes/support.h"
 
 using namespace headrace;

@@ -5,7 +5,7 @@
 #include <thread>
 #include <vector>
 
-#include "nodes/runtime/clock.h"
+#include "nodes/threads/clock.h"
 #include "nodes/threads/places.h"
 #include "tests/unit/nodes/support.h"
 

@@ -5,7 +5,7 @@
 #include <thread>
 #include <utility>
 
-#include "nodes/runtime/clock.h"
+#include "nodes/threads/clock.h"
 #include "nodes/threads/lead.h"
 #include "tests/unit/nodes/support.h"
 

@@ -11,7 +11,7 @@
 #include <thread>
 #include <vector>
 
-#include "nodes/runtime/clock.h"
+#include "nodes/threads/clock.h"
 #include "nodes/threads/interrupt.h"
 #include "tests/unit/nodes/support.h"
 

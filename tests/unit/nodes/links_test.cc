@@ -7,7 +7,8 @@
 #include <vector>
 
 #include "core/wire/codec.h"
-#include "nodes/runtime/clock.h"
+#include "headrace/limits/node.h"
+#include "nodes/threads/clock.h"
 #include "tests/unit/nodes/support.h"
 
 using namespace headrace;

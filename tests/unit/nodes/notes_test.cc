@@ -9,7 +9,7 @@
 #include <thread>
 #include <vector>
 
-#include "nodes/runtime/clock.h"
+#include "nodes/threads/clock.h"
 #include "tests/unit/nodes/support.h"
 
 using namespace headrace;

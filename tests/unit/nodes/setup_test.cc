@@ -6,7 +6,7 @@
 #include <catch2/catch.hpp>
 #include <filesystem>
 
-#include "headrace/limits.h"
+#include "headrace/limits/messages.h"
 
 using namespace headrace;
 using namespace headrace::runtime;

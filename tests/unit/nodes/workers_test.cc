@@ -9,9 +9,10 @@
 #include <string>
 #include <vector>
 
+#include "headrace/limits/jobs.h"
 #include "nodes/handlers/consumer_entry.h"
 #include "nodes/handlers/slots.h"
-#include "nodes/runtime/clock.h"
+#include "nodes/threads/clock.h"
 #include "nodes/threads/done_queue.h"
 #include "tests/unit/nodes/support.h"
 

@@ -3,6 +3,7 @@
 #include <catch2/catch.hpp>
 
 #include "core/store/memory_store.h"
+#include "headrace/limits/durable.h"
 
 namespace headrace::outbox {
 namespace {

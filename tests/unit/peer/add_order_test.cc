@@ -3,6 +3,8 @@
 
 #include <numeric>
 
+#include "headrace/limits/clients.h"
+#include "headrace/limits/jobs.h"
 #include "tests/unit/call_bytes.h"
 #include "tests/unit/peer/peer_world.h"
 

@@ -3,7 +3,11 @@
 #include "core/value/value_codec.h"
 #include "core/wire/call.h"
 #include "core/wire/registration_calls.h"
-#include "headrace/limits.h"
+#include "headrace/limits/clients.h"
+#include "headrace/limits/daemon.h"
+#include "headrace/limits/jobs.h"
+#include "headrace/limits/messages.h"
+#include "headrace/limits/node.h"
 #include "tests/unit/call_bytes.h"
 #include "tests/unit/peer/peer_world.h"
 

@@ -214,8 +214,8 @@ TEST_CASE(
     "rest is gone") {
   CommitGate gate;
   const auto id = JobId::from_halves(1, 2);
-  gate.add(AnswerCall{1, Answer(Added{{id}, Level::kDisk})}, synced(1));
-  gate.add(AnswerCall{2, Answer(JobInfo{})}, written(1));
+  gate.add(box(AnswerCall{1, Answer(Added{{id}, Level::kDisk})}), synced(1));
+  gate.add(box(AnswerCall{2, Answer(JobInfo{})}), written(1));
   gate.add(data("x"), synced(1));
   const auto answers = gate.abandon({Code::kStore, "disk broke"});
   REQUIRE(answers.size() == 2);
@@ -234,7 +234,7 @@ TEST_CASE(
 
 TEST_CASE("An answer that waits for nothing stands, even if the store fails in the same turn") {
   CommitGate gate;
-  gate.add(AnswerCall{1, Answer(JobInfo{})}, {});
+  gate.add(box(AnswerCall{1, Answer(JobInfo{})}), {});
   const auto answers = gate.abandon({Code::kStore, "disk broke"});
   REQUIRE(answers.size() == 1);
   CHECK(answers.front().answer);

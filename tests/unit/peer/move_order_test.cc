@@ -1,4 +1,5 @@
 // A move keeps each job's place and the unique keys, and a move that fails or is cancelled is undone.
+#include "headrace/limits/queues.h"
 #include "tests/unit/peer/travel_world.h"
 
 namespace headrace {

@@ -3,7 +3,7 @@
 #include <catch2/catch.hpp>
 
 #include "core/wire/codec.h"
-#include "headrace/limits.h"
+#include "headrace/limits/node.h"
 
 namespace headrace {
 

@@ -114,15 +114,15 @@ void PeerWorld::carry(TestPeer& one, Action& action) {
     one.started.push_back(*start);
   } else if (auto* stop = std::get_if<StopJob>(&action)) {
     one.stopped.insert(stop->run);
-  } else if (auto* answer = std::get_if<AnswerCall>(&action)) {
+  } else if (auto* answer = unbox_if<AnswerCall>(action)) {
     REQUIRE(one.answers.emplace(answer->call, answer->answer).second);  // once each
-  } else if (auto* subscribe = std::get_if<ClientSubscribe>(&action)) {
+  } else if (auto* subscribe = unbox_if<ClientSubscribe>(action)) {
     one.subscribed.push_back(*subscribe);
   } else if (auto* gone = std::get_if<ClientUnsubscribe>(&action)) {
     one.unsubscribed.push_back(gone->subscription);
-  } else if (auto* publish = std::get_if<ClientPublish>(&action)) {
+  } else if (auto* publish = unbox_if<ClientPublish>(action)) {
     one.published.push_back(*publish);
-  } else if (auto* serve = std::get_if<ServeCall>(&action)) {
+  } else if (auto* serve = unbox_if<ServeCall>(action)) {
     one.serves.push_back(*serve);
   } else if (auto* note = std::get_if<Note>(&action)) {
     one.notes.push_back(note->text);

@@ -1,4 +1,5 @@
 // What queues promise of time, in a world whose clock is the test's.
+#include "headrace/limits/queues.h"
 #include "tests/unit/peer/job_world.h"
 
 namespace headrace {

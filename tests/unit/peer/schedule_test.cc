@@ -2,6 +2,8 @@
 #include "core/schedule/marks.h"
 #include "core/store/keys.h"
 #include "core/store/quarantine.h"
+#include "headrace/limits/jobs.h"
+#include "headrace/limits/schedules.h"
 #include "tests/unit/peer/schedule_world.h"
 
 namespace headrace {

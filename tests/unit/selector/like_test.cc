@@ -1,7 +1,7 @@
 #include "core/base/random.h"
 #include "core/base/utf8.h"
 #include "core/selector/like_pattern.h"
-#include "headrace/limits.h"
+#include "headrace/limits/selectors.h"
 #include "tests/unit/selector/support.h"
 
 using namespace headrace;

@@ -1,5 +1,5 @@
 // Each limit: at it, and one past it.
-#include "headrace/limits.h"
+#include "headrace/limits/selectors.h"
 
 #include "tests/unit/selector/support.h"
 

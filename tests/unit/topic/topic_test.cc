@@ -2,8 +2,6 @@
 
 #include <catch2/catch.hpp>
 
-#include "headrace/limits.h"
-
 using namespace headrace;
 using namespace std::string_literals;
 

@@ -5,6 +5,7 @@
 #include <memory>
 #include <thread>
 
+#include "headrace/limits/messages.h"
 #include "tests/unit/transport/support.h"
 
 using namespace headrace;

@@ -5,6 +5,8 @@
 #include <set>
 #include <zmq.hpp>
 
+#include "headrace/limits/messages.h"
+#include "headrace/limits/sockets.h"
 #include "tests/unit/transport/support.h"
 #include "transport/interfaces.h"
 

@@ -11,6 +11,8 @@
 #include <set>
 #include <thread>
 
+#include "headrace/limits/messages.h"
+#include "headrace/limits/sockets.h"
 #include "tests/unit/transport/support.h"
 #include "transport/sockets.h"
 

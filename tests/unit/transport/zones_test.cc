@@ -2,7 +2,7 @@
 
 #include <catch2/catch.hpp>
 
-#include "headrace/limits.h"
+#include "headrace/limits/membership.h"
 #include "transport/interfaces.h"
 
 using namespace headrace;

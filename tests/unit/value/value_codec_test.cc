@@ -5,7 +5,7 @@
 
 #include "core/base/random.h"
 #include "headrace/ids.h"
-#include "headrace/limits.h"
+#include "headrace/limits/messages.h"
 
 using namespace headrace;
 using namespace std::string_literals;

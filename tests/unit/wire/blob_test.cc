@@ -2,7 +2,7 @@
 
 #include <catch2/catch.hpp>
 
-#include "headrace/limits.h"
+#include "headrace/limits/messages.h"
 
 using namespace headrace;
 using wire::BlobAssembler;

@@ -3,7 +3,8 @@
 
 #include "core/wire/job.h"
 #include "core/wire/kinds.h"
-#include "headrace/limits.h"
+#include "headrace/limits/messages.h"
+#include "headrace/limits/windows.h"
 
 namespace headrace::wire {
 namespace {

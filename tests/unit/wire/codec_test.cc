@@ -7,7 +7,7 @@
 #include <msgpack.hpp>
 
 #include "core/base/random.h"
-#include "headrace/limits.h"
+#include "headrace/limits/messages.h"
 
 using namespace headrace;
 using namespace headrace::wire;

@@ -5,7 +5,7 @@
 
 #include "core/base/random.h"
 #include "core/wire/kinds.h"
-#include "headrace/limits.h"
+#include "headrace/limits/messages.h"
 
 using namespace headrace;
 using namespace headrace::wire;

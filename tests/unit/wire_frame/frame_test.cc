@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "core/base/random.h"
+#include "headrace/limits/messages.h"
 
 using namespace headrace;
 using namespace headrace::wire;

@@ -1,6 +1,6 @@
 // Adverts: how what one member states reaches all.
 #include "core/wire/codec.h"
-#include "headrace/limits.h"
+#include "headrace/limits/messages.h"
 #include "tools/sim/members/plays.h"
 #include "tools/sim/members/plays_common.h"
 

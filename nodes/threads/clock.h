@@ -3,7 +3,6 @@
 
 #include <chrono>
 
-#include "core/turn/turn.h"
 #include "headrace/time.h"
 
 namespace headrace::runtime {

@@ -1,0 +1,96 @@
+// Calls about durable events.
+// calls.h explains what a call type declares.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include "core/call/action.h"
+#include "core/call/answers.h"
+#include "core/call/durable_codec.h"
+#include "core/call/event_row.h"
+#include "core/call/fields.h"
+#include "headrace/limits/jobs.h"
+#include "headrace/limits/messages.h"
+
+namespace headrace::call {
+
+struct Transact {  // all or none
+  static constexpr Kind kKind{110};
+  static constexpr bool kChanges = true;
+  using Answer = Committed;
+  bool repeat = false;         // its jobs may have been added before
+  Level level = Level::kDisk;  // or, without jobs, kOs
+  Bytes items{};               // see event_row.h
+  std::uint64_t follows = 0;   // as in AddJobs
+  Bytes announced{};           // see NewDurables
+
+  Action action() const {
+    return has_local_event(items) ? Action::kPublishLocal : Action::kTransact;
+  }
+  Topics topics() const { return topics_of_items(items); }
+  void fields(auto& f) {
+    f.flag(repeat).number(level, static_cast<std::uint64_t>(Level::kOs)).payload(items);
+    f.later(follows, std::uint64_t{0}).later(announced, Bytes{});
+  }
+};
+
+// A durable registration. Only a node's own program asks for it.
+struct Declare {
+  static constexpr Kind kKind{111};
+  static constexpr Action kAction = Action::kRegisterDurable;
+  static constexpr bool kChanges = true;
+  using Answer = Nothing;
+  std::string name{};
+  DurableRecord record{};
+
+  Topics topics() const { return {record.wanted.topic}; }
+  void fields(auto&) {}
+};
+
+struct ViewOutbox {
+  static constexpr Kind kKind{112};
+  static constexpr Action kAction = Action::kRead;
+  using Answer = Bytes;  // an OutboxInfo; with a limit, a RowPage
+  std::string destination{};
+  RowState state = RowState::kDead;
+  std::optional<EventId> id{};
+  std::uint64_t after = 0, limit = 0;
+
+  void fields(auto& f) {
+    f.text(destination, limits::kTopicBytes).number(state, 2).id(id);
+    f.number(after).number(limit, limits::kFindLimit);
+  }
+};
+
+struct ChangeOutbox {
+  static constexpr Kind kKind{113};
+  static constexpr Action kAction = Action::kManage;
+  static constexpr bool kChanges = true;
+  using Answer = Bytes;  // a number
+  enum class How : std::uint8_t {
+    kNudge,
+    kStart,
+    kStop,
+    kRelayOnce,
+    kPurgeOnce,
+    kRetry,
+    kDiscard,
+    kPause,
+    kResume,
+    kDrop,
+    kRemove
+  };
+  bool repeat = false;
+  How how = How::kNudge;
+  std::string destination{};
+  std::optional<EventId> id{};
+
+  void fields(auto& f) {
+    f.flag(repeat).number(how, static_cast<std::uint64_t>(How::kRemove));
+    f.text(destination, limits::kTopicBytes).id(id);
+  }
+};
+
+}  // namespace headrace::call

@@ -1,0 +1,107 @@
+// Calls of clients about best-effort events, and about the registrations that a daemon keeps, with
+// an action for each event (see wire/registration_calls.h).
+// calls.h explains what a call type declares.
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include "core/call/action.h"
+#include "core/call/answers.h"
+#include "core/call/fields.h"
+#include "core/call/wanted_fields.h"
+#include "core/wire/registration_calls.h"
+#include "headrace/limits/events.h"
+#include "headrace/limits/messages.h"
+
+namespace headrace::call {
+
+struct Publish {
+  static constexpr Kind kKind{96};
+  static constexpr Action kAction = Action::kPublish;
+  using Answer = Bytes;  // a Published; of a request, a list of RawAnswer
+  std::string topic{};
+  Bytes params{};  // encoded
+  Bytes payload{};
+  Millis patience{1000};  // how long it may wait for room
+  Bytes headers{};        // encoded, as in EventExtras
+  // A request instead, for which `patience` is the time for answers.
+  enum class Answers : std::uint8_t { kNone, kFirst, kAll } answers = Answers::kNone;
+  bool retain = false;  // the node keeps it as the last one of its topic
+
+  Topics topics() const { return {topic}; }
+  template <typename Fields>
+  void fields(Fields& f) {
+    f.text(topic, limits::kTopicBytes)
+        .bin(params, limits::kParamsBytes)
+        .payload(payload)
+        .span(patience);
+    f.bin(headers, limits::kHeadersBytes).number(answers, 2).flag(retain);
+  }
+};
+
+// Events come as wire::ClientEventMessage until Unsubscribe, or until nothing was heard of the client for a while.
+struct Subscribe {
+  static constexpr Kind kKind{97};
+  static constexpr Action kAction = Action::kSubscribe;
+  using Answer = Nothing;
+  std::uint64_t subscription = 0;  // the client's number
+  Wanted wanted{};
+
+  Topics topics() const { return {wanted.topic}; }
+  template <typename Fields>
+  void fields(Fields& f) {
+    WantedFields registration{wanted};
+    f.number(subscription).one(registration);
+  }
+};
+
+struct Unsubscribe {
+  static constexpr Kind kKind{98};
+  static constexpr Action kAction = Action::kSubscribe;
+  using Answer = Nothing;
+  std::uint64_t subscription = 0;
+
+  template <typename Fields>
+  void fields(Fields& f) {
+    f.number(subscription);
+  }
+};
+
+struct KeepRegistration {
+  static constexpr Kind kKind{140};
+  static constexpr Action kAction = Action::kManageDaemon;
+  using Answer = Bytes;  // its number, once it is on disk
+  wire::RequestId request{};
+  wire::RegistrationText text{};
+
+  Topics topics() const { return {text.topic}; }
+  template <typename Fields>
+  void fields(Fields& f) {
+    f.id(request).other(text);
+  }
+};
+
+struct ListKept {
+  static constexpr Kind kKind{141};
+  static constexpr Action kAction = Action::kManageDaemon;
+  using Answer = Bytes;  // a list of KeptRegistration
+
+  template <typename Fields>
+  void fields(Fields&) {}
+};
+
+struct RemoveKept {
+  static constexpr Kind kKind{142};
+  static constexpr Action kAction = Action::kManageDaemon;
+  using Answer = Bytes;  // empty, once that is on disk
+  bool repeat = false;   // it may be gone already
+  std::uint64_t number = 0;
+
+  template <typename Fields>
+  void fields(Fields& f) {
+    f.flag(repeat).number(number);
+  }
+};
+
+}  // namespace headrace::call

@@ -1,0 +1,134 @@
+// Calls about jobs.
+// calls.h explains what a call type declares.
+#pragma once
+
+#include <cstdint>
+#include <vector>
+
+#include "core/call/action.h"
+#include "core/call/answers.h"
+#include "core/call/fields.h"
+#include "core/call/job_query.h"
+#include "core/call/new_job.h"
+#include "headrace/limits/jobs.h"
+#include "headrace/limits/messages.h"
+
+namespace headrace::call {
+
+inline Topics topics_of(const std::vector<NewJob>& jobs) {
+  Topics topics;
+  topics.reserve(jobs.size());
+  for (const NewJob& job : jobs) topics.push_back(job.topic);
+  return topics;
+}
+
+struct AddJobs {  // all or none
+  static constexpr Kind kKind{91};
+  static constexpr Action kAction = Action::kAddJobs;
+  static constexpr bool kChanges = true;
+  using Answer = Added;
+  bool repeat = false;  // they may have been added before
+  std::vector<NewJob> jobs{};
+  bool hears =
+      false;  // the node that asks listens to $sys.job, which its advert may not have told yet
+  std::uint64_t follows = 0;  // the caller's previous unanswered add: see add_order.h
+
+  Topics topics() const { return topics_of(jobs); }
+  template <typename Fields>
+  void fields(Fields& f) {
+    f.flag(repeat)
+        .list(jobs, limits::kAddMany)
+        .later(hears, false)
+        .later(follows, std::uint64_t{0});
+  }
+};
+
+// Of an add that is too large for one message. All of its parts have one call number.
+struct AddPart {
+  static constexpr Kind kKind{106};
+  static constexpr Action kAction = Action::kAddJobs;
+  static constexpr bool kChanges = true;
+  // A number: of its jobs that the owner has. Once it says all they are added, and an Added follows if some existed.
+  using Answer = Bytes;
+  bool look_up = false;     // they may have been added before
+  std::uint64_t first = 0;  // of these, among all
+  std::uint64_t total = 0;
+  std::vector<NewJob> jobs{};
+
+  Topics topics() const { return topics_of(jobs); }
+  template <typename Fields>
+  void fields(Fields& f) {
+    f.flag(look_up)
+        .number(first, limits::kAddMany)
+        .number(total, limits::kAddMany)
+        .list(jobs, limits::kAddMany);
+  }
+};
+
+struct GetJob {
+  static constexpr Kind kKind{92};
+  static constexpr Action kAction = Action::kGetJob;
+  using Answer = JobInfo;
+  JobId id{};
+  std::uint64_t result_bytes = limits::kResultBytes;  // the largest result that the caller takes
+  bool payload = false;
+
+  template <typename Fields>
+  void fields(Fields& f) {
+    f.id(id).later(result_bytes, std::uint64_t{limits::kResultInRow}).later(payload, false);
+  }
+};
+
+struct FindJobs {
+  static constexpr Kind kKind{93};
+  static constexpr Action kAction = Action::kRead;
+  using Answer = FoundJobs;
+  JobFilter filter{};
+  JobQuery query{};
+
+  Topics topics() const { return {filter.topic}; }
+  template <typename Fields>
+  void fields(Fields& f) {
+    f.number(filter.state, static_cast<std::uint64_t>(kLastJobState))
+        .text(filter.topic, limits::kTopicBytes);
+    f.number(filter.limit).later(filter.newest, false);
+    f.later(query.detail, JobQuery::Detail::kAsReleased);
+    if (QueryFields rest{filter, query}; query.detail != JobQuery::Detail::kAsReleased) f.one(rest);
+  }
+};
+
+// The answer comes when the job has ended, or says how it stands after `patience`: then it is asked again.
+struct WaitJob {
+  static constexpr Kind kKind{94};
+  static constexpr Action kAction = Action::kGetJob;
+  using Answer = JobInfo;
+  JobId id{};
+  Millis patience{1000};
+  std::uint64_t result_bytes = limits::kResultBytes;  // likewise
+
+  template <typename Fields>
+  void fields(Fields& f) {
+    f.id(id).span(patience).later(result_bytes, std::uint64_t{limits::kResultInRow});
+  }
+};
+
+// Done twice, each is as done once.
+struct ChangeJobs {
+  static constexpr Kind kKind{107};
+  static constexpr Action kAction = Action::kManage;
+  static constexpr bool kChanges = true;
+  using Answer = ChangedJobs;
+  enum class How : std::uint8_t { kStop, kDrop, kDropWaiting, kErase, kRetry };
+  NodeId owner{};
+  How how = How::kStop;
+  std::vector<std::uint64_t> numbers{};
+
+  template <typename Fields>
+  void fields(Fields& f) {
+    f.id(owner)
+        .number(how, static_cast<std::uint64_t>(How::kRetry))
+        .numbers(numbers, limits::kChangedJobs, UINT64_MAX);
+  }
+};
+
+}  // namespace headrace::call

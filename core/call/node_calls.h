@@ -1,0 +1,76 @@
+// Calls about what a node sees and has, and about shared records.
+// calls.h explains what a call type declares.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "core/call/action.h"
+#include "core/call/answers.h"
+#include "core/call/fields.h"
+#include "core/wire/settings.h"
+#include "headrace/limits/settings.h"
+
+namespace headrace::call {
+
+// A client's first call: until it is answered its frames name cluster 0 and no receiver, and a node answers it
+// whatever the head says.
+struct Hello {
+  static constexpr Kind kKind{101};
+  static constexpr Action kAction = Action::kConnect;
+  using Answer = Greeting;
+
+  template <typename Fields>
+  void fields(Fields&) {}
+};
+
+struct ListMembers {
+  static constexpr Kind kKind{95};
+  static constexpr Action kAction = Action::kRead;
+  using Answer = std::vector<Member>;
+
+  template <typename Fields>
+  void fields(Fields&) {}
+};
+
+struct ListRegistrations {  // of the node itself
+  static constexpr Kind kKind{105};
+  static constexpr Action kAction = Action::kRead;
+  using Answer = std::vector<RegistrationInfo>;
+
+  template <typename Fields>
+  void fields(Fields&) {}
+};
+
+struct ChangeSetting {
+  static constexpr Kind kKind{124};
+  static constexpr Action kAction = Action::kManage;
+  static constexpr bool kChanges = true;
+  using Answer = SettingChanged;
+  wire::ChangeId change{};  // the same for all repetitions
+  std::string name{};
+  std::optional<Bytes> value{};  // encoded; nothing: remove it
+
+  template <typename Fields>
+  void fields(Fields& f) {
+    f.id(change).text(name, limits::kSettingNameBytes).bin(value, limits::kSettingBytes);
+  }
+};
+
+struct ReadSettings {
+  static constexpr Kind kKind{125};
+  static constexpr Action kAction = Action::kRead;
+  using Answer = std::vector<Setting>;
+  std::string name{};
+  bool prefix = false;  // a page of those whose names begin with it
+  std::string after{};  // the last name of the page before
+
+  template <typename Fields>
+  void fields(Fields& f) {
+    f.text(name, limits::kSettingNameBytes).flag(prefix).text(after, limits::kSettingNameBytes);
+  }
+};
+
+}  // namespace headrace::call

@@ -1,0 +1,62 @@
+// Calls about schedules. Both are answered by a ScheduleAnswer.
+// calls.h explains what a call type declares.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "core/call/action.h"
+#include "core/call/event_row.h"
+#include "core/call/fields.h"
+#include "core/call/schedule_codec.h"
+#include "core/wire/settings.h"
+#include "headrace/limits/schedules.h"
+#include "headrace/limits/settings.h"
+
+namespace headrace::call {
+
+struct ChangeSchedule {
+  static constexpr Kind kKind{116};
+  static constexpr bool kChanges = true;
+  using Answer = Bytes;
+  enum class How : std::uint8_t { kSet, kSuspend, kResume, kRemove, kPrune, kRun };
+  How how = How::kSet;
+  std::string name{};
+  wire::ChangeId change{};  // of kRun: the id of what it makes
+  Declarer by{};
+  ScheduleDefinition definition{};
+  std::vector<std::uint64_t> keep{};  // of kPrune: schedule::name_hash(), ascending
+  NodeId at{};                        // who answers; zero: any with a store
+  WallTime time{};  // of kRun: `$due`. Of others: when the call came, as who answers notes it
+  bool repeat = false;
+  std::uint64_t handler = 0;  // of kSet, for the advert of the caller's own node; not sent
+
+  Action action() const {
+    const bool declares = how == How::kPrune || by.kind == DeclaredBy::kFile;
+    return declares ? Action::kDeclareSchedules : Action::kManage;
+  }
+  Topics topics() const { return topics_of_items(definition.item); }
+  void fields(auto& f) {
+    f.number(how, static_cast<std::uint64_t>(How::kRun))
+        .text(name, limits::kScheduleNameBytes)
+        .id(change);
+    f.one(by).one(definition).numbers(keep, limits::kSettings, UINT64_MAX).id(at);
+    f.time(time).flag(repeat);
+  }
+};
+
+struct ViewSchedules {
+  static constexpr Kind kKind{117};
+  static constexpr Action kAction = Action::kRead;
+  using Answer = Bytes;
+  std::string name{};
+  bool page = false;      // of those behind that name
+  bool outdated = false;  // only those that the calling node has to correct: schedule::Redeclarer
+
+  void fields(auto& f) {
+    f.text(name, limits::kScheduleNameBytes).flag(page).later(outdated, false);
+  }
+};
+
+}  // namespace headrace::call

@@ -1,0 +1,16 @@
+// The limits of the registrations that a daemon stores.
+#pragma once
+
+#include <cstddef>
+
+namespace headrace::limits {
+// clang-format off
+
+// Registrations that a daemon keeps, each with an action.
+inline constexpr std::size_t kKeptRegistrations = 256;      // each has a thread of its own, so that a slow one holds up no other
+inline constexpr std::size_t kActionSettings = 64;          // of one of them
+inline constexpr std::size_t kActionSettingBytes = 32 << 10;  // all of these: a list of all registrations fits an answer
+inline constexpr std::size_t kActionQueueBytes = 8 << 20;   // events that wait for one action; one always fits
+
+// clang-format on
+}  // namespace headrace::limits
