@@ -1,17 +1,29 @@
-# pytest over the package that tools/setup put into build/venv. A sanitizer's runtime cannot be loaded
-# into a plain interpreter, so those builds leave it out.
-if(NOT HEADRACE_SANITIZE)
-  # In three parts, which run side by side.
-  file(GLOB database RELATIVE ${PROJECT_SOURCE_DIR} CONFIGURE_DEPENDS test_database*.py)
-  set(later tests/python/test_cluster_queues.py tests/python/test_hand_over.py tests/python/test_evaluators.py
-            tests/python/test_travel_under_load.py
-            tests/python/test_schedules.py tests/python/test_schedule_commands.py)
-  list(TRANSFORM later PREPEND --ignore= OUTPUT_VARIABLE without_later)
-  list(TRANSFORM database PREPEND --ignore= OUTPUT_VARIABLE without_database)
-  add_test(NAME python COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run ${without_later} ${without_database}
-           WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
-  add_test(NAME python_cluster COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run ${later} WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
-  add_test(NAME python_database COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run ${database} WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
-  set_tests_properties(python python_cluster python_database PROPERTIES TIMEOUT 900 SKIP_RETURN_CODE 77 COST 200
-                       ENVIRONMENT HEADRACE_BIN=${PROJECT_BINARY_DIR}/bin)
+# pytest over the package that tools/setup put into build/venv. Each folder that has tests is one
+# ctest entry, python_FOLDER. A plain interpreter cannot load a sanitizer's runtime, so those builds
+# leave the tests out; tools/test-python-asan runs them under the address sanitizer.
+if(HEADRACE_SANITIZE)
+  return()
 endif()
+
+file(GLOB_RECURSE files RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} CONFIGURE_DEPENDS test_*.py)
+set(folders)
+foreach(file IN LISTS files)
+  if(NOT file MATCHES "^([^/]+)/")
+    message(FATAL_ERROR "tests/python/${file} would never run: move it into the folder of its subject")
+  endif()
+  list(APPEND folders ${CMAKE_MATCH_1})
+endforeach()
+list(REMOVE_DUPLICATES folders)
+
+# ctest starts the entries with the highest cost first.
+set(cost_database 200)
+set(cost_cluster 100)
+foreach(folder IN LISTS folders)
+  if(NOT DEFINED cost_${folder})
+    set(cost_${folder} 30)
+  endif()
+  add_test(NAME python_${folder} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run tests/python/${folder}
+           WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
+  set_tests_properties(python_${folder} PROPERTIES TIMEOUT 900 SKIP_RETURN_CODE 77 COST ${cost_${folder}}
+                       ENVIRONMENT HEADRACE_BIN=${PROJECT_BINARY_DIR}/bin)
+endforeach()

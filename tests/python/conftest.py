@@ -9,10 +9,14 @@ from collections.abc import Callable, Iterator
 from pathlib import Path
 
 import pytest
-from databases import db, server  # noqa: F401 - fixtures
 
 import headrace
 
+# Tests import helpers from support/ and from the tests of other folders by module name, so no two
+# files under tests/python may have the same name.
+sys.path += sorted(str(folder) for folder in Path(__file__).parent.glob("[a-z]*") if folder.is_dir())
+
+from databases import db, server  # noqa: E402, F401 - fixtures
 
 # Nodes of one test find none of another's. Who tests the beacon asks for a port of its own.
 os.environ["HEADRACE_BEACON"] = "off"

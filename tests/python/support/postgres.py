@@ -33,7 +33,7 @@ class Server:
         self.env = dict(os.environ)
         if sync_ms:
             source, shim = (
-                pathlib.Path(__file__).parents[1] / "fault/shim.c",
+                pathlib.Path(__file__).parents[2] / "fault/shim.c",
                 self.folder / "shim.so",
             )
             subprocess.run(["cc", "-shared", "-fPIC", "-o", shim, source], check=True)

@@ -22,7 +22,7 @@ from headrace import outbox
 from test_cli import ANY_PORT, BIN, Daemon, complaint, run
 from test_daemon import line_with
 
-MANUAL = (Path(__file__).resolve().parents[2] / "docs/guides/database-outbox.md").read_text()
+MANUAL = (Path(__file__).resolve().parents[3] / "docs/guides/database-outbox.md").read_text()
 with_program = pytest.mark.skipif(BIN is None, reason="HEADRACE_BIN names no folder of programs")
 
 

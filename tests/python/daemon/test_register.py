@@ -22,7 +22,7 @@ from test_cli import ANY_PORT, BIN, Daemon, at, complaint, run
 import headrace
 
 pytestmark = pytest.mark.skipif(BIN is None, reason="HEADRACE_BIN names no folder of programs")
-ROOT = pathlib.Path(__file__).resolve().parents[2]
+ROOT = pathlib.Path(__file__).resolve().parents[3]
 
 
 @pytest.fixture(scope="module")

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-ROOT = Path(__file__).resolve().parents[2]
+ROOT = Path(__file__).resolve().parents[3]
 ONE, TWO = b"\x11" * 16, b"\x22" * 16
 JOB, EVENT = b"\x33" * 16, b"\x44" * 16
 TIME = 1_790_000_000_123_456

@@ -12,7 +12,7 @@ import headrace
 import pytest
 from conftest import wait_for
 
-RELEASED = pathlib.Path(__file__).resolve().parents[1] / "golden" / "released"
+RELEASED = pathlib.Path(__file__).resolve().parents[2] / "golden" / "released"
 BIN = os.environ.get("HEADRACE_BIN")
 
 

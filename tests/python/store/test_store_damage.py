@@ -163,7 +163,7 @@ def test_without_its_key_a_repaired_store_keeps_its_jobs(data):
 
 
 def test_a_released_store_is_dumped_without_secrets_and_repaired(tmp_path):
-    archive = Path(__file__).parents[1] / "golden/released/data.tar.gz"
+    archive = Path(__file__).parents[2] / "golden/released/data.tar.gz"
     subprocess.run(["tar", "xzf", archive, "-C", tmp_path], check=True)
     data = tmp_path / "data"
     dump = run("store", "dump", "--data", data, "--json").stdout

@@ -11,7 +11,7 @@ import headrace
 from conftest import run_script
 from scikit_build_core.settings.skbuild_read_settings import SettingsReader
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
+ROOT = pathlib.Path(__file__).resolve().parents[3]
 
 
 def test_the_version_is_the_one_that_cmake_states() -> None:

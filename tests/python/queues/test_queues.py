@@ -13,7 +13,7 @@ import headrace
 import pytest
 from conftest import wait_for
 
-DOCS = Path(__file__).parents[2] / "docs"
+DOCS = Path(__file__).parents[3] / "docs"
 DEADLINE = 30.0
 
 
