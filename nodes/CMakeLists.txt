@@ -1,4 +1,5 @@
-file(GLOB sources CONFIGURE_DEPENDS *.cc control/*.cc events/*.cc handlers/*.cc runtime/*.cc storage/*.cc threads/*.cc)
+file(GLOB sources CONFIGURE_DEPENDS *.cc control/*.cc events/*.cc handlers/*.cc runtime/*.cc storage/*.cc threads/*.cc
+     zones/*.cc)
 add_library(headrace_node STATIC ${sources})
 headrace_groups(headrace_node APART settings.cc loop_life.cc runtime_calls.cc)
 add_library(headrace::node ALIAS headrace_node)

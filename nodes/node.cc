@@ -8,9 +8,9 @@
 #include "headrace/limits/jobs.h"
 #include "headrace/topic.h"
 #include "nodes/control/arrival.h"
+#include "nodes/control/job_failure.h"
+#include "nodes/control/on_options.h"
 #include "nodes/control/transaction.h"
-#include "nodes/job_failure.h"
-#include "nodes/on_options.h"
 #include "nodes/runtime/runtime.h"
 #include "nodes/threads/clock.h"
 

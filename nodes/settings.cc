@@ -9,7 +9,7 @@
 #include "core/settings/settings_table.h"
 #include "core/value/value_codec.h"
 #include "headrace/limits/settings.h"
-#include "nodes/call_target.h"
+#include "nodes/control/call_target.h"
 
 namespace headrace {
 namespace {

@@ -4,7 +4,7 @@
 #include <array>
 
 #include "bindings/python/convert.h"
-#include "nodes/job_failure.h"
+#include "nodes/control/job_failure.h"
 
 namespace headrace::python {
 

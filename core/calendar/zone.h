@@ -1,5 +1,5 @@
 // A time zone, as far as a calendar has to know one. core reads no file: who has the system's
-// database hands zones in (nodes/runtime/zones.h). Any thread.
+// database hands zones in (nodes/zones/zones.h). Any thread.
 #pragma once
 
 #include <chrono>

@@ -13,10 +13,10 @@
 #include "headrace/limits/messages.h"
 #include "headrace/topic.h"
 #include "nodes/client/connection.h"
+#include "nodes/control/job_failure.h"
+#include "nodes/control/on_options.h"
+#include "nodes/control/reply.h"
 #include "nodes/control/transaction.h"
-#include "nodes/job_failure.h"
-#include "nodes/on_options.h"
-#include "nodes/reply.h"
 
 namespace headrace {
 namespace {

@@ -3,7 +3,7 @@
 
 #include <functional>
 
-#include "nodes/call_target.h"
+#include "nodes/control/call_target.h"
 
 namespace headrace::control {
 

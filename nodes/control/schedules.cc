@@ -7,8 +7,8 @@
 #include "headrace/limits/settings.h"
 #include "nodes/control/declarer.h"
 #include "nodes/control/owners.h"
-#include "nodes/runtime/zones.h"
 #include "nodes/threads/clock.h"
+#include "nodes/zones/zones.h"
 
 namespace headrace {
 namespace {

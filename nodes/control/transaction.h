@@ -1,7 +1,7 @@
 // One durable event as a call, and its answer: for nodes and clients alike.
 #pragma once
 
-#include "nodes/call_target.h"
+#include "nodes/control/call_target.h"
 
 namespace headrace::control {
 

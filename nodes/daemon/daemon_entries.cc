@@ -4,13 +4,13 @@
 
 #include "core/base/utf8.h"
 #include "core/event/registration.h"
+#include "nodes/control/on_options.h"
 #include "nodes/daemon/action_table.h"
 #include "nodes/daemon/daemon.h"
 #include "nodes/daemon/kept_rows.h"
 #include "nodes/daemon/registration_options.h"
 #include "nodes/daemon/retry.h"
 #include "nodes/daemon/secrets.h"
-#include "nodes/on_options.h"
 
 namespace headrace::daemon {
 std::string Daemon::name_of(const Entry& entry) {

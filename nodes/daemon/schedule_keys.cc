@@ -10,7 +10,7 @@
 #include "core/queue/option_value.h"
 #include "headrace/schedules.h"
 #include "nodes/database/item.h"
-#include "nodes/runtime/zones.h"
+#include "nodes/zones/zones.h"
 
 namespace headrace::daemon {
 namespace {

@@ -9,11 +9,11 @@
 #include "core/job_store/numbering.h"
 #include "core/job_store/upgrade.h"
 #include "nodes/runtime/loop.h"
-#include "nodes/runtime/zones.h"
 #include "nodes/storage/incarnation.h"
 #include "nodes/storage/place.h"
 #include "nodes/storage/remembered.h"
 #include "nodes/threads/clock.h"
+#include "nodes/zones/zones.h"
 
 namespace headrace::runtime {
 

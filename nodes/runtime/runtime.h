@@ -25,7 +25,7 @@
 
 #include "headrace/limits/clients.h"
 #include "headrace/node.h"
-#include "nodes/call_target.h"
+#include "nodes/control/call_target.h"
 #include "nodes/events/event_plane.h"
 #include "nodes/handlers/consumer_entry.h"
 #include "nodes/handlers/slots.h"

@@ -2,7 +2,7 @@
 #include <future>
 #include <utility>
 
-#include "nodes/reply.h"
+#include "nodes/control/reply.h"
 #include "nodes/runtime/runtime.h"
 #include "nodes/threads/interrupt.h"
 

@@ -76,23 +76,28 @@ def includes_point_down(root: Root) -> Violations:
                     yield f'{name}: includes "{included}" from above'
 
 
+def folder_of(path: str) -> str:
+    """core/job for each file in or below core/job, and nodes for the files directly in nodes."""
+    return "/".join(path.split("/")[:-1][:2])
+
+
 def folder_arrows(root: Root) -> Dict[str, Set[str]]:
-    """For each folder of core the folders that it includes; public headers are below them all."""
+    """For each folder of core and nodes, the other folders whose internal headers it includes."""
     arrows: Dict[str, Set[str]] = {}
-    for name, text in sources(root, "core"):
-        folder = name.split("/")[1]
-        targets = {path.split("/")[1] for path in INCLUDE.findall(text) if path.startswith("core/")}
-        arrows.setdefault(folder, set()).update(targets - {folder})
+    for name, text in sources(root, "core", "nodes"):
+        folder = folder_of(name)
+        internal = [path for path in INCLUDE.findall(text) if path.startswith(("core/", "nodes/"))]
+        arrows.setdefault(folder, set()).update({folder_of(path) for path in internal} - {folder})
     return arrows
 
 
-def core_has_no_circle(root: Root) -> Violations:
+def folders_form_no_cycle(root: Root) -> Violations:
     arrows = folder_arrows(root)
     settled: Set[str] = set()
 
     def walk(folder: str, trail: List[str]) -> Violations:
         if folder in trail:
-            yield "circle of includes: " + " -> ".join(trail[trail.index(folder) :] + [folder])
+            yield "include cycle: " + " -> ".join(trail[trail.index(folder) :] + [folder])
         elif folder not in settled:
             for target in sorted(arrows.get(folder, set())):
                 yield from walk(target, trail + [folder])
@@ -131,7 +136,7 @@ CHECKS: Dict[str, Callable[[Root], Violations]] = {
     for check in (
         core_is_pure,
         includes_point_down,
-        core_has_no_circle,
+        folders_form_no_cycle,
         files_are_short,
         readme_is_true,
     )
@@ -155,16 +160,24 @@ PLANTED: List[Tuple[str, Dict[str, str]]] = [
     ("includes_point_down", {"transport/a.h": '#include "nodes/asked.h"\n'}),
     ("includes_point_down", {"nodes/a.cc": '#include "tools/cli/main.h"\n'}),
     (
-        "core_has_no_circle",
+        "folders_form_no_cycle",
         {"core/a/x.h": '#include "core/b/y.h"\n', "core/b/y.h": '#include "core/a/z.h"\n'},
     ),
     (
-        "core_has_no_circle",
+        "folders_form_no_cycle",
         {
             "core/a/x.h": '#include "core/b/y.h"\n',
             "core/b/y.h": '#include "core/c/z.h"\n',
             "core/c/z.h": '#include "core/b/w.h"\n',
         },
+    ),
+    (
+        "folders_form_no_cycle",
+        {"nodes/a/x.cc": '#include "nodes/b/y.h"\n', "nodes/b/y.h": '#include "nodes/a/z.h"\n'},
+    ),
+    (
+        "folders_form_no_cycle",
+        {"nodes/x.cc": '#include "nodes/a/y.h"\n', "nodes/a/y.h": '#include "nodes/z.h"\n'},
     ),
     ("files_are_short", {"core/base/a.cc": "int a;\n" * (LINES + 1)}),
     ("files_are_short", {"tests/unit/a_test.cc": "int a;\n" * (TEST_LINES + 1)}),
@@ -179,6 +192,8 @@ CLEAN = {
     "core/base/a.h": "#include <chrono>\n// never ::now()\n",
     "core/store/a.cc": '#include <leveldb/db.h>\n#include "core/base/a.h"\n',
     "transport/a.cc": '#include <zmq.hpp>\n#include "core/base/a.h"\n',
+    "nodes/a.cc": '#include "nodes/a.h"\n#include "nodes/b/b.h"\n',
+    "nodes/b/b.h": '#include "headrace/node.h"\n#include "nodes/b/c.h"\n#include "nodes/c/c.h"\n',
     "tools/a.cc": '#include "headrace/node.h"\n' * LINES,
     "tests/unit/a_test.cc": "int a;\n" * TEST_LINES,
 }

@@ -5,7 +5,7 @@
 #include "core/base/utf8.h"
 #include "core/base/words.h"
 #include "core/rows/schedule_value.h"
-#include "nodes/runtime/zones.h"
+#include "nodes/zones/zones.h"
 #include "tools/cli/json.h"
 #include "tools/cli/queue_report.h"
 #include "tools/cli/table.h"

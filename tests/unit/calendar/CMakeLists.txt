@@ -1,5 +1,5 @@
 # The zones by themselves, so that these tests need no node.
-add_library(calendar_zones STATIC ${PROJECT_SOURCE_DIR}/nodes/runtime/zones.cc ${PROJECT_SOURCE_DIR}/nodes/runtime/zone_file.cc)
+add_library(calendar_zones STATIC ${PROJECT_SOURCE_DIR}/nodes/zones/zones.cc ${PROJECT_SOURCE_DIR}/nodes/zones/zone_file.cc)
 headrace_groups(calendar_zones)
 target_compile_options(calendar_zones PRIVATE -O1)
 target_link_libraries(calendar_zones PUBLIC headrace_core_calendar PRIVATE PkgConfig::absl_time headrace_warnings)

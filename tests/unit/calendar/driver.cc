@@ -5,7 +5,7 @@
 #include <iostream>
 
 #include "core/calendar/calendar.h"
-#include "nodes/runtime/zones.h"
+#include "nodes/zones/zones.h"
 
 namespace headrace::calendar {
 namespace {

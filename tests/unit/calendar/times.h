@@ -4,7 +4,7 @@
 #include <catch2/catch.hpp>
 
 #include "core/calendar/calendar.h"
-#include "nodes/runtime/zones.h"
+#include "nodes/zones/zones.h"
 
 namespace headrace::calendar {
 

@@ -1,7 +1,7 @@
 // By Abseil, the one of Debian 12's libraries that agrees with Python's zoneinfo. Hinnant's date
 // 3.0.1 passes over the rule at the end of a file, and so knows no summer time after 2037; cctz 2.3
 // is wrong about 15 zones in slim files, which zic makes by default, and prints that it is.
-#include "nodes/runtime/zone_file.h"
+#include "nodes/zones/zone_file.h"
 
 #include <absl/time/time.h>
 

@@ -1,4 +1,4 @@
-#include "nodes/runtime/zones.h"
+#include "nodes/zones/zones.h"
 
 #include <pthread.h>
 
@@ -10,7 +10,7 @@
 #include "core/base/utf8.h"
 #include "core/base/words.h"
 #include "core/calendar/text.h"
-#include "nodes/runtime/zone_file.h"
+#include "nodes/zones/zone_file.h"
 #include "transport/mutex.h"
 
 namespace headrace::runtime {
