@@ -176,6 +176,8 @@ class EventIntake final {
   MonoTime next_slow() const { return std::min(slow_.next_timer(), missed_.next_timer()); }
   std::uint64_t lost_bytes() const;
 
+  void invariants() const;  // see core/base/invariant.h
+
  private:
   struct Pending {
     EventOrigin origin;

@@ -111,6 +111,8 @@ class EventLane final {
   std::uint64_t dropped = 0, told = 0;
   bool tell = false;
 
+  void invariants() const;  // see core/base/invariant.h
+
  private:
   struct Frame {
     // While it is open, longer than what is in it: to make it longer for each event would clear the

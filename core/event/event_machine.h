@@ -167,6 +167,8 @@ class EventMachine final {
   const OpenRequests& requests() const { return requests_; }
   std::uint64_t dropped() const { return sender_.dropped() + local_dropped_; }  // copies
 
+  void invariants() const;  // see core/base/invariant.h
+
  private:
   struct Local {
     std::shared_ptr<EventParcel> parcel;

@@ -138,6 +138,8 @@ class EventSender final {
   const SlowWatch<NodeId>& slow() const { return slow_; }
   std::vector<SlowWatch<NodeId>::News> take_slow(MonoTime now);
 
+  void invariants() const;  // see core/base/invariant.h
+
  private:
   // Where events of a topic go.
   struct Aim {

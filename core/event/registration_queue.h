@@ -111,6 +111,8 @@ class RegistrationQueue final {
 
   bool scheduled = false;  // a worker takes from it, or is about to
 
+  void invariants() const;  // see core/base/invariant.h
+
  private:
   std::size_t cost(const EventOrigin& origin, const wire::EventMessage& event) const;
 

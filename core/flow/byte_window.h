@@ -84,6 +84,8 @@ class ByteWindowSender final {
   std::uint64_t used() const { return used_; }
   std::uint64_t released() const { return released_; }
 
+  void invariants() const;  // see core/base/invariant.h
+
  private:
   void adopt(const wire::Session& session);
 
@@ -130,6 +132,8 @@ class ByteWindowReceiver final {
 
   std::uint64_t held() const { return old_held_ + passed_ - released_; }  // bytes
   std::uint64_t lost() const { return lost_; }                            // bytes, of all sessions
+
+  void invariants() const;  // see core/base/invariant.h
 
  private:
   bool hear(Incarnation life);

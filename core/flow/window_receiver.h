@@ -116,6 +116,8 @@ class WindowReceiver final {
   };
   View view(const SenderKey& sender) const;
 
+  void invariants() const;  // see core/base/invariant.h
+
  private:
   enum class Stage : std::uint8_t {
     kWaiting,

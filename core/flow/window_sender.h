@@ -80,6 +80,8 @@ class WindowSender final {
   bool flies(const wire::ItemId& item) const { return flights_.find(item) != nullptr; }
   bool away() const { return away_; }
 
+  void invariants() const;  // see core/base/invariant.h
+
  private:
   wire::Announce announcement(bool query);
   void hand_back(const wire::WindowState& state, std::vector<std::uint64_t>& tokens);

@@ -51,6 +51,8 @@ class DelayedSet final {
   Micros next_unpark() const;
   std::size_t timers() const { return timers_.size(); }
 
+  void invariants() const;  // see core/base/invariant.h
+
  private:
   struct Parked {
     Micros soonest{};

@@ -131,6 +131,8 @@ class Dispatcher final {
   static void recall_all(Turn& turn, Window& from);
   static void handed_back(Window& window, MonoTime now);
 
+  void invariants() const;  // see core/base/invariant.h
+
  private:
   struct Takers {
     std::map<WindowKey, Window*> windows;

@@ -139,6 +139,8 @@ class JobIntake final {
   std::uint64_t occupancy(ConsumerNumber number) const { return consumers_.at(number).window.occupancy(); }
   Marks marks(ConsumerNumber number) const { return consumers_.at(number).window.marks(); }
 
+  void invariants() const;  // see core/base/invariant.h
+
  private:
   struct Consumer {
     ConsumerNumber number = 0;

@@ -184,6 +184,8 @@ class JobOwner final {
   // The unfinished jobs whose topics other live nodes consume. A look at all lanes.
   std::uint64_t unfinished_for_others();
 
+  void invariants() const;  // see core/base/invariant.h
+
  private:
   struct Active {
     enum class Stage : std::uint8_t {

@@ -107,6 +107,8 @@ class Queues final {
   static std::vector<std::uint64_t> oldest(const Queue& queue, std::size_t most,
                                            const std::function<bool(std::uint64_t)>& spared);
 
+  void invariants() const;  // see core/base/invariant.h
+
  private:
   struct TopicRange {
     std::string prefix{};

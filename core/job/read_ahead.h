@@ -46,6 +46,8 @@ class ReadAhead final {
   MonoTime next_timer() const { return reading_ || wanted_.empty() ? kNever : read_at_; }
   std::size_t memory() const { return added_.bytes + read_.bytes; }
 
+  void invariants() const;  // see core/base/invariant.h
+
  private:
   struct Pool {
     std::deque<std::uint64_t> order;  // with some that have been taken

@@ -47,6 +47,8 @@ class Waits final {
   std::set<std::uint64_t> take_due() { return std::exchange(due_, {}); }
   void set_due(std::uint64_t run) { due_.insert(run); }
 
+  void invariants() const;  // see core/base/invariant.h
+
  private:
   using Pairs = std::set<std::pair<std::uint64_t, std::uint64_t>>;  // (job, run that waits)
   static std::vector<std::uint64_t> runs_at(const Pairs& pairs, std::uint64_t job);

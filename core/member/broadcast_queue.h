@@ -29,6 +29,8 @@ class BroadcastQueue final {
   bool empty() const { return entries_.empty(); }
   std::size_t size() const { return entries_.size(); }
 
+  void invariants() const;  // see core/base/invariant.h
+
  private:
   struct Order {
     bool behind = true;  // false for what goes first

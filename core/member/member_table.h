@@ -82,6 +82,8 @@ class MemberTable final {
   // Over all that is alive or suspect, independent of order: equal for equal views.
   std::uint64_t hash() const { return hash_; }
 
+  void invariants() const;  // see core/base/invariant.h
+
  private:
   // Where the id stands in the index, or the empty slot where it would.
   std::size_t slot_of(NodeId id) const;

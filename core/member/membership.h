@@ -121,6 +121,8 @@ class Membership final {
   // the one of the higher incarnation only.
   const std::string& twin() const { return twin_.endpoint(); }
 
+  void invariants() const;  // see core/base/invariant.h
+
  private:
   // membership_messages.cc
   void on(NodeId from, const wire::Hello& hello);

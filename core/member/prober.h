@@ -47,6 +47,8 @@ class Prober final {
   void shift(Nanos by);
   void stop();
 
+  void invariants() const;  // see core/base/invariant.h
+
  private:
   struct Probe {
     NodeId target;

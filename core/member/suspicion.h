@@ -45,6 +45,8 @@ class Suspicions final {
   void shift(Nanos by);
   void clear();
 
+  void invariants() const;  // see core/base/invariant.h
+
  private:
   struct Suspicion {
     MonoTime start;

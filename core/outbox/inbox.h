@@ -24,6 +24,8 @@ class Inbox final : public Line {
   void handled(std::uint64_t count, std::optional<std::string> error);
   bool busy() const { return first_ != 0; }
 
+  void invariants() const;  // with those of Line
+
  private:
   void move(Turn& turn) override;
   bool record_outcome(Turn& turn);

@@ -50,6 +50,8 @@ class Line {
   virtual std::string why() const;
   DestinationInfo info(MonoTime now) const;
 
+  void invariants() const;  // see core/base/invariant.h
+
  protected:
   // Hands on what it can. Called at the end of a turn after wake().
   virtual void move(Turn& turn) = 0;

@@ -43,6 +43,8 @@ class Lines final {
   // Of the inboxes over whose first rows the process has ended, one runs at a time: so one is to blame.
   const Line* suspect = nullptr;
 
+  void invariants() const;  // see core/base/invariant.h
+
  private:
   friend Line;
 

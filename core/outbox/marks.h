@@ -36,6 +36,8 @@ class Marks final {
   // Of the streams by that name: the last row of each, if it was taken.
   std::vector<std::uint64_t> receipts(std::string_view name) const;
 
+  void invariants() const;  // see core/base/invariant.h
+
  private:
   struct Past {  // the newest last
     std::vector<Position> passed{};

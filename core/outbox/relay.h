@@ -99,6 +99,8 @@ class Relay final : private Marks::Taker {
   void end_turn(Turn& turn);
   MonoTime next_timer() const;
 
+  void invariants() const;  // see core/base/invariant.h
+
  private:
   struct Pass {  // of relay_once
     std::vector<std::pair<Stream*, Number>> until;

@@ -24,6 +24,8 @@ class Stream final : public Line {
   using Settled = std::function<void(Turn&, const std::optional<std::string>& refusal)>;
   void on_settled(Settled settled) { settled_ = std::move(settled); }
 
+  void invariants() const;  // with those of Line
+
  private:
   void move(Turn& turn) override;
   Position position(Number number) const;

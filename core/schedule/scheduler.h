@@ -77,6 +77,8 @@ class Scheduler final {
   // Some that wait here may have been made elsewhere, too.
   bool holds_jobs() const { return holds_jobs_ || (holding_ && dropping_ > 0); }
 
+  void invariants() const;  // see core/base/invariant.h
+
  private:
   enum class Role : std::uint8_t { kNone, kHome, kStandIn };
   struct Entry {

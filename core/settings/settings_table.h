@@ -70,6 +70,8 @@ class SettingsTable final {
   bool has_rows() const { return !rows_.empty(); }
   WriteBatch take_rows();
 
+  void invariants() const;  // see core/base/invariant.h
+
  private:
   struct Share {
     std::size_t count = 0, bytes = 0;

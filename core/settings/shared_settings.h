@@ -121,6 +121,8 @@ class SharedSettings final {
   const SettingsTable& table() const { return table_; }
   std::uint64_t refused() const { return refused_; }  // records of others: bad, or over a limit
 
+  void invariants() const;  // see core/base/invariant.h
+
  private:
   enum class Keeper : std::uint8_t { kUnknown, kKeeps, kRetired };
   struct Other {
