@@ -99,7 +99,7 @@ TEST_CASE("a handler that does not end in time is told to stop") {
   }));
   const auto handle = must(node.jobs().add(spec("t")));
   REQUIRE(started.wait([](bool value) { return value; }));
-  must(node.close(Millis{10}));
+  close_and_wait(node, Millis{10});
   CHECK(told);
 }
 
@@ -193,7 +193,7 @@ TEST_CASE("a handler that waits for another job does not keep its node from clos
   }));
   const auto handle = must(node.jobs().add(spec("t")));
   REQUIRE(started.wait([](bool value) { return value; }));
-  must(node.close(Millis{10}));
+  close_and_wait(node, Millis{10});
   CHECK(got.get() == Code::kClosed);
 }
 
@@ -209,7 +209,7 @@ TEST_CASE("a worker that closes is known as left, and its jobs go to another") {
   }));
   const auto handle = must(owner.jobs().add(spec("t")));
   REQUIRE(started.wait([](bool value) { return value; }));
-  must(worker.close(Millis{10}));
+  close_and_wait(worker, Millis{10});
   CHECK(eventually([&] {
     for (const auto& member : owner.members()) {
       if (member.id == worker.id()) return member.state == "left";

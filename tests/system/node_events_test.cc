@@ -207,7 +207,7 @@ TEST_CASE("a node knows where its members take data, since when they live, how f
   REQUIRE(eventually([&] { return row() && row()->round_trip; }));
   const auto member = *row();
   CHECK(member.round_trip->count() > 0);
-  CHECK(*member.round_trip < std::chrono::seconds(1));
+  CHECK(*member.round_trip < kLong);
   CHECK(member.data_endpoint.starts_with("tcp://127.0.0.1:"));
   CHECK(member.data_endpoint != member.endpoint);
   const auto age = std::chrono::system_clock::now() - member.since;

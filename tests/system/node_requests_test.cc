@@ -57,7 +57,7 @@ TEST_CASE("closing the node ends the wait for an answer") {
     leave.change([](bool& is) { is = true; });
   });
   REQUIRE(entered.wait([](bool is) { return is; }));
-  must(node.close(Millis{0}));
+  close_and_wait(node, Millis{0});
   asks.join();
   REQUIRE_FALSE(reply);
   CHECK(reply.error().code == Code::kClosed);

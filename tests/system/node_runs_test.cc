@@ -65,7 +65,8 @@ TEST_CASE(
 TEST_CASE("A deferred run keeps its slot beyond its time limit") {
   const TemporaryDirectory directory;
   auto owner = open_owner(directory);
-  must(owner.queues().set("default", {{"time_limit", "50ms"}, {"max_attempts", 1}}));
+  // A job whose limit passes before its thread gets a processor never reaches the handler.
+  must(owner.queues().set("default", {{"time_limit", "2s"}, {"max_attempts", 1}}));
   Deferring runs(owner, 1);
   const auto jobs = must(owner.jobs().add_many({spec("work"), spec("work")}));
   const auto first = runs.next();

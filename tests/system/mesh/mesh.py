@@ -254,7 +254,7 @@ def copied():
         shutil.copytree(scratch / "original", scratch / "copy")
         for daemon in [folder.start("original"), folder.start("copy")]:
             took(lambda: daemon.states()[daemon.name] == "duplicate", PATIENCE)
-            assert "copied" in daemon.notes.read_text()
+            took(lambda: "copied" in daemon.notes.read_text(), PATIENCE)
 
 
 def lan():

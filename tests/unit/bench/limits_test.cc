@@ -5,6 +5,7 @@
 #include <nlohmann/json.hpp>
 
 #include "headrace/limits/messages.h"
+#include "tests/unit/nodes/support.h"
 
 using namespace headrace;
 using namespace headrace::bench;
@@ -21,22 +22,16 @@ LimitsOptions quick() {
   return options;
 }
 
-std::size_t scratch_folders(const std::filesystem::path& directory) {
-  std::size_t found = 0;
-  for (const auto& entry : std::filesystem::directory_iterator(directory)) {
-    found += entry.path().filename().string().starts_with("headrace-bench-");
-  }
-  return found;
-}
-
 }  // namespace
 
 TEST_CASE("the limits come out as one JSON object with every option and a figure for each part") {
-  std::size_t before = scratch_folders(quick().directory);
-  Result<LimitsResult> result = measure_limits(quick(), {});
+  const test::TemporaryDirectory directory;
+  LimitsOptions options = quick();
+  options.directory = directory.path();
+  Result<LimitsResult> result = measure_limits(options, {});
   INFO((result ? std::string() : result.error().message));
   REQUIRE(result);
-  nlohmann::json json = to_json(quick(), *result);
+  nlohmann::json json = to_json(options, *result);
   for (const char* figure : {"zmq_push_pull_per_s", "zmq_pub_sub_8_per_s", "zmq_rtt_p50_us",
                              "zmq_rtt_p99_us", "leveldb_sync_1_per_s", "leveldb_sync_100_per_s",
                              "leveldb_sync_1000_per_s", "fdatasync_per_s"}) {
@@ -46,7 +41,7 @@ TEST_CASE("the limits come out as one JSON object with every option and a figure
   CHECK(json.at("size") == 100);
   CHECK(json.at("messages") == 800);
   CHECK(json.at("disk_time_ms") == 20);
-  CHECK(scratch_folders(quick().directory) == before);
+  CHECK(std::filesystem::is_empty(directory.path()));
 }
 
 TEST_CASE("an option out of range is refused with its value, and nothing is started") {

@@ -181,7 +181,7 @@ TEST_CASE("what the node answers reaches the caller: rows, numbers, errors") {
   });
   auto client = connect_to(node);
   CHECK(client.get(JobId{}, kDeadline).error() == Error{Code::kNotFound, "no such job"});
-  const auto published = client.publish("a", {}, {}, Millis{100}).value();
+  const auto published = client.publish("a", {}, {}, kDeadline).value();
   CHECK(published.id == EventId::from_halves(3, 4));
   CHECK(published.destinations == 5);
   CHECK(published.dropped == 6);

@@ -38,13 +38,15 @@ TEST_CASE("a thread that is held up while it gives up the lead does not lose the
   const std::function<void()> pause = [] { std::this_thread::sleep_for(10 * Lead::kPatience); };
   const auto loop = [&] {
     while (lead.take()) {
-      if (outs == 2) {  // the other is in its callback
+      if (outs == 1) pause();  // waits for input
+      // The other thread may have gone out, and count that only later.
+      bool out = false;
+      while (outs < 2 && !(out = lead.go_out())) std::this_thread::yield();
+      if (!out) {  // the other is in its callback
         led = true;
         lead.end();
         continue;
       }
-      if (outs == 1) pause();  // waits for input
-      while (!lead.go_out()) std::this_thread::yield();
       if (++outs == 1) {  // a callback that is about to wait
         before_lock = &pause;
         Lead::give_up();

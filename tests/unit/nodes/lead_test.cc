@@ -107,7 +107,7 @@ TEST_CASE(
   REQUIRE(test::eventually([&] { return pair.taken == 2; }));
   const int before = turns;
   REQUIRE(test::eventually([&] { return turns > before; }));
-  CHECK(pair.outs == 1);
+  CHECK(test::eventually([&] { return pair.outs == 1; }));
   go.change([](bool& value) { value = true; });
   REQUIRE(test::eventually([&] { return stuck.load(); }));
   again = true;  // now the two take turns

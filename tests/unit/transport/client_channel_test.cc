@@ -120,9 +120,13 @@ TEST_CASE("a client that does not read fills its own queue and stops nobody") {
   const auto to_good = ask(good, node).from;
   Bytes answer;
   std::size_t queued = 0;
-  do answer.assign(limits::kBatchBytes, 'a');
-  while (node.reply(to_deaf, answer) == Sent::kQueued && ++queued < 100'000);
-  CHECK(node.reply(to_deaf, answer) == Sent::kFull);
+  // The last result counts, because libzmq may make room again at any moment.
+  Sent sent = Sent::kQueued;
+  for (; sent == Sent::kQueued && queued < 100'000; ++queued) {
+    answer.assign(limits::kBatchBytes, 'a');
+    sent = node.reply(to_deaf, answer);
+  }
+  CHECK(sent == Sent::kFull);
   CHECK(answer.size() == limits::kBatchBytes);
   Bytes other = "other";
   REQUIRE(node.reply(to_good, other) == Sent::kQueued);

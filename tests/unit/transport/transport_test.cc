@@ -178,19 +178,22 @@ TEST_CASE("a turn takes a bounded share and says that more is waiting") {
   std::size_t largest = 0;
   bool more_seen = false;
   const auto end = std::chrono::steady_clock::now() + kDeadline;
-  while (inbox.mail.size() < kFrames && std::chrono::steady_clock::now() < end) {
-    // Fills the queues of both ends before b looks.
-    for (; made < kFrames; ++made) {
-      Bytes frame = std::to_string(made);
-      if (a.send(link, Lane::kControl, frame) != Sent::kQueued) break;
+  while (largest < limits::kTurnFrames && std::chrono::steady_clock::now() < end) {
+    // Fills the queues of both ends before b looks. If libzmq's threads are late, another round follows.
+    const auto filled = std::chrono::steady_clock::now() + Millis{50};
+    while (std::chrono::steady_clock::now() < filled) {
+      for (; made < inbox.mail.size() + kFrames; ++made) {
+        Bytes frame = std::to_string(made);
+        if (a.send(link, Lane::kControl, frame) != Sent::kQueued) break;
+      }
+      a.poll(Millis{10}, sender);
     }
-    a.poll(Millis{10}, sender);
     const auto before = inbox.mail.size();
     more_seen = b.poll(Millis{10}, inbox).more || more_seen;
     largest = std::max(largest, inbox.mail.size() - before);
   }
-  REQUIRE(inbox.mail.size() == kFrames);
-  for (std::size_t i = 0; i < kFrames; ++i) {
+  REQUIRE(turn_until(b, inbox, [&] { return inbox.mail.size() == made; }));
+  for (std::size_t i = 0; i < made; ++i) {
     CHECK(inbox.mail[i].frame.bytes() == std::to_string(i));
   }
   CHECK(more_seen);
