@@ -18,6 +18,10 @@ target_compile_definitions(_headrace PRIVATE HEADRACE_VERSION="${PROJECT_VERSION
 target_link_libraries(_headrace PRIVATE headrace_warnings headrace::node headrace_database)
 # g++ 12 takes what an empty std::optional does not hold for uninitialized (GilUntilWait).
 target_compile_options(_headrace PRIVATE $<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>)
+# `catch (abi::__forced_unwind&)` binds a reference to no object, which the sanitizer would report.
+if(HEADRACE_SANITIZE MATCHES "undefined")
+  target_compile_options(_headrace PRIVATE -fno-sanitize=null)
+endif()
 # Calls of these functions go by way of shields.cc.
 file(STRINGS shields.cc shields REGEX "^SHIELD")
 list(TRANSFORM shields REPLACE "^SHIELD\\([^,]*, ([A-Za-z_]+),.*" "LINKER:--wrap=\\1")
