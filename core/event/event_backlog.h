@@ -75,6 +75,10 @@ class EventBacklog final {
   void for_each(Call&& call) {
     for (auto& line : lines_) std::for_each(line.begin(), line.end(), call);
   }
+  template <typename Call>
+  void for_each(Call&& call) const {
+    for (const auto& line : lines_) std::for_each(line.begin(), line.end(), call);
+  }
 
  private:
   using Line = std::deque<EventWaiting>;  // never empty

@@ -48,6 +48,12 @@ bool DelayedSet::looked_up(std::uint64_t job) {
   return !entry.empty();
 }
 
+std::size_t DelayedSet::size() const {
+  auto jobs = timers_.size() + unparked_.size();
+  for (const auto& [chapter, parked] : parked_) jobs += parked.jobs.size();
+  return jobs;
+}
+
 DelayedSet::Front DelayedSet::front() const {
   Front first;
   if (!timers_.empty()) first = {timers_.begin()->due, timers_.begin()->job, true};

@@ -50,6 +50,7 @@ class DelayedSet final {
   Micros next_due() const { return timers_.empty() ? Micros::max() : timers_.begin()->due; }
   Micros next_unpark() const;
   std::size_t timers() const { return timers_.size(); }
+  std::size_t size() const;  // all jobs; walks the parked chapters
 
   void invariants() const;  // see core/base/invariant.h
 

@@ -94,12 +94,14 @@ class Dispatcher final {
   Window* find(const WindowKey& key);
   std::vector<Window*> of(const NodeId& node);
   std::map<WindowKey, Window>& all() { return windows_; }
+  const std::map<WindowKey, Window>& all() const { return windows_; }
   void changed(Window& window);
   // Its consumer may be there again: if jobs wait, it is asked how it stands.
   void ask(Window& window);
 
   // Lasts while it has windows or holds jobs.
   Share& share(const NodeId& node, const Queue& queue) { return shares_[{node, queue.number}]; }
+  const auto& shares() const { return shares_; }
   void limit(Turn& turn, const NodeId& node, const Queue& queue, std::uint64_t most);
   void hold(Share& share);  // one more job, which did not come through serve()
   void release(Share& share);

@@ -254,6 +254,9 @@ class JobIntake final {
   static void report(Turn& turn, const HeldJob& job, Watch& watched);
   void check_watched(Turn& turn);
 
+  // invariants.cc
+  void consumer_invariants(const Consumer& consumer) const;
+
   Incarnation self_;
   unsigned parallel_;
   ConsumerNumber last_number_ = 0;

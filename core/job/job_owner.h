@@ -385,6 +385,12 @@ class JobOwner final {
   void continue_census(Turn& turn);
   void report(Turn& turn, const QueueCensus& census, Viewed done);
 
+  // invariants.cc
+  void dispatch_invariants(std::uint64_t number, const Active& active) const;
+  void stage_invariants() const;
+  void place_invariants() const;
+  void unfinished_invariants() const;
+
   Random& random_;
   const OwnerConfig config_;
   const Ended ended_;

@@ -38,6 +38,8 @@ class Suspicions final {
   // Who suspected first; nothing if the member is not suspected.
   std::optional<NodeId> accuser(NodeId member) const;
 
+  std::size_t size() const { return running_.size(); }
+
   // Takes out those that have run out.
   std::vector<NodeId> expired(MonoTime now);
   // Not later than the first deadline; may be earlier.

@@ -1,0 +1,399 @@
+// The invariants of the owner side and the consumer side of jobs.
+#include <algorithm>
+
+#include "core/base/invariant.h"
+#include "core/job/job_intake.h"
+#include "core/job/job_owner.h"
+
+namespace headrace::job {
+namespace {
+
+// The recounted figures of a bundle or a queue.
+struct JobTotals {
+  std::uint64_t unfinished = 0, waiting = 0, running = 0;
+
+  void add(std::uint64_t more_unfinished, std::uint64_t more_waiting, std::uint64_t more_running) {
+    unfinished += more_unfinished;
+    waiting += more_waiting;
+    running += more_running;
+  }
+  bool match(const auto& counted) const {
+    return unfinished == counted.unfinished && waiting == counted.waiting &&
+           running == counted.running;
+  }
+};
+
+// `regrouped`: the lane follows the present options of its queue.
+void lane_invariants(const Lane& lane, bool regrouped) {
+  const auto waiting = lane.waiting.size();
+  HEADRACE_INVARIANT(lane.unfinished >= waiting + lane.running + lane.pausing,
+                     "The waiting, running and pausing jobs of a lane are unfinished jobs.");
+  HEADRACE_INVARIANT(lane.head == (waiting == 0 ? Place{} : lane.waiting.front()),
+                     "The head of a lane is its first waiting job.");
+  HEADRACE_INVARIANT(lane.offered == 0 || lane.rank.place == lane.head,
+                     "A lane that offers jobs is ranked by its head.");
+  if (!lane.in) {
+    HEADRACE_INVARIANT(lane.offered == waiting, "A lane without a group offers all waiting jobs.");
+    return;
+  }
+  const Group& group = *lane.in->group;
+  HEADRACE_INVARIANT(lane.offered <= waiting && (lane.offered > 0) == (group.next == &lane),
+                     "Only the next lane of a group offers jobs, and only waiting jobs.");
+  HEADRACE_INVARIANT(lane.in->head.value_or(Place{}) == lane.head,
+                     "A group knows the head of each of its lanes.");
+  if (!regrouped) return;
+  HEADRACE_INVARIANT(group.queue == lane.queue, "A lane's group belongs to the lane's queue.");
+  HEADRACE_INVARIANT(lane.in->busy == lane.running + (lane.strict() ? lane.pausing : 0) &&
+                         lane.in->busy <= group.busy,
+                     "A group counts the running jobs of a lane, and in an order its pauses too.");
+  const auto most = std::max<std::uint64_t>(lane.queue->spec.shape.per_key, 1);
+  HEADRACE_INVARIANT(lane.offered == 0 || group.busy + lane.offered <= most,
+                     "A group offers no more jobs than it has free places.");
+  HEADRACE_INVARIANT(waiting == 0 || group.busy >= most || group.next != nullptr,
+                     "A group with a free place offers a waiting job.");
+}
+
+void bundle_invariants(const Bundle& bundle, bool reshaping) {
+  JobTotals totals;
+  std::uint64_t offered = 0;
+  for (std::size_t index = 0; index < bundle.lanes.size(); ++index) {
+    const Lane& lane = *bundle.lanes[index];
+    HEADRACE_INVARIANT(&lane.bundle == &bundle && lane.index == index,
+                       "A lane knows its bundle and its index there.");
+    lane_invariants(lane, !reshaping && index >= bundle.outdated);
+    totals.add(lane.unfinished, lane.waiting.size(), lane.running);
+    offered += lane.offered;
+  }
+  HEADRACE_INVARIANT(totals.match(bundle) && offered == bundle.offered,
+                     "The counts of a bundle are the sums over its lanes.");
+  const auto& first = bundle.ready.first();
+  HEADRACE_INVARIANT((first.lane != nullptr) == (offered > 0) &&
+                         (bundle.heads.first().lane != nullptr) == (totals.waiting > 0),
+                     "A bundle lists a lane exactly if the bundle has offered or waiting jobs.");
+  if (first.lane == nullptr) return;
+  for (const Feed* feed : bundle.feeds) {
+    const auto at = feed->ready.find(first.key);
+    HEADRACE_INVARIANT(at != feed->ready.end() && at->second == first.lane,
+                       "Each feed of a bundle lists the bundle's first ready lane.");
+  }
+}
+
+void feed_invariants(const Feed& feed) {
+  std::uint64_t offered = 0;
+  for (const auto& [rank, lane] : feed.ready) offered += lane->bundle.offered;
+  HEADRACE_INVARIANT(feed.offered == offered, "A feed offers the jobs that its bundles offer.");
+  HEADRACE_INVARIANT(feed.closed ? feed.sweeps > 0 : feed.queue->feeds.contains(feed.number),
+                     "An open feed is listed in its queue, and a closed feed awaits a sweep.");
+}
+
+// The dispatches in the window of one consumer, recounted.
+struct WindowTotals {
+  const Window* window = nullptr;
+  std::uint64_t leaving = 0, recorded = 0, sent = 0;
+  std::size_t bytes = 0;
+};
+
+void compare_window(const WindowTotals& totals) {
+  const Window& window = *totals.window;
+  HEADRACE_INVARIANT(window.leaving == totals.leaving + totals.recorded &&
+                         window.recorded.size() == totals.recorded,
+                     "A window counts its dispatches that wait for a commit or for credit.");
+  HEADRACE_INVARIANT(window.sender.flights() == totals.sent,
+                     "A window has one item in flight for each sent dispatch.");
+  auto bytes = totals.bytes;
+  for (const auto& [item, size] : window.large) bytes += size;
+  HEADRACE_INVARIANT(window.bytes == bytes,
+                     "A window counts the bytes of unsent jobs and of large jobs in flight.");
+}
+
+}  // namespace
+
+// --- The parts of the owner.
+
+void Queues::invariants() const {
+  struct Recount {
+    JobTotals jobs;
+    std::size_t bundles = 0, outdated = 0;
+  };
+  std::vector<Recount> recounts(queues_.size());
+  std::size_t bundled = 0, regrouping = 0;
+  for (const auto& [name, bundle] : bundles_) {
+    HEADRACE_INVARIANT(!bundle.lanes.empty() && bundle.outdated <= bundle.lanes.size(),
+                       "A bundle has lanes, and only its own lanes are outdated.");
+    HEADRACE_INVARIANT(
+        reshaping() || (bundle.shapes == shapes_ && bundle.layout == bundle.queue->layout),
+        "After a sweep, each bundle follows the present table of queues.");
+    bundle_invariants(bundle, reshaping());
+    Recount& recount = recounts[bundle.queue->number];
+    recount.jobs.add(bundle.unfinished, bundle.waiting, bundle.running);
+    ++recount.bundles;
+    recount.outdated += bundle.outdated;
+    bundled += bundle.lanes.size();
+    regrouping += bundle.outdated > 0 ? 1 : 0;
+  }
+  HEADRACE_INVARIANT(bundled == lanes(), "Each lane belongs to one bundle.");
+  HEADRACE_INVARIANT(regrouping == regrouping_.size(),
+                     "Exactly the bundles with outdated lanes are being regrouped.");
+  std::uint64_t waiting = 0;
+  for (const Queue& queue : queues_) {
+    const Recount& recount = recounts[queue.number];
+    HEADRACE_INVARIANT(recount.jobs.match(queue) && recount.bundles == queue.bundles &&
+                           recount.outdated == queue.outdated,
+                       "The counts of a queue are the sums over its bundles.");
+    HEADRACE_INVARIANT(queue.borrowers <= queue.running, "Only running jobs borrow a place.");
+    waiting += queue.waiting;
+  }
+  HEADRACE_INVARIANT(waiting_ == waiting, "The count of waiting jobs is the sum over the queues.");
+  for (const auto& [number, feed] : feeds_) feed_invariants(feed);
+}
+
+void Dispatcher::invariants() const {
+  std::size_t open = 0, free = 0;
+  for (const auto& [key, window] : windows_) {
+    window.sender.invariants();
+    HEADRACE_INVARIANT(std::ranges::count(window.share->windows, &window) == 1,
+                       "A window is listed once in its node's share of the queue.");
+    HEADRACE_INVARIANT(!window.changed || std::ranges::count(changed_, key) > 0,
+                       "A changed window is listed for the end of the turn.");
+    HEADRACE_INVARIANT(window.feed != nullptr || !window.free, "A retired window gets no jobs.");
+    if (window.feed == nullptr) continue;
+    HEADRACE_INVARIANT(!window.feed->closed && window.feed->queue == window.queue,
+                       "A window takes jobs from an open feed of its own queue.");
+    ++open;
+    free += window.free ? 1 : 0;
+  }
+  for (const auto& [number, takers] : takers_) {
+    HEADRACE_INVARIANT(!takers.windows.empty(), "A feed is closed with its last window.");
+    open -= takers.windows.size();
+    free -= takers.free.size();
+    for (const auto& [order, window] : takers.free) {
+      HEADRACE_INVARIANT(window->free && window->order == order && window->feed->number == number,
+                         "A window with credit is listed at its feed, under its present order.");
+    }
+  }
+  HEADRACE_INVARIANT(open == 0 && free == 0,
+                     "The feeds list every window that is not retired, and every free window.");
+}
+
+void DelayedSet::invariants() const {
+  HEADRACE_INVARIANT(
+      parked_.size() == by_time_.size() && unparked_.size() == unparked_by_time_.size(),
+      "The indexes by time are as long as the tables of parked and unparked jobs.");
+  for (const auto& [chapter, parked] : parked_) {
+    HEADRACE_INVARIANT(!parked.jobs.empty() && by_time_.contains({parked.soonest, chapter}),
+                       "A parked chapter has jobs, and is indexed by its earliest time.");
+  }
+  for (const auto& [job, due] : unparked_) {
+    HEADRACE_INVARIANT(unparked_by_time_.contains({due, job}),
+                       "A job that is being looked up is indexed by its time.");
+  }
+}
+
+void ReadAhead::invariants() const {
+  std::size_t added = 0, read = 0;
+  for (const auto& [number, held] : held_) (held.pool == &added_ ? added : read) += held.bytes;
+  HEADRACE_INVARIANT(added_.bytes == added && read_.bytes == read,
+                     "Each pool of cached jobs counts the bytes of its jobs.");
+  HEADRACE_INVARIANT(reading_ || ended_.empty(), "Ended jobs are remembered only during a read.");
+}
+
+void Waits::invariants() const {
+  std::size_t with_runner = 0;
+  for (const auto& [run, wait] : waits_) {
+    HEADRACE_INVARIANT(wait.runner == 0 ? !wait.lends_in_queue && !wait.lends_at_node
+                                        : by_runner_.contains({wait.runner, run}),
+                       "A waiting run lends its place only to a runner, and is indexed by it.");
+    with_runner += wait.runner != 0 ? 1 : 0;
+  }
+  for (const auto& [run, job] : borrowers_) {
+    HEADRACE_INVARIANT(waits_.contains(run) && by_borrower_.contains({job->number, run}),
+                       "A borrower belongs to a waiting run, and is indexed by its number.");
+  }
+  HEADRACE_INVARIANT(by_runner_.size() == with_runner && by_borrower_.size() == borrowers_.size(),
+                     "The indexes of runners and borrowers have no further entries.");
+  for (const auto run : due_) {
+    HEADRACE_INVARIANT(waits_.contains(run), "Only a waiting run is due for a look at its job.");
+  }
+}
+
+// --- The owner. docs/internals/jobs.md draws the stages and flags of a dispatch.
+
+void JobOwner::invariants() const {
+  queues_.invariants();
+  dispatcher_.invariants();
+  at_hand_.invariants();
+  waits_.invariants();
+  for (const DelayedSet* set : {&by_wall_, &by_store_clock_, &expiring_}) set->invariants();
+  for (const auto& [number, active] : active_) dispatch_invariants(number, active);
+  stage_invariants();
+  place_invariants();
+  unfinished_invariants();
+}
+
+void JobOwner::dispatch_invariants(std::uint64_t number, const Active& active) const {
+  const Job& job = *active.job;
+  HEADRACE_INVARIANT(job.number == number && job.dispatch && !is_terminal(job.state),
+                     "An active job is unfinished and has a dispatch.");
+  const bool detached = active.stage == Stage::kDetached;
+  HEADRACE_INVARIANT(detached == (active.window == nullptr),
+                     "A dispatch has a window unless it is detached.");
+  if (detached) {
+    HEADRACE_INVARIANT(detached_.contains({job.dispatch->consumer, number}),
+                       "A detached dispatch has a deadline.");
+  } else {
+    const Window& window = *active.window;
+    HEADRACE_INVARIANT(
+        job.dispatch->token.life == life_ && job.dispatch->consumer_incarnation == window.life &&
+            job.dispatch->consumer_number == window.key.consumer,
+        "A dispatch in a window was made in this life, and names that window's consumer.");
+  }
+  if (active.stage < Stage::kSent) {
+    HEADRACE_INVARIANT(!active.may_run, "A job that was not sent cannot be running.");
+  } else {
+    HEADRACE_INVARIANT(active.may_run || job.course->asks(),
+                       "A job that has left may run, unless it must ask the owner first.");
+  }
+  HEADRACE_INVARIANT(!active.early || active.stage != Stage::kLeaving,
+                     "An early dispatch does not wait for its commit.");
+  HEADRACE_INVARIANT(!active.revoked || (detached && active.may_run),
+                     "Only a detached job that may be running is revoked.");
+  HEADRACE_INVARIANT(!(active.revoked || job.course->ends_as) || ordered_.contains(number),
+                     "The consumer of a revoked or stopped job is told so repeatedly.");
+}
+
+// What each stage holds, against the counts of the owner and its windows.
+void JobOwner::stage_invariants() const {
+  std::vector<WindowTotals> windows;
+  windows.reserve(dispatcher_.all().size());
+  for (const auto& [key, window] : dispatcher_.all()) windows.push_back({&window});
+  std::size_t detached = 0, leaving_bytes = 0;
+  for (const auto& [number, active] : active_) {
+    if (active.stage == Stage::kDetached) {
+      ++detached;
+      continue;
+    }
+    const auto totals = std::ranges::find(windows, active.window, &WindowTotals::window);
+    HEADRACE_INVARIANT(totals != windows.end(), "A window lasts as long as its dispatches.");
+    if (active.stage == Stage::kSent) {
+      ++totals->sent;
+      continue;
+    }
+    totals->bytes += active.bytes;
+    ++(active.stage == Stage::kLeaving ? totals->leaving : totals->recorded);
+    if (active.stage == Stage::kLeaving) leaving_bytes += active.bytes;
+  }
+  for (const WindowTotals& totals : windows) compare_window(totals);
+  HEADRACE_INVARIANT(leaving_bytes_ == leaving_bytes,
+                     "The owner counts the bytes of the jobs that wait for a commit or a read.");
+  HEADRACE_INVARIANT(detached_.size() == detached, "Only detached dispatches have a deadline.");
+  HEADRACE_INVARIANT(detached == 0 || next_lease_ != kNever,
+                     "The lease timer runs while a dispatch is detached.");
+  for (const auto number : ordered_) {
+    HEADRACE_INVARIANT(active_.contains(number) && orders_at_ != kNever,
+                       "Orders are repeated by a timer, and only for active jobs.");
+  }
+}
+
+// The places that dispatches take under the limits of their queues and nodes.
+void JobOwner::place_invariants() const {
+  std::uint64_t running = 0, borrowers = 0;
+  for (const Queue& queue : queues_.all()) {
+    running += queue.running;
+    borrowers += queue.borrowers;
+  }
+  HEADRACE_INVARIANT(running == active_.size(), "The queues count each active job as running.");
+  std::vector<const Share*> lent;
+  for (const auto& [run, wait] : waits_.all()) {
+    HEADRACE_INVARIANT(active_.contains(run) && (wait.runner == 0 || active_.contains(wait.runner)),
+                       "A waiting run and its runner are active jobs.");
+    borrowers -= wait.lends_in_queue ? 1 : 0;
+    if (wait.lends_at_node) lent.push_back(active_.at(wait.runner).share);
+  }
+  HEADRACE_INVARIANT(borrowers == 0, "The queues count one borrower for each lent place.");
+  for (const auto& [whose, share] : dispatcher_.shares()) {
+    std::uint64_t held = 0;
+    for (const auto& [number, active] : active_) held += active.share == &share ? 1 : 0;
+    HEADRACE_INVARIANT(
+        share.held + static_cast<std::uint64_t>(std::ranges::count(lent, &share)) == held,
+        "A node's share of a queue counts the node's dispatches, except in borrowed places.");
+    running -= held;
+  }
+  HEADRACE_INVARIANT(running == 0, "A share lasts as long as its dispatches.");
+}
+
+// Each unfinished job is in exactly one of the owner's tables.
+void JobOwner::unfinished_invariants() const {
+  std::uint64_t found =
+      queues_.waiting() + active_.size() + by_wall_.size() + by_store_clock_.size();
+  for (const auto& [number, left_lane] : sent_) {
+    HEADRACE_INVARIANT(!active_.contains(number), "A job that is being transferred is not active.");
+    found += left_lane ? 1 : 0;
+  }
+  std::uint64_t unfinished = 0, sent = 0;
+  for (const Queue& queue : queues_.all()) unfinished += queue.unfinished;
+  HEADRACE_INVARIANT(unfinished == found,
+                     "Each unfinished job is waiting, active, delayed or being transferred.");
+  for (const auto& [lane, jobs] : sent_by_lane_) sent += jobs;
+  HEADRACE_INVARIANT(sent == sent_.size(), "Each transferred job is counted for its lane.");
+  for (const auto& [number, timer] : aside_) {
+    HEADRACE_INVARIANT(!active_.contains(number), "A job that is set aside is not active.");
+  }
+  for (const auto& [number, job] : lapsed_) {
+    HEADRACE_INVARIANT(!is_terminal(job->state) && job->course->lapsed.token != wire::Token{},
+                       "A lapsed dispatch is remembered with its token, for an unfinished job.");
+  }
+}
+
+// --- The consumers.
+
+void JobIntake::invariants() const {
+  std::size_t runs = 0;
+  for (const auto& [number, consumer] : consumers_) {
+    consumer_invariants(consumer);
+    runs += consumer.running + consumer.lent;
+  }
+  HEADRACE_INVARIANT(runs == running_.size(), "A consumer lasts as long as its runs.");
+  for (const auto& [run, watched] : watched_) {
+    const auto at = running_.find(run);
+    HEADRACE_INVARIANT(at != running_.end() && !at->second.refused,
+                       "A watched run exists, and its owner has not refused it.");
+    HEADRACE_INVARIANT(!watched.asking || at->second.job->terms->asks(),
+                       "A run asks before it begins only if its terms say so.");
+    HEADRACE_INVARIANT(watched.asking || watched.begin_at == kNever,
+                       "Only a run that has not begun waits for its queue's rate.");
+    HEADRACE_INVARIANT(
+        next_watch_ <= std::min({watched.report_at, watched.fail_at, watched.begin_at}),
+        "The watch timer fires no later than the next deadline of a watched run.");
+  }
+  for (const auto& [token, completion] : completions_) {
+    HEADRACE_INVARIANT(token == completion.job->token, "A completion is kept under its token.");
+    HEADRACE_INVARIANT(next_repeat_ <= completion.repeat,
+                       "The repeat timer fires no later than a completion is due again.");
+    HEADRACE_INVARIANT(completion.repeat != kNever ||
+                           (completion.blob != 0 && sends_large(completion.job->from.node)),
+                       "A completion is held back only behind a large result for the same owner.");
+  }
+}
+
+void JobIntake::consumer_invariants(const Consumer& consumer) const {
+  consumer.window.invariants();
+  unsigned working = 0, lending = 0, refused = 0;
+  for (const auto& [run, running] : running_) {
+    if (running.consumer != consumer.number) continue;
+    HEADRACE_INVARIANT(!running.refused || running.stopping, "A refused run is told to stop.");
+    HEADRACE_INVARIANT(!running.overdue || (running.late && running.refused),
+                       "An overdue run is past its time limit, and its end is not reported again.");
+    ++(running.waits ? lending : working);
+    refused += running.refused ? 1 : 0;
+  }
+  HEADRACE_INVARIANT(consumer.running == working && consumer.lent == lending,
+                     "A consumer counts its working runs and its waiting runs.");
+  const auto held = consumer.waiting.size() + working + lending;
+  const auto occupancy = consumer.window.occupancy();
+  HEADRACE_INVARIANT(occupancy <= held && occupancy + refused >= held,
+                     "A window counts its consumer's jobs, except possibly the refused runs.");
+  HEADRACE_INVARIANT(!consumer.stopped || consumer.waiting.empty(),
+                     "A stopped consumer has handed back its waiting jobs.");
+}
+
+}  // namespace headrace::job
