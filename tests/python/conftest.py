@@ -1,6 +1,9 @@
 from __future__ import annotations
 
+import atexit
 import os
+import re
+import socket
 import subprocess
 import sys
 import textwrap
@@ -28,6 +31,28 @@ def wait_for(holds: Callable[[], object], timeout: float = 20.0) -> None:
     while not holds():
         assert time.monotonic() < deadline, f"not within {timeout} s"
         time.sleep(0.005)
+
+
+def times_out(call: Callable[[], object], pattern: str) -> None:
+    """Repeats a call with a short timeout until its Timeout error matches the pattern.
+
+    On a loaded machine the call can time out at an earlier step, with another message.
+    """
+    deadline = time.monotonic() + 30
+    while True:
+        with pytest.raises(headrace.Timeout) as raised:
+            call()
+        if re.search(pattern, str(raised.value)):
+            return
+        assert time.monotonic() < deadline, f"{pattern!r} is not in: {raised.value}"
+
+
+def closed_port() -> int:
+    """A loopback port that refuses connections. It stays bound, so no other test can take it."""
+    holder = socket.socket()
+    atexit.register(holder.close)
+    holder.bind(("127.0.0.1", 0))
+    return holder.getsockname()[1]
 
 
 @pytest.fixture

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import pytest
@@ -76,8 +77,13 @@ print(time.monotonic() - begun < 4, flush=True)  # an exit's own drain takes 5 s
     assert "still running: job" in done.stderr and "exiting without it" not in done.stderr
 
 
-@pytest.mark.parametrize("body", ["time.sleep(0.001)", "pass", "threading.Event().wait()"])
-def test_a_handler_that_never_ends_is_left_behind_and_said(tmp_path: Path, body: str) -> None:
+def test_a_handler_that_never_ends_is_left_behind_and_said(tmp_path: Path) -> None:
+    bodies = ["time.sleep(0.001)", "pass", "threading.Event().wait()"]
+    with ThreadPoolExecutor(len(bodies)) as pool:  # Each program waits 5 s for its handler.
+        list(pool.map(check_left_behind, [tmp_path / name for name in "abc"], bodies))
+
+
+def check_left_behind(tmp_path: Path, body: str) -> None:
     done = run_script(
         HEAD + f"""
 def handler(job):

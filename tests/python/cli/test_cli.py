@@ -16,6 +16,7 @@ from typing import Any, Dict, Iterator, List, Optional, Sequence, Tuple
 import pytest
 
 import headrace
+from conftest import closed_port
 
 BIN = os.environ.get("HEADRACE_BIN")
 pytestmark = pytest.mark.skipif(BIN is None, reason="HEADRACE_BIN names no folder of programs")
@@ -225,7 +226,7 @@ def free_endpoint() -> str:
 
 @pytest.mark.parametrize("command", [["pub", "a"], ["sub", "a"], ["members"], ["job", "list"]])
 def test_where_no_node_runs_the_error_says_how_to_start_one(command: List[str]) -> None:
-    endpoint = free_endpoint()
+    endpoint = f"tcp://127.0.0.1:{closed_port()}"
     line = complaint(*command, "--node", endpoint, code=1)
     assert f"headrace node --listen {endpoint}" in line
     env = {**os.environ, "HEADRACE_NODE": endpoint}

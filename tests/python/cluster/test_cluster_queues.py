@@ -10,7 +10,7 @@ from concurrent.futures import ThreadPoolExecutor
 import headrace
 import pytest
 import travel_site
-from conftest import wait_for
+from conftest import times_out, wait_for
 from test_cli import at, complaint
 from test_job_commands import ask, say
 from test_queues import DEADLINE, Gate, add, ending, give_up, ids, joined, results, settle, states
@@ -425,8 +425,7 @@ def test_a_move_lets_running_jobs_end_begins_none_and_goes_on_without_its_caller
     b.consume("work.>", gate, parallel=4)
     jobs = add(a, 6)
     gate.wait(2)
-    with pytest.raises(headrace.Timeout, match="has not moved yet"):
-        queue.move("c", timeout=0.2)
+    times_out(lambda: queue.move("c", timeout=0.2), "has not moved yet.*move continues")
     wait_for(lambda: "moves to node c" in queue.info().why)
     assert not any(job.stopping for job in gate.began)
     gate.let()
@@ -442,8 +441,7 @@ def test_a_move_goes_on_through_restarts_of_both_nodes(owners):
     b.consume("work.>", gate)
     jobs = add(a, 5)
     gate.wait(1)
-    with pytest.raises(headrace.Timeout):
-        queue.move("c", timeout=0.2)
+    times_out(lambda: queue.move("c", timeout=0.2), "move continues")
     wait_for(lambda: "moves to node c" in queue.info().why)
     c.close()
     misses(a, "c")
@@ -615,7 +613,7 @@ def test_a_queue_is_set_moved_and_shown_from_a_shell(owners):
     gate = Gate()
     b.consume("work.>", gate)
     gate.wait(1)
-    assert "running" in say(a, "queue move work b --timeout 0.3", code=3).stderr
+    wait_for(lambda: "running" in say(a, "queue move work b --timeout 0.3", code=3).stderr)
     gate.let()
     say(a, "queue move work b")
     b.close()

@@ -9,7 +9,7 @@ from concurrent.futures import ThreadPoolExecutor
 import headrace
 import pytest
 import travel_site
-from conftest import run_script, wait_for
+from conftest import run_script, times_out, wait_for
 from durable_site import callbacks_raise, labels, listen, send
 from test_cli import ANY_PORT, Daemon, complaint, run
 from test_job_commands import ask, with_file
@@ -167,8 +167,9 @@ def test_a_job_of_an_order_stays_while_its_handler_will_not_let_go(owners):
     b.consume("work.>", gate, parallel=2)
     jobs = add(c, 3)
     gate.wait(1)
-    with pytest.raises(headrace.Timeout, match="queue work has 3 jobs here, 1 of them running"):
-        c.hand_over(drain=0.2, timeout=0.5)
+    times_out(
+        lambda: c.hand_over(drain=0.2, timeout=0.5), "queue work has 3 jobs here, 1 of them running"
+    )
     assert a.jobs.count() == 0
     gate.let()
     results(jobs)
@@ -297,8 +298,10 @@ def test_retiring_waits_for_durable_events_to_reach_their_destination(owners):
     listen(b, c)
     b.close()
     send(c, 1, 2, 3)
-    with pytest.raises(headrace.Timeout, match="3 durable events are kept for bill@b.*drop"):
-        c.hand_over(retire=True, drain=0.5, timeout=0.5)
+    times_out(
+        lambda: c.hand_over(retire=True, drain=0.5, timeout=0.5),
+        "3 durable events are kept for bill@b.*drop",
+    )
     b = owners.open("b", a)
     c.close(retire=True)
     listen(b).expect(1, 2, 3)
@@ -322,8 +325,7 @@ def test_retiring_waits_for_its_inboxes_and_ends_its_durable_registrations(owner
     heard = listen(c, a, bad=[1], durable=headrace.Durable("bill", max_attempts=1))
     send(a, 1, 2)
     heard.expect(1, 2)
-    with pytest.raises(headrace.Timeout, match="bill/inbox.*discard"):
-        c.hand_over(retire=True, drain=0.5, timeout=0.5)
+    times_out(lambda: c.hand_over(retire=True, drain=0.5, timeout=0.5), "bill/inbox.*discard")
     assert c.outbox.discard() == 1
     c.close(retire=True)
     wait_for(lambda: "bill@c" not in labels(a))

@@ -9,7 +9,7 @@ from concurrent.futures import ThreadPoolExecutor
 import headrace
 import pytest
 import travel_site
-from conftest import wait_for
+from conftest import closed_port, times_out, wait_for
 from test_cli import at, complaint
 from test_job_commands import ask, say
 from test_queues import DEADLINE, Gate, add, ids, results
@@ -101,8 +101,7 @@ def test_a_move_that_timed_out_says_how_to_cancel_it_and_its_other_caller_is_tol
     with ThreadPoolExecutor(1) as pool:
         moving = pool.submit(b.queues["work"].move, "c", timeout=DEADLINE)
         wait_for(lambda: "moves to node c" in queue.info().why)
-        with pytest.raises(headrace.Timeout, match="move continues.*queue move work --cancel"):
-            queue.move("c", timeout=0.2)
+        times_out(lambda: queue.move("c", timeout=0.2), "move continues.*queue move work --cancel")
         assert c.queues["work"].cancel_move(DEADLINE) is True
         with pytest.raises(headrace.Unreachable, match="was cancelled"):
             moving.result()
@@ -113,17 +112,11 @@ def test_a_move_that_timed_out_says_how_to_cancel_it_and_its_other_caller_is_tol
 
 
 def test_a_hand_over_names_the_join_address_that_does_not_answer(tmp_path):
-    with headrace.Node() as gone:
-        endpoint = gone.endpoint
+    endpoint = f"tcp://127.0.0.1:{closed_port()}"
     with headrace.Node(data=tmp_path / "first", join=endpoint) as first:
         add(first, 1)
-
-        def cause():
-            with pytest.raises(headrace.Timeout) as raised:
-                first.hand_over(drain=0, timeout=0.5)
-            return str(raised.value)
-
-        wait_for(lambda: "none of the nodes in `join` has answered" in cause(), DEADLINE)
+        cause = "none of the nodes in `join` has answered"
+        times_out(lambda: first.hand_over(drain=0, timeout=0.5), cause)
 
 
 def test_a_drain_that_timed_out_says_what_continues_and_how_to_end_it(node):
@@ -147,8 +140,7 @@ def test_a_move_is_cancelled_from_a_shell(owners):
     b.consume("work.>", gate, hwm=1)
     jobs = add(a, 2)
     gate.wait(1)
-    with pytest.raises(headrace.Timeout):
-        queue.move("c", timeout=0.2)
+    times_out(lambda: queue.move("c", timeout=0.2), "move continues")
     wait_for(lambda: "moves to node c" in queue.info().why)
     assert ask(b, "queue move work --cancel") == {"name": "work", "cancelled": True}
     assert "is not moving" in say(c, "queue move work --cancel").stdout

@@ -17,9 +17,9 @@ import time
 from collections.abc import Callable, Iterator
 
 import pytest
-from conftest import wait_for
+from conftest import closed_port, wait_for
 from test_cli import BIN, Daemon, at, run
-from test_register import Hook, free_port, publish, register, row
+from test_register import Hook, publish, register, row
 
 pytestmark = pytest.mark.skipif(BIN is None, reason="HEADRACE_BIN names no folder of programs")
 
@@ -278,7 +278,7 @@ def test_a_webhook_comes_again_when_the_server_says(daemon: Daemon, as_date: boo
 def test_no_proxy_leads_to_this_machine_and_its_errors_name_it(
     tmp_path: pathlib.Path,
 ) -> None:
-    closed = f"127.0.0.1:{free_port()}"
+    closed = f"127.0.0.1:{closed_port()}"
     proxies = {
         "http_proxy": f"http://u:secret@{closed}",
         "all_proxy": closed,

@@ -16,7 +16,7 @@ from collections.abc import Iterator
 from typing import Any
 
 import pytest
-from conftest import wait_for
+from conftest import closed_port, wait_for
 from test_cli import ANY_PORT, BIN, Daemon, at, complaint, run
 
 import headrace
@@ -227,7 +227,7 @@ def test_a_webhook_that_is_refused_for_good_is_not_tried_again(daemon: Daemon) -
 
 
 def test_trouble_is_listed_before_the_last_attempt(daemon: Daemon) -> None:
-    url = f"url=http://127.0.0.1:{free_port()}/"
+    url = f"url=http://127.0.0.1:{closed_port()}/"
     number = register(daemon, "down", "webhook", url, "backoff=60")
     publish(daemon, "down")
     wait_for(lambda: row(daemon, number)["error"])
@@ -412,7 +412,7 @@ def test_an_action_that_hangs_or_fails_holds_up_no_other(daemon: Daemon) -> None
             register(daemon, "busy", "webhook", f"{url}{number}")
             for number in range(4)  # more than there are workers for events
         ]
-        closed = f"url=http://127.0.0.1:{free_port()}/"
+        closed = f"url=http://127.0.0.1:{closed_port()}/"
         fails = register(daemon, "busy", "webhook", closed, "attempts=1")
         works = register(daemon, "busy", "null")
         for _ in range(3):

@@ -7,10 +7,10 @@ import signal
 from collections.abc import Callable
 
 import pytest
-from conftest import wait_for
+from conftest import closed_port, wait_for
 from test_cli import BIN, Daemon
 from test_daemon import line_with, table
-from test_register import Hook, free_port, publish, register, row
+from test_register import Hook, publish, register, row
 
 pytestmark = pytest.mark.skipif(BIN is None, reason="HEADRACE_BIN names no folder of programs")
 
@@ -70,7 +70,9 @@ def test_what_waits_for_a_server_that_is_down_goes_to_the_corrected_one(
     tmp_path: pathlib.Path,
 ) -> None:
     with Daemon("--data", str(tmp_path)) as node, Hook(200) as hook:
-        wrong, right = (f"url=http://127.0.0.1:{port}/" for port in (free_port(), hook.server_port))
+        wrong, right = (
+            f"url=http://127.0.0.1:{port}/" for port in (closed_port(), hook.server_port)
+        )
         number = register(node, "a", "webhook", wrong, "name=x", "backoff=60")
         for _ in range(3):
             publish(node, "a")
@@ -84,7 +86,7 @@ def test_what_waits_for_a_server_that_is_down_goes_to_the_corrected_one(
 def test_so_does_what_waits_for_an_entry_of_the_file(tmp_path: pathlib.Path) -> None:
     config = tmp_path / "node.toml"
     with Hook(200) as hook:
-        wrong, right = (f"http://127.0.0.1:{port}/" for port in (free_port(), hook.server_port))
+        wrong, right = (f"http://127.0.0.1:{port}/" for port in (closed_port(), hook.server_port))
         config.write_text(table("a", action="webhook", url=wrong, backoff="60"))
         with Daemon("--config", str(config), "--data", str(tmp_path / "data")) as node:
             for _ in range(3):

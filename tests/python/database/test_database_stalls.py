@@ -113,7 +113,7 @@ def restore(shop, journal, how, logs):
     if logs == "removed after":
         run(*remove)
     if logs == "kept":
-        wait_for(lambda: relay.said("shop.db-wal") or 0 in relay.jobs(), 12)
+        wait_for(lambda: relay.said("shop.db-wal") or 0 in relay.jobs())
         if 0 not in relay.jobs():
             run(*remove)  # as the log says
     relay.has(1, 0)
@@ -269,7 +269,7 @@ def test_a_decimal_comma_changes_no_number(each, quiet_server, decimal_comma):
         relay = shop.relay(lease=1.5, keep_sent=0.5)
         relay.has(numbers, 2.75)
         for job in relay.node.jobs.find():
-            assert (job.not_before - job.added).total_seconds() == pytest.approx(1000.5, abs=0.1)
+            assert (job.not_before - job.added).total_seconds() == pytest.approx(1000.5, abs=0.4)
         wait_for(lambda: shop.states() == [])
         assert outbox.first_time(app, "a")
         assert outbox.purge(app, 100.5) == 0

@@ -175,7 +175,7 @@ def test_a_callback_that_ends_its_program_makes_no_other_event_dead(tmp_path):
         node = headrace.Node(data=sys.argv[1])
         new = not node.outbox.info().destinations
         node.register("a", lambda _: (time.sleep(0.1), os._exit(9)), durable="killer")
-        node.register("a", lambda _: time.sleep(0.3), durable="slow")
+        node.register("a", lambda _: time.sleep(1.5), durable="slow")
         if new:
             node.publish("a", durable=True)
         ends = []

@@ -121,8 +121,13 @@ def test_who_asks_is_told_when_a_later_answer_never_comes(node: headrace.Node) -
         node.request("t", timeout=1000)
     kept: list[headrace.Event] = []
     node.register("closed", lambda event: (event.reply_later(), kept.append(event)))
-    with pytest.raises(headrace.Timeout):
-        node.request("closed", timeout=0.05)
+
+    def request_is_kept() -> bool:
+        with pytest.raises(headrace.Timeout):
+            node.request("closed", timeout=0.05)
+        return bool(kept)
+
+    wait_for(request_is_kept)  # A request that times out before its callback begins is dropped.
     node.close()
     with pytest.raises(headrace.Closed):
         kept[0].reply()

@@ -21,12 +21,13 @@ def test_a_consumer_stops_at_any_moment_without_an_abort(node: headrace.Node) ->
         import sys, threading, time, headrace
         with headrace.Node(join=sys.argv[1]) as node:
             node.wait_ready(20)
-            end = time.monotonic() + 3
+            end, patience = time.monotonic() + 3, 20
             while time.monotonic() < end:
                 ran = threading.Semaphore(0)
                 consumer = node.consume("work", lambda job: ran.release(), parallel=8)
-                if not all(ran.acquire(timeout=1) for _ in range(10)):
+                if not all(ran.acquire(timeout=patience) for _ in range(10)):
                     break
+                patience = 1  # After the first round, the jobs may run out.
                 time.sleep(0.002)  # the owner's answers now come at their own pace
                 consumer.stop()
         """,

@@ -231,7 +231,7 @@ def test_at_the_soft_limit_breaking_off_is_a_failure_and_returning_a_success(wor
 
 def test_at_the_hard_limit_the_attempt_has_failed_and_its_slot_stays_taken(worker):
     gate = Gate(heeds=False)
-    info = ran(worker, lambda job: job.add("child") and gate(job), time_limit=0.3)
+    info = ran(worker, lambda job: job.add("child") and gate(job), time_limit=1.5)
     assert (info.state, "time limit" in info.error) == ("GIVEN_UP", True)
     behind = add(worker, 1)
     settle(worker)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import signal
 import subprocess
 import sys
@@ -124,8 +125,11 @@ def test_submit_pipelines_and_keeps_every_job(node: headrace.Node) -> None:
 
 def test_many_submits_under_way_share_their_syncs(node: headrace.Node) -> None:
     """One at a time each add pays for a sync of its own; pipelined they must not."""
-    pending = [node.jobs.submit("work") for _ in range(200)]
-    assert any(not future.done() for future in pending), "each add was waited for"
+    pending, done_at_once = [], []
+    for _ in range(200):
+        pending.append(node.jobs.submit("work"))
+        done_at_once.append(pending[-1].done())
+    assert not all(done_at_once), "each add was waited for"
     for future in pending:
         future.result(30)
 
@@ -335,6 +339,7 @@ def test_an_add_whose_answer_is_lost_is_repeated_with_the_id_of_the_error(tmp_pa
             joined.wait_ready(20)
             first = joined.jobs.add("work")
             owner.send_signal(signal.SIGSTOP)
+            os.waitpid(owner.pid, os.WUNTRACED)  # The signal takes a moment to stop all threads.
             own = uuid.uuid4().hex
             with pytest.raises(headrace.OutcomeUnknown) as unknown:
                 joined.jobs.add("work", timeout=0.2)

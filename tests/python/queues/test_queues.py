@@ -683,5 +683,5 @@ def test_a_queue_says_which_limit_its_jobs_wait_for(node):
         node.consume(f"{name}.x", gate, parallel=2, hwm=2)
         jobs = add(node, 5, f"{name}.x")
         gate.wait(1)
-        assert words in queue.info().why
+        wait_for(lambda queue=queue, words=words: words in (queue.info().why or ""))
         assert words in jobs[-1].info().why
