@@ -1,5 +1,5 @@
-// The terms in which a call says what its caller wants to do. core/router/authorize.h decides
-// who may do it.
+// The terms in which a call type says what its caller wants to do, and which node serves the call.
+// core/router authorizes and routes every call by these.
 #pragma once
 
 #include <cstdint>
@@ -31,5 +31,13 @@ enum class Action : std::uint8_t {
 
 // The topics or patterns that a call names. An empty string stands for all topics.
 using Topics = std::vector<std::string>;
+
+// Who serves a call. If the call has a function `addressee()` that returns another node's ID, the
+// call is forwarded to that node.
+enum class Server : std::uint8_t {
+  kNode,      // The node itself, with or without a store.
+  kOwner,     // The node's own store, or else the owner that the node has chosen.
+  kAnyStore,  // The same, but any store will do while that owner cannot answer.
+};
 
 }  // namespace headrace::call

@@ -18,6 +18,7 @@ namespace headrace::call {
 
 struct Transact {  // all or none
   static constexpr Kind kKind{110};
+  static constexpr Server kServer = Server::kOwner;
   static constexpr bool kChanges = true;
   using Answer = Committed;
   bool repeat = false;         // its jobs may have been added before
@@ -39,6 +40,7 @@ struct Transact {  // all or none
 // A durable registration. Only a node's own program asks for it.
 struct Declare {
   static constexpr Kind kKind{111};
+  static constexpr Server kServer = Server::kOwner;
   static constexpr Action kAction = Action::kRegisterDurable;
   static constexpr bool kChanges = true;
   using Answer = Nothing;
@@ -51,6 +53,7 @@ struct Declare {
 
 struct ViewOutbox {
   static constexpr Kind kKind{112};
+  static constexpr Server kServer = Server::kOwner;
   static constexpr Action kAction = Action::kRead;
   using Answer = Bytes;  // an OutboxInfo; with a limit, a RowPage
   std::string destination{};
@@ -66,6 +69,7 @@ struct ViewOutbox {
 
 struct ChangeOutbox {
   static constexpr Kind kKind{113};
+  static constexpr Server kServer = Server::kOwner;
   static constexpr Action kAction = Action::kManage;
   static constexpr bool kChanges = true;
   using Answer = Bytes;  // a number

@@ -18,6 +18,7 @@ namespace headrace::call {
 
 struct Publish {
   static constexpr Kind kKind{96};
+  static constexpr Server kServer = Server::kNode;
   static constexpr Action kAction = Action::kPublish;
   using Answer = Bytes;  // a Published; of a request, a list of RawAnswer
   std::string topic{};
@@ -43,6 +44,7 @@ struct Publish {
 // Events come as wire::ClientEventMessage until Unsubscribe, or until nothing was heard of the client for a while.
 struct Subscribe {
   static constexpr Kind kKind{97};
+  static constexpr Server kServer = Server::kNode;
   static constexpr Action kAction = Action::kSubscribe;
   using Answer = Nothing;
   std::uint64_t subscription = 0;  // the client's number
@@ -58,6 +60,7 @@ struct Subscribe {
 
 struct Unsubscribe {
   static constexpr Kind kKind{98};
+  static constexpr Server kServer = Server::kNode;
   static constexpr Action kAction = Action::kSubscribe;
   using Answer = Nothing;
   std::uint64_t subscription = 0;
@@ -70,6 +73,7 @@ struct Unsubscribe {
 
 struct KeepRegistration {
   static constexpr Kind kKind{140};
+  static constexpr Server kServer = Server::kNode;
   static constexpr Action kAction = Action::kManageDaemon;
   using Answer = Bytes;  // its number, once it is on disk
   wire::RequestId request{};
@@ -84,6 +88,7 @@ struct KeepRegistration {
 
 struct ListKept {
   static constexpr Kind kKind{141};
+  static constexpr Server kServer = Server::kNode;
   static constexpr Action kAction = Action::kManageDaemon;
   using Answer = Bytes;  // a list of KeptRegistration
 
@@ -93,6 +98,7 @@ struct ListKept {
 
 struct RemoveKept {
   static constexpr Kind kKind{142};
+  static constexpr Server kServer = Server::kNode;
   static constexpr Action kAction = Action::kManageDaemon;
   using Answer = Bytes;  // empty, once that is on disk
   bool repeat = false;   // it may be gone already

@@ -24,6 +24,7 @@ inline Topics topics_of(const std::vector<NewJob>& jobs) {
 
 struct AddJobs {  // all or none
   static constexpr Kind kKind{91};
+  static constexpr Server kServer = Server::kOwner;
   static constexpr Action kAction = Action::kAddJobs;
   static constexpr bool kChanges = true;
   using Answer = Added;
@@ -46,6 +47,7 @@ struct AddJobs {  // all or none
 // Of an add that is too large for one message. All of its parts have one call number.
 struct AddPart {
   static constexpr Kind kKind{106};
+  static constexpr Server kServer = Server::kOwner;
   static constexpr Action kAction = Action::kAddJobs;
   static constexpr bool kChanges = true;
   // A number: of its jobs that the owner has. Once it says all they are added, and an Added follows if some existed.
@@ -67,6 +69,7 @@ struct AddPart {
 
 struct GetJob {
   static constexpr Kind kKind{92};
+  static constexpr Server kServer = Server::kOwner;
   static constexpr Action kAction = Action::kGetJob;
   using Answer = JobInfo;
   JobId id{};
@@ -81,12 +84,14 @@ struct GetJob {
 
 struct FindJobs {
   static constexpr Kind kKind{93};
+  static constexpr Server kServer = Server::kOwner;
   static constexpr Action kAction = Action::kRead;
   using Answer = FoundJobs;
   JobFilter filter{};
   JobQuery query{};
 
   Topics topics() const { return {filter.topic}; }
+  NodeId addressee() const { return query.owner; }
   template <typename Fields>
   void fields(Fields& f) {
     f.number(filter.state, static_cast<std::uint64_t>(kLastJobState))
@@ -100,6 +105,7 @@ struct FindJobs {
 // The answer comes when the job has ended, or says how it stands after `patience`: then it is asked again.
 struct WaitJob {
   static constexpr Kind kKind{94};
+  static constexpr Server kServer = Server::kOwner;
   static constexpr Action kAction = Action::kGetJob;
   using Answer = JobInfo;
   JobId id{};
@@ -115,6 +121,7 @@ struct WaitJob {
 // Done twice, each is as done once.
 struct ChangeJobs {
   static constexpr Kind kKind{107};
+  static constexpr Server kServer = Server::kOwner;
   static constexpr Action kAction = Action::kManage;
   static constexpr bool kChanges = true;
   using Answer = ChangedJobs;
@@ -123,6 +130,7 @@ struct ChangeJobs {
   How how = How::kStop;
   std::vector<std::uint64_t> numbers{};
 
+  NodeId addressee() const { return owner; }
   template <typename Fields>
   void fields(Fields& f) {
     f.id(owner)

@@ -19,6 +19,7 @@ namespace headrace::call {
 // whatever the head says.
 struct Hello {
   static constexpr Kind kKind{101};
+  static constexpr Server kServer = Server::kNode;
   static constexpr Action kAction = Action::kConnect;
   using Answer = Greeting;
 
@@ -28,6 +29,7 @@ struct Hello {
 
 struct ListMembers {
   static constexpr Kind kKind{95};
+  static constexpr Server kServer = Server::kNode;
   static constexpr Action kAction = Action::kRead;
   using Answer = std::vector<Member>;
 
@@ -37,6 +39,7 @@ struct ListMembers {
 
 struct ListRegistrations {  // of the node itself
   static constexpr Kind kKind{105};
+  static constexpr Server kServer = Server::kNode;
   static constexpr Action kAction = Action::kRead;
   using Answer = std::vector<RegistrationInfo>;
 
@@ -46,6 +49,7 @@ struct ListRegistrations {  // of the node itself
 
 struct ChangeSetting {
   static constexpr Kind kKind{124};
+  static constexpr Server kServer = Server::kOwner;
   static constexpr Action kAction = Action::kManage;
   static constexpr bool kChanges = true;
   using Answer = SettingChanged;
@@ -61,6 +65,7 @@ struct ChangeSetting {
 
 struct ReadSettings {
   static constexpr Kind kKind{125};
+  static constexpr Server kServer = Server::kOwner;
   static constexpr Action kAction = Action::kRead;
   using Answer = std::vector<Setting>;
   std::string name{};

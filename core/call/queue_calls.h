@@ -16,6 +16,7 @@ namespace headrace::call {
 
 struct ChangeQueue {
   static constexpr Kind kKind{108};
+  static constexpr Server kServer = Server::kAnyStore;
   static constexpr Action kAction = Action::kManage;
   static constexpr bool kChanges = true;
   using Answer = Bytes;  // its options then, encoded
@@ -41,6 +42,7 @@ struct ChangeQueue {
 
 struct ViewQueues {
   static constexpr Kind kKind{109};
+  static constexpr Server kServer = Server::kAnyStore;
   static constexpr Action kAction = Action::kRead;
   using Answer = QueueView;
   enum class Part : std::uint8_t { kOwners, kQueues, kConsumers };
@@ -48,6 +50,7 @@ struct ViewQueues {
   NodeId node{};       // whose; zero: of any with a store
   std::string name{};  // of one queue, which is told in full
 
+  NodeId addressee() const { return node; }
   template <typename Fields>
   void fields(Fields& f) {
     f.number(part, static_cast<std::uint64_t>(Part::kConsumers))
@@ -59,6 +62,7 @@ struct ViewQueues {
 // These two begin or go on with something that takes time, and are asked again until it is done.
 struct MoveQueue {
   static constexpr Kind kKind{114};
+  static constexpr Server kServer = Server::kOwner;
   static constexpr Action kAction = Action::kManage;
   static constexpr bool kChanges = true;
   using Answer = Bytes;  // a Headway
@@ -73,6 +77,7 @@ struct MoveQueue {
   };
   Step step = Step::kBegin;
 
+  NodeId addressee() const { return at; }
   void fields(auto& f) {
     f.id(at).text(name, limits::kQueueNameBytes).id(to).flag(force).later(step, Step::kBegin);
   }
@@ -80,6 +85,7 @@ struct MoveQueue {
 
 struct HandOver {  // only a node's own program asks for it
   static constexpr Kind kKind{115};
+  static constexpr Server kServer = Server::kOwner;
   static constexpr Action kAction = Action::kHandOver;
   using Answer = Bytes;  // a Headway
   enum class Step : std::uint8_t {
@@ -97,6 +103,7 @@ struct HandOver {  // only a node's own program asks for it
 // Which of the jobs that came to an owner from elsewhere it still remembers.
 struct FindIds {
   static constexpr Kind kKind{118};
+  static constexpr Server kServer = Server::kOwner;
   static constexpr Action kAction = Action::kRead;
   using Answer = Bytes;  // a Found
   struct Found {
@@ -108,6 +115,7 @@ struct FindIds {
   std::vector<JobId> ids{};
   bool tombstones = true;  // a job that has moved on counts as well
 
+  NodeId addressee() const { return at; }
   void fields(auto& f) { f.id(at).ids(ids, limits::kIdsInQuestion).flag(tombstones); }
 };
 

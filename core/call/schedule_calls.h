@@ -18,6 +18,7 @@ namespace headrace::call {
 
 struct ChangeSchedule {
   static constexpr Kind kKind{116};
+  static constexpr Server kServer = Server::kAnyStore;
   static constexpr bool kChanges = true;
   using Answer = Bytes;
   enum class How : std::uint8_t { kSet, kSuspend, kResume, kRemove, kPrune, kRun };
@@ -30,13 +31,15 @@ struct ChangeSchedule {
   NodeId at{};                        // who answers; zero: any with a store
   WallTime time{};  // of kRun: `$due`. Of others: when the call came, as who answers notes it
   bool repeat = false;
-  std::uint64_t handler = 0;  // of kSet, for the advert of the caller's own node; not sent
+  std::uint64_t handler = 0;    // of kSet, for the advert of the caller's own node; not sent
+  bool changes_advert = false;  // The call has changed what this node declares. Not sent.
 
   Action action() const {
     const bool declares = how == How::kPrune || by.kind == DeclaredBy::kFile;
     return declares ? Action::kDeclareSchedules : Action::kManage;
   }
   Topics topics() const { return topics_of_items(definition.item); }
+  NodeId addressee() const { return at; }
   void fields(auto& f) {
     f.number(how, static_cast<std::uint64_t>(How::kRun))
         .text(name, limits::kScheduleNameBytes)
@@ -48,6 +51,7 @@ struct ChangeSchedule {
 
 struct ViewSchedules {
   static constexpr Kind kKind{117};
+  static constexpr Server kServer = Server::kAnyStore;
   static constexpr Action kAction = Action::kRead;
   using Answer = Bytes;
   std::string name{};

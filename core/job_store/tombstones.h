@@ -2,7 +2,7 @@
 //
 // A tombstone holds the job's id, the node that took the job, and a fingerprint of its contents. An
 // add that is repeated under the id finds the tombstone and makes no second job. The tombstone
-// stays until the other node has forgotten the id, which core/peer/tombstone_sweeper finds out.
+// stays until the other node has forgotten the id, which core/engine/tombstone_sweeper finds out.
 //
 // The functions are pure and run on any thread. TombstoneTimes belongs to the ChapterIndex.
 #pragma once

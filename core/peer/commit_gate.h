@@ -36,9 +36,4 @@ class CommitGate final {
   std::vector<Action> free_;  // behind what was held up until now
 };
 
-// What is told of an add that nobody knows the outcome of.
-Error unknown_outcome(const std::vector<JobId>& ids, const std::string& why);
-// Likewise of any other change.
-Error unknown_change(const std::string& why);
-
 }  // namespace headrace

@@ -3,67 +3,32 @@
 #include <algorithm>
 
 #include "core/base/check.h"
-#include "core/job/job_owner.h"
-#include "core/outbox/relay.h"
-#include "core/peer/porter.h"
-#include "core/schedule/scheduler.h"
-#include "core/settings/shared_settings.h"
+#include "core/engine/store_engine.h"
 #include "core/store/meta.h"
 
 namespace headrace {
-namespace {
-
-MembershipOptions membership_options(const PeerConfig& config) {
-  MembershipOptions options;
-  options.id = config.id;
-  options.incarnation = config.incarnation;
-  options.about.name = config.name;
-  options.about.control_endpoint = config.control_endpoint;
-  options.about.data_endpoint = config.data_endpoint;
-  options.about.hosts = config.hosts;
-  options.about.loopback = config.loopback;
-  options.about.tags = config.tags;
-  options.about.has_store = config.has_store;
-  options.about.reopened = config.reopened;
-  options.seeds = config.seeds;
-  if (!config.has_store) options.owner = config.owner;
-  options.remembered = config.remembered;
-  return options;
-}
-
-}  // namespace
 
 Peer::Peer(PeerConfig config, EventPort& events)
-    : config_(std::move(config)),
-      events_(events),
-      random_(config_.seed),
-      membership_(membership_options(config_), random_),
-      intake_(config_.incarnation, config_.parallel),
-      declared_(config_.id, config_.declared) {}
+    : node_(std::move(config), events), intake_(node_.config.incarnation, node_.config.parallel) {}
 
 Peer::~Peer() = default;
 
 Result<void> Peer::open(const Now& now, const Snapshot* store) {
-  HEADRACE_CHECK(config_.has_store == (store != nullptr));
-  opened_ = now.mono;
+  HEADRACE_CHECK(node_.config.has_store == (store != nullptr));
+  node_.opened = at(now).mono;
   if (store != nullptr) {
     const auto last = meta::commits(*store);
     if (!last) return fail(last.error());
     turn_ = Turn(now, *last);
     meta::set_format_version(turn_.batch(Level::kDisk), meta::kFormatVersion);
     gate_.hold_until_synced(turn_.commit());
-    if (auto opened = open_settings(now, *store); !opened) return opened;
-    if (auto opened = open_generation(now, *store); !opened) return opened;
-    job::OwnerConfig owner{config_.id, config_.incarnation, config_.jobs, read_queues(), config_.reopened};
-    owner_ = std::make_unique<job::JobOwner>(random_, owner, [this](Turn&, const job::Job& job) { ended(job); });
-    if (auto opened = owner_->open(at(now), *store); !opened) return opened;
-    if (auto opened = open_relay(now, *store); !opened) return opened;
-    if (auto opened = open_porter(*store); !opened) return opened;
-    if (auto opened = open_scheduler(*store); !opened) return opened;
+    auto engine = std::make_unique<StoreEngine>(node_, router_, intake_);
+    if (auto opened = engine->open(*store); !opened) return opened;
+    engine_ = std::move(engine);
   }
-  if (store == nullptr && config_.discovery > Millis{0}) owner_choice_.discover_until(now.mono + config_.discovery);
-  if (!generation_.is_superseded()) membership_.start(now.mono);
-  publish_advert(now);
+  router_.open(engine_.get());
+  if (!is_superseded()) node_.membership.start(now.mono);
+  publish_advert();
   return {};
 }
 
@@ -72,10 +37,7 @@ void Peer::on_commit(const Now&, CommitNumber written, CommitNumber synced) {
 }
 
 void Peer::set_room(bool room) {
-  if (std::exchange(room_, room) == room || !owner_ || retired_) return;
-  const Error full{Code::kFull, "the disk of node " + config_.name +
-                                    " is full: free some space and add again; nothing that was stored is lost"};
-  owner_->refuse_adds(room ? std::nullopt : std::optional(full));
+  if (engine_) engine_->set_room(room);
 }
 
 void Peer::on_read(const Now& now, const Continuation& continuation) { continuation(at(now)); }
@@ -89,106 +51,132 @@ void Peer::on_job_notes(const Now& now, job::RunId run, job::Notes newer, std::u
 }
 
 void Peer::on_refused(const Now& now, const NodeId& node) {
-  membership_.link_refused(now.mono, node);
-  if (owner_) owner_->on_refused(now, node);
+  node_.membership.link_refused(now.mono, node);
+  if (engine_) engine_->parts().owner->on_refused(now, node);
 }
 
 void Peer::on_heard_of(const Now& now, const NodeId& node, const std::string& endpoint) {
-  membership_.heard_of(now.mono, node, endpoint);
+  node_.membership.heard_of(now.mono, node, endpoint);
 }
 
 void Peer::on_moved(const Now& now, const wire::Description& about) {
-  config_.control_endpoint = about.control_endpoint;
-  config_.data_endpoint = about.data_endpoint;
-  members_changed_ = true;
-  membership_.moved(now.mono, about);
+  node_.config.control_endpoint = about.control_endpoint;
+  node_.config.data_endpoint = about.data_endpoint;
+  node_.members_changed = true;
+  node_.membership.moved(now.mono, about);
 }
 
 void Peer::held_up(const Now& now, Nanos duration) {
-  membership_.held_up(now.mono, duration);
-  events_.held_up(duration, now.mono);
-  generation_.held_up(duration);
+  node_.membership.held_up(now.mono, duration);
+  node_.events.held_up(duration, now.mono);
   held_up_at_ = now.mono;
   intake_.held_up();
-  if (owner_) owner_->held_up(duration);
-  if (settings_) settings_->held_up(duration);
+  if (engine_) engine_->held_up(duration);
 }
 
 void Peer::tick(const Now& now) {
-  membership_.tick(now.mono);
+  node_.membership.tick(now.mono);
   intake_.tick(at(now));
-  if (owner_) owner_->tick(at(now));
-  if (settings_) settings_->tick(now.mono);
-  check_calls(now);
-  parts_.forget_silent(now.mono);
-  drop_silent_clients(now);
+  if (engine_) engine_->tick();
+  router_.tick();
 }
 
 job::ConsumerNumber Peer::add_consumer(const Now&, job::ConsumerConfig config) {
-  advert_due_ = true;
+  node_.renew_advert();
   return intake_.add_consumer(std::move(config));
 }
 
 void Peer::stop_consumer(const Now& now, job::ConsumerNumber consumer) {
-  advert_due_ = true;
+  node_.renew_advert();
   intake_.stop_consumer(at(now), consumer);
 }
 
 void Peer::set_registrations(const Now&, Bytes registrations) {
   registrations_ = std::move(registrations);
-  advert_due_ = true;
+  node_.renew_advert();
 }
 
+void Peer::follow_listening() {
+  const bool hears = node_.events.hears_jobs();
+  if (std::exchange(node_.hears_jobs, hears) == hears) return;
+  node_.renew_advert();
+  if (engine_) engine_->parts().owner->set_listening(node_.config.id, hears);
+}
+
+void Peer::send_event_control(const NodeId& to, Bytes message) {
+  turn_.act(Send{to, wire::Lane::kControl, std::move(message)});
+}
+
+// --- Callbacks of durable registrations.
+
+void Peer::attend(const std::string& name, bool there) {
+  engine_->parts().relay->inbox(name).set_present(there);
+}
+
+void Peer::on_rows_handled(const std::string& name, std::uint64_t count, std::optional<std::string> error) {
+  engine_->parts().relay->inbox(name).handled(count, std::move(error));
+}
+
+void Peer::hear_plain(const Now& now, CallNumber number, const std::string& name, BytesView row) {
+  engine_->parts().relay->hear_plain(at(now), name, row);
+  router_.close_call(router_.desk().open({Caller::Kind::kProgram, number}, kNever), Nothing{}, turn_.after(Level::kOs));
+}
+
+// --- Closing.
+
 void Peer::stop_consuming(const Now& now) {
-  advert_due_ = closing_ = true;
+  node_.closing = true;
+  node_.renew_advert();
   intake_.stop_all(at(now));
-  tell_backlog(now);
+  if (engine_) engine_->stop_consuming();
 }
 
 void Peer::not_started(const Now& now, const std::vector<job::RunId>& runs) {
   intake_.not_started(at(now), runs);
 }
 
+bool Peer::idle() const { return intake_.idle() && (!engine_ || store()->relay->callbacks_idle()); }
+
+bool Peer::relayed(const Now&) const { return !engine_ || engine_->relayed(); }
+
+bool Peer::inboxes_empty(const Now&) const { return !engine_ || (engine_->relayed() && store()->relay->inboxes_idle()); }
+
+bool Peer::knows_consumers(const Now& now) const { return !engine_ || engine_->knows_consumers(now); }
+
 void Peer::leave(const Now& now) {
-  warn_of_stranded_jobs();
   intake_.give_up_runs(at(now));
-  if (relay_) relay_->leave(turn_);
-  membership_.leave(now.mono);
+  if (engine_) engine_->leave();
+  node_.membership.leave(now.mono);
 }
 
+std::vector<AnswerCall> Peer::abandon(const Error& why) {
+  for (auto& [after, action] : turn_.end().actions) gate_.add(std::move(action), after);
+  std::vector<AnswerCall> answers = gate_.abandon(why);
+  router_.abandon(why, answers);
+  return answers;
+}
+
+// --- The end of a turn.
+
 // What waited for a commit goes on: before the turn ends, so that what comes of it leaves with it.
-void Peer::resume(const Now& now) {
+void Peer::resume() {
   std::vector<Continuation> due;
   later_.pass(gate_.reached(), [&](Continuation continuation) { due.push_back(std::move(continuation)); });
-  for (const auto& continuation : due) continuation(at(now));
+  for (const auto& continuation : due) continuation(turn_);
 }
 
 TurnOutput Peer::end_turn(const Now& now) {
-  resume(now);
+  at(now);
+  resume();
   follow_listening();
-  if (advert_due_ || now.mono >= tell_declared_at_) publish_advert(now);
-  follow_membership(now);
-  follow_owners(now);
-  follow_declarations(now);
-  intake_.end_turn(at(now));
-  if (owner_) {
-    make_changes(now);
-    follow_records(now);
-    follow_generation(now);
-    follow_relay(now);
-    follow_schedules(now);
-    follow_queues(now);
-    if (!scheduler_->holds_jobs()) porter_->plan(at(now));
-    owner_->end_turn(at(now));
-    relay_->end_turn(turn_);  // behind what it has handed to the owner to write
-    porter_->end_turn(turn_);
-    scheduler_->end_turn(turn_);
-  }
-  for_adds_.end_turn(turn_);
-  for_results_.end_turn(turn_);
-  if (settings_) settings_->end_turn(at(now));
+  if (now.mono >= node_.advert_at) publish_advert();
+  follow_membership();
+  router_.end_turn(node_.members_changed || was_ready_ != node_.membership.ready());
+  declarations_.end_turn(!node_.closing && !(engine_ && store()->retired));
+  intake_.end_turn(turn_);
+  if (engine_) engine_->end_turn(gate_.is_open());
 
-  if (std::exchange(members_changed_, false)) turn_.act(MembersChanged{});
+  if (std::exchange(node_.members_changed, false)) turn_.act(MembersChanged{});
   if (!was_ready_ && ready()) {
     was_ready_ = true;
     turn_.act(ReadyNow{});
@@ -213,20 +201,19 @@ TurnOutput Peer::end_turn(const Now& now) {
 }
 
 MonoTime Peer::next_timer(const Now& now) const {
-  if (resumes_ || advert_due_) return now.mono;
-  auto next = std::min({membership_.next_timer(), intake_.next_timer(), desk_.next_timer(), next_client_check_, tell_declared_at_});
-  if (owner_) next = std::min({next, owner_->next_timer(now), std::max(relay_->next_timer(), now.mono)});
-  if (porter_ && !scheduler_->holds_jobs()) next = std::min(next, std::max(porter_->next_timer(), now.mono));
-  next = std::min({next, owner_choice_.next_timer(), generation_.next_timer(), early_adds_.empty() ? kNever : adds_wait_until_});
-  if (scheduler_) next = std::min(next, scheduler_->next_timer(now));
-  next = std::min(next, std::max(redeclarer_.next_timer(), now.mono));
-  if (!schedule_changes_.empty()) next = std::min(next, now.mono + Millis{100});  // what they wait for has no timer
-  if (settings_) next = std::min(next, settings_->next_timer());
-  return next;
+  if (resumes_ || node_.advert_at <= now.mono) return now.mono;
+  return std::min({node_.membership.next_timer(), intake_.next_timer(), router_.next_timer(), node_.advert_at,
+                   std::max(declarations_.next_timer(), now.mono), engine_ ? engine_->next_timer(now) : kNever});
 }
 
-void Peer::send_event_control(const NodeId& to, Bytes message) {
-  turn_.act(Send{to, wire::Lane::kControl, std::move(message)});
-}
+// --- What it knows.
+
+bool Peer::is_superseded() const { return engine_ && engine_->is_superseded(); }
+
+const StoreParts* Peer::store() const { return engine_ ? &engine_->parts() : nullptr; }
+
+const job::JobOwner* Peer::owner() const { return engine_ ? store()->owner.get() : nullptr; }
+
+bool Peer::queues_refuse_adds() const { return owner()->queues().shapes_adds(); }
 
 }  // namespace headrace

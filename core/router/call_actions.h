@@ -35,6 +35,11 @@ struct ServeCall {
   call::Any call;
 };
 
+// What is told of an add that nobody knows the outcome of.
+Error unknown_outcome(const std::vector<JobId>& ids, const std::string& why);
+// Likewise of any other change.
+Error unknown_change(const std::string& why);
+
 template <typename Large>
 Boxed<Large> box(Large action) {
   return std::make_shared<Large>(std::move(action));

@@ -68,6 +68,7 @@ enum class Kind : std::uint8_t {
   kClientEvent = 99,
   kClientAlive = 100,
   kWaitCause = 199,
+  kCallOnBehalf = 200,  // a forwarded call with the identity of its caller: core/router/caller_identity.h
 
   // Shared records, between nodes with a store.
   kSettingDigest = 120,      // control

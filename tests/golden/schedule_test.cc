@@ -1,5 +1,5 @@
 // The bytes of what is said and stored of schedules.
-#include "core/peer/node_advert.h"
+#include "core/context/node_advert.h"
 #include "core/schedule/declared.h"
 #include "core/schedule/exchange.h"
 #include "core/schedule/firing.h"

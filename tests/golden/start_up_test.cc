@@ -1,5 +1,5 @@
 // The bytes by which nodes tell each other whether their shared records are up to date.
-#include "core/peer/node_advert.h"
+#include "core/context/node_advert.h"
 #include "core/wire/call.h"
 #include "core/wire/settings.h"
 #include "tests/golden/golden.h"

@@ -1,4 +1,4 @@
-#include "core/peer/node_advert.h"
+#include "core/context/node_advert.h"
 
 #include <catch2/catch.hpp>
 

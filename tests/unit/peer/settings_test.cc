@@ -1,5 +1,5 @@
 // Shared records through whole nodes: who answers a call, when, and what is told if nobody does.
-#include "core/settings/shared_settings.h"
+#include "core/engine/store_parts.h"
 #include "tests/unit/call_bytes.h"
 #include "tests/unit/peer/peer_world.h"
 
@@ -123,7 +123,7 @@ TEST_CASE("a change whose answer is lost is of unknown outcome, and its repetiti
   const auto rows = read(w, owner, "x");
   REQUIRE(rows);
   CHECK(rows->at(0).value == Value(1));
-  CHECK(owner.peer->settings()->table().find("x")->changes.size() == 2);
+  CHECK(owner.peer->store()->settings.table().find("x")->changes.size() == 2);
 }
 
 TEST_CASE("what was changed when the store fails is of unknown outcome") {

@@ -1,8 +1,7 @@
 // When a node takes its shared records for up to date, and what waits until then.
 #include "core/call/event_row.h"
+#include "core/engine/store_parts.h"
 #include "core/event/registration_advert.h"
-#include "core/outbox/relay.h"
-#include "core/settings/shared_settings.h"
 #include "tests/unit/peer/peer_world.h"
 
 namespace headrace {
@@ -40,7 +39,7 @@ struct StartWorld : PeerWorld {
   void set_store_record(const TestPeer& of, const std::optional<Bytes>& value) {
     REQUIRE(call(hub, call::ChangeSetting{{}, "$store." + of.id().hex(), value}));
   }
-  OutboxInfo outbox(const TestPeer& at) const { return at.peer->relay()->info(now.mono); }
+  OutboxInfo outbox(const TestPeer& at) const { return at.peer->store()->relay->info(now.mono); }
   std::uint64_t received(const TestPeer& at) const {
     return outbox(at).destinations.back().pending;  // of the inbox, which has no callback
   }
@@ -50,7 +49,7 @@ struct StartWorld : PeerWorld {
              kind_of(message) <= wire::Kind::kSettingChanges;
     };
   }
-  static bool up_to_date(const TestPeer& one) { return one.peer->settings()->up_to_date(); }
+  static bool up_to_date(const TestPeer& one) { return one.peer->store()->settings.up_to_date(); }
   static std::string log(const TestPeer& one) {
     std::string text;
     for (const auto& note : one.notes) text += note + "\n";
@@ -93,7 +92,7 @@ TEST_CASE("Stale stores that start together do not convince each other") {
   REQUIRE(w.restart(two));
   one.peer->on_heard_of(w.now, two.id(), "c3");
   w.advance(600ms);
-  REQUIRE(one.peer->settings()->table().hash(0) == two.peer->settings()->table().hash(0));
+  REQUIRE(one.peer->store()->settings.table().hash(0) == two.peer->settings()->table().hash(0));
   CHECK_FALSE(w.publish(one).routed);
   const auto change = w.begin(one, call::ChangeSetting{{}, "x", Bytes("\x01")});
   CHECK_FALSE(one.answers.contains(change));
@@ -241,7 +240,7 @@ TEST_CASE("A written-off node says so, keeps its events, and catches up when it 
   w.advance(away ? 60s : 0s);
   shop.cut = false;
   REQUIRE(w.until([&] { return w.received(w.hub) == 1; }));
-  CHECK_FALSE(w.hub.peer->settings()->is_retired(shop.id()));
+  CHECK_FALSE(w.hub.peer->store()->settings.is_retired(shop.id()));
 }
 
 TEST_CASE("A node that was taken back catches up with a store that does not tell it so") {

@@ -11,5 +11,8 @@ inline constexpr std::size_t kClientCallBytes = 64 << 20;   // payloads of these
 inline constexpr std::size_t kClientSubscriptions = 4'096;  // of one client
 inline constexpr std::size_t kClientEventBytes = 16 << 20;  // of one subscription, waiting to be taken
 
+// The topics to which a caller's identity is limited. They travel with each forwarded call.
+inline constexpr std::size_t kIdentityTopics = 16;
+
 // clang-format on
 }  // namespace headrace::limits

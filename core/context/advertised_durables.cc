@@ -1,0 +1,66 @@
+#include "core/context/advertised_durables.h"
+
+#include "core/call/event_row.h"
+#include "core/event/registration_advert.h"
+#include "core/outbox/registrations.h"
+#include "headrace/limits/durable.h"
+#include "headrace/limits/settings.h"
+
+namespace headrace {
+namespace {
+
+// Release 0.2 names no records. But each of its durable registrations has a plain one beside it,
+// whose selector mentions the header of durable events. Returns a hash of those, or 0 for none.
+std::uint64_t hash_of_durable_interests(BytesView registrations) {
+  if (registrations.find(kDurableHeader) == BytesView::npos) return 0;
+  RegistrationAdvert advert;
+  wire::Reader in(registrations);
+  decode(in, advert);
+  std::uint64_t hash = 0;
+  for (const Interest& interest : advert.interests) {
+    if (interest.where.find(kDurableHeader) != std::string::npos)
+      hash += wire::cluster_hash(interest.topic + " " + interest.where);
+  }
+  return hash;
+}
+
+}  // namespace
+
+std::string durable_records_of(const NodeId& node) {
+  return std::string(outbox::kDurableRecords) + node.hex() + ".";
+}
+
+Bytes advertise_durables(const SharedSettings& settings, const NodeId& self) {
+  const auto prefix = durable_records_of(self);
+  const auto& all = settings.table().all();
+  Bytes bytes;
+  std::size_t room = limits::kDurableRegistrations;
+  for (auto at = all.lower_bound(prefix); at != all.end() && at->first.starts_with(prefix); ++at) {
+    const auto name = std::string_view(at->first).substr(prefix.size());
+    if (!at->second.value || name.size() > limits::kDurableNameBytes) continue;
+    wire::Writer(bytes).text(name).u64(at->second.stamp.counter);
+    if (--room == 0) break;
+  }
+  return bytes;
+}
+
+std::vector<RecordVersion> read_durables(BytesView durables) {
+  std::vector<RecordVersion> named;
+  for (wire::Reader in(durables); !in.at_end() && named.size() < limits::kDurableRegistrations;) {
+    const auto name = in.text(limits::kDurableNameBytes);
+    const auto counter = in.u64(limits::kSettingCounter);
+    if (!in.ok()) break;
+    named.push_back({std::string(name), counter});
+  }
+  return named;
+}
+
+void expect_durables(SharedSettings& settings, MonoTime now, const NodeId& node,
+                     const NodeAdvert& advert) {
+  auto named = read_durables(advert.durables);
+  for (auto& record : named) record.name.insert(0, durable_records_of(node));
+  const auto unnamed = named.empty() ? hash_of_durable_interests(advert.registrations) : 0;
+  settings.expect(now, node, std::move(named), unnamed);
+}
+
+}  // namespace headrace

@@ -1,0 +1,61 @@
+#include "core/context/node_advert.h"
+
+#include "core/wire/codec.h"
+#include "headrace/limits/jobs.h"
+#include "headrace/limits/membership.h"
+#include "headrace/limits/messages.h"
+#include "headrace/limits/node.h"
+#include "headrace/limits/settings.h"
+
+namespace headrace {
+
+Bytes encode_advert(const NodeAdvert& advert) {
+  Bytes bytes;
+  wire::Writer out(bytes);
+  const std::size_t parts = advert.cores == 0 ? 2 : !advert.durables.empty() ? 9 : !advert.declared_hashes.empty() ? 8 : !advert.declared.empty() ? 7 : advert.jobs_travel || !advert.succeeds.empty() ? 6 : 4;
+  out.array(parts).array(advert.consumers.size());
+  for (const auto& consumer : advert.consumers) {
+    out.array(3).u64(consumer.number).text(consumer.topics).u64(consumer.parallel);
+  }
+  out.bin(advert.registrations);
+  if (advert.cores != 0) out.u64(advert.cores).boolean(advert.hears_jobs);
+  if (parts < 6) return bytes;
+  out.boolean(advert.jobs_travel).array(advert.succeeds.size());
+  for (const auto& node : advert.succeeds) out.id(node);
+  if (parts > 6) out.bin(advert.declared);
+  if (parts > 7) out.bin(advert.declared_hashes);
+  if (parts > 8) out.bin(advert.durables);
+  return bytes;
+}
+
+Result<NodeAdvert> decode_advert(BytesView bytes) {
+  NodeAdvert advert;
+  if (bytes.empty()) return advert;
+  wire::Reader in(bytes);
+  const auto parts = in.array(16);
+  if (parts < 2) in.fail();
+  const auto count = in.array(limits::kConsumers);
+  for (std::size_t i = 0; i < count && in.ok(); ++i) {
+    auto fields = in.array(16);
+    job::ConsumerAdvert consumer;
+    consumer.number = static_cast<std::uint32_t>(in.u64(UINT32_MAX));
+    consumer.topics = in.text(limits::kTopicBytes);
+    consumer.parallel = static_cast<unsigned>(in.u64(limits::kParallel));
+    for (; fields > 3 && in.ok(); --fields) in.skip();
+    advert.consumers.push_back(std::move(consumer));
+  }
+  advert.registrations = in.bin(bytes.size());
+  if (parts >= 4) {
+    advert.cores = in.u32();
+    advert.hears_jobs = in.boolean();
+  }
+  if (parts >= 5) advert.jobs_travel = in.boolean();
+  for (auto left = parts >= 6 ? in.array(limits::kMembers) : 0; left > 0 && in.ok(); --left) advert.succeeds.push_back(in.id<NodeId>());
+  if (parts >= 7) advert.declared = in.bin(limits::kSettings * sizeof(std::uint64_t));
+  if (parts >= 8) advert.declared_hashes = in.bin(2 * advert.declared.size());
+  if (parts >= 9) advert.durables = in.bin(bytes.size());
+  if (!in.ok()) return fail(Code::kProtocol, "the node metadata cannot be read");
+  return advert;
+}
+
+}  // namespace headrace

@@ -1,0 +1,46 @@
+#include "core/context/node_context.h"
+
+#include "core/context/node_advert.h"
+
+namespace headrace {
+namespace {
+
+MembershipOptions membership_options(const PeerConfig& config) {
+  MembershipOptions options;
+  options.id = config.id;
+  options.incarnation = config.incarnation;
+  options.about.name = config.name;
+  options.about.control_endpoint = config.control_endpoint;
+  options.about.data_endpoint = config.data_endpoint;
+  options.about.hosts = config.hosts;
+  options.about.loopback = config.loopback;
+  options.about.tags = config.tags;
+  options.about.has_store = config.has_store;
+  options.about.reopened = config.reopened;
+  options.seeds = config.seeds;
+  if (!config.has_store) options.owner = config.owner;
+  options.remembered = config.remembered;
+  return options;
+}
+
+}  // namespace
+
+NodeContext::NodeContext(PeerConfig given, EventPort& port)
+    : config(std::move(given)),
+      events(port),
+      random(config.seed),
+      membership(membership_options(config), random),
+      declared(config.id, config.declared) {}
+
+bool NodeContext::is_live(const NodeId& node) const {
+  const auto* member = membership.find(node);
+  return member != nullptr && member->live();
+}
+
+bool NodeContext::is_as_released(const NodeId& node) const {
+  const auto bytes = membership.advert(node);
+  const auto advert = decode_advert(bytes);
+  return !bytes.empty() && advert && advert->cores == 0;
+}
+
+}  // namespace headrace

@@ -1,0 +1,41 @@
+// NodeContext: what the Peer, its CallRouter and its StoreEngine all need to know about the node.
+//
+// Owned by the Peer and used by its thread. The Peer sets the time of `turn` at the start of each
+// input, so the other classes read the time from there.
+#pragma once
+
+#include "core/base/random.h"
+#include "core/context/event_port.h"
+#include "core/context/peer_config.h"
+#include "core/member/membership.h"
+#include "core/schedule/declared.h"
+#include "core/turn/turn.h"
+
+namespace headrace {
+
+struct NodeContext {
+  // `port` must outlive the context.
+  NodeContext(PeerConfig given, EventPort& port);
+
+  bool is_live(const NodeId& node) const;
+  // Whether the node's advert shows that it runs release 0.1.
+  bool is_as_released(const NodeId& node) const;
+  // Has the node's advert published again at the end of this turn, or at `when`.
+  void renew_advert(MonoTime when = MonoTime::min()) { advert_at = std::min(advert_at, when); }
+
+  PeerConfig config;
+  EventPort& events;
+  Random random;
+  Membership membership;
+  schedule::Declared declared;
+  Turn turn;
+
+  MonoTime opened{};
+  MonoTime advert_at = kNever;
+  bool members_changed = false;  // In this turn.
+  bool closing = false;          // The node has stopped consuming.
+  bool hears_jobs = false;       // The node has registrations for `$sys.job`.
+  bool jobs_travel = false;      // Jobs move between owners, so an ID does not tell the owner.
+};
+
+}  // namespace headrace

@@ -1,0 +1,48 @@
+// PeerConfig: what a Peer is told when it is made.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "core/calendar/zone.h"
+#include "core/job/owner_options.h"
+#include "core/schedule/declared.h"
+#include "headrace/ids.h"
+#include "headrace/time.h"
+
+namespace headrace {
+
+struct PeerConfig {
+  NodeId id;
+  Incarnation incarnation = 0;
+  std::uint64_t seed = 0;  // of its random choices; a node draws it, a simulation sets it
+  std::string name;
+  std::string cluster = "default";
+  std::string control_endpoint;
+  std::string data_endpoint;
+  std::vector<std::string> hosts{};  // these two as in wire::Description
+  std::uint64_t loopback = 0;
+  std::map<std::string, std::string> tags;
+  std::vector<std::string> seeds;       // control endpoints to join through
+  std::vector<std::string> remembered;  // of an earlier start
+  std::string
+      owner;  // without a store: who takes durable calls; empty: the first seed that has one
+  bool has_store = false;
+  bool reopened = false;  // by this process, after a failed write
+  bool daemon = false;    // somebody answers ServeCall
+  job::OwnerOptions jobs{};
+  unsigned cores = 1;
+  unsigned parallel = 0;           // of all its consumers together; 0: no limit
+  std::uint64_t disk_bytes = 0;    // of the file system under its store; 0: not known
+  Bytes place{};                   // of the store: at another than before it may be a copy
+  bool moved = false;              // ... but is none
+  calendar::FindZone find_zone{};  // empty: it knows UTC alone
+  std::shared_ptr<schedule::Declared::Own>
+      declared{};       // by its program, also to Peers before this one
+  Millis discovery{0};  // within which nodes answer its beacon; 0: it has none
+};
+
+}  // namespace headrace

@@ -1,0 +1,71 @@
+#include "core/engine/atomic_writer.h"
+
+namespace headrace {
+
+using schedule::Port;
+
+AtomicWriter::AtomicWriter(Turn& turn, job::JobOwner& owner, outbox::Relay& relay)
+    : turn_(turn), owner_(owner), relay_(relay) {
+  owner_.publish_by([this](Turn&, const std::vector<BytesView>& events) {
+    return relay_.publish(turn_, events, true).map([&](const auto&) { return relay_.seal(turn_); });
+  });
+}
+
+void AtomicWriter::commit(Items items, Level level, bool look_up, job::Adder by, Done done) {
+  if (items.jobs.empty()) {
+    auto stored = relay_.publish(turn_, items.events);
+    if (!stored) return done(fail(stored.error()), level);
+    for (Stored& one : *stored) one.level = level;
+    return done(Committed{std::move(*stored)}, level);
+  }
+  // The jobs may have to be looked up first.
+  struct Events {
+    std::vector<Bytes> rows;
+    std::vector<Stored> stored{};
+  };
+  const auto events = std::make_shared<Events>(Events{{items.events.begin(), items.events.end()}});
+  const auto beside = [this, events](Turn&) {
+    return relay_.publish(turn_, {events->rows.begin(), events->rows.end()})
+        .map([&](std::vector<Stored> stored) {
+          events->stored = std::move(stored);
+          return relay_.seal(turn_);
+        });
+  };
+  auto admitted = [events, done = std::move(done)](Result<Added> added) {
+    if (!added) return done(fail(added.error()), Level::kDisk);
+    done(Committed{std::move(events->stored), std::move(added->ids)}, Level::kDisk);
+  };
+  for (NewJob& job : items.jobs) job.level = Level::kDisk;
+  owner_.add(turn_, std::move(items.jobs), look_up, std::move(admitted), by, beside);
+}
+
+void AtomicWriter::fire(schedule::Made made, bool look_up, const Port::Beside& mark,
+                        const Port::Done& done) {
+  if (!made.job) return done(turn_, fire_event(made.event, mark));
+  const auto admitted = [this, done](const Result<Added>& added) {
+    done(turn_, added.map([](const Added& one) {
+      return Port::Run{{one.ids.front(), false, one.existed(0)}, one.repeats > 0};
+    }));
+  };
+  owner_.add(turn_, {std::move(*made.job)}, look_up, admitted, {}, mark);
+}
+
+Result<Port::Run> AtomicWriter::fire_event(BytesView event, const Port::Beside& mark) {
+  auto rows = mark(turn_);
+  if (!rows) return fail(rows.error());
+  const auto stored = relay_.publish(turn_, {event}, true);
+  if (stored) rows->append(relay_.seal(turn_));
+  write(*rows);
+  return stored.map([&](const auto&) {
+    return Port::Run{{JobId::from_raw(EventRow::id_of(event).raw()), true}};
+  });
+}
+
+void AtomicWriter::end_turn(Porter& porter, schedule::Scheduler& scheduler) {
+  owner_.end_turn(turn_);
+  relay_.end_turn(turn_);
+  porter.end_turn(turn_);
+  scheduler.end_turn(turn_);
+}
+
+}  // namespace headrace

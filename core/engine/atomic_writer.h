@@ -1,0 +1,51 @@
+// AtomicWriter: the rules by which jobs, durable events and schedule marks are stored all or none.
+//
+// A large turn is written as several commits, and the process may die between two of them. Three
+// rules keep a group of rows whole all the same:
+//
+// 1. The owner's journal writes every group. Other parts hand their rows to the owner, which asks
+//    for them once it is sure to accept the jobs. Either side can still refuse the whole group then.
+// 2. The relay appends events to its streams at once, but these rows count only once the relay has
+//    sealed them. The seal is the part that goes into the group.
+// 3. The owner ends its turn first, so that its journal has written the groups. Only then do the
+//    relay, the porter and the scheduler write rows that would outdate the ones in a group.
+//
+// Owned by the StoreEngine. One thread.
+#pragma once
+
+#include "core/engine/porter.h"
+#include "core/job/job_owner.h"
+#include "core/outbox/relay.h"
+#include "core/schedule/scheduler.h"
+
+namespace headrace {
+
+class AtomicWriter final {
+ public:
+  // The caller may be told once this turn's batch has reached `level`.
+  using Done = std::function<void(Result<Committed> committed, Level level)>;
+
+  // The arguments must outlive the writer. From now on, the events that a handler publishes with
+  // its result are stored with the job's outcome.
+  AtomicWriter(Turn& turn, job::JobOwner& owner, outbox::Relay& relay);
+
+  // Stores a transaction. `level` applies only if it has no jobs. `done` is called now, or in a
+  // later turn if the jobs must be looked up first.
+  void commit(Items items, Level level, bool look_up, job::Adder by, Done done);
+  // Stores the job or the event of a schedule together with the schedule's mark.
+  void fire(schedule::Made made, bool look_up, const schedule::Port::Beside& mark,
+            const schedule::Port::Done& done);
+  // Stores rows that must not overtake the groups above.
+  void write(const WriteBatch& rows) { owner_.write(turn_, rows); }
+
+  void end_turn(Porter& porter, schedule::Scheduler& scheduler);
+
+ private:
+  Result<schedule::Port::Run> fire_event(BytesView event, const schedule::Port::Beside& mark);
+
+  Turn& turn_;
+  job::JobOwner& owner_;
+  outbox::Relay& relay_;
+};
+
+}  // namespace headrace

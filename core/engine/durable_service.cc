@@ -1,0 +1,194 @@
+#include "core/engine/durable_service.h"
+
+#include <algorithm>
+
+#include "core/base/random_id.h"
+#include "core/base/utf8.h"
+#include "core/context/advertised_durables.h"
+#include "core/store/meta.h"
+#include "headrace/limits/durable.h"
+#include "headrace/limits/messages.h"
+
+namespace headrace {
+namespace {
+
+std::string durable_record(const NodeId& node, const std::string& name) {
+  return durable_records_of(node) + name;
+}
+
+Bytes counted(std::uint64_t count) {
+  Bytes body;
+  wire::Writer(body).u64(count);
+  return body;
+}
+
+}  // namespace
+
+Result<void> DurableService::open(const Snapshot& store) {
+  const PeerConfig& config = node_.config;
+  const auto stored = [this](const EventRow& event, std::optional<unsigned> depth) {
+    node_.events.on_stored(event, depth);
+  };
+  parts_.relay = std::make_unique<outbox::Relay>(
+      turn_.mono,
+      outbox::Relay::Config{config.id, config.name, config.seed ^ config.incarnation,
+                            parts_.owner->time(turn_), config.disk_bytes, config.reopened, stored});
+  if (auto opened = parts_.relay->open(turn_, store); !opened) return opened;
+  parts_.writer = std::make_unique<AtomicWriter>(turn_, *parts_.owner, *parts_.relay);
+  parts_.records.subscribe_each(outbox::kDurableRecords,
+                                [this](const std::string& name) { follow_durable(name); });
+  parts_.records.subscribe_each(kStoreNames, [this](const std::string& name) {  // retired, perhaps
+    follow_durables(std::string(outbox::kDurableRecords) + name.substr(kStoreNames.size()));
+  });
+  follow_durables(outbox::kDurableRecords);
+  follow_conditions();
+  return {};
+}
+
+// --- What the Relay is told.
+
+void DurableService::follow_durables(std::string_view prefix) {
+  parts_.records.for_each(
+      prefix, [this](const std::string& name, const StoredSetting&) { follow_durable(name); });
+}
+
+void DurableService::follow_durable(const std::string& name) {
+  const auto rest = name.substr(outbox::kDurableRecords.size());
+  const auto dot = rest.find('.');
+  const auto node = NodeId::parse(rest.substr(0, dot));
+  if (!node || dot == std::string::npos) return;
+  if (*node == node_.config.id)  // the advert names the record once other stores can get it
+    turn_.when(settings_.stored(turn_), [this](Turn&) { node_.renew_advert(); });
+  const bool retired = settings_.is_retired(*node);
+  std::optional<DurableRecord> record;
+  if (const StoredSetting* found = settings_.find(name); found != nullptr && !retired) {
+    if (!call::from_body(*found->value, record.emplace()))
+      return turn_.note("ignoring the cluster setting " + shown(name) +
+                        ": it is not a valid durable registration");
+  }
+  parts_.relay->set_registration(turn_, *node, rest.substr(dot + 1), std::move(record));
+}
+
+void DurableService::follow_conditions() {
+  const outbox::Relay::Conditions conditions{
+      .view = settings_.up_to_date(),
+      .room = parts_.room,
+      .held = parts_.generation.is_held() || settings_.has_retired_itself(node_.config.id),
+      .lacks_record = settings_.up_to_date() && !settings_.is_complete()};
+  if (conditions != parts_.relay->conditions()) {
+    parts_.relay->set_conditions(conditions);
+    if (parts_.porter) parts_.porter->reconsider();
+  }
+}
+
+void DurableService::end_turn() {
+  for (const auto& name : parts_.relay->take_spent()) {
+    static_cast<void>(settings_.change(durable_record(node_.config.id, name), {},
+                                       random_id<wire::ChangeId>(node_.random)));
+    parts_.records.deliver();
+  }
+  follow_conditions();
+  // The first one waits for the view, unless its time is over.
+  WaitingCalls& waiting = parts_.waiting;
+  if (!waiting.any(Awaits::kRoutes)) return;
+  if (!parts_.relay->conditions().routes() && waiting.oldest_is_open(Awaits::kRoutes)) return;
+  waiting.release(Awaits::kRoutes, [this](Ticket ticket, call::Any& call) {
+    serve(ticket, std::get<call::Transact>(call));
+  });
+}
+
+// --- Calls.
+
+void DurableService::serve(Ticket ticket, call::Transact& call) {
+  auto items = read_items(call.items, limits::kTransactionItems);
+  if (!items) return router_.close_call(ticket, fail(items.error()));
+  if (!call.announced.empty()) {
+    NewDurables::expect(settings_, turn_.mono, std::exchange(call.announced, {}));
+    follow_conditions();
+  }
+  // An event that requires destinations waits for the view, and all later ones wait behind it.
+  const auto requires_some = [](BytesView row) { return EventRow::read(row)->require > 0; };
+  if (parts_.waiting.any(Awaits::kRoutes) ||
+      (!parts_.relay->conditions().routes() && std::ranges::any_of(items->events, requires_some)))
+    return parts_.waiting.add(Awaits::kRoutes, ticket, std::move(call));
+  const Caller& caller = desk_.at(ticket).caller;
+  if (caller.kind != Caller::Kind::kProgram) {
+    parts_.for_adds.take(call.items.size());
+    parts_.for_adds.hand_on(call.items.size());
+  }
+  desk_.set_deadline(ticket, kNever);  // the store knows in the end
+  parts_.writer->commit(std::move(*items), call.level, call.repeat, adder_of(caller),
+                        [this, ticket](Result<Committed> committed, Level level) {
+                          const After after = committed ? turn_.after(level) : After{};
+                          router_.close_call(ticket, std::move(committed), after);
+                        });
+}
+
+void DurableService::serve(Ticket ticket, call::Declare& call) {
+  if (auto good = outbox::Registered::make(node_.config.id, call.name, call.record); !good)
+    return router_.close_call(ticket, fail(good.error()));
+  parts_.waiting.add(Awaits::kRecords, ticket, std::move(call));
+}
+
+void DurableService::make_change(Ticket ticket, const call::Declare& call) {
+  const auto* before = parts_.relay->registrations().find(node_.config.id, call.name);
+  if (before == nullptr && parts_.relay->registrations().size() >= limits::kDurableRegistrations) {
+    return router_.close_call(
+        ticket, fail(Code::kFull, "there are " + std::to_string(limits::kDurableRegistrations) +
+                                      " durable registrations already: remove some"));
+  }
+  const DurableRecord record{
+      call.record.wanted, call.record.options, node_.config.name,
+      std::max<std::uint64_t>(parts_.relay->inbox(call.name).head().generation, 1)};
+  if (before == nullptr || call::to_body(before->record) != call::to_body(record)) {
+    const auto made =
+        settings_.change(durable_record(node_.config.id, call.name), call::to_body(record),
+                         random_id<wire::ChangeId>(node_.random));
+    if (!made) return router_.close_call(ticket, fail(made.error()));
+    if (before == nullptr || before->record.wanted.count != record.wanted.count)
+      parts_.relay->inbox(call.name).count_anew(turn_);
+  }
+  router_.close_call(ticket, Nothing{}, settings_.stored(turn_));
+}
+
+void DurableService::serve(Ticket ticket, call::ViewOutbox& call) {
+  parts_.relay->look(turn_, call, [this, ticket](Result<Bytes> body) {
+    router_.close_call(ticket, std::move(body));
+  });
+}
+
+void DurableService::serve(Ticket ticket, call::ChangeOutbox& call) {
+  if (call.how == call::ChangeOutbox::How::kRemove)
+    return parts_.waiting.add(Awaits::kRecords, ticket, std::move(call));
+  desk_.set_deadline(ticket, kNever);
+  parts_.relay->change(turn_, call, [this, ticket](Turn& turn, const Result<std::uint64_t>& count) {
+    meta::set_format_version(turn.batch(Level::kDisk),
+                             meta::kFormatVersion);  // so that there is a sync to wait for
+    router_.close_call(ticket, count.map(counted), turn.after(Level::kDisk));
+  });
+}
+
+void DurableService::make_change(Ticket ticket, const call::ChangeOutbox& call) {
+  std::map<std::string, std::string> found;  // records, and what people call them
+  for (const auto& one : parts_.relay->info(turn_.mono, call.destination).destinations) {
+    if (!one.topic.empty() && !call.destination.empty())
+      found[durable_record(one.node, one.name)] =
+          one.name + "@" + one.node_name + " (@" + one.node.hex() + ")";
+  }
+  if (found.empty() && call.repeat)
+    return router_.close_call(ticket, counted(0), settings_.stored(turn_));
+  if (found.empty())
+    return router_.close_call(ticket, fail(Code::kNotFound, "there is no durable registration " +
+                                                                shown(call.destination)));
+  if (found.size() > 1) {
+    auto why = shown(call.destination) + " is registered at several nodes; name one:";
+    for (const auto& [record, label] : found) why.append(" ").append(label);
+    return router_.close_call(ticket, fail(Code::kInvalid, fit_text(why, limits::kErrorBytes)));
+  }
+  const auto made =
+      settings_.change(found.begin()->first, {}, random_id<wire::ChangeId>(node_.random));
+  router_.close_call(ticket, made.map([](const auto&) { return counted(1); }),
+                     settings_.stored(turn_));
+}
+
+}  // namespace headrace

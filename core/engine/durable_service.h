@@ -1,0 +1,31 @@
+// DurableService: the calls about durable events, and what the Relay has to know of the rest.
+#pragma once
+
+#include "core/engine/store_parts.h"
+
+namespace headrace {
+
+class DurableService final : public Service {
+ public:
+  using Service::Service;
+
+  // After the owner. kStore.
+  Result<void> open(const Snapshot& store);
+
+  void serve(Ticket ticket, call::Transact& call);
+  void serve(Ticket ticket, call::Declare& call);
+  void serve(Ticket ticket, call::ViewOutbox& call);
+  void serve(Ticket ticket, call::ChangeOutbox& call);
+  void make_change(Ticket ticket, const call::Declare& call);
+  void make_change(Ticket ticket, const call::ChangeOutbox& call);
+
+  // Once a turn, after the shared records.
+  void end_turn();
+
+ private:
+  void follow_durables(std::string_view prefix);
+  void follow_durable(const std::string& name);
+  void follow_conditions();
+};
+
+}  // namespace headrace

@@ -1,0 +1,133 @@
+#include "core/engine/generation_service.h"
+
+#include <algorithm>
+
+#include "core/base/random_id.h"
+#include "core/value/value_codec.h"
+#include "headrace/limits/membership.h"
+
+namespace headrace {
+namespace {
+
+// Followed by a node's id. The value is the generation of its store, once that is above 0.
+constexpr std::string_view kGenerationRecords = "$generation.";
+// Callers wait for adds, so these wait less long than dispatches for stores that may be offline.
+constexpr Millis kAddsWaitFor = StoreGeneration::kAskFor / 2;
+
+std::uint64_t recorded_generation(const SharedSettings& settings, const std::string& name) {
+  const StoredSetting* record = settings.find(name);
+  if (record == nullptr) return 0;
+  const auto number = decode_value(*record->value).value_or(Value{}).as<std::uint64_t>();
+  return std::min(number.value_or(0), limits::kIncarnations);
+}
+
+}  // namespace
+
+Result<void> GenerationService::open(const Snapshot& store) {
+  const StoreGeneration::Start start{node_.config.place, node_.config.moved,
+                                     settings_.knows_keepers()};
+  if (auto opened = parts_.generation.open(turn_, store, start); !opened) return opened;
+  parts_.records.subscribe_each(
+      kGenerationRecords, [this](const std::string& name) { follow_generation_record(name); });
+  parts_.records.for_each(
+      kGenerationRecords,
+      [this](const std::string& name, const StoredSetting&) { follow_generation_record(name); });
+  if (parts_.generation.is_superseded()) {
+    stand_down();
+  } else if (const auto stated = parts_.generation.stated()) {
+    stated_generation_ = stated;
+    node_.membership.set_generation(turn_.mono, *stated);
+    record_generation();
+  }
+  return {};
+}
+
+void GenerationService::follow_generation_record(const std::string& name) {
+  const auto node = NodeId::parse(name.substr(kGenerationRecords.size()));
+  if (!node) return;
+  const auto generation = recorded_generation(settings_, name);
+  if (*node != node_.config.id) return node_.membership.know_generation(*node, generation);
+  parts_.generation.learn(turn_, generation);
+  record_generation();  // The record of an earlier restore may have overwritten this store's.
+}
+
+void GenerationService::record_generation() {
+  const auto name = std::string(kGenerationRecords) + node_.config.id.hex();
+  const auto own = parts_.generation.stated().value_or(0);
+  if (own <= recorded_generation(settings_, name)) return;
+  const auto recorded = encode(Value(own)).and_then([&](const Bytes& value) {
+    return settings_.change(name, value, random_id<wire::ChangeId>(node_.random));
+  });
+  if (recorded) return;
+  turn_.note(
+      "cannot record in the cluster that this node was restored, so never start a node on the "
+      "original data directory: " +
+      recorded.error().message);
+}
+
+void GenerationService::end_turn(bool can_send) {
+  if (parts_.generation.is_superseded() && !node_.membership.left()) {
+    // A node that has been at work starts again, which ends its runs and links as a crash would.
+    const bool has_worked = !parts_.generation.is_asking() || node_.membership.members().size() > 1;
+    stand_down();
+    if (has_worked) {
+      turn_.act(IncarnationNeeded{node_.config.incarnation, "this node stops all of its work"},
+                turn_.after(Level::kDisk));
+    }
+  }
+  if (can_send) {
+    parts_.generation.advance(turn_, settings_.up_to_date(), !node_.membership.twin().empty());
+    adds_wait_until_ = std::min<MonoTime>(adds_wait_until_, turn_.mono + kAddsWaitFor);
+  }
+  if (const auto stated = parts_.generation.stated(); stated && stated != stated_generation_) {
+    stated_generation_ = stated;
+    record_generation();
+    turn_.when(turn_.after(Level::kDisk), [this, stated](Turn& later) {
+      node_.membership.set_generation(later.mono, *stated);
+    });
+  }
+  if (!parts_.waiting.any(Awaits::kGeneration) || adds_wait()) return;
+  adds_wait_until_ = {};
+  parts_.waiting.release(Awaits::kGeneration, [this](Ticket ticket, call::Any& call) {
+    router_.dispatch(ticket, call);
+  });
+}
+
+MonoTime GenerationService::next_timer() const {
+  return std::min(parts_.generation.next_timer(),
+                  parts_.waiting.any(Awaits::kGeneration) ? adds_wait_until_ : kNever);
+}
+
+bool GenerationService::adds_wait() const {
+  return parts_.generation.is_asking() && turn_.mono < adds_wait_until_ && !node_.closing;
+}
+
+// What a superseded store acknowledged would never be done. So the first adds wait while the node
+// asks, but for no more than half of the time that a caller has given.
+bool GenerationService::hold_early_add(Ticket ticket, call::Any& call) {
+  if ((!parts_.waiting.any(Awaits::kGeneration) && !adds_wait()) || !call::adds(call)) return false;
+  const auto deadline = desk_.at(ticket).deadline;
+  adds_wait_until_ = std::min(adds_wait_until_, turn_.mono + (deadline - turn_.mono) / 2);
+  parts_.waiting.add(Awaits::kGeneration, ticket, std::move(call));
+  return true;
+}
+
+void GenerationService::stand_down() {
+  node_.membership.leave(turn_.mono);
+  node_.members_changed = true;
+  turn_.note(superseded().message);
+  for (const auto ticket : desk_.changing_or_waiting())
+    router_.close_call(ticket, fail(superseded()));
+}
+
+Error GenerationService::superseded() const {
+  return {Code::kForbidden,
+          "node " + node_.config.name +
+              " is superseded: a restored copy of its data directory has a higher generation, so "
+              "this directory is outdated. The node has left the cluster, and runs and accepts no "
+              "jobs, durable events or schedules. Stop it and use the copy. To go on with this "
+              "data instead, stop the copy, run `headrace store backup NEW_DIR` on this directory, "
+              "and start the node on NEW_DIR"};
+}
+
+}  // namespace headrace

@@ -1,0 +1,35 @@
+// GenerationService: restored copies within a node. It connects the store's generation
+// (store_generation.h) to the shared records, to membership and to the calls.
+#pragma once
+
+#include "core/engine/store_parts.h"
+
+namespace headrace {
+
+class GenerationService final : public Service {
+ public:
+  using Service::Service;
+
+  // After the shared records. kStore.
+  Result<void> open(const Snapshot& store);
+
+  // Takes an add that must wait while the store asks for its generation, and returns true.
+  bool hold_early_add(Ticket ticket, call::Any& call);
+  // Once a turn, after the shared records and before anything is dispatched, fired or acknowledged.
+  // `can_send`: the node's first commit is synced, so messages leave.
+  void end_turn(bool can_send);
+  MonoTime next_timer() const;
+
+  Error superseded() const;
+
+ private:
+  void follow_generation_record(const std::string& name);
+  void record_generation();
+  bool adds_wait() const;
+  void stand_down();
+
+  std::optional<std::uint64_t> stated_generation_;
+  MonoTime adds_wait_until_ = kNever;
+};
+
+}  // namespace headrace

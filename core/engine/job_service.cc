@@ -1,0 +1,183 @@
+#include "core/engine/job_service.h"
+
+#include "headrace/limits/jobs.h"
+#include "headrace/limits/node.h"
+
+namespace headrace {
+namespace {
+
+// The answer to a part of an add.
+Bytes jobs_here(std::size_t count) {
+  Bytes body;
+  wire::Writer(body).u64(count);
+  return body;
+}
+
+}  // namespace
+
+Result<void> JobService::open(const Snapshot& store, job::QueueTablePtr queues) {
+  const PeerConfig& config = node_.config;
+  const job::OwnerConfig owner{config.id, config.incarnation, config.jobs, std::move(queues),
+                               config.reopened};
+  parts_.owner = std::make_unique<job::JobOwner>(
+      node_.random, owner, [this](Turn&, const job::Job& job) { ended(job); });
+  return parts_.owner->open(turn_, store);
+}
+
+void JobService::tick() {
+  parts_.owner->tick(turn_);
+  partial_adds_.forget_silent(turn_.mono);
+}
+
+// --- Calls.
+
+void JobService::serve(Ticket ticket, call::AddJobs& call) {
+  Desk::Entry& entry = desk_.at(ticket);
+  // The program's own calls are bounded where it makes them.
+  if (entry.caller.kind != Caller::Kind::kProgram) {
+    for (const auto& job : call.jobs) entry.bytes += call::bytes_of(job);
+    parts_.for_adds.take(entry.bytes);
+  }
+  if (call.hears && entry.caller.kind == Caller::Kind::kNode)
+    parts_.owner->set_listening(entry.caller.node, true);
+  const auto admitted = [this, ticket](Result<Added> added) {
+    const auto* open = desk_.find(ticket);
+    if (open == nullptr) return;  // the program's, which has waited long enough
+    parts_.for_adds.hand_on(open->bytes);
+    if (!added) return router_.close_call(ticket, fail(added.error()));
+    const auto after = turn_.after(added->level);
+    if (!open->last_part) return router_.close_call(ticket, std::move(*added), after);
+    router_.close_call(
+        ticket,
+        jobs_here(added->ids.size()) + (added->existing.empty() ? "" : call::to_bytes(*added)),
+        after);
+  };
+  parts_.owner->add(turn_, std::move(call.jobs), call.repeat, admitted, adder_of(entry.caller));
+}
+
+void JobService::serve(Ticket ticket, call::AddPart& call) {
+  if (auto good = check_new(call.jobs); !good)
+    return router_.close_call(ticket, fail(good.error()));
+  const auto here = partial_adds_.take(turn_.mono, desk_.at(ticket).caller, call);
+  if (!here) return router_.close_call(ticket, fail(here.error()));
+  // "None" must not overtake the "all" of an add whose last part was repeated while it waited for its sync.
+  if (*here < call.total)
+    return router_.close_call(ticket, jobs_here(*here),
+                              *here == 0 ? turn_.after(Level::kDisk) : After{});
+  desk_.at(ticket).last_part = true;
+  call::AddJobs whole{call.look_up, std::move(call.jobs)};
+  serve(ticket, whole);
+}
+
+void JobService::serve(Ticket ticket, call::GetJob& call) {
+  look_at(ticket, call.id, call.payload);
+}
+
+void JobService::serve(Ticket ticket, call::FindJobs& call) {
+  auto filter = job::Filter::make(std::move(call.filter), call.query);
+  if (!filter) return router_.close_call(ticket, fail(filter.error()));
+  const bool own = desk_.at(ticket).caller.kind == Caller::Kind::kProgram;
+  parts_.owner->find(turn_, {std::move(*filter), own ? SIZE_MAX : limits::kReplyBytes,
+                             [this, ticket] { return desk_.find(ticket) != nullptr; },
+                             [this, ticket](Turn& later, Result<FoundJobs> found) {
+                               router_.close_call(ticket, std::move(found), later.visible());
+                             }});
+}
+
+void JobService::serve(Ticket ticket, call::ChangeJobs& call) {
+  desk_.set_deadline(ticket, kNever);  // the store knows in the end
+  parts_.owner->change(turn_, call, adder_of(desk_.at(ticket).caller),
+                       [this, ticket](ChangedJobs changed, const After& after) {
+                         router_.close_call(ticket, std::move(changed), after);
+                       });
+}
+
+void JobService::serve(Ticket ticket, call::WaitJob& call) {
+  desk_.wait_for(ticket, call.id);
+  if (!parts_.owner->surely_runs(call.id)) look_at(ticket, call.id);
+}
+
+// Those who wait hear of the end as soon as it is as safe as the job.
+void JobService::ended(const job::Job& job) {
+  if (job.extras && parts_.scheduler && job.error != job::kGaveWay)
+    parts_.scheduler->ended(job.extras->tags, {job.id, job.state, job.added, turn_.wall});
+  for (const auto ticket : desk_.take_waiters(job.id)) {
+    if (job.stored() && (job.result_bytes > limits::kResultInRow || job.params_dropped)) {
+      look_at(ticket, job.id);  // too large to be read and copied on this thread
+    } else {
+      router_.close_call(ticket, job::to_info(job, parts_.owner->viewpoint(turn_)),
+                         turn_.after(job.level));
+    }
+  }
+}
+
+void JobService::look_at(Ticket ticket, const JobId& id, bool payload) {
+  using Look = job::JobOwner::Look;
+  const auto seen = [this, ticket, id, payload](Result<JobInfo> info) {
+    auto* call = desk_.find(ticket);
+    if (call == nullptr || (info && call->waits && !is_terminal(info->state))) return;
+    if (info) return router_.close_call(ticket, std::move(*info), turn_.visible());
+    if (info.error().code != Code::kNotFound || call->caller.kind == Caller::Kind::kNode ||
+        (parts_.owner->made(id) && !node_.jobs_travel)) {
+      return router_.close_call(ticket, fail(info.error()));
+    }
+    call::Any question = call::GetJob{.id = id, .payload = payload};
+    if (call->waits) question = call::WaitJob{id};
+    router_.seek_elsewhere(ticket, std::move(question), info.error());
+  };
+  parts_.owner->look(turn_, id, seen,
+                     desk_.at(ticket).waits ? Look::kAwaited
+                     : payload              ? Look::kWithPayload
+                                            : Look::kPlain);
+}
+
+// --- Messages.
+
+bool JobService::receive(const NodeId& from, Incarnation life, wire::Kind kind, wire::Reader& in) {
+  using wire::Kind;
+  job::JobOwner& owner = *parts_.owner;
+  switch (kind) {
+    case Kind::kWindowState: {
+      wire::WindowId window;
+      wire::WindowState state;
+      decode(in, window);
+      decode(in, state);
+      if (in.ok()) owner.on_state(turn_, from, life, window, state);
+      return true;
+    }
+    case Kind::kJobDone: on_done(from, life, in); return true;
+    case Kind::kJobHandBack:
+      if (wire::JobHandBack back; decode(in, back)) owner.on_hand_back(turn_, from, back);
+      return true;
+    case Kind::kJobClaims:
+      if (wire::JobClaims claims; decode(in, claims)) owner.on_claims(turn_, from, life, claims);
+      return true;
+    case Kind::kJobReport:
+      if (job::Report report; read_message(in, report))
+        owner.on_report(turn_, from, std::move(report));
+      return true;
+    case Kind::kJobFence:
+      if (job::Fence fence; read_message(in, fence)) parts_.porter->on_fence(turn_, fence);
+      return true;
+    default: return false;
+  }
+}
+
+void JobService::on_done(const NodeId& from, Incarnation life, wire::Reader& in) {
+  wire::JobDone done;
+  if (!decode(in, done)) return;
+  std::optional<Bytes> result;
+  if (done.blob != 0) {
+    result = router_.payloads().take(Bytes(from.raw()), {{}, done.blob});
+    if (!result) return;  // a piece was lost: it is repeated
+    done.result = *result;
+  }
+  if (done.outputs > done.result.size() || done.result.size() - done.outputs > limits::kResultBytes)
+    in.fail();
+  if (!in.ok() || (for_results_.used_up() && done.result.size() > job::kResultInStanding)) return;
+  for_results_.take(done.result.size());
+  for_results_.hand_on(done.result.size());
+  parts_.owner->on_done(turn_, from, life, done);
+}
+
+}  // namespace headrace

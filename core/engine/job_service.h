@@ -1,0 +1,38 @@
+// JobService: the calls about jobs that this store answers, and the messages of consumers.
+#pragma once
+
+#include "core/engine/store_parts.h"
+#include "core/router/add_parts.h"
+
+namespace headrace {
+
+class JobService final : public Service {
+ public:
+  using Service::Service;
+
+  // `queues` as in the shared records. kStore.
+  Result<void> open(const Snapshot& store, job::QueueTablePtr queues);
+
+  void serve(Ticket ticket, call::AddJobs& call);
+  void serve(Ticket ticket, call::AddPart& call);
+  void serve(Ticket ticket, call::GetJob& call);
+  void serve(Ticket ticket, call::FindJobs& call);
+  void serve(Ticket ticket, call::WaitJob& call);
+  void serve(Ticket ticket, call::ChangeJobs& call);
+  // Ends the call, unless it waits for the job's end and that has not come.
+  void look_at(Ticket ticket, const JobId& id, bool payload = false);
+
+  // Returns false if the kind is none for an owner. Fails `in` if the message is malformed.
+  bool receive(const NodeId& from, Incarnation life, wire::Kind kind, wire::Reader& in);
+  void tick();
+  void end_turn() { for_results_.end_turn(turn_); }
+
+ private:
+  void ended(const job::Job& job);
+  void on_done(const NodeId& from, Incarnation life, wire::Reader& in);
+
+  AddParts partial_adds_;
+  Allowance for_results_;
+};
+
+}  // namespace headrace

@@ -1,0 +1,196 @@
+// Porter: the parcels that leave.
+#include "core/engine/porter.h"
+
+#include "headrace/limits/queues.h"
+
+namespace headrace {
+namespace {
+
+constexpr Millis kFirstPause{20}, kLongestPause{1000};
+
+}  // namespace
+
+Result<void> Porter::open(const Snapshot& store) {
+  const auto rows = parts_.relay.carry_for(*this, store);
+  if (!rows) return fail(rows.error());
+  job::JobReader reader(store);
+  for (const auto& [to, row] : *rows) {
+    auto parcel = job::read_parcel(row).value_or(job::Parcel{});
+    UnderWay& sent = under_way_[to] = {std::move(parcel.label)};
+    for (job::Job& job : parcel.jobs) {
+      const auto here = reader.standing(job.number).value_or(nullptr);
+      if (!here || is_terminal(here->state) || here->dispatch) continue;
+      static_cast<job::Standing&>(job) = *here;
+      job.payload_bytes = job.payload.size();
+      job.drop_bulk();
+      parts_.owner.send(job);
+      sent.jobs.push_back(std::make_shared<job::Job>(std::move(job)));
+    }
+  }
+  return {};
+}
+
+void Porter::end_turn(Turn& turn) {
+  send_at_ = sweep_at_ = kNever;
+  if (parts_.relay.conditions().view && !parts_.relay.conditions().held) {
+    sweeper_.end_turn(turn);
+    sweep_at_ = sweeper_.next_timer(turn);
+  }
+  if (plan_at_ <= turn.mono) return;
+  auto at = routes_.upper_bound(served_);
+  for (auto left = routes_.size(); left > 0 && read_ == Read::kNone; --left, ++at) {
+    if (at == routes_.end()) at = routes_.begin();
+    advance(turn, at->first, at->second);
+  }
+}
+
+void Porter::advance(Turn& turn, const std::string& queue, Route& route) {
+  using Step = job::PackOrder::Step;
+  if (!route.open || route.queue->running > 0 || under_way_.contains(route.aim.to)) return;
+  if (turn.mono < route.retry_at) return void(send_at_ = std::min(send_at_, route.retry_at));
+  if (route.aim.purpose == Purpose::kMove) {
+    // From here on, undoing the move means bringing jobs back.
+    if (Home home = where().home(queue); std::exchange(home.untouched, false))
+      return set_home(turn, queue, home);
+  }
+  const auto step = parts_.owner.advance(route.order, *route.queue, route.end);
+  if (step == Step::kList) {
+    send_at_ = turn.mono;
+  } else if (step != Step::kCaughtUp) {
+    served_ = queue;
+    read_ = Read::kUnderWay;
+    step == Step::kSort ? sort_places(turn, route) : pack(turn, route);
+  } else if (route.aim.purpose == Purpose::kMove) {
+    finish_move(turn, queue, route);
+  }
+}
+
+void Porter::sort_places(Turn& turn, const Route& route) {
+  turn.search([this, places = route.order.places()](const Snapshot&) -> Continuation {
+    std::ranges::sort(*places);
+    return [this](Turn&) {
+      if (std::exchange(read_, Read::kNone) != Read::kOutdated) routes_.at(served_).order.sorted();
+    };
+  });
+}
+
+void Porter::pack(Turn& turn, const Route& route) {
+  // Several fit into a queue of limited length.
+  const auto most =
+      std::clamp<std::uint64_t>(route.queue->spec.max_length / 4, 1, limits::kParcelJobs);
+  parts_.owner.pack(turn, route.order.next(served_, most),
+                    [this](Turn& later, Result<job::Packing> packing) {
+                      if (std::exchange(read_, Read::kNone) == Read::kOutdated) return;
+                      Route& served = routes_.at(served_);
+                      if (!packing) return put_off(later, served, packing.error().message);
+                      packed(later, served, std::move(*packing));
+                    });
+}
+
+// The jobs have left. The unique keys that outlast their jobs follow, and then the home changes.
+void Porter::finish_move(Turn& turn, const std::string& queue, Route& route) {
+  if (route.keys_below == 0) route.keys_below = parts_.owner.next_number();
+  auto keys = parts_.owner.pack_keys(turn, queue, route.last_key, route.keys_below);
+  if (keys.empty())
+    return set_home(turn, queue, {.node = route.aim.to, .forces = where().home(queue).forces});
+  route.last_key = keys.back().name;
+  route.before_parcel = route.order;
+  send(turn, route, {}, std::move(keys));
+}
+
+void Porter::packed(Turn& turn, Route& route, job::Packing packing) {
+  if (!route.open) return;
+  if (!packing.jobs.empty()) route.before_parcel = route.order;
+  route.order.packed(packing);
+  if (!packing.jobs.empty()) send(turn, route, std::move(packing.jobs));
+}
+
+void Porter::send(Turn& turn, Route& route, std::vector<job::PackedJob> jobs,
+                  std::vector<job::TravellingKey> keys) {
+  const auto& queue = route.queue->spec.name;
+  job::ParcelLabel label{self_, route.aim.purpose, queue, where().home(queue).forces};
+  const auto [at, is_new] = under_way_.emplace(route.aim.to, UnderWay{label});
+  HEADRACE_CHECK(is_new);
+  label.keys = std::move(keys);
+  for (const auto& one : jobs) {
+    if (parts_.owner.lacks_key(turn, *one.job)) label.keyless.push_back(one.job->number);
+  }
+  std::ranges::sort(label.keyless);
+  parts_.relay.parcels_to(route.aim.to).append(turn, job::parcel_row(std::move(label), jobs));
+  for (auto& one : jobs) {
+    parts_.owner.send(*one.job);
+    at->second.jobs.push_back(std::move(one.job));
+  }
+  route.open = false;
+  reconsider();
+}
+
+void Porter::put_off(const Now& now, Route& route, std::string why) {
+  route.trouble = std::move(why);
+  route.pause = std::clamp(2 * route.pause, kFirstPause, kLongestPause);
+  route.retry_at = now.mono + route.pause;
+  reconsider();
+}
+
+// What becomes of its jobs is written before the stream forgets the parcel.
+void Porter::settled(Turn& turn, const NodeId& to, const std::optional<std::string>& refusal) {
+  const auto over = under_way_.extract(to);
+  if (!over) return;
+  reconsider();
+  const auto& [label, jobs] = over.mapped();
+  bool rewound = false;
+  if (const auto at = routes_.find(label.queue); at != routes_.end() && at->second.aim.to == to) {
+    Route& route = at->second;
+    const auto before = std::exchange(route.before_parcel, {});
+    route.trouble.clear();
+    if (refusal) {
+      put_off(turn, route, "node " + where().name_of(to) + " refuses the jobs: " + *refusal);
+      route.last_key.clear();
+      rewound = before.has_value();
+      if (rewound) route.order = *before;
+    } else {
+      route.pause = {};
+    }
+  }
+  if (!refusal) {
+    for (const auto& job : jobs) parts_.left(*job, to);
+    count_handed_over(jobs);
+    return parts_.owner.part_with(turn, jobs, to);
+  }
+  parts_.owner.keep(turn, jobs);
+  if (read_ == Read::kUnderWay) read_ = Read::kOutdated;
+  if (rewound || jobs.empty()) return;
+  for (auto& [queue, route] : routes_) {  // any of them may take these jobs by now
+    route.order = {};
+    route.before_parcel.reset();
+  }
+}
+
+// Those of which the stream will never tell.
+void Porter::settle_unanswered(Turn& turn) {
+  for (auto at = under_way_.begin(); at != under_way_.end();) {
+    const NodeId to = at->first;
+    const auto count = at++->second.jobs.size();
+    outbox::Stream& stream = parts_.relay.parcels_to(to);
+    const bool damaged = stream.pending() == 0;
+    if (!damaged && !parts_.settings.is_retired(to)) continue;
+    if (damaged || !parts_.settings.has_retired_itself(to)) {
+      turn.note("it is unknown whether node " + where().name_of(to) + " received " +
+                std::to_string(count) +
+                " transferred jobs: they stay on this node, and may run twice");
+    }
+    const bool taken = !damaged && where().has_taken(to, stream.last_position().receipt());
+    settled(turn, to, taken ? std::nullopt : std::optional<std::string>("it is gone"));
+    stream.drop(turn);
+  }
+}
+
+bool Porter::idle() const {
+  return std::ranges::none_of(routes_, [&](const auto& one) {
+    const Route& route = one.second;
+    return route.queue->unfinished > 0 && route.queue->running == 0 &&
+           route.pause < kLongestPause && where().takes_jobs(route.aim.to);
+  });
+}
+
+}  // namespace headrace

@@ -1,0 +1,159 @@
+// Porter: takes jobs to where they belong: to the home of their queue, from there to its next, or to
+// the heir of a node that leaves. It says which queues may dispatch here; of the others it has parcels
+// packed, once nothing of them runs, and sends them over a stream.
+//
+// One parcel is under way at a time, of a queue and to a node: so one that is refused is overtaken by
+// none, and a node that retires can tell each sender in a number what it has taken.
+//
+// Owned by the StoreEngine; one thread; nothing blocks but open().
+#pragma once
+
+#include "core/engine/tombstone_sweeper.h"
+#include "core/engine/whereabouts.h"
+#include "core/job/job_owner.h"
+#include "core/job/pack_order.h"
+#include "core/outbox/relay.h"
+
+namespace headrace {
+
+class Porter final : private outbox::Relay::Carrier {
+ public:
+  struct Parts {
+    job::JobOwner& owner;
+    job::JobIntake& intake;
+    outbox::Relay& relay;
+    SharedSettings& settings;
+    Whereabouts where;
+    std::function<void(const job::Job& job, const NodeId& to)> left;
+    TombstoneSweeper::Ask ask;
+  };
+
+  Porter(NodeId self, Parts parts) : self_(self), parts_(std::move(parts)) {}
+  // Once, after its parts. kStore.
+  Result<void> open(const Snapshot& store);
+
+  void reconsider() { plan_at_ = {}; }  // records, members or conditions have changed
+  void on_queues_changed();
+  void on_fence(const Now& now, const job::Fence& fence);
+  void plan(Turn& turn);  // before the owner dispatches
+  void end_turn(Turn& turn);
+  MonoTime next_timer() const { return std::min({plan_at_, send_at_, sweep_at_}); }
+
+  const Whereabouts& where() const { return parts_.where; }
+  bool idle() const;  // no job is to go to a node that takes it
+
+  // porter_wishes.cc. The calls are asked again and again, until nothing is left to wait for.
+  Result<void> give_home(const std::string& queue);
+  Result<Headway> move(const call::MoveQueue& call);
+  Result<Headway> hand_over(Turn& turn, const call::HandOver& call);
+  bool has_heir() const { return !heir().is_zero(); }
+  // A hand-over is sending its last jobs, and new ones must wait for its end.
+  bool holds_adds() const { return attempt_ && attempt_->holds_adds; }
+
+ private:
+  using Purpose = job::ParcelLabel::Purpose;
+  struct Aim {
+    std::string halt{};  // why the queue dispatches nothing here
+    NodeId to{};
+    Purpose purpose = Purpose::kToHome;
+  };
+  struct Route {
+    Aim aim{};
+    const job::Queue* queue = nullptr;
+    std::uint64_t end = UINT64_MAX;  // of a move: later jobs follow by themselves
+    bool open = false;
+    job::PackOrder order{};
+    std::optional<job::PackOrder> before_parcel{};  // while one of this route is under way
+    std::string last_key{};
+    std::uint64_t keys_below = 0;  // holders' numbers, fixed when the first keys are packed
+    std::string trouble{};
+    Millis pause{};
+    MonoTime retry_at{};
+  };
+  struct UnderWay {
+    job::ParcelLabel label;
+    std::vector<job::JobPtr> jobs{};
+  };
+  struct Leaving {
+    NodeId heir{};
+    std::uint64_t records = 0;  // up to which it must have them
+    bool begun = false, emptied = false;
+  };
+  // From the first call of a hand-over to its end.
+  struct Attempt {
+    std::uint64_t first_late = 0;  // the number of the first job that was added since
+    std::uint64_t progress = 0;    // jobs whose leaving has brought the end nearer
+    bool chases = false;           // it has had to send what was added since
+    bool was_empty = false;
+    bool holds_adds = false;
+  };
+  struct Arrival {
+    outbox::Rows rows;
+    std::uint64_t number = 0;
+  };
+  struct Until {
+    std::uint64_t version = 0;
+    MonoTime time{};
+  };
+
+  // porter_plan.cc
+  NodeId heir() const { return leaving_ && leaving_->begun ? leaving_->heir : NodeId{}; }
+  bool must_await_leases(const Now& now);
+  Home mend_home(Turn& turn, const job::QueueSpec& queue);
+  void set_home(Turn& turn, const std::string& queue, const Home& home);
+  Aim aim_of(const Now& now, const job::QueueSpec& queue, const Home& home);
+  Aim aim_at_home(const Now& now, const job::QueueSpec& queue, const Home& home);
+  std::string awaited(const job::QueueSpec& queue, const Home& home) const;
+  void follow(Turn& turn, const job::QueueSpec& queue);
+  bool move_has_failed(const std::string& queue, const Home& home) const;
+
+  // porter_arrivals.cc
+  void on_rows(Turn& turn, const NodeId& from, outbox::Rows rows) override;
+  void deliver(Turn& turn, const NodeId& from, const outbox::Rows& rows, job::Parcel parcel);
+  std::optional<outbox::Refusal> take_parcel(const Now& now, BytesView row) override;
+  std::string why_refused(const Now& now, const job::Parcel& parcel);
+
+  // porter.cc
+  void settled(Turn& turn, const NodeId& to, const std::optional<std::string>& refusal) override;
+  void settle_unanswered(Turn& turn);
+  void advance(Turn& turn, const std::string& queue, Route& route);
+  void sort_places(Turn& turn, const Route& route);
+  void pack(Turn& turn, const Route& route);
+  void finish_move(Turn& turn, const std::string& queue, Route& route);
+  void packed(Turn& turn, Route& route, job::Packing packing);
+  void send(Turn& turn, Route& route, std::vector<job::PackedJob> jobs,
+            std::vector<job::TravellingKey> keys = {});
+  void put_off(const Now& now, Route& route, std::string why);
+
+  // porter_wishes.cc
+  Result<void> begin_move(const job::QueueSpec& queue, const Home& home,
+                          const call::MoveQueue& call);
+  Result<Headway> cancel_move(const std::string& queue);
+  bool may_undo(const Home& home) const;
+  Result<void> undo_move(const std::string& queue, const Home& home);
+  void count_handed_over(const std::vector<job::JobPtr>& jobs);
+  Result<std::string> choose_heir(const call::HandOver& call);
+  std::string what_is_left() const;
+  std::string events_left(const Now& now) const;
+  Result<std::string> leave_on(Turn& turn, const call::HandOver& call);
+
+  const NodeId self_;
+  Parts parts_;
+  TombstoneSweeper sweeper_{parts_.owner, parts_.where, parts_.ask};
+  std::map<std::string, Route> routes_;                  // by queue
+  std::map<std::string, job::QueueSpec::Shape> shapes_;  // for which the routes were made
+  std::map<NodeId, UnderWay> under_way_;
+  std::map<NodeId, Arrival> arrivals_;  // whose ids are being looked up, by sender
+  std::uint64_t last_arrival_ = 0;
+  std::optional<job::Parcel> offered_, taken_;    // only during deliver()
+  std::map<std::string, Until> fenced_, leases_;  // by queue
+  std::optional<Leaving> leaving_;
+  std::optional<Attempt> attempt_;
+  std::set<std::string> bequeathed_;  // queues whose moves were begun for a hand-over
+  std::uint64_t handed_over_ = 0;
+  std::string served_;  // the queue that was packed last
+  enum class Read : std::uint8_t { kNone, kUnderWay, kOutdated } read_ = Read::kNone;
+  MonoTime plan_at_{}, send_at_ = kNever, sweep_at_ = kNever;
+};
+
+}  // namespace headrace

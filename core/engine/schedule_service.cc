@@ -1,0 +1,147 @@
+#include "core/engine/schedule_service.h"
+
+#include <algorithm>
+
+#include "core/context/node_advert.h"
+
+namespace headrace {
+namespace {
+
+// Of two files that drop a schedule at about the same time, each would leave it to the other.
+constexpr Millis kPruneAfter{1'000};
+
+Result<Bytes> body_of(Result<ScheduleAnswer> answer) {
+  return std::move(answer).map([](ScheduleAnswer told) { return call::to_body(std::move(told)); });
+}
+
+bool consumes(const std::vector<job::ConsumerAdvert>& consumers, const std::string& topic) {
+  return std::ranges::any_of(consumers, [&](const job::ConsumerAdvert& consumer) {
+    const auto pattern = TopicPattern::parse(consumer.topics);
+    return pattern && pattern->matches(std::string_view(topic));
+  });
+}
+
+}  // namespace
+
+Result<void> ScheduleService::open(const Snapshot& store) {
+  parts_.scheduler = std::make_unique<schedule::Scheduler>(
+      node_.config.id, settings_, node_.declared, node_.random, make_port());
+  parts_.records.subscribe_each(
+      "", [this](const std::string& name) { parts_.scheduler->follow_record(turn_, name); });
+  parts_.records.subscribe_each(kStoreNames, [this](const std::string& name) {
+    follow_member(NodeId::parse(name.substr(kStoreNames.size())).value_or(NodeId{}));
+  });
+  return parts_.scheduler->open(turn_, store);
+}
+
+schedule::Port ScheduleService::make_port() {
+  using schedule::Port;
+  Port port;
+  port.make = [this](Turn&, schedule::Made made, bool look_up, const Port::Beside& mark,
+                     const Port::Done& done) {
+    parts_.writer->fire(std::move(made), look_up, mark, done);
+  };
+  port.write = [this](Turn&, const WriteBatch& rows) { parts_.writer->write(rows); };
+  port.stop = [this](const JobId& job) { stop_anywhere(job); };
+  port.drop = [this](const JobId& job, std::function<void()> done) {
+    parts_.owner->give_way(job, std::move(done));
+  };
+  port.successor = [this](const NodeId& node) { return parts_.porter->where().successor(node); };
+  port.name_of = [this](const NodeId& node) {
+    const auto* member = node_.membership.find(node);
+    return node == node_.config.id ? node_.config.name
+           : member != nullptr     ? member->about().name
+                                   : "";
+  };
+  port.has_queue = [this](const std::string& name) {
+    return parts_.owner->queues().find(name) != nullptr;
+  };
+  port.has_consumer = [this](const std::string& topic) { return has_consumer(topic); };
+  port.find_zone = node_.config.find_zone;
+  return port;
+}
+
+bool ScheduleService::has_consumer(const std::string& topic) const {
+  return std::ranges::any_of(node_.membership.members(), [&](const auto& member) {
+    if (member.id() == node_.config.id) return consumes(parts_.intake.adverts(), topic);
+    const auto advert =
+        decode_advert(member.live() ? node_.membership.advert(member.id()) : BytesView{});
+    return advert && consumes(advert->consumers, topic);
+  });
+}
+
+void ScheduleService::follow_member(const NodeId& member, bool restarted) {
+  if (member == node_.config.id) return;
+  if (restarted) parts_.scheduler->set_there(member, false);
+  parts_.scheduler->set_there(
+      member, parts_.porter->where().is_there(member) && !node_.is_as_released(member));
+}
+
+void ScheduleService::stop_anywhere(const JobId& job) {
+  router_.ask_own(call::GetJob{job}, [this](const Answer& answer) {
+    const auto& info = std::get<JobInfo>(answer);
+    if (!is_terminal(info.state))
+      router_.ask_own(call::ChangeJobs{info.owner, call::ChangeJobs::How::kStop, {info.number}},
+                      [](const Answer&) {});
+  });
+}
+
+MonoTime ScheduleService::next_timer(const Now& now) const {
+  const auto next = parts_.scheduler->next_timer(now);
+  if (!parts_.waiting.any(Awaits::kSchedules)) return next;
+  return std::min(next, now.mono + Millis{100});  // what they wait for has no timer
+}
+
+// --- Calls.
+
+void ScheduleService::serve(Ticket ticket, call::ChangeSchedule& call) {
+  using How = call::ChangeSchedule::How;
+  if (call.how == How::kPrune && call.changes_advert && settings_.has_company())
+    prune_at_ = turn_.mono + kPruneAfter;
+  if (call.how == How::kPrune && !call.changes_advert && !parts_.scheduler->would_prune(call))
+    return router_.close_call(ticket, body_of(ScheduleAnswer{}));
+  if (call.how != How::kRun) call.time = turn_.wall;
+  parts_.waiting.add(Awaits::kSchedules, ticket, std::move(call));
+}
+
+bool ScheduleService::knows_declarations() const {
+  const auto has_told = [this](const auto& member) {
+    return !member.live() || !node_.membership.advert(member.id()).empty();
+  };
+  return turn_.mono >= prune_at_ && (turn_.mono - node_.opened >= schedule::kDeclaredWithin ||
+                                     std::ranges::all_of(node_.membership.members(), has_told));
+}
+
+// Without a view a node would take a schedule for new that it has only not heard of.
+void ScheduleService::end_turn() {
+  const auto& conditions = parts_.relay->conditions();
+  parts_.waiting.release(Awaits::kSchedules, [&](Ticket ticket, call::Any& any) {
+    const auto& call = std::get<call::ChangeSchedule>(any);
+    if (conditions.view && (call.how != call::ChangeSchedule::How::kPrune || knows_declarations()))
+      return change_schedule(ticket, call);
+    parts_.waiting.add(Awaits::kSchedules, ticket, std::move(any));
+  });
+  const bool open = conditions.view && conditions.room && !conditions.held && !node_.closing;
+  parts_.scheduler->fire_due(turn_, {conditions.view, open});
+}
+
+void ScheduleService::change_schedule(Ticket ticket, const call::ChangeSchedule& call) {
+  parts_.records.deliver();
+  desk_.set_deadline(ticket, kNever);  // the store knows in the end
+  parts_.scheduler->change(turn_, call, parts_.room,
+                           [this, ticket](Result<ScheduleAnswer> answer, const After& after) {
+                             auto body = body_of(std::move(answer));
+                             if (body) router_.pass_on_warning(ticket, *body);
+                             router_.close_call(ticket, std::move(body), after);
+                           });
+}
+
+void ScheduleService::serve(Ticket ticket, call::ViewSchedules& call) {
+  parts_.records.deliver();
+  const Caller& caller = desk_.at(ticket).caller;
+  const auto asks = caller.kind == Caller::Kind::kNode ? caller.node : node_.config.id;
+  router_.close_call(ticket, body_of(parts_.scheduler->view(turn_, call, asks)),
+                     settings_.stored(turn_));
+}
+
+}  // namespace headrace

@@ -1,0 +1,34 @@
+// ScheduleService: the calls about schedules, and what the rest of the node does for the Scheduler.
+#pragma once
+
+#include "core/engine/store_parts.h"
+
+namespace headrace {
+
+class ScheduleService final : public Service {
+ public:
+  using Service::Service;
+
+  // Last of all. kStore.
+  Result<void> open(const Snapshot& store);
+
+  void serve(Ticket ticket, call::ChangeSchedule& call);
+  void serve(Ticket ticket, call::ViewSchedules& call);
+
+  // A member may be new, back, gone, retired, or have told its release.
+  void follow_member(const NodeId& member, bool restarted = false);
+  // Once a turn, after the durable events and before jobs are dispatched.
+  void end_turn();
+  MonoTime next_timer(const Now& now) const;
+
+ private:
+  schedule::Port make_port();
+  bool has_consumer(const std::string& topic) const;
+  void stop_anywhere(const JobId& job);
+  bool knows_declarations() const;
+  void change_schedule(Ticket ticket, const call::ChangeSchedule& call);
+
+  MonoTime prune_at_{};
+};
+
+}  // namespace headrace

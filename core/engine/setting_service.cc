@@ -1,0 +1,81 @@
+#include "core/engine/setting_service.h"
+
+#include "core/value/value_codec.h"
+
+namespace headrace {
+namespace {
+
+Result<Setting> to_setting(const wire::SettingRecord& record) {
+  auto value = decode_value(record.value.value_or(BytesView{}));
+  if (!value) return fail(value.error());
+  return Setting{std::string(record.name), std::move(*value), record.counter, record.node};
+}
+
+}  // namespace
+
+Result<void> SettingService::open(const Snapshot& store) {
+  settings_.set_discovery({.begun = false});
+  const auto unreadable = settings_.open(turn_.mono, store);
+  if (!unreadable) return fail(unreadable.error());
+  if (*unreadable > 0) {
+    turn_.note(std::to_string(*unreadable) +
+               " cluster settings could not be read and were moved to quarantine; other nodes "
+               "still have them");
+  }
+  return {};
+}
+
+void SettingService::follow_member(const NodeId& member) {
+  const auto* known = node_.membership.find(member);
+  const bool live = known != nullptr && known->live() && known->about().has_store;
+  settings_.set_live(turn_.mono, member, live);
+}
+
+void SettingService::review(bool can_send) {
+  if (!settings_.up_to_date())
+    settings_.set_discovery({can_send, node_.membership.ready(), node_.membership.silent_seeds()});
+  settings_.review(turn_.mono);
+  for (auto& note : settings_.take_notes()) {
+    // A superseded store waits for no other store.
+    if (!parts_.generation.is_superseded()) turn_.act(std::move(note));
+  }
+}
+
+// --- Calls.
+
+void SettingService::make_change(Ticket ticket, const call::ChangeSetting& call) {
+  if (call.value && !parts_.room) {
+    return router_.close_call(ticket,
+                              fail(Code::kFull, "the disk of node " + node_.config.name +
+                                                    " is full: free some space and try again"));
+  }
+  std::optional<BytesView> value;
+  if (call.value) value = *call.value;
+  const auto made = settings_.change(call.name, value, call.change);
+  const auto after = settings_.stored(turn_);
+  if (!made) return router_.close_call(ticket, fail(made.error()), after);
+  router_.close_call(ticket, SettingChanged{made->counter, made->node}, after);
+}
+
+void SettingService::serve(Ticket ticket, call::ReadSettings& call) {
+  const auto after = settings_.stored(turn_);
+  std::vector<wire::SettingRecord> records;
+  if (call.prefix) {
+    records = settings_.page(call.name, call.after);
+  } else if (const auto* setting = settings_.find(call.name)) {
+    records.push_back(
+        {call.name, setting->stamp.counter, setting->stamp.node, BytesView(*setting->value)});
+  } else {
+    return router_.close_call(ticket, fail(Code::kNotFound, "there is no setting " + call.name),
+                              after);
+  }
+  std::vector<Setting> settings;
+  for (const auto& record : records) {
+    auto setting = to_setting(record);
+    if (!setting) return router_.close_call(ticket, fail(setting.error()), after);
+    settings.push_back(std::move(*setting));
+  }
+  router_.close_call(ticket, std::move(settings), after);
+}
+
+}  // namespace headrace

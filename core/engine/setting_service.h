@@ -1,0 +1,24 @@
+// SettingService: the shared records of a store, and the calls with which users read and change them.
+#pragma once
+
+#include "core/engine/store_parts.h"
+
+namespace headrace {
+
+class SettingService final : public Service {
+ public:
+  using Service::Service;
+
+  // First of all. kStore.
+  Result<void> open(const Snapshot& store);
+
+  void serve(Ticket ticket, call::ReadSettings& call);
+  void make_change(Ticket ticket, const call::ChangeSetting& call);
+
+  // A member may be new, back, or gone.
+  void follow_member(const NodeId& member);
+  // Once a turn, first. `can_send`: the node's first commit is synced, so messages leave.
+  void review(bool can_send);
+};
+
+}  // namespace headrace

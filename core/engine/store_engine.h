@@ -1,0 +1,93 @@
+// StoreEngine: everything that exists once for each store. These are the shared records, the job
+// owner, the relay of durable events, the porter and the scheduler (store_parts.h).
+//
+// The engine opens these machines, hands each call to the service for its subject, and fixes the
+// order in which the machines end a turn.
+//
+// Owned by the Peer of a node with a store, and called by its thread. Only open() blocks.
+#pragma once
+
+#include "core/context/node_advert.h"
+#include "core/engine/backlog_service.h"
+#include "core/engine/durable_service.h"
+#include "core/engine/generation_service.h"
+#include "core/engine/job_service.h"
+#include "core/engine/queue_service.h"
+#include "core/engine/schedule_service.h"
+#include "core/engine/setting_service.h"
+#include "core/engine/transfer_service.h"
+
+namespace headrace {
+
+// What a change of a member's state means for the other parts of a node.
+enum class Liveness : std::uint8_t { kSame, kUp, kDown, kForgotten };
+
+class StoreEngine final : public StorePort {
+ public:
+  // The arguments must outlive the engine.
+  StoreEngine(NodeContext& node, CallRouter& router, job::JobIntake& intake);
+  // Once, first. After an error, the engine must not be used.
+  Result<void> open(const Snapshot& store);
+
+  // --- StorePort.
+  Result<void> accepts(const call::Any& call) const override;
+  bool hold(Ticket ticket, call::Any& call) override;
+  void serve(Ticket ticket, call::Any& call) override;
+  void look_at(Ticket ticket, const JobId& job) override { jobs_.look_at(ticket, job); }
+  bool has_room_for_adds() const override { return !parts_.for_adds.used_up(); }
+  bool is_superseded() const override { return parts_.generation.is_superseded(); }
+  std::string why_not_ready() const override { return parts_.settings.why_incomplete(); }
+  void describe_owners(std::map<NodeId, OwnerInfo>& owners) const override;
+
+  // --- Messages of other nodes.
+  static bool takes(wire::Kind kind);
+  // Returns false if the kind is unknown. Fails `in` if the message is malformed.
+  bool receive(const NodeId& from, Incarnation life, wire::Kind kind, wire::Reader& in);
+
+  // --- What membership finds out.
+  void on_member(const NodeId& member, Liveness change);
+  void on_restarted(const MemberRestarted& restart);
+  void on_advert(const NodeId& member, const NodeAdvert& advert);
+  // Records whom to look for at the next start.
+  void remember_peers();
+
+  // --- This node.
+  void set_room(bool room);
+  void held_up(Nanos duration);
+  void tick();
+  // Once after the inputs of a turn. `can_send`: the first commit is synced, so messages leave.
+  void end_turn(bool can_send);
+  MonoTime next_timer(const Now& now) const;
+
+  // --- Closing. The Peer describes these.
+  void stop_consuming() { backlog_.tell_backlog(); }
+  bool relayed() const;
+  bool knows_consumers(const Now& now) const { return transfer_.knows_consumers(now); }
+  void leave();
+
+  StoreParts& parts() { return parts_; }
+  const std::vector<NodeId>& succeeds() const { return transfer_.succeeds(); }
+
+  void invariants() const;
+
+ private:
+  // Calls `use` with all services that serve calls as its arguments.
+  template <typename Use>
+  void with_services(const Use& use);
+  void make_changes();
+
+  StoreParts parts_;
+  NodeContext& node_ = parts_.node;
+  Turn& turn_ = node_.turn;
+
+  SettingService settings_{parts_};
+  GenerationService generation_{parts_};
+  QueueService queues_{parts_};
+  JobService jobs_{parts_};
+  BacklogService backlog_{parts_};
+  DurableService durables_{parts_};
+  TransferService transfer_{parts_};
+  ScheduleService schedules_{parts_};
+};
+
+}  // namespace headrace

@@ -1,0 +1,65 @@
+// StoreParts: the state machines of one store, and what the services of the StoreEngine share.
+//
+// Owned by the StoreEngine. One thread. StoreEngine::open() fills the pointers in the order below,
+// since each machine is made from what the earlier ones have read.
+#pragma once
+
+#include <memory>
+
+#include "core/engine/allowance.h"
+#include "core/engine/atomic_writer.h"
+#include "core/engine/record_feed.h"
+#include "core/engine/store_generation.h"
+#include "core/engine/waiting_calls.h"
+#include "core/router/call_router.h"
+
+namespace headrace {
+
+struct StoreParts {
+  NodeContext& node;
+  CallRouter& router;
+  job::JobIntake& intake;
+
+  SharedSettings settings;
+  RecordFeed records{settings};
+  StoreGeneration generation{};
+  std::unique_ptr<job::JobOwner> owner{};
+  std::unique_ptr<outbox::Relay> relay{};
+  std::unique_ptr<AtomicWriter> writer{};
+  std::unique_ptr<Porter> porter{};
+  std::unique_ptr<schedule::Scheduler> scheduler{};
+
+  WaitingCalls waiting{router.desk()};
+  Allowance for_adds{};
+  bool room = true;      // The disk takes new work.
+  bool retired = false;  // The store has handed its jobs over for good.
+};
+
+// The base of the services, each of which connects one subject to calls, records and membership.
+//
+// A service serves a call with serve(ticket, call). A call that changes shared records goes to
+// make_change(ticket, call) instead, once the store may change records and its machines have seen
+// all earlier changes. The StoreEngine finds both functions by the type of the call.
+class Service {
+ public:
+  // `parts` must outlive the service.
+  explicit Service(StoreParts& parts) : parts_(parts) {}
+  Service(const Service&) = delete;
+  Service& operator=(const Service&) = delete;
+
+ protected:
+  ~Service() = default;
+
+  static job::Adder adder_of(const Caller& caller) {
+    return {caller.node, caller.kind == Caller::Kind::kClient};
+  }
+
+  StoreParts& parts_;
+  NodeContext& node_ = parts_.node;
+  Turn& turn_ = node_.turn;
+  CallRouter& router_ = parts_.router;
+  Desk& desk_ = router_.desk();
+  SharedSettings& settings_ = parts_.settings;
+};
+
+}  // namespace headrace

@@ -1,0 +1,90 @@
+#include "core/engine/tombstone_sweeper.h"
+
+namespace headrace {
+namespace {
+
+constexpr std::chrono::seconds kIdsAnsweredWithin{30};
+// Release 0.2 never answers. For its jobs, the longest default retention stands in for the answer.
+constexpr Millis kKeptWithoutAnswer = job::Retention{}.other_age;
+
+}  // namespace
+
+MonoTime TombstoneSweeper::next_timer(const Now& now) const {
+  return reading_ || !inquiries_.empty() ? answer_by_ : owner_.next_tombstones(now);
+}
+
+void TombstoneSweeper::end_turn(Turn& turn) {
+  if (turn.mono < next_timer(turn)) return;
+  if (!inquiries_.empty()) {
+    silent_until_[inquiries_.back().to_ask.back()] = turn.mono + job::kIdKept;
+    return proceed(turn);
+  }
+  reading_ = true;
+  owner_.read_tombstones(turn, [this](Turn& later, std::vector<job::Job> tombstones) {
+    reading_ = false;
+    begin(later, std::move(tombstones));
+  });
+}
+
+void TombstoneSweeper::begin(Turn& turn, std::vector<job::Job> tombstones) {
+  std::erase_if(silent_until_, [&](const auto& one) { return one.second <= turn.mono; });
+  std::map<NodeId, Inquiry> by_node;
+  for (auto& one : tombstones) {
+    Inquiry& inquiry = by_node[one.course->travel.went_to];
+    inquiry.tombstones.push_back(std::move(one));
+  }
+  for (auto& [node, inquiry] : by_node) {
+    inquiry.retired = where_.is_retired(node);
+    inquiry.to_ask = inquiry.retired ? where_.other_owners() : std::vector{node};
+    if (std::ranges::all_of(inquiry.to_ask, [&](const auto& one) { return where_.is_there(one); }))
+      inquiries_.push_back(std::move(inquiry));
+  }
+  proceed(turn);
+}
+
+// Asks the next question, and finishes the inquiries that need none.
+void TombstoneSweeper::proceed(Turn& turn) {
+  ++questions_;  // a late answer no longer counts
+  answer_by_ = kNever;
+  while (!inquiries_.empty()) {
+    Inquiry& inquiry = inquiries_.back();
+    if (inquiry.tombstones.empty() || inquiry.to_ask.empty()) {
+      owner_.erase_tombstones(turn, std::move(inquiry.tombstones));
+      inquiries_.pop_back();
+    } else if (silent_until_.contains(inquiry.to_ask.back())) {
+      go_without_answer(turn);
+    } else {
+      call::FindIds question{inquiry.to_ask.back(), {}, !inquiry.retired};
+      for (const auto& one : inquiry.tombstones) question.ids.push_back(one.id);
+      answer_by_ = turn.mono + kIdsAnsweredWithin;
+      return ask_(std::move(question), [this, asked = questions_](Turn& later, BytesView answer) {
+        if (asked == questions_) answered(later, answer);
+      });
+    }
+  }
+}
+
+void TombstoneSweeper::answered(Turn& turn, BytesView answer) {
+  call::FindIds::Found found;
+  if (!call::from_bytes(answer, found)) return;  // the node counts as silent
+  Inquiry& inquiry = inquiries_.back();
+  std::ranges::sort(found.indexes);
+  std::vector<job::Job> unclaimed;
+  for (std::size_t i = 0; i < inquiry.tombstones.size(); ++i) {
+    if (!std::ranges::binary_search(found.indexes, i))
+      unclaimed.push_back(std::move(inquiry.tombstones[i]));
+  }
+  inquiry.tombstones = std::move(unclaimed);
+  inquiry.to_ask.pop_back();
+  proceed(turn);
+}
+
+void TombstoneSweeper::go_without_answer(const Now& now) {
+  Inquiry& inquiry = inquiries_.back();
+  std::erase_if(inquiry.tombstones, [&](const job::Job& one) {
+    return owner_.time(now) - one.stamp < kKeptWithoutAnswer;
+  });
+  inquiry.to_ask.pop_back();
+}
+
+}  // namespace headrace

@@ -1,0 +1,53 @@
+// TombstoneSweeper: erases the tombstones of jobs that moved away (core/job_store/tombstones.h),
+// once their new owners have forgotten the ids.
+//
+// Every ten minutes it asks the node that took a job whether that node still remembers the id. If
+// the job has moved on, that node's own tombstone answers for it. If that node has retired, all
+// other owners are asked. A tombstone stays while a node that must be asked is away.
+//
+// Owned by the Porter. One thread, one batch of ids at a time, and nothing blocks.
+#pragma once
+
+#include "core/call/queue_calls.h"
+#include "core/engine/whereabouts.h"
+#include "core/job/job_owner.h"
+
+namespace headrace {
+
+class TombstoneSweeper final {
+ public:
+  // Calls `then` in a later turn if the node answers, and never otherwise.
+  using Ask = std::function<void(call::FindIds question,
+                                 std::function<void(Turn& turn, BytesView answer)> then)>;
+
+  // `owner` and `where` must outlive the sweeper.
+  TombstoneSweeper(job::JobOwner& owner, const Whereabouts& where, Ask ask)
+      : owner_(owner), where_(where), ask_(std::move(ask)) {}
+
+  void end_turn(Turn& turn);
+  MonoTime next_timer(const Now& now) const;
+
+ private:
+  // The tombstones that point to one node.
+  struct Inquiry {
+    std::vector<job::Job> tombstones{};  // that no node has claimed so far
+    std::vector<NodeId> to_ask{};        // the last one is asked next
+    bool retired = false;                // the node that took the jobs
+  };
+
+  void begin(Turn& turn, std::vector<job::Job> tombstones);
+  void proceed(Turn& turn);
+  void answered(Turn& turn, BytesView answer);
+  void go_without_answer(const Now& now);
+
+  job::JobOwner& owner_;
+  const Whereabouts& where_;
+  const Ask ask_;
+  bool reading_ = false;
+  std::vector<Inquiry> inquiries_;  // the last one is under way
+  std::uint64_t questions_ = 0;
+  MonoTime answer_by_ = kNever;
+  std::map<NodeId, MonoTime> silent_until_;
+};
+
+}  // namespace headrace

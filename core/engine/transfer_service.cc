@@ -1,0 +1,138 @@
+#include "core/engine/transfer_service.h"
+
+#include "core/store/meta.h"
+
+namespace headrace {
+namespace {
+
+// A script may close before it has met anybody. For this long after its start it waits to hear of
+// consumers: from its seeds, or else from nodes that answer its beacon, of which there may be none.
+constexpr Millis kSeedsAnswerWithin{1'000};
+constexpr Millis kBeaconAnsweredWithin{250};
+
+}  // namespace
+
+Result<void> TransferService::open(const Snapshot& store) {
+  const auto ask = [this](call::FindIds question, std::function<void(Turn&, BytesView)> then) {
+    router_.ask_own(std::move(question), [this, then = std::move(then)](const Answer& answer) {
+      then(turn_, std::get<Bytes>(answer));
+    });
+  };
+  parts_.porter = std::make_unique<Porter>(
+      node_.config.id,
+      Porter::Parts{*parts_.owner, parts_.intake, *parts_.relay, settings_,
+                    Whereabouts(node_.config.id, settings_, node_.membership, node_.random),
+                    [this](const job::Job& job, const NodeId& to) { left(job, to); }, ask});
+  const auto retired = meta::retired(store);
+  if (!retired || !retired->empty()) return fail(retired ? has_retired() : retired.error());
+  parts_.records.subscribe(Whereabouts::concerns, [this] { follow_whereabouts(); });
+  follow_whereabouts();
+  return parts_.porter->open(store);
+}
+
+Error TransferService::has_retired() const {
+  return {Code::kForbidden, "node " + node_.config.name +
+                                " has retired and handed its jobs over to other nodes: start with "
+                                "an empty data directory"};
+}
+
+void TransferService::follow_whereabouts() {
+  parts_.porter->reconsider();
+  if (!node_.jobs_travel && parts_.porter->where().jobs_travel()) {
+    node_.jobs_travel = true;
+    node_.renew_advert();
+  }
+  const auto succeeds = parts_.porter->where().succeeded();
+  if (std::exchange(succeeds_, succeeds) != succeeds) node_.renew_advert();
+  if (parts_.retired || !settings_.has_retired_itself(node_.config.id)) return;
+  parts_.retired = true;
+  parts_.owner->refuse_adds(has_retired());
+  if (parts_.owner->counts().unfinished > 0)
+    turn_.note(has_retired().message);  // a copy from before
+}
+
+// Who waits for it goes on at its new owner; another node is told which that is.
+void TransferService::left(const job::Job& job, const NodeId& to) {
+  for (const auto ticket : desk_.take_waiters(job.id)) {
+    if (desk_.at(ticket).caller.kind == Caller::Kind::kNode) {
+      auto info = job::to_listed(job, parts_.owner->viewpoint(turn_), JobQuery::Detail::kBrief);
+      info.owner = to;
+      router_.close_call(ticket, std::move(info));
+    } else {
+      router_.follow_job(ticket, job.id, to);
+    }
+  }
+}
+
+// A node that closes after a hand-over would strand the jobs that others still add through it.
+// Its own program's adds go on, since closing waits for them.
+bool TransferService::hold_add(Ticket ticket, call::Any& call) {
+  if (!holds_adds_) return false;
+  const bool of_program = desk_.at(ticket).caller.kind == Caller::Kind::kProgram;
+  if (!call::adds(call) || (of_program && !parts_.porter->holds_adds())) return false;
+  if (held_adds_.hold(ticket, call, of_program)) return true;
+  router_.close_call(
+      ticket, fail(Code::kFull, "node " + node_.config.name +
+                                    " is handing over its last jobs, and too many new jobs are "
+                                    "waiting for the hand-over to finish: try again in a moment"));
+  return true;
+}
+
+void TransferService::follow_hand_over(const StorePort& store) {
+  const bool holds = parts_.porter->holds_adds() || (node_.closing && parts_.porter->has_heir());
+  if (!std::exchange(holds_adds_, holds) || holds) return;
+  for (auto& held : held_adds_.release()) {
+    if (desk_.find(held.ticket) == nullptr) continue;  // Its caller has been answered.
+    if (auto may = store.accepts(held.call); !may) {
+      router_.close_call(held.ticket, fail(may.error()));
+    } else {
+      router_.dispatch(held.ticket, held.call);
+    }
+  }
+}
+
+bool TransferService::knows_consumers(const Now& now) const {
+  if (parts_.owner->counts().unfinished == 0 || node_.membership.has_view()) return true;
+  if (!node_.membership.ready() || node_.membership.live() > 1)
+    return now.mono - node_.opened >= kSeedsAnswerWithin;
+  return node_.config.discovery == Millis{0} || now.mono - node_.opened >= kBeaconAnsweredWithin;
+}
+
+void TransferService::warn_of_stranded_jobs() {
+  if (parts_.retired || parts_.generation.is_superseded()) return;
+  const auto jobs = parts_.owner->unfinished_for_others();
+  if (jobs == 0) return;
+  turn_.note("node " + node_.config.name + " closes with " + std::to_string(jobs) +
+             (jobs == 1 ? " unfinished job" : " unfinished jobs") +
+             " in its own store that other nodes have consumers for. A job runs only while the "
+             "node that stores it is open. To leave jobs with another store, close with hand_over "
+             "(Python: close(hand_over=True), C++: hand_over(), daemon: --hand-over), or open "
+             "the node without `data`");
+}
+
+// --- Calls.
+
+void TransferService::serve(Ticket ticket, call::FindIds& call) {
+  turn_.search([this, ticket, asked = std::move(call)](const Snapshot& store) -> Continuation {
+    const auto body = job::find_remembered(store, asked.ids, asked.tombstones)
+                          .map([](const std::vector<std::size_t>& indexes) {
+                            return call::to_bytes(call::FindIds::Found{indexes});
+                          });
+    return [this, ticket, body](Turn&) { router_.close_call(ticket, body); };
+  });
+}
+
+void TransferService::make_change(Ticket ticket, const call::MoveQueue& call) {
+  auto headway = parts_.porter->move(call).map(call::to_bytes<Headway>);
+  router_.close_call(ticket, std::move(headway), settings_.stored(turn_));
+}
+
+void TransferService::make_change(Ticket ticket, const call::HandOver& call) {
+  const auto headway = parts_.porter->hand_over(turn_, call);
+  const bool done = headway && headway->awaited.empty() && call.step != call::HandOver::Step::kStay;
+  if (done && parts_.retired) meta::set_retired(turn_.batch(Level::kDisk), headway->node.raw());
+  router_.close_call(ticket, headway.map(call::to_bytes<Headway>),
+                     done && parts_.retired ? turn_.after(Level::kDisk) : After{});
+}
+
+}  // namespace headrace

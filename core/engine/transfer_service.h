@@ -1,0 +1,42 @@
+// TransferService: jobs that change their owner. It serves the calls about queue moves and hand-overs,
+// and looks after those who wait for such jobs.
+#pragma once
+
+#include "core/engine/held_adds.h"
+#include "core/engine/store_parts.h"
+
+namespace headrace {
+
+class TransferService final : public Service {
+ public:
+  using Service::Service;
+
+  // After the relay. kStore, or kForbidden if the store has retired.
+  Result<void> open(const Snapshot& store);
+
+  void serve(Ticket ticket, call::FindIds& call);
+  void make_change(Ticket ticket, const call::MoveQueue& call);
+  void make_change(Ticket ticket, const call::HandOver& call);
+  // Takes an add that must wait for the end of a hand-over, and returns true.
+  bool hold_add(Ticket ticket, call::Any& call);
+
+  void follow_whereabouts();
+  // Once a turn, before jobs are dispatched. `store` is asked again about the adds that were held.
+  void follow_hand_over(const StorePort& store);
+  // Logs a warning if the node closes with jobs that other nodes would run.
+  void warn_of_stranded_jobs();
+  // Whether the node knows the consumers well enough for that warning.
+  bool knows_consumers(const Now& now) const;
+
+  Error has_retired() const;
+  const std::vector<NodeId>& succeeds() const { return succeeds_; }  // see NodeAdvert
+
+ private:
+  void left(const job::Job& job, const NodeId& to);
+
+  bool holds_adds_ = false;  // for a hand-over
+  HeldAdds held_adds_;
+  std::vector<NodeId> succeeds_;
+};
+
+}  // namespace headrace

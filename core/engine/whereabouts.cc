@@ -1,0 +1,167 @@
+#include "core/engine/whereabouts.h"
+
+#include "core/base/random_id.h"
+#include "core/base/utf8.h"
+#include "core/base/words.h"
+#include "core/context/node_advert.h"
+#include "core/value/value_codec.h"
+#include "headrace/limits/membership.h"
+#include "headrace/limits/messages.h"
+
+namespace headrace {
+namespace {
+
+constexpr std::string_view kHomeRecords = "$home.";  // and a queue's name
+constexpr std::string_view kHeirRecords = "$heir.";  // and the id of who has handed over
+constexpr std::string_view kFullRecords = "$full.";  // and the id of a node whose disk is full
+
+NodeId node_at(const ParamSet& record, std::string_view field) {
+  return NodeId::parse(record.get<std::string>(field).value_or("")).value_or(NodeId{});
+}
+
+}  // namespace
+
+ParamSet Whereabouts::read(std::string_view kind, const std::string& name) const {
+  const StoredSetting* record = settings_.find(std::string(kind) + name);
+  return record != nullptr ? decode_params(*record->value).value_or(ParamSet{}) : ParamSet{};
+}
+
+Result<void> Whereabouts::write(std::string_view kind, const std::string& name,
+                                const ParamSet& value) {
+  return encode(value).and_then([&](const Bytes& bytes) {
+    return settings_.change(std::string(kind) + name, bytes, random_id<wire::ChangeId>(random_))
+        .map([](const auto&) {});
+  });
+}
+
+bool Whereabouts::concerns(std::string_view record) {
+  return record.starts_with(kHomeRecords) || record.starts_with(kHeirRecords) ||
+         record.starts_with(kFullRecords) || record.starts_with(kStoreNames);
+}
+
+bool Whereabouts::jobs_travel() const {
+  const auto& all = settings_.table().all();
+  for (const auto kind : {kHomeRecords, kHeirRecords}) {
+    for (auto at = all.lower_bound(kind); at != all.end() && at->first.starts_with(kind); ++at) {
+      if (at->second.value) return true;
+    }
+  }
+  return false;
+}
+
+std::string Whereabouts::name_of(const NodeId& node) const {
+  const auto* member = members_.find(node);
+  return member != nullptr ? member->about().name : node.hex();
+}
+
+bool Whereabouts::is_there(const NodeId& node) const {
+  const auto* member = members_.find(node);
+  return member != nullptr && member->live() && member->about().has_store &&
+         !settings_.is_retired(node);
+}
+
+bool Whereabouts::is_full(const NodeId& node) const {
+  return settings_.find(std::string(kFullRecords) + node.hex()) != nullptr;
+}
+
+Result<void> Whereabouts::set_full(bool full) {
+  if (full) return write(kFullRecords, self_.hex(), {});
+  return settings_
+      .change(std::string(kFullRecords) + self_.hex(), {}, random_id<wire::ChangeId>(random_))
+      .map([](const auto&) {});
+}
+
+std::vector<NodeId> Whereabouts::other_owners() const {
+  std::vector<NodeId> owners;
+  const auto& all = settings_.table().all();
+  for (auto at = all.lower_bound(kStoreNames);
+       at != all.end() && at->first.starts_with(kStoreNames); ++at) {
+    const auto id = NodeId::parse(at->first.substr(kStoreNames.size()));
+    if (at->second.value && id && *id != self_ && !is_retired(*id)) owners.push_back(*id);
+  }
+  return owners;
+}
+
+bool Whereabouts::may_inherit(const NodeId& node) const {
+  if (node == self_ || !takes_jobs(node)) return false;
+  const auto advert = decode_advert(members_.advert(node));
+  const bool as_released = !advert || advert->cores == 0;
+  return !as_released && read(kHeirRecords, node.hex()).get<std::uint64_t>("leaving") !=
+                             members_.find(node)->life->incarnation;
+}
+
+NodeId Whereabouts::find_heir(const std::string& wanted) const {
+  std::pair<Incarnation, NodeId> best{UINT64_MAX, {}};
+  for (const auto& member : members_.members()) {
+    const bool meant =
+        wanted.empty() || member.about().name == wanted || NodeId::parse(wanted) == member.id();
+    if (meant && may_inherit(member.id()))
+      best = std::min(best, {member.life->incarnation, member.id()});
+  }
+  return best.second;
+}
+
+Home Whereabouts::home(const std::string& queue) const {
+  const auto record = read(kHomeRecords, queue);
+  if (record.empty()) return {};
+  return {node_at(record, "node"),
+          fit_text(record.get<std::string>("name").value_or(""), limits::kNameBytes),
+          node_at(record, "next"),
+          record.get<std::uint64_t>("forces").value_or(0),
+          record.contains("waits"),
+          settings_.find(std::string(kHomeRecords) + queue)->stamp.counter,
+          record.contains("untouched"),
+          static_cast<std::uint32_t>(record.get<std::uint64_t>("undo").value_or(0)),
+          record.contains("gathers")};
+}
+
+Result<void> Whereabouts::set_home(const std::string& queue, const Home& home) {
+  ParamSet record{{"node", home.node.hex()}, {"name", name_of(home.node)}, {"forces", home.forces}};
+  if (!home.next.is_zero()) record.set("next", home.next.hex());
+  if (home.waits) record.set("waits", true);
+  if (home.gathers) record.set("gathers", true);
+  if (home.untouched) record.set("untouched", true);
+  if (home.undo_rank != 0) record.set("undo", std::uint64_t{home.undo_rank});
+  return write(kHomeRecords, queue, record);
+}
+
+Result<void> Whereabouts::set_heir(const NodeId& heir, bool leaving) {
+  ParamSet record{{"node", heir.hex()}};
+  if (leaving) record.set("leaving", members_.find(self_)->life->incarnation);
+  return write(kHeirRecords, self_.hex(), record);
+}
+
+Result<void> Whereabouts::retire(const NodeId& heir, const std::vector<std::uint64_t>& receipts) {
+  return write(kStoreNames, self_.hex(),
+               {{"heir", heir.hex()}, {"took", Value::Array(receipts.begin(), receipts.end())}});
+}
+
+NodeId Whereabouts::successor(NodeId node) const {
+  for (std::set<NodeId> seen; settings_.has_retired_itself(node) && seen.insert(node).second;)
+    node = node_at(read(kStoreNames, node.hex()), "heir");
+  return node;
+}
+
+std::vector<NodeId> Whereabouts::succeeded() const {
+  std::vector<NodeId> retired;
+  if (settings_.is_retired(self_)) return retired;
+  // From the records, since a node that has restarted does not know the members that left before.
+  const auto& all = settings_.table().all();
+  for (auto at = all.lower_bound(kStoreNames);
+       at != all.end() && at->first.starts_with(kStoreNames); ++at) {
+    const auto node = NodeId::parse(at->first.substr(kStoreNames.size()));
+    if (!node || !settings_.is_retired(*node) || retired.size() == limits::kMembers) continue;
+    const auto last = successor(*node);
+    const auto* member = members_.find(last);
+    const bool without_heir = settings_.is_retired(last) && (member == nullptr || !member->live());
+    if (last == self_ || without_heir) retired.push_back(*node);
+  }
+  return retired;
+}
+
+bool Whereabouts::has_taken(const NodeId& retired, std::uint64_t receipt) const {
+  const auto took = read(kStoreNames, retired.hex()).get<Value::Array>("took");
+  return took && std::ranges::count(*took, Value(receipt)) > 0;
+}
+
+}  // namespace headrace

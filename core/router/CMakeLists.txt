@@ -1,0 +1,2 @@
+file(GLOB sources CONFIGURE_DEPENDS *.cc)
+headrace_part(router SOURCES ${sources} DEPENDS base value wire call turn event context)

@@ -1,0 +1,93 @@
+#include "core/router/add_parts.h"
+
+#include <algorithm>
+#include <iterator>
+
+#include "core/router/caller_identity.h"
+#include "headrace/limits/messages.h"
+#include "headrace/limits/node.h"
+
+namespace headrace {
+namespace {
+
+constexpr std::size_t kFieldBytes = 48;  // of a job on the wire, beside its texts, at most
+constexpr std::size_t kMessageBytes = limits::kFrameBytes - 1024 - kIdentityBytes;
+constexpr std::size_t kPartBytes =
+    4 << 20;  // arrives before it is asked for again, also over a slow link
+constexpr std::chrono::seconds kPartSilence{30};
+
+std::size_t wire_bytes(const NewJob& job) {
+  return kFieldBytes + job.topic.size() + job.params.size() + job.payload.size() +
+         (job.extras ? job.extras->bytes() : 0);
+}
+
+// Behind the last job that fits into one message with its blobs; the first always does.
+std::size_t end_of_part(const std::vector<NewJob>& jobs, std::size_t first, std::size_t most) {
+  std::size_t all = 0, apart = 0, blobs = 0;
+  for (auto i = first; i < jobs.size(); ++i) {
+    all += wire_bytes(jobs[i]);
+    if (jobs[i].payload.size() > limits::kChunkBytes) {
+      apart += jobs[i].payload.size();
+      ++blobs;
+    }
+    if (i > first && (all > most || all - apart > kMessageBytes || blobs > limits::kBlobs))
+      return i;
+  }
+  return jobs.size();
+}
+
+}  // namespace
+
+// Owners of release 0.1 know no parts: what they can take goes whole.
+bool needs_parts(const call::AddJobs& add) {
+  return end_of_part(add.jobs, 0, limits::kLinkBytes - limits::kFrameBytes) < add.jobs.size();
+}
+
+call::AddPart part_of(const call::AddJobs& add, std::size_t first) {
+  const NewJob* jobs = add.jobs.data();
+  return {add.repeat,
+          first,
+          add.jobs.size(),
+          {jobs + first, jobs + end_of_part(add.jobs, first, kPartBytes)}};
+}
+
+Result<std::size_t> AddParts::take(MonoTime now, const Caller& caller, call::AddPart& part) {
+  if (part.jobs.empty() || part.first + part.jobs.size() > part.total) {
+    return fail(Code::kInvalid,
+                "malformed request: a part of a list of jobs is empty or out of range");
+  }
+  const std::pair key(caller.source(), caller.call);
+  if (part.first > 0 && !adds_.contains(key)) return 0;
+  const auto at = adds_.try_emplace(key).first;
+  Begun& add = at->second;
+  add.heard = now;
+  if (part.first != add.jobs.size()) return std::min<std::size_t>(add.jobs.size(), part.total - 1);
+  for (auto& job : part.jobs) {
+    add.bytes += call::bytes_of(job);
+    bytes_ += call::bytes_of(job);
+    add.jobs.push_back(std::move(job));
+  }
+  if (bytes_ > limits::kPartsBytes) {
+    erase(at);
+    return fail(Code::kFull, "the owner's buffer for partly received jobs is full; the limit is " +
+                                 std::to_string(limits::kPartsBytes >> 20) +
+                                 " MiB: add fewer jobs in one call");
+  }
+  if (add.jobs.size() < part.total) return add.jobs.size();
+  part.jobs = std::move(add.jobs);
+  erase(at);
+  return part.jobs.size();
+}
+
+AddParts::Adds::iterator AddParts::erase(Adds::iterator add) {
+  bytes_ -= add->second.bytes;
+  return adds_.erase(add);
+}
+
+void AddParts::forget_silent(MonoTime now) {
+  for (auto at = adds_.begin(); at != adds_.end();) {
+    at = at->second.heard + kPartSilence <= now ? erase(at) : std::next(at);
+  }
+}
+
+}  // namespace headrace

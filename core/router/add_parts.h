@@ -1,0 +1,37 @@
+// An add that is too large for one message goes to its owner in parts, each when the one before has arrived.
+// The owner puts them together in memory, and adds all or none.
+//
+// Limits: limits::kPartsBytes of all callers together; who sends no part for half a minute begins anew.
+#pragma once
+
+#include <map>
+#include <vector>
+
+#include "core/call/calls.h"
+#include "core/router/caller.h"
+
+namespace headrace {
+
+bool needs_parts(const call::AddJobs& add);
+call::AddPart part_of(const call::AddJobs& add, std::size_t first);
+
+class AddParts final {
+ public:
+  // How many jobs of its add are here now. If that is all, they are in `part`. kFull, kInvalid.
+  Result<std::size_t> take(MonoTime now, const Caller& caller, call::AddPart& part);
+  void forget_silent(MonoTime now);
+
+ private:
+  struct Begun {
+    std::vector<NewJob> jobs;
+    std::size_t bytes = 0;
+    MonoTime heard{};
+  };
+  using Adds = std::map<std::pair<Bytes, std::uint64_t>, Begun>;  // by source and call
+  Adds::iterator erase(Adds::iterator add);
+
+  Adds adds_;
+  std::size_t bytes_ = 0;
+};
+
+}  // namespace headrace

@@ -1,0 +1,270 @@
+// Calls that another node answers: the owner of a node without a store, or the one that has the job.
+#include <algorithm>
+
+#include "core/context/node_advert.h"
+#include "core/router/add_parts.h"
+#include "core/router/call_router.h"
+#include "headrace/limits/jobs.h"
+#include "headrace/limits/messages.h"
+
+namespace headrace {
+namespace {
+
+constexpr unsigned kPutOff = 30;      // repeats of a call
+constexpr unsigned kAskInSearch = 2;  // then an owner that is silent is passed over
+constexpr Millis kOwnerWait{20'000};  // then it is asked again
+
+}  // namespace
+
+// For what each of them knows: zero, this node's own, unless another can answer and that can't.
+NodeId CallRouter::any_owner() {
+  const auto own = owner_choice_.choose();
+  if (!own || (node_.is_live(*own) && !node_.is_as_released(*own))) return {};
+  for (const auto& member : node_.membership.members()) {
+    if (member.live() && member.about().has_store && !node_.is_as_released(member.id()))
+      return member.id();
+  }
+  return {};
+}
+
+// Only clients are passed on: a node asks one that has a store.
+void CallRouter::forward(Ticket ticket, call::Any question, const NodeId& to) {
+  Desk::Entry& call = desk_.at(ticket);
+  if (call.caller.kind == Caller::Kind::kNode) return close_call(ticket, fail(has_no_store()));
+  if (to.is_zero() && !owner_choice_.choose() && !owner_choice_.may_find_owner()) {
+    return close_call(ticket, fail(why_not_asked()));
+  }
+  call.question = std::make_unique<call::Any>(std::move(question));
+  call.state = Desk::State::kToAsk;
+  call.to = to;
+  call.asked = 0;
+  call.seeks_anew = false;
+  if (to.is_zero() && !call.part && call::follows_of(*call.question) != nullptr) {
+    desk_.adds().open(ticket, *call.question);
+    return send_adds();
+  }
+  ask_owner(ticket);
+}
+
+Error CallRouter::why_not_asked() const {
+  if (owner_choice_.knows_nobody()) {
+    return {Code::kNoStore,
+            "this node has no data directory and knows no node that has one: "
+            "give it `data`, or `join` a node that has one"};
+  }
+  const auto& owner = owner_choice_.chosen();
+  if (!owner) {
+    return {Code::kUnreachable,
+            "no node with a data directory was found in time: check that the "
+            "node named in `join` is running and has a data directory"};
+  }
+  const auto* member = node_.membership.find(*owner);
+  return {Code::kUnreachable,
+          "the call was not sent, because this node's owner, node " +
+              (member != nullptr ? member->about().name : owner->hex()) +
+              ", is offline or has not answered earlier calls: check that it runs, and try again, "
+              "or choose an owner that stays up with `join` or `owner`"};
+}
+
+// The node that a call names.
+void CallRouter::is_away(Ticket ticket) {
+  const Desk::Entry& call = desk_.at(ticket);
+  const auto* member = node_.membership.find(call.to);
+  const auto why =
+      "node " + (member != nullptr ? member->about().name : call.to.hex()) + " is offline";
+  if (call.waits && call.state == Desk::State::kAsked && !node_.jobs_travel)
+    return;  // it has not denied the job, and may come back
+  if (call.searched)
+    return seek_on(ticket,
+                   {Code::kNotFound, "no reachable owner has job " + job_of(*call.question).hex()});
+  close_call(ticket, fail(call.changes && call.state == Desk::State::kAsked
+                              ? unknown_change(why)
+                              : Error{Code::kUnreachable, why}));
+}
+
+void CallRouter::send_adds() {
+  const auto& owner = owner_choice_.chosen();
+  if (!owner || !node_.is_live(*owner)) return;
+  while (const auto next = desk_.adds().next(turn_.mono)) {
+    *call::follows_of(*desk_.at(next->number).question) = next->follows;
+    send_call(next->number);
+  }
+}
+
+void CallRouter::on_advert(const NodeId& node, const NodeAdvert& advert) {
+  if (owner_choice_.follow_successor(node, advert.succeeds)) on_reachable(node);
+  if (store_ != nullptr) return;  // A store learns the rest from the shared records.
+  node_.jobs_travel |= advert.jobs_travel;
+  new_durables_.heard(turn_.mono, node, advert.durables);
+}
+
+void CallRouter::note_known_by(const NodeId& sender, Incarnation life) {
+  const auto* member = store_ != nullptr ? nullptr : node_.membership.find(sender);
+  if (member != nullptr && member->about().has_store && owner_choice_.is_known_by(sender, life))
+    on_reachable(sender);
+}
+
+// A call leaves as soon as its node can take it, not at its next repeat.
+void CallRouter::end_turn(bool members_changed) {
+  const bool discovered = owner_choice_.end_discovery(turn_.mono);
+  const bool more_is_known =
+      discovered || members_changed ||
+      std::exchange(had_view_, node_.membership.has_view()) != node_.membership.has_view();
+  const bool may_choose = more_is_known && store_ == nullptr && !owner_choice_.chosen();
+  if (may_choose || !newly_reachable_.empty()) resume_calls();
+  if (!desk_.adds().empty()) send_adds();
+}
+
+void CallRouter::resume_calls() {
+  auto reachable = std::exchange(newly_reachable_, {});
+  const auto tickets = desk_.forwarded();
+  if (tickets.empty()) return;
+  const auto& owner = owner_choice_.chosen();
+  if (store_ == nullptr && !owner && owner_choice_.choose()) reachable.insert(*owner);
+  if (owner && reachable.contains(*owner)) desk_.adds().start_over();
+  for (const auto ticket : tickets) {
+    const Desk::Entry* call = desk_.find(ticket);
+    if (call == nullptr || call->seeks_anew) continue;
+    const NodeId to = call->to.is_zero() ? owner.value_or(NodeId{}) : call->to;
+    if (to.is_zero() && !owner_choice_.may_find_owner()) {
+      close_call(ticket, fail(why_not_asked()));
+    } else if (reachable.contains(to) && node_.is_live(to) && !desk_.adds().has(ticket)) {
+      ask_owner(ticket);
+    }
+  }
+}
+
+void CallRouter::ask_owner(Ticket ticket) {
+  desk_.ask_at(ticket, turn_.mono + kAskAgain);
+  send_call(ticket);
+}
+
+void CallRouter::send_call(Ticket ticket) {
+  Desk::Entry& call = desk_.at(ticket);
+  const auto owner = call.to.is_zero() ? owner_choice_.choose() : call.to;
+  // Its own is not met, or away: asked again until the deadline.
+  if (!owner || !node_.is_live(*owner)) return call.to.is_zero() ? void() : is_away(ticket);
+  if (std::exchange(call.asked_of, *owner) != *owner && call.changes &&
+      call.state == Desk::State::kAsked) {
+    return overdue(ticket);  // the one that has retired may have done it
+  }
+  if (call::needs_queues(*call.question) && node_.is_as_released(*owner)) {
+    return close_call(ticket, fail(call::has_no_queues(node_.membership.find(*owner)->about().name,
+                                                       *call.question)));
+  }
+  if (auto* wait = std::get_if<call::WaitJob>(&*call.question))
+    wait->patience = call.waits ? kOwnerWait : Millis{0};
+  std::optional<call::Any> part;
+  if (call.part) {
+    auto& add = std::get<call::AddJobs>(*call.question);
+    auto next = part_of(add, *call.part);
+    add.repeat = add.repeat || next.first + next.jobs.size() == next.total;
+    part = std::move(next);
+  }
+  Bytes message;
+  encode(message, ticket, part ? *part : *call.question, call.state == Desk::State::kAsked,
+         [&](BytesView large) {
+           const auto blob = turn_.next_blob();
+           wire::cut_blob(blob, large, limits::kChunkBytes, [&](Bytes piece) {
+             turn_.send(*owner, wire::Lane::kData, std::move(piece));
+           });
+           return blob;
+         });
+  const auto lane = call::lane_of(*call.question, message);
+  if (call.caller.identity) {
+    const Bytes inner = std::exchange(message, {});
+    encode(message, CallOnBehalf{*call.caller.identity, inner});
+  }
+  turn_.send(*owner, lane, std::move(message));
+  call.state = Desk::State::kAsked;
+}
+
+// No answer came for a while. A large one may be on its way: asked again, the owner would send it again, and push it out
+// of a slow link.
+void CallRouter::ask_again(Ticket ticket) {
+  Desk::Entry& call = desk_.at(ticket);
+  if (call.seeks_anew ||
+      (node_.jobs_travel && call.waits && call.searched)) {  // what owners have said is old by now
+    call.searched->clear();
+    call.last_round = false;
+  }
+  if (std::exchange(call.seeks_anew, false)) {
+    return seek_on(ticket, {Code::kNotFound, "no owner has job " + job_of(*call.question).hex()});
+  }
+  const auto owner = call.to.is_zero() ? owner_choice_.chosen() : call.to;
+  const bool comes =
+      owner && !call.adds && payloads_.is_arriving(Bytes(owner->raw()), turn_.mono - kAskAgain);
+  const bool guessed = call.searched && !call.waits && !call.to.is_zero() &&
+                       !has_made(call.to, job_of(*call.question));
+  if (guessed && !comes && ++call.asked >= kAskInSearch) {
+    call.searched->insert(call.to);
+    return seek_on(ticket,
+                   {Code::kNotFound, "no reachable owner has job " + job_of(*call.question).hex() +
+                                         "; node " + call.to.hex() + " does not answer"});
+  }
+  if (!comes || call.put_off++ >= kPutOff) return ask_owner(ticket);
+  desk_.ask_at(ticket, turn_.mono + kAskAgain);
+}
+
+void CallRouter::part_arrived(Ticket ticket, BytesView body) {
+  Desk::Entry& call = desk_.at(ticket);
+  const auto& jobs = std::get<call::AddJobs>(*call.question).jobs;
+  wire::Reader in(body);
+  const auto there = in.u64(jobs.size());
+  if (!in.ok() || std::exchange(*call.part, there) == there) return;  // said before
+  if (there < jobs.size()) return ask_owner(ticket);
+  Added added;
+  if (!call::from_bytes(in.rest(), added) || added.ids.size() != jobs.size())
+    added = {call.ids, weakest_level(jobs)};
+  close_call(ticket, std::move(added));
+}
+
+void CallRouter::on_reply(wire::Reader& in, const Bytes& source) {
+  wire::AnswerMessage reply;
+  if (!decode(in, reply)) return;
+  Desk::Entry* call = desk_.find(reply.call);
+  if (call == nullptr || call->question == nullptr) return;
+  const NodeId from = NodeId::from_raw(source);
+  if (from != (call->to.is_zero() ? owner_choice_.chosen() : call->to))
+    return;  // of one that was asked before
+  if (call->searched && reply.code == static_cast<std::uint8_t>(Code::kNotFound)) {
+    call->searched->insert(from);
+    return seek_on(reply.call, {Code::kNotFound, std::string(reply.message)});
+  }
+  if (reply.code != 0) {
+    desk_.adds().answered(turn_.mono, reply.call);
+    return close_call(reply.call, fail(static_cast<Code>(reply.code), std::string(reply.message)));
+  }
+  const auto body = payloads_.take(source, reply.body);
+  if (!body) return;  // lost: it is asked again
+  if (std::holds_alternative<call::ChangeSchedule>(*call->question))
+    pass_on_warning(reply.call, *body);
+  if (call->part) return part_arrived(reply.call, *body);
+  std::visit(
+      [&](const auto& question) {
+        typename std::decay_t<decltype(question)>::Answer answer;
+        if (!call::from_body(*body, {limits::kResultBytes, turn_.wall}, answer)) {
+          if (call->changes) return;  // it may be done: asked again, till nobody knows
+          return close_call(reply.call, fail(Code::kProtocol, "the owner's answer cannot be read"));
+        }
+        if constexpr (std::is_same_v<decltype(answer), Added>) {
+          if (answer.existing.empty() || answer.ids.size() != call->ids.size())
+            answer.ids = call->ids;
+        }
+        if constexpr (std::is_same_v<decltype(answer), JobInfo>) {
+          if (call->waits && !is_terminal(answer.state)) {
+            if (answer.owner == from) return ask_owner(reply.call);
+            node_.jobs_travel = true;
+            call->searched.emplace();
+            call->last_round = false;
+            call->went_to = answer.owner;
+            return forward(reply.call, call::WaitJob{answer.id}, answer.owner);
+          }
+        }
+        desk_.adds().answered(turn_.mono, reply.call);
+        close_call(reply.call, std::move(answer));
+      },
+      *call->question);
+}
+
+}  // namespace headrace

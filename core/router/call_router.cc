@@ -1,0 +1,282 @@
+#include "core/router/call_router.h"
+
+#include <algorithm>
+
+#include "core/base/utf8.h"
+#include "core/router/authorize.h"
+#include "headrace/limits/messages.h"
+#include "headrace/limits/node.h"
+
+namespace headrace {
+namespace {
+
+constexpr std::chrono::seconds kRemoteWait{30};  // the most that a caller elsewhere is waited for
+constexpr std::chrono::seconds kLastLook{10};    // for the answer to whoever has waited in vain
+// What is told of jobs beside that which release 0.1 tells: no answer fails for it.
+constexpr std::size_t kDetails = 2 << 20;
+constexpr std::size_t kControlBody = 16
+                                     << 10;  // larger replies go over the data lane between nodes
+
+}  // namespace
+
+CallRouter::CallRouter(NodeContext& node, NodePort& server)
+    : node_(node),
+      server_(server),
+      owner_choice_(node.membership, node.config.owner, node.config.seeds) {}
+
+void CallRouter::open(StorePort* store) {
+  store_ = store;
+  if (store == nullptr && node_.config.discovery > Millis{0})
+    owner_choice_.discover_until(turn_.mono + node_.config.discovery);
+}
+
+void CallRouter::ask(CallNumber number, call::Any call, MonoTime deadline) {
+  begin({Caller::Kind::kProgram, number}, std::move(call), deadline);
+}
+
+void CallRouter::ask_own(call::Any call, std::function<void(const Answer&)> then) {
+  const auto ticket = desk_.open({}, turn_.mono + kRemoteWait);
+  desk_.at(ticket).then = std::move(then);
+  dispatch(ticket, call);
+}
+
+bool CallRouter::receive_from_node(const NodeId& from, Incarnation life, wire::Kind kind,
+                                   wire::Reader& in) {
+  const Bytes source(from.raw());
+  const Caller caller{.kind = Caller::Kind::kNode, .node = from, .life = life};
+  switch (kind) {
+    case wire::Kind::kBlob: payloads_.add_piece(turn_.mono, source, in); return true;
+    case wire::Kind::kAnswer: on_reply(in, source); return true;
+    case wire::Kind::kWaitCause: on_wait_cause(from, in); return true;
+    case wire::Kind::kCallOnBehalf: return on_call_on_behalf(caller, in, source);
+    default: return on_call(caller, kind, in, source);
+  }
+}
+
+bool CallRouter::receive_from_client(BytesView client, const IdentityPtr& identity, wire::Kind kind,
+                                     wire::Reader& in) {
+  const Bytes source(client);
+  subscriptions_.heard(source);
+  switch (kind) {
+    case wire::Kind::kBlob: payloads_.add_piece(turn_.mono, source, in); return true;
+    case wire::Kind::kClientAlive: return true;
+    default:
+      return on_call({.kind = Caller::Kind::kClient, .client = source, .identity = identity}, kind,
+                     in, source);
+  }
+}
+
+bool CallRouter::on_call_on_behalf(Caller caller, wire::Reader& in, const Bytes& source) {
+  CallOnBehalf message;
+  if (!decode(in, message)) return true;
+  caller.identity = std::make_shared<const CallerIdentity>(std::move(message.identity));
+  wire::Reader inner(message.call);
+  inner.array(UINT32_MAX);
+  const auto kind = static_cast<wire::Kind>(inner.u64(UINT8_MAX));
+  const bool known = on_call(std::move(caller), kind, inner, source);
+  if (!inner.ok()) in.fail();
+  return known;
+}
+
+bool CallRouter::on_call(Caller caller, wire::Kind kind, wire::Reader& in, const Bytes& source) {
+  if (!call::is_call(kind)) return false;
+  caller.call = in.u64();
+  if (!in.ok()) return true;
+  const auto asked = desk_.repeated(caller);
+  if (asked && kind != call::WaitJob::kKind) {
+    tell_wait_cause(desk_.at(*asked));
+    return true;
+  }
+  if (const Error* why = desk_.refused(caller)) {
+    reply(caller, fail(*why));
+    return true;
+  }
+  auto call = call::decode(in, kind, [&](std::uint64_t blob) {
+    return payloads_.take(source, {{}, blob});
+  });
+  if (!in.ok()) reply(caller, fail(Code::kProtocol, "the call is malformed, or beyond a limit"));
+  if (!call) return true;  // or a piece was lost on the way, and the caller repeats the whole
+  if (store_ != nullptr && call::adds(*call) && !store_->has_room_for_adds())
+    return true;                                       // it waits with its caller, who repeats it
+  if (!desk_.is_in_order(caller, *call)) return true;  // likewise
+  if (!asked) {
+    if (auto room = desk_.has_room(caller); !room) {
+      reply(caller, fail(room.error()));
+      return true;
+    }
+  }
+  auto deadline = turn_.mono + kRemoteWait;
+  if (const auto* wait = std::get_if<call::WaitJob>(&*call)) {
+    deadline = turn_.mono + std::clamp<Millis>(wait->patience, Millis{0}, kRemoteWait);
+    if (asked) {  // whoever waits for a job asks again while it does
+      if (desk_.at(*asked).waits) desk_.set_deadline(*asked, deadline);
+      return true;
+    }
+  }
+  // The store knows in the end, and so does the event plane.
+  const bool certain = (store_ != nullptr && call::adds(*call) && kind != call::Transact::kKind) ||
+                       kind == call::Publish::kKind;
+  begin(std::move(caller), std::move(*call), certain ? kNever : deadline);
+  return true;
+}
+
+void CallRouter::begin(Caller caller, call::Any call, MonoTime deadline) {
+  const auto ticket = desk_.open(std::move(caller), deadline);
+  auto& open = desk_.at(ticket);
+  open.changes = call::changes(call);
+  auto allowed = authorize(open.caller, call, node_.config);
+  if (allowed && store_ != nullptr) allowed = store_->accepts(call);
+  if (!allowed) return close_call(ticket, fail(allowed.error()));
+  if (store_ == nullptr || !store_->hold(ticket, call)) dispatch(ticket, call);
+}
+
+void CallRouter::close_call(Ticket ticket, Result<Answer> answer, const After& after) {
+  const auto call = desk_.close(ticket);
+  if (!call) return;
+  auto* job = answer ? std::get_if<JobInfo>(&*answer) : nullptr;
+  if (job != nullptr && !is_terminal(job->state) && store_ != nullptr && store_->is_superseded())
+    job->why = "its node is superseded by a restored copy";
+  if (call->then) {
+    if (answer)
+      turn_.when(after, [then = call->then, told = std::move(*answer)](Turn&) { then(told); });
+    return;
+  }
+  const Caller& caller = call->caller;
+  if (caller.kind == Caller::Kind::kProgram)
+    return turn_.act(box(AnswerCall{caller.call, std::move(answer), call->changes}), after);
+  if (!answer && call->changes && answer.error().code != Code::kInvalid)
+    desk_.refuse(caller, answer.error());
+  if (!answer) return reply(caller, fail(answer.error()), after);
+  reply(caller, call::to_body(*answer, {caller.result_bytes, turn_.wall}), after);
+}
+
+void CallRouter::reply(const Caller& caller, const Result<Bytes>& body, const After& after) {
+  if (caller.kind == Caller::Kind::kNode) {
+    const auto* member = node_.membership.find(caller.node);
+    if (member == nullptr || member->life->incarnation != caller.life)
+      return;  // whoever asked is gone
+  }
+  if (body && body->size() > limits::kReplyBytes + kDetails) {
+    return reply(caller,
+                 fail(Code::kFull,
+                      "the answer has " + std::to_string(body->size()) + " bytes; the limit is " +
+                          std::to_string(limits::kReplyBytes) + ": ask for fewer items"));
+  }
+  wire::AnswerMessage reply;
+  reply.call = caller.call;
+  std::string text;
+  const auto out = [&](Bytes message) {
+    if (caller.kind == Caller::Kind::kClient)
+      return turn_.act(SendClient{caller.client, std::move(message)}, after);
+    const bool large = body && body->size() > kControlBody;
+    turn_.act(
+        Send{caller.node, large ? wire::Lane::kData : wire::Lane::kControl, std::move(message)},
+        after);
+  };
+  if (!body) {
+    reply.code = static_cast<std::uint8_t>(body.error().code);
+    text = body.error().message.substr(0, limits::kErrorBytes);
+    reply.message = text;
+  } else if (body->size() > limits::kChunkBytes) {
+    reply.body.blob = turn_.next_blob();
+    wire::cut_blob(reply.body.blob, *body, limits::kChunkBytes, out);
+  } else {
+    reply.body.inlined = *body;
+  }
+  Bytes message;
+  encode(message, reply);
+  out(std::move(message));
+}
+
+void CallRouter::pass_on_warning(Ticket ticket, BytesView answer) {
+  const auto* open = desk_.find(ticket);
+  ScheduleAnswer told;
+  if (open != nullptr && open->caller.kind == Caller::Kind::kProgram &&
+      call::from_body(answer, told) && !told.warning.empty())
+    turn_.note(std::move(told.warning));
+}
+
+void CallRouter::tick() {
+  for (const auto ticket : desk_.take_overdue(turn_.mono)) overdue(ticket);
+  for (const auto ticket : desk_.take_to_ask(turn_.mono)) ask_again(ticket);
+  if (desk_.adds().repeat_at() <= turn_.mono) desk_.adds().time_out();
+  subscriptions_.drop_silent_clients();
+}
+
+MonoTime CallRouter::next_timer() const {
+  return std::min({desk_.next_timer(), subscriptions_.next_timer(), owner_choice_.next_timer()});
+}
+
+void CallRouter::overdue(Ticket ticket) {
+  const Desk::Entry& call = desk_.at(ticket);
+  const bool asked = call.state == Desk::State::kAsked;
+  if (call.state == Desk::State::kToAsk) return close_call(ticket, fail(why_not_asked()));
+  if (call.adds) return close_call(ticket, fail(unknown_outcome(call.ids, no_answer(call))));
+  if (asked && call.changes) {
+    return close_call(ticket, fail(unknown_change(no_answer(call))));
+  }
+  if (!call.waits) return close_call(ticket, fail(Code::kTimeout, no_answer(call)));
+  const auto job = *call.waits;
+  if (call.caller.kind == Caller::Kind::kProgram) {
+    return close_call(ticket,
+                      fail(Code::kTimeout, "job " + job.hex() + " has not finished in time"));
+  }
+  desk_.wait_no_longer(ticket);  // it is told how the job stands
+  desk_.set_deadline(ticket, turn_.mono + kLastLook);
+  if (call.state == Desk::State::kHere) {
+    store_->look_at(ticket, job);
+  } else {
+    ask_owner(ticket);
+  }
+}
+
+void CallRouter::abandon(const Error& why, std::vector<AnswerCall>& answers) {
+  for (const auto& call : desk_.close_all()) {
+    if (call.caller.kind != Caller::Kind::kProgram || call.then) continue;
+    const bool may_be_done = call.state == Desk::State::kAsked && call.changes;
+    answers.push_back({call.caller.call, fail(!may_be_done ? why
+                                              : call.adds  ? unknown_outcome(call.ids, why.message)
+                                                           : unknown_change(why.message))});
+  }
+}
+
+// --- Why a call has no answer yet, so that its timeout can name the cause.
+//
+// A caller elsewhere gives up by its own clock. It repeats its call each second, and each repeat is
+// answered with the cause.
+
+std::string CallRouter::wait_cause(const Desk::Entry& call) const {
+  if (call.state != Desk::State::kHere) return call.wait_cause;
+  const auto why = store_ != nullptr && call.changes ? store_->why_not_ready() : std::string();
+  if (why.empty()) return {};
+  // Half of the limit is left for the error that quotes the cause.
+  return fit_text("node " + node_.config.name + " is not ready: " + why, limits::kErrorBytes / 2);
+}
+
+std::string CallRouter::no_answer(const Desk::Entry& call) const {
+  const auto cause = wait_cause(call);
+  return cause.empty() ? "no answer in time" : "no answer in time: " + cause;
+}
+
+void CallRouter::tell_wait_cause(const Desk::Entry& call) {
+  if (call.deadline == kNever) return;  // it is being carried out
+  const auto cause = wait_cause(call);
+  if (cause.empty()) return;
+  Bytes message;
+  encode(message, wire::WaitCause{call.caller.call, cause});
+  if (call.caller.kind == Caller::Kind::kClient) {
+    turn_.act(SendClient{call.caller.client, std::move(message)});
+  } else {
+    turn_.send(call.caller.node, wire::Lane::kControl, std::move(message));
+  }
+}
+
+void CallRouter::on_wait_cause(const NodeId& from, wire::Reader& in) {
+  wire::WaitCause cause;
+  if (!decode(in, cause)) return;
+  Desk::Entry* call = desk_.find(cause.call);
+  if (call != nullptr && call->asked_of == from)
+    call->wait_cause = fit_text(std::string(cause.text), limits::kErrorBytes / 2);
+}
+
+}  // namespace headrace

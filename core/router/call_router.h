@@ -1,0 +1,132 @@
+// CallRouter: takes every call that reaches a node, and sees to it that the call gets one answer.
+//
+// A call comes from the node's own program, from a client or from another node. The router drops
+// repeats, authorizes the call and tracks its deadline. Then dispatch() hands the call to the node,
+// hands it to the node's store, or forwards it to another node.
+//
+// Owned by the Peer and called by its thread. Nothing blocks.
+#pragma once
+
+#include <functional>
+#include <set>
+
+#include "core/context/new_durables.h"
+#include "core/context/node_context.h"
+#include "core/router/call_actions.h"
+#include "core/router/client_subscriptions.h"
+#include "core/router/desk.h"
+#include "core/router/large_payloads.h"
+#include "core/router/owner_choice.h"
+#include "core/router/ports.h"
+
+namespace headrace {
+
+struct NodeAdvert;
+
+class CallRouter final {
+ public:
+  // Both arguments must outlive the router.
+  CallRouter(NodeContext& node, NodePort& server);
+  // Once, first. `store` is null if the node has none.
+  void open(StorePort* store);
+
+  // --- Calls that arrive.
+  // A call of the node's own program.
+  void ask(CallNumber number, call::Any call, MonoTime deadline);
+  // A call that the node makes for its own sake. `then` is not called if the call fails.
+  void ask_own(call::Any call, std::function<void(const Answer&)> then);
+  // These two take a call, an answer or a piece of a payload. They return false if `kind` is none
+  // of those, and fail `in` if the message is malformed.
+  bool receive_from_node(const NodeId& from, Incarnation life, wire::Kind kind, wire::Reader& in);
+  bool receive_from_client(BytesView client, const IdentityPtr& identity, wire::Kind kind,
+                           wire::Reader& in);
+
+  // --- For those who serve calls.
+  // Decides where an authorized call is served. Implemented in call_dispatch.cc.
+  void dispatch(Ticket ticket, call::Any& call);
+  // Sends the answer once `after` is reached. Does nothing if the call has been answered.
+  void close_call(Ticket ticket, Result<Answer> answer, const After& after = {});
+  // Logs the warning in a ScheduleAnswer, if the caller is the node's own program.
+  void pass_on_warning(Ticket ticket, BytesView answer);
+  // This node's store lacks the job that `question` asks for, so the other owners are asked.
+  void seek_elsewhere(Ticket ticket, call::Any question, const Error& not_found);
+  // The job that the call waits for has moved to `owner`.
+  void follow_job(Ticket ticket, const JobId& job, const NodeId& owner);
+  std::vector<OwnerInfo> owners() const;
+
+  Desk& desk() { return desk_; }
+  const Desk& desk() const { return desk_; }
+  LargePayloads& payloads() { return payloads_; }
+  ClientSubscriptions& subscriptions() { return subscriptions_; }
+
+  // --- What membership finds out.
+  void on_reachable(const NodeId& node) { newly_reachable_.insert(node); }
+  void on_forgotten(const NodeId& node) { owner_choice_.forget(node); }
+  void on_advert(const NodeId& node, const NodeAdvert& advert);
+  // A message from `sender` was addressed to this very life, so `sender` knows this node.
+  void note_known_by(const NodeId& sender, Incarnation life);
+
+  void tick();
+  // Once a turn, after membership. `members_changed` includes that the node has become ready.
+  void end_turn(bool members_changed);
+  MonoTime next_timer() const;
+  // The store has failed. Ends all calls, and appends the answers for the node's own program.
+  void abandon(const Error& why, std::vector<AnswerCall>& answers);
+
+  void invariants() const;
+
+ private:
+  // call_router.cc
+  bool on_call(Caller caller, wire::Kind kind, wire::Reader& in, const Bytes& source);
+  bool on_call_on_behalf(Caller caller, wire::Reader& in, const Bytes& source);
+  void begin(Caller caller, call::Any call, MonoTime deadline);
+  void reply(const Caller& caller, const Result<Bytes>& body, const After& after = {});
+  void overdue(Ticket ticket);
+  std::string wait_cause(const Desk::Entry& call) const;
+  std::string no_answer(const Desk::Entry& call) const;
+  void tell_wait_cause(const Desk::Entry& call);
+  void on_wait_cause(const NodeId& from, wire::Reader& in);
+
+  // call_dispatch.cc
+  template <typename Call>
+  Result<void> prepare(Desk::Entry& open, Call& call);
+  template <typename Call>
+  void pass_on(Ticket ticket, Call& call, const NodeId& to);
+  Error has_no_store() const;
+
+  // call_forwarding.cc
+  void forward(Ticket ticket, call::Any question, const NodeId& to = {});
+  NodeId any_owner();
+  Error why_not_asked() const;
+  void send_adds();
+  void resume_calls();
+  void ask_owner(Ticket ticket);
+  void send_call(Ticket ticket);
+  void is_away(Ticket ticket);
+  void ask_again(Ticket ticket);
+  void part_arrived(Ticket ticket, BytesView body);
+  void on_reply(wire::Reader& in, const Bytes& source);
+
+  // job_lookup.cc
+  static const JobId& job_of(const call::Any& question);
+  static bool has_made(const NodeId& owner, const JobId& job);
+  void seek(Ticket ticket, call::Any question);
+  void seek_on(Ticket ticket, const Error& not_found);
+
+  static constexpr Millis kAskAgain{1000};
+
+  NodeContext& node_;
+  Turn& turn_ = node_.turn;
+  NodePort& server_;
+  StorePort* store_ = nullptr;
+
+  Desk desk_;
+  LargePayloads payloads_;
+  ClientSubscriptions subscriptions_{turn_, payloads_};
+  OwnerChoice owner_choice_;
+  NewDurables new_durables_;          // without a store
+  std::set<NodeId> newly_reachable_;  // in this turn: calls to them are sent again
+  bool had_view_ = false;
+};
+
+}  // namespace headrace

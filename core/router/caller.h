@@ -1,0 +1,37 @@
+// Caller: who made a call and waits for its answer.
+#pragma once
+
+#include <cstdint>
+
+#include "core/router/caller_identity.h"
+#include "headrace/bytes.h"
+#include "headrace/ids.h"
+#include "headrace/limits/jobs.h"
+
+namespace headrace {
+
+// Names a call here.
+using Ticket = std::uint64_t;
+
+struct Caller {
+  enum class Kind : std::uint8_t { kProgram, kClient, kNode };
+
+  Kind kind = Kind::kProgram;
+  std::uint64_t call = 0;  // the caller's own number
+  NodeId node{};
+  Bytes client{};        // routing id
+  Incarnation life = 0;  // of the node: its next life numbers its calls anew
+  std::uint64_t result_bytes = limits::kResultInRow;  // the largest result of a job that it takes
+  // Of the client that made the call, also if another node has forwarded it. Null: not verified.
+  IdentityPtr identity{};
+
+  bool operator==(const Caller&) const = default;
+  // The same for all calls that are numbered together.
+  Bytes source() const {
+    if (kind == Kind::kClient) return client;
+    Bytes bytes(node.raw());
+    return bytes.append(reinterpret_cast<const char*>(&life), sizeof life);
+  }
+};
+
+}  // namespace headrace

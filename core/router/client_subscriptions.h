@@ -1,0 +1,52 @@
+// ClientSubscriptions: which client receives the events of which registration at this node.
+//
+// The registrations themselves live in the event plane, which this class instructs by actions. A
+// client that has been silent for ten seconds loses its subscriptions.
+//
+// Owned by the CallRouter. One thread.
+#pragma once
+
+#include <map>
+#include <unordered_map>
+
+#include "core/call/event_calls.h"
+#include "core/router/large_payloads.h"
+#include "core/turn/turn.h"
+#include "core/wire/call.h"
+
+namespace headrace {
+
+class ClientSubscriptions final {
+ public:
+  // Both arguments must outlive this object.
+  ClientSubscriptions(Turn& turn, LargePayloads& payloads) : turn_(turn), payloads_(payloads) {}
+
+  // A repeated call changes nothing. kInvalid, kFull.
+  Result<void> subscribe(const Bytes& routing_id, call::Subscribe& call);
+  void unsubscribe(const Bytes& routing_id, const call::Unsubscribe& call);
+  // `subscription` is the number that ClientSubscribe has given.
+  void send(std::uint64_t subscription, const wire::ClientEventMessage& event);
+
+  void heard(const Bytes& routing_id);
+  void on_client_gone(const Bytes& routing_id);
+  void drop_silent_clients();
+  MonoTime next_timer() const { return next_client_check_; }
+
+  void invariants() const;
+
+ private:
+  struct Client {
+    MonoTime heard{};
+    std::map<std::uint64_t, std::uint64_t> subscriptions;  // the client's number to ours
+  };
+
+  Turn& turn_;
+  LargePayloads& payloads_;
+  std::map<Bytes, Client> clients_;
+  // ours to client and its number
+  std::unordered_map<std::uint64_t, std::pair<Bytes, std::uint64_t>> subscriptions_;
+  std::uint64_t last_subscription_ = 0;
+  MonoTime next_client_check_ = kNever;
+};
+
+}  // namespace headrace

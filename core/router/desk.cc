@@ -1,0 +1,171 @@
+#include "core/router/desk.h"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+
+#include "headrace/limits/clients.h"
+#include "headrace/limits/node.h"
+
+namespace headrace {
+
+Result<void> Desk::has_room(const Caller& caller) const {
+  const auto open = open_.find(caller.source());
+  if (open != open_.end() && open->second.size() >= limits::kClientCalls) {
+    return fail(Code::kFull, std::to_string(limits::kClientCalls) +
+                                 " calls of this client are in progress, which is the limit: try "
+                                 "again when some have finished");
+  }
+  if (calls_.size() < limits::kPendingCalls) return {};
+  return fail(Code::kFull,
+              std::to_string(limits::kPendingCalls) +
+                  " calls are in progress at this node, which is the limit: try again later");
+}
+
+std::optional<Ticket> Desk::repeated(const Caller& caller) const {
+  const auto open = open_.find(caller.source());
+  if (open == open_.end()) return {};
+  const auto at = open->second.find(caller.call);
+  return at == open->second.end() ? std::nullopt : std::optional(at->second);
+}
+
+void Desk::refuse(const Caller& caller, const Error& why) {
+  const auto [at, fresh] = refused_.try_emplace({caller.source(), caller.call}, why);
+  if (fresh) refusals_.push_back(at);
+  if (refusals_.size() <= limits::kClientCalls) return;
+  refused_.erase(refusals_.front());
+  refusals_.pop_front();
+}
+
+const Error* Desk::refused(const Caller& caller) const {
+  const auto at = refused_.empty() ? refused_.end() : refused_.find({caller.source(), caller.call});
+  return at == refused_.end() ? nullptr : &at->second;
+}
+
+bool Desk::is_in_order(const Caller& caller, call::Any& call) {
+  const auto* follows = call::follows_of(call);
+  return follows == nullptr || add_gate_.passes(caller.source(), caller.call, *follows);
+}
+
+Ticket Desk::open(Caller caller, MonoTime deadline) {
+  const auto ticket = ++last_;
+  if (caller.kind != Caller::Kind::kProgram) open_[caller.source()].emplace(caller.call, ticket);
+  calls_[ticket].caller = std::move(caller);
+  set_deadline(ticket, deadline);
+  return ticket;
+}
+
+Desk::Entry* Desk::find(Ticket ticket) {
+  const auto at = calls_.find(ticket);
+  return at == calls_.end() ? nullptr : &at->second;
+}
+
+std::optional<Desk::Entry> Desk::close(Ticket ticket) {
+  const auto at = calls_.find(ticket);
+  if (at == calls_.end()) return {};
+  wait_no_longer(ticket);
+  adds_.give_up(ticket);
+  Entry call = std::move(at->second);
+  calls_.erase(at);  // its times find nothing and are passed over
+  if (call.caller.kind == Caller::Kind::kProgram) return call;
+  const auto open = open_.find(call.caller.source());
+  open->second.erase(call.caller.call);
+  if (open->second.empty()) open_.erase(open);
+  return call;
+}
+
+void Desk::close_of_program(std::uint64_t number) {
+  for (const auto& [ticket, call] : calls_) {
+    if (call.caller.kind != Caller::Kind::kProgram || call.caller.call != number) continue;
+    close(ticket);
+    return;
+  }
+}
+
+std::vector<Desk::Entry> Desk::close_all() {
+  std::vector<Entry> calls;
+  calls.reserve(calls_.size());
+  for (auto& [ticket, call] : calls_) calls.push_back(std::move(call));
+  calls_.clear();
+  open_.clear();
+  waiters_.clear();
+  adds_ = {};
+  return calls;
+}
+
+std::vector<Ticket> Desk::forwarded() const {
+  std::vector<Ticket> tickets;
+  for (const auto& [ticket, call] : calls_) {
+    if (call.state != State::kHere) tickets.push_back(ticket);
+  }
+  std::sort(tickets.begin(), tickets.end());
+  return tickets;
+}
+
+std::vector<Ticket> Desk::changing_or_waiting() const {
+  std::vector<Ticket> tickets;
+  for (const auto& [ticket, call] : calls_) {
+    if (call.changes || call.waits) tickets.push_back(ticket);
+  }
+  std::sort(tickets.begin(), tickets.end());
+  return tickets;
+}
+
+void Desk::wait_for(Ticket ticket, const JobId& job) {
+  at(ticket).waits = job;
+  waiters_[job].push_back(ticket);
+}
+
+void Desk::wait_no_longer(Ticket ticket) {
+  Entry& call = at(ticket);
+  if (!call.waits) return;
+  const auto waiters = waiters_.find(*std::exchange(call.waits, {}));
+  if (waiters == waiters_.end()) return;
+  std::erase(waiters->second, ticket);
+  if (waiters->second.empty()) waiters_.erase(waiters);
+}
+
+std::vector<Ticket> Desk::take_waiters(const JobId& job) {
+  const auto at = waiters_.find(job);
+  if (at == waiters_.end()) return {};
+  auto tickets = std::move(at->second);
+  waiters_.erase(at);
+  return tickets;
+}
+
+void Desk::set_deadline(Ticket ticket, MonoTime deadline) {
+  at(ticket).deadline = deadline;
+  if (deadline != kNever) deadlines_.emplace(deadline, ticket);
+}
+
+void Desk::ask_at(Ticket ticket, MonoTime when) {
+  at(ticket).ask_at = when;
+  asks_.emplace(when, ticket);
+}
+
+std::vector<Ticket> Desk::take(Times& times, MonoTime now, MonoTime Entry::*when) {
+  std::vector<Ticket> due;
+  while (!times.empty() && times.begin()->first <= now) {
+    const auto ticket = times.begin()->second;
+    times.erase(times.begin());
+    Entry* call = find(ticket);
+    if (call == nullptr || call->*when > now) continue;  // it is over, or put off
+    call->*when = kNever;
+    due.push_back(ticket);
+  }
+  return due;
+}
+
+std::vector<Ticket> Desk::take_overdue(MonoTime now) {
+  return take(deadlines_, now, &Entry::deadline);
+}
+std::vector<Ticket> Desk::take_to_ask(MonoTime now) { return take(asks_, now, &Entry::ask_at); }
+
+MonoTime Desk::next_timer() const {
+  const auto first = [](const Times& times) {
+    return times.empty() ? kNever : times.begin()->first;
+  };
+  return std::min({first(deadlines_), first(asks_), adds_.repeat_at()});
+}
+
+}  // namespace headrace

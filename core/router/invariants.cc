@@ -1,0 +1,57 @@
+#include "core/base/invariant.h"
+#include "core/router/call_router.h"
+
+namespace headrace {
+
+void Desk::invariants() const {
+  std::size_t remote = 0, indexed = 0;
+  for (const auto& [ticket, call] : calls_) {
+    HEADRACE_INVARIANT(ticket <= last_, "A ticket is never given twice.");
+    HEADRACE_INVARIANT(call.state == State::kHere || call.question != nullptr,
+                       "A forwarded call keeps its question, so that it can be repeated.");
+    HEADRACE_INVARIANT(call.state == State::kHere || call.caller.kind != Caller::Kind::kNode,
+                       "The call of another node is never forwarded again.");
+    HEADRACE_INVARIANT(call.deadline == kNever || deadlines_.contains(call.deadline),
+                       "Each deadline has a timer.");
+    HEADRACE_INVARIANT(call.ask_at == kNever || asks_.contains(call.ask_at),
+                       "Each planned repeat has a timer.");
+    if (call.caller.kind == Caller::Kind::kProgram) continue;
+    ++remote;
+    HEADRACE_INVARIANT(repeated(call.caller) == ticket,
+                       "A repeat of a remote call finds the call in progress.");
+  }
+  for (const auto& [source, calls] : open_) indexed += calls.size();
+  HEADRACE_INVARIANT(indexed == remote, "Only calls in progress are indexed by their caller.");
+  for (const auto& [job, tickets] : waiters_) {
+    for (const auto ticket : tickets) {
+      const auto call = calls_.find(ticket);
+      HEADRACE_INVARIANT(call != calls_.end() && call->second.waits == job,
+                         "Each waiter of a job is a call in progress that waits for this job.");
+    }
+  }
+  HEADRACE_INVARIANT(refused_.size() == refusals_.size(), "Each refusal is forgotten in its turn.");
+}
+
+void ClientSubscriptions::invariants() const {
+  std::size_t count = 0;
+  for (const auto& [routing_id, client] : clients_) {
+    count += client.subscriptions.size();
+    for (const auto& [theirs, ours] : client.subscriptions) {
+      const auto at = subscriptions_.find(ours);
+      HEADRACE_INVARIANT(at != subscriptions_.end() && at->second == std::pair(routing_id, theirs),
+                         "The events of a subscription go to the client that made it.");
+    }
+  }
+  HEADRACE_INVARIANT(count == subscriptions_.size(), "Each subscription belongs to a client.");
+  HEADRACE_INVARIANT(clients_.empty() || next_client_check_ != kNever,
+                     "A timer watches the clients for silence.");
+}
+
+void CallRouter::invariants() const {
+  desk_.invariants();
+  subscriptions_.invariants();
+  HEADRACE_INVARIANT(store_ == nullptr || !owner_choice_.chosen(),
+                     "A node with a store uses no other node as its owner.");
+}
+
+}  // namespace headrace

@@ -1,0 +1,121 @@
+// The search for a job by its ID, at one owner after the other.
+#include <algorithm>
+
+#include "core/base/utf8.h"
+#include "core/context/node_advert.h"
+#include "core/router/call_router.h"
+#include "headrace/limits/messages.h"
+
+namespace headrace {
+namespace {
+
+constexpr Millis kMeetsAll{2000};  // from its start
+
+// A node without a store has no shared records. Only adverts tell it which owners have retired.
+bool has_successor(const Membership& members, const NodeId& owner) {
+  return std::ranges::any_of(members.members(), [&](const auto& member) {
+    if (!member.live() || !member.about().has_store) return false;
+    const auto advert = decode_advert(members.advert(member.id()));
+    return advert && std::ranges::count(advert->succeeds, owner) > 0;
+  });
+}
+
+}  // namespace
+
+const JobId& CallRouter::job_of(const call::Any& question) {
+  const auto* get = std::get_if<call::GetJob>(&question);
+  return get != nullptr ? get->id : std::get<call::WaitJob>(question).id;
+}
+
+// A store has the id of the node that made it, and the ids that it makes begin like that.
+bool CallRouter::has_made(const NodeId& owner, const JobId& job) {
+  return owner.high() == job.high();
+}
+
+std::vector<OwnerInfo> CallRouter::owners() const {
+  std::map<NodeId, OwnerInfo> all;
+  for (const auto& member : node_.membership.members()) {
+    if (member.about().has_store)
+      all[member.id()] = {member.id(), member.about().name,
+                          !member.live() && member.id() != node_.config.id};
+  }
+  if (store_ != nullptr) store_->describe_owners(all);
+  std::vector<OwnerInfo> rows;
+  rows.reserve(all.size());
+  for (auto& [id, owner] : all) rows.push_back(std::move(owner));
+  return rows;
+}
+
+// For a node without a store.
+void CallRouter::seek(Ticket ticket, call::Any question) {
+  const JobId job = job_of(question);
+  desk_.at(ticket).searched.emplace();
+  const auto& members = node_.membership.members();
+  const auto maker = std::find_if(members.begin(), members.end(),
+                                  [&](const auto& one) { return has_made(one.id(), job); });
+  const auto own = owner_choice_.choose();  // comes first: a caller may have given it any id
+  const bool other = maker != members.end() && maker->live() && maker->about().has_store && own &&
+                     !node_.is_live(*own);
+  forward(ticket, std::move(question), other ? maker->id() : NodeId{});
+}
+
+void CallRouter::seek_elsewhere(Ticket ticket, call::Any question, const Error& not_found) {
+  Desk::Entry& call = desk_.at(ticket);
+  call.question = std::make_unique<call::Any>(std::move(question));
+  call.searched.emplace().insert(node_.config.id);
+  seek_on(ticket, not_found);
+}
+
+void CallRouter::follow_job(Ticket ticket, const JobId& job, const NodeId& owner) {
+  desk_.at(ticket).searched.emplace();
+  forward(ticket, call::WaitJob{job}, owner);
+}
+
+// At the next owner, first at the one that made its id.
+void CallRouter::seek_on(Ticket ticket, const Error& not_found) {
+  Desk::Entry& call = desk_.at(ticket);
+  const JobId job = job_of(*call.question);
+  auto left = owners();
+  if (store_ == nullptr && !call.went_to.is_zero() &&
+      node_.membership.find(call.went_to) == nullptr) {
+    left.push_back({call.went_to, call.went_to.hex(), true});
+  }
+  if (store_ == nullptr) {
+    std::erase_if(left, [&](const OwnerInfo& one) {
+      return one.away && has_successor(node_.membership, one.id);
+    });
+  }
+  const auto others = std::stable_partition(
+      left.begin(), left.end(), [&](const OwnerInfo& one) { return has_made(one.id, job); });
+  if (others != left.begin() && !node_.jobs_travel) left.erase(others, left.end());
+  std::string away;
+  const OwnerInfo* likely = nullptr;
+  for (const auto& owner : left) {
+    if (call.searched->contains(owner.id)) continue;
+    if (!owner.away) return forward(ticket, std::move(*call.question), owner.id);
+    if (node_.jobs_travel || has_made(owner.id, job)) likely = &owner;
+    away += (away.empty() ? "; it may be stored at an owner that is offline: " : ", ") + owner.name;
+  }
+  if (node_.jobs_travel &&
+      !std::exchange(call.last_round, true)) {  // it may have gone to one that had been asked
+    call.searched->clear();
+    return seek_on(ticket, not_found);
+  }
+  // A node that has just started has not met all. And one that waits outlasts the absence of a home or an heir.
+  const bool may_be_met = node_.jobs_travel && likely != nullptr;
+  const bool starting = turn_.mono - node_.opened < kMeetsAll &&
+                        (may_be_met || (store_ == nullptr && !node_.membership.ready()));
+  if (starting || (may_be_met && call.waits)) {
+    call.seeks_anew = true;
+    return desk_.ask_at(ticket, turn_.mono + (starting ? kMeetsAll / 40 : kAskAgain));
+  }
+  if (likely == nullptr)
+    return close_call(
+        ticket, fail(Code::kNotFound, fit_text(not_found.message + away, limits::kErrorBytes)));
+  close_call(ticket, fail(Code::kUnreachable,
+                          "node " + likely->name +
+                              (node_.jobs_travel ? ", which may have" : ", the owner of") +
+                              " job " + job.hex() + ", is offline"));
+}
+
+}  // namespace headrace

@@ -1,0 +1,36 @@
+// LargePayloads: puts together the payloads that arrive in pieces, ahead of the message that names
+// them (core/wire/blob.h). A source is the ID of a node or the routing ID of a client.
+//
+// Owned by the CallRouter. One thread. What exceeds the memory limits is dropped, and its sender
+// repeats it.
+#pragma once
+
+#include <map>
+#include <optional>
+
+#include "core/wire/blob.h"
+#include "core/wire/job.h"
+#include "headrace/time.h"
+
+namespace headrace {
+
+class LargePayloads final {
+ public:
+  // Reads a Blob message. Fails `in` if the message is malformed.
+  void add_piece(MonoTime now, const Bytes& source, wire::Reader& in);
+  // Returns the payload once, or nothing if a piece was lost.
+  std::optional<Bytes> take(const Bytes& source, const wire::PayloadRef& ref);
+  void forget(const Bytes& source) { blobs_.erase(source); }
+  // Whether a payload of `source` is incomplete, and a piece has arrived after `since`.
+  bool is_arriving(const Bytes& source, MonoTime since) const;
+
+ private:
+  struct Pieces {
+    wire::BlobAssembler blobs;
+    MonoTime piece_at{};  // the last one came
+  };
+
+  std::map<Bytes, Pieces> blobs_;  // by source
+};
+
+}  // namespace headrace
