@@ -50,6 +50,7 @@ int to_int(py::handle object, const char* what, int least, int most);
 // datetime.h is behind time.cc.
 void start_time();
 bool is_datetime(py::handle object);
+bool is_timedelta(py::handle object);
 WallTime to_time(py::handle object, const std::string& what);  // naive: Invalid
 py::object from_time(WallTime time);                           // aware, UTC
 // Seconds or a timedelta; rounded up to a millisecond.

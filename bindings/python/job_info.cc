@@ -3,6 +3,7 @@
 #include "bindings/python/errors.h"
 #include "bindings/python/futures.h"
 #include "bindings/python/jobs.h"
+#include "core/call/job_value.h"
 
 namespace headrace::python {
 
@@ -60,33 +61,26 @@ void bind_handle(py::module_& module) {
       });
 }
 
-py::object shown_as(const std::string& text) { return text.empty() ? py::object(py::none()) : from_text(text); }
-py::object shown_as(const ParamSet& params) { return from_params(params); }
-py::object shown_as(WallTime time) { return from_time(time); }
-
-template <typename Tag>
-py::object shown_as(const Id128<Tag>& id) {
-  return from_text(id.hex());
-}
-
-py::object shown_as(const std::vector<std::string>& texts) {
-  py::list list;
-  for (const auto& text : texts) list.append(from_text(text));
-  return list;
-}
-
-py::object shown_as(const JobProgress& at) {
+py::object progress_of(const JobInfo& job) {
+  if (!job.progress) return py::none();
+  const JobProgress& at = *job.progress;
   return reports().attr("Progress")(at.done, at.total > 0 ? py::cast(at.total) : py::none(), time_or_none(at.eta));
 }
 
-template <typename T>
-py::object shown_as(const std::optional<T>& value) {
-  return value ? shown_as(*value) : py::none();
+using Getter = py::object (*)(const JobInfo&);
+
+// The getter of an attribute whose form differs from its value in to_dict(). Null for the others.
+Getter special_getter(std::string_view name) {
+  if (name == "max_attempts") return [](const JobInfo& job) -> py::object { return py::int_(job.max_attempts); };
+  if (name == "error") return [](const JobInfo& job) -> py::object { return from_text(job.error); };
+  if (name == "traceback") return [](const JobInfo& job) -> py::object { return from_text(job.traceback); };
+  return name == "progress" ? progress_of : nullptr;
 }
 
-template <auto kField>
-py::object field(const JobInfo& job) {
-  return shown_as(job.*kField);
+py::dict info_to_dict(const JobInfo& job) {
+  py::dict dict;
+  for (const auto& [name, value] : headrace::to_value(job)) dict[from_text(name)] = from_value(value);
+  return dict;
 }
 
 }  // namespace
@@ -106,54 +100,15 @@ py::object to_result(const JobInfo& ended) {
 
 void bind_job_info(py::module_& module) {
   bind_handle(module);
-  py::class_<JobInfo>(module, "JobInfo")
-      .def_property_readonly("id", [](const JobInfo& job) { return job.id.hex(); })
-      .def_property_readonly("topic", [](const JobInfo& job) { return from_text(job.topic); })
-      .def_property_readonly("queue", [](const JobInfo& job) { return from_text(job.queue); })
-      .def_property_readonly("state", [](const JobInfo& job) { return to_string(job.state); })
-      .def_property_readonly("level", [](const JobInfo& job) { return to_string(job.level); })
-      .def_readonly("priority", &JobInfo::priority)
-      .def_readonly("attempt", &JobInfo::attempt)
-      .def_readonly("max_attempts", &JobInfo::max_attempts)
-      .def_readonly("deliveries", &JobInfo::deliveries)
-      .def_property_readonly("owner", [](const JobInfo& job) { return job.owner.hex(); })
-      .def_property_readonly("consumer",
-                             [](const JobInfo& job) -> py::object {
-                               if (!job.consumer) return py::none();
-                               return from_text(job.consumer->hex());
-                             })
-      .def_property_readonly("added", [](const JobInfo& job) { return from_time(job.added); })
-      .def_property_readonly("not_before",
-                             [](const JobInfo& job) { return time_or_none(job.not_before); })
-      .def_property_readonly("started",
-                             [](const JobInfo& job) { return time_or_none(job.started); })
-      .def_property_readonly("finished",
-                             [](const JobInfo& job) { return time_or_none(job.finished); })
-      .def_property_readonly(
-          "result",
-          [](const JobInfo& job) { return job.result ? from_value(*job.result) : py::none(); })
-      .def_property_readonly("error", [](const JobInfo& job) { return from_text(job.error); })
-      .def_property_readonly("errors", field<&JobInfo::errors>)
-      .def_property_readonly("added_by", field<&JobInfo::added_by>)
-      .def_property_readonly("params", field<&JobInfo::params>)
-      .def_property_readonly("key", field<&JobInfo::key>)
-      .def_property_readonly("unique", field<&JobInfo::unique>)
-      .def_property_readonly("title", field<&JobInfo::title>)
-      .def_property_readonly("tags", field<&JobInfo::tags>)
-      .def_property_readonly("expires", field<&JobInfo::expires>)
-      .def_property_readonly("progress", field<&JobInfo::progress>)
-      .def_property_readonly("log", field<&JobInfo::log>)
-      .def_property_readonly("kept", field<&JobInfo::kept>)
-      .def_property_readonly("retry_of", field<&JobInfo::retry_of>)
-      .def_property_readonly("retried_as", field<&JobInfo::retried_as>)
-      .def_property_readonly("why", field<&JobInfo::why>)
-      .def_readonly("by_client", &JobInfo::by_client)
-      .def_readonly("payload_bytes", &JobInfo::payload_bytes)
-      .def_readonly("log_dropped", &JobInfo::log_dropped)
-      .def_readonly("probation", &JobInfo::probation)
-      .def_readonly("crashes", &JobInfo::crashes)
-      .def_readonly("stopping", &JobInfo::stopping)
-      .def_property_readonly("traceback", [](const JobInfo& job) { return from_text(job.traceback); })
+  py::class_<JobInfo> info(module, "JobInfo");
+  for (const JobField& field : job_fields()) {
+    info.def_property_readonly(
+        std::string(field.name).c_str(),
+        [&field, special = special_getter(field.name)](const JobInfo& job) {
+          return special != nullptr ? special(job) : from_value(field.of(job));
+        });
+  }
+  info.def("to_dict", info_to_dict)
       .def("__repr__", [](const JobInfo& job) {
         return "<headrace.JobInfo " + job.id.hex() + " '" + job.topic + "' " +
                std::string(to_string(job.state)) + ">";

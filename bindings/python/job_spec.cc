@@ -1,93 +1,85 @@
 // What add(), submit(), add_many() and a handler's add() take.
-#include <algorithm>
-#include <array>
-#include <cmath>
-
 #include "bindings/python/convert.h"
 #include "bindings/python/errors.h"
 #include "bindings/python/jobs.h"
-#include "core/base/words.h"
-#include "headrace/limits/jobs.h"
+#include "core/call/job_options.h"
 
 namespace headrace::python {
 namespace {
 
-void set_attempts(JobSpec& spec, py::handle value) {
-  const bool unlimited =
-      PyUnicode_Check(value.ptr())
-          ? plain_name(to_text(value, "max_attempts")) == "unlimited"
-          : PyFloat_Check(value.ptr()) && PyFloat_AS_DOUBLE(value.ptr()) == INFINITY;
-  spec.max_attempts = unlimited
-                          ? kUnlimited
-                          : static_cast<unsigned>(to_int(value, "max_attempts", 1,
-                                                         static_cast<int>(limits::kAttempts)));
-  spec.fixed_attempts = true;
-}
-
-void set_priority(JobSpec& spec, py::handle value) {
-  spec.priority = to_int(value, "priority", 0, 9);
-  spec.fixed_priority = true;
-}
-
-// Where nothing would mean that there is none.
-Millis to_limit(py::handle value, const char* what) {
-  const auto limit = to_millis(value, what);
-  if (limit == Millis{}) raise_invalid(std::string(what) + ": give more than 0, or None");
-  return limit;
-}
-
-void set_expires(JobSpec& spec, py::handle value) {
-  if (is_datetime(value)) {
-    spec.expires = to_time(value, "expires");
-  } else {
-    spec.expires_in = to_limit(value, "expires");
+Value to_option_value(const JobOption& option, py::handle given) {
+  using Type = JobOptionType;
+  PyObject* const raw = given.ptr();
+  if (PyUnicode_Check(raw) || PyLong_Check(raw) || PyFloat_Check(raw) || is_datetime(given))
+    return to_value(given, option.name);
+  const std::string name(option.name);
+  if (is_timedelta(given) &&
+      (option.type == Type::kDuration || option.type == Type::kDurationOrTime))
+    return std::chrono::duration<double>(to_millis(given, name.c_str())).count();
+  if (option.type == Type::kTexts) {
+    const auto texts = one_or_many(given, name.c_str());
+    return Value::Array(texts.begin(), texts.end());
   }
+  if (option.type == Type::kId && py::isinstance(given, py::module_::import("uuid").attr("UUID")))
+    return std::string(py::str(given));
+  raise_invalid(name + ": expected a " + std::string(to_string(option.type)) + ", found " +
+                Py_TYPE(raw)->tp_name);
 }
 
-struct SpecOption {
-  std::string_view name;
-  void (*set)(JobSpec&, py::handle);
-};
-constexpr auto kSpecOptions = std::to_array<SpecOption>({
-    {"topic", [](auto& s, auto v) { s.topic = to_text(v, "topic"); }},
-    {"params", [](auto& s, auto v) { s.params = to_params(v); }},
-    {"payload", [](auto& s, auto v) { s.payload = Buffer(v).view(); }},
-    {"priority", set_priority},
-    {"not_before", [](auto& s, auto v) { s.not_before = to_time(v, "not_before"); }},
-    {"max_attempts", set_attempts},
-    {"level", [](auto& s, auto v) { s.level = take(parse_level(to_text(v, "level"))); }},
-    {"id", [](auto& s, auto v) { s.id = to_job_id(v); }},
-    {"queue", [](auto& s, auto v) { s.queue = to_text(v, "queue"); }},
-    {"key", [](auto& s, auto v) { s.key = to_text(v, "key"); }},
-    {"delay", [](auto& s, auto v) { s.delay = to_millis(v, "delay"); }},
-    {"expires", set_expires},
-    {"unique", [](auto& s, auto v) { s.unique = to_text(v, "unique"); }},
-    {"unique_until",
-     [](auto& s, auto v) {
-       s.unique_until = take(parse_unique_until(to_text(v, "unique_until")));
-     }},
-    {"unique_for", [](auto& s, auto v) { s.unique_for = to_limit(v, "unique_for"); }},
-    {"time_limit", [](auto& s, auto v) { s.time_limit = to_limit(v, "time_limit"); }},
-    {"soft_time_limit",
-     [](auto& s, auto v) { s.soft_time_limit = to_limit(v, "soft_time_limit"); }},
-    {"title", [](auto& s, auto v) { s.title = to_text(v, "title"); }},
-    {"tags", [](auto& s, auto v) { s.tags = one_or_many(v, "tags"); }},
-});
+// Returns false if no option has this name.
+bool set_job_option(JobSpec& spec, std::string_view name, py::handle value, ZeroLimit zero) {
+  const auto* option = find_job_option(name);
+  if (option == nullptr) return false;
+  if (value.is_none()) return true;
+  const auto good = read_option(*option, to_option_value(*option, value), zero, spec);
+  if (!good) raise_invalid(std::string(name) + ": " + good.error().message);
+  return true;
+}
 
 // The first name that is none of them, if there is one.
 std::optional<std::string> set_options(JobSpec& spec, const py::dict& options) {
   for (const auto& [key, given] : options) {
     const auto value = py::reinterpret_borrow<py::object>(given);
-    const std::string name = py::str(key);
-    const auto* option = std::find_if(kSpecOptions.begin(), kSpecOptions.end(),
-                                      [&](const auto& one) { return one.name == name; });
-    if (option == kSpecOptions.end()) return name;
-    if (!value.is_none()) option->set(spec, value);
+    const py::str text(key);
+    const auto name = to_text(text, "keyword");
+    if (name == "topic") {
+      if (!value.is_none()) spec.topic = to_text(value, name);
+    } else if (name == "params") {
+      if (!value.is_none()) spec.params = to_params(value);
+    } else if (name == "payload") {
+      if (!value.is_none()) spec.payload = Buffer(value).view();
+    } else if (!set_job_option(spec, name, value, ZeroLimit::kRefused)) {
+      return std::string(name);
+    }
   }
   return {};
 }
 
+// The options of outbox.add(), in the forms that the relays of all releases read.
+py::dict row_options(const py::dict& options) {
+  JobSpec spec;
+  for (const auto& [key, given] : options) {
+    const std::string name = py::str(key);
+    if (!set_job_option(spec, name, py::reinterpret_borrow<py::object>(given), ZeroLimit::kUnset))
+      raise_invalid("option '" + name + "': a job has no such option");
+  }
+  return from_params(given_options(spec));
+}
+
 }  // namespace
+
+void bind_job_options(py::module_& module) {
+  ParamSet table;
+  for (const auto& option : job_options()) {
+    table.set(std::string(option.name), {{"type", to_string(option.type)},
+                                         {"high", option.high},
+                                         {"flag", option.flag()},
+                                         {"in_schedules", option.in_schedules},
+                                         {"reported", is_reported(option)}});
+  }
+  module.attr("_JOB_OPTIONS") = from_params(table);
+  module.def("_row_options", row_options);
+}
 
 std::vector<std::string> one_or_many(py::handle texts, const char* what) {
   if (PyUnicode_Check(texts.ptr()) || !py::isinstance<py::iterable>(texts))

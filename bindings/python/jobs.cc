@@ -6,6 +6,7 @@
 #include "bindings/python/convert.h"
 #include "bindings/python/errors.h"
 #include "bindings/python/futures.h"
+#include "core/call/job_options.h"
 
 namespace headrace::python {
 
@@ -48,11 +49,12 @@ py::object get(const JobsObject& self, const py::object& id, const py::object& t
 
 }  // namespace
 
-JobId to_job_id(py::handle object) { return take(JobId::parse(to_text(object, "id"))); }
+JobId to_job_id(py::handle object) { return take(parse_job_id(to_text(object, "id"))); }
 
 void bind_jobs(py::module_& module) {
   const py::bytes nothing;
   py::class_<JobsObject> jobs(module, "Jobs");
+  bind_job_options(module);
   bind_job_control(jobs);
   jobs.def("add", add, py::arg("topic"), py::arg("params") = py::none(),
            py::arg("payload") = nothing, py::kw_only(), py::arg("timeout") = 30.0)

@@ -4,7 +4,7 @@
 #include "bindings/python/durable.h"
 #include "bindings/python/errors.h"
 #include "bindings/python/jobs.h"
-#include "core/rows/schedule_value.h"
+#include "core/call/schedule_value.h"
 #include "headrace/schedules.h"
 
 namespace headrace::python {

@@ -49,6 +49,7 @@ void start_time() {
 }
 
 bool is_datetime(py::handle object) { return PyDateTime_Check(object.ptr()); }
+bool is_timedelta(py::handle object) { return PyDelta_Check(object.ptr()); }
 
 WallTime to_time(py::handle object, const std::string& what) {
   if (!is_datetime(object)) {

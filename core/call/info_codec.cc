@@ -1,6 +1,7 @@
 #include "core/call/info_codec.h"
 
 #include "core/call/fields.h"
+#include "core/call/job_options.h"
 #include "core/value/value_codec.h"
 #include "core/wire/codec.h"
 #include "core/wire/job.h"
@@ -38,6 +39,12 @@ struct InfoContents {
         .text(of.unique, limits::kJobKeyBytes)
         .text(of.title, limits::kJobKeyBytes);
     f.texts(of.tags, limits::kJobTags, limits::kNameBytes).time(of.expires).id(of.retry_of);
+    Bytes named;
+    if constexpr (std::is_const_v<Info>) named = encode_options(job_options_sent_by_name(), of);
+    f.later(named, Bytes{});
+    if constexpr (!std::is_const_v<Info>) {
+      if (!named.empty()) decode_options(named, of);
+    }
   }
 };
 

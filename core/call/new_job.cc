@@ -5,6 +5,7 @@
 
 #include "core/base/utf8.h"
 #include "core/base/words.h"
+#include "core/call/job_options.h"
 #include "core/call/job_query.h"
 #include "core/queue/queue_spec.h"
 #include "core/value/value_codec.h"
@@ -15,18 +16,7 @@
 namespace headrace {
 namespace {
 
-Result<void> check_text(const char* what, std::string_view text, std::size_t most) {
-  if (text.size() <= most && is_utf8(text)) return {};
-  return fail(Code::kInvalid, std::string("invalid ") + what + " " + shown(text) +
-                                  ": give UTF-8 of up to " + std::to_string(most) + " bytes");
-}
-
 const char* fault_of(const JobExtras& of, bool not_before) {
-  for (const auto span :
-       {of.unique_for, of.delay, of.expires_in, of.time_limit, of.soft_time_limit}) {
-    if (span < Millis{0} || span > kLongestDuration)
-      return "a job's durations must be between 0 and 100 years";
-  }
   if (not_before && of.delay != Millis{}) return "give delay or not_before, not both";
   if (of.expires && of.expires_in != Millis{})
     return "give expires as a time or as a duration, not both";
@@ -42,28 +32,19 @@ const char* fault_of(const JobExtras& of, bool not_before) {
 }
 
 Result<void> check_extras(const JobExtras& of, bool not_before) {
-  if (const char* fault = fault_of(of, not_before)) return fail(Code::kInvalid, fault);
-  if (of.tags.size() > limits::kJobTags) {
-    return fail(Code::kInvalid, std::to_string(of.tags.size()) + " tags; the limit is " +
-                                    std::to_string(limits::kJobTags));
-  }
   auto good = of.queue.empty() ? Result<void>{} : job::check_queue_name(of.queue);
-  if (good) good = check_text("key", of.key, limits::kJobKeyBytes);
-  if (good) good = check_text("unique key", of.unique, limits::kJobKeyBytes);
-  if (good) good = check_text("title", of.title, limits::kJobKeyBytes);
-  for (const auto& tag : of.tags) {
-    if (good) good = check_text("tag", tag, limits::kNameBytes);
-  }
-  return good;
+  if (good) good = check_options(of);
+  const char* fault = good ? fault_of(of, not_before) : nullptr;
+  return fault == nullptr ? good : fail(Code::kInvalid, fault);
 }
 
 }  // namespace
 
-std::size_t JobExtras::bytes() const {
-  auto all = sizeof *this + queue.size() + key.size() + unique.size() + title.size();
-  for (const auto& tag : tags) all += sizeof(std::string) + tag.size();
-  return all;
-}
+std::size_t JobExtras::bytes() const { return sizeof *this + option_heap_bytes(*this); }
+
+Bytes JobExtras::named_options() const { return encode_options(job_options_sent_by_name(), *this); }
+
+void JobExtras::set_named_options(BytesView encoded) { decode_options(encoded, *this); }
 
 Result<void> check_new(const NewJob& job) {
   if (auto topic = Topic::check(job.topic); !topic) return topic;
@@ -119,11 +100,7 @@ Result<NewJob> to_new_job(JobSpec&& spec) {
              std::move(spec.payload)};
   job.fixed_priority = spec.fixed_priority;
   job.fixed_attempts = spec.fixed_attempts;
-  JobExtras extras{std::move(spec.queue), std::move(spec.key),  std::move(spec.unique),
-                   std::move(spec.title), std::move(spec.tags), spec.unique_until,
-                   spec.unique_for,       spec.delay,           spec.expires_in,
-                   spec.time_limit,       spec.soft_time_limit, spec.expires};
-  if (extras != *job.extras) job.extras.edit() = std::move(extras);
+  store_options(spec, job.extras);
   if (auto good = check_new(job); !good) return fail(good.error());
   return job;
 }

@@ -18,7 +18,8 @@
 
 namespace headrace {
 
-// What few jobs have, as in JobSpec. It travels and is stored in this form.
+// What few jobs have, as in JobSpec. It travels and is stored in this form. A new option needs a
+// member at the end, and no change of fields(): see job_options_sent_by_name().
 struct JobExtras {
   std::string queue{}, key{}, unique{}, title{};
   std::vector<std::string> tags{};
@@ -43,7 +44,13 @@ struct JobExtras {
         .millis(time_limit)
         .millis(soft_time_limit);
     f.time(expires).id(retry_of);
+    const Bytes before = named_options();
+    Bytes named = before;
+    f.later(named, Bytes{});
+    if (named != before) set_named_options(named);
   }
+  Bytes named_options() const;
+  void set_named_options(BytesView encoded);
 };
 
 struct NewJob {

@@ -2,6 +2,7 @@
 
 #include "core/base/utf8.h"
 #include "core/call/event_row.h"
+#include "core/call/job_options.h"
 #include "headrace/limits/jobs.h"
 #include "headrace/limits/messages.h"
 #include "headrace/limits/schedules.h"
@@ -33,25 +34,15 @@ Result<void> put_item(Bytes& item, ScheduleSpec& spec) {
 }
 
 JobSpec to_job_spec(NewJob job) {
-  const JobExtras& of = *job.extras;
-  return {.topic = std::move(job.topic),
-          .params = decode_params(job.params).value_or(ParamSet{}),
-          .payload = std::move(job.payload),
-          .priority = job.priority,
-          .max_attempts = job.max_attempts,
-          .queue = of.queue,
-          .key = of.key,
-          .delay = of.delay,
-          .expires_in = of.expires_in,
-          .unique = of.unique,
-          .unique_until = of.unique_until,
-          .unique_for = of.unique_for,
-          .time_limit = of.time_limit,
-          .soft_time_limit = of.soft_time_limit,
-          .title = of.title,
-          .tags = of.tags,
-          .fixed_priority = job.fixed_priority,
-          .fixed_attempts = job.fixed_attempts};
+  JobSpec spec{.topic = std::move(job.topic),
+               .params = decode_params(job.params).value_or(ParamSet{}),
+               .payload = std::move(job.payload),
+               .priority = job.priority,
+               .max_attempts = job.max_attempts,
+               .fixed_priority = job.fixed_priority,
+               .fixed_attempts = job.fixed_attempts};
+  restore_options(*job.extras, spec);
+  return spec;
 }
 
 DurableEvent to_durable_event(const EventRow& row) {

@@ -1,5 +1,9 @@
 // The events of `$sys.job`: made only while somebody listens.
+#include <algorithm>
+#include <array>
+
 #include "core/base/words.h"
+#include "core/call/job_value.h"
 #include "core/job/job_owner.h"
 #include "core/value/value_codec.h"
 #include "headrace/limits/jobs.h"
@@ -8,21 +12,23 @@
 namespace headrace::job {
 namespace {
 
+// The fields that a notification has, if they are set.
+constexpr auto kNewsFields = std::to_array<std::string_view>(
+    {"id", "topic", "queue", "state", "attempt", "owner", "added", "consumer", "started",
+     "finished", "not_before", "error", "title"});
+
 Bytes news_of(const Job& job, const Viewpoint& from) {
-  const JobInfo info = to_listed(job, from, JobQuery::Detail::kBrief);
-  ParamSet news{{"id", info.id.hex()},
-                {"topic", info.topic},
-                {"queue", info.queue},
-                {"state", to_string(info.state)},
-                {"attempt", info.attempt + (job.state == JobState::kSucceeded ? 1 : 0)},
-                {"owner", info.owner.hex()},
-                {"added", info.added}};
-  if (info.consumer) news.set("consumer", info.consumer->hex());
-  if (info.started) news.set("started", *info.started);
-  if (info.finished) news.set("finished", *info.finished);
-  if (info.not_before) news.set("not_before", *info.not_before);
-  if (!job.error.empty()) news.set("error", fit_text(job.error, limits::kErrorBytes));
-  if (!job.extras->title.empty()) news.set("title", job.extras->title);
+  JobInfo info = to_listed(job, from, JobQuery::Detail::kBrief);
+  if (job.state == JobState::kSucceeded) ++info.attempt;
+  info.error = fit_text(job.error, limits::kErrorBytes);
+  info.title = job.extras->title;
+  ParamSet news;
+  for (const auto& field : job_fields()) {
+    if (std::find(kNewsFields.begin(), kNewsFields.end(), field.name) == kNewsFields.end())
+      continue;
+    if (auto value = field.of(info); !value.is_nil())
+      news.set(std::string(field.name), std::move(value));
+  }
   if (const auto& progress = job.notes->progress)
     news.set("done", progress->done).set("total", progress->total);
   if (!job.params_dropped && job.params.size() <= limits::kToldParams) {

@@ -1,5 +1,6 @@
 #include "core/job_store/info.h"
 
+#include "core/call/job_options.h"
 #include "core/value/value_codec.h"
 #include "headrace/limits/jobs.h"
 
@@ -24,10 +25,7 @@ void tell_params(JobInfo& info, const Job& job) {
 
 void tell_texts(JobInfo& info, const Job& job) {
   if (job.params.size() <= limits::kListedParams) tell_params(info, job);
-  info.key = job.extras->key;
-  info.unique = job.extras->unique;
-  info.title = job.extras->title;
-  info.tags = job.extras->tags;
+  if (job.extras) report_options(*job.extras, info);
   const Notes& notes = *job.notes;
   info.log = notes.log;
   info.log_dropped = notes.log_dropped;

@@ -17,7 +17,7 @@ const std::vector<ActionKind>& action_kinds() {
       {"webhook", "HTTP POST: url, timeout, attempts, backoff", make_webhook},
       {"exec", "run a command, if the daemon allows it: command, timeout", make_exec},
       {"republish", "publish them again: to=TOPIC", make_republish},
-      {"job", "add a durable job for each: to=TOPIC, priority, attempts, backoff", make_job},
+      {"job", "add a durable job for each: to=TOPIC, attempts, backoff, job options", make_job},
   };
   return kinds;
 }

@@ -7,6 +7,7 @@
 #include "core/base/utf8.h"
 #include "core/base/words.h"
 #include "core/calendar/calendar.h"
+#include "core/call/job_options.h"
 #include "core/queue/option_value.h"
 #include "headrace/schedules.h"
 #include "nodes/database/item.h"
@@ -58,7 +59,9 @@ template <typename Made>
 Result<void> set_made_key(Made& made, const std::string& key, const Value& value) {
   if (key == "params") return put(value.as<ParamSet>(), made.params);
   if (key == "payload") return put(value.as<std::string>(), made.payload);
-  return database::set_option(made, key, value);
+  using database::set_option;  // for an event
+  using headrace::set_option;  // for a job
+  return set_option(made, key, value);
 }
 
 // The others depend on these.

@@ -1,11 +1,10 @@
 #include "nodes/database/item.h"
 
-#include <array>
-#include <charconv>
+#include <utility>
 
 #include "core/base/utf8.h"
-#include "core/base/words.h"
 #include "core/call/event_row.h"
+#include "core/call/job_options.h"
 #include "core/call/new_job.h"
 #include "headrace/limits/messages.h"
 #include "nodes/database/json_parse.h"
@@ -34,33 +33,6 @@ Result<void> read(const Value& given, T& to) {
   return given.as<T>().map([&](T value) { to = std::move(value); });
 }
 
-// Seconds, or a text with units.
-Result<void> read(const Value& given, Millis& to) {
-  auto text = given.as<std::string>();
-  if (const auto number = given.as_double()) {  // to_string() would follow the program's locale
-    std::array<char, 32> digits{};
-    text = std::string(digits.data(), std::to_chars(digits.begin(), digits.end(), *number).ptr);
-  }
-  return text.and_then(parse_duration).map([&](Millis span) { to = span; });
-}
-
-Result<void> read(const Value& given, std::optional<WallTime>& to) {
-  return given.as_text().and_then(parse_rfc3339).map([&](WallTime time) { to = time; });
-}
-
-Result<void> read(const Value& given, UniqueUntil& to) {
-  return given.as_text().and_then(parse_unique_until).map([&](UniqueUntil until) { to = until; });
-}
-
-Result<void> read(const Value& given, std::vector<std::string>& to) {
-  const auto* list = given.get_if<Value::Array>();
-  if (list == nullptr) return read(given, to.emplace_back());
-  for (const auto& one : *list) {
-    if (auto good = read(one, to.emplace_back()); !good) return good;
-  }
-  return {};
-}
-
 Result<void> read(const Value& given, Headers& to) {
   const auto all = given.as_map();
   if (!all) return fail(all.error());
@@ -79,33 +51,19 @@ Result<void> set_option(DurableEvent& event, const std::string& name, const Valu
   return fail(Code::kInvalid, "an event has no such option");
 }
 
-Result<void> set_option(JobSpec& job, const std::string& name, const Value& given) {
-  const auto* text = given.get_if<std::string>();
-  job.fixed_priority |= name == "priority";
-  job.fixed_attempts |= name == "max_attempts";
-  if (name == "priority") return read(given, job.priority);
-  if (name == "max_attempts")
-    return read(text != nullptr && plain_name(*text) == "unlimited" ? kUnlimited : given,
-                job.max_attempts);
-  if (name == "queue") return read(given, job.queue);
-  if (name == "key") return read(given, job.key);
-  if (name == "delay") return read(given, job.delay);
-  if (name == "not_before") return read(given, job.not_before);
-  if (name == "expires") {
-    const bool at_time = text != nullptr && text->find(':') != std::string::npos;
-    return at_time ? read(given, job.expires) : read(given, job.expires_in);
-  }
-  if (name == "unique") return read(given, job.unique);
-  if (name == "unique_until") return read(given, job.unique_until);
-  if (name == "unique_for") return read(given, job.unique_for);
-  if (name == "time_limit") return read(given, job.time_limit);
-  if (name == "soft_time_limit") return read(given, job.soft_time_limit);
-  if (name == "title") return read(given, job.title);
-  if (name == "tags") return read(given, job.tags);
-  return fail(Code::kInvalid, "a job has no such option");
+namespace {
+
+Result<void> set_row_option(DurableEvent& event, const std::string& name, const Value& given) {
+  return set_option(event, name, given);
 }
 
-namespace {
+Result<void> set_row_option(JobSpec& job, const std::string& name, const Value& given) {
+  const auto id = job.id;
+  if (auto good = headrace::set_option(job, name, given); !good) return good;
+  if (job.id != id) return fail(Code::kInvalid, "write the job's id into the column id instead");
+  if (std::exchange(job.level, Level::kDisk) != Level::kMemory) return {};
+  return fail(Code::kInvalid, "give disk or os; an outbox stores everything at level disk");
+}
 
 Result<void> check(const DurableEvent& event) {
   Bytes encoded;
@@ -130,7 +88,7 @@ Result<Item> make(Written& row) {
   made.id = *id;
   for (const auto& [name, given] : *options) {
     if (given.is_nil() || (name == "typed" && given.as_bool())) continue;
-    const auto set = about("option " + shown(name), set_option(made, name, given));
+    const auto set = about("option " + shown(name), set_row_option(made, name, given));
     if (!set) return fail(set.error());
   }
   return check(made).map([&] { return Item(std::move(made)); });

@@ -21,6 +21,5 @@ Result<Item> to_item(Written row);
 
 // One of its `options`, named as the fields are. kInvalid: no such option, or no such value.
 Result<void> set_option(DurableEvent& event, const std::string& name, const Value& given);
-Result<void> set_option(JobSpec& job, const std::string& name, const Value& given);
 
 }  // namespace headrace::database

@@ -12,6 +12,7 @@ from page import ROOT, blocks, pages, prose
 
 GENERATOR = "tools/reference/cli_page.py"
 SHARED_FLAGS = {"json", "help", "version", "node"}
+JOB_OPTIONS = headrace._headrace._JOB_OPTIONS
 UNITS = {"KiB": 1 << 10, "MiB": 1 << 20}
 
 
@@ -72,7 +73,7 @@ def commands_in_source():
 def flags_in_source():
     source = read("tools/cli/*.cc") + read("tools/cli/*.h") + read("tools/bench/bench_command.cc")
     declaration = r'(?:\badd\(|\)\(|\badd_(?:number|seconds)\(options,)\s*"([a-z-]+)(?:,\w)?",'
-    return set(find(declaration, source))
+    return {*find(declaration, source), *(option["flag"] for option in JOB_OPTIONS.values())}
 
 
 def flags_in_help(text):
@@ -246,11 +247,9 @@ def accepted_keys(flags):
     compared = r'\b(?:key|name|name\)) == "([\w-]+)"'
     actions = ["*_action.cc", "retry.cc", "registration_options.*"]
     register = "".join(read(f"nodes/daemon/{files}") for files in actions)
-    (job_and_event,) = find(
-        r"^Result<void> set_option[^\0]*?^namespace", read("nodes/database/item.cc")
-    )
-    schedule = set(find(compared, read("nodes/daemon/schedule_keys.cc") + job_and_event))
-    schedule.remove("not_before")  # The job of a schedule cannot have a fixed time.
+    (event,) = find(r"^Result<void> set_option[^\0]*?^}", read("nodes/database/item.cc"))
+    # For the job options of schedules and registrations, the file refers to the job reference.
+    schedule = set(find(compared, read("nodes/daemon/schedule_keys.cc") + event))
     command_line_only = find(compared, read("tools/cli/node_command.cc"))
     named = find(r'\bk\w+Key = "([\w-]+)"', register)
     return {
@@ -292,8 +291,9 @@ def test_the_queue_reference_has_every_option(node):
 
 
 def test_the_job_reference_has_every_option():
-    options = headrace.JobOptions.__annotations__
-    assert missing_from_tables(options, "docs/reference/jobs.md") == []
+    section = read("docs/reference/jobs.md").partition("## Options")[2].partition("\n#")[0]
+    named = find(r"`(\w+)`", " ".join(row[0] for row in rows(section)))
+    assert sorted(named) == sorted(JOB_OPTIONS)
 
 
 def test_the_cpp_guide_names_every_header_that_users_include():

@@ -24,30 +24,11 @@ void declare(Options& options) {
   options.add()("param,p", po::value<std::vector<std::string>>()->value_name("KEY=TEXT"),
                 "a parameter, as text; KEY:=JSON for any other type; may be repeated")(
       "payload", po::value<std::string>()->value_name("FILE"), "the payload; - is standard input")(
-      "priority", number_value(4), "0 to 9; 9 goes first; unless given, as its queue says")(
-      "max-attempts", text_value("N")->default_value("10"),
-      "runs that may fail before it is given up, or unlimited; likewise")(
-      "level", po::value<std::string>()->default_value("disk")->value_name("LEVEL"),
-      "where it is safe when this returns: disk, os or memory")(
-      "id", po::value<std::string>()->value_name("ID"),
-      "its id, 32 hex digits: adding it again is the same job")(
       "wait",
       po::value<std::string>()->implicit_value(std::string(kForEver), "")->value_name("[SECONDS]"),
       "wait for its end: exit code 0 if it SUCCEEDED, 1 if it ended otherwise, 3 if it has not "
       "ended in that time; the id is printed in any case");
-  auto add = options.add();
-  add("queue", text_value("NAME"), "instead of the queue that takes its topic");
-  add("key", text_value("KEY"), "jobs of one key run one by one, in order");
-  add("delay", text_value("DURATION"), "begin no sooner: seconds, or as 10m, 2h");
-  add("not-before", text_value("TIME"), "likewise: 2026-11-30T12:00:00Z");
-  add("expires", text_value("DURATION|TIME"), "begin no later");
-  add("unique", text_value("KEY"), "while a job of its topic holds this key, print that one and add none");
-  add("unique-until", text_value("WHEN")->default_value("done"), "it holds the key until it is done, or started");
-  add("unique-for", text_value("DURATION"), "or for so long");
-  add("time-limit", text_value("DURATION"), "an attempt that takes longer has failed");
-  add("soft-time-limit", text_value("DURATION"), "its handler is told to stop then");
-  add("title", text_value("TEXT"), "for people");
-  add("tag", texts_value("TAG"), "to find it by; may be repeated");
+  declare_job_flags(options, JobFlags::kAll);
   options.reaches_node();
 }
 

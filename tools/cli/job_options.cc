@@ -1,47 +1,48 @@
 #include "tools/cli/job_options.h"
 
-#include "core/queue/option_value.h"
-#include "headrace/limits/jobs.h"
+#include "core/call/job_options.h"
 #include "headrace/topic.h"
 #include "tools/cli/inputs.h"
 
 namespace headrace::cli {
 namespace {
 
-Result<void> read_extras(const Options& options, JobSpec& spec) {
-  spec.queue = options.text_or_empty("queue");
-  spec.key = options.text_or_empty("key");
-  spec.unique = options.text_or_empty("unique");
-  spec.title = options.text_or_empty("title");
-  spec.tags = options.all("tag");
-  const bool at_time = options.text_or_empty("expires").find(':') != std::string::npos;
-  for (const auto& [name, time] :
-       {std::pair{"not-before", &spec.not_before}, {at_time ? "expires" : "", &spec.expires}}) {
-    if (!options.has(name)) continue;
-    const auto given = parse_rfc3339(options.text(name));
-    if (!given)
-      return fail(Code::kInvalid, std::string("option --") + name + ": " + given.error().message);
-    *time = *given;
-  }
-  for (const auto& [name, span] : {std::pair{"delay", &spec.delay},
-                                   {at_time ? "" : "expires", &spec.expires_in},
-                                   {"unique-for", &spec.unique_for},
-                                   {"time-limit", &spec.time_limit},
-                                   {"soft-time-limit", &spec.soft_time_limit}}) {
-    const auto given = options.duration(name);
-    if (!given) return fail(given.error());
-    *span = *given;
-    if (*span == Millis{} && options.has(name) && span != &spec.delay) {
-      return fail(Code::kInvalid, std::string("option --") + name + ": give more than 0");
-    }
-  }
-  if (!options.has("unique-until")) return {};
-  return parse_unique_until(options.text("unique-until")).map([&](UniqueUntil until) {
-    spec.unique_until = until;
-  });
+bool is_among(const JobOption& option, JobFlags which) {
+  return which == JobFlags::kAll || option.in_schedules;
+}
+
+Value flag_value(const Options& options, const JobOption& option) {
+  if (option.type != JobOptionType::kTexts) return options.text(option.flag());
+  const auto texts = options.all(option.flag());
+  return Value::Array(texts.begin(), texts.end());
 }
 
 }  // namespace
+
+std::vector<std::string> job_flags(JobFlags which) {
+  std::vector<std::string> flags;
+  for (const auto& option : job_options()) {
+    if (is_among(option, which)) flags.push_back(option.flag());
+  }
+  return flags;
+}
+
+void declare_job_flags(Options& options, JobFlags which) {
+  for (const auto& option : job_options()) {
+    if (!is_among(option, which)) continue;
+    const std::string flag = option.flag(), help(option.help);
+    std::string placeholder(option.placeholder);
+    // The job of a schedule cannot have a fixed time.
+    if (option.type == JobOptionType::kDurationOrTime && which == JobFlags::kAll) {
+      placeholder += "|TIME";
+    }
+    if (option.type == JobOptionType::kTexts) {
+      options.add()(flag.c_str(), texts_value(placeholder.c_str()), help.c_str());
+    } else {
+      options.add()(flag.c_str(), text_value(placeholder.c_str()), help.c_str());
+    }
+  }
+}
 
 Result<JobSpec> read_job(const Options& options, const std::string& topic,
                          const Arguments& parameters) {
@@ -51,26 +52,12 @@ Result<JobSpec> read_job(const Options& options, const std::string& topic,
   auto params = parse_params(parameters);
   if (!params) return fail(params.error());
   spec.params = std::move(*params);
-  const auto priority = options.number("priority", 0, 9);
-  if (!priority) return fail(priority.error());
-  spec.priority = static_cast<int>(*priority);
-  const Value written(
-      options.text("max-attempts").substr(options.text("max-attempts").starts_with('+') ? 1 : 0));
-  job::OptionValue attempts(written);
-  spec.max_attempts = static_cast<unsigned>(
-      std::min<std::uint64_t>(attempts.limit(1, limits::kAttempts), kUnlimited));
-  if (!attempts.fault().empty())
-    return fail(Code::kInvalid, "option --max-attempts: " + attempts.fault());
-  spec.fixed_priority = options.given("priority");
-  spec.fixed_attempts = options.given("max-attempts");
-  if (auto read = read_extras(options, spec); !read) return fail(read.error());
-  const auto level = options.has("level") ? parse_level(options.text("level")) : spec.level;
-  if (!level) return fail(level.error());
-  spec.level = *level;
-  if (options.has("id")) {
-    const auto id = JobId::parse(options.text("id"));
-    if (!id) return fail(Code::kInvalid, "option --id: " + id.error().message);
-    spec.id = *id;
+  for (const auto& option : job_options()) {
+    if (!options.has(option.flag())) continue;
+    const auto good = read_option(option, flag_value(options, option), ZeroLimit::kRefused, spec);
+    if (!good) {
+      return fail(Code::kInvalid, "option --" + option.flag() + ": " + good.error().message);
+    }
   }
   return spec;
 }

@@ -2,6 +2,7 @@
 #include <iostream>
 
 #include "core/base/utf8.h"
+#include "core/call/job_options.h"
 #include "tools/cli/commands.h"
 #include "tools/cli/job_filter.h"
 #include "tools/cli/json.h"
@@ -30,9 +31,14 @@ std::string block(const JobInfo& job) {
   if (job.stopping) row("stopping", "it ends when its handler does");
   if (job.probation) row("probation", "it runs alone; crashes so far: " + std::to_string(job.crashes));
   text("title", job.title);
-  text("key", job.key);
-  text("unique", job.unique);
-  for (const auto& tag : job.tags) text("tag", tag);
+  for (const auto& option : job_options()) {
+    if (option.name == "title") continue;  // It comes first.
+    const auto value = reported_value(option, job);
+    const auto* list = value.get_if<Value::Array>();
+    for (const auto& item : list != nullptr ? *list : Value::Array(value.is_nil() ? 0 : 1, value)) {
+      text(option.flag().c_str(), item.as<std::string>().value_or(line(to_json(item))));
+    }
+  }
   if (job.params && !job.params->empty()) row("params", line(to_json(*job.params)));
   if (job.payload_bytes > 0) row("payload", std::to_string(job.payload_bytes) + " bytes");
   row("level", std::string(to_string(job.level)));

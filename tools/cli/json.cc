@@ -1,64 +1,13 @@
 #include "tools/cli/json.h"
 
+#include "core/call/job_value.h"
+
 namespace headrace::cli {
-namespace {
-
-Json or_null(const std::optional<WallTime>& time) {
-  return time ? Json(format_rfc3339(*time)) : Json(nullptr);
-}
-
-Json or_null(const std::string& text) { return text.empty() ? Json(nullptr) : Json(text); }
-
-template <typename Tag>
-Json or_null(const std::optional<Id128<Tag>>& id) {
-  return id ? Json(id->hex()) : Json(nullptr);
-}
-
-Json or_null(const std::optional<JobProgress>& of) {
-  return of ? Json{{"done", of->done}, {"total", of->total}, {"eta", or_null(of->eta)}} : Json(nullptr);
-}
-
-}  // namespace
 
 Json to_json(const JobInfo& info) {
-  return {{"id", info.id.hex()},
-          {"topic", info.topic},
-          {"queue", info.queue},
-          {"state", to_string(info.state)},
-          {"level", to_string(info.level)},
-          {"priority", info.priority},
-          {"attempt", info.attempt},
-          {"max_attempts", info.max_attempts == kUnlimited ? Json(nullptr) : Json(info.max_attempts)},
-          {"deliveries", info.deliveries},
-          {"owner", info.owner.hex()},
-          {"consumer", info.consumer ? Json(info.consumer->hex()) : Json(nullptr)},
-          {"added", format_rfc3339(info.added)},
-          {"not_before", or_null(info.not_before)},
-          {"started", or_null(info.started)},
-          {"finished", or_null(info.finished)},
-          {"result", info.result ? to_json(*info.result) : Json(nullptr)},
-          {"error", info.error.empty() ? Json(nullptr) : Json(info.error)},
-          {"errors", info.errors},
-          {"traceback", info.traceback.empty() ? Json(nullptr) : Json(info.traceback)},
-          {"params", info.params ? to_json(*info.params) : Json(nullptr)},
-          {"kept", to_json(info.kept)},
-          {"payload_bytes", info.payload_bytes},
-          {"added_by", or_null(info.added_by)},
-          {"by_client", info.by_client},
-          {"key", or_null(info.key)},
-          {"unique", or_null(info.unique)},
-          {"title", or_null(info.title)},
-          {"tags", info.tags},
-          {"expires", or_null(info.expires)},
-          {"progress", or_null(info.progress)},
-          {"log", info.log},
-          {"log_dropped", info.log_dropped},
-          {"probation", info.probation},
-          {"crashes", info.crashes},
-          {"stopping", info.stopping},
-          {"retry_of", or_null(info.retry_of)},
-          {"retried_as", or_null(info.retried_as)},
-          {"why", or_null(info.why)}};
+  Json json = Json::object();
+  for (const auto& [name, value] : to_value(info)) json[name] = to_json(value);
+  return json;
 }
 
 Json to_json(const Member& member) {

@@ -4,7 +4,7 @@
 #include <iostream>
 
 #include "core/base/utf8.h"
-#include "core/rows/schedule_value.h"
+#include "core/call/schedule_value.h"
 #include "tools/cli/commands.h"
 #include "tools/cli/json.h"
 #include "tools/cli/reach.h"

@@ -4,7 +4,7 @@
 
 #include "core/base/utf8.h"
 #include "core/base/words.h"
-#include "core/rows/schedule_value.h"
+#include "core/call/schedule_value.h"
 #include "nodes/zones/zones.h"
 #include "tools/cli/json.h"
 #include "tools/cli/queue_report.h"

@@ -15,11 +15,11 @@ namespace {
 constexpr const char* kSetHelp =
     "Makes a schedule for the whole cluster, or replaces the one of that name.\n"
     "  headrace schedule set nightly '0 3 * * *' --tz Europe/Berlin --job report.make kind=full\n"
-    "Each WHEN stands in quotes, and is in UTC unless --tz says otherwise: 'every 5m', "
-    "'hourly :15',\n"
-    "'daily 03:00', 'weekly mon 03:00', 'monthly 15 03:00', 'yearly 03-01 03:00', '@daily',\n"
-    "'at 2027-01-01 09:00', or cron: '[second] minute hour day month weekday'. If that names both "
-    "a\nday of the month and a day of the week, it fires on either.";
+    "Quote each WHEN. It is in UTC unless --tz is given: 'every 5m', 'hourly :15', 'daily 03:00',\n"
+    "'weekly mon 03:00', 'monthly 15 03:00', 'yearly 03-01 03:00', '@daily', "
+    "'at 2027-01-01 09:00', or\n"
+    "cron: '[second] minute hour day month weekday'. With both a day and a weekday, it fires on "
+    "either.";
 
 void declare_schedule(Options& options) {
   options.positional("name");
@@ -38,16 +38,7 @@ void declare_schedule(Options& options) {
   add("last", text_value("TIME"), "none behind; a date counts to its end");
   add("suspended", "until `schedule resume`");
   add("no-failover", "no other node fires while its home is away");
-  add("queue", text_value("NAME"), "of the job, as for `job add`; so are the next nine");
-  add("priority", number_value(4), "0 to 9; unless given, as its queue says");
-  add("max-attempts", text_value("N")->default_value("10"), "or unlimited; likewise");
-  add("key", text_value("KEY"), "jobs of one key run one by one, in order");
-  add("unique", text_value("KEY"), "none is added while a job of its topic holds this key");
-  add("expires", text_value("DURATION"), "begin no later");
-  add("time-limit", text_value("DURATION"), "an attempt that takes longer has failed");
-  add("soft-time-limit", text_value("DURATION"), "its handler is told to stop then");
-  add("title", text_value("TEXT"), "for people");
-  add("tag", texts_value("TAG"), "to find it by, beside schedule:NAME; may be repeated");
+  declare_job_flags(options, JobFlags::kOfSchedule);
   add("header,H", texts_value("KEY=TEXT"),
       "of the event, as for `pub --durable`; so are the next two");
   add("retain", "keep it for who subscribes with --latest");
@@ -55,9 +46,9 @@ void declare_schedule(Options& options) {
   options.reaches_node();
 }
 
-Result<void> refuse_given(const Options& options, std::initializer_list<const char*> names,
+Result<void> refuse_given(const Options& options, const std::vector<std::string>& names,
                           const char* needed) {
-  for (const std::string name : names) {
+  for (const auto& name : names) {
     if (options.given(name)) return fail(Code::kInvalid, "option --" + name + " needs " + needed);
   }
   return {};
@@ -87,10 +78,9 @@ Result<void> read_made(const Options& options, const Arguments& parameters, Sche
         .and_then([&] { return read_job(options, options.text("job"), parameters); })
         .map([&](JobSpec job) { spec.job = std::move(job); });
   }
-  return refuse_given(options,
-                      {"overlap", "queue", "priority", "max-attempts", "key", "unique", "expires",
-                       "time-limit", "soft-time-limit", "title", "tag"},
-                      "--job")
+  auto of_jobs = job_flags(JobFlags::kOfSchedule);
+  of_jobs.emplace_back("overlap");
+  return refuse_given(options, of_jobs, "--job")
       .and_then([&] { return scheduled_event(options, parameters); })
       .map([&](DurableEvent event) { spec.event = std::move(event); });
 }

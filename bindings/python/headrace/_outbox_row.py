@@ -6,9 +6,10 @@ import base64
 import json
 import math
 import os
-from collections.abc import Iterable, Mapping
+from collections.abc import Mapping
 from datetime import datetime, timedelta, timezone
 from typing import TYPE_CHECKING, Any, NamedTuple
+from uuid import UUID
 
 from . import _headrace
 from ._headrace import Ext, Invalid
@@ -37,14 +38,12 @@ def make_row(
     if "typed" in given:
         raise Invalid("option 'typed' is reserved: the outbox sets it automatically; remove it")
     id = given.pop("id") if "id" in given else os.urandom(16).hex()
+    if isinstance(id, UUID):
+        id = id.hex
     if str(given.pop("level", "disk")).strip().lower() not in ("disk", "os"):
         raise Invalid('level: expected "disk" or "os"; an outbox stores everything at level disk')
-    if isinstance(given.get("tags"), Mapping):
-        given["tags"] = list(given["tags"])
-    if isinstance(given.get("priority"), bool):
-        given["priority"] = int(given["priority"])
-    if given.get("max_attempts") == math.inf:
-        given["max_attempts"] = "unlimited"
+    if kind == "job":
+        given = _native._row_options(given)
     _native._check_params(params)  # JSON would make text of a key that is none
     try:
         params_json = json.dumps(params, allow_nan=False) if params else None
@@ -82,10 +81,6 @@ def _rfc3339(time: datetime) -> str:
 
 
 def _option(value: object) -> object:
-    if isinstance(value, timedelta):
-        return value.total_seconds()
     if isinstance(value, datetime):
         return _rfc3339(value)
-    if isinstance(value, Iterable):
-        return list(value)
     raise TypeError(f"a value of type {type(value).__name__} is not valid for any option")

@@ -177,6 +177,14 @@ class JobInfo:
     def why(self) -> str | None:
         """The reason that the job is still `QUEUED`."""
 
+    def to_dict(self) -> dict[str, Any]:
+        """Returns all attributes as a dict, in the form of `headrace job show --json`.
+
+        Unlike the attributes, `progress` is a dict whose `total` is 0 if unknown, and an empty
+        `error`, an empty `traceback` and unlimited `max_attempts` are `None`. Times remain
+        `datetime` objects.
+        """
+
 class Member:
     """A node of the cluster, as this node sees it."""
 

@@ -4,13 +4,16 @@ from __future__ import annotations
 
 import inspect
 import zlib
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from datetime import datetime, timedelta, timezone
-from typing import Any, Literal, TypedDict
+from typing import Any, TypedDict
 from zoneinfo import ZoneInfo
 
+from . import _headrace
 from ._headrace import Invalid
-from ._types import CatchUp, Overlap, Params, Seconds
+from ._types import CatchUp, Overlap, Params, Seconds, _CommonJobOptions
+
+_native: Any = _headrace
 
 When = str | datetime | timedelta
 """A time or a rule for times, as described for `Schedules.set()`."""
@@ -41,21 +44,10 @@ class _Timing(TypedDict, total=False):
     """Keeps the schedule from becoming an orphan when this program no longer defines it."""
 
 
-class _OfJob(TypedDict, total=False):
+class _OfJob(_CommonJobOptions, total=False):
+    expires: Seconds | str | None
+    """A duration from the firing, after which no attempt starts."""
     payload: bytes | bytearray | memoryview | None
-    priority: int | None
-    max_attempts: int | Literal["unlimited"] | None
-    queue: str | None
-    key: str | None
-    delay: Seconds | None
-    expires: Seconds | None
-    unique: str | None
-    unique_until: Literal["done", "started"] | None
-    unique_for: Seconds | None
-    time_limit: Seconds | None
-    soft_time_limit: Seconds | None
-    title: str | None
-    tags: Iterable[str] | None
 
 
 class _OfEvent(TypedDict, total=False):
@@ -68,15 +60,15 @@ class _OfEvent(TypedDict, total=False):
 class ScheduleOptions(_Timing, _OfJob, _OfEvent, total=False):
     """The keyword options of `Schedules.set()`, where `None` selects the default.
 
-    The options without a description apply to the job (see `JobOptions`) or to the event (see
-    `Node.publish()`).
+    The options that `JobOptions` also has apply to the job. `headers`, `retain` and `require` apply
+    to the event (see `Node.publish()`), and `payload` applies to either.
     """
 
 
 class HandlerOptions(_Timing, _OfJob, total=False):
     """The keyword options of `Node.schedule()`, which include those of a job's schedule.
 
-    The options without a description apply to the job (see `JobOptions`).
+    `payload` and the options that `JobOptions` also has apply to the job.
     """
 
     name: str | None
@@ -87,6 +79,13 @@ class HandlerOptions(_Timing, _OfJob, total=False):
     """The most jobs that run at once, 1 by default."""
     timeout: Seconds
     """How long to wait for the schedule to be stored, 30 s by default."""
+
+
+_JOB_KEYWORDS = frozenset(
+    {"payload", *(name for name, option in _native._JOB_OPTIONS.items() if option["in_schedules"])}
+)
+_EVENT_KEYWORDS = _OfEvent.__optional_keys__
+_ALL_KEYWORDS = _Timing.__optional_keys__ | _JOB_KEYWORDS | _EVENT_KEYWORDS
 
 
 def _interval(span: timedelta) -> str:
@@ -153,7 +152,8 @@ def schedule_fields(
         raise Invalid(
             "a schedule needs either job= or event=, but not both; pass a topic or (topic, params)"
         )
-    kind, made, own = ("job", job, _OfJob) if event is None else ("event", event, _OfEvent)
+    kind, made = ("job", job) if event is None else ("event", event)
+    own = _JOB_KEYWORDS if event is None else _EVENT_KEYWORDS
     if isinstance(made, str):
         made = made, None
     if not isinstance(made, (tuple, list)) or len(made) != 2:
@@ -161,19 +161,18 @@ def schedule_fields(
     fields: dict[str, Any] = {"when": when_texts(when)}
     rest: dict[str, object] = {}
     for name, value in options.items():
-        if name not in ScheduleOptions.__optional_keys__:
+        if name not in _ALL_KEYWORDS:
             raise TypeError(f"a schedule got an unexpected keyword argument '{name}'")
         if value is None:
             continue
         if name in _Timing.__optional_keys__:
             fields[name] = _zone_name(value) if name == "tz" else value
-        elif name in own.__optional_keys__:
-            rest[name] = value
+        elif name in own:
+            # The fields may be read twice.
+            rest[name] = list(value) if isinstance(value, Iterator) else value
         else:
             raise Invalid(
                 f"{name}: this option does not apply to a schedule with {kind}=; remove it"
             )
-    if isinstance(tags := rest.get("tags"), Iterable) and not isinstance(tags, str):
-        rest["tags"] = list(tags)  # they may be read twice
     fields[kind] = (*made, rest.pop("payload", b""), rest)
     return fields

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 from datetime import datetime, timedelta
 from typing import Any, Literal, TypedDict, Union
+from uuid import UUID
 
 Seconds = Union[float, timedelta]
 """A duration, as a number of seconds or a `timedelta`."""
@@ -30,44 +31,50 @@ class _JobSpecNeeded(TypedDict):
     topic: str
 
 
-class JobOptions(TypedDict, total=False):
-    """The keyword options of `Jobs.add()`, where `None` selects the default.
-
-    See docs/reference/jobs.md for the exact rules.
-    """
+class _CommonJobOptions(TypedDict, total=False):
+    """The options that are the same for `Jobs.add()` and for the job of a schedule."""
 
     priority: int | None
     """From 0 to 9 (highest). By default the queue's setting, 4 unless changed."""
     max_attempts: int | Literal["unlimited"] | None
     """From 1 to 1,000, or `"unlimited"`. By default the queue's setting, 10 unless changed."""
-    level: Level
-    """Whether the job survives a power cut (`"disk"`, the default), a crash (`"os"`) or neither."""
-    id: str | None
-    """An ID of your choice, which makes adding the same job again idempotent."""
     queue: str | None
     """An existing queue to use instead of the one that matches the topic."""
     key: str | None
     """The ordering key. A queue runs jobs with the same key one at a time, in order."""
-    not_before: datetime | None
-    """The earliest time at which the job may start."""
-    delay: Seconds | None
+    delay: Seconds | str | None
     """How long the job waits before it may start."""
-    expires: datetime | Seconds | None
-    """A time, or a duration from now, after which no attempt starts."""
     unique: str | None
-    """The deduplication key. While a job of this topic holds it, `add()` returns that job."""
+    """The deduplication key. While a job of this topic holds it, no other job is added."""
     unique_until: Literal["done", "started"] | None
     """When the job releases its `unique` key, `"done"` by default."""
-    unique_for: Seconds | None
+    unique_for: Seconds | str | None
     """Holds the `unique` key for this long after the job is added, instead of `unique_until`."""
-    time_limit: Seconds | None
+    time_limit: Seconds | str | None
     """An attempt fails after this long. Its thread is not killed."""
-    soft_time_limit: Seconds | None
+    soft_time_limit: Seconds | str | None
     """Sets `job.stopping` after this long."""
     title: str | None
     """The display name."""
     tags: Iterable[str] | None
     """Up to 16 labels to find the job by."""
+
+
+class JobOptions(_CommonJobOptions, total=False):
+    """The keyword options of `Jobs.add()`, where `None` selects the default.
+
+    A duration can be a string such as `"10m"`, and a time can be a string in RFC 3339. See
+    docs/reference/jobs.md for the exact rules.
+    """
+
+    not_before: datetime | str | None
+    """The earliest time at which the job may start."""
+    expires: datetime | Seconds | str | None
+    """A time, or a duration from now, after which no attempt starts."""
+    level: Level
+    """Whether the job survives a power cut (`"disk"`, the default), a crash (`"os"`) or neither."""
+    id: str | UUID | None
+    """An ID of your choice, which makes adding the same job again idempotent."""
 
 
 class JobSpec(_JobSpecNeeded, JobOptions, total=False):

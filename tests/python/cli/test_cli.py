@@ -182,7 +182,7 @@ USAGE: List[Tuple[Sequence[str], str, str]] = [
     (("request", "a", "--timeout", "soon"), "'soon'", "headrace request --help"),
     (("sub", "a.>.b"), "'a.>.b'", "headrace sub --help"),
     (("sub", "a", "--count", "-1"), "-1", "headrace sub --help"),
-    (("job", "add", "a", "--priority", "10"), "10 is not between 0", "headrace job add --help"),
+    (("job", "add", "a", "--priority", "10"), "from 0 to 9", "headrace job add --help"),
     (("job", "add", "a", "--priority", "x"), "'x'", "headrace job add --help"),
     (("job", "add", "a", "--max-attempts", "0"), "from 1 to 1000", "headrace job add --help"),
     (("job", "add", "a", "--level", "tape"), "tape", "headrace job add --help"),

@@ -38,10 +38,12 @@ def table(name, when=NEVER_SOON):
 
 
 def test_each_command_has_help_that_fits_a_screen():
+    of_jobs = [one for one in headrace._headrace._JOB_OPTIONS.values() if one["in_schedules"]]
     for word in "", "list", "show", "set", "add", "suspend", "resume", "run", "remove":
         text = run("schedule", *word.split(), "--help").stdout
         assert text.startswith(f"usage: headrace schedule {word}")
-        assert len(text.splitlines()) <= 40 and max(map(len, text.splitlines())) <= 100
+        assert len(text.splitlines()) <= 27 + len(of_jobs)
+        assert max(map(len, text.splitlines())) <= 100
     text = " ".join(run("schedule", "set", "--help").stdout.split())
     assert "fires on either" in text and "UTC unless --tz" in text
 

@@ -176,7 +176,6 @@ def test_random_options_make_the_same_job_as_in_jobs_add(db, node):
 
 @only("sqlite3")
 def test_unusual_options_are_taken_or_refused_as_by_jobs_add(db, node):
-    """The outbox also takes a few that jobs.add refuses, such as delay="1h", as it always has."""
     unusual = {
         "priority": [-1, 10, True, 5.0, 5.5, "5"],
         "max_attempts": [0, 1001, math.inf, "Unlimited", "3"],

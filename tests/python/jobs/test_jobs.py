@@ -172,11 +172,11 @@ def test_add_many_stores_all_or_none(node: headrace.Node) -> None:
 @pytest.mark.parametrize(
     ("arguments", "message"),
     [
-        ({"priority": 10}, "priority 10"),
-        ({"priority": -1}, "priority -1"),
+        ({"priority": 10}, "priority: '10'"),
+        ({"priority": -1}, "priority: '-1'"),
         ({"priority": "high"}, "priority"),
-        ({"max_attempts": 0}, "max_attempts 0"),
-        ({"max_attempts": 1001}, "max_attempts 1001"),
+        ({"max_attempts": 0}, "max_attempts: '0'"),
+        ({"max_attempts": 1001}, "max_attempts: '1001'"),
         ({"level": "ram"}, "ram"),
         ({"level": 3}, "level"),
         ({"id": "abc"}, "abc"),

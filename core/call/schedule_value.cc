@@ -1,4 +1,6 @@
-#include "core/rows/schedule_value.h"
+#include "core/call/schedule_value.h"
+
+#include "core/call/job_options.h"
 
 namespace headrace {
 namespace {
@@ -20,27 +22,8 @@ ParamSet content_value(const Made& made) {
 Value part_value(WallTime time) { return time; }
 
 Value part_value(const JobSpec& job) {
-  const JobSpec usual;
   auto row = content_value(job);
-  for (const auto& [name, text] : {std::pair{"queue", &job.queue},
-                                   {"key", &job.key},
-                                   {"unique", &job.unique},
-                                   {"title", &job.title}}) {
-    if (!text->empty()) row.set(name, *text);
-  }
-  for (const auto& [name, span] : {std::pair{"delay", job.delay},
-                                   {"expires", job.expires_in},
-                                   {"unique_for", job.unique_for},
-                                   {"time_limit", job.time_limit},
-                                   {"soft_time_limit", job.soft_time_limit}}) {
-    if (span != Millis{}) row.set(name, span_value(span));
-  }
-  if (job.unique_until == UniqueUntil::kStarted) row.set("unique_until", "started");
-  if (job.fixed_priority || job.priority != usual.priority) row.set("priority", job.priority);
-  if (job.fixed_attempts || job.max_attempts != usual.max_attempts) {
-    row.set("max_attempts", job.max_attempts == kUnlimited ? Value("unlimited") : job.max_attempts);
-  }
-  if (!job.tags.empty()) row.set("tags", list_value(job.tags));
+  for (const auto& [name, value] : given_options(job)) row.set(name, value);
   return row;
 }
 

@@ -1,0 +1,52 @@
+// The C++ types that a job option can have, and the conversions between them and Value. Only the
+// table in job_options.cc uses these functions, which are pure.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "core/call/job_options.h"
+
+namespace headrace::option_types {
+
+using Texts = std::vector<std::string>;
+
+// Reads every form that users may write. A list is appended to. kInvalid.
+Result<void> parse_value(const JobOption& option, const Value& value, std::string& text);
+Result<void> parse_value(const JobOption& option, const Value& value, Texts& texts);
+Result<void> parse_value(const JobOption& option, const Value& value, Millis& span);
+Result<void> parse_value(const JobOption& option, const Value& value,
+                         std::optional<WallTime>& time);
+Result<void> parse_value(const JobOption& option, const Value& value, UniqueUntil& until);
+Result<void> parse_value(const JobOption& option, const Value& value, unsigned& number);
+Value without_plus(Value value);  // Turns the string "+3" into "3".
+
+// Returns the one form that Headrace writes.
+Value plain_value(const std::string& text);
+Value plain_value(const Texts& texts);
+Value plain_value(Millis span);
+Value plain_value(UniqueUntil until);
+Value plain_value(unsigned number);
+
+template <typename T>
+Value value_if_set(const T& value) {
+  return value == T{} ? Value() : plain_value(value);
+}
+
+// kInvalid if the value is beyond the option's limits. The message names the option.
+Result<void> check_value(const JobOption& option, const std::string& text);
+Result<void> check_value(const JobOption& option, const Texts& texts);
+Result<void> check_value(const JobOption& option, Millis span);
+Result<void> check_value(const JobOption& option, unsigned number);
+inline Result<void> check_value(const JobOption&, UniqueUntil) { return {}; }
+
+// The memory that a value takes outside its own object.
+std::size_t heap_bytes(const Texts& texts);
+inline std::size_t heap_bytes(const std::string& text) { return text.size(); }
+template <typename T>
+std::size_t heap_bytes(const T&) {
+  return 0;
+}
+
+}  // namespace headrace::option_types
