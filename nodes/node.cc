@@ -9,6 +9,7 @@
 #include "headrace/topic.h"
 #include "nodes/control/arrival.h"
 #include "nodes/control/job_failure.h"
+#include "nodes/control/metrics.h"
 #include "nodes/control/on_options.h"
 #include "nodes/control/transaction.h"
 #include "nodes/runtime/runtime.h"
@@ -242,6 +243,10 @@ Result<Node> runtime::open_node(NodeOptions options, InternalOptions internal) {
 
 bool runtime::in_callback(const Node& node) { return node.runtime_->in_callback(); }
 
+void runtime::count(const Node& node, const MetricList& increments) {
+  if (node.runtime_->usable()) node.runtime_->board().count(increments);
+}
+
 Result<void> Node::close(Millis drain) { return runtime_->close(drain); }
 Result<int> Node::descriptor() {
   if (!runtime_ || runtime_->board().closed()) return closed();
@@ -388,6 +393,11 @@ Result<void> Node::wait_listener(std::string_view topic, Millis timeout) const {
 std::vector<Member> Node::members() const {
   return runtime_->usable() ? runtime_->board().members() : std::vector<Member>();
 }
+
+Result<std::vector<Metric>> Node::metrics(std::string_view node, Millis timeout) const {
+  return read_metrics(*runtime_, node, timeout);
+}
+
 Jobs& Node::jobs() { return *jobs_; }
 Queues Node::queues() const { return Queues(runtime_); }
 Schedules Node::schedules() const { return Schedules(runtime_); }

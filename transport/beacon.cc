@@ -219,4 +219,12 @@ std::optional<Beacon::Datagram> Beacon::take() {
   return {};
 }
 
+void BeaconStats::metrics(MetricList& out) const {
+  out.counter("headrace_beacons_sent_total", sent, "Beacon datagrams that this node sent.");
+  out.counter("headrace_beacons_unsent_total", unsent,
+              "Beacon datagrams that the kernel refused to send.");
+  out.counter("headrace_beacons_out_of_range_total", strangers,
+              "Datagrams from networks on which this node does not discover others.");
+}
+
 }  // namespace headrace::transport

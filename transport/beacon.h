@@ -15,6 +15,7 @@
 #include <string>
 #include <vector>
 
+#include "core/base/metric_list.h"
 #include "headrace/bytes.h"
 #include "headrace/error.h"
 #include "transport/forks.h"
@@ -30,6 +31,8 @@ struct BeaconStats {
   std::uint64_t sent = 0;       // datagrams, to each interface one or two
   std::uint64_t unsent = 0;     // refused by the kernel: no route, a full queue
   std::uint64_t strangers = 0;  // dropped: from where this beacon does not reach
+
+  void metrics(MetricList& out) const;
 };
 
 class Beacon final {

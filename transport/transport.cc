@@ -535,4 +535,15 @@ void Transport::wake() { impl_->waker_.wake(); }
 TransportStats Transport::stats() const { return impl_->stats_; }
 void Transport::close(Millis flush) { impl_->close(flush); }
 
+void Transport::metrics(MetricList& out) const {
+  const TransportStats now = stats();
+  out.gauge("headrace_sockets_outgoing", now.dealers, "Open sockets to other nodes.");
+  out.counter("headrace_sockets_evicted_total", now.evicted,
+              "Sockets that were closed to make room for others.");
+  out.counter("headrace_socket_shortages_total", now.starved,
+              "Times that too few file descriptors were free to open a socket.");
+  out.counter("headrace_socket_messages_malformed_total", now.malformed,
+              "Incoming ZeroMQ messages that did not come from a node or a client.");
+}
+
 }  // namespace headrace::transport

@@ -30,6 +30,7 @@
 #include <span>
 #include <vector>
 
+#include "core/base/metric_list.h"
 #include "core/wire/frame.h"
 #include "headrace/bytes.h"
 #include "headrace/error.h"
@@ -152,6 +153,7 @@ class Transport final {
   void wake();
 
   TransportStats stats() const;
+  void metrics(MetricList& out) const;
 
   // Closes all, giving what is queued up to `flush` to leave. The ports are free afterwards. Called
   // by ~, with 0.

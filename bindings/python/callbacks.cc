@@ -203,7 +203,8 @@ void log_note(const NodeNote& note) {
     const auto logging = py::module_::import("logging");
     const auto level = logging.attr(note.level == NoteLevel::kWarning ? "WARNING" : "INFO");
     const auto text = note.node.empty() ? note.text : note.node + ": " + note.text;
-    logging.attr("getLogger")("headrace").attr("log")(level, "%s", from_text(text));
+    const py::dict extra(py::arg("headrace_code") = note.code);
+    logging.attr("getLogger")("headrace").attr("log")(level, "%s", from_text(text), py::arg("extra") = extra);
   } catch (py::error_already_set& error) {  // the program's own filters and handlers of the log
     error.discard_as_unraisable("the log of headrace");
   }

@@ -148,9 +148,10 @@ class RelayObject final {
   }
   database::RelayOptions noting_by(py::handle note) const {
     auto options = options_;
-    options.note = [note](NoteLevel level, const std::string& text) {
-      static_cast<void>(
-          in_python([&] { return note(level == NoteLevel::kWarning, from_text(text)).is_none(); }));
+    options.note = [note](LogCode code, const std::string& text) {
+      static_cast<void>(in_python([&] {
+        return note(code.level() == NoteLevel::kWarning, code.name(), from_text(text)).is_none();
+      }));
     };
     return options;
   }

@@ -156,6 +156,21 @@ py::list members(const NodeObject& self) {
   return list;
 }
 
+py::dict metrics(const NodeObject& self, const py::object& member, const py::object& timeout) {
+  const auto& node = self.node->get();
+  const auto name = text_or_empty(member, "node");
+  const auto wait = to_millis(timeout, "timeout");
+  const auto all = waiting([&] { return node.metrics(name, wait); });
+  const py::object make = reports().attr("Metric");
+  py::dict by_name;
+  for (const Metric& metric : all) {
+    const char* kind = metric.kind == MetricKind::kCounter ? "counter" : "gauge";
+    by_name[from_text(metric.name)] =
+        make(from_text(metric.name), kind, metric.value, from_text(metric.help));
+  }
+  return by_name;
+}
+
 void bind_member(py::module_& module) {
   py::class_<Member>(module, "Member")
       .def_property_readonly("id", [](const Member& member) { return member.id.hex(); })
@@ -259,6 +274,7 @@ void bind_life(NodeClass& node) {
       .def_property_readonly("queues", [](const NodeObject& self) { return QueuesObject{self.node}; })
       .def_property_readonly("settings", [](const NodeObject& self) { return self.settings; })
       .def("members", members)
+      .def("metrics", metrics, py::arg("node") = py::none(), py::arg("timeout") = 5.0)
       .def("__repr__", [](const NodeObject& self) {
         return "<headrace.Node " + self.node->name() + " " + self.node->endpoint() + ">";
       });

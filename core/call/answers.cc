@@ -9,6 +9,7 @@
 #include "headrace/limits/events.h"
 #include "headrace/limits/membership.h"
 #include "headrace/limits/messages.h"
+#include "headrace/limits/metrics.h"
 #include "headrace/limits/settings.h"
 
 namespace headrace::call {
@@ -62,6 +63,16 @@ struct SettingRow {
   }
 };
 
+struct MetricRow {
+  Metric& metric;
+
+  template <typename Fields>
+  void fields(Fields& f) {
+    f.text(metric.name, limits::kMetricNameBytes).number(metric.kind, 1).number(metric.value);
+    f.text(metric.help, limits::kMetricHelpBytes);
+  }
+};
+
 template <typename Form, typename T, typename... More>
 Bytes list_of(const std::vector<T>& rows, const More&... more) {
   Bytes body;
@@ -111,6 +122,9 @@ struct Encoder {
   Result<Bytes> operator()(const std::vector<Setting>& rows) const {
     return list_of<SettingRow>(rows);
   }
+  Result<Bytes> operator()(const std::vector<Metric>& rows) const {
+    return list_of<MetricRow>(rows);
+  }
 };
 
 }  // namespace
@@ -148,6 +162,9 @@ bool from_body(BytesView body, const Terms&, std::vector<RegistrationInfo>& answ
 }
 bool from_body(BytesView body, const Terms&, std::vector<Setting>& answer) {
   return read_list<SettingRow>(body, limits::kSettings, answer);
+}
+bool from_body(BytesView body, const Terms&, std::vector<Metric>& answer) {
+  return read_list<MetricRow>(body, limits::kMetrics, answer);
 }
 bool from_body(BytesView body, const Terms&, Committed& answer) { return from_body(body, answer); }
 bool from_body(BytesView body, const Terms&, Bytes& answer) {

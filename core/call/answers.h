@@ -15,6 +15,7 @@
 #include "headrace/limits/jobs.h"
 #include "headrace/limits/messages.h"
 #include "headrace/member.h"
+#include "headrace/metric.h"
 #include "headrace/published.h"
 #include "headrace/queue.h"
 #include "headrace/registration.h"
@@ -36,12 +37,14 @@ struct Greeting {
   std::string cluster{};
   std::string data_endpoint{};  // for calls that carry payloads
   bool has_store = false;
-  bool has_queues = false;  // not so release 0.1
+  bool has_queues = false;   // not so release 0.1
+  bool has_metrics = false;  // not so releases 0.1 and 0.2
 
   template <typename Fields>
   void fields(Fields& f) {
     f.id(id).number(incarnation).text(name, limits::kNameBytes).text(cluster, limits::kNameBytes);
     f.text(data_endpoint, limits::kEndpointBytes).flag(has_store).later(has_queues, false);
+    f.later(has_metrics, false);
   }
 };
 
@@ -142,7 +145,7 @@ struct RawAnswer {
 // Bytes: the body of a reply that was made outside of the Peer, by the event plane or a daemon.
 using Answer = std::variant<Nothing, Greeting, Added, JobInfo, FoundJobs, ChangedJobs, QueueView,
                             std::vector<Member>, std::vector<RegistrationInfo>, SettingChanged,
-                            std::vector<Setting>, Committed, Bytes>;
+                            std::vector<Setting>, std::vector<Metric>, Committed, Bytes>;
 
 namespace call {
 
@@ -168,6 +171,7 @@ bool from_body(BytesView body, const Terms& terms, std::vector<Member>& answer);
 bool from_body(BytesView body, const Terms& terms, std::vector<RegistrationInfo>& answer);
 bool from_body(BytesView body, const Terms& terms, SettingChanged& answer);
 bool from_body(BytesView body, const Terms& terms, std::vector<Setting>& answer);
+bool from_body(BytesView body, const Terms& terms, std::vector<Metric>& answer);
 bool from_body(BytesView body, const Terms& terms, Committed& answer);
 bool from_body(BytesView body, const Terms& terms, Bytes& answer);
 

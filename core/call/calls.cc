@@ -173,4 +173,9 @@ Error has_no_queues(const std::string& node, const Any& call) {
           runs + "has no queues, cannot change jobs, and needs complete job ids"};
 }
 
+Error has_no_metrics(const std::string& node) {
+  return {Code::kUnreachable,
+          "node " + node + " runs release 0.1 or 0.2, which reports no metrics; upgrade that node"};
+}
+
 }  // namespace headrace::call

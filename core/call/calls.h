@@ -36,11 +36,12 @@ using Any = std::variant<Hello, AddJobs, AddPart, GetJob, FindJobs, WaitJob, Cha
                          ChangeQueue, ViewQueues, ListMembers, ListRegistrations, Publish,
                          Subscribe, Unsubscribe, ChangeSetting, ReadSettings, KeepRegistration,
                          ListKept, RemoveKept, Transact, Declare, ViewOutbox, ChangeOutbox,
-                         MoveQueue, HandOver, ChangeSchedule, ViewSchedules, FindIds>;
+                         MoveQueue, HandOver, ChangeSchedule, ViewSchedules, FindIds, ReadMetrics>;
 
 // A node of release 0.1 would leave it without an answer; and what its caller is told instead.
 bool needs_queues(const Any& call);
 Error has_no_queues(const std::string& node, const Any& call);
+Error has_no_metrics(const std::string& node);  // likewise, for ReadMetrics and release 0.1 or 0.2
 
 // kInvalid names the job.
 Result<AddJobs> add_of(std::vector<JobSpec> specs);

@@ -78,4 +78,19 @@ struct ReadSettings {
   }
 };
 
+// Releases 0.1 and 0.2 ignore this call, so a caller also checks Greeting::has_metrics.
+struct ReadMetrics {
+  static constexpr Kind kKind{119};
+  static constexpr Server kServer = Server::kNode;
+  static constexpr Action kAction = Action::kRead;
+  using Answer = std::vector<Metric>;
+  NodeId node{};  // zero: the node that receives the call
+
+  NodeId addressee() const { return node; }
+  template <typename Fields>
+  void fields(Fields& f) {
+    f.id(node);
+  }
+};
+
 }  // namespace headrace::call

@@ -2,11 +2,13 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <string>
 #include <vector>
 
+#include "core/base/metric_list.h"
 #include "core/calendar/zone.h"
 #include "core/job/owner_options.h"
 #include "core/schedule/declared.h"
@@ -43,6 +45,8 @@ struct PeerConfig {
   std::shared_ptr<schedule::Declared::Own>
       declared{};       // by its program, also to Peers before this one
   Millis discovery{0};  // within which nodes answer its beacon; 0: it has none
+  // Adds the metrics of the parts around the Peer, such as sockets and the disk. May be empty.
+  std::function<void(MetricList& out)> other_metrics{};
 };
 
 }  // namespace headrace

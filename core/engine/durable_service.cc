@@ -63,8 +63,9 @@ void DurableService::follow_durable(const std::string& name) {
   std::optional<DurableRecord> record;
   if (const StoredSetting* found = settings_.find(name); found != nullptr && !retired) {
     if (!call::from_body(*found->value, record.emplace()))
-      return turn_.note("ignoring the cluster setting " + shown(name) +
-                        ": it is not a valid durable registration");
+      return turn_.note(LogCode::warning("durable.setting_invalid"),
+                        "ignoring the cluster setting " + shown(name) +
+                            ": it is not a valid durable registration");
   }
   parts_.relay->set_registration(turn_, *node, rest.substr(dot + 1), std::move(record));
 }

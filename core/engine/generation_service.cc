@@ -60,9 +60,10 @@ void GenerationService::record_generation() {
   });
   if (recorded) return;
   turn_.note(
+      LogCode::warning("store.restore_not_recorded"),
       "cannot record in the cluster that this node was restored, so never start a node on the "
       "original data directory: " +
-      recorded.error().message);
+          recorded.error().message);
 }
 
 void GenerationService::end_turn(bool can_send) {
@@ -115,7 +116,7 @@ bool GenerationService::hold_early_add(Ticket ticket, call::Any& call) {
 void GenerationService::stand_down() {
   node_.membership.leave(turn_.mono);
   node_.members_changed = true;
-  turn_.note(superseded().message);
+  turn_.note(LogCode::warning("node.superseded"), superseded().message);
   for (const auto ticket : desk_.changing_or_waiting())
     router_.close_call(ticket, fail(superseded()));
 }

@@ -175,9 +175,10 @@ void Porter::settle_unanswered(Turn& turn) {
     const bool damaged = stream.pending() == 0;
     if (!damaged && !parts_.settings.is_retired(to)) continue;
     if (damaged || !parts_.settings.has_retired_itself(to)) {
-      turn.note("it is unknown whether node " + where().name_of(to) + " received " +
-                std::to_string(count) +
-                " transferred jobs: they stay on this node, and may run twice");
+      turn.note(LogCode::warning("job.transfer_unknown"),
+                "it is unknown whether node " + where().name_of(to) + " received " +
+                    std::to_string(count) +
+                    " transferred jobs: they stay on this node, and may run twice");
     }
     const bool taken = !damaged && where().has_taken(to, stream.last_position().receipt());
     settled(turn, to, taken ? std::nullopt : std::optional<std::string>("it is gone"));

@@ -30,7 +30,9 @@ job::QueueTablePtr QueueService::read_queues() {
                 if (good)
                   good = read_options(queues.emplace_back(job::QueueSpec{name}),
                                       options.as<ParamSet>().value_or(ParamSet{}));
-                if (!good) turn_.note(good.error().message + "; the invalid value is ignored");
+                if (good) return;
+                turn_.note(LogCode::warning("queue.option_invalid"),
+                           good.error().message + "; the invalid value is ignored");
               });
   std::set<std::string> suspended;
   each_record(parts_.records, job::kSuspendedRecords, [&](const std::string&, const Value& node) {

@@ -18,9 +18,10 @@ Result<void> SettingService::open(const Snapshot& store) {
   const auto unreadable = settings_.open(turn_.mono, store);
   if (!unreadable) return fail(unreadable.error());
   if (*unreadable > 0) {
-    turn_.note(std::to_string(*unreadable) +
-               " cluster settings could not be read and were moved to quarantine; other nodes "
-               "still have them");
+    turn_.note(LogCode::warning("settings.record_unreadable"),
+               std::to_string(*unreadable) +
+                   " cluster settings could not be read and were moved to quarantine; other nodes "
+                   "still have them");
   }
   return {};
 }

@@ -247,4 +247,11 @@ void StoreEngine::leave() {
   parts_.relay->leave(turn_);
 }
 
+void StoreEngine::metrics(MetricList& out) const {
+  parts_.settings.metrics(out);
+  parts_.owner->metrics(out);
+  parts_.relay->metrics(out);
+  parts_.scheduler->metrics(out);
+}
+
 }  // namespace headrace

@@ -7,6 +7,7 @@
 // Owned by the Peer of a node with a store, and called by its thread. Only open() blocks.
 #pragma once
 
+#include "core/base/metric_list.h"
 #include "core/context/node_advert.h"
 #include "core/engine/backlog_service.h"
 #include "core/engine/durable_service.h"
@@ -67,6 +68,7 @@ class StoreEngine final : public StorePort {
 
   StoreParts& parts() { return parts_; }
   const std::vector<NodeId>& succeeds() const { return transfer_.succeeds(); }
+  void metrics(MetricList& out) const;
 
   void invariants() const;
 

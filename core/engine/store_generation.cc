@@ -29,11 +29,13 @@ Result<void> StoreGeneration::open(Turn& turn, const Snapshot& store, Start star
   } else {
     held_copy_ = true;
     turn.note(
+        LogCode::warning("store.copy_detected"),
         "this data directory was copied, restored or moved; pausing jobs and durable events for at "
         "least " +
-        format_duration(kCopyHeldFor) +
-        " to check that the original node is not running; if you know that it is not, start with "
-        "--moved (Python: moved=True)");
+            format_duration(kCopyHeldFor) +
+            " to check that the original node is not running; if you know that it is not, start "
+            "with "
+            "--moved (Python: moved=True)");
   }
   return {};
 }

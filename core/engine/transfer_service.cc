@@ -48,7 +48,8 @@ void TransferService::follow_whereabouts() {
   parts_.retired = true;
   parts_.owner->refuse_adds(has_retired());
   if (parts_.owner->counts().unfinished > 0)
-    turn_.note(has_retired().message);  // a copy from before
+    turn_.note(LogCode::warning("node.retired"),
+               has_retired().message);  // a copy from before
 }
 
 // Who waits for it goes on at its new owner; another node is told which that is.
@@ -102,12 +103,14 @@ void TransferService::warn_of_stranded_jobs() {
   if (parts_.retired || parts_.generation.is_superseded()) return;
   const auto jobs = parts_.owner->unfinished_for_others();
   if (jobs == 0) return;
-  turn_.note("node " + node_.config.name + " closes with " + std::to_string(jobs) +
-             (jobs == 1 ? " unfinished job" : " unfinished jobs") +
-             " in its own store that other nodes have consumers for. A job runs only while the "
-             "node that stores it is open. To leave jobs with another store, close with hand_over "
-             "(Python: close(hand_over=True), C++: hand_over(), daemon: --hand-over), or open "
-             "the node without `data`");
+  turn_.note(
+      LogCode::warning("job.stranded"),
+      "node " + node_.config.name + " closes with " + std::to_string(jobs) +
+          (jobs == 1 ? " unfinished job" : " unfinished jobs") +
+          " in its own store that other nodes have consumers for. A job runs only while the "
+          "node that stores it is open. To leave jobs with another store, close with hand_over "
+          "(Python: close(hand_over=True), C++: hand_over(), daemon: --hand-over), or open "
+          "the node without `data`");
 }
 
 // --- Calls.

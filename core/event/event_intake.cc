@@ -520,4 +520,21 @@ std::uint64_t EventIntake::lost_bytes() const {
   return lost;
 }
 
+void EventIntake::metrics(MetricList& out) const {
+  out.counter("headrace_events_received_total", counts_.received,
+              "Events that arrived from other nodes.");
+  out.counter("headrace_events_queue_dropped_total", counts_.dropped,
+              "Copies of events that a registration's full buffer dropped.");
+  out.counter("headrace_events_missed_total", counts_.missed,
+              "Events that other nodes dropped because this node had no room.");
+  out.counter("headrace_events_unwanted_total", counts_.unwanted,
+              "Events that arrived and matched no registration.");
+  out.counter("headrace_events_malformed_total", counts_.malformed,
+              "Events and event frames that could not be decoded.");
+  out.counter("headrace_event_payloads_lost_total", counts_.lost,
+              "Large events that arrived incompletely.");
+  out.counter("headrace_event_lost_bytes_total", lost_bytes(),
+              "Bytes of events that were sent to this node and never arrived.");
+}
+
 }  // namespace headrace

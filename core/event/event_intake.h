@@ -34,6 +34,7 @@
 #include <utility>
 #include <vector>
 
+#include "core/base/metric_list.h"
 #include "core/event/evaluator.h"
 #include "core/event/latest_seen.h"
 #include "core/event/local_registrations.h"
@@ -169,6 +170,7 @@ class EventIntake final {
   MonoTime next_timer() const;
 
   const Counts& counts() const { return counts_; }
+  void metrics(MetricList& out) const;
   // Registrations that lose events, and nodes that drop events for this one.
   std::vector<SlowWatch<RegistrationId>::News> take_slow(MonoTime now);
   std::vector<SlowWatch<NodeId>::News> take_missed(MonoTime now);

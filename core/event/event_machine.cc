@@ -404,4 +404,18 @@ MonoTime EventMachine::next_timer() const {
   return at;
 }
 
+void EventMachine::metrics(MetricList& out) const {
+  out.counter("headrace_events_published_total", sender_.offered(),
+              "Best-effort events that this node published.");
+  out.counter("headrace_events_send_dropped_total", dropped(),
+              "Copies of events that this node dropped instead of sending them.");
+  out.gauge("headrace_event_send_queue_bytes", sender_.queued_bytes(),
+            "Bytes of events that wait for the sockets.");
+  out.gauge("headrace_event_backlog_bytes", sender_.held_bytes(),
+            "Bytes of large events that are being sent, and of the events behind them.");
+  out.counter("headrace_event_replies_dropped_total", requests_.dropped(),
+              "Replies that were too late or too large for their request.");
+  intake_.metrics(out);
+}
+
 }  // namespace headrace

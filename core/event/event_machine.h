@@ -21,6 +21,7 @@
 #include <utility>
 #include <vector>
 
+#include "core/base/metric_list.h"
 #include "core/call/event_row.h"
 #include "core/event/event_intake.h"
 #include "core/event/event_router.h"
@@ -166,6 +167,7 @@ class EventMachine final {
   const EventIntake& intake() const { return intake_; }
   const OpenRequests& requests() const { return requests_; }
   std::uint64_t dropped() const { return sender_.dropped() + local_dropped_; }  // copies
+  void metrics(MetricList& out) const;
 
   void invariants() const;  // see core/base/invariant.h
 

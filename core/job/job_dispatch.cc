@@ -171,7 +171,7 @@ void JobOwner::load_payload(Turn& turn, const Job& job) {
       if (read) return leave(later, *active);
       const JobPtr unread = end_dispatch(into->number, Next::kElsewhere);
       if (read.error().code == Code::kNotFound) {
-        later.note(read.error().message);
+        later.note(LogCode::warning("job.payload_lost"), read.error().message);
         return cancel(later, unread, JobState::kError, read.error().message);
       }
       at_hand_.tell(later, read.error());

@@ -120,6 +120,7 @@ void JobOwner::failed(Turn& turn, const JobPtr& job, std::optional<Millis> retry
   queues_.pause(lane);
   delay(turn, *job, job->stored());
   ++Queues::figures_of(lane).failed;
+  ++counts_.retried;
   notify(turn, News::kFailed, *job);
 }
 
@@ -151,6 +152,7 @@ void JobOwner::finish(Turn& turn, const JobPtr& ended, JobState state) {
   const bool well = state == JobState::kSucceeded;
   JobFigures& figures = Queues::figures_of(lane);
   ++(well ? figures.succeeded : figures.cancelled);
+  ++(well ? counts_.succeeded : counts_.unsuccessful);
   queues_.finish(lane);
   job.stored() ? journal_.end(turn, job) : unstored_.end(job, turn.mono);
   tell_seekers(ended);

@@ -506,4 +506,19 @@ void JobIntake::held_up() {
 
 MonoTime JobIntake::next_timer() const { return std::min({next_period_, next_repeat_, next_watch_}); }
 
+void JobIntake::metrics(MetricList& out) const {
+  std::uint64_t consumers = 0, prefetched = 0;
+  for (const auto& [number, consumer] : consumers_) {
+    if (!consumer.stopped) ++consumers;
+    prefetched += consumer.waiting.size();
+  }
+  out.gauge("headrace_consumers", consumers, "Job consumers on this node.");
+  out.gauge("headrace_consumer_jobs_prefetched", prefetched,
+            "Jobs that wait on this node for a free handler.");
+  out.gauge("headrace_consumer_jobs_running", running_.size(),
+            "Jobs that were passed to handlers on this node.");
+  out.gauge("headrace_consumer_completions_pending", completions_.size(),
+            "Outcomes that the owner node has not acknowledged yet.");
+}
+
 }  // namespace headrace::job

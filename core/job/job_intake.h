@@ -20,6 +20,7 @@
 #include <unordered_map>
 #include <vector>
 
+#include "core/base/metric_list.h"
 #include "core/base/random.h"
 #include "core/flow/auto_marks.h"
 #include "core/flow/window_receiver.h"
@@ -97,6 +98,7 @@ class JobIntake final {
   }
   bool told() const { return completions_.empty(); }  // every completion is answered
   std::size_t running() const { return running_.size(); }
+  void metrics(MetricList& out) const;
 
   // Mail of an owner. `life` is the sending node's incarnation. The payload of a job comes resolved.
   void on_item(Turn& turn, const NodeId& from, Incarnation life, const wire::JobItem& item, Bytes payload);

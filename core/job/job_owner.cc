@@ -53,7 +53,8 @@ Result<void> JobOwner::open(Turn& turn, const Snapshot& snapshot) {
   if (auto opened = journal_.open(turn, snapshot, config_.self, found); !opened) return opened;
   queues_.restored();
   if (nameless) {
-    turn.note("some jobs lost their topic in a power loss; they are listed without a topic and will "
+    turn.note(LogCode::warning("job.topic_lost"),
+              "some jobs lost their topic in a power loss; they are listed without a topic and will "
               "never run; add them again with new ids");
   }
   std::vector<std::uint64_t> running;
@@ -75,7 +76,8 @@ void JobOwner::restore(Turn& turn, JobReader& reader, const Standing& job) {
   const bool lapsed = !job.dispatch && job.course->lapsed.token != wire::Token{};
   if (lane == nullptr || job.dispatch || lapsed) {
     auto read = reader.job(job.number);
-    if (!read) turn.note(read.error().message);  // one that cannot be read must not stop the others
+    // One that cannot be read must not stop the others.
+      if (!read) turn.note(LogCode::warning("job.record_unreadable"), read.error().message);
     whole = read.value_or(nullptr);
   }
   if (lane == nullptr) {
@@ -212,6 +214,31 @@ JobOwner::Counts JobOwner::counts() const {
   counts.timers = by_wall_.timers() + by_store_clock_.timers();
   counts.bytes_at_hand = at_hand_.memory();
   return counts;
+}
+
+void JobOwner::metrics(MetricList& out) const {
+  const Counts now = counts();
+  out.gauge("headrace_jobs_unfinished", now.unfinished,
+            "Jobs that this node owns and that have not finished.");
+  out.gauge("headrace_jobs_queued", now.waiting,
+            "Jobs that this node owns and that wait for a consumer.");
+  out.gauge("headrace_jobs_active", now.active,
+            "Jobs that this node owns and has sent to a consumer.");
+  out.counter("headrace_jobs_dispatched_total", now.dispatched, "Deliveries of jobs to consumers.");
+  out.counter("headrace_jobs_succeeded_total", now.succeeded, "Jobs that finished as SUCCEEDED.");
+  out.counter("headrace_jobs_unsuccessful_total", now.unsuccessful,
+              "Jobs that finished in any other state.");
+  out.counter("headrace_jobs_retried_total", now.retried,
+              "Failed attempts after which the job was to run again.");
+  out.counter("headrace_jobs_requeued_total", now.taken_back,
+              "Deliveries that ended without an outcome.");
+  out.counter("headrace_job_completions_refused_total", now.refused_completions,
+              "Outcomes that arrived for a delivery that was no longer current.");
+  out.gauge("headrace_job_subqueues", now.lanes,
+            "Sub-queues in memory, one for each topic, priority and ordering key.");
+  out.gauge("headrace_job_timers", now.timers, "Timers in memory for delayed jobs.");
+  out.gauge("headrace_job_cache_bytes", now.bytes_at_hand,
+            "Memory used by jobs that are cached for dispatch.");
 }
 
 }  // namespace headrace::job

@@ -19,6 +19,7 @@
 #include <string>
 #include <vector>
 
+#include "core/base/metric_list.h"
 #include "core/base/random.h"
 #include "core/call/job_calls.h"
 #include "core/call/new_job.h"
@@ -179,8 +180,10 @@ class JobOwner final {
   struct Counts {
     std::uint64_t unfinished = 0, active = 0, waiting = 0, lanes = 0, timers = 0, bytes_at_hand = 0;
     std::uint64_t refused_completions = 0, dispatched = 0, taken_back = 0;
+    std::uint64_t succeeded = 0, unsuccessful = 0, retried = 0;
   };
   Counts counts() const;
+  void metrics(MetricList& out) const;
   // The unfinished jobs whose topics other live nodes consume. A look at all lanes.
   std::uint64_t unfinished_for_others();
 

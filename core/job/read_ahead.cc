@@ -134,7 +134,8 @@ void ReadAhead::end_turn(Turn& turn) {
 void ReadAhead::tell(Turn& turn, const Error& why) {
   if (turn.mono < tell_at_) return;
   tell_at_ = turn.mono + kTellAgain;
-  turn.note("cannot read waiting jobs from the store, will retry: " + why.message);
+  turn.note(LogCode::warning("job.read_failed"),
+            "cannot read waiting jobs from the store, will retry: " + why.message);
 }
 
 void ReadAhead::fetched(Turn& turn, Fetched jobs) {

@@ -137,7 +137,8 @@ void ChapterIndex::fold_some(Turn& turn, StoreTime now) {
 void ChapterIndex::folded(Turn& turn, std::uint64_t number, const Result<Folded>& result) {
   if (!result) {
     if (unreadable_.empty())
-      turn.note("cannot clean up finished jobs, will retry: " + result.error().message);
+      turn.note(LogCode::warning("job.cleanup_failed"),
+                "cannot clean up finished jobs, will retry: " + result.error().message);
     unreadable_.insert(number);
     retry_at_ = std::min(retry_at_, turn.mono + kFoldAgain);
     return;

@@ -82,9 +82,10 @@ Result<void> Journal::read_chapters(Turn& turn, const Snapshot& snapshot, const 
     if (chapter.fault()) {
       const auto rows = mend_chapter(turn, snapshot, first->chapter);
       if (!rows) return fail(rows.error());
-      turn.note(chapter.fault()->message + ": " + std::to_string(jobs) +
-                " of these jobs were recovered, and " + std::to_string(*rows) +
-                " records were moved to quarantine; `headrace store dump` shows them");
+      turn.note(LogCode::warning("job.records_quarantined"),
+                chapter.fault()->message + ": " + std::to_string(jobs) +
+                    " of these jobs were recovered, and " + std::to_string(*rows) +
+                    " records were moved to quarantine; `headrace store dump` shows them");
       if (jobs > 0) chapters_.add_rows(first->chapter, 1);
     } else {
       chapters_.add_rows(first->chapter, chapter.serials().size());

@@ -13,7 +13,6 @@ namespace headrace::job {
 namespace {
 
 namespace old = keys::format1;
-using Tell = std::function<void(const std::string&)>;
 
 constexpr std::size_t kReleasedFields = 21;
 constexpr std::size_t kOldPayloadInRow = 4096;
@@ -58,8 +57,7 @@ bool decode_old_job(BytesView body, Job& job, std::uint32_t& topic) {
 
 class Upgrade final {
  public:
-  Upgrade(Store& store, const Now& now, const Tell& note)
-      : store_(store), turn_(now), note_(note) {}
+  Upgrade(Store& store, const Now& now, const Log& note) : store_(store), turn_(now), note_(note) {}
 
   Result<void> run(const NodeId& node) {
     auto done = begin(node);
@@ -96,8 +94,9 @@ class Upgrade final {
                                    " MiB of free disk space: free some space and start again");
     }
     if (jobs > 0) {
-      note_("upgrading " + std::to_string(jobs) +
-            " jobs to store format 2; release 0.1 cannot open this store afterwards");
+      note_(LogCode::warning("store.upgrading"),
+            "upgrading " + std::to_string(jobs) +
+                " jobs to store format 2; release 0.1 cannot open this store afterwards");
     }
     meta::set_format_version(turn_.batch(Level::kDisk), meta::kFormatVersion);
     return journal_.open(turn_, snapshot, node, {[](auto...) {}, [](const auto&) {}});
@@ -142,8 +141,9 @@ class Upgrade final {
     std::uint32_t topic = 0;
     const auto opened = record::open(sealed);
     if (!opened || !decode_old_job(opened->body, job, topic)) {
-      return note_("the record of job " + std::to_string(job.number) +
-                   " is damaged and was not upgraded");
+      return note_(
+          LogCode::warning("store.job_not_upgraded"),
+          "the record of job " + std::to_string(job.number) + " is damaged and was not upgraded");
     }
     job.topic = topics_[topic];
     if (job.state == JobState::kSucceeded) {
@@ -172,7 +172,7 @@ class Upgrade final {
 
   Store& store_;
   Turn turn_;
-  const Tell& note_;
+  const Log& note_;
   Journal journal_{{}};
   std::map<std::uint32_t, std::string> topics_;
   std::map<std::uint64_t, Dispatch> dispatches_;
@@ -181,7 +181,7 @@ class Upgrade final {
 
 }  // namespace
 
-Result<void> upgrade(Store& store, const NodeId& node, const Now& now, const Tell& note) {
+Result<void> upgrade(Store& store, const NodeId& node, const Now& now, const Log& note) {
   // Each owner of format 1 wrote this row first, and it is the last one to go.
   const auto counter =
       store.snapshot().and_then([](const auto& rows) { return rows->get(old::job_numbers()); });

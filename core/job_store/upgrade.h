@@ -4,9 +4,7 @@
 // Before the store is used; blocks. Each batch moves whole jobs, so after a crash the next call goes on.
 #pragma once
 
-#include <functional>
-#include <string>
-
+#include "core/base/log.h"
 #include "core/store/store.h"
 #include "headrace/ids.h"
 #include "headrace/time.h"
@@ -15,7 +13,6 @@ namespace headrace::job {
 
 // Does nothing to any other store. A damaged record is told and left. kStore, kFull; if that is
 // for a table which can't be read, or for want of space, nothing has been changed.
-Result<void> upgrade(Store& store, const NodeId& node, const Now& now,
-                     const std::function<void(const std::string&)>& note);
+Result<void> upgrade(Store& store, const NodeId& node, const Now& now, const Log& note);
 
 }  // namespace headrace::job

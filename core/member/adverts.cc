@@ -229,7 +229,8 @@ bool Adverts::make_room(NodeId node, std::size_t bytes) {
   }
   const bool full = memory_ + bytes > limits::kAdvertsBytes;
   if (full && !full_) {
-    shared_.outputs.push_back(MemberNote{
+    shared_.outputs.push_back(Note{
+        LogCode::warning("member.metadata_limit"),
         "cannot store the registrations and consumers of node " + node.hex() +
         ": the memory limit for node metadata is reached, so that node may miss events and jobs "
         "from this node"});

@@ -18,6 +18,7 @@
 #include <string>
 #include <vector>
 
+#include "core/base/metric_list.h"
 #include "core/member/adverts.h"
 #include "core/member/generations.h"
 #include "core/member/joiner.h"
@@ -107,6 +108,7 @@ class Membership final {
   const MemberRecord* find(NodeId id) const { return shared_.table.find(id); }
   // Alive or suspect, this node included.
   std::size_t live() const { return shared_.table.live(); }
+  void metrics(MetricList& out) const;
   // Over all that is alive or suspect, with numbers and advert versions: equal for equal views.
   std::uint64_t view_hash() const { return shared_.table.hash(); }
   // Of this node or another; empty if none came yet. Valid until the next input. Kept while the
@@ -168,7 +170,7 @@ class Membership final {
   void gossip_tick();
   void sync_with_somebody();
   void sync_tick();
-  void note(std::string text) { shared_.outputs.push_back(MemberNote{std::move(text)}); }
+  void note(LogCode code, std::string text) { shared_.outputs.push_back(Note{code, std::move(text)}); }
 
   Shared shared_;
   Prober prober_;

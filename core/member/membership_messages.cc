@@ -53,7 +53,8 @@ void Membership::on(NodeId from, const HelloAck& ack) {
     const auto& there = ack.self.about->control_endpoint;
     if (lives_here(there)) return;
     if (!twin_.answered(there, ack.self.numbers)) return;
-    return note("another node with this node's identity is running at " + there +
+    return note(LogCode::warning("member.duplicate_identity"),
+                "another node with this node's identity is running at " + there +
                 ", probably because the data directory was copied; stop one of the two, or give it "
                 "an empty data directory");
   }
@@ -76,7 +77,8 @@ void Membership::on(NodeId from, const HelloAck& ack) {
 
 void Membership::on(NodeId from, const Reject& reject) {
   if (reject.reason != RejectReason::kSuperseded) {
-    return note("node " + from.hex() + " refused to let this node join: " + reject.text);
+    return note(LogCode::warning("member.join_refused"),
+                "node " + from.hex() + " refused to let this node join: " + reject.text);
   }
   // It went to an address, where another node may live by now.
   if (reject.node == shared_.self_id && reject.generation > generations_.of(shared_.self_id)) {

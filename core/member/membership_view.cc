@@ -88,7 +88,10 @@ bool Membership::unexpected(const MemberRecord& member, const Update& death) con
 
 void Membership::join(const Update& update) {
   if (shared_.table.all().size() >= limits::kMembers) {
-    if (!full_) note("ignoring node " + update.about->name + ": the limit of members is reached");
+    if (!full_) {
+      note(LogCode::warning("member.limit_reached"),
+           "ignoring node " + update.about->name + ": the limit of members is reached");
+    }
     full_ = true;
     return;
   }
@@ -110,7 +113,8 @@ void Membership::warn_of_namesake(const MemberRecord& member) {
   // There are only 4,096 generated names, so they coincide in any large cluster. That is no mistake.
   if (name == name_of(shared_.self().id()) && name == name_of(member.id())) return;
   warned_of_namesake_ = true;
-  note("node " + member.id().hex() + " at " + member.about().control_endpoint +
+  note(LogCode::warning("member.duplicate_name"),
+       "node " + member.id().hex() + " at " + member.about().control_endpoint +
        " has this node's name, " + name +
        "; give each node a name of its own with --name (Python: name=)");
 }
@@ -248,7 +252,8 @@ void Membership::begin_above(Incarnation incarnation) {
   if (incarnation < numbers().incarnation || incarnation <= highest_seen_) return;
   highest_seen_ = incarnation;
   if (incarnation >= limits::kIncarnations) {
-    return note("this node's incarnation number has reached its limit, so other nodes ignore it; "
+    return note(LogCode::warning("member.incarnation_limit"),
+                "this node's incarnation number has reached its limit, so other nodes ignore it; "
                 "start it with a new data directory to give it a new identity");
   }
   shared_.outputs.push_back(IncarnationSeen{incarnation});
@@ -283,6 +288,24 @@ void Membership::forget_old() {
     shared_.outputs.push_back(MemberChanged{id, state, state, MemberChanged::What::kForgotten});
   }
   full_ = full_ && old.empty();
+}
+
+void Membership::metrics(MetricList& out) const {
+  const auto in = [this](MemberState state) {
+    std::uint64_t count = 0;
+    for (const MemberRecord& member : members()) count += member.state == state ? 1 : 0;
+    return count;
+  };
+  out.gauge("headrace_members_alive", in(MemberState::kAlive),
+            "Members that are alive, including this node.");
+  out.gauge("headrace_members_suspect", in(MemberState::kSuspect),
+            "Members that have stopped answering and may be dead.");
+  out.gauge("headrace_members_dead", in(MemberState::kDead),
+            "Members that were declared dead and are still remembered.");
+  out.gauge("headrace_members_left", in(MemberState::kLeft),
+            "Members that have left and are still remembered.");
+  out.gauge("headrace_member_health_score", shared_.health.score(),
+            "0 if this node is healthy, and higher while its own probes fail or run late.");
 }
 
 }  // namespace headrace

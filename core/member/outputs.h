@@ -5,6 +5,7 @@
 #include <string>
 #include <variant>
 
+#include "core/base/log.h"
 #include "core/wire/member.h"
 #include "headrace/bytes.h"
 #include "headrace/ids.h"
@@ -70,12 +71,7 @@ struct RoundTrip {
   std::optional<WallTime> clock{};  // the member's, when it answered
 };
 
-struct MemberNote {
-  std::string text;
-};
-
 using MemberOutput = std::variant<SendMember, MemberChanged, MemberRestarted, MemberMoved,
-                                  AdvertChanged, IncarnationSeen, RoundTrip, MemberNote,
-                                  GenerationSeen>;
+                                  AdvertChanged, IncarnationSeen, RoundTrip, Note, GenerationSeen>;
 
 }  // namespace headrace

@@ -152,7 +152,8 @@ void Line::read_ahead(Turn& turn) {
       read_at_ = later.mono + kReadAgain;
       const auto why = fit_text("its stored events cannot be read: " + read->error().message,
                                 limits::kErrorBytes);
-      if (std::exchange(unread_, why) != why) later.note(label_ + ": " + why);
+      if (std::exchange(unread_, why) != why)
+        later.note(LogCode::warning("durable.read_failed"), label_ + ": " + why);
     };
   });
 }
@@ -265,8 +266,9 @@ void Line::tell(Turn& turn) {
   if (turn.mono < tell_at_) return wake_at(tell_at_);
   tell_at_ = turn.mono + kTellEvery;
   for (const auto& [what, count] : std::exchange(untold_, {})) {
-    turn.note(label_ + ": " + std::to_string(count) + (count == 1 ? " event " : " events ") +
-              std::string(what) + (what == kBecameDead ? ": " + last_error_ : ""));
+    turn.note(LogCode::warning("durable.events_not_delivered"),
+              label_ + ": " + std::to_string(count) + (count == 1 ? " event " : " events ") +
+                  std::string(what) + (what == kBecameDead ? ": " + last_error_ : ""));
   }
 }
 

@@ -53,7 +53,8 @@ Result<void> Marks::open(Turn& turn, const Snapshot& store) {
       const auto why = "the position in the delivery stream from node " + name.first.hex() +
                        " to " + name.second + " is damaged";
       quarantine(turn.batch(Level::kDisk), space + Bytes(key), value, why);
-      turn.note(why + ": events that were in transit may be delivered twice");
+      turn.note(LogCode::warning("durable.position_damaged"),
+                why + ": events that were in transit may be delivered twice");
     };
     key.front() == kMarkRow ? read(ends_[name].mark) : read(ends_[name].past);
     return true;

@@ -28,8 +28,10 @@ Result<void> Relay::open(Turn& turn, const Snapshot& store) {
   FoundLine unrouted;
   for (const FoundLine& found : *lines) {
     if (found.rebuilt) {
-      turn.note("the delivery state of the durable events for '" + found.name.name +
-                "' is damaged: its counters restart at 0, and some events may be delivered twice");
+      turn.note(
+          LogCode::warning("durable.state_damaged"),
+          "the delivery state of the durable events for '" + found.name.name +
+              "' is damaged: its counters restart at 0, and some events may be delivered twice");
     }
     if (found.name.kind == LineName::Kind::kStream) add_stream(found);
     if (found.name == LineName{LineName::Kind::kInbox, {}, found.name.name})
@@ -116,10 +118,14 @@ void Relay::set_registration(Turn& turn, const NodeId& node, const std::string& 
     turn.act(DurableEnded{name});
     if (inbox(name).head().inbox.spent) return;
     inbox(name).set_generation(turn, inbox(name).head().generation + 1);
-    return turn.note("the durable registration " + name + " was removed by an operator");
+    return turn.note(LogCode::warning("durable.registration_removed"),
+                     "the durable registration " + name + " was removed by an operator");
   }
   auto made = Registered::make(node, name, std::move(*record));
-  if (!made) return turn.note(made.error().message + "; this registration is ignored");
+  if (!made) {
+    return turn.note(LogCode::warning("durable.registration_invalid"),
+                     made.error().message + "; this registration is ignored");
+  }
   made->stream = &add_stream({{LineName::Kind::kStream, node, name}});
   made->stream->set_options(name + "@" + made->record.node_name, made->record.options);
   if (made->stream->head().generation != made->record.generation) {
@@ -197,28 +203,31 @@ void Relay::skipped(Turn& turn, const NodeId& from, const std::string& name, std
   inbox(name).counts(turn).skipped += rows;
   if (turn.mono < tell_skips_at_) return;
   tell_skips_at_ = turn.mono + std::chrono::seconds{1};
-  turn.note(name + "/inbox: events of node " + from.hex() +
-            " will not arrive, because that node dropped them or marked them DEAD: " +
-            std::to_string(inbox(name).head().counts.skipped) + " so far");
+  turn.note(LogCode::warning("durable.events_skipped"),
+            name + "/inbox: events of node " + from.hex() +
+                " will not arrive, because that node dropped them or marked them DEAD: " +
+                std::to_string(inbox(name).head().counts.skipped) + " so far");
 }
 
 void Relay::diverged(Turn& turn, const NodeId& from, const std::string& name, std::uint64_t lost) {
   if (name == kParcels) {
-    return turn.note(lost > 0
-                         ? "this store was restored from an older copy, and lacks jobs that node " +
-                               from.hex() + " had sent"
-                         : "node " + from.hex() +
-                               " was restored from an older copy, and may send jobs again");
+    return turn.note(
+        LogCode::warning("job.transfer_diverged"),
+        lost > 0
+            ? "this store was restored from an older copy, and lacks jobs that node " + from.hex() +
+                  " had sent"
+            : "node " + from.hex() + " was restored from an older copy, and may send jobs again");
   }
   // The copy may be older than the registration.
   if (inboxes_.contains(name) || (lost > 0 && name.find('\0') == std::string::npos)) {
     ++inbox(name).counts(turn).diverged;
     inbox(name).counts(turn).lost += lost;
   }
-  turn.note(name + "/inbox has diverged from node " + from.hex() + ": " +
-            (lost > 0 ? "this store was restored from an older copy, and lacks " +
-                            std::to_string(lost) + " of its events"
-                      : "the store of that node was restored from an older copy"));
+  turn.note(LogCode::warning("durable.inbox_diverged"),
+            name + "/inbox has diverged from node " + from.hex() + ": " +
+                (lost > 0 ? "this store was restored from an older copy, and lacks " +
+                                std::to_string(lost) + " of its events"
+                          : "the store of that node was restored from an older copy"));
 }
 
 // --- Turns.

@@ -6,6 +6,7 @@
 
 #include <memory>
 
+#include "core/base/metric_list.h"
 #include "core/call/durable_calls.h"
 #include "core/outbox/inbox.h"
 #include "core/outbox/marks.h"
@@ -93,6 +94,7 @@ class Relay final : private Marks::Taker {
 
   // relay_operations.cc
   OutboxInfo info(MonoTime now, const std::string& only = {}) const;
+  void metrics(MetricList& out) const;
   void look(Turn& turn, const call::ViewOutbox& call, std::function<void(Result<Bytes>)> seen);
   void change(Turn& turn, const call::ChangeOutbox& call, Line::Counted done);  // but kRemove
 

@@ -142,4 +142,41 @@ void Relay::end_passes(Turn& turn) {
   for (const auto& [to, stream] : streams_) bound(*stream);
 }
 
+void Relay::metrics(MetricList& out) const {
+  std::uint64_t outgoing = 0, sent = 0, incoming = 0, handled = 0;
+  std::uint64_t dead = 0, dropped = 0, diverged = 0;
+  const auto sum = [&](const Line& line, std::uint64_t& pending, std::uint64_t& done) {
+    const Head::Counts& counts = line.head().counts;
+    pending += line.pending();
+    done += counts.sent;
+    dead += counts.dead;
+    dropped += counts.dropped;
+    diverged += counts.diverged;
+  };
+  for (const auto& [to, stream] : streams_) {
+    if (to.second != kParcels) sum(*stream, outgoing, sent);
+  }
+  for (const auto& [name, inbox] : inboxes_) sum(*inbox, incoming, handled);
+  out.gauge("headrace_durable_registrations", registrations_.size(),
+            "Durable registrations in the cluster that this node knows.");
+  out.gauge("headrace_durable_events_unrouted", unrouted_->pending(),
+            "Durable events that wait until this node knows the cluster's registrations.");
+  out.counter("headrace_durable_events_unwanted_total", unrouted_->no_destination(),
+              "Durable events that matched no durable registration and were not kept.");
+  out.gauge("headrace_durable_events_outgoing", outgoing,
+            "Copies of durable events that wait to be sent.");
+  out.counter("headrace_durable_events_sent_total", sent,
+              "Copies of durable events that their destination has stored.");
+  out.gauge("headrace_durable_events_incoming", incoming,
+            "Durable events that wait for a callback on this node.");
+  out.counter("headrace_durable_events_handled_total", handled,
+              "Durable events that callbacks on this node have handled.");
+  out.gauge("headrace_durable_events_dead", dead,
+            "DEAD durable events (dead letters) on this node.");
+  out.gauge("headrace_durable_events_dropped", dropped,
+            "Durable events that were dropped and are not known to have arrived.");
+  out.counter("headrace_durable_divergences_total", diverged,
+              "Times that a delivery stream found that a store was restored from a copy.");
+}
+
 }  // namespace headrace::outbox

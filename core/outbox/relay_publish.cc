@@ -100,10 +100,12 @@ Result<std::vector<Stored>> Relay::publish(Turn& turn, const std::vector<BytesVi
 void Relay::warn_of_used_id(Turn& turn, const EventRow& event) {
   if (turn.mono < warn_of_ids_at_) return;
   warn_of_ids_at_ = turn.mono + std::chrono::minutes{1};
-  turn.note("a durable event at " + shown(event.topic) + " was not stored, because its id " +
-            event.id.hex() +
-            " belongs to a different event of the last ten minutes. Give each event an id of its "
-            "own. This warning appears at most once a minute");
+  turn.note(
+      LogCode::warning("durable.id_reused"),
+      "a durable event at " + shown(event.topic) + " was not stored, because its id " +
+          event.id.hex() +
+          " belongs to a different event of the last ten minutes. Give each event an id of its "
+          "own. This warning appears at most once a minute");
 }
 
 void Relay::tell_stored(Turn& turn) {
@@ -135,7 +137,7 @@ Result<void> Relay::open_retained(Turn& turn, const Snapshot& store) {
     } else {
       const auto why = "the retained event of " + shown(topic) + " is damaged";
       quarantine(turn.batch(Level::kDisk), retained_key(topic), value, why);
-      turn.note(why);
+      turn.note(LogCode::warning("durable.retained_event_damaged"), why);
     }
     return true;
   });

@@ -169,11 +169,13 @@ void Stream::rejoin(Turn& turn) {
   if (!std::exchange(mine.stream.rejoining, true)) {
     ++mine.counts.diverged;
     mine.counts.lost += rejoin.count;
-    turn.note(label() + " has diverged: " +
-              (rejoin.count > 0 ? "its store was restored from an older copy, and lacks " +
-                                      std::to_string(rejoin.count) + " events that it had been sent"
-                                : "this node's store was restored from an older copy, and lacks "
-                                  "events that the receiver already has"));
+    turn.note(
+        LogCode::warning("durable.stream_diverged"),
+        label() + " has diverged: " +
+            (rejoin.count > 0 ? "its store was restored from an older copy, and lacks " +
+                                    std::to_string(rejoin.count) + " events that it had been sent"
+                              : "this node's store was restored from an older copy, and lacks "
+                                "events that the receiver already has"));
   }
   open(turn, std::move(rejoin));
 }

@@ -53,12 +53,14 @@ void Unrouted::count_unwanted(Turn& turn, std::string_view topic) {
   ++change(turn).counts.skipped;
   if (warned_.size() >= kWarnedTopics || warned_.contains(topic)) return;
   warned_.emplace(topic);
-  turn.note("a durable event at " + shown(topic) +
-            " was not kept, because no durable registration wants it. Register the consumer first, "
-            "or publish with `require` to get an error instead. `headrace outbox list` counts such "
-            "events, and " +
-            (warned_.size() < kWarnedTopics ? "this topic is not logged again"
-                                            : "no further topic is logged"));
+  turn.note(
+      LogCode::warning("durable.no_destination"),
+      "a durable event at " + shown(topic) +
+          " was not kept, because no durable registration wants it. Register the consumer first, "
+          "or publish with `require` to get an error instead. `headrace outbox list` counts such "
+          "events, and " +
+          (warned_.size() < kWarnedTopics ? "this topic is not logged again"
+                                          : "no further topic is logged"));
 }
 
 }  // namespace headrace::outbox

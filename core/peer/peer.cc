@@ -216,4 +216,18 @@ const job::JobOwner* Peer::owner() const { return engine_ ? store()->owner.get()
 
 bool Peer::queues_refuse_adds() const { return owner()->queues().shapes_adds(); }
 
+void Peer::metrics(MetricList& out) const {
+  out.counter("headrace_frames_malformed_total", bad_frames_,
+              "Incoming frames and messages that could not be decoded.");
+  out.counter("headrace_messages_unknown_total", unknown_kinds_,
+              "Incoming messages of an unknown kind, usually from a newer release.");
+  out.counter("headrace_messages_misdirected_total", strange_mail_,
+              "Incoming messages for another cluster, node or incarnation, or from no member.");
+  node_.membership.metrics(out);
+  intake_.metrics(out);
+  router_.metrics(out);
+  if (engine_) engine_->metrics(out);
+  if (node_.config.other_metrics) node_.config.other_metrics(out);
+}
+
 }  // namespace headrace

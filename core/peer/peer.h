@@ -16,6 +16,7 @@
 #include <string>
 #include <vector>
 
+#include "core/base/metric_list.h"
 #include "core/context/node_context.h"
 #include "core/job/job_intake.h"
 #include "core/peer/commit_gate.h"
@@ -102,6 +103,7 @@ class Peer final : private NodePort {
   bool ready() const { return node_.membership.ready() || is_superseded(); }
   std::size_t live_members() const { return node_.membership.live(); }  // this one included
   std::vector<Member> members(const Now& now) const;
+  void metrics(MetricList& out) const;  // of the whole node
   bool queues_refuse_adds() const;  // some may, with a store
   const PeerConfig& config() const { return node_.config; }
   const job::JobIntake& intake() const { return intake_; }
@@ -143,6 +145,7 @@ class Peer final : private NodePort {
   Result<Answer> answer(const Caller& caller, call::Hello& call) const;
   Result<Answer> answer(const Caller& caller, call::ListMembers& call) const;
   Result<Answer> answer(const Caller& caller, call::ListRegistrations& call) const;
+  Result<Answer> answer(const Caller& caller, call::ReadMetrics& call) const;
   Result<Answer> answer(const Caller& caller, call::ViewQueues& call) const;
   Result<Answer> answer(const Caller& caller, call::Subscribe& call);
   Result<Answer> answer(const Caller& caller, call::Unsubscribe& call);

@@ -37,13 +37,20 @@ Result<Answer> Peer::answer(const Caller&, call::Hello&) const {
                   config.cluster,
                   config.data_endpoint,
                   config.has_store,
-                  true};
+                  /*has_queues=*/true,
+                  /*has_metrics=*/true};
 }
 
 Result<Answer> Peer::answer(const Caller&, call::ListMembers&) const { return members(turn_); }
 
 Result<Answer> Peer::answer(const Caller&, call::ListRegistrations&) const {
   return node_.events.registrations();
+}
+
+Result<Answer> Peer::answer(const Caller&, call::ReadMetrics&) const {
+  MetricList list;
+  metrics(list);
+  return list.all();
 }
 
 Result<Answer> Peer::answer(const Caller&, call::ViewQueues&) const {

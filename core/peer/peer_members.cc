@@ -47,7 +47,7 @@ void Peer::follow_membership() {
     } else if (const auto* trip = std::get_if<RoundTrip>(&output)) {
       pings_[trip->member].answered(turn_.mono, trip->took, trip->clock, turn_.wall);
       intake_.on_round_trip(trip->member, trip->took);
-    } else if (auto* text = std::get_if<MemberNote>(&output)) {
+    } else if (auto* text = std::get_if<Note>(&output)) {
       turn_.note(std::move(*text));
     }
   }
@@ -120,7 +120,8 @@ void Peer::follow(const AdvertChanged& change) {
   if (bytes.empty()) return;
   const auto advert = decode_advert(bytes);
   if (!advert)
-    return turn_.note("ignoring an update from node " + change.id.hex() + ": " + advert.error().message);
+    return turn_.note(LogCode::warning("member.metadata_invalid"),
+                      "ignoring an update from node " + change.id.hex() + ": " + advert.error().message);
   node_.declared.set(change.id, advert->declared, advert->declared_hashes);
   router_.on_advert(change.id, *advert);
   if (engine_) engine_->on_advert(change.id, *advert);

@@ -14,6 +14,7 @@ namespace headrace {
 namespace {
 
 constexpr Millis kTellDeclaredAfter{100};  // a program may declare thousands, one by one
+constexpr Millis kHelloWait{30'000};
 
 template <typename Call>
 NodeId addressee_of(const Call& call) {
@@ -154,6 +155,19 @@ void CallRouter::pass_on(Ticket ticket, call::Declare&, const NodeId&) {
 template <>
 void CallRouter::pass_on(Ticket ticket, call::HandOver&, const NodeId&) {
   close_call(ticket, call::to_bytes(Headway{}));  // There is nothing to hand over.
+}
+
+// A node of an earlier release would ignore the call. Every release answers a Hello, so a Hello goes
+// along, and its answer ends the call if no other answer will come.
+template <>
+void CallRouter::pass_on(Ticket ticket, call::ReadMetrics& call, const NodeId& to) {
+  const Ticket hello = desk_.open({}, turn_.mono + kHelloWait);
+  desk_.at(hello).then = [this, ticket](const Answer& answer) {
+    const auto& greeting = std::get<Greeting>(answer);
+    if (!greeting.has_metrics) close_call(ticket, fail(call::has_no_metrics(greeting.name)));
+  };
+  forward(hello, call::Hello{}, to);
+  forward(ticket, call, to);
 }
 
 void CallRouter::dispatch(Ticket ticket, call::Any& call) {

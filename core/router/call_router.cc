@@ -193,7 +193,7 @@ void CallRouter::pass_on_warning(Ticket ticket, BytesView answer) {
   ScheduleAnswer told;
   if (open != nullptr && open->caller.kind == Caller::Kind::kProgram &&
       call::from_body(answer, told) && !told.warning.empty())
-    turn_.note(std::move(told.warning));
+    turn_.note(LogCode::warning("schedule.change_warning"), std::move(told.warning));
 }
 
 void CallRouter::tick() {
@@ -205,6 +205,13 @@ void CallRouter::tick() {
 
 MonoTime CallRouter::next_timer() const {
   return std::min({desk_.next_timer(), subscriptions_.next_timer(), owner_choice_.next_timer()});
+}
+
+void CallRouter::metrics(MetricList& out) const {
+  out.gauge("headrace_calls_pending", desk_.size(),
+            "Calls that wait for an answer, including the call for these metrics.");
+  out.gauge("headrace_client_subscriptions", subscriptions_.size(),
+            "Subscriptions that clients hold at this node.");
 }
 
 void CallRouter::overdue(Ticket ticket) {

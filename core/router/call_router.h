@@ -10,6 +10,7 @@
 #include <functional>
 #include <set>
 
+#include "core/base/metric_list.h"
 #include "core/context/new_durables.h"
 #include "core/context/node_context.h"
 #include "core/router/call_actions.h"
@@ -53,6 +54,7 @@ class CallRouter final {
   // The job that the call waits for has moved to `owner`.
   void follow_job(Ticket ticket, const JobId& job, const NodeId& owner);
   std::vector<OwnerInfo> owners() const;
+  void metrics(MetricList& out) const;
 
   Desk& desk() { return desk_; }
   const Desk& desk() const { return desk_; }

@@ -31,6 +31,7 @@ class ClientSubscriptions final {
   void on_client_gone(const Bytes& routing_id);
   void drop_silent_clients();
   MonoTime next_timer() const { return next_client_check_; }
+  std::size_t size() const { return subscriptions_.size(); }
 
   void invariants() const;
 

@@ -75,6 +75,7 @@ class Desk final {
   void close_of_program(std::uint64_t number);
   std::vector<Entry> close_all();
 
+  std::size_t size() const { return calls_.size(); }
   // The calls that another node is to answer, oldest first.
   std::vector<Ticket> forwarded() const;
   std::vector<Ticket> changing_or_waiting() const;

@@ -64,7 +64,8 @@ Result<void> Marks::open(Turn& turn, const Snapshot& store) {
     const auto why =
         "the last-fired time of schedule " + shown(cursor->key().substr(1)) + " cannot be read";
     quarantine(turn.batch(Level::kDisk), cursor->key(), cursor->value(), why);
-    turn.note(why + ": unless another node has a copy, the schedule applies its `catch_up` rule");
+    turn.note(LogCode::warning("schedule.last_run_unreadable"),
+              why + ": unless another node has a copy, the schedule applies its `catch_up` rule");
   }
   return cursor->status();
 }

@@ -65,7 +65,8 @@ void Scheduler::follow(Turn& turn, const std::string& name, bool made_here) {
     return;
   Record record;
   if (!check_schedule_name(name) || !call::from_bytes(*stored->value, record)) {
-    turn.note("ignoring the cluster setting " + record_name + ": it is not a valid schedule");
+    turn.note(LogCode::warning("schedule.setting_invalid"),
+              "ignoring the cluster setting " + record_name + ": it is not a valid schedule");
     return forget(name);
   }
   const bool is_new = find(name, record.born) == nullptr;
@@ -87,7 +88,8 @@ void Scheduler::follow(Turn& turn, const std::string& name, bool made_here) {
   }
   assign(turn, entry);
   if (!entry.times && entry.role != Role::kNone)
-    turn.note(entry.times.error().message + "; the schedule does not fire");
+    turn.note(LogCode::warning("schedule.cannot_fire"),
+              entry.times.error().message + "; the schedule does not fire");
 }
 
 void Scheduler::count(const Entry& entry, bool in) {

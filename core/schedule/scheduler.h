@@ -9,6 +9,7 @@
 // is due in it.
 #pragma once
 
+#include "core/base/metric_list.h"
 #include "core/call/schedule_calls.h"
 #include "core/schedule/declared.h"
 #include "core/schedule/exchange.h"
@@ -69,6 +70,7 @@ class Scheduler final {
   // scheduler_view.cc
   Result<ScheduleAnswer> view(const Now& now, const call::ViewSchedules& call,
                               const NodeId& caller = {}) const;
+  void metrics(MetricList& out) const;
 
   // Once a turn, before the jobs end theirs; and behind that.
   void fire_due(Turn& turn, Conditions conditions);
@@ -178,6 +180,7 @@ class Scheduler final {
   MonoTime tell_restart_at_{};                     // thousands may restart together
   bool has_fired_ = false;                         // in this turn
   After stored_;
+  ScheduleCounts totals_;  // of this node, over all schedules
 };
 
 }  // namespace headrace::schedule

@@ -24,7 +24,8 @@ void Scheduler::follow_clock(Turn& turn) {
     const bool waits = entry.role != Role::kNone && entry.floor() > turn.wall + kFarAhead &&
                        !is_stranded(entry, turn.wall);
     if (waits && !std::exchange(told, true))
-      turn.note("schedule " + name + " (and possibly others): " + clock_remark(entry, turn.wall));
+      turn.note(LogCode::warning("schedule.waits_for_clock"),
+                "schedule " + name + " (and possibly others): " + clock_remark(entry, turn.wall));
   }
 }
 
@@ -44,12 +45,13 @@ void Scheduler::restart(Turn& turn, Entry& entry) {
   const auto kept = put(turn, before.name, record, random_id<wire::ChangeId>(random_));
   if (turn.mono >= tell_restart_at_) {
     tell_restart_at_ = turn.mono + kTellRestartAgain;
-    turn.note("schedule " + before.name + " (and possibly others) had already reached " +
-              format_rfc3339(record.reached) + ", but the clock shows " +
-              format_rfc3339(turn.wall) +
-              ". Either a clock was ahead earlier, or this node's clock is behind. " +
-              (kept ? "The schedule continues from the present time"
-                    : "The schedule cannot continue: " + kept.error().message));
+    turn.note(LogCode::warning("schedule.clock_went_back"),
+              "schedule " + before.name + " (and possibly others) had already reached " +
+                  format_rfc3339(record.reached) + ", but the clock shows " +
+                  format_rfc3339(turn.wall) +
+                  ". Either a clock was ahead earlier, or this node's clock is behind. " +
+                  (kept ? "The schedule continues from the present time"
+                        : "The schedule cannot continue: " + kept.error().message));
   }
   if (!kept) return arm(entry, turn.wall + kRestartAgain);
   Mark& mark = *entries_.at(before.name).mark;

@@ -66,6 +66,7 @@ std::uint64_t Scheduler::step(Turn& turn, Entry& entry) {
   if (was_set || pause.passed >= due) {
     mark.through = pause.passed;
     mark.counts.missed += pause.missed;
+    totals_.missed += pause.missed;
     marks_.changed(mark, true);
     arm(entry);
   } else {
@@ -100,10 +101,12 @@ std::optional<WallTime> Scheduler::expiry_of(const Now& now, const Entry& entry,
 void Scheduler::warn(Turn& turn, Entry& entry) {
   const bool orphan = is_orphan(turn, entry);
   if (std::exchange(entry.told_orphan, orphan) || !orphan) return;
-  turn.note("schedule " + entry.name() +
-            " is orphaned but keeps firing: " + describe(entry.record.declarer) +
-            " defined it, but no running node does; to stop it, run `headrace schedule remove " +
-            entry.name() + "`");
+  turn.note(
+      LogCode::warning("schedule.orphaned"),
+      "schedule " + entry.name() +
+          " is orphaned but keeps firing: " + describe(entry.record.declarer) +
+          " defined it, but no running node does; to stop it, run `headrace schedule remove " +
+          entry.name() + "`");
 }
 
 // The job may have to be looked up first, and anything may happen meanwhile.
@@ -142,18 +145,22 @@ void Scheduler::fired(Turn& turn, Entry& entry, const Occasion& occasion,
     return arm(entry, run.error().code == Code::kClosed ? WallTime{} : turn.wall + kTryAgain);
   const auto refusal = run ? std::string() : fit_text(run.error().message, limits::kErrorBytes / 2);
   if (std::exchange(mark.refusal, refusal).empty() && !run)
-    turn.note("schedule " + mark.name + " lost a run: " + refusal);
+    turn.note(LogCode::warning("schedule.run_lost"),
+              "schedule " + mark.name + " lost a run: " + refusal);
   if (!run) {
     mark.through = std::max(mark.through, occasion.due);
     ++mark.counts.refused;
+    ++totals_.refused;
   } else if (run->skipped) {
     ++mark.counts.skipped;
+    ++totals_.skipped;
   } else if (!mark.last || mark.last->id != run->id) {
     if (entry.record.definition.overlap == Overlap::kCancel && !run->event && mark.last &&
         mark.last_is_open())
       port_.stop(mark.last->id);
     mark.last = {occasion.due, turn.wall, run->id, self_};
     ++mark.counts.fired;
+    ++totals_.fired;
     mark.counts.caught_up += occasion.caught_up ? 1 : 0;
   }
   marks_.changed(mark, true);

@@ -104,4 +104,17 @@ Result<ScheduleAnswer> Scheduler::view(const Now& now, const call::ViewSchedules
   return answer;
 }
 
+void Scheduler::metrics(MetricList& out) const {
+  out.gauge("headrace_schedules", entries_.size() - ended_.size(),
+            "Schedules in the cluster that this node knows.");
+  out.counter("headrace_schedule_runs_fired_total", totals_.fired,
+              "Runs of schedules that this node fired.");
+  out.counter("headrace_schedule_runs_skipped_total", totals_.skipped,
+              "Runs that were skipped because the previous run had not finished.");
+  out.counter("headrace_schedule_runs_missed_total", totals_.missed,
+              "Runs whose time had passed and that were not caught up.");
+  out.counter("headrace_schedule_runs_refused_total", totals_.refused,
+              "Runs that were lost because their job or event was refused.");
+}
+
 }  // namespace headrace::schedule

@@ -61,16 +61,19 @@ void ExpectedRecords::review(MonoTime now, const SettingsTable& table) {
       note_giving_up(node);
     } else if (lacks && now >= lack.warn_at) {
       lack.warn_at = kNever;
-      notes_.push_back("durable events stay unrouted, because " + lack_text(node));
+      notes_.push_back({LogCode::warning("settings.registration_missing"),
+                        "durable events stay unrouted, because " + lack_text(node)});
     }
     at = lacks && now < lack.give_up_at ? std::next(at) : lacking_.erase(at);
   }
 }
 
 void ExpectedRecords::note_giving_up(const NodeId& node) {
-  notes_.push_back(lack_text(node) +
-                   ". That node is gone or not reachable, so durable events are routed without the "
-                   "registration until the node returns");
+  notes_.push_back(
+      {LogCode::warning("settings.registration_given_up"),
+       lack_text(node) +
+           ". That node is gone or not reachable, so durable events are routed without "
+           "the registration until the node returns"});
 }
 
 MonoTime ExpectedRecords::next_timer() const {

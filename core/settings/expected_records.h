@@ -11,6 +11,7 @@
 #include <string>
 #include <vector>
 
+#include "core/base/log.h"
 #include "core/settings/freshness.h"
 #include "core/settings/settings_table.h"
 
@@ -47,7 +48,7 @@ class ExpectedRecords final {
   bool empty() const { return lacking_.empty(); }
   bool awaits(const NodeId& node) const { return lacking_.contains(node); }
   std::string why() const;  // empty if nothing is lacking
-  std::vector<std::string> take_notes() { return std::exchange(notes_, {}); }
+  std::vector<Note> take_notes() { return std::exchange(notes_, {}); }
 
  private:
   struct Lack {
@@ -67,7 +68,7 @@ class ExpectedRecords final {
   const NameOfNode name_of_;
   std::map<NodeId, Lack> lacking_;
   std::map<NodeId, Seen> seen_;  // of live members, in their present incarnation
-  std::vector<std::string> notes_;
+  std::vector<Note> notes_;
 };
 
 }  // namespace headrace

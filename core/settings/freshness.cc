@@ -35,11 +35,15 @@ void Freshness::restart(MonoTime now) {
 void Freshness::set_written_off(MonoTime now, bool written_off) {
   if (std::exchange(written_off_, written_off) == written_off) return;
   restart(now);
-  notes_.push_back(
-      written_off ? why() +
-                        ". Until then, its durable events stay unrouted and its "
-                        "schedules do not fire"
-                  : "this node is no longer written off, and catches up on the cluster settings");
+  if (written_off) {
+    notes_.push_back(
+        {LogCode::warning("settings.written_off"),
+         why() + ". Until then, its durable events stay unrouted and its schedules do not fire"});
+  } else {
+    notes_.push_back(
+        {LogCode::warning("settings.write_off_ended"),
+         "this node is no longer written off, and catches up on the cluster settings"});
+  }
 }
 
 bool Freshness::pulled(const NodeId& store, bool store_up_to_date) {
@@ -76,9 +80,11 @@ void Freshness::review(MonoTime now, const Stores& stores) {
   if (may_end(waited)) {
     if (const auto missing = awaited_text(); !vouched_ && !missing.empty()) {
       notes_.push_back(
-          "this node stopped waiting for the cluster settings of other stores (" + missing +
-          "). It continues with the settings that it has. A durable registration that only those "
-          "stores know gets no events from this node until one of them answers");
+          {LogCode::warning("settings.wait_given_up"),
+           "this node stopped waiting for the cluster settings of other stores (" + missing +
+               "). It continues with the settings that it has. A durable registration "
+               "that only those stores know gets no events from this node until one of "
+               "them answers"});
     }
     up_to_date_ = true;
     overdue_ = false;
@@ -87,7 +93,8 @@ void Freshness::review(MonoTime now, const Stores& stores) {
     return;
   }
   if (waited >= kAbsentStoreWait && !std::exchange(overdue_, true) && !written_off_)
-    notes_.push_back("durable events stay unrouted and schedules wait, because " + why());
+    notes_.push_back({LogCode::warning("settings.waiting"),
+                      "durable events stay unrouted and schedules wait, because " + why()});
   for (const auto limit : {kSilentStoreWait, kAbsentStoreWait, kDiscoveryTime}) {
     if (waited < limit) review_at_ = began_ + limit;
   }

@@ -13,6 +13,7 @@
 #include <utility>
 #include <vector>
 
+#include "core/base/log.h"
 #include "headrace/ids.h"
 #include "headrace/time.h"
 
@@ -58,7 +59,7 @@ class Freshness final {
   bool awaits_live_store() const { return !awaited_.live.empty(); }
   // What the node waits for, and the remedy if there is one. Empty when it is up to date.
   std::string why() const;
-  std::vector<std::string> take_notes() { return std::exchange(notes_, {}); }
+  std::vector<Note> take_notes() { return std::exchange(notes_, {}); }
 
  private:
   bool may_end(Nanos waited) const;
@@ -77,7 +78,7 @@ class Freshness final {
   bool overdue_ = false;
   std::set<NodeId> pulled_;
   Stores awaited_;  // not pulled at the last review
-  std::vector<std::string> notes_;
+  std::vector<Note> notes_;
 };
 
 }  // namespace headrace

@@ -60,7 +60,7 @@ std::string SharedSettings::why_incomplete() const {
   return up_to_date() ? expected_.why() : freshness_.why();
 }
 
-std::vector<std::string> SharedSettings::take_notes() {
+std::vector<Note> SharedSettings::take_notes() {
   auto notes = freshness_.take_notes();
   for (auto& note : expected_.take_notes()) notes.push_back(std::move(note));
   return notes;

@@ -239,4 +239,15 @@ void SharedSettings::push_news() {
   news_.clear();
 }
 
+void SharedSettings::metrics(MetricList& out) const {
+  out.gauge("headrace_settings", table_.all().size() - table_.removed(),
+            "Cluster settings, including the records of queues, schedules and stores.");
+  out.gauge("headrace_settings_removed", table_.removed(),
+            "Removed cluster settings that are still remembered.");
+  out.counter("headrace_settings_refused_total", refused_,
+              "Settings from other nodes that were invalid or beyond a limit.");
+  out.gauge("headrace_settings_up_to_date", up_to_date() ? 1 : 0,
+            "1 if this node has caught up on the cluster settings, otherwise 0.");
+}
+
 }  // namespace headrace

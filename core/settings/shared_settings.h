@@ -34,6 +34,7 @@
 #include <utility>
 #include <vector>
 
+#include "core/base/metric_list.h"
 #include "core/base/random.h"
 #include "core/settings/expected_records.h"
 #include "core/settings/freshness.h"
@@ -91,7 +92,7 @@ class SharedSettings final {
   void expect_reported(MonoTime now, const NodeId& node, RecordVersion record);
   void restarted(MonoTime now, const NodeId& node) { expected_.gone(now, node); }
   void review(MonoTime now);
-  std::vector<std::string> take_notes();  // for the log
+  std::vector<Note> take_notes();  // for the log
 
   // The names of Headrace's own that have changed since the last call.
   std::set<std::string> take_own_changed() { return std::exchange(own_changed_, {}); }
@@ -120,6 +121,7 @@ class SharedSettings final {
 
   const SettingsTable& table() const { return table_; }
   std::uint64_t refused() const { return refused_; }  // records of others: bad, or over a limit
+  void metrics(MetricList& out) const;
 
   void invariants() const;  // see core/base/invariant.h
 

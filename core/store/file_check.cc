@@ -41,7 +41,7 @@ bool ends_in_zero(const File& file) {
   return in.seekg(-1, std::ios::end) && in.get() == 0;
 }
 
-Result<void> cut_lost_tail(const File& file, const std::function<void(const std::string&)>& note) {
+Result<void> cut_lost_tail(const File& file, const Log& note) {
   if (file.size == 0 || !ends_in_zero(file)) return {};
   const auto bytes = read_file(file.path);
   const auto at = bytes ? lost_tail(*bytes) : std::nullopt;
@@ -54,9 +54,10 @@ Result<void> cut_lost_tail(const File& file, const std::function<void(const std:
                                   ": free some disk space and make the file writable");
   }
   if (note) {
-    note("a power loss cut off the end of the last record in " + file.path.string() +
-         ", which was not synced and not acknowledged as safe on disk; its " +
-         std::to_string(file.size - *at) + " bytes are kept in " + aside.string());
+    note(LogCode::warning("store.log_truncated"),
+         "a power loss cut off the end of the last record in " + file.path.string() +
+             ", which was not synced and not acknowledged as safe on disk; its " +
+             std::to_string(file.size - *at) + " bytes are kept in " + aside.string());
   }
   return {};
 }
@@ -162,8 +163,7 @@ void remove_leftovers(const fs::path& database) {
   }
 }
 
-Result<void> check_files(const fs::path& database, leveldb::Env& env,
-                         const std::function<void(const std::string&)>& note) {
+Result<void> check_files(const fs::path& database, leveldb::Env& env, const Log& note) {
   const auto files = list_files(database);
   const auto name = manifest_name(database);
   if (!name) {

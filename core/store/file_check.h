@@ -11,6 +11,7 @@
 #include <string>
 #include <vector>
 
+#include "core/base/log.h"
 #include "core/store/catalogue.h"
 #include "core/store/files.h"
 #include "headrace/error.h"
@@ -25,8 +26,7 @@ namespace headrace {
 // record whose end a power loss took, once it is copied to a file beside it, and tells `note`.
 // Other damage is for LevelDB to find. Blocks on the disk, mostly for a few small reads: it reads
 // logs and tables only where they look wrong.
-Result<void> check_files(const std::filesystem::path& database, leveldb::Env& env,
-                         const std::function<void(const std::string&)>& note);
+Result<void> check_files(const std::filesystem::path& database, leveldb::Env& env, const Log& note);
 
 // After check_files(): removes the tables of a compaction that did not end. LevelDB does so only
 // when it has opened, for which it may need their space.

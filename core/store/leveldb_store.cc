@@ -157,6 +157,8 @@ Result<void> LevelDbStore::write(const WriteBatch& batch, bool sync) {
     staging_ = std::make_unique<leveldb::WriteBatch>();
   }
   if (!status.ok()) return die(status);
+  ++writes_;
+  if (sync) ++syncs_;
   // An unknown amount of free space is no reason to stop: the write itself was fine.
   const auto space = space_.look();
   if (!space || space->free > kLargestCompaction * options_.write_buffer) compactions_->go_on();
@@ -183,6 +185,15 @@ Result<StoreStats> LevelDbStore::stats() {
     if (env_->GetFileSize((database_ / file).string(), &size).ok()) stats.bytes += size;
   }
   return stats;
+}
+
+void LevelDbStore::metrics(MetricList& out) const {
+  out.counter("headrace_store_writes_total", writes_,
+              "Write batches that the store has committed.");
+  out.counter("headrace_store_syncs_total", syncs_, "Write batches that were also synced to disk.");
+  out.counter("headrace_store_written_bytes_total", written_,
+              "Bytes in the store's write batches.");
+  space_.metrics(out);
 }
 
 Result<void> LevelDbStore::alive() const {

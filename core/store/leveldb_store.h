@@ -23,6 +23,8 @@
 #include <optional>
 #include <string>
 
+#include "core/base/log.h"
+#include "core/base/metric_list.h"
 #include "core/store/directory.h"
 #include "core/store/space.h"
 #include "core/store/store.h"
@@ -52,7 +54,7 @@ struct LevelDbOptions {
   SpaceProbe space = disk_space;
   leveldb::Env* env = nullptr;  // for tests; must outlive the store. nullptr: a PreadEnv of its own
   // Hears what open() has mended; called by it.
-  std::function<void(const std::string&)> note{};
+  Log note{};
 };
 
 class LevelDbStore final : public Store {
@@ -68,6 +70,7 @@ class LevelDbStore final : public Store {
   Result<StoreStats> stats() override;
   bool room() const override { return space_.room(); }
   const DirectoryHold& hold() const { return hold_; }
+  void metrics(MetricList& out) const;  // never waits
 
  private:
   LevelDbStore(std::filesystem::path directory, LevelDbOptions options, DirectoryHold hold);
@@ -85,7 +88,8 @@ class LevelDbStore final : public Store {
   std::unique_ptr<leveldb::Env> own_env_;
   std::unique_ptr<CompactionEnv> compactions_;  // over that one, or the one of the options
   std::unique_ptr<LogEnv> env_;                 // over that
-  std::uint64_t written_ = 0;                   // bytes, since it was opened
+  std::atomic<std::uint64_t> written_{0};       // bytes, since it was opened
+  std::atomic<std::uint64_t> writes_{0}, syncs_{0};
   std::unique_ptr<leveldb::Cache> cache_;
   std::unique_ptr<leveldb::DB> db_;               // ends before cache and env
   std::unique_ptr<Reclaimer> reclaimer_;          // ends before that

@@ -39,6 +39,8 @@ SpaceGuard::SpaceGuard(std::filesystem::path directory, std::uint64_t reserve,
 Result<DiskSpace> SpaceGuard::look() {
   const auto space = probe_(directory_);
   if (!space) return space;
+  total_.store(space->total, std::memory_order_relaxed);
+  free_.store(space->free, std::memory_order_relaxed);
   const std::lock_guard lock(mutex_);
   const auto reserve = std::min(reserve_, space->total / 10);
   if (ballast_laid_ && space->free < reserve / 2) {
@@ -70,6 +72,14 @@ void SpaceGuard::lay_ballast() {
 void SpaceGuard::drop_ballast() {
   ::unlink(ballast_file_.c_str());
   ballast_laid_ = false;
+}
+
+void SpaceGuard::metrics(MetricList& out) const {
+  out.gauge("headrace_store_disk_size_bytes", total_, "The size of the store's file system.");
+  out.gauge("headrace_store_disk_free_bytes", free_,
+            "Free space on the store's file system, as of the last write.");
+  out.gauge("headrace_store_full", room() ? 0 : 1,
+            "1 if the store refuses new work for lack of disk space, otherwise 0.");
 }
 
 }  // namespace headrace

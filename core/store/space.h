@@ -14,6 +14,7 @@
 #include <functional>
 #include <mutex>
 
+#include "core/base/metric_list.h"
 #include "headrace/error.h"
 
 namespace headrace {
@@ -34,6 +35,7 @@ class SpaceGuard final {
 
   Result<DiskSpace> look();  // kStore if the file system does not answer; room() stays as it was
   bool room() const { return room_.load(std::memory_order_relaxed); }
+  void metrics(MetricList& out) const;  // as of the last look()
 
  private:
   void lay_ballast();
@@ -47,6 +49,7 @@ class SpaceGuard final {
   std::uint64_t ballast_;      // guarded by mutex_; 0 where the file system cannot preallocate
   bool ballast_laid_ = false;  // guarded by mutex_
   std::atomic<bool> room_{true};
+  std::atomic<std::uint64_t> total_{0}, free_{0};
 };
 
 }  // namespace headrace

@@ -12,6 +12,7 @@
 #include <variant>
 #include <vector>
 
+#include "core/base/log.h"
 #include "core/store/batch.h"
 #include "core/store/store.h"
 #include "core/turn/after.h"
@@ -141,9 +142,6 @@ struct IncarnationNeeded {         // open anew above it: a peer knows a higher 
   Incarnation above = 0;
   std::string why =
       "other nodes know a later start of this node, so it restarts with a higher incarnation number";
-};
-struct Note {
-  std::string text;
 };
 
 using Action = std::variant<Send, SendEndpoint, SendClient, Reach, Unreach, StartJob, StopJob, WithdrawJobs, JobNoted,

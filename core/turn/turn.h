@@ -67,7 +67,8 @@ class Turn final : public Now {
   void search(ReadTask task, Sees sees = Sees::kAll) {
     reads_.push_back({awaited(sees), std::move(task), true});
   }
-  void note(std::string text) { act(Note{std::move(text)}); }
+  void note(LogCode code, std::string text) { act(Note{code, std::move(text)}); }
+  void note(Note made) { act(std::move(made)); }
   std::uint64_t next_blob() { return ++last_blob_; }  // numbers of what goes in pieces
 
   // For who ends the turn.

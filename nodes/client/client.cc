@@ -7,13 +7,14 @@
 
 #include "core/base/answer_time.h"
 #include "core/event/registration.h"
-#include "core/peer/add_parts.h"
+#include "core/router/add_parts.h"
 #include "core/settings/settings_table.h"
 #include "core/value/value_codec.h"
 #include "headrace/limits/messages.h"
 #include "headrace/topic.h"
 #include "nodes/client/connection.h"
 #include "nodes/control/job_failure.h"
+#include "nodes/control/metrics.h"
 #include "nodes/control/on_options.h"
 #include "nodes/control/reply.h"
 #include "nodes/control/transaction.h"
@@ -235,6 +236,10 @@ Result<std::vector<Member>> Client::members(Millis timeout) {
 
 Result<std::vector<RegistrationInfo>> Client::registrations(Millis timeout) {
   return ask(*connection_, call::ListRegistrations{}, timeout);
+}
+
+Result<std::vector<Metric>> Client::metrics(std::string_view node, Millis timeout) {
+  return read_metrics(*connection_, node, timeout);
 }
 
 // --- What a daemon keeps.

@@ -135,6 +135,9 @@ Result<void> Connection::call(Request request) {
     if (online_ && !hello_.has_queues && call::needs_queues(request.call)) {
       return fail(call::has_no_queues(hello_.name, request.call));
     }
+    if (online_ && !hello_.has_metrics && std::holds_alternative<call::ReadMetrics>(request.call)) {
+      return fail(call::has_no_metrics(hello_.name));
+    }
     const auto number = ++last_call_;
     pending_bytes_ += bytes;
     due_.emplace(std::min(request.deadline, Steady::now() + kRepeat + request.patience), number);

@@ -12,6 +12,7 @@
 #include <stop_token>
 #include <string>
 
+#include "core/base/log.h"
 #include "headrace/error.h"
 #include "headrace/event_queue.h"
 #include "headrace/node.h"
@@ -46,7 +47,7 @@ struct ActionPlace {
   bool trusted = false;                            // the operator allows it commands and any file
   std::filesystem::path logs;                      // where files lie that others name
   std::string sendmail;                            // the program
-  std::function<void(const std::string&)> output;  // one line for the daemon's log
+  Log output;                                      // one line for the daemon's log
 };
 
 using MakeAction = Result<std::unique_ptr<Action>>(KeyValues& settings, const ActionPlace& place);

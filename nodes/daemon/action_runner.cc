@@ -16,6 +16,16 @@ constexpr std::size_t kHeaderBytes = 96;  // of a map's node
 
 }  // namespace
 
+void ActionTotals::metrics(MetricList& out) const {
+  out.counter("headrace_action_events_total", offered,
+              "Events that the daemon's registrations received.");
+  out.counter("headrace_action_events_dropped_total", dropped,
+              "Events that were dropped before their action could run.");
+  out.counter("headrace_actions_succeeded_total", acted, "Actions that succeeded.");
+  out.counter("headrace_actions_failed_total", failed,
+              "Actions that failed and were not retried again.");
+}
+
 std::size_t ActionRunner::Waiting::bytes() const {
   auto all = sizeof(Waiting) + event.topic.size() + event.payload.size() + params.size();
   for (const auto& [name, value] : event.headers) all += kHeaderBytes + name.size() + value.size();
@@ -46,8 +56,10 @@ void ActionRunner::offer(const Event& event) {
   {
     const std::lock_guard lock(mutex_);
     ++offered_;
+    ++work_->totals->offered;
     if (over_ || stop_.stop_requested() || (bytes_ > 0 && bytes_ + bytes > limits::kActionQueueBytes)) {
       ++dropped_;
+      ++work_->totals->dropped;
       return;
     }
     bytes_ += bytes;
@@ -114,10 +126,12 @@ void ActionRunner::ended(const Result<void>& result) {
   {
     const std::lock_guard lock(mutex_);
     ++(result ? acted_ : failed_);
+    ++(result ? work_->totals->acted : work_->totals->failed);
     if (!result && stop_.stop_requested()) cut_ = error_;
     if (result) well_again = std::exchange(failing_, false);
   }
-  if (well_again && !stop_.stop_requested()) note("works again");
+  if (well_again && !stop_.stop_requested())
+    note(LogCode::info("daemon.action_recovered"), "works again");
 }
 
 void ActionRunner::fails(const std::string& why) {
@@ -129,7 +143,8 @@ void ActionRunner::fails(const std::string& why) {
     at_first = !std::exchange(failing_, true);
   }
   // Once, not for each event: a server that is down would fill the log.
-  if (at_first && !stop_.stop_requested()) note("fails: " + text);
+  if (at_first && !stop_.stop_requested())
+    note(LogCode::warning("daemon.action_failing"), "fails: " + text);
 }
 
 void ActionRunner::count_down() {
@@ -145,11 +160,11 @@ void ActionRunner::count_down() {
   counted_();
 }
 
-void ActionRunner::note(const std::string& text) const {
+void ActionRunner::note(LogCode code, const std::string& text) const {
   std::unique_lock lock(mutex_);
   const auto work = work_;
   lock.unlock();
-  work->note(text);
+  work->note(code, text);
 }
 
 std::uint64_t ActionRunner::left() const {
@@ -193,7 +208,7 @@ void ActionRunner::stop() {
       undone += ", dropped " + std::to_string(waiting_.size()) + 
                 (waiting_.size() == 1 ? " buffered event" : " buffered events");
   }
-  if (!undone.empty()) note("stopped" + undone);
+  if (!undone.empty()) note(LogCode::warning("daemon.action_stopped"), "stopped" + undone);
 }
 
 }  // namespace headrace::daemon

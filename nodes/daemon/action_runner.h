@@ -6,6 +6,7 @@
 // comes then is dropped and counted.
 #pragma once
 
+#include <atomic>
 #include <chrono>
 #include <condition_variable>
 #include <cstdint>
@@ -17,18 +18,28 @@
 #include <string>
 #include <thread>
 
+#include "core/base/log.h"
+#include "core/base/metric_list.h"
 #include "core/wire/registration_calls.h"
 #include "nodes/daemon/action.h"
 
 namespace headrace::daemon {
+
+// The totals over all registrations of a daemon, including those that have ended. Any thread.
+struct ActionTotals {
+  std::atomic<std::uint64_t> offered{0}, acted{0}, failed{0}, dropped{0};
+
+  void metrics(MetricList& out) const;
+};
 
 // What a registration does with its events.
 struct ActionWork {
   std::unique_ptr<Action> action;
   // Told when the action begins to fail, when it is well again, and what it leaves undone when it is
   // stopped.
-  std::function<void(const std::string&)> note;
+  Log note;
   std::uint64_t count = 0;  // ends after so many events that went well; 0: does not
+  std::shared_ptr<ActionTotals> totals = std::make_shared<ActionTotals>();
 };
 
 class ActionRunner final {
@@ -77,7 +88,7 @@ class ActionRunner final {
   void ended(const Result<void>& result);
   void fails(const std::string& why);
   void count_down();
-  void note(const std::string& text) const;
+  void note(LogCode code, const std::string& text) const;
 
   const std::function<void()> counted_;
   std::stop_source stop_;

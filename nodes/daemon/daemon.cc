@@ -42,7 +42,8 @@ runtime::Service Daemon::service() {
               auto answered = answer(call);
               call.answer(std::move(answered.body), std::move(answered.rows));
             });
-          }};
+          },
+          [this](MetricList& out) { totals_->metrics(out); }};
 }
 
 void Daemon::load(const Snapshot& store) {
@@ -80,7 +81,8 @@ void Daemon::try_again() {
       if (auto opened = open(entry); !opened) {
         set_aside(entry, opened.error());
       } else {
-        options_.note("registration " + name_of(entry) + " now receives events");
+        options_.note(LogCode::info("daemon.registration_started"),
+                      "registration " + name_of(entry) + " now receives events");
       }
     }
   });

@@ -22,6 +22,7 @@
 #include <string>
 #include <vector>
 
+#include "core/base/log.h"
 #include "core/wire/registration_calls.h"
 #include "headrace/node.h"
 #include "nodes/daemon/action_runner.h"
@@ -35,7 +36,7 @@ struct DaemonOptions {
   std::filesystem::path logs;  // where files lie that clients name
   std::string sendmail = "/usr/sbin/sendmail";
   bool allow_exec = false;                       // clients may name commands, and any file
-  std::function<void(const std::string&)> note;  // one line; any thread; must not wait
+  Log note;  // one line; any thread; must not wait
 };
 
 // A [[register]] of the daemon's file.
@@ -113,6 +114,7 @@ class Daemon final {
   Answer list() const;
 
   const DaemonOptions options_;
+  const std::shared_ptr<ActionTotals> totals_ = std::make_shared<ActionTotals>();
   Node* node_ = nullptr;
   runtime::Service::Write write_;
   std::vector<Entry> entries_;  // the rest by the calls' thread once there is one

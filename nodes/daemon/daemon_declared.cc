@@ -28,8 +28,9 @@ bool may_follow(const wire::RegistrationText& newer, const wire::RegistrationTex
 
 bool Daemon::has_room(std::size_t registrations, const Declared& another) const {
   if (registrations < limits::kKeptRegistrations) return true;
-  options_.note(another.where + "registration skipped: the daemon has reached its limit with " +
-                std::to_string(registrations) + " registrations");
+  options_.note(LogCode::warning("daemon.registration_limit"),
+                another.where + "registration skipped: the daemon has reached its limit with " +
+                    std::to_string(registrations) + " registrations");
   return false;
 }
 
@@ -86,8 +87,9 @@ void Daemon::replace_declared(const std::vector<Declared>& declared) {
     if (!has_room(registrations, one)) continue;
     auto made = prepare(one);
     if (!made) {
-      return options_.note(printable(without_secrets(made.error().message)) +
-                           "; all registrations stay as they were");
+      return options_.note(LogCode::warning("daemon.registrations_unchanged"),
+                           printable(without_secrets(made.error().message)) +
+                               "; all registrations stay as they were");
     }
     fresh.push_back(std::move(*made));
     ++registrations;
@@ -113,8 +115,9 @@ void Daemon::replace_declared(const std::vector<Declared>& declared) {
   }
   std::move(begun.begin(), begun.end(), std::back_inserter(all));
   entries_ = std::move(all);
-  options_.note("the file was read again: " + std::to_string(begun.size()) +
-                " registrations started, " + std::to_string(ended) + " stopped");
+  options_.note(LogCode::info("daemon.reloaded"),
+                "the file was read again: " + std::to_string(begun.size()) +
+                    " registrations started, " + std::to_string(ended) + " stopped");
 }
 
 }  // namespace headrace::daemon

@@ -36,22 +36,23 @@ Result<Daemon::Prepared> Daemon::prepare(const Entry& entry, std::vector<KeyValu
   if (!topic) return fail(topic.error());
   const auto kind = find_action(entry.text.action);
   if (!kind) return fail(kind.error());
-  const auto note = [say = options_.note, name = name_of(entry)](const std::string& text) {
-    say("registration " + name + " " + text);
+  const auto note = [say = options_.note, name = name_of(entry)](LogCode code,
+                                                                 const std::string& text) {
+    say(code, "registration " + name + " " + text);
   };
   KeyValues left(std::move(settings));
   const auto options = take_on_options(left);
   const auto count = take_count(left);
   take_name(left);
   auto action = (*kind)->make(
-      left,
-      {*node_, std::move(*topic), options, entry.number == 0 || options_.allow_exec, options_.logs,
-       options_.sendmail, [note](const std::string& text) { note("prints: " + text); }});
+      left, {*node_, std::move(*topic), options, entry.number == 0 || options_.allow_exec,
+             options_.logs, options_.sendmail,
+             [note](LogCode code, const std::string& text) { note(code, "prints: " + text); }});
   if (!action) return fail(action.error());
   const auto wanted = to_wanted(entry.text.topic, options);
   if (!wanted) return fail(wanted.error());
   if (const auto good = to_registration(*wanted); !good) return fail(good.error());
-  return Prepared{options, {std::move(*action), note, count}};
+  return Prepared{options, {std::move(*action), note, count, totals_}};
 }
 
 // In the place of `before`, if that is given: its runner goes on with what waits. If it fails, all is
@@ -97,9 +98,10 @@ Result<void> Daemon::open(Entry& entry) {
 void Daemon::set_aside(Entry& entry, const Error& error) {
   entry.again = may_pass(error.code);
   if (std::exchange(entry.why, error.message) == error.message) return;
-  options_.note("registration " + name_of(entry) + " receives no events" +
-                (entry.again ? " (will retry): " : ": ") +
-                printable(without_secrets(error.message)));
+  options_.note(LogCode::warning("daemon.registration_inactive"),
+                "registration " + name_of(entry) + " receives no events" +
+                    (entry.again ? " (will retry): " : ": ") +
+                    printable(without_secrets(error.message)));
 }
 
 // On disk too, so that what has done its count does not begin again with the daemon.

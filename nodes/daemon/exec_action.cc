@@ -23,7 +23,7 @@ constexpr Millis kLongest{24 * 3'600'000};
 class ExecAction final : public Action {
  public:
   ExecAction(std::string command, Millis timeout, std::string endpoint,
-             std::function<void(const std::string&)> output)
+             Log output)
       : command_(std::move(command)),
         timeout_(timeout),
         endpoint_(std::move(endpoint)),
@@ -52,17 +52,18 @@ class ExecAction final : public Action {
     while (!left.empty()) {
       const auto text = left.substr(0, left.find('\n'));
       left.remove_prefix(std::min(text.size() + 1, left.size()));
-      if (!text.empty()) output_(printable(text));
+      if (!text.empty()) output_(LogCode::info("daemon.command_output"), printable(text));
     }
     if (end.output_dropped > 0) {
-      output_("... and " + std::to_string(end.output_dropped) + " bytes more");
+      output_(LogCode::info("daemon.command_output"),
+              "... and " + std::to_string(end.output_dropped) + " bytes more");
     }
   }
 
   const std::string command_;
   const Millis timeout_;
   const std::string endpoint_;
-  const std::function<void(const std::string&)> output_;
+  const Log output_;
 };
 
 }  // namespace

@@ -41,7 +41,7 @@ Result<void> read_row(std::uint64_t number, BytesView value, KeptRows& kept) {
 
 }  // namespace
 
-KeptRows read_rows(const Snapshot& store, const std::function<void(const std::string&)>& note) {
+KeptRows read_rows(const Snapshot& store, const Log& note) {
   KeptRows kept;
   const auto cursor = store.cursor();
   for (cursor->seek(keys::space(keys::Space::kRegistration));
@@ -50,12 +50,14 @@ KeptRows read_rows(const Snapshot& store, const std::function<void(const std::st
     const auto number = keys::parse_registration(cursor->key());
     if (!number) continue;
     if (const auto read = read_row(*number, cursor->value(), kept); !read) {
-      note("registration " + std::to_string(*number) +
+      note(LogCode::warning("daemon.registration_unreadable"),
+           "registration " + std::to_string(*number) +
            " in the store cannot be read and is skipped: " + read.error().message);
     }
   }
   if (const auto status = cursor->status(); !status) {
-    note("not all registrations could be read: " + status.error().message);
+    note(LogCode::warning("daemon.registration_unreadable"),
+         "not all registrations could be read: " + status.error().message);
   }
   return kept;
 }

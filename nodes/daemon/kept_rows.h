@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "core/base/log.h"
 #include "core/store/batch.h"
 #include "core/store/store.h"
 #include "core/wire/registration_calls.h"
@@ -25,7 +26,7 @@ struct KeptRows {
 };
 
 // What cannot be read is told to `note`, left where it is and passed over.
-KeptRows read_rows(const Snapshot& store, const std::function<void(const std::string&)>& note);
+KeptRows read_rows(const Snapshot& store, const Log& note);
 
 void put_row(WriteBatch& batch, const KeptRow& row);
 // Also says that its number was given: none is given twice.

@@ -26,10 +26,12 @@ Result<void> Relays::add(KeyValues settings) {
   });
 }
 
-Result<void> Relays::start(Node& node, const std::function<void(const std::string&)>& note) {
+Result<void> Relays::start(Node& node, const Log& note) {
   for (auto& one : wanted_) {
     const auto name = "relay of " + one.second.table.text() + " in " + one.first.shown + ": ";
-    one.second.note = [note, name](NoteLevel, const std::string& text) { note(name + text); };
+    one.second.note = [note, name](LogCode code, const std::string& text) {
+      note(code, name + text);
+    };
     const auto ended = std::make_shared<std::promise<void>>();
     auto end = ended->get_future();
     auto thread =

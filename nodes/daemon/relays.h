@@ -5,6 +5,7 @@
 
 #include <future>
 
+#include "core/base/log.h"
 #include "nodes/daemon/key_values.h"
 #include "nodes/database/drivers.h"
 #include "nodes/database/relay.h"
@@ -15,7 +16,7 @@ class Relays final {
  public:
   // A [[relay]] of the daemon's file. kInvalid names the line, and never the database's URL.
   Result<void> add(KeyValues settings);
-  Result<void> start(Node& node, const std::function<void(const std::string&)>& note);
+  Result<void> start(Node& node, const Log& note);
   // False: one still waits for its database, and uses the node.
   bool stop(Millis patience);
 

@@ -117,17 +117,17 @@ void Delivery::judge(std::span<const Row> rows, const Committed& committed, Verd
 }
 
 void Delivery::report(bool finally) {
-  const auto tell = [&, now = runtime::mono_now()](Tally& tally, NoteLevel level, const char* why) {
+  const auto tell = [&, now = runtime::mono_now()](Tally& tally, LogCode code, const char* why) {
     if (tally.events == 0 || (!finally && now < tally.report_at)) return;
-    options_.note(level, std::to_string(tally.events) +
-                             (tally.events == 1 ? " event (at " : " events (the first at ") +
-                             shown(tally.first_topic) + ") " + why);
+    options_.note(code, std::to_string(tally.events) +
+                            (tally.events == 1 ? " event (at " : " events (the first at ") +
+                            shown(tally.first_topic) + ") " + why);
     tally = {.report_at = now + kReportEvery};
   };
-  tell(unwanted_, NoteLevel::kWarning,
+  tell(unwanted_, LogCode::warning("relay.no_destination"),
        "had no durable registration and reached no durable subscriber. To keep such rows, set the "
        "relay's option no_destination to wait or dead");
-  tell(repeated_, NoteLevel::kInformation,
+  tell(repeated_, LogCode::info("relay.events_repeated"),
        "had been stored within the last ten minutes, so the node did not store a second copy. To "
        "send an event again, give its row a new id");
 }

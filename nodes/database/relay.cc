@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <thread>
 
+#include "core/base/metric_list.h"
 #include "core/base/utf8.h"
 #include "core/base/words.h"
 #include "nodes/database/delivery.h"
@@ -37,6 +38,19 @@ Millis timeout_of(const RelayOptions& options) {
   return std::max(3 * options.lease, Millis{10'000});
 }
 
+// Adds to the metrics of the node, which outlives its relays.
+void add_to_metrics(const Node& node, const Verdicts& marked, std::uint64_t failures) {
+  MetricList out;
+  out.counter("headrace_relay_rows_sent_total", marked.sent.size(),
+              "Rows of outbox tables that were relayed.");
+  out.counter("headrace_relay_rows_duplicate_total", marked.duplicates.size(),
+              "Rows that added no job because their deduplication key was taken.");
+  out.counter("headrace_relay_rows_dead_total", marked.dead.size(), "Rows that were marked DEAD.");
+  out.counter("headrace_relay_failures_total", failures,
+              "Times that a running relay failed and had to retry.");
+  runtime::count(node, out);
+}
+
 // How a pass leaves the table.
 enum class Left : std::uint8_t { kEmpty, kMore, kHeld, kToAnother };
 
@@ -54,12 +68,17 @@ class Relay final {
         connect_(connect),
         options_(options),
         stop_(stop),
-        watchdog_([this](const std::string& text) { options_.note(NoteLevel::kWarning, text); },
-                  timeout_of(options) + Millis{1'000}, stop),
+        watchdog_(
+            [this](const std::string& text) {
+              options_.note(LogCode::warning("relay.blocked"), text);
+            },
+            timeout_of(options) + Millis{1'000}, stop),
         survey_(options.table, options.note),
         lease_(options.table, node.id(), options.lease),
         delivery_(node, options, watchdog_, stop),
-        trouble_(options.note) {}
+        trouble_(options.note) {
+    add_to_metrics(node, {}, 0);  // the counters exist from now on
+  }
 
   void run();
   Result<std::uint64_t> once();
@@ -127,6 +146,7 @@ void Relay::run() {
     if (went) {
       retry = kFirstRetry;
     } else if (!over()) {
+      add_to_metrics(node_, {}, 1);
       trouble_.report(went.error().message, mono_now());
       pause(gives_way() ? std::max(retry, kForStandby) : retry);
       retry = std::min({2 * retry, options_.lease / 4, kLastRetry});
@@ -153,10 +173,11 @@ void Relay::leave(bool keep_lease) {
   if (!connection_ || !asked(connection_->check_file())) return;
   if (const auto marked = mark(); !marked) {
     if (unmarked_.size() == 0) return;
-    return options_.note(NoteLevel::kWarning, std::to_string(unmarked_.size()) +
-                                                  " rows were relayed but not marked, and will be "
-                                                  "relayed again: " +
-                                                  marked.error().message);
+    return options_.note(LogCode::warning("relay.rows_unmarked"),
+                         std::to_string(unmarked_.size()) +
+                             " rows were relayed but not marked, and will be "
+                             "relayed again: " +
+                             marked.error().message);
   }
   if (keep_lease || !lease_.held()) return;
   const auto moves = [](const DestinationInfo& to) {
@@ -220,7 +241,8 @@ Result<void> Relay::open() {
   };
   const auto opened =
       connection_ ? connection_->check_file() : files_.check_log().and_then(connect);
-  if (const auto doubt = files_.take_doubt(mono_now())) options_.note(NoteLevel::kWarning, *doubt);
+  if (const auto doubt = files_.take_doubt(mono_now()))
+    options_.note(LogCode::warning("relay.file_changed"), *doubt);
   return asked(opened.and_then([&] { return survey_.repeat(*connection_, mono_now()); }));
 }
 
@@ -230,7 +252,7 @@ Result<Lease::Claim> Relay::claim(Seq first) {
   const bool mine = *claimed != Lease::Claim::kRefused;
   const auto other = mine ? std::string() : lease_.holder();
   if (other != stands_behind_) {
-    options_.note(NoteLevel::kInformation,
+    options_.note(mine ? LogCode::info("relay.took_over") : LogCode::info("relay.standing_by"),
                   mine ? "takes over from node " + printable(stands_behind_)
                        : "stands by while node " + printable(other) + " relays");
   }
@@ -285,13 +307,15 @@ Result<void> Relay::mark() {
   mark_at_ = began + std::min(kSqliteMarks, options_.lease / 5);
   const auto done = std::exchange(unmarked_, {});
   sent_ += done.sent.size() + done.duplicates.size();
+  add_to_metrics(node_, done, 0);
   const auto logged = std::min(done.dead.size(), kDeadRowsLogged);
   for (const Remark& row : std::span(done.dead).first(logged))
-    options_.note(NoteLevel::kWarning,
+    options_.note(LogCode::warning("relay.row_dead"),
                   "row " + std::to_string(row.key.seq) + " is DEAD: " + row.text);
   if (logged < done.dead.size()) {
-    options_.note(NoteLevel::kWarning, std::to_string(done.dead.size() - logged) +
-                                           " more rows are DEAD. Their column `error` says why");
+    options_.note(LogCode::warning("relay.row_dead"),
+                  std::to_string(done.dead.size() - logged) +
+                      " more rows are DEAD. Their column `error` says why");
   }
   return asked(lease_.renew_early(*connection_, mono_now()));
 }

@@ -9,6 +9,7 @@
 
 #include <stop_token>
 
+#include "core/base/log.h"
 #include "headrace/node.h"
 #include "nodes/database/schema.h"
 
@@ -21,15 +22,13 @@ inline constexpr Millis kLeastLease{200}, kMostLease{3'600'000};
 enum class NoDestination : std::uint8_t { kDrop, kWait, kDead };
 Result<NoDestination> parse_no_destination(std::string_view text);  // kInvalid
 
-using Note = std::function<void(NoteLevel, const std::string&)>;
-
 struct RelayOptions {
   TableName table{};
   std::size_t batch = 1'000;  // rows; and no more than limits::kCommitBytes, unless it is one
   Millis lease{10'000};       // after so long another relay takes over from one that relays nothing
   Millis keep_sent{0};        // for so long rows stay as SENT
   NoDestination no_destination = NoDestination::kDrop;
-  Note note = [](NoteLevel, const std::string&) {};
+  Log note = [](LogCode, const std::string&) {};
 };
 
 // Until it is told to stop, or the node closes. What fails is noted, and tried again.

@@ -77,9 +77,10 @@ Result<void> Survey::create(Connection& connection, const Findings& found) {
   for (const auto& sql : creation(connection.dialect(), name_, false)) {
     if (const auto done = connection.run(sql); !done) return fail(done.error());
   }
-  note_(NoteLevel::kInformation, "the tables were not there, so the relay has created them");
+  note_(LogCode::info("relay.tables_created"),
+        "the tables were not there, so the relay has created them");
   if (connection.is_in_memory()) {
-    note_(NoteLevel::kWarning,
+    note_(LogCode::warning("relay.database_in_memory"),
           "the relay has opened an empty database in memory, which the application probably does "
           "not see. Use a file");
   }
@@ -92,12 +93,12 @@ Result<void> Survey::repeat(Connection& connection, MonoTime now) {
   const auto found = look(connection);
   if (!found) return fail(found.error());
   if (found->row_security && !told_.row_security) {
-    note_(NoteLevel::kWarning,
+    note_(LogCode::warning("relay.row_security"),
           "row-level security applies to the relay's role, so rows that a policy hides are never "
           "relayed. Give the role a policy FOR ALL USING (true), or BYPASSRLS");
   }
   if (!found->others.empty() && (!found->own_path || found->unused) && told_.others.empty())
-    note_(NoteLevel::kWarning, advice(*found));
+    note_(LogCode::warning("relay.other_tables"), advice(*found));
   told_ = *found;
   return found->notifies ? connection.listen(name_) : Result<void>{};
 }

@@ -11,7 +11,7 @@ namespace headrace::database {
 
 class Survey final {
  public:
-  Survey(TableName name, Note note) : name_(std::move(name)), note_(std::move(note)) {}
+  Survey(TableName name, Log note) : name_(std::move(name)), note_(std::move(note)) {}
 
   // After each connect. kStore if the table seems to be in another schema.
   Result<void> prepare(Connection& connection, MonoTime now);
@@ -30,7 +30,7 @@ class Survey final {
   std::string advice(const Findings& found) const;
 
   const TableName name_;
-  const Note note_;
+  const Log note_;
   Findings told_;
   MonoTime repeat_at_{};
   bool has_existed_ = false;

@@ -7,7 +7,7 @@ namespace headrace::database {
 
 class Trouble final {
  public:
-  explicit Trouble(Note note) : note_(std::move(note)) {}
+  explicit Trouble(Log note) : note_(std::move(note)) {}
 
   // A new cause is logged at once, and the same cause once a minute. Numbers make no cause new.
   void report(const std::string& cause, MonoTime now) {
@@ -16,15 +16,16 @@ class Trouble final {
     std::erase_if(words, [](char c) { return c >= '0' && c <= '9'; });
     if (std::exchange(cause_, words) == words && now - reported_ < kSayAgain) return;
     reported_ = now;
-    note_(NoteLevel::kWarning, "rows wait, and the relay will retry: " + cause);
+    note_(LogCode::warning("relay.rows_waiting"), "rows wait, and the relay will retry: " + cause);
   }
 
   void end() {
-    if (!std::exchange(cause_, {}).empty()) note_(NoteLevel::kInformation, "the relay has resumed");
+    if (!std::exchange(cause_, {}).empty())
+      note_(LogCode::info("relay.resumed"), "the relay has resumed");
   }
 
  private:
-  const Note note_;
+  const Log note_;
   std::string cause_;
   MonoTime reported_{};
 };

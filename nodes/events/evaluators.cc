@@ -46,7 +46,7 @@ void Evaluators::complain(const Question& question, const std::string& trouble) 
   const bool tells = now >= quiet_until;
   if (tells) quiet_until = now + kComplainEvery;
   lock.unlock();
-  if (tells) note_(why);
+  if (tells) note_(LogCode::warning("event.evaluator_failed"), why);
   throw ToldAlready(why);
 }
 

@@ -10,6 +10,7 @@
 #include <memory>
 #include <string>
 
+#include "core/base/log.h"
 #include "core/event/route.h"
 #include "headrace/event.h"
 #include "transport/mutex.h"
@@ -18,7 +19,7 @@ namespace headrace::runtime {
 
 class Evaluators final {
  public:
-  explicit Evaluators(std::function<void(std::string)> note) : note_(std::move(note)) {}
+  explicit Evaluators(Log note) : note_(std::move(note)) {}
 
   Result<void> offer(const std::string& name, EvaluatorCode code);  // kInvalid, kClosed
   void close();
@@ -37,7 +38,7 @@ class Evaluators final {
   bool ask(const EvaluatorCode& code, const Question& question, const Event& event);
   [[noreturn]] void complain(const Question& question, const std::string& trouble);
 
-  const std::function<void(std::string)> note_;
+  const Log note_;
   mutable transport::Mutex mutex_;
   std::map<std::string, Offered> offered_ HEADRACE_GUARDED_BY(mutex_);
   std::map<std::string, MonoTime> quiet_until_ HEADRACE_GUARDED_BY(mutex_);  // by name

@@ -228,27 +228,12 @@ Result<void> EventPlane::wait_listener(std::string_view topic, Millis timeout) {
   return fail(Code::kTimeout, "nobody listens at " + shown(topic) + " yet");
 }
 
-EventStats EventPlane::stats() const {
+void EventPlane::metrics(MetricList& out) const {
   const Lock lock(mutex_);
-  const auto& sender = machine_.sender();
-  const auto& intake = machine_.intake();
-  const auto& counts = intake.counts();
-  EventStats stats;
-  stats.published = sender.offered();
-  stats.sent_dropped = machine_.dropped();
-  stats.received = counts.received;
-  stats.delivered = delivered_;
-  stats.queue_dropped = counts.dropped;
-  stats.missed = counts.missed;
-  stats.callbacks_failed = failed_;
-  stats.unwanted = counts.unwanted;
-  stats.malformed = counts.malformed;
-  stats.lost_bytes = intake.lost_bytes();
-  stats.answers_dropped = machine_.requests().dropped();
-  stats.lost_payloads = counts.lost;
-  stats.queued_bytes = sender.queued_bytes();
-  stats.backlog_bytes = sender.held_bytes();
-  return stats;
+  out.counter("headrace_event_callbacks_total", delivered_, "Event callbacks that have ended.");
+  out.counter("headrace_event_callbacks_failed_total", failed_,
+              "Event callbacks that threw an exception.");
+  machine_.metrics(out);
 }
 
 }  // namespace headrace::runtime

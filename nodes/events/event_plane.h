@@ -4,7 +4,7 @@
 // worker takes what the loop decoded. It has the waiting, the workers, and the loop's sleep.
 //
 // Owned by the runtime; outlives its loop and its workers' use of it. Threads: publish,
-// try_publish, request, add_registration, remove_registration, match_count, wait_listener, stats,
+// try_publish, request, add_registration, remove_registration, match_count, wait_listener, metrics,
 // close: any. run: workers.
 // Everything under "the loop": the loop's thread. One mutex guards all state, for short sections:
 // no callback, hook or socket is ever called under it.
@@ -32,8 +32,10 @@
 #include <unordered_set>
 #include <vector>
 
+#include "core/base/log.h"
+#include "core/base/metric_list.h"
+#include "core/context/event_port.h"
 #include "core/event/event_machine.h"
-#include "core/peer/event_port.h"
 #include "headrace/bytes.h"
 #include "headrace/error.h"
 #include "headrace/ids.h"
@@ -60,8 +62,8 @@ struct EventPlaneHooks {
   // Let go of it soon, on a worker thread, but not at once, as the lock is held: what a callback
   // holds may call the node as it ends.
   std::function<void(std::shared_ptr<const void>)> part_with;
-  std::function<void(std::string)> note;  // for the log
-  std::function<bool()> in_callback;      // on the calling thread; see shut()
+  Log note;
+  std::function<bool()> in_callback;  // on the calling thread; see shut()
   // The loop's thread, out of receive(), set_member(), flush() and tick().
   std::function<void(const NodeId&, Bytes)> send_control;  // Peer::send_event_control
   std::function<void(Bytes)> registrations_changed;        // Peer::set_registrations
@@ -72,25 +74,6 @@ struct EventOptions {
   BytesView headers{};  // encoded
   bool retain = false;
   bool local = false;
-};
-
-// Counted since the start; events, unless the name says bytes.
-struct EventStats {
-  std::uint64_t published = 0;
-  std::uint64_t sent_dropped =
-      0;  // copies that did not go to a node: stalled, no room in time, node gone
-  std::uint64_t received = 0;          // arrived from other nodes
-  std::uint64_t delivered = 0;         // callbacks that ended
-  std::uint64_t queue_dropped = 0;     // copies that a registration's queue had no room for
-  std::uint64_t missed = 0;            // that other nodes dropped, for want of room here
-  std::uint64_t callbacks_failed = 0;  // threw
-  std::uint64_t unwanted = 0;          // arrived for nobody: answered `gone`
-  std::uint64_t malformed = 0;
-  std::uint64_t lost_bytes = 0;       // sent to this node and never arrived
-  std::uint64_t answers_dropped = 0;  // came when nobody waited for them any more, or were too much
-  std::uint64_t lost_payloads = 0;    // events of which pieces are missing
-  std::size_t queued_bytes = 0;       // now: waiting for the sockets
-  std::size_t backlog_bytes = 0;      // now: in payloads that go in pieces, and behind them
 };
 
 class WayBack;
@@ -141,7 +124,7 @@ class EventPlane final : public EventPort {
   // inside it, or inside one that it waits for itself.
   bool remove_registration(RegistrationId id);
 
-  EventStats stats() const;
+  void metrics(MetricList& out) const;
   // No event waits for a callback, and none runs.
   bool idle() const;
   // Who publishes from now on gets kClosed, unless it is a callback.

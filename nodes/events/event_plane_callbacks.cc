@@ -253,7 +253,8 @@ void EventPlane::count(Runner& runner, const Event& event, const Failure& failur
   failed_.fetch_add(1, std::memory_order_relaxed);
   runner.failed.fetch_add(1, std::memory_order_relaxed);
   if (failure.told) return;
-  hooks_.note("the callback for an event at " + std::string(event.topic) +
+  hooks_.note(LogCode::warning("event.callback_failed"),
+              "the callback for an event at " + std::string(event.topic) +
               " failed: " + failure.why);
 }
 

@@ -22,7 +22,9 @@ void EventPlane::set_member(const NodeId& node, Incarnation life, BytesView regi
   Lock lock(mutex_);
   const auto set = machine_.set_member(node, life, registrations, hooks_.mono());
   leave(lock);
-  if (!set) hooks_.note("node " + node.hex() + ": " + set.error().message);
+  if (set) return;
+  hooks_.note(LogCode::warning("event.registrations_invalid"),
+              "node " + node.hex() + ": " + set.error().message);
 }
 
 void EventPlane::remove_member(const NodeId& node) {

@@ -7,6 +7,7 @@
 #include <memory>
 #include <optional>
 
+#include "core/base/log.h"
 #include "core/job/job_intake.h"
 #include "headrace/node.h"
 #include "nodes/handlers/run_desk.h"
@@ -24,7 +25,7 @@ struct ConsumerEntry {
   Workers::Reservation threads{};  // until its last run has ended, which may be after its stop
   std::shared_ptr<Slots> slots{};
   std::function<void(std::uint64_t era, job::RunId run)> has_notes{};  // tells the loop
-  std::function<void(std::string text)> warn{};
+  Log warn{};
 };
 
 // One run. Made by the loop, used by the worker that runs it; `stopping` by both.

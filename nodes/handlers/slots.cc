@@ -65,7 +65,8 @@ std::shared_ptr<RunningJobState> Slots::next(const std::shared_ptr<RunningJobSta
 void Slots::report(RunningJobState& run, JobEnd end, MonoTime now, bool urgent) {
   if (end.unintended && run.consumer->warn) {
     const char* fate = end.kind == JobEnd::Kind::kCancel ? " ends in ERROR: " : " failed: ";
-    run.consumer->warn("job " + run.job->id.hex() + " at " + run.job->topic + fate + end.error);
+    run.consumer->warn(LogCode::warning("job.attempt_failed"),
+                       "job " + run.job->id.hex() + " at " + run.job->topic + fate + end.error);
   }
   if (RunDesk* desk = run.desk.load()) {
     if (auto outputs = desk->close(); end.kind == JobEnd::Kind::kOk)

@@ -54,4 +54,14 @@ void Board::pause(Millis time) {
   wait_until(changed_, lock, deadline_after(mono_now(), time), [this] { return closed_; });
 }
 
+void Board::count(const MetricList& increments) {
+  const std::lock_guard lock(mutex_);
+  counted_.add(increments);
+}
+
+void Board::metrics(MetricList& out) const {
+  const std::lock_guard lock(mutex_);
+  out.add(counted_);
+}
+
 }  // namespace headrace::runtime

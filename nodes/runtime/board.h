@@ -7,6 +7,7 @@
 #include <mutex>
 #include <vector>
 
+#include "core/base/metric_list.h"
 #include "headrace/error.h"
 #include "headrace/node.h"
 #include "headrace/time.h"
@@ -22,6 +23,10 @@ class Board final {
   // kTimeout, kClosed.
   Result<void> wait_ready(MonoTime deadline);
 
+  // Adds to counters that the node keeps for code on other threads, such as a database relay.
+  void count(const MetricList& increments);
+  void metrics(MetricList& out) const;
+
   void set_closed();
   bool closed() const;
   // Sleeps that long, or until the node closes.
@@ -32,6 +37,7 @@ class Board final {
   std::condition_variable changed_;
   std::shared_ptr<const std::vector<Member>> members_ =
       std::make_shared<const std::vector<Member>>();  // all guarded by mutex_
+  MetricList counted_;
   bool ready_ = false;
   bool closed_ = false;
 };

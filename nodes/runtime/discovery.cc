@@ -57,7 +57,8 @@ void Discovery::open_beacon(MonoTime now) {
     return;
   }
   say_at_ = now + kOpenAgain;
-  if (!std::exchange(noted_, true)) hooks_.note(opened.error().message);
+  if (!std::exchange(noted_, true))
+    hooks_.note(LogCode::warning("network.beacon_failed"), opened.error().message);
 }
 
 void Discovery::say(MonoTime now, std::size_t live) {
@@ -148,6 +149,17 @@ std::array<int, 3> Discovery::fds() const {
   if (deaf_until_) return fds;
   for (std::size_t i = 0; i < beacons_.size(); ++i) fds[i + 1] = beacons_[i].fd();
   return fds;
+}
+
+void Discovery::metrics(MetricList& out) const {
+  out.counter("headrace_beacons_received_total", stats_.heard,
+              "Beacons received from other nodes of this cluster.");
+  out.counter("headrace_beacons_ignored_total", stats_.others,
+              "Beacons of other clusters or other users.");
+  out.counter("headrace_beacons_malformed_total", stats_.malformed,
+              "Datagrams on the beacon port that were not valid beacons.");
+  transport::BeaconStats{}.metrics(out);  // A node without a beacon reports zeros.
+  for (const auto& beacon : beacons_) beacon.stats().metrics(out);
 }
 
 }  // namespace headrace::runtime

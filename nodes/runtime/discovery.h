@@ -13,6 +13,8 @@
 #include <string>
 #include <vector>
 
+#include "core/base/log.h"
+#include "core/base/metric_list.h"
 #include "core/base/random.h"
 #include "core/wire/beacon.h"
 #include "headrace/ids.h"
@@ -33,7 +35,7 @@ struct DiscoveryHooks {
   std::function<void(const NodeId& node, const transport::Endpoint& at)> heard;
   // Nobody listens at the address of this node any more.
   std::function<void(const NodeId& node)> refused;
-  std::function<void(const std::string& text)> note;
+  Log note;
 };
 
 struct DiscoveryStats {
@@ -60,6 +62,7 @@ class Discovery final {
 
   unsigned said() const { return said_; }  // times that the beacon was sent
   const DiscoveryStats& stats() const { return stats_; }
+  void metrics(MetricList& out) const;
 
  private:
   void open_beacon(MonoTime now);

@@ -128,14 +128,14 @@ std::optional<transport::Endpoint> Links::endpoint_of(const NodeId& node) const 
 
 bool Links::fits(BytesView message) {
   if (message.size() <= wire::kMessageBytes) return true;
-  ++stats_.dropped_messages;
+  ++dropped_messages_;
   return false;
 }
 
 void Links::append(const NodeId& to, wire::Lane lane, BytesView message) {
   const auto found = links_.find(to);
   if (found == links_.end()) {
-    ++stats_.dropped_messages;
+    ++dropped_messages_;
     return;
   }
   if (!fits(message)) return;
@@ -159,8 +159,8 @@ void Links::append_endpoint(const std::string& endpoint, BytesView message, Mono
     return;
   }
   if (hosts->empty() && missing_.size() < kNoted && missing_.insert(where->host).second) {
-    notes_.push_back("cannot resolve host " + where->host + " to connect to " + endpoint +
-                     "; will retry");
+    notes_.push_back({LogCode::warning("network.host_unresolved"),
+                      "cannot resolve host " + where->host + " to connect to " + endpoint + "; will retry"});
   }
   // To each of its addresses: somebody else may listen at another.
   for (const auto& host : *hosts) {
@@ -184,7 +184,7 @@ void Links::append_dial(const std::string& key, const Result<transport::Endpoint
   if (found == dials_.end()) {
     const auto id = where ? transport_.open_link(*where) : fail(where.error());
     if (!id) {
-      ++stats_.dropped_messages;
+      ++dropped_messages_;
       return;
     }
     Dial dial{*id, wire::FrameBuilder(head(NodeId{}, 0)), now};
@@ -206,7 +206,7 @@ void Links::append_client(BytesView routing_id, BytesView message) {
 bool Links::emit(const NodeId& to, Bytes& frame) {
   const auto found = links_.find(to);
   if (found == links_.end()) {
-    ++stats_.dropped_frames;
+    ++dropped_frames_;
     return true;
   }
   auto& way = found->second.lanes[index(wire::Lane::kData)];
@@ -216,7 +216,7 @@ bool Links::emit(const NodeId& to, Bytes& frame) {
     case transport::Sent::kFull: way.full = true; return false;
     case transport::Sent::kClosed: break;
   }
-  ++stats_.dropped_frames;
+  ++dropped_frames_;
   return true;
 }
 
@@ -237,7 +237,7 @@ void Links::flush(std::vector<Bytes>& gone) {
       auto frame = frames.take();
       const auto sent = transport_.reply(*client, frame);
       // One that does not read misses this; it repeats its calls.
-      if (sent != transport::Sent::kQueued) ++stats_.dropped_frames;
+      if (sent != transport::Sent::kQueued) ++dropped_frames_;
       here = sent != transport::Sent::kClosed;
     }
     if (!here) gone.push_back(routing_id);
@@ -251,7 +251,7 @@ void Links::flush(Link& link, wire::Lane lane) {
   while (!way.full && !way.frames.empty()) {
     auto frame = way.frames.take();
     const auto sent = transport_.send(link.id, lane, frame);
-    if (sent == transport::Sent::kClosed) ++stats_.dropped_frames;
+    if (sent == transport::Sent::kClosed) ++dropped_frames_;
     way.full = sent == transport::Sent::kFull;
     if (way.full) way.frames.put_back(std::move(frame));
   }
@@ -262,7 +262,7 @@ void Links::flush_dial(Dial& dial) {
   while (!dial.frames.empty()) {
     auto frame = dial.frames.take();
     if (transport_.send(dial.id, wire::Lane::kControl, frame) != transport::Sent::kQueued) {
-      ++stats_.dropped_frames;
+      ++dropped_frames_;
     }
   }
 }
@@ -281,7 +281,7 @@ std::optional<NodeId> Links::on_room(transport::LinkId link, wire::Lane lane) {
 void Links::drop_all(Link& link) {
   waiting_bytes_ -= link.bytes();
   for (auto& way : link.lanes) {
-    stats_.dropped_frames += way.frames.frames();
+    dropped_frames_ += way.frames.frames();
     way.frames.clear();
   }
 }
@@ -291,7 +291,7 @@ void Links::drop_oldest(Link& link) {
   auto& control = link.lanes[index(wire::Lane::kControl)];
   auto& larger = data.frames.bytes() >= control.frames.bytes() ? data : control;
   waiting_bytes_ -= larger.frames.take().size();
-  ++stats_.dropped_frames;
+  ++dropped_frames_;
 }
 
 void Links::make_room(Link& last) {
@@ -316,10 +316,13 @@ void Links::sweep(MonoTime now) {
   transport_.close_idle(kIdleKept);
 }
 
-LinkStats Links::stats() const {
-  auto stats = stats_;
-  stats.waiting_bytes = waiting_bytes_;
-  return stats;
+void Links::metrics(MetricList& out) const {
+  out.counter("headrace_link_frames_dropped_total", dropped_frames_,
+              "Outgoing frames that were dropped for lack of room or of a connection.");
+  out.counter("headrace_link_messages_dropped_total", dropped_messages_,
+              "Outgoing messages that had no link to their node or were too large.");
+  out.gauge("headrace_link_queue_bytes", waiting_bytes_,
+            "Bytes of frames that wait for a connection to take them.");
 }
 
 }  // namespace headrace::runtime

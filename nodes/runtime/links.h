@@ -21,18 +21,14 @@
 #include <utility>
 #include <vector>
 
+#include "core/base/log.h"
+#include "core/base/metric_list.h"
 #include "core/turn/actions.h"
 #include "core/wire/frame.h"
 #include "transport/names.h"
 #include "transport/transport.h"
 
 namespace headrace::runtime {
-
-struct LinkStats {
-  std::uint64_t dropped_frames = 0;    // for want of room, or a way
-  std::uint64_t dropped_messages = 0;  // no link to that node, or too large for a frame
-  std::size_t waiting_bytes = 0;
-};
 
 class Links final {
  public:
@@ -73,7 +69,7 @@ class Links final {
 
   // For the log: names without an address, each once, up to kNoted.
   static constexpr std::size_t kNoted = 16;
-  std::vector<std::string> take_notes() { return std::exchange(notes_, {}); }
+  std::vector<Note> take_notes() { return std::exchange(notes_, {}); }
 
   // Closes what has not been used for a while.
   void sweep(MonoTime now);
@@ -82,7 +78,7 @@ class Links final {
   }
   // Nothing waits for a lane.
   bool idle() const { return waiting_bytes_ == 0; }
-  LinkStats stats() const;
+  void metrics(MetricList& out) const;
 
  private:
   struct Lane {
@@ -127,12 +123,12 @@ class Links final {
   std::vector<std::pair<NodeId, wire::Lane>> dirty_;
   std::size_t waiting_bytes_ = 0;  // of links_
   MonoTime sweep_at_{};
-  LinkStats stats_;
+  std::uint64_t dropped_frames_ = 0, dropped_messages_ = 0;
   // What waits for the address of a name: the last message to each endpoint, and members.
   std::map<std::string, Bytes> nameless_;
   std::unordered_map<NodeId, Reach> sought_;
   std::set<std::string> missing_;
-  std::vector<std::string> notes_;
+  std::vector<Note> notes_;
   std::atomic<bool> named_{false};
   transport::Names names_{[this] {
     named_ = true;

@@ -286,7 +286,8 @@ void Loop::look_around() {
   });
   if (!lost.empty()) parts_.transport.lost_addresses(lost);
   if (place.control_endpoint != place_.control_endpoint) {
-    parts_.inform("others reach this node at " + place.control_endpoint + " now");
+    parts_.note(LogCode::info("network.address_changed"),
+                "others reach this node at " + place.control_endpoint + " now");
   }
   place_ = std::move(place);
   if (peer_) peer_->on_moved(now_, place_);
@@ -296,10 +297,21 @@ void Loop::note_starvation() {
   const auto starved = parts_.transport.stats().starved;
   if (starved_ == 0 && starved > 0) {
     parts_.note(
+        LogCode::warning("network.out_of_descriptors"),
         "out of file descriptors: closing the least recently used connections to open new ones; "
         "raise the limit of open files (ulimit -n)");
   }
   starved_ = starved;
+}
+
+void Loop::metrics(MetricList& out) const {
+  parts_.transport.metrics(out);
+  parts_.plane.metrics(out);
+  parts_.board.metrics(out);
+  discovery_.metrics(out);
+  links_->metrics(out);
+  if (storage_) storage_->metrics(out);
+  if (const auto& of_daemon = parts_.setup.internal.service.metrics) of_daemon(out);
 }
 
 void Loop::check_conditions() {

@@ -48,8 +48,7 @@ struct LoopParts {
   EventPlane& plane;
   DoneQueue& done;
   Board& board;
-  std::function<void(std::string)> note;    // a warning
-  std::function<void(std::string)> inform;  // of what is none
+  Log note;
   // Run the callbacks of a registration: on a worker, or on this thread.
   std::function<void(RegistrationId)> schedule;
   std::function<void(RegistrationId)> run_here;
@@ -159,6 +158,7 @@ class Loop final : private transport::TransportEvents {
   void look_around();
   void note_starvation();
   void check_conditions();
+  void metrics(MetricList& out) const;  // of all parts outside the Peer
   void begin_later();
   void finish();
   void on_frame(wire::Lane lane, const transport::RoutingId& from, transport::Frame frame) override;
@@ -195,7 +195,7 @@ class Loop final : private transport::TransportEvents {
   void act(MembersChanged&) { members_changed_ = true; }
   void act(ReadyNow&) { parts_.board.set_ready(); }
   void act(IncarnationNeeded& action);
-  void act(Note& action) { parts_.note(std::move(action.text)); }
+  void act(Note& action) { parts_.note(action.code, std::move(action.text)); }
   void flush();
   void show_members();
 

@@ -57,7 +57,8 @@ void Loop::act(SendClient& action) { links_->append_client(action.routing_id, ac
 
 void Loop::act(Reach& action) {
   if (auto reached = links_->reach(action); !reached) {
-    parts_.note("node " + action.node.hex() + " cannot be reached: " + reached.error().message);
+    parts_.note(LogCode::warning("network.node_unreachable"),
+                "node " + action.node.hex() + " cannot be reached: " + reached.error().message);
   }
 }
 
@@ -104,7 +105,8 @@ void Loop::act(AnswerCall& action) { calls_.answer(std::move(action)); }
 
 void Loop::act(ClientSubscribe& action) {
   if (auto subscribed = clients_->subscribe(action); !subscribed) {
-    parts_.note("a client's registration failed: " + subscribed.error().message);
+    parts_.note(LogCode::warning("event.client_registration_failed"),
+                "a client's registration failed: " + subscribed.error().message);
   }
 }
 
@@ -130,7 +132,7 @@ void Loop::act(IncarnationNeeded& action) {
 void Loop::flush() {
   if (links_) {
     links_->flush(gone_clients_);
-    for (const auto& note : links_->take_notes()) parts_.note(note);
+    for (const auto& note : links_->take_notes()) parts_.note(note.code, note.text);
   }
   for (const auto& client : gone_clients_) {
     if (peer_) peer_->on_client_gone(now_, client);
@@ -149,7 +151,7 @@ void Loop::show_members() {
   for (const auto& event : member_news_.changes(members)) {
     parts_.plane.publish_system(event.topic, event.params);
   }
-  for (const auto& met : member_news_.take_met()) parts_.inform(met);
+  for (const auto& met : member_news_.take_met()) parts_.note(LogCode::info("member.met"), met);
   parts_.board.set_members(std::move(members));
 }
 

@@ -64,7 +64,7 @@ DiscoveryHooks Loop::discovery_hooks() {
           [this](const NodeId& node) {
             if (peer_) peer_->on_refused(now_, node);
           },
-          [this](const std::string& text) { parts_.note(text); }};
+          parts_.note};
 }
 
 PeerConfig Loop::peer_config(Incarnation incarnation) const {
@@ -98,6 +98,7 @@ PeerConfig Loop::peer_config(Incarnation incarnation) const {
   config.moved = setup.options.moved;
   config.reopened = era_ > 1;
   config.daemon = setup.internal.service.serve != nullptr;
+  config.other_metrics = [this](MetricList& out) { metrics(out); };
   return config;
 }
 
@@ -188,7 +189,7 @@ void Loop::end_life(const Error& why) {
 // growing distances.
 void Loop::live_on() {
   if (life_ends_) {
-    parts_.note(life_ends_->message);
+    parts_.note(LogCode::warning("node.restarting"), life_ends_->message);
     end_life(Error(*life_ends_));
     open_again_pause_ = Millis{0};
     life_ended_ = now_.mono;
@@ -206,7 +207,8 @@ void Loop::live_on() {
   }
   open_again_pause_ = std::clamp(2 * open_again_pause_, kOpenAgain, kOpenAgainMax);
   open_again_at_ = now_.mono + open_again_pause_;
-  parts_.note(down_.message + "; trying again in " + std::to_string(open_again_pause_.count()) +
+  parts_.note(LogCode::warning("store.reopen_failed"),
+              down_.message + "; trying again in " + std::to_string(open_again_pause_.count()) +
               " ms");
 }
 

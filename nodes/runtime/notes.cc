@@ -14,6 +14,10 @@ namespace headrace::runtime {
 
 namespace {
 
+NodeNote node_note(LogCode code, std::string node, std::string text) {
+  return {code.level(), std::move(node), std::move(text), code.name()};
+}
+
 void print(const NodeNote& note) {
   if (note.level == NoteLevel::kInformation && std::getenv("HEADRACE_LOG") == nullptr) return;
   const auto node = note.node.empty() ? std::string() : ' ' + note.node;
@@ -23,8 +27,8 @@ void print(const NodeNote& note) {
 
 }  // namespace
 
-void Notes::add(NoteLevel level, std::string text, MonoTime now) {
-  NodeNote note{level, options_.name, std::move(text)};
+void Notes::add(LogCode code, std::string text, MonoTime now) {
+  NodeNote note = node_note(code, options_.name, std::move(text));
   switch (take(note, now)) {
     case Taken::kToRun: return workers_.push([this] { run(); });
     case Taken::kTooLate: return print(note);
@@ -50,9 +54,9 @@ Notes::Taken Notes::take(NodeNote& note, MonoTime now) {
 }
 
 NodeNote Notes::left_out() {
-  return {NoteLevel::kWarning, options_.name,
-          "log messages dropped because too many arrived at once: " +
-              std::to_string(std::exchange(left_out_, 0))};
+  return node_note(LogCode::warning("log.messages_dropped"), options_.name,
+                   "log messages dropped because too many arrived at once: " +
+                       std::to_string(std::exchange(left_out_, 0)));
 }
 
 void Notes::run() {
@@ -84,7 +88,8 @@ void Notes::tell(const NodeNote& note) const {
   } catch (...) {
   }
   print(note);
-  print({NoteLevel::kWarning, note.node, "the log callback threw: " + why});
+  print(node_note(LogCode::warning("log.callback_threw"), note.node,
+                  "the log callback threw: " + why));
 }
 
 void Notes::close(MonoTime until) {

@@ -13,6 +13,7 @@
 #include <deque>
 #include <string>
 
+#include "core/base/log.h"
 #include "headrace/node.h"
 #include "headrace/time.h"
 #include "nodes/threads/workers.h"
@@ -27,7 +28,7 @@ class Notes final {
   // `options`: the function, and the node's name as it is when a note comes.
   Notes(Workers& workers, const NodeOptions& options) : workers_(workers), options_(options) {}
 
-  void add(NoteLevel level, std::string text, MonoTime now);
+  void add(LogCode code, std::string text, MonoTime now);
   // Until all were taken, or until that time. What is left then goes to standard error, and so does all
   // that comes later.
   void close(MonoTime until);

@@ -36,7 +36,7 @@ Runtime::Runtime(Setup setup)
       callbacks_(1, limits::kStandIns, setup_.internal.signals, &own_loop_),
       jobs_(1 + setup_.internal.callback_threads, 0, setup_.internal.signals, &own_loop_),
       notes_(callbacks_, setup_.options),
-      done_(callbacks_, places_, [this](const std::string& text) { note(text); }) {}
+      done_(callbacks_, places_, log()) {}
 
 Result<std::shared_ptr<Runtime>> Runtime::open(NodeOptions options, InternalOptions internal) {
   transport::fill_standard_streams();
@@ -62,7 +62,7 @@ Result<void> Runtime::bring_up() {
   callback_threads_ = std::move(*threads);
   std::unique_ptr<Storage> storage;
   if (setup_.keeps()) {
-    setup_.internal.store.note = [this](const std::string& text) { note(text); };
+    setup_.internal.store.note = log();
     auto opened = Storage::open(setup_.options.data, setup_.internal.store);
     if (!opened) return fail(opened.error());
     storage = std::move(*opened);
@@ -102,7 +102,7 @@ void Runtime::make_plane(Incarnation incarnation) {
   hooks.wake = [this] { loop_->send_events(); };
   hooks.schedule = [this](RegistrationId id) { schedule(id); };
   hooks.part_with = [this](std::shared_ptr<const void> held) { part_with(std::move(held)); };
-  hooks.note = [this](const std::string& text) { note(text); };
+  hooks.note = log();
   hooks.in_callback = [this] { return in_callback(); };
   hooks.send_control = [this](const NodeId& to, Bytes message) {
     loop_->send_event_control(to, std::move(message));
@@ -118,8 +118,7 @@ void Runtime::make_plane(Incarnation incarnation) {
 
 Result<void> Runtime::start_threads(std::unique_ptr<Storage> storage, Incarnation incarnation) {
   loop_ = std::make_unique<Loop>(LoopParts{
-      setup_, *transport_, *plane_, done_, board_, [this](std::string text) { note(std::move(text)); },
-      [this](std::string text) { note(std::move(text), NoteLevel::kInformation); },
+      setup_, *transport_, *plane_, done_, board_, log(),
       [this](RegistrationId id) { schedule(id); },
       [this](RegistrationId id) {
         if (callbacks_.by_program()) return schedule(id);
@@ -138,8 +137,10 @@ void Runtime::part_with(std::shared_ptr<const void> held) {
   callbacks_.push([held = std::move(held)] {});
 }
 
-void Runtime::note(std::string text, NoteLevel level) {
-  if (usable()) notes_.add(level, std::move(text), mono_now());
+Log Runtime::log() {
+  return [this](LogCode code, std::string text) {
+    if (usable()) notes_.add(code, std::move(text), mono_now());
+  };
 }
 
 Runtime::~Runtime() {

@@ -102,7 +102,7 @@ class Runtime final : public CallTarget, public std::enable_shared_from_this<Run
   void schedule(RegistrationId id);
   // A program's callback, whatever it holds: ends on a worker, where it may call the node.
   void part_with(std::shared_ptr<const void> held);
-  void note(std::string text, NoteLevel level = NoteLevel::kWarning);
+  Log log();  // for the parts, which must not outlive this runtime
   void wind_down(MonoTime drained_by);
   void shut_down(MonoTime drained_by);
   bool end_callbacks(MonoTime until);

@@ -183,7 +183,7 @@ Result<std::shared_ptr<ConsumerHandle>> Runtime::consume(job::ConsumerConfig con
                         [this](std::uint64_t era, job::RunId run) {
                           loop_->post([era, run](Loop& loop) { loop.job_has_notes(era, run); });
                         },
-                        [this](std::string text) { note(std::move(text)); }},
+                        log()},
       [this](const ConsumerEntry* ended) {
         part_with(std::shared_ptr<const ConsumerEntry>(ended));
       });

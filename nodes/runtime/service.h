@@ -4,6 +4,7 @@
 
 #include <functional>
 
+#include "core/base/metric_list.h"
 #include "core/call/calls.h"
 #include "core/store/batch.h"
 #include "core/store/store.h"
@@ -26,6 +27,7 @@ struct Service {
   std::function<void(const Snapshot& store, Write write)> load{};
   // On the loop's thread: must not wait.
   std::function<void(ServedCall call)> serve{};
+  std::function<void(MetricList& out)> metrics{};  // likewise
 };
 
 }  // namespace headrace::runtime

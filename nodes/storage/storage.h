@@ -30,6 +30,7 @@ class Storage final {
   Result<void> start(Reports reports);
 
   Store& store() { return *store_; }
+  void metrics(MetricList& out) const { store_->metrics(out); }
   CommitThread& commits() { return *commits_; }
   ReadThread& reads() { return *reads_; }
   ReadThread& searches() { return *searches_; }  // what takes long, so that no job waits for it

@@ -78,9 +78,11 @@ void DoneQueue::call(Done& done) {
     const transport::ChildEndsHere forked;
     done.callback(std::move(done.answer));
   } catch (const std::exception& error) {
-    note_(std::string("a callback of add_async or result_async threw: ") + error.what());
+    note_(LogCode::warning("job.callback_threw"),
+          std::string("a callback of add_async or result_async threw: ") + error.what());
   } catch (...) {
-    note_("a callback of add_async or result_async threw an exception that is not a std::exception");
+    note_(LogCode::warning("job.callback_threw"),
+          "a callback of add_async or result_async threw an exception that is not a std::exception");
   }
 }
 

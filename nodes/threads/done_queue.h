@@ -12,6 +12,7 @@
 #include <string>
 #include <vector>
 
+#include "core/base/log.h"
 #include "core/turn/actions.h"
 #include "nodes/threads/places.h"
 #include "nodes/threads/workers.h"
@@ -27,8 +28,7 @@ struct Done {
 
 class DoneQueue final {
  public:
-  using Note = std::function<void(std::string)>;
-  DoneQueue(Workers& workers, Places& places, Note note)
+  DoneQueue(Workers& workers, Places& places, Log note)
       : workers_(workers), places_(places), note_(std::move(note)) {}
 
   // Takes them out of `done`.
@@ -45,7 +45,7 @@ class DoneQueue final {
 
   Workers& workers_;
   Places& places_;
-  const Note note_;
+  const Log note_;
   mutable std::mutex mutex_;
   std::condition_variable ended_;
   std::vector<Done> waiting_;  // guarded by mutex_

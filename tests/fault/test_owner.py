@@ -185,6 +185,10 @@ def test_nodes_of_a_release_and_of_today_work_together(elsewhere, tmp_path, rele
             jobs = f"node.jobs.add_many([dict(topic='{name}', payload=b'x' * n) for n in {sizes}])"
             assert node.ask(f"[job.result(30) for job in {jobs}]") == sizes
             assert node.ask(f"bytes(node.request('ask.{name}').payload)") == name.encode()
+    with joined(new) as guest:
+        wait_for(lambda: old.endpoint in {member.endpoint for member in guest.members()})
+        with pytest.raises(headrace.Unreachable, match="runs release 0.1 or 0.2"):
+            guest.metrics(old.ask("node.id"), timeout=30)
     if release == "0.1":
         with joined(old) as guest, pytest.raises(headrace.Invalid, match="runs release 0.1"):
             guest.jobs.add("old", key="k")

@@ -38,7 +38,7 @@ void try_rows(BytesView bytes) {
       record::put(batch, keys::Key(space).u64(1), 1, rest);
   }
   HEADRACE_CHECK(store.write(batch, true));
-  HEADRACE_CHECK(upgrade(store, {}, {}, [](const auto&) {}));
+  HEADRACE_CHECK(upgrade(store, {}, {}, [](LogCode, const auto&) {}));
   const auto before = read_first_chapter(store);
   const auto snapshot = store.snapshot().value();
   JobReader reader(*snapshot);

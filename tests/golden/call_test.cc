@@ -97,6 +97,22 @@ TEST_CASE("Calls about shared records have the bytes of the specification") {
   CHECK((read.name == "b" && read.prefix && read.after == "b1"));
 }
 
+TEST_CASE("The call for metrics and its answer have the bytes of the specification") {
+  CHECK(check_call("call_read_metrics", call::ReadMetrics{kTwo}).node == kTwo);
+  const std::vector<Metric> metrics{{"a_total", MetricKind::kCounter, 300, "A."},
+                                    {"b", MetricKind::kGauge, 7, "B."}};
+  CHECK(to_hex(call::to_body(metrics, {}).value()) == to_hex(golden("metrics_body")));
+  std::vector<Metric> read;
+  REQUIRE(call::from_body(golden("metrics_body"), {}, read));
+  CHECK(read == metrics);
+
+  const Greeting greeting{kOne, 1000, "one", "default", "d:2", true, true, true};
+  CHECK(to_hex(call::to_body(greeting, {}).value()) == to_hex(golden("hello_body_with_metrics")));
+  Greeting released;
+  REQUIRE(call::from_body(golden("hello_body"), {}, released));
+  CHECK_FALSE(released.has_metrics);
+}
+
 TEST_CASE("Calls about kept registrations have the bytes of the specification") {
   const RegistrationText text{"a.b", "log", {{"file", "x"}}};
   const auto request = id_of<RequestId>(0x66, 0x66);

@@ -15,6 +15,7 @@ int main(int argc, char** argv) {
        {"sub", "print events as they come", run_sub},
        {"request", "publish an event and wait for answers", run_request},
        {"members", "list the nodes of the cluster", run_members},
+       {"metrics", "print the counters and gauges of a node", run_metrics},
        {"topics", "list what a node holds registered", run_topics},
        {"job", "add durable jobs, run them, and look after them", run_job},
        {"queue", "say how jobs run, and see how they stand", run_queue},

@@ -136,16 +136,18 @@ Result<daemon::Relays> relays_of(const Options& options, const daemon::NodeFile&
   return good.map([&] { return std::move(relays); });
 }
 
-void print_note(const std::string& text) {
+void print_line(const std::string& text) {
   const auto now = std::chrono::floor<Micros>(std::chrono::system_clock::now());
   // One write a line: notes come from several threads.
   std::cerr << format_rfc3339(now) + ' ' + text + '\n';
 }
 
+void print_note(LogCode /*code*/, const std::string& text) { print_line(text); }
+
 // The usual port, or a free one if that is taken and nobody asked for it.
 Result<Node> open(NodeOptions node, bool any_port, runtime::Service service) {
   const runtime::InternalOptions internal{.service = std::move(service)};
-  node.note = [](const NodeNote& note) { print_note(note.text); };
+  node.note = [](const NodeNote& note) { print_line(note.text); };
   auto opened = runtime::open_node(node, internal);
   if (opened || !any_port || opened.error().code != Code::kInUse) return opened;
   // It was the data directory that is in use, if this fails likewise.
@@ -193,7 +195,8 @@ Result<void> declare_queues(const Node& node, const daemon::NodeFile& file, bool
     if (!has) return fail(has.error());
     for (const auto* state : {"suspended", "draining"}) has->erase(state), wanted.erase(state);
     if (options_text(*has) == options_text(wanted)) continue;
-    print_note("queue " + name +
+    print_note(LogCode::warning("daemon.queue_options_differ"),
+               "queue " + name +
                " keeps the cluster's options (pass --set to apply the file's); the cluster has:" +
                options_text(*has) + "; the file says:" + options_text(wanted));
   }
@@ -211,7 +214,7 @@ Result<void> declare_schedules(const Node& node, const Options& options, const d
   if (declared) return {};
   const auto why = "the schedules of " + path.string() + ": " + declared.error().message;
   if (!file.schedules.empty()) return fail(declared.error().code, why);
-  print_note(why);
+  print_note(LogCode::warning("daemon.schedules_not_removed"), why);
   return {};
 }
 
@@ -228,22 +231,29 @@ void read_again(const Arguments& arguments, const daemon::NodeFile& first, daemo
   declare(options);
   if (options.parse(arguments)) return;  // it was taken before
   if (!options.has("config")) {
-    return print_note("SIGHUP: there is no file to read again; the option --config names one");
+    return print_note(LogCode::warning("daemon.no_config_file"),
+                      "SIGHUP: there is no file to read again; the option --config names one");
   }
   auto file = read_config(options);
-  if (!file) return print_note(file.error().message + "; the configuration is unchanged");
+  if (!file) {
+    return print_note(LogCode::warning("daemon.config_invalid"),
+                      file.error().message + "; the configuration is unchanged");
+  }
   for (const auto& option : changed(first.options, file->options)) {
-    print_note(option.where + option.name +
+    print_note(LogCode::warning("daemon.restart_needed"),
+               option.where + option.name +
                " has changed; restart the daemon to apply the change");
   }
   if (!are_alike(first.consumers, file->consumers))
-    print_note("[[consume]] has changed; restart the daemon to apply the change");
+    print_note(LogCode::warning("daemon.restart_needed"),
+               "[[consume]] has changed; restart the daemon to apply the change");
   if (!are_alike(first.relays, file->relays))
-    print_note("[[relay]] has changed; restart the daemon to apply the change");
+    print_note(LogCode::warning("daemon.restart_needed"),
+               "[[relay]] has changed; restart the daemon to apply the change");
   if (const auto declared = declare_queues(node, *file, options.has("set")); !declared)
-    print_note(declared.error().message);
+    print_note(LogCode::warning("daemon.config_not_applied"), declared.error().message);
   if (const auto declared = declare_schedules(node, options, *file); !declared)
-    print_note(declared.error().message);
+    print_note(LogCode::warning("daemon.config_not_applied"), declared.error().message);
   daemon.declare_anew(std::move(file->registrations));
 }
 
@@ -330,8 +340,12 @@ int run_node(const Arguments& arguments) {
   const auto closed = node->close(kDrain);
   const int code = closed ? handed : failure(closed.error());
   if (stopped && relayed && closed) return code;
-  if (!relayed) print_note("a relay is still waiting for its database; exiting without it");
-  if (!stopped) print_note("an action did not stop in time; exiting without it");
+  if (!relayed)
+    print_note(LogCode::warning("daemon.relay_abandoned"),
+               "a relay is still waiting for its database; exiting without it");
+  if (!stopped)
+    print_note(LogCode::warning("daemon.action_abandoned"),
+               "an action did not stop in time; exiting without it");
   std::_Exit(code);  // destructors would wait for what still runs
 }
 

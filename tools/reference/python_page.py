@@ -14,7 +14,7 @@ FIRST_LINE = (
 
 # The sections of each subject, in order. A method that is named here is left out of its class.
 SUBJECTS = {
-    "Node": "Node Member",
+    "Node": "Node Member Metric",
     "Events": """Node.publish Node.try_publish Node.subscribe Node.register Node.on Node.request
         Node.request_all Node.wait_listener Node.match_count Node.registrations
         Node.offer_evaluator Node.evaluator Event Published Reply Subscription Registration

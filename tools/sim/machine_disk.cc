@@ -32,7 +32,7 @@ void Machine::inherit(const std::vector<Tag>& tags) {
   HEADRACE_CHECK(store_->write(batch, true));
   for (bool done = false; !done; store_->crash(world_.random)) {
     ShortLived store(*store_, world_.random.below(9));
-    done = job::upgrade(store, id_, now(), [](const auto&) {}).has_value();
+    done = job::upgrade(store, id_, now(), [](LogCode, const auto&) {}).has_value();
   }
   shadow_.rebuild(*store_->snapshot().value());
   for (const auto tag : tags) {

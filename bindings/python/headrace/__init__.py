@@ -74,6 +74,7 @@ from ._outcome import Cancel, GiveUp, HandBack, Retry
 from ._reports import (
     JobFigures,
     JobList,
+    Metric,
     OwnerInfo,
     Progress,
     QueueConsumer,
@@ -118,6 +119,7 @@ __all__ = [
     "JobSpec",
     "Jobs",
     "Member",
+    "Metric",
     "NoStore",
     "Node",
     "NotFound",

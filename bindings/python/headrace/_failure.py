@@ -2,14 +2,13 @@
 
 from __future__ import annotations
 
-import logging
 import os
 import sysconfig
 import traceback
 
+from . import _log
 from ._outcome import Cancel, GiveUp, HandBack, Retry
 
-_log = logging.getLogger("headrace")
 _LIBRARIES = (sysconfig.get_path("stdlib") + os.sep, "<frozen ")
 _PACKAGES = (f"{os.sep}site-packages{os.sep}", f"{os.sep}dist-packages{os.sep}")
 
@@ -34,16 +33,12 @@ def describe(exception: BaseException, most: int) -> tuple[str, str]:
 
 def log(exception: BaseException, job: str, topic: str, attempt: int) -> None:
     """What the handler asked for itself is no news; all else is a warning."""
-    asked = isinstance(exception, (Cancel, GiveUp, HandBack, Retry))
-    _log.log(
-        logging.INFO if asked else logging.WARNING,
-        "job %s at %s failed, attempt %d: %s",
-        job,
-        topic,
-        attempt,
-        _clean(_line(exception, traceback.TracebackException.from_exception(exception))),
-        exc_info=None if asked else exception,
-    )
+    line = _clean(_line(exception, traceback.TracebackException.from_exception(exception)))
+    message = ("job %s at %s failed, attempt %d: %s", job, topic, attempt, line)
+    if isinstance(exception, (Cancel, GiveUp, HandBack, Retry)):
+        _log.info("job.handler_declined", *message)
+    else:
+        _log.warning("job.handler_failed", *message, exception=exception)
 
 
 def _line(exception: BaseException, told: traceback.TracebackException) -> str:

@@ -39,6 +39,7 @@ from ._records import JobInfo as JobInfo
 from ._records import Member as Member
 from ._records import Published as Published
 from ._records import RegistrationInfo as RegistrationInfo
+from ._reports import Metric
 from ._schedule_spec import HandlerOptions, Whens
 from ._schedules import Schedules
 from ._sources import Source
@@ -238,6 +239,18 @@ class Node:
 
     def members(self) -> list[Member]:
         """Returns the known members of the cluster, including this node."""
+
+    def metrics(self, node: str | None = None, timeout: Seconds = 5.0) -> dict[str, Metric]:
+        """Returns the counters and gauges of a node by name. See docs/reference/metrics.md.
+
+        Args:
+            node: The name or ID of a member. `None` means this node.
+
+        Raises:
+            NotFound: No member has this name or ID.
+            Invalid: Several running members have this name.
+            Unreachable: The member is offline, or runs release 0.1 or 0.2.
+        """
 
     def registrations(self) -> list[RegistrationInfo]:
         """Returns this node's registrations with their counters."""

@@ -3,12 +3,11 @@
 from __future__ import annotations
 
 import atexit
-import logging
 import os
 import threading
 from typing import TYPE_CHECKING, Any, Literal
 
-from . import _headrace
+from . import _headrace, _log
 from ._drivers import Driver
 from ._headrace import Node
 from ._sources import Source, to_connect
@@ -88,10 +87,12 @@ class Relay:
         if thread is not None and thread is not threading.current_thread():
             thread.join(_STOP_WITHIN)
             if thread.is_alive():
-                self._note(
-                    True,
-                    f"still busy {_STOP_WITHIN:g}s after stop(); the relay will stop when its "
+                _log.warning(
+                    "relay.stop_delayed",
+                    "%s: still busy %gs after stop(); the relay will stop when its "
                     "current call to the database or the node returns",
+                    self._name,
+                    _STOP_WITHIN,
                 )
 
     def once(self) -> int:
@@ -118,9 +119,9 @@ class Relay:
         finally:
             _running.discard(self)
 
-    def _note(self, warning: bool, text: str) -> None:
-        level = logging.WARNING if warning else logging.INFO
-        logging.getLogger("headrace").log(level, "%s: %s", self._name, text)
+    def _note(self, warning: bool, code: str, text: str) -> None:
+        log = _log.warning if warning else _log.info
+        log(code, "%s: %s", self._name, text)
 
 
 _running: set[Relay] = set()

@@ -1,14 +1,26 @@
-"""Reports on jobs and queues, with durations in seconds."""
+"""Reports on jobs, queues and nodes, with durations in seconds."""
 
 from __future__ import annotations
 
 from dataclasses import dataclass
 from datetime import datetime
-from typing import Any
+from typing import Any, Literal
 
 from ._headrace import JobInfo
 
 Row = dict[str, Any]
+
+
+@dataclass(frozen=True)
+class Metric:
+    """A counter or a gauge from `Node.metrics()`."""
+
+    name: str
+    kind: Literal["counter", "gauge"]
+    """A counter only grows while its node runs. A gauge can rise and fall."""
+    value: int
+    help: str
+    """One sentence that says what the value means."""
 
 
 @dataclass(frozen=True)

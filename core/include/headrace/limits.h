@@ -12,6 +12,7 @@
 #include "headrace/limits/jobs.h"
 #include "headrace/limits/membership.h"
 #include "headrace/limits/messages.h"
+#include "headrace/limits/metrics.h"
 #include "headrace/limits/node.h"
 #include "headrace/limits/queues.h"
 #include "headrace/limits/schedules.h"

@@ -144,6 +144,8 @@ class Client {
   Result<std::vector<Member>> members(Millis timeout = Millis{5000});
   // Returns the node's registrations, including those of its clients, like Node::registrations().
   Result<std::vector<RegistrationInfo>> registrations(Millis timeout = Millis{5000});
+  // Like Node::metrics(). An empty `node` means the node that the client is connected to.
+  Result<std::vector<Metric>> metrics(std::string_view node = {}, Millis timeout = Millis{5000});
 
   // Stores a registration in a daemon, which runs the registration's action for each event. Blocks
   // until the registration is on the daemon's disk, and returns its number. These three functions

@@ -35,6 +35,8 @@
 #include "headrace/event.h"
 #include "headrace/jobs.h"
 #include "headrace/member.h"
+#include "headrace/metric.h"
+#include "headrace/note_level.h"
 #include "headrace/outbox.h"
 #include "headrace/queues.h"
 #include "headrace/schedules.h"
@@ -44,6 +46,7 @@
 
 namespace headrace {
 
+class MetricList;
 class Node;
 struct NodeOptions;
 
@@ -52,19 +55,15 @@ class Runtime;  // the threads behind a Node
 struct InternalOptions;
 Result<Node> open_node(NodeOptions options, InternalOptions internal);
 bool in_callback(const Node& node);
+void count(const Node& node, const MetricList& increments);  // Adds to the node's metrics.
 }  // namespace runtime
-
-// The severity of a log message.
-enum class NoteLevel : std::uint8_t {
-  kInformation,  // For example, the node has met another node.
-  kWarning,      // For example, a duplicate node name, a store failure or a callback that threw.
-};
 
 // A log message of a node. See NodeOptions::note.
 struct NodeNote {
   NoteLevel level = NoteLevel::kWarning;
   std::string node{};  // The node's name. Empty if the node has no name yet.
-  std::string text{};
+  std::string text{};  // For people. The wording may change between releases.
+  std::string code{};  // For programs, and stable: see docs/reference/log-messages.md.
 };
 
 // The options of Node::open(). docs/operations/network.md explains the network options.
@@ -262,6 +261,14 @@ class Node {
   std::vector<RegistrationInfo> registrations() const;  // This node's registrations, sorted by ID.
   // Returns the known members of the cluster: this node, the others, and recently departed nodes.
   std::vector<Member> members() const;
+
+  // Returns the counters and gauges of the member with the name or ID `node`, sorted by name. An
+  // empty `node` means this node. See docs/reference/metrics.md.
+  // - kNotFound: no member has this name or ID.
+  // - kInvalid: several running members have this name.
+  // - kUnreachable: the member is offline, or runs release 0.1 or 0.2.
+  Result<std::vector<Metric>> metrics(std::string_view node = {},
+                                      Millis timeout = Millis{5000}) const;
   Jobs& jobs();
   Queues queues() const;
   Schedules schedules() const;
@@ -271,6 +278,7 @@ class Node {
  private:
   friend Result<Node> runtime::open_node(NodeOptions options, runtime::InternalOptions internal);
   friend bool runtime::in_callback(const Node& node);
+  friend void runtime::count(const Node& node, const MetricList& increments);
   explicit Node(std::shared_ptr<runtime::Runtime> runtime);
   Result<Registration> add(const Result<Wanted>& wanted, std::function<void(const Event&)> callback,
                            OnOptions options);

@@ -33,6 +33,27 @@ def test_two_nodes_of_one_name_are_a_warning_and_a_meeting_is_information(
     assert {text.split("(")[1].split(")")[0] for text in records(caplog, logging.INFO)} == ids
 
 
+def test_records_of_the_node_and_of_the_package_carry_a_code(
+    caplog: pytest.LogCaptureFixture, pair: tuple[headrace.Node, headrace.Node]
+) -> None:
+    caplog.set_level(logging.INFO)
+    owner, joined = pair
+    joined.consume("work", lambda job: 1 / 0)
+    owner.jobs.add("work", max_attempts=1)
+    expected = {
+        ("member.met", logging.INFO),
+        ("member.duplicate_name", logging.WARNING),
+        ("job.handler_failed", logging.WARNING),
+    }
+
+    def codes() -> set[tuple[str, int]]:
+        ours = [one for one in caplog.records if one.name == "headrace"]
+        return {(vars(one)["headrace_code"], one.levelno) for one in ours}
+
+    with headrace.Node(name="owner", join=owner.endpoint):
+        wait_for(lambda: codes() >= expected)
+
+
 def test_warnings_show_by_default_and_information_does_not() -> None:
     ran = run_script(
         """

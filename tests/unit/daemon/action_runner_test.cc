@@ -24,14 +24,12 @@ class Scripted final : public Action {
   Script script_;
 };
 
-using Note = std::function<void(const std::string&)>;
-
-ActionWork work(Scripted::Script script, Note note = {}, std::uint64_t count = 0) {
-  if (!note) note = [](const std::string&) {};
+ActionWork work(Scripted::Script script, Log note = {}, std::uint64_t count = 0) {
+  if (!note) note = [](LogCode, const std::string&) {};
   return {std::make_unique<Scripted>(std::move(script)), std::move(note), count};
 }
 
-std::shared_ptr<ActionRunner> start(Scripted::Script script, Note note = {}) {
+std::shared_ptr<ActionRunner> start(Scripted::Script script, Log note = {}) {
   auto runner = ActionRunner::start("hr-act-test", work(std::move(script), std::move(note)));
   REQUIRE(runner);
   return *runner;
@@ -80,7 +78,7 @@ TEST_CASE("what fails or throws is counted, and told when it begins and when it 
           default: return {};
         }
       },
-      [&](const std::string& text) { notes.push_back(text); });
+      [&](LogCode, const std::string& text) { notes.push_back(text); });
   for (int i = 0; i < 4; ++i) offer(*runner);
   runner->drain(std::chrono::steady_clock::now(), kSoon);
   runner->stop();
@@ -162,7 +160,7 @@ TEST_CASE("what a stopped action leaves undone is told") {
         told.get_future().wait();
         return fail(Code::kClosed, "killed");
       },
-      [&](const std::string& text) { notes.push_back(text); });
+      [&](LogCode, const std::string& text) { notes.push_back(text); });
   for (int i = 0; i < 3; ++i) offer(*runner);
   began.get_future().wait();
   runner->stop();
@@ -196,7 +194,7 @@ TEST_CASE("trouble is seen while the action still tries") {
         seen = figures(*runner).error;
         return {};
       },
-      [&](const std::string& text) { notes.push_back(text); });
+      [&](LogCode, const std::string& text) { notes.push_back(text); });
   offer(*runner);
   runner->drain(std::chrono::steady_clock::now(), kSoon);
   CHECK(seen == "nobody there; retrying");

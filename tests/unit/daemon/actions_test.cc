@@ -29,7 +29,7 @@ class Place {
     KeyValues left(std::move(settings));
     return find_action(action).value()->make(
         left, {node_, TopicPattern::parse(topic).value(), options, trusted, folder / "log",
-               "/nowhere/sendmail", [](const std::string&) {}});
+               "/nowhere/sendmail", [](LogCode, const std::string&) {}});
   }
   std::string refusal(const std::string& action, std::vector<KeyValue> settings,
                       const std::string& topic = "a", OnOptions options = {}) {

@@ -13,7 +13,7 @@ namespace {
 KeptRows read(Store& store, std::vector<std::string>* notes = nullptr) {
   const auto snapshot = store.snapshot();
   REQUIRE(snapshot);
-  return read_rows(**snapshot, [&](const std::string& text) {
+  return read_rows(**snapshot, [&](LogCode, const std::string& text) {
     REQUIRE(notes != nullptr);
     notes->push_back(text);
   });

@@ -82,7 +82,7 @@ TEST_CASE("a node's own registrations are served without the network") {
   world.run();
   CHECK(first == Seen{"hello"});
   CHECK(second == Seen{"hello"});
-  CHECK(world[0].stats().delivered == 2);
+  CHECK(test::metric(world[0], "event_callbacks_total") == 2);
 }
 
 TEST_CASE("an event that nobody registered for has no destinations") {
@@ -104,7 +104,7 @@ TEST_CASE("what cannot be an event is refused with nothing done") {
         Code::kInvalid);
   CHECK(world[0].add_registration({"a..b"}, [](const Event&) {}).error().code ==
         Code::kInvalid);
-  CHECK(world[0].stats().published == 0);
+  CHECK(test::metric(world[0], "events_published_total") == 0);
 }
 
 TEST_CASE("payloads up to the largest arrive whole, in order with the small") {
@@ -125,7 +125,7 @@ TEST_CASE("payloads up to the largest arrive whole, in order with the small") {
     world.settle();
   }
   CHECK((seen == sent));
-  CHECK(world[1].stats().lost_bytes == 0);
+  CHECK(test::metric(world[1], "event_lost_bytes_total") == 0);
 }
 
 TEST_CASE("one event goes to many nodes, the large ones too") {
@@ -155,7 +155,7 @@ TEST_CASE("what a callback throws is counted and noted, and the next event comes
     REQUIRE(world[0].publish("a", {}, payload, kNone));
   world.run();
   CHECK(seen == Seen{"good"});
-  CHECK(world[0].stats().callbacks_failed == 2);
+  CHECK(test::metric(world[0], "event_callbacks_failed_total") == 2);
   REQUIRE(world.stations[0]->notes.size() == 2);
   CHECK(world.stations[0]->notes[0].find("no good") != std::string::npos);
 }
@@ -168,7 +168,7 @@ TEST_CASE("parameters that cannot be decoded are counted against that event alon
   REQUIRE(world[0].publish("a", {}, {}, kNone));
   world.run();
   CHECK(calls == 1);
-  CHECK(world[0].stats().callbacks_failed == 1);
+  CHECK(test::metric(world[0], "event_callbacks_failed_total") == 1);
 }
 
 TEST_CASE("garbage from a peer is counted and does no harm") {
@@ -181,7 +181,7 @@ TEST_CASE("garbage from a peer is counted and does no harm") {
                               "\x92\x48\x90", "\x92\x4a\x90", "\x91\x77"}) {
     world[1].receive(now, world.stations[0]->id, 1, message, nullptr);
   }
-  CHECK(world[1].stats().malformed == 7);
+  CHECK(test::metric(world[1], "events_malformed_total") == 7);
   REQUIRE(world[0].publish("a", {}, "good", kNone));
   world.settle();
   CHECK(seen == Seen{"good"});

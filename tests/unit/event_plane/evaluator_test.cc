@@ -191,7 +191,7 @@ TEST_CASE("code that fails runs no callback whatever the phase, and is counted")
   CHECK(seen.empty());
   CHECK(sibling == Seen{"1"});
   CHECK(world[0].registrations().at(0).failed == 1);
-  CHECK(world[0].stats().callbacks_failed == 2);
+  CHECK(test::metric(world[0], "event_callbacks_failed_total") == 2);
 }
 
 TEST_CASE("what contradicts itself is refused") {

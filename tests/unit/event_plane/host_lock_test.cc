@@ -74,9 +74,9 @@ TEST_CASE("a publish lets the host's lock go only if it must wait") {
   const std::string payload(limits::kChunkBytes, 'x');
   lock.take();
   while (world[0].publish("a", {}, payload, Millis{20'000})->dropped == 0 && waits == 0) {
-    CHECK(world[0].stats().published <= limits::kRegistrationQueueBytes / limits::kChunkBytes);
+    CHECK(test::metric(world[0], "events_published_total") <= limits::kRegistrationQueueBytes / limits::kChunkBytes);
   }
   CHECK(waits == 1);
-  CHECK(world[0].stats().sent_dropped == 0);
-  CHECK(world[0].stats().published > 1);
+  CHECK(test::metric(world[0], "events_send_dropped_total") == 0);
+  CHECK(test::metric(world[0], "events_published_total") > 1);
 }

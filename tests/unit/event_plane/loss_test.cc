@@ -35,8 +35,8 @@ TEST_CASE("frames that get lost are counted, and their place in the window comes
   world.live(Millis{3'000});
   CHECK(std::is_sorted(seen.begin(), seen.end()));
   const auto missing = sent - dropped - seen.size();
-  CHECK(world[1].stats().lost_bytes >= missing * block.size());
-  CHECK(world[1].stats().lost_bytes <= missing * (block.size() + 100));
+  CHECK(test::metric(world[1], "event_lost_bytes_total") >= missing * block.size());
+  CHECK(test::metric(world[1], "event_lost_bytes_total") <= missing * (block.size() + 100));
   for (int i = 0; i < 120; ++i) {
     CHECK(world[0].try_publish("a", {}, block)->dropped == 0);  // a whole window, but for a little
   }
@@ -62,7 +62,7 @@ TEST_CASE("a new life of the destination gets nothing that was meant for the old
   world.settle();
   for (int i = 0; i < 10; ++i) REQUIRE(world[0].publish("a", {}, "old", kPatience));
   world.restart(1);
-  CHECK(world[0].stats().sent_dropped == 10);
+  CHECK(test::metric(world[0], "events_send_dropped_total") == 10);
   CHECK(world[0].match_count("a") == 0);
   Seen seen;
   REQUIRE(world[1].add_registration({"a"}, into(seen)));

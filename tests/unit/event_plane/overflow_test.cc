@@ -35,7 +35,7 @@ TEST_CASE("of a registration that drops the oldest the newest events wait, from 
   world.settle();
   CHECK(seen == Seen{"3", "4", "5"});
   CHECK(dropped(world[1]) == 2);
-  CHECK(world[1].stats().queue_dropped == 2);
+  CHECK(test::metric(world[1], "events_queue_dropped_total") == 2);
 }
 
 TEST_CASE("of a registration that keeps the latest one event of each topic waits") {

@@ -54,7 +54,7 @@ class Traffic {
   std::size_t arrived() const { return arrived_; }
   std::size_t backlog() {
     std::size_t bytes = 0;
-    for (std::size_t i = 0; i < kNodes; ++i) bytes += world_[i].stats().backlog_bytes;
+    for (std::size_t i = 0; i < kNodes; ++i) bytes += test::metric(world_[i], "event_backlog_bytes");
     return bytes;
   }
 

@@ -38,7 +38,7 @@ TEST_CASE("events of other topics pass a large payload, those of its own follow 
   CHECK(dropped(world[0].publish("other", {}, "small", kNone)) == 0);
   world.settle();
   CHECK(seen == Seen{"other", "other", "middle", "large", "large"});
-  CHECK(world[0].stats().backlog_bytes == 0);
+  CHECK(test::metric(world[0], "event_backlog_bytes") == 0);
 }
 
 TEST_CASE("a small event waits behind a few pieces, not behind a payload") {
@@ -48,7 +48,7 @@ TEST_CASE("a small event waits behind a few pieces, not behind a payload") {
   int frames = 0, published_at = 0, arrived_at = 0;
   world.lose = [&](std::size_t to, const Bytes&) {
     if (to != 1) return false;
-    if (arrived_at == 0 && world[1].stats().received > 0) arrived_at = frames;
+    if (arrived_at == 0 && test::metric(world[1], "events_received_total") > 0) arrived_at = frames;
     if (++frames == 50) {
       published_at = frames;
       CHECK(dropped(world[0].try_publish("small", {}, "small")) == 0);
@@ -94,11 +94,11 @@ TEST_CASE("destinations share the memory of a payload, and it is bounded") {
   world.settle();
   world.stations[0]->accepts = false;
   CHECK(dropped(world[0].try_publish("a", {}, kLargest)) == 0);
-  CHECK(world[0].stats().backlog_bytes < limits::kEventPayloadBytes + 1000);
+  CHECK(test::metric(world[0], "event_backlog_bytes") < limits::kEventPayloadBytes + 1000);
   CHECK(dropped(world[0].try_publish("b", {}, kLargest)) == 0);
   CHECK(dropped(world[0].try_publish("c", {}, kLargest)) == 4);
   CHECK(dropped(world[0].try_publish("b", {}, "small")) == 0);
-  CHECK(world[0].stats().backlog_bytes <= limits::kLaneBacklogBytes);
+  CHECK(test::metric(world[0], "event_backlog_bytes") <= limits::kLaneBacklogBytes);
   std::optional<Result<Published>> answer;
   world[0].publish_async("c", {}, kLargest, kPatience,
                          [&](Result<Published> published) { answer = std::move(published); });
@@ -112,7 +112,7 @@ TEST_CASE("destinations share the memory of a payload, and it is bounded") {
     std::sort(seen[i].begin(), seen[i].end());
     CHECK(seen[i] == Seen{"a", "b", "b", "c"});
   }
-  CHECK(world[0].stats().backlog_bytes == 0);
+  CHECK(test::metric(world[0], "event_backlog_bytes") == 0);
 }
 
 TEST_CASE("what nodes that do not move hold back makes room for others") {
@@ -133,10 +133,10 @@ TEST_CASE("what nodes that do not move hold back makes room for others") {
   CHECK(dropped(world[0].try_publish("live", {}, kLargest)) == 0);
   world.settle();
   CHECK(seen.size() == 1);
-  CHECK(world[0].stats().backlog_bytes > 0);  // of the other: nobody needs it
+  CHECK(test::metric(world[0], "event_backlog_bytes") > 0);  // of the other: nobody needs it
   world.live(Millis{6'000});
-  CHECK(world[0].stats().backlog_bytes == 0);
-  CHECK(world[0].stats().sent_dropped == 5);
+  CHECK(test::metric(world[0], "event_backlog_bytes") == 0);
+  CHECK(test::metric(world[0], "events_send_dropped_total") == 5);
 }
 
 TEST_CASE("a payload outlasts a link that is slow, or refuses frames for a while") {
@@ -171,7 +171,7 @@ TEST_CASE("a lost piece loses its event and no other, and is counted") {
   }
   world.settle();
   CHECK(seen == Seen{"b", "c"});
-  CHECK(world[1].stats().lost_payloads == 1);
+  CHECK(test::metric(world[1], "event_payloads_lost_total") == 1);
 }
 
 TEST_CASE("half a payload is dropped when its sender stalls, vanishes or starts anew") {
@@ -186,7 +186,7 @@ TEST_CASE("half a payload is dropped when its sender stalls, vanishes or starts 
   };
   REQUIRE(world[0].publish("a", {}, kLargest, kNone));
   world.pump();
-  CHECK(world[1].stats().lost_payloads == 0);
+  CHECK(test::metric(world[1], "event_payloads_lost_total") == 0);
   SECTION("stalls or vanishes") {
     world.frozen = {0};
     if (GENERATE(false, true)) world[1].remove_member(world.stations[0]->id);
@@ -199,7 +199,7 @@ TEST_CASE("half a payload is dropped when its sender stalls, vanishes or starts 
     world.settle();
     CHECK(seen == Seen{"new"});
   }
-  CHECK(world[1].stats().lost_payloads == 1);
+  CHECK(test::metric(world[1], "event_payloads_lost_total") == 1);
 }
 
 TEST_CASE("a destination that starts anew gets no half of what was meant for its old life") {
@@ -215,15 +215,15 @@ TEST_CASE("a destination that starts anew gets no half of what was meant for its
   world.pump();
   world.stations[0]->accepts = true;
   world.restart(1);
-  CHECK(world[0].stats().sent_dropped == 1);
-  CHECK(world[0].stats().backlog_bytes == 0);
+  CHECK(test::metric(world[0], "events_send_dropped_total") == 1);
+  CHECK(test::metric(world[0], "event_backlog_bytes") == 0);
   Seen seen;
   REQUIRE(world[1].add_registration({"a"}, into(seen)));
   world.settle();
   REQUIRE(world[0].publish("a", {}, "new", kNone));
   world.settle();
   CHECK(seen == Seen{"new"});
-  CHECK(world[1].stats().lost_payloads == 0);
+  CHECK(test::metric(world[1], "event_payloads_lost_total") == 0);
 }
 
 TEST_CASE("a payload comes whole where the destination believes its sender dead for a moment") {

@@ -39,7 +39,7 @@ TEST_CASE("a registration whose callbacks stand still loses events, and the othe
   CHECK(world.now() - kBegin < Millis{600 * 5 + 520});  // it was waited for once
   world.live(Millis{200});
   CHECK(lively.size() == sent);
-  const auto dropped = world[1].stats().queue_dropped;
+  const auto dropped = test::metric(world[1], "events_queue_dropped_total");
   CHECK(dropped > 0);
   world[1].run(*id);  // at last
   world.settle();
@@ -69,8 +69,8 @@ TEST_CASE("a full queue whose callbacks go on holds the publisher back, and noth
   CHECK(refused > 0);
   world.live(Millis{20'000});
   CHECK(seen == sent);
-  CHECK(world[1].stats().queue_dropped == 0);
-  CHECK(world[1].stats().lost_bytes == 0);
+  CHECK(test::metric(world[1], "events_queue_dropped_total") == 0);
+  CHECK(test::metric(world[1], "event_lost_bytes_total") == 0);
 }
 
 TEST_CASE("frames for thousands of registrations do not keep the loop from its other work") {
@@ -110,7 +110,7 @@ TEST_CASE("small events out of large frames do not outgrow the queue that keeps 
   world.pump();
   world[1].run(*id);
   world.settle();
-  CHECK(world[1].stats().queue_dropped == sent - seen.size());
+  CHECK(test::metric(world[1], "events_queue_dropped_total") == sent - seen.size());
   CHECK(seen.size() <= limits::kRegistrationQueueBytes / kBlock.size() + 1);  // that waited for room
 }
 
@@ -176,5 +176,5 @@ TEST_CASE("publishers wait for a slow registration no longer than it takes to se
   CHECK(sent >= kSeconds * 18 * kInTurn * 9 / 10);
   CHECK(dropped == 0);  // half a second of it fits on the way
   CHECK(quick.size() == sent);
-  CHECK(world[2].stats().queue_dropped > sent / 2);
+  CHECK(test::metric(world[2], "events_queue_dropped_total") > sent / 2);
 }

@@ -115,7 +115,7 @@ TEST_CASE("a publisher with an old view is told that the registration is gone") 
   world.stations[1]->advertised = true;  // the advert of it is still on its way
   for (int i = 0; i < 3; ++i) REQUIRE(world[0].publish("a.b", {}, "for nobody", kPatience));
   world.settle();
-  CHECK(world[1].stats().unwanted == 3);
+  CHECK(test::metric(world[1], "events_unwanted_total") == 3);
   CHECK(world[0].match_count("a.b") == 1);  // the root's, now
   REQUIRE(world[0].publish("a.b", {}, "for the root", kPatience));
   world.settle();

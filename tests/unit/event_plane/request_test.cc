@@ -57,7 +57,7 @@ TEST_CASE("a request brings the first answer back, with its parameters and who g
   CHECK(answer.payload == "re: ?");
   CHECK(answer.node == world.stations[1]->id);
   CHECK(decode_params(answer.params)->get<int>("n") == 5);
-  CHECK(world[0].stats().answers_dropped == 0);
+  CHECK(test::metric(world[0], "event_replies_dropped_total") == 0);
 }
 
 TEST_CASE("all answers come from all callbacks of all nodes, this one included") {
@@ -143,7 +143,7 @@ TEST_CASE("an answer that does not come in time is dropped when it comes") {
   ask(world, told);
   world.settle();
   CHECK(told.code() == Code::kTimeout);
-  CHECK(world[0].stats().answers_dropped == 1);
+  CHECK(test::metric(world[0], "event_replies_dropped_total") == 1);
 }
 
 TEST_CASE("a group answers a request once") {

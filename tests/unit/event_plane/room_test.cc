@@ -44,8 +44,8 @@ TEST_CASE(
   world.settle();
   const auto sent = fill(world[0]);
   CHECK(static_cast<std::size_t>(sent) == limits::kLaneWindowBytes / (kBlock.size() + 100));
-  CHECK(world[0].stats().queued_bytes <= limits::kLaneWindowBytes + 64 * 1024);
-  CHECK(world[0].stats().sent_dropped == 1);
+  CHECK(test::metric(world[0], "event_send_queue_bytes") <= limits::kLaneWindowBytes + 64 * 1024);
+  CHECK(test::metric(world[0], "events_send_dropped_total") == 1);
   world.settle();
   CHECK(seen.size() == static_cast<std::size_t>(sent));
   CHECK(fill(world[0]) == sent);  // the whole window has come back
@@ -226,6 +226,6 @@ TEST_CASE("all lanes together are bounded, and the largest pay first") {
   std::uint32_t dropped = 0;
   for (int i = 0; i < 100; ++i) dropped += world[0].try_publish("crowd", {}, kBlock)->dropped;
   CHECK(dropped > 0);
-  CHECK(world[0].stats().queued_bytes <= 2 * limits::kEventQueueBytes);
+  CHECK(test::metric(world[0], "event_send_queue_bytes") <= 2 * limits::kEventQueueBytes);
   CHECK(world[0].try_publish("small", {}, "little")->dropped == 0);
 }

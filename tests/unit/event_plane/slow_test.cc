@@ -58,7 +58,7 @@ TEST_CASE("drops for a node that stands still are told at both ends, and that it
   CHECK(there.topic == "$sys.slow.self");
   CHECK(there.params.get<std::string>("node") == world.stations[0]->id.hex());
   CHECK(there.numbers.back() == -dropped);
-  CHECK(world[1].stats().missed == static_cast<std::uint64_t>(dropped));
+  CHECK(test::metric(world[1], "events_missed_total") == static_cast<std::uint64_t>(dropped));
 }
 
 TEST_CASE("a registration that loses events is told of by its id and topic") {

@@ -27,7 +27,7 @@ TEST_CASE("an event of Headrace's own reaches this node's registrations and no o
   world.settle();
   CHECK(here == Seen{"$sys.member.dead"});
   CHECK(there.empty());
-  CHECK(world[0].stats().sent_dropped == 0);
+  CHECK(test::metric(world[0], "events_send_dropped_total") == 0);
 }
 
 TEST_CASE("who hears Headrace's own events is told to no other node") {
@@ -114,7 +114,7 @@ TEST_CASE("whoever never reads Headrace's own events costs bounded memory, and i
   for (std::size_t i = 0; i < kMany; ++i) world[0].publish_system("$sys.member.dead", params);
   world.live(Millis{500});
   CHECK(seen > 0);
-  CHECK(seen + world[0].stats().sent_dropped == kMany);
+  CHECK(seen + test::metric(world[0], "events_send_dropped_total") == kMany);
   CHECK(seen <= limits::kRegistrationQueueBytes / 1000 + 1024);
   CHECK(world[0].idle());
 }

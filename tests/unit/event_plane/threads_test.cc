@@ -10,6 +10,7 @@
 #include "core/wire/frame.h"
 #include "nodes/events/event_plane.h"
 #include "nodes/threads/clock.h"
+#include "tests/unit/metric.h"
 
 using namespace headrace;
 using namespace headrace::runtime;
@@ -30,7 +31,7 @@ class TestNode {
       changed_.notify_all();
     };
     hooks.part_with = [](const auto&) {};
-    hooks.note = [](const std::string&) {};
+    hooks.note = [](LogCode, const std::string&) {};
     hooks.send_control = [this](const NodeId&, Bytes message) {
       other->post([this, message = std::move(message)] {
         other->plane->receive(headrace::runtime::now(), id, 1, message, nullptr);
@@ -164,12 +165,11 @@ TEST_CASE("threads that publish at once lose nothing, and each sees its own orde
   for (auto& publisher : publishers) publisher.join();
   // A node that stands still for 50 ms, as on a busy machine, is not waited for: that is counted.
   const auto sent = [&] {
-    const auto stats = nodes.b.plane->stats();
-    return count + stats.queue_dropped >= 2 * kEach - dropped;
+    return count + test::metric(*nodes.b.plane, "events_queue_dropped_total") >= 2 * kEach - dropped;
   };
   eventually(sent);
   CHECK(disorder == 0);
-  CHECK(count + nodes.a.plane->stats().sent_dropped + nodes.b.plane->stats().queue_dropped >=
+  CHECK(count + test::metric(*nodes.a.plane, "events_send_dropped_total") + test::metric(*nodes.b.plane, "events_queue_dropped_total") >=
         2 * kEach);
   CHECK(local > 0);
 }

@@ -12,6 +12,7 @@
 
 #include "core/wire/frame.h"
 #include "nodes/events/event_plane.h"
+#include "tests/unit/metric.h"
 
 namespace headrace::runtime {
 
@@ -114,7 +115,7 @@ class World {
     hooks.wake = [&station] { ++station.wakes; };
     hooks.schedule = [&station](RegistrationId id) { station.runnable.push_back(id); };
     hooks.part_with = [&station](auto held) { station.parted.push_back(std::move(held)); };
-    hooks.note = [&station](std::string text) { station.notes.push_back(std::move(text)); };
+    hooks.note = [&station](LogCode, std::string text) { station.notes.push_back(std::move(text)); };
     hooks.send_control = [&station](const NodeId& to, Bytes message) {
       station.control.emplace_back(to, std::move(message));
     };

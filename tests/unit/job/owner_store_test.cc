@@ -297,8 +297,8 @@ TEST_CASE(
       for (std::uint32_t n = 1; n <= 300; ++n) sim::put_format1(batch, old_job(world, n), n % 3);
       REQUIRE(world.store.write(batch, true));
       sim::ShortLived first(world.store, writes);
-      whole = upgrade(first, world.self, world.now, [](const auto&) {}).has_value();
-      REQUIRE(upgrade(world.store, world.self, world.now, [](const auto&) {}));
+      whole = upgrade(first, world.self, world.now, [](LogCode, const auto&) {}).has_value();
+      REQUIRE(upgrade(world.store, world.self, world.now, [](LogCode, const auto&) {}));
     });
     CHECK(meta::format_version(*w.store.snapshot().value()).value() == 2);
     for (std::uint64_t n = 1; n <= 300; ++n) {
@@ -330,7 +330,7 @@ TEST_CASE("A job whose topic lost its name in format 1 is listed, and never run"
     for (const auto n : {25U, 26U, 27U}) sim::put_format1(batch, old_job(world, n), 1);
     batch.erase(keys::Key(keys::format1::kTopic).u32(1));
     REQUIRE(world.store.write(batch, true));
-    REQUIRE(upgrade(world.store, world.self, world.now, [](const auto&) {}));
+    REQUIRE(upgrade(world.store, world.self, world.now, [](LogCode, const auto&) {}));
   });
   CHECK(w.log().notes.size() == 1);
   auto& consumer = w.consumer(2);

@@ -219,7 +219,7 @@ TEST_CASE("all adverts together take no more than the limit, and the dead make r
   const auto notes = [&] {
     std::size_t count = 0;
     for (const auto& output : node.take_outputs()) {
-      count += std::holds_alternative<MemberNote>(output) ? 1 : 0;
+      count += std::holds_alternative<Note>(output) ? 1 : 0;
     }
     return count;
   };

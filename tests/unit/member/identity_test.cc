@@ -12,7 +12,7 @@ namespace {
 
 std::size_t notes(const Cluster& cluster, std::size_t place, std::string_view part) {
   return cluster.count(place, [&](const MemberOutput& output) {
-    const auto* note = std::get_if<MemberNote>(&output);
+    const auto* note = std::get_if<Note>(&output);
     return note != nullptr && note->text.find(part) != std::string::npos;
   });
 }

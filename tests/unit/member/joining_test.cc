@@ -148,7 +148,7 @@ TEST_CASE("as many members as the limit says are taken, and one more is refused 
   CHECK(node->members().size() == limits::kMembers);
   const auto outputs = node->take_outputs();
   REQUIRE(outputs.size() == 1);  // noted once
-  CHECK(std::holds_alternative<MemberNote>(outputs[0]));
+  CHECK(std::holds_alternative<Note>(outputs[0]));
 }
 
 TEST_CASE("nodes without a store that forgot each other meet again at their seed") {

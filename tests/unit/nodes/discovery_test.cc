@@ -40,7 +40,7 @@ struct One {
             {packet(node, cluster, user), port, BeaconReach::kLoopback},
             {[this](const NodeId& id, const Endpoint& at) { heard.emplace_back(id, at.text()); },
              [this](const NodeId& id) { refused.push_back(id); },
-             [this](const std::string& text) { notes.push_back(text); }},
+             [this](LogCode, const std::string& text) { notes.push_back(text); }},
             node) {}
 
   void tick(MonoTime now, std::size_t live = 1) {

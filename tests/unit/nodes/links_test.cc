@@ -9,6 +9,7 @@
 #include "core/wire/codec.h"
 #include "headrace/limits/node.h"
 #include "nodes/threads/clock.h"
+#include "tests/unit/metric.h"
 #include "tests/unit/nodes/support.h"
 
 using namespace headrace;
@@ -128,7 +129,7 @@ TEST_CASE("another incarnation is another process: what waited for the old one d
   REQUIRE(turn_until(a, b, [&] { return !b.received.empty(); }));
   CHECK(b.received.front().head.receiver_incarnation == 103);
   CHECK(b.received.front().messages == std::vector<Bytes>{message(1, 'n')});
-  CHECK(a.links.stats().dropped_frames == 1);
+  CHECK(test::metric(a.links, "link_frames_dropped_total") == 1);
 }
 
 TEST_CASE("a message to an address names no receiver") {
@@ -169,14 +170,14 @@ TEST_CASE("what is for nobody or too large for a frame is counted and dropped") 
   End a(1);
   End b(2);
   a.links.append(node(2), Lane::kData, message(1));
-  CHECK(a.links.stats().dropped_messages == 1);
+  CHECK(test::metric(a.links, "link_messages_dropped_total") == 1);
   REQUIRE(a.links.reach(b.reach(2, 102)));
   a.links.append(node(2), Lane::kData, message(wire::kMessageBytes));
-  CHECK(a.links.stats().dropped_messages == 2);
+  CHECK(test::metric(a.links, "link_messages_dropped_total") == 2);
   CHECK(a.links.idle());
   Bytes frame = "whole";
   CHECK(a.links.emit(node(3), frame));
-  CHECK(a.links.stats().dropped_frames == 1);
+  CHECK(test::metric(a.links, "link_frames_dropped_total") == 1);
 }
 
 TEST_CASE("what waits for one node is bounded: its oldest frames give way to the newest") {
@@ -186,10 +187,9 @@ TEST_CASE("what waits for one node is bounded: its oldest frames give way to the
   const auto large = message(1 << 20);
   const auto many = limits::kLinkBytes / large.size() + 10;
   for (std::size_t i = 0; i < many; ++i) a.links.append(node(2), Lane::kData, large);
-  const auto stats = a.links.stats();
-  CHECK(stats.waiting_bytes <= limits::kLinkBytes);
-  CHECK(stats.waiting_bytes > limits::kLinkBytes - 3 * large.size());
-  CHECK(stats.dropped_frames > 0);
+  CHECK(test::metric(a.links, "link_queue_bytes") <= limits::kLinkBytes);
+  CHECK(test::metric(a.links, "link_queue_bytes") > limits::kLinkBytes - 3 * large.size());
+  CHECK(test::metric(a.links, "link_frames_dropped_total") > 0);
 }
 
 TEST_CASE("of many nodes the one for which most waits makes room") {
@@ -202,14 +202,13 @@ TEST_CASE("of many nodes the one for which most waits makes room") {
   };
   fill(2, 60);
   fill(3, 50);
-  CHECK(a.links.stats().dropped_frames == 0);
+  CHECK(test::metric(a.links, "link_frames_dropped_total") == 0);
   fill(4, 20);
-  const auto stats = a.links.stats();
-  CHECK(stats.waiting_bytes <= limits::kLinksBytes);
-  CHECK(stats.dropped_frames >= 2);
-  CHECK(stats.dropped_frames <= 4);
+  CHECK(test::metric(a.links, "link_queue_bytes") <= limits::kLinksBytes);
+  CHECK(test::metric(a.links, "link_frames_dropped_total") >= 2);
+  CHECK(test::metric(a.links, "link_frames_dropped_total") <= 4);
   a.links.unreach(node(4));
-  CHECK(a.links.stats().waiting_bytes > 100 * large.size());  // all of 4's twenty had stayed
+  CHECK(test::metric(a.links, "link_queue_bytes") > 100 * large.size());  // all of 4's twenty had stayed
 }
 
 TEST_CASE("who tells an address in a network that is not ours is dialled where it was heard") {

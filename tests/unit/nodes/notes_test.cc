@@ -55,11 +55,22 @@ struct Fixture {
     };
   }
   void warn(const std::string& text, MonoTime now = kStart) {
-    notes.add(NoteLevel::kWarning, text, now);
+    notes.add(LogCode::warning("test.warning"), text, now);
   }
 };
 
 }  // namespace
+
+TEST_CASE("a note carries the level and the name of its code") {
+  Fixture fixture;
+  std::vector<std::pair<NoteLevel, std::string>> told;
+  fixture.options.note = [&](const NodeNote& note) { told.emplace_back(note.level, note.code); };
+  fixture.notes.add(LogCode::info("test.routine"), "text", kStart);
+  fixture.notes.add(LogCode::warning("test.problem"), "text", kStart);
+  fixture.notes.close(kNever);
+  CHECK(told == decltype(told){{NoteLevel::kInformation, "test.routine"},
+                               {NoteLevel::kWarning, "test.problem"}});
+}
 
 TEST_CASE("notes wait for the program's function, and nobody waits for them") {
   Fixture fixture;
@@ -129,7 +140,7 @@ TEST_CASE("without a function warnings are printed, and information if HEADRACE_
     return printed([] {
       Fixture fixture;
       fixture.warn("warning");
-      fixture.notes.add(NoteLevel::kInformation, "met", kStart);
+      fixture.notes.add(LogCode::info("test.info"), "met", kStart);
       fixture.notes.close(kNever);
     });
   };

@@ -265,7 +265,7 @@ TEST_CASE("answers reach user code one at a time, in order, and give their place
   REQUIRE(threads);
   Places places(100, 1'000);
   Slot<std::vector<std::string>> notes;
-  DoneQueue done(workers, places, [&](const std::string& text) {
+  DoneQueue done(workers, places, [&](LogCode, const std::string& text) {
     notes.change([&](auto& all) { all.push_back(text); });
   });
   std::vector<int> ran;  // by one worker at a time

@@ -141,7 +141,7 @@ TEST_CASE("a last record that a power loss left in zeros is kept aside, and told
 
   auto options = test::roomy();
   std::string told;
-  options.note = [&](const std::string& text) { told += text; };
+  options.note = [&](LogCode, const std::string& text) { told += text; };
   CHECK(rows(*test::open_store(directory.path(), options)) == all);
   const auto aside = path.string() + ".cut";
   CHECK(told.find(aside) != std::string::npos);
