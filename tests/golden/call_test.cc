@@ -107,7 +107,7 @@ TEST_CASE("The call for metrics and its answer have the bytes of the specificati
   CHECK(read == metrics);
 
   const Greeting greeting{kOne, 1000, "one", "default", "d:2", true, true, true};
-  CHECK(to_hex(call::to_body(greeting, {}).value()) == to_hex(golden("hello_body_with_metrics")));
+  CHECK(to_hex(call::to_body(greeting, {}).value()) == to_hex(golden("hello_with_metrics_body")));
   Greeting released;
   REQUIRE(call::from_body(golden("hello_body"), {}, released));
   CHECK_FALSE(released.has_metrics);

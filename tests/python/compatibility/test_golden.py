@@ -184,7 +184,7 @@ EXPECTED = {
     "call_hello": [[101, 5]],
     "call_read_metrics": [[119, 5, TWO]],
     "metrics_body": [[["a_total", 0, 300, "A."], ["b", 1, 7, "B."]]],
-    "hello_body_with_metrics": [[ONE, 1000, "one", "default", "d:2", True, True, True]],
+    "hello_with_metrics_body": [[ONE, 1000, "one", "default", "d:2", True, True, True]],
     "call_add_registration": [[140, 5, b"\x66" * 16, ["a.b", "log", {"file": "x"}]]],
     "call_list_registrations": [[141, 5]],
     "call_remove_registration": [[142, 5, True, 3]],
