@@ -13,6 +13,7 @@
 #include "core/event/route.h"
 #include "core/job/messages.h"
 #include "core/job_store/parcel.h"
+#include "core/router/caller_identity.h"
 #include "core/schedule/exchange.h"
 #include "core/schedule/record.h"
 #include "core/schedule/times.h"
@@ -261,6 +262,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   whole<wire::BlobPiece>(input);
   whole<wire::AnswerMessage>(input);
   whole<wire::WaitCause>(input);
+  whole<CallOnBehalf>(input);
   whole<wire::ClientEventMessage>(input);
   whole<wire::EventGone>(input);
   part<wire::WindowId>(input);

@@ -1,5 +1,6 @@
 // The bytes by which nodes tell each other whether their shared records are up to date.
 #include "core/context/node_advert.h"
+#include "core/router/caller_identity.h"
 #include "core/wire/call.h"
 #include "core/wire/settings.h"
 #include "tests/golden/golden.h"
@@ -22,6 +23,17 @@ TEST_CASE("The cause of a call's wait has the bytes of the specification") {
   REQUIRE(decode(in, read));
   CHECK(read.call == 5);
   CHECK(read.text == "no");
+}
+
+TEST_CASE("A call on behalf of a client has the bytes of the specification") {
+  const auto actions =
+      CallerIdentity::bit(call::Action::kGetJob) | CallerIdentity::bit(call::Action::kAddJobs);
+  const CallOnBehalf message{{"jo", actions, {"a"}}, "\x92\x65\x05"};
+  auto in = check_bytes("call_on_behalf", Kind::kCallOnBehalf, message);
+  CallOnBehalf read;
+  REQUIRE(decode(in, read));
+  CHECK(read.identity == message.identity);
+  CHECK(read.call == message.call);
 }
 
 TEST_CASE("An advert names durable registrations as the specification has it") {

@@ -70,6 +70,8 @@ std::vector<Bytes> samples() {
   ask(7, call::Unsubscribe{1});
   ask(8, call::Hello{});
   put(wire::ClientAlive{});
+  const auto wrapped = test::encoded(add);
+  put(CallOnBehalf{{"jo", UINT64_MAX, {"work"}}, wrapped});
   wire::AnswerMessage reply;
   reply.call = 1;
   reply.body.inlined = payload;

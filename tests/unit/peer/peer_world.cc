@@ -162,8 +162,9 @@ void PeerWorld::settle() {
       ++frames;
       frame(*mail.to, mail.bytes, {}, mail.lane);
     }
-    if (!moved) return;
+    if (!moved) break;
   }
+  for (const auto& one : peers) one->peer->invariants();
 }
 
 void PeerWorld::advance(Nanos duration) {
