@@ -48,6 +48,7 @@ TEST_CASE("as many tasks run at once as there are workers, also such as came lat
     });
   }
   CHECK(running.wait([](int count) { return count == 3; }));
+  workers.close();  // The tasks still use `running`.
 }
 
 TEST_CASE("others stand in for workers that take long, up to a bound") {
@@ -70,6 +71,8 @@ TEST_CASE("others stand in for workers that take long, up to a bound") {
   CHECK(of_few.get() == 3);
   go.change([](bool& value) { value = true; });
   CHECK(of_few.wait([](int count) { return count == 10; }));
+  few.close();  // The tasks still use `go`.
+  more.close();
 }
 
 TEST_CASE("a reservation that was given back serves the next one, one that is held does not") {
