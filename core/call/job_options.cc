@@ -216,6 +216,12 @@ constexpr auto kOptionRows = std::to_array<OptionRow>({
                 .placeholder = "TAG",
                 .help = "A label to find the job by. May be repeated."},
      .members = stored_in(&JobSpec::tags, &JobExtras::tags, &JobInfo::tags)},
+    {.option = {.name = "correlation_id",
+                .high = limits::kJobKeyBytes,
+                .placeholder = "TEXT",
+                .help = "Ties the job to the request that caused it."},
+     .members =
+         stored_in(&JobSpec::correlation_id, &JobExtras::correlation_id, &JobInfo::correlation_id)},
 });
 
 // The first rows have a position in the protocol. This number never changes.

@@ -27,6 +27,7 @@ struct JobExtras {
   Millis unique_for{}, delay{}, expires_in{}, time_limit{}, soft_time_limit{};
   std::optional<WallTime> expires{};
   std::optional<JobId> retry_of{};
+  std::string correlation_id{};
 
   bool operator==(const JobExtras&) const = default;
   std::size_t bytes() const;  // in memory, and more than on the wire

@@ -177,6 +177,10 @@ class JobInfo:
     def why(self) -> str | None:
         """The reason that the job is still `QUEUED`."""
 
+    @property
+    def correlation_id(self) -> str | None:
+        """The string that ties the job to the request that caused it."""
+
     def to_dict(self) -> dict[str, Any]:
         """Returns all attributes as a dict, in the form of `headrace job show --json`.
 

@@ -58,6 +58,8 @@ class _CommonJobOptions(TypedDict, total=False):
     """The display name."""
     tags: Iterable[str] | None
     """Up to 16 labels to find the job by."""
+    correlation_id: str | None
+    """Ties the job to the request that caused it. At most 255 bytes."""
 
 
 class JobOptions(_CommonJobOptions, total=False):

@@ -91,6 +91,8 @@ struct JobSpec {
   // A `priority` of 4 and a `max_attempts` of 10 mean "use the queue's setting". Set these flags to
   // use exactly 4 or 10.
   bool fixed_priority = false, fixed_attempts = false;
+  // Ties the job to the request that caused it. At most 255 bytes (limits::kJobKeyBytes).
+  std::string correlation_id{};
 };
 
 // What a handler reported with RunningJob::progress().
@@ -145,6 +147,8 @@ struct JobInfo {
   // Links made by JobControl::retry(): the job that this one copies, and the copy of this one.
   std::optional<JobId> retry_of{}, retried_as{};
   std::string why{};  // For a QUEUED job: a sentence that explains why it is waiting.
+  // Ties the job to the request that caused it. Empty if the option was not set.
+  std::string correlation_id{};
 };
 
 // Selects jobs. A job must match every field that you set.
