@@ -125,6 +125,7 @@ void CallRouter::begin(Caller caller, call::Any call, MonoTime deadline) {
   auto& open = desk_.at(ticket);
   open.changes = call::changes(call);
   auto allowed = authorize(open.caller, call, node_.config);
+  if (!allowed) ++calls_refused_;
   if (allowed && store_ != nullptr) allowed = store_->accepts(call);
   if (!allowed) return close_call(ticket, fail(allowed.error()));
   if (store_ == nullptr || !store_->hold(ticket, call)) dispatch(ticket, call);
@@ -210,6 +211,8 @@ MonoTime CallRouter::next_timer() const {
 void CallRouter::metrics(MetricList& out) const {
   out.gauge("headrace_calls_pending", desk_.size(),
             "Calls that wait for an answer, including the call for these metrics.");
+  out.counter("headrace_calls_refused_total", calls_refused_,
+              "Calls that authorization refused at this node.");
   out.gauge("headrace_client_subscriptions", subscriptions_.size(),
             "Subscriptions that clients hold at this node.");
 }
