@@ -3,6 +3,7 @@
 
 #include "core/wire/call.h"
 #include "tests/unit/call_bytes.h"
+#include "tests/unit/metric.h"
 #include "tests/unit/peer/peer_world.h"
 
 namespace headrace::authorize_test {
@@ -161,6 +162,7 @@ TEST_CASE("A client cannot claim an identity for itself") {
   send(w, node, call, identity(0));
   w.settle();
   CHECK(last_answer(node).code == static_cast<std::uint8_t>(Code::kForbidden));
+  CHECK(test::metric(*node.peer, "calls_refused_total") == 1);
 }
 
 }  // namespace headrace::authorize_test
