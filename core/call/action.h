@@ -24,12 +24,12 @@ enum class Action : std::uint8_t {
   kSubscribe,
   kManage,            // Changes jobs, queues, schedules, settings or durable events.
   kManageDaemon,      // Lists or changes the registrations that a daemon stores.
-  kDeclareSchedules,  // Sets or prunes schedules on behalf of a running program or its file.
+  kDeclareSchedules,  // Prunes schedules, or sets one from a daemon's file.
   kRegisterDurable,
   kHandOver,
 };
 
-// The topics or patterns that a call names. An empty string stands for all topics.
+// The topics or patterns to which a call is confined. An empty string stands for all topics.
 using Topics = std::vector<std::string>;
 
 // Who serves a call. If the call has a function `addressee()` that returns another node's ID, the

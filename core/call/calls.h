@@ -3,7 +3,7 @@
 // answer it. `kChanges`: without an answer nobody knows whether it was done, and that is told.
 //
 // For authorization, each type declares its action (`kAction`, or `action()` if the fields decide)
-// and, if the call names topics, `topics()`. For routing, each type declares `kServer`.
+// and, if the call is confined to topics, `topics()`. For routing, each type declares `kServer`.
 //
 // The types stand in the headers *_calls.h. Include only the header that you need, because each new
 // call recompiles all users of this one. docs/internals/contributing.md shows how to add a call.

@@ -79,7 +79,6 @@ struct KeepRegistration {
   wire::RequestId request{};
   wire::RegistrationText text{};
 
-  Topics topics() const { return {text.topic}; }
   template <typename Fields>
   void fields(Fields& f) {
     f.id(request).other(text);

@@ -7,7 +7,6 @@
 #include <vector>
 
 #include "core/call/action.h"
-#include "core/call/event_row.h"
 #include "core/call/fields.h"
 #include "core/call/schedule_codec.h"
 #include "core/wire/settings.h"

@@ -1,7 +1,7 @@
 // NodeContext: what the Peer, its CallRouter and its StoreEngine all need to know about the node.
 //
-// Owned by the Peer and used by its thread. The Peer sets the time of `turn` at the start of each
-// input, so the other classes read the time from there.
+// Owned by the Peer and used by its thread. The Peer sets the time of `turn` for each frame, call,
+// tick and end of a turn, so the other classes read the time from there.
 #pragma once
 
 #include "core/base/random.h"

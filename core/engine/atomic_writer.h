@@ -3,10 +3,11 @@
 // A large turn is written as several commits, and the process may die between two of them. Three
 // rules keep a group of rows whole all the same:
 //
-// 1. The owner's journal writes every group. Other parts hand their rows to the owner, which asks
-//    for them once it is sure to accept the jobs. Either side can still refuse the whole group then.
+// 1. The owner's journal writes every group that has a job or a mark. The owner asks for the other
+//    rows once it is sure to accept the jobs. If those rows are refused, the jobs are refused too.
 // 2. The relay appends events to its streams at once, but these rows count only once the relay has
-//    sealed them. The seal is the part that goes into the group.
+//    sealed them. The seal is the part that goes into the group. Events that come alone are sealed
+//    at the end of the relay's turn.
 // 3. The owner ends its turn first, so that its journal has written the groups. Only then do the
 //    relay, the porter and the scheduler write rows that would outdate the ones in a group.
 //
@@ -32,7 +33,8 @@ class AtomicWriter final {
   // Stores a transaction. `level` applies only if it has no jobs. `done` is called now, or in a
   // later turn if the jobs must be looked up first.
   void commit(Items items, Level level, bool look_up, job::Adder by, Done done);
-  // Stores the job or the event of a schedule together with the schedule's mark.
+  // Stores the job or the event of a schedule together with the schedule's mark. If the relay
+  // refuses the event, the mark is stored all the same, so that this time does not fire again.
   void fire(schedule::Made made, bool look_up, const schedule::Port::Beside& mark,
             const schedule::Port::Done& done);
   // Stores rows that must not overtake the groups above.

@@ -54,11 +54,21 @@ bool is_within(std::string_view topic, std::string_view root) {
   return topic.starts_with(root) && (topic.size() == root.size() || topic[root.size()] == '.');
 }
 
+// A call that names no topic, such as a change of jobs by their numbers, can affect any topic.
+call::Topics affected_topics(const call::Any& call) {
+  using enum call::Action;
+  auto topics = call::topics_of(call);
+  const auto action = call::action_of(call);
+  const bool harmless = action == kConnect || action == kGetJob || action == kSubscribe;
+  if (topics.empty() && !harmless) topics.emplace_back();
+  return topics;
+}
+
 Result<void> check_identity(const CallerIdentity& identity, const call::Any& call) {
   if ((identity.actions & CallerIdentity::bit(call::action_of(call))) == 0)
     return fail(Code::kForbidden, shown(identity.name) + " is not allowed to make this call");
   if (identity.topics.empty()) return {};
-  for (const auto& topic : call::topics_of(call)) {
+  for (const auto& topic : affected_topics(call)) {
     const auto covers = [&](const std::string& root) { return is_within(topic, root); };
     if (std::ranges::any_of(identity.topics, covers)) continue;
     return fail(Code::kForbidden, shown(identity.name) + " is not allowed to use " +

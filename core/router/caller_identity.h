@@ -18,8 +18,8 @@ namespace headrace {
 struct CallerIdentity {
   std::string name{};         // At most limits::kNameBytes.
   std::uint64_t actions = 0;  // One bit for each call::Action that is allowed.
-  // If not empty, calls may name only these topics and the topics below them. At most
-  // limits::kIdentityTopics.
+  // If not empty, only calls that are confined to these topics and the topics below them are
+  // allowed, and calls that get a job by its ID. At most limits::kIdentityTopics.
   call::Topics topics{};
 
   static constexpr std::uint64_t bit(call::Action action) {

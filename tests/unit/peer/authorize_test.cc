@@ -111,6 +111,11 @@ TEST_CASE("An identity with topics allows only these topics and the topics below
   CHECK(allows(who, transact("sensor.3")));
   CHECK_FALSE(allows(who, transact("other")));
   CHECK_FALSE(allows(who, call::FindJobs{}));
+  CHECK(allows(who, call::FindJobs{{.topic = "sensor.*"}}));
+  CHECK(allows(who, call::GetJob{}));
+  CHECK_FALSE(allows(who, call::ChangeJobs{}));
+  CHECK_FALSE(allows(who, call::ViewOutbox{}));
+  CHECK_FALSE(allows(who, call::ChangeSchedule{}));
 }
 
 TEST_CASE("A client's identity reaches the owner to which its call is forwarded") {
