@@ -14,7 +14,7 @@
 namespace headrace {
 namespace {
 
-tl::unexpected<Error> closed() { return fail(Code::kClosed, "the node is closed"); }
+tl::unexpected<Error> target_closed() { return fail(Code::kClosed, "the node is closed"); }
 
 Result<void> change(CallTarget& target, std::string name, std::optional<Bytes> value,
                     Millis timeout) {
@@ -28,7 +28,7 @@ Result<void> change(CallTarget& target, std::string name, std::optional<Bytes> v
 
 Result<void> Settings::set(std::string name, const Value& value, Millis timeout) {
   const auto target = target_.lock();
-  if (!target) return closed();
+  if (!target) return target_closed();
   auto encoded = encode(value);
   if (!encoded) return fail(encoded.error());
   if (encoded->size() > limits::kSettingBytes) {
@@ -41,7 +41,7 @@ Result<void> Settings::set(std::string name, const Value& value, Millis timeout)
 
 Result<void> Settings::remove(std::string name, Millis timeout) {
   const auto target = target_.lock();
-  return target ? change(*target, std::move(name), {}, timeout) : closed();
+  return target ? change(*target, std::move(name), {}, timeout) : target_closed();
 }
 
 Result<Value> Settings::get(std::string name, Millis timeout) const {
@@ -52,7 +52,7 @@ Result<Value> Settings::get(std::string name, Millis timeout) const {
 
 Result<Setting> Settings::entry(std::string name, Millis timeout) const {
   const auto target = target_.lock();
-  if (!target) return closed();
+  if (!target) return target_closed();
   auto found = ask(*target, call::ReadSettings{std::move(name)}, timeout);
   if (!found) return fail(found.error());
   if (found->size() != 1)
@@ -62,7 +62,7 @@ Result<Setting> Settings::entry(std::string name, Millis timeout) const {
 
 Result<std::vector<Setting>> Settings::list(std::string prefix, Millis timeout) const {
   const auto target = target_.lock();
-  if (!target) return closed();
+  if (!target) return target_closed();
   const auto begin = std::chrono::steady_clock::now();
   std::vector<Setting> all;
   for (;;) {

@@ -26,8 +26,8 @@ std::optional<Value> find(const SettingsObject& self, const py::object& name, Mi
   });
 }
 
-py::object get(const SettingsObject& self, const py::object& name, const py::object& fallback,
-               const py::object& timeout) {
+py::object get_setting(const SettingsObject& self, const py::object& name,
+                       const py::object& fallback, const py::object& timeout) {
   const auto value = find(self, name, to_millis(timeout, "timeout"));
   return value ? from_value(*value) : fallback;
 }
@@ -88,7 +88,8 @@ void delete_item(const SettingsObject& self, const py::object& name) {
 
 void bind_settings(py::module_& module) {
   py::class_<SettingsObject>(module, "Settings")
-      .def("get", get, py::arg("name"), py::arg("default") = py::none(), py::arg("timeout") = 5.0)
+      .def("get", get_setting, py::arg("name"), py::arg("default") = py::none(),
+           py::arg("timeout") = 5.0)
       .def("set", set, py::arg("name"), py::arg("value"), py::arg("timeout") = 30.0)
       .def("remove", remove, py::arg("name"), py::arg("timeout") = 30.0)
       .def("items", items, py::arg("prefix") = "", py::arg("timeout") = 5.0)

@@ -14,7 +14,7 @@ namespace {
 
 constexpr std::uint8_t kRecordVersion = 1;
 
-std::optional<BytesView> view(const std::optional<Bytes>& value) {
+std::optional<BytesView> view_of(const std::optional<Bytes>& value) {
   return value ? std::optional<BytesView>(*value) : std::nullopt;
 }
 
@@ -48,7 +48,7 @@ Result<StoredSetting> decode_row(BytesView row) {
   setting.stamp.counter = in.u64(limits::kSettingCounter);
   setting.stamp.node = in.id<NodeId>();
   if (!in.try_nil()) setting.value = Bytes(in.bin(limits::kSettingBytes));
-  setting.stamp.sum = wire::setting_sum(view(setting.value));
+  setting.stamp.sum = wire::setting_sum(view_of(setting.value));
   for (auto left = in.array(2 * limits::kSettingChangeIds) / 2; left > 0 && in.ok(); --left) {
     const auto id = in.id<wire::ChangeId>();
     setting.changes.push_back({id, in.u64()});

@@ -16,8 +16,8 @@
 namespace headrace::daemon {
 namespace {
 
-constexpr Millis kTimeout{30'000};
-constexpr Millis kLongest{600'000};
+constexpr Millis kMailTimeout{30'000};
+constexpr Millis kLongestMail{600'000};
 constexpr std::size_t kRecipients = 32;
 
 struct MailPlan {
@@ -168,7 +168,7 @@ Result<std::unique_ptr<Action>> make_email(KeyValues& settings, const ActionPlac
     plan.smtp.password = settings.text("password", "");
     plan.smtp.tls = take_tls(settings, plan.smtp);
   }
-  plan.smtp.timeout = settings.seconds("timeout", kTimeout, Millis{1}, kLongest);
+  plan.smtp.timeout = settings.seconds("timeout", kMailTimeout, Millis{1}, kLongestMail);
   plan.retry = take_retry_plan(settings);
   if (auto good = settings.done(); !good) return fail(good.error());
   if (plan.smtp.server.empty() && ::access(plan.sendmail.c_str(), X_OK) != 0) {

@@ -8,8 +8,8 @@
 namespace headrace::daemon {
 namespace {
 
-constexpr Millis kTimeout{10'000};
-constexpr Millis kLongest{600'000};
+constexpr Millis kWebhookTimeout{10'000};
+constexpr Millis kLongestWebhook{600'000};
 
 class WebhookAction final : public Action {
  public:
@@ -40,7 +40,7 @@ Result<std::unique_ptr<Action>> make_webhook(KeyValues& settings, const ActionPl
   if (const auto good = Transfer::check_url(url); !good) {
     settings.refuse(good.error().message);  // not the text: it may hold a password
   }
-  const auto timeout = settings.seconds("timeout", kTimeout, Millis{1}, kLongest);
+  const auto timeout = settings.seconds("timeout", kWebhookTimeout, Millis{1}, kLongestWebhook);
   const auto plan = take_retry_plan(settings);
   if (auto good = settings.done(); !good) return fail(good.error());
   return std::make_unique<WebhookAction>(std::move(url), timeout, plan);

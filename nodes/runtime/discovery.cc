@@ -17,7 +17,7 @@ constexpr Millis kEvery{5'000};
 // Of each member, so that all beacons of a cluster together are some twenty a second.
 constexpr Millis kEveryForEach{50};
 constexpr Millis kLookEvery{5'000};
-constexpr Millis kOpenAgain{5'000};
+constexpr Millis kReopenBeacon{5'000};
 
 // Datagrams taken a second, and at once; what is beyond is the kernel's to drop.
 constexpr double kTaken = 200;
@@ -56,7 +56,7 @@ void Discovery::open_beacon(MonoTime now) {
     if (second) beacons_.push_back(std::move(*second));
     return;
   }
-  say_at_ = now + kOpenAgain;
+  say_at_ = now + kReopenBeacon;
   if (!std::exchange(noted_, true))
     hooks_.note(LogCode::warning("network.beacon_failed"), opened.error().message);
 }

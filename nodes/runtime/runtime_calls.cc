@@ -18,7 +18,7 @@ constexpr Millis kBeforeLending{10};     // of a handler, in which quick jobs en
 constexpr Millis kHandlerRound{1'000};   // its consumer may end meanwhile
 constexpr Millis kAsyncTimeout{30'000};  // for an answer from another node
 
-tl::unexpected<Error> closed() { return fail(Code::kClosed, "the node is closed"); }
+tl::unexpected<Error> node_closed() { return fail(Code::kClosed, "the node is closed"); }
 
 tl::unexpected<Error> interrupted_call(bool adds) {
   return fail(adds ? Code::kOutcomeUnknown : Code::kTimeout, "the wait was interrupted");
@@ -63,7 +63,7 @@ Result<Answer> Runtime::ask_until(call::Any call, MonoTime deadline,
   const bool begun = loop_->call(std::move(waiter),
                                  awaiting ? begin_wait(std::get<call::WaitJob>(call), deadline, awaiting)
                                           : begin(std::move(call), deadline));
-  Result<Answer> answer = closed();
+  Result<Answer> answer = node_closed();
   if (begun) answer = wait_for(future) ? future.get() : interrupted_call(changes);
   places_.give_back(1, bytes);
   return answer;
@@ -97,7 +97,7 @@ Result<void> Runtime::add_async(NewJob job, std::function<void(Result<JobHandle>
     if (loop_->call(std::move(waiter), begin(std::move(add), deadline))) return {};
   }
   places_.give_back(1, bytes);
-  return closed();
+  return node_closed();
 }
 
 Result<void> Runtime::ask_async(call::Any call, std::function<void(Result<Answer>)> done) {
@@ -111,7 +111,7 @@ Result<void> Runtime::ask_async(call::Any call, std::function<void(Result<Answer
   const auto deadline = setup_.keeps() ? kNever : mono_now() + kAsyncTimeout;
   if (loop_->call({std::move(done), true, bytes, true}, begin(std::move(call), deadline))) return {};
   places_.give_back(1, bytes);
-  return closed();
+  return node_closed();
 }
 
 Result<JobInfo> Runtime::wait(const JobId& id, std::optional<Millis> timeout) {
@@ -158,7 +158,7 @@ Result<void> Runtime::step_aside(Absence& absence, const JobId& id, bool first) 
 Result<std::shared_ptr<ConsumerHandle>> Runtime::consume(job::ConsumerConfig config,
                                                          Handler handler) {
   if (auto ours = usable(); !ours) return fail(ours.error());
-  if (board_.closed()) return closed();
+  if (board_.closed()) return node_closed();
   auto threads = jobs_.reserve(config.parallel);
   if (!threads) return fail(threads.error());
   const auto key = ++last_consumer_;
@@ -203,7 +203,7 @@ Result<std::shared_ptr<ConsumerHandle>> Runtime::consume(job::ConsumerConfig con
                                  " consumers, which is the limit; use a wildcard pattern to "
                                  "consume several topics with one consumer");
   }
-  if (!loop_->post([entry](Loop& loop) { loop.add_consumer(entry); })) return closed();
+  if (!loop_->post([entry](Loop& loop) { loop.add_consumer(entry); })) return node_closed();
   return handle;
 }
 

@@ -15,7 +15,7 @@ namespace headrace::runtime {
 namespace {
 
 // A look takes some 10 us: callbacks that follow each other share it.
-constexpr std::chrono::milliseconds kLookEvery{10};
+constexpr std::chrono::milliseconds kCheckEvery{10};
 constexpr int kLastSignal = 64;
 
 // Those that the process's first thread blocks, as bits; the first is signal 1.
@@ -52,11 +52,11 @@ std::uint64_t blocked_by_main(std::chrono::nanoseconds fresh) {
 
 SignalMask::Scope::~Scope() {
   pthread_sigmask(SIG_SETMASK, &before_, nullptr);
-  blocked_by_main(kLookEvery * 9 / 10);  // better now than while the next event waits
+  blocked_by_main(kCheckEvery * 9 / 10);  // better now than while the next event waits
 }
 
 sigset_t SignalMask::now() const {
-  const auto blocked = blocked_by_main(kLookEvery);
+  const auto blocked = blocked_by_main(kCheckEvery);
   sigset_t mask = opener_;
   for (int signal = 1; signal <= kLastSignal && blocked != 0; ++signal) {
     if ((blocked >> (signal - 1) & 1) != 0) sigaddset(&mask, signal);

@@ -13,17 +13,17 @@
 namespace headrace::bench {
 namespace {
 
-constexpr Millis kShortest{100};
-constexpr Millis kLongest{3'600'000};
+constexpr Millis kShortestIdle{100};
+constexpr Millis kLongestIdle{3'600'000};
 
-struct Board {
+struct IdleBoard {
   MeetingPoint node;
   std::atomic<std::int64_t> began_ns{0};
   std::atomic<std::uint32_t> over{0};
   IdleResult result;
 };
 
-Result<void> idle(Board& board, const IdleOptions& options, const std::string& data) {
+Result<void> idle(IdleBoard& board, const IdleOptions& options, const std::string& data) {
   NodeOptions node_options;
   node_options.data = data;
   auto node = Node::open(std::move(node_options));
@@ -43,7 +43,7 @@ Result<void> idle(Board& board, const IdleOptions& options, const std::string& d
   return {};
 }
 
-Result<void> accompany(Board& board, const IdleOptions& options) {
+Result<void> accompany(IdleBoard& board, const IdleOptions& options) {
   auto node = join(board.node);
   if (!node) return fail(node.error());
   return await(board.over, 1, options.time + kCase, "the node to end");
@@ -52,7 +52,7 @@ Result<void> accompany(Board& board, const IdleOptions& options) {
 }  // namespace
 
 Result<IdleOptions> checked(IdleOptions options) {
-  if (options.time < kShortest || options.time > kLongest) {
+  if (options.time < kShortestIdle || options.time > kLongestIdle) {
     return fail(Code::kInvalid, "seconds: give 0.1 to 3600");
   }
   if (auto good = check_directory(options.directory); !good) return fail(good.error());
@@ -64,7 +64,7 @@ Result<IdleResult> measure_idle(const IdleOptions& given, const Progress& progre
   if (!options) return fail(options.error());
   auto scratch = Scratch::make(options->directory);
   if (!scratch) return fail(scratch.error());
-  Shared<Board> board;
+  Shared<IdleBoard> board;
   Crew crew;
   auto started = crew.start("node", std::nullopt,
                             [&] { return idle(*board, *options, (*scratch)->file("node")); });

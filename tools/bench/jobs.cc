@@ -17,8 +17,8 @@ namespace {
 
 constexpr std::uint64_t kMaxJobs = 20'000'000;
 constexpr std::uint64_t kMaxStandingRate = 500'000;  // no machine adds and runs more in a second
-constexpr Millis kSilence{10'000};                   // nothing has ended for this long: it is lost
-constexpr Millis kPoll{1};
+constexpr Millis kJobSilence{10'000};  // nothing has ended for this long: it is lost
+constexpr Millis kJobPoll{1};
 constexpr Millis kOne{30'000};  // for one job, added and run
 
 double rate(std::uint64_t count, std::int64_t from_ns, std::int64_t to_ns) {
@@ -54,7 +54,7 @@ Result<std::int64_t> await_outcomes(JobsBoard& board, Producer& producer, std::u
   std::uint64_t seen = board.ran();
   while (seen < count) {
     auto moved = [&] { return board.ran() > seen; };
-    if (!await_that(moved, kSilence, "jobs to run")) return now_ns();
+    if (!await_that(moved, kJobSilence, "jobs to run")) return now_ns();
     seen = board.ran();
   }
   Result<bool> unfinished = true;
@@ -62,7 +62,7 @@ Result<std::int64_t> await_outcomes(JobsBoard& board, Producer& producer, std::u
     unfinished = any_unfinished(producer);
     return !unfinished || !*unfinished;
   };
-  (void)await_that(ended, kSilence, "outcomes");
+  (void)await_that(ended, kJobSilence, "outcomes");
   if (!unfinished) return fail(unfinished.error());
   return now_ns();
 }
@@ -225,7 +225,7 @@ Result<void> Phases::keep_pace(Producer& producer, std::uint64_t most) {
   for (auto number = options_.standing; state && number < most && now_ns() < deadline;) {
     const auto allowed = options_.standing + kStandingAhead + board.ran() - ran_before;
     if (number >= allowed) {
-      std::this_thread::sleep_for(kPoll);
+      std::this_thread::sleep_for(kJobPoll);
     } else {
       state = pipeline.add(job_number(number++, options_));
     }

@@ -11,7 +11,7 @@
 namespace headrace::bench {
 namespace {
 
-constexpr char kTopic[] = "bench.jobs";
+constexpr char kJobsTopic[] = "bench.jobs";
 constexpr Millis kWarmUpRound{20};
 constexpr Millis kEnd{60'000};
 
@@ -42,7 +42,7 @@ Result<void> work(JobsBoard& board, WorkerBoard& own, Starts& starts, const Jobs
   };
   ConsumerOptions consumer_options;
   consumer_options.parallel = options.parallel;
-  auto consumer = node->consume(kTopic, run, consumer_options);
+  auto consumer = node->consume(kJobsTopic, run, consumer_options);
   if (!consumer) return fail(consumer.error());
   return await(board.over, 1, kCase, "the end");
 }
@@ -113,7 +113,7 @@ std::int64_t JobsBoard::first_start_ns() const {
 
 JobSpec job_number(std::uint64_t number, const JobsOptions& options) {
   JobSpec spec;
-  spec.topic = kTopic;
+  spec.topic = kJobsTopic;
   spec.level = options.level;
   spec.payload.resize(options.size, 'x');
   std::memcpy(spec.payload.data(), &number, sizeof number);

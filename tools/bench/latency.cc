@@ -12,11 +12,11 @@ namespace {
 
 constexpr std::uint32_t kMaxRoundTrips = 10'000'000;
 constexpr Millis kLook{20};  // rarely, as it takes the time of those that are measured
-constexpr Millis kPatience{10'000};  // for one answer
+constexpr Millis kAnswerTimeout{10'000};  // for one answer
 constexpr char kThere[] = "bench.there";
 constexpr char kBack[] = "bench.back";
 
-struct Board {
+struct LatencyBoard {
   MeetingPoint asker;
   std::atomic<std::uint32_t> failed{0};  // a publish of either
   std::atomic<std::uint32_t> answers{0};
@@ -24,11 +24,11 @@ struct Board {
 };
 
 bool publish(Node& node, const char* topic, BytesView payload) {
-  auto published = node.publish(topic, {}, payload, kPatience);
+  auto published = node.publish(topic, {}, payload, kAnswerTimeout);
   return published && published->destinations == 1 && published->dropped == 0;
 }
 
-Result<void> echo(Board& board) {
+Result<void> echo(LatencyBoard& board) {
   auto node = join(board.asker);
   if (!node) return fail(node.error());
   auto registration = node->on(kThere, [&](const Event& event) {
@@ -45,7 +45,7 @@ std::uint32_t warm_up(const LatencyOptions& options) { return options.count / 10
 // those of the nodes takes part.
 class Asker final {
  public:
-  Asker(Board& board, const LatencyOptions& options, SharedArray<std::int64_t>& samples)
+  Asker(LatencyBoard& board, const LatencyOptions& options, SharedArray<std::int64_t>& samples)
       : board_(board),
         payload_(options.size, 'x'),
         warm_up_(warm_up(options)),
@@ -85,14 +85,14 @@ class Asker final {
     std::uint32_t seen = 0;
     while (seen < all_) {
       auto moved = [&] { return board_.answers > seen || board_.failed != 0; };
-      if (auto state = await_that(moved, kPatience, "an answer", kLook); !state) return state;
+      if (auto state = await_that(moved, kAnswerTimeout, "an answer", kLook); !state) return state;
       if (board_.failed != 0) return fail(Code::kTimeout, "an event could not be published");
       seen = board_.answers;
     }
     return {};
   }
 
-  Board& board_;
+  LatencyBoard& board_;
   const std::string payload_;
   const std::uint32_t warm_up_;
   const std::uint32_t all_;
@@ -124,7 +124,7 @@ Result<LatencyResult> measure_latency(const LatencyOptions& given, const Progres
   auto options = checked(given);
   if (!options) return fail(options.error());
   auto cpu = [&](unsigned role) { return options->pin ? cpu_for(role) : std::nullopt; };
-  Shared<Board> board;
+  Shared<LatencyBoard> board;
   SharedArray<std::int64_t> samples(options->count);
   Crew crew;
   auto started =

@@ -10,7 +10,7 @@ namespace headrace::bench {
 namespace {
 
 constexpr std::uint64_t kMaxMessages = 1'000'000'000;
-constexpr std::uint32_t kMaxRoundTrips = 200'000;
+constexpr std::uint32_t kMaxZmqRoundTrips = 200'000;
 
 }  // namespace
 
@@ -28,9 +28,9 @@ Result<LimitsOptions> checked(LimitsOptions options) {
     return fail(Code::kInvalid, "messages " + std::to_string(options.messages) + ": give 2 to " +
                                     std::to_string(kMaxMessages));
   }
-  if (options.round_trips < 1 || options.round_trips > kMaxRoundTrips) {
+  if (options.round_trips < 1 || options.round_trips > kMaxZmqRoundTrips) {
     return fail(Code::kInvalid, "round_trips " + std::to_string(options.round_trips) +
-                                    ": give 1 to " + std::to_string(kMaxRoundTrips));
+                                    ": give 1 to " + std::to_string(kMaxZmqRoundTrips));
   }
   if (options.disk_time < Millis{1})
     return fail(Code::kInvalid, "disk_time: give at least a millisecond");

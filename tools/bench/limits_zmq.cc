@@ -7,17 +7,18 @@
 namespace headrace::bench {
 namespace {
 
-constexpr unsigned kMaxSubscribers = 64;
+constexpr unsigned kMaxZmqSubscribers = 64;
 constexpr std::size_t kMaxSamples = 200'000;
 constexpr Millis kIdle{10'000};   // a receiver to which nothing comes for this long gives up
-constexpr Millis kCase{300'000};  // no measurement takes longer
-constexpr Millis kStart{10'000};  // for all roles to be there
-constexpr char kWarmUp[] = "";  // an empty message: shows a subscriber that its subscription stands
+constexpr Millis kZmqCase{300'000};  // no measurement takes longer
+constexpr Millis kZmqStart{10'000};  // for all roles to be there
+// an empty message: shows a subscriber that its subscription stands
+constexpr char kWarmUpMessage[] = "";
 
-struct Board {
+struct ZmqBoard {
   std::atomic<std::uint32_t> port{0};
   std::atomic<std::uint32_t> ready{0};
-  std::array<Tally, kMaxSubscribers> tallies{};
+  std::array<Tally, kMaxZmqSubscribers> tallies{};
 };
 
 std::optional<unsigned> cpu(const LimitsOptions& options, unsigned role) {
@@ -43,7 +44,7 @@ void bind(zmq::socket_t& socket, std::atomic<std::uint32_t>& port) {
 }
 
 Result<void> connect(zmq::socket_t& socket, const std::atomic<std::uint32_t>& port) {
-  if (auto there = await(port, 1, kStart, "the other side to bind"); !there) return there;
+  if (auto there = await(port, 1, kZmqStart, "the other side to bind"); !there) return there;
   socket.connect("tcp://127.0.0.1:" + std::to_string(port.load()));
   return {};
 }
@@ -79,7 +80,7 @@ Result<void> receive_all(zmq::socket_t& socket, const LimitsOptions& options, Ta
   return {};
 }
 
-Result<double> finish(Crew& crew, const Board& board, unsigned receivers,
+Result<double> finish(Crew& crew, const ZmqBoard& board, unsigned receivers,
                       const LimitsOptions& options, std::string_view what,
                       const Progress& progress) {
   auto tick = [&] {
@@ -88,21 +89,21 @@ Result<double> finish(Crew& crew, const Board& board, unsigned receivers,
     for (unsigned i = 0; i < receivers; ++i) count += board.tallies[i].count;
     progress(what, static_cast<double>(count) / static_cast<double>(options.messages * receivers));
   };
-  if (auto ended = crew.wait(kCase, tick); !ended) return fail(ended.error());
+  if (auto ended = crew.wait(kZmqCase, tick); !ended) return fail(ended.error());
   return rate_of(board.tallies.data(), receivers);
 }
 
-Result<void> publish(Board& board, const LimitsOptions& options, unsigned subscribers) {
+Result<void> publish(ZmqBoard& board, const LimitsOptions& options, unsigned subscribers) {
   zmq::context_t context;
   zmq::socket_t socket = make_socket(context, zmq::socket_type::pub, kIdle);
   socket.set(zmq::sockopt::xpub_nodrop, true);
   bind(socket, board.port);
   // Subscriptions travel by themselves: send into the void until every subscriber has heard
   // something.
-  std::int64_t deadline = now_ns() + Nanos(kStart).count();
+  std::int64_t deadline = now_ns() + Nanos(kZmqStart).count();
   while (!await(board.ready, subscribers, Millis{5}, "subscribers")) {
     if (now_ns() > deadline) return fail(Code::kTimeout, "a subscriber does not hear");
-    if (!socket.send(zmq::buffer(kWarmUp, 0)))
+    if (!socket.send(zmq::buffer(kWarmUpMessage, 0)))
       return fail(Code::kTimeout, "nobody takes the messages");
   }
   return send_all(socket, options);
@@ -144,7 +145,7 @@ Result<void> ping(RoundTripBoard& board, const LimitsOptions& options) {
     board.samples_ns[i - warm_up] = now_ns() - began;
     board.done = i - warm_up + 1;
   }
-  socket.send(zmq::buffer(kWarmUp, 0));
+  socket.send(zmq::buffer(kWarmUpMessage, 0));
   return {};
 }
 
@@ -153,7 +154,7 @@ Result<void> ping(RoundTripBoard& board, const LimitsOptions& options) {
 Result<double> measure_push_pull(const LimitsOptions& given, const Progress& progress) {
   Result<LimitsOptions> options = checked(given);
   if (!options) return fail(options.error());
-  Shared<Board> board;
+  Shared<ZmqBoard> board;
   Crew crew;
   auto receiving = crew.start("receiver", cpu(*options, 1), [&]() -> Result<void> {
     zmq::context_t context;
@@ -176,11 +177,11 @@ Result<double> measure_pub_sub(const LimitsOptions& given, unsigned subscribers,
                                const Progress& progress) {
   Result<LimitsOptions> options = checked(given);
   if (!options) return fail(options.error());
-  if (subscribers < 1 || subscribers > kMaxSubscribers) {
+  if (subscribers < 1 || subscribers > kMaxZmqSubscribers) {
     return fail(Code::kInvalid, "subscribers " + std::to_string(subscribers) + ": give 1 to 64");
   }
   options->messages = std::max<std::uint64_t>(options->messages / subscribers, 2);
-  Shared<Board> board;
+  Shared<ZmqBoard> board;
   Crew crew;
   for (unsigned i = 0; i < subscribers; ++i) {
     auto started = crew.start(
@@ -215,7 +216,7 @@ Result<RoundTrip> measure_round_trip(const LimitsOptions& given, const Progress&
     if (progress)
       progress("libzmq round trip", static_cast<double>(board->done) / options->round_trips);
   };
-  if (auto ended = crew.wait(kCase, tick); !ended) return fail(ended.error());
+  if (auto ended = crew.wait(kZmqCase, tick); !ended) return fail(ended.error());
   std::vector<std::int64_t> samples(board->samples_ns.begin(),
                                     board->samples_ns.begin() + options->round_trips);
   return RoundTrip{static_cast<double>(percentile(samples, 0.50)) / 1e3,

@@ -34,7 +34,7 @@ struct Spent {
   std::uint32_t not_alive = 0;
 };
 
-struct Board {
+struct MeshBoard {
   MeetingPoint first;
   std::atomic<std::uint32_t> complete{0};  // nodes that know all
   std::atomic<std::int64_t> formed_ns{0};
@@ -79,7 +79,7 @@ Result<Spent> look_at_itself(const transport::Traffic& traffic, Millis time) {
 }
 
 // `common`: what holds for all of them.
-Result<Node> open(Board& board, NodeOptions common, const runtime::InternalOptions& internal,
+Result<Node> open(MeshBoard& board, NodeOptions common, const runtime::InternalOptions& internal,
                   std::size_t place) {
   transport::raise_file_limit();  // for 500 peers
   if (place > 0) {
@@ -100,7 +100,7 @@ Result<Node> open(Board& board, NodeOptions common, const runtime::InternalOptio
   return node;
 }
 
-Result<void> take_part(Board& board, const MeshOptions& options, const NodeOptions& common,
+Result<void> take_part(MeshBoard& board, const MeshOptions& options, const NodeOptions& common,
                        std::size_t place) {
   const auto traffic = std::make_shared<transport::Traffic>();
   auto node = open(board, common, {.traffic = traffic}, place);
@@ -123,7 +123,7 @@ Result<void> take_part(Board& board, const MeshOptions& options, const NodeOptio
 }
 
 template <typename Get>
-MeshResult::Figure figure(const Board& board, std::size_t nodes, Get get) {
+MeshResult::Figure figure(const MeshBoard& board, std::size_t nodes, Get get) {
   MeshResult::Figure figure;
   for (std::size_t i = 0; i < nodes; ++i) {
     figure.mean += get(board.spent[i]) / static_cast<double>(nodes);
@@ -132,7 +132,7 @@ MeshResult::Figure figure(const Board& board, std::size_t nodes, Get get) {
   return figure;
 }
 
-MeshResult sum_up(const Board& board, const MeshOptions& options, std::int64_t began_ns) {
+MeshResult sum_up(const MeshBoard& board, const MeshOptions& options, std::int64_t began_ns) {
   const auto of = [&](auto member) {
     return figure(board, options.nodes, [=](const Spent& spent) { return spent.*member; });
   };
@@ -159,7 +159,7 @@ NodeOptions common_options(const MeshOptions& options) {
 }
 
 // Each node a role. `scratch`: for the two that keep something, if the first is to be restarted.
-Result<void> start_all(Crew& crew, Board& board, const MeshOptions& options,
+Result<void> start_all(Crew& crew, MeshBoard& board, const MeshOptions& options,
                        const Scratch* scratch) {
   const auto common = common_options(options);
   for (std::size_t place = 0; place < options.nodes; ++place) {
@@ -209,7 +209,7 @@ Result<MeshResult> measure_mesh(const MeshOptions& given, const Progress& progre
     if (!made) return fail(made.error());
     scratch = std::move(*made);
   }
-  Shared<Board> board;
+  Shared<MeshBoard> board;
   Crew crew;
   const auto began = now_ns();
   if (auto started = start_all(crew, *board, *options, scratch.get()); !started) {

@@ -21,7 +21,7 @@ namespace headrace::bench {
 namespace {
 
 constexpr Millis kTick{50};
-constexpr Millis kPoll{1};
+constexpr Millis kProcessPoll{1};
 
 void copy_text(const std::string& text, char* to, std::size_t size) {
   std::size_t length = std::min(text.size(), size - 1);
@@ -171,7 +171,7 @@ Result<void> Crew::wait(Millis timeout, const std::function<void()>& tick) {
       ticked = now;
       tick();
     }
-    std::this_thread::sleep_for(kPoll);
+    std::this_thread::sleep_for(kProcessPoll);
   }
 }
 

@@ -12,7 +12,7 @@
 namespace headrace::bench {
 namespace {
 
-constexpr char kTopic[] = "bench.restart";
+constexpr char kRestartTopic[] = "bench.restart";
 constexpr char kNumber[] = "number";
 constexpr std::size_t kOwner = 1;       // its place
 constexpr std::size_t kConsumers = 10;  // the first places, but for the owner's
@@ -20,8 +20,8 @@ constexpr unsigned kParallel = 16;      // so that one alone keeps up
 constexpr Millis kRun{50};
 constexpr Millis kBetweenAdds{4};
 constexpr Millis kBefore{2'000};     // jobs run for so long before the kill
-constexpr Millis kAfter{1'000};      // and when all know all again
-constexpr Millis kPatience{60'000};  // for that, and for the last outcomes
+constexpr Millis kSettleAfter{1'000};  // and when all know all again
+constexpr Millis kRestartTimeout{60'000};  // for that, and for the last outcomes
 
 bool passed(std::int64_t since_ns, Millis time) {
   return since_ns != 0 && now_ns() - since_ns >= Nanos(time).count();
@@ -91,7 +91,7 @@ Ledger ledger_of(Node& owner) {
 
 JobSpec job_number(std::size_t number) {
   JobSpec spec;
-  spec.topic = kTopic;
+  spec.topic = kRestartTopic;
   spec.params.set(kNumber, number);
   return spec;
 }
@@ -104,7 +104,7 @@ Result<Consumer> run_jobs(Restart& restart, Node& node) {
     std::this_thread::sleep_for(kRun);
     return JobOutcome::ok(++restart.all_runs);
   };
-  return node.consume(kTopic, run, {.parallel = kParallel});
+  return node.consume(kRestartTopic, run, {.parallel = kParallel});
 }
 
 Result<void> add_jobs(Restart& restart, Node& node, Witness& witness) {
@@ -117,7 +117,7 @@ Result<void> add_jobs(Restart& restart, Node& node, Witness& witness) {
       witness.look();
       return reached() || !state;
     };
-    auto done = await_that(look, kPatience, what, kBetweenAdds);
+    auto done = await_that(look, kRestartTimeout, what, kBetweenAdds);
     return state ? done : state;
   };
   const auto add_due = [&] {
@@ -126,7 +126,7 @@ Result<void> add_jobs(Restart& restart, Node& node, Witness& witness) {
       state = ledger.add(job_number(ledger.size()));
     }
     if (auto read = ledger.read_on(); state && !read) state = fail(read.error());
-    return passed(restart.started.known_ns, kAfter);
+    return passed(restart.started.known_ns, kSettleAfter);
   };
   if (auto again = until(add_due, "all to know all again"); !again) return again;
   const auto ended = [&] {
@@ -176,7 +176,7 @@ Result<void> tell_second_life(Restart& restart, const Node& first) {
     restart.second_life = members.front().incarnation;
     return true;
   };
-  return await_that(tell, kPatience, "the first node to begin again");
+  return await_that(tell, kRestartTimeout, "the first node to begin again");
 }
 
 Result<void> bear(Restart& restart, Node& node, std::size_t place, std::size_t nodes) {
@@ -189,7 +189,7 @@ Result<void> bear(Restart& restart, Node& node, std::size_t place, std::size_t n
   if (place == 0 && !restart.is_second_life()) restart.first = node.id();
   ++restart.ready;
   const auto all = static_cast<std::uint32_t>(nodes);
-  if (auto there = await(restart.ready, all, kPatience, "all nodes"); !there) return there;
+  if (auto there = await(restart.ready, all, kRestartTimeout, "all nodes"); !there) return there;
   Witness witness(restart, node, place, nodes);
   if (place == kOwner) return add_jobs(restart, node, witness);
   const auto over = [&] {

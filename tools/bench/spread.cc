@@ -11,7 +11,7 @@
 namespace headrace::bench {
 namespace {
 
-constexpr Millis kPatience{60'000};  // for one change
+constexpr Millis kChangeTimeout{60'000};  // for one change
 constexpr Millis kRest{1'000};       // until no gossip of the change before is under way
 
 // Many nodes that look often would be a load.
@@ -22,11 +22,11 @@ Millis look_every(std::size_t nodes) { return Millis{1 + nodes / 10}; }
 Result<void> take_turns(Spread& spread, Node& node, std::size_t place, std::size_t nodes) {
   const auto others = static_cast<std::uint32_t>(nodes - 1);
   const auto known = [&](const Spread::Change& change) {
-    return await_that([&] { return change.know == others; }, kPatience, "all nodes to hear of it",
+    return await_that([&] { return change.know == others; }, kChangeTimeout, "all nodes to hear of it",
                       look_every(nodes));
   };
   const auto hear = [&](Spread::Change& change, const std::string& topic, std::size_t matches) {
-    auto heard = await_that([&] { return node.match_count(topic) == matches; }, kPatience,
+    auto heard = await_that([&] { return node.match_count(topic) == matches; }, kChangeTimeout,
                             "news of a registration", look_every(nodes));
     if (heard && ++change.know == others) change.known_ns = now_ns();
     return heard;

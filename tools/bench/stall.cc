@@ -20,14 +20,14 @@ namespace headrace::bench {
 namespace {
 
 constexpr std::uint32_t kMaxRate = 1'000'000;
-constexpr std::uint64_t kMaxEvents = 20'000'000;  // of a phase: some 700 MB of samples
-constexpr Millis kShortest{100};
-constexpr Millis kLongest{200'000};
-constexpr Millis kSilence{2'000};  // after the last publish: nothing more will come
-constexpr char kTopic[] = "bench.stall";
+constexpr std::uint64_t kMaxPhaseEvents = 20'000'000;  // of a phase: some 700 MB of samples
+constexpr Millis kShortestStall{100};
+constexpr Millis kLongestStall{200'000};
+constexpr Millis kStallSilence{2'000};  // after the last publish: nothing more will come
+constexpr char kStallTopic[] = "bench.stall";
 constexpr unsigned kSubscribers = 2;
 
-enum Phase : unsigned { kWarmUp, kWithout, kWith, kAfter, kPhases };
+enum Phase : unsigned { kWarmingUp, kWithout, kWith, kAfter, kPhases };
 
 // What each event carries.
 struct Stamp {
@@ -35,11 +35,11 @@ struct Stamp {
   std::int64_t due_ns;
 };
 
-struct Board {
+struct StallBoard {
   MeetingPoint publisher;
   std::atomic<std::uint32_t> registered{0};
   std::atomic<pid_t> stopped{0};  // the process that is to be stopped
-  std::atomic<std::uint32_t> phase{kWarmUp};
+  std::atomic<std::uint32_t> phase{kWarmingUp};
   std::atomic<std::uint64_t> published{0};
   std::atomic<std::uint32_t> over{0};  // all are published
   std::atomic<std::uint32_t> done{0};  // subscribers
@@ -66,7 +66,7 @@ std::uint64_t events_of(const StallOptions& options) { return numbers_of(options
 
 class Publisher final {
  public:
-  Publisher(Board& board, const StallOptions& options)
+  Publisher(StallBoard& board, const StallOptions& options)
       : board_(board), options_(options), payload_(options.size, 'x') {}
 
   Result<void> run() {
@@ -74,11 +74,11 @@ class Publisher final {
     if (!node) return fail(node.error());
     board_.publisher.tell(node->endpoint());
     const auto there = [&] {
-      return board_.registered == kSubscribers && node->match_count(kTopic) == kSubscribers;
+      return board_.registered == kSubscribers && node->match_count(kStallTopic) == kSubscribers;
     };
     if (auto ready = await_that(there, kStart, "both to register"); !ready) return ready;
     began_ns_ = now_ns();
-    for (unsigned phase = kWarmUp; phase < kPhases; ++phase) {
+    for (unsigned phase = kWarmingUp; phase < kPhases; ++phase) {
       board_.phase = phase;
       if (phase == kWith) ::kill(board_.stopped, SIGSTOP);
       if (phase == kAfter) ::kill(board_.stopped, SIGCONT);
@@ -98,8 +98,8 @@ class Publisher final {
       std::memcpy(payload_.data(), &stamp, sizeof stamp);
       const auto early = stamp.due_ns - now_ns();
       if (early > 0) std::this_thread::sleep_for(Nanos(early));
-      const auto published = options_.wait ? node.publish(kTopic, {}, payload_)
-                                           : node.try_publish(kTopic, {}, payload_);
+      const auto published = options_.wait ? node.publish(kStallTopic, {}, payload_)
+                                           : node.try_publish(kStallTopic, {}, payload_);
       if (!published) return fail(published.error());
       board_.dropped += published->dropped;
       board_.left_out += kSubscribers - published->destinations;
@@ -108,17 +108,18 @@ class Publisher final {
     return {};
   }
 
-  Board& board_;
+  StallBoard& board_;
   const StallOptions& options_;
   Bytes payload_;
   std::int64_t began_ns_ = 0;
 };
 
-Result<void> subscribe(Board& board, const StallOptions& options, bool stopped, Samples& samples) {
+Result<void> subscribe(StallBoard& board, const StallOptions& options, bool stopped,
+                       Samples& samples) {
   auto node = join(board.publisher);
   if (!node) return fail(node.error());
   std::atomic<std::uint64_t> got{0};
-  auto registration = node->on(kTopic, [&](const Event& event) {
+  auto registration = node->on(kStallTopic, [&](const Event& event) {
     Stamp stamp;
     std::memcpy(&stamp, event.payload.data(), sizeof stamp);
     samples[stamp.number] = now_ns() - stamp.due_ns;
@@ -130,7 +131,7 @@ Result<void> subscribe(Board& board, const StallOptions& options, bool stopped, 
   if (auto over = await(board.over, 1, kCase, "the publisher to end"); !over) return over;
   for (auto seen = got.load(); seen < events_of(options); seen = got.load()) {
     const auto more = [&] { return got > seen; };
-    if (!await_that(more, kSilence, "more")) break;
+    if (!await_that(more, kStallSilence, "more")) break;
   }
   ++board.done;
   return {};
@@ -177,15 +178,15 @@ Result<StallOptions> checked(StallOptions options) {
                                     std::to_string(sizeof(Stamp)) + " to " +
                                     std::to_string(limits::kEventPayloadBytes) + " bytes");
   }
-  if (options.time < kShortest || options.time > kLongest) {
+  if (options.time < kShortestStall || options.time > kLongestStall) {
     return fail(Code::kInvalid, "seconds: give 0.1 to 200");
   }
   const auto numbers = numbers_of(options, kWith);
   if (options.rate > kMaxRate || numbers.end - numbers.begin < 10 ||
-      numbers.end - numbers.begin > kMaxEvents) {
+      numbers.end - numbers.begin > kMaxPhaseEvents) {
     return fail(Code::kInvalid, "rate " + std::to_string(options.rate) + ": give up to " +
                                     std::to_string(kMaxRate) + ", and 10 to " +
-                                    std::to_string(kMaxEvents) + " events in that time");
+                                    std::to_string(kMaxPhaseEvents) + " events in that time");
   }
   return options;
 }
@@ -195,7 +196,7 @@ Result<StallResult> measure_stall(const StallOptions& given, const Progress& pro
   if (!options) return fail(options.error());
   const auto cpu = [&](unsigned role) { return options->pin ? cpu_for(role) : std::nullopt; };
   const auto all = events_of(*options);
-  Shared<Board> board;
+  Shared<StallBoard> board;
   Samples healthy(all), stopped(all);
   Crew crew;
   auto started =

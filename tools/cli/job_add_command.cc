@@ -19,7 +19,7 @@ namespace {
 
 constexpr std::string_view kForEver = "for ever";
 
-void declare(Options& options) {
+void declare_add_options(Options& options) {
   options.positional("topic");
   options.add()("param,p", po::value<std::vector<std::string>>()->value_name("KEY=TEXT"),
                 "a parameter, as text; KEY:=JSON for any other type; may be repeated")(
@@ -45,10 +45,10 @@ Arguments joined_wait(const Arguments& arguments) {
   return joined;
 }
 
-std::string stored;  // what is said of the job when nothing is known of its end
+std::string stored_line;  // what is said of the job when nothing is known of its end
 
 void say_and_end(int signum) {
-  static_cast<void>(!::write(STDOUT_FILENO, stored.data(), stored.size()));
+  static_cast<void>(!::write(STDOUT_FILENO, stored_line.data(), stored_line.size()));
   std::signal(signum, SIG_DFL);
   ::raise(signum);
 }
@@ -83,7 +83,7 @@ int wait_for(Client& client, const Options& options, const JobId& id,
              const std::optional<Millis>& time) {
   const auto job = wait_for(client, id, time);
   if (!job) {
-    std::cout << stored << std::flush;
+    std::cout << stored_line << std::flush;
     failure(job.error());
     return time && job.error().code == Code::kTimeout ? kNotInTime : kFailure;
   }
@@ -104,7 +104,7 @@ int wait_for(Client& client, const Options& options, const JobId& id,
 int run_job_add(const Arguments& arguments) {
   Options options("job add", "TOPIC [OPTION...]",
                   "Stores a job and prints its id; whoever consumes its topic runs it.");
-  declare(options);
+  declare_add_options(options);
   if (const auto code = options.parse(joined_wait(arguments))) return *code;
   auto spec = read_job(options, options.text("topic"), options.all("param"));
   if (!spec) return options.wrong(spec.error().message);
@@ -131,10 +131,10 @@ int run_job_add(const Arguments& arguments) {
   if (unique) told["existed"] = existed;
   if (existed)
     std::cerr << "headrace: no job was added, because the job shown already holds this unique key\n";
-  stored = options.json() ? line(told) : id.hex();
-  stored += '\n';
+  stored_line = options.json() ? line(told) : id.hex();
+  stored_line += '\n';
   if (options.has("wait")) return wait_for(*client, options, id, time);
-  std::cout << stored;
+  std::cout << stored_line;
   return kDone;
 }
 

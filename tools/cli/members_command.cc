@@ -24,7 +24,7 @@ constexpr int kStepsPerLook = 5;  // an event of `$sys.member` makes us look at 
 constexpr Millis kAnswerTime{1000};
 constexpr int kSilentLooks = 5;  // before it is said that the node does not answer
 
-volatile std::sig_atomic_t interrupted = 0;
+volatile std::sig_atomic_t watch_ended = 0;
 
 WallTime now() { return std::chrono::floor<Micros>(std::chrono::system_clock::now()); }
 
@@ -79,7 +79,7 @@ void print(const MemberChange& change, bool json) {
 
 // Until an event says that something has changed, or it is time to look again.
 Result<void> wait_for_news(ClientSubscription& events) {
-  for (int step = 0; step < kStepsPerLook && interrupted == 0; ++step) {
+  for (int step = 0; step < kStepsPerLook && watch_ended == 0; ++step) {
     auto event = events.next(kStep);
     if (!event) return fail(event.error());
     if (!*event) continue;
@@ -90,13 +90,13 @@ Result<void> wait_for_news(ClientSubscription& events) {
 }
 
 int watch(const Options& options, Client& client) {
-  const auto interrupt = [](int) { interrupted = 1; };
+  const auto interrupt = [](int) { watch_ended = 1; };
   std::signal(SIGINT, interrupt);
   std::signal(SIGTERM, interrupt);
   auto events = client.subscribe("$sys.member.>");
   if (!events) return ended(options, events.error());
   MembersWatch seen;
-  for (int silent = 0; interrupted == 0;) {
+  for (int silent = 0; watch_ended == 0;) {
     const auto members = client.members(kAnswerTime);
     if (members) {
       silent = 0;

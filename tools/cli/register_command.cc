@@ -36,7 +36,7 @@ Result<std::pair<std::string, std::string>> parse_setting(const std::string& arg
   return std::pair(argument.substr(0, equals), argument.substr(equals + 1));
 }
 
-Json to_json(const wire::KeptRegistration& row) {
+Json registration_json(const wire::KeptRegistration& row) {
   Json settings = Json::object();
   for (const auto& [key, value] : row.text.settings) settings[key] = value;
   return {{"number", row.number == 0 ? Json(nullptr) : Json(row.number)},
@@ -116,7 +116,7 @@ int run_register_list(const Arguments& arguments) {
   if (!registrations) return ended(options, registrations.error());
   if (options.json()) {
     Json rows = Json::array();
-    for (const auto& row : *registrations) rows.push_back(to_json(row));
+    for (const auto& row : *registrations) rows.push_back(registration_json(row));
     std::cout << line(rows) << '\n';
     return kDone;
   }

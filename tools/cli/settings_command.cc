@@ -11,7 +11,7 @@
 namespace headrace::cli {
 namespace {
 
-Json to_json(const Setting& setting) {
+Json setting_json(const Setting& setting) {
   return {{"name", setting.name},
           {"value", cli::to_json(setting.value)},
           {"version", setting.version},
@@ -36,7 +36,7 @@ int run_list(const Arguments& arguments) {
   if (!settings) return ended(options, settings.error());
   if (options.json()) {
     Json rows = Json::array();
-    for (const auto& setting : *settings) rows.push_back(to_json(setting));
+    for (const auto& setting : *settings) rows.push_back(setting_json(setting));
     std::cout << line(rows) << '\n';
     return kDone;
   }
@@ -59,7 +59,7 @@ int run_get(const Arguments& arguments) {
   if (!client) return ended(options, client.error());
   const auto setting = client->get_setting(name);
   if (!setting) return ended(options, setting.error());
-  std::cout << (options.json() ? line(to_json(*setting)) : shown_value(setting->value)) << '\n';
+  std::cout << (options.json() ? line(setting_json(*setting)) : shown_value(setting->value)) << '\n';
   return kDone;
 }
 

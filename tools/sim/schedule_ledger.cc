@@ -7,9 +7,9 @@
 namespace headrace::sim {
 namespace {
 
-constexpr Millis kInTime{1'000};    // as no interval here is above ten seconds
-constexpr Millis kLookedUp{2'100};  // between the look at the clock and the commit, at the most
-constexpr Millis kTold{3'000};      // what one knows, to those who hear it
+constexpr Millis kInTime{1'000};      // as no interval here is above ten seconds
+constexpr Millis kLookedUp{2'100};    // between the look at the clock and the commit, at the most
+constexpr Millis kToldWithin{3'000};  // what one knows, to those who hear it
 
 WallTime time_behind(WallTime time, Millis every) {
   return time - time.time_since_epoch() % every + every;
@@ -74,7 +74,7 @@ void ScheduleLedger::submitted(MachineNumber at, const WriteBatch& batch) {
 }
 
 bool ScheduleLedger::was_known_elsewhere(MachineNumber at, const Time& time) const {
-  const auto before = machines_[at]->now().mono - kTold;
+  const auto before = machines_[at]->now().mono - kToldWithin;
   for (MachineNumber other = 0; other < sites_.size(); ++other) {
     const auto marks = sites_[other].through.find(time.plan->name);
     if (other == at || !machines_[other]->up() || marks == sites_[other].through.end()) continue;
