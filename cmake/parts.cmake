@@ -1,35 +1,78 @@
-# headrace_groups(TARGET [APART files...] [ALONE files...]): compiles the sources of a target two dozen at
-# a time, since most of the time goes into headers. Names in the anonymous namespaces of one group must
-# differ. For files whose names don't, APART is a group of its own, and those that are ALONE are in none.
-option(HEADRACE_GROUPS "Compile sources in groups; off: each by itself" ON)
-option(HEADRACE_QUICK "Read the standard headers once for all groups, which ccache can't follow" OFF)
+option(HEADRACE_GROUPS "Use unity builds and precompiled headers; off: compile each source by itself" ON)
+option(HEADRACE_QUICK "Compile all code as cold code" OFF)
+
+# Sets the compiler options for one kind of code:
+#   hot   The options of the build type.
+#   cold  Code whose speed does not matter. -Og compiles faster than any other level, including -O0.
+#   test  Cold code that includes Catch2.
+function(headrace_kind_options target kind)
+  # Programs would otherwise get -fPIE, and could not share a precompiled header with libraries.
+  target_compile_options(${target} PRIVATE -fPIC)
+  if(NOT kind STREQUAL "hot")
+    if(HEADRACE_SANITIZE OR CMAKE_BUILD_TYPE MATCHES "Rel")
+      target_compile_options(${target} PRIVATE -Og)
+    endif()
+    # At this level, g++ 12 reports the contents of an empty std::optional as uninitialized.
+    target_compile_options(${target} PRIVATE $<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>)
+  endif()
+  # The sanitizers are there to check the product. In test code, these checks doubled the compile time.
+  if(kind STREQUAL "test" AND HEADRACE_SANITIZE MATCHES "undefined")
+    target_compile_options(${target} PRIVATE -fno-sanitize=undefined)
+  endif()
+endfunction()
+
+# A precompiled header is valid only for the options that it was compiled with, so each kind has its own.
+# It holds no header of this project, because a change to that header would then recompile everything.
+if(HEADRACE_GROUPS AND PROJECT_IS_TOP_LEVEL AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
+  file(CONFIGURE OUTPUT ${PROJECT_BINARY_DIR}/empty.cc CONTENT "")
+  foreach(kind hot cold test)
+    add_library(headrace_${kind}_headers OBJECT EXCLUDE_FROM_ALL ${PROJECT_BINARY_DIR}/empty.cc)
+    headrace_kind_options(headrace_${kind}_headers ${kind})
+    target_compile_options(headrace_${kind}_headers PRIVATE -Wpedantic)  # It changes a predefined macro.
+    target_precompile_headers(headrace_${kind}_headers PRIVATE
+      <algorithm> <chrono> <deque> <filesystem> <functional> <future> <list> <map> <memory> <optional> <set> <span>
+      <thread> <unordered_map> <unordered_set> <variant> <tl/expected.hpp>)
+  endforeach()
+  target_precompile_headers(headrace_test_headers PRIVATE <catch2/catch.hpp>)
+endif()
+
+# headrace_kind(TARGET hot|cold|test): gives a target the options and the precompiled header of its kind.
+function(headrace_kind target kind)
+  if(HEADRACE_QUICK AND kind STREQUAL "hot")
+    set(kind cold)
+  endif()
+  headrace_kind_options(${target} ${kind})
+  if(TARGET headrace_${kind}_headers)
+    target_precompile_headers(${target} REUSE_FROM headrace_${kind}_headers)
+    # If a user's options make the header invalid, g++ reads its source instead.
+    target_compile_options(${target} PRIVATE -Wpedantic -Wno-error=invalid-pch)
+  endif()
+endfunction()
+
+# headrace_groups(TARGET [KIND hot|cold|test] [APART files...] [ALONE files...]): compiles the sources of a
+# target as one unit, so that headers are parsed and templates are instantiated only once. The names in the
+# anonymous namespaces of one unit must differ. The files under APART form a second unit, and each file under
+# ALONE is compiled by itself. The default kind is hot.
 function(headrace_groups target)
-  cmake_parse_arguments(GROUP "" "" "APART;ALONE" ${ARGN})
+  cmake_parse_arguments(GROUP "" "KIND" "APART;ALONE" ${ARGN})
+  if(NOT GROUP_KIND)
+    set(GROUP_KIND hot)
+  endif()
+  headrace_kind(${target} ${GROUP_KIND})
   if(NOT HEADRACE_GROUPS)
     return()
   endif()
   set_target_properties(${target} PROPERTIES UNITY_BUILD ON UNITY_BUILD_MODE GROUP)
   # g++ takes a source that another one includes for a header, where this would be a fault.
   target_compile_options(${target} PRIVATE $<$<CXX_COMPILER_ID:GNU>:-Wno-subobject-linkage>)
-  if(HEADRACE_QUICK AND target STREQUAL headrace_core_base)
-    target_precompile_headers(${target} PRIVATE <algorithm> <chrono> <deque> <filesystem> <functional> <future> <map>
-                              <optional> <set> <unordered_map> <variant> <tl/expected.hpp>)
-  elseif(HEADRACE_QUICK AND NOT target STREQUAL _headrace)  # Python.h must come first
-    target_precompile_headers(${target} REUSE_FROM headrace_core_base)
-  endif()
   get_target_property(sources ${target} SOURCES)
-  set(place 0)
   foreach(source IN LISTS sources)
     cmake_path(GET source FILENAME name)
-    if(name IN_LIST GROUP_ALONE)
-      continue()
-    elseif(name IN_LIST GROUP_APART)
-      set(group apart)
-    else()
-      math(EXPR group "${place} / 24")
-      math(EXPR place "${place} + 1")
+    if(name IN_LIST GROUP_APART)
+      set_source_files_properties(${source} PROPERTIES UNITY_GROUP apart)
+    elseif(NOT name IN_LIST GROUP_ALONE)
+      set_source_files_properties(${source} PROPERTIES UNITY_GROUP main)
     endif()
-    set_source_files_properties(${source} PROPERTIES UNITY_GROUP ${group})
   endforeach()
 endfunction()
 
@@ -42,6 +85,8 @@ function(headrace_part name)
   add_library(${target} STATIC ${PART_SOURCES})
   if(HEADRACE_QUICK OR NOT PART_SINGLY)
     headrace_groups(${target} APART ${PART_APART})
+  else()
+    headrace_kind(${target} hot)
   endif()
   target_compile_features(${target} PUBLIC cxx_std_20)
   target_link_libraries(${target} PRIVATE headrace_warnings)
@@ -52,19 +97,13 @@ function(headrace_part name)
   set_property(GLOBAL APPEND PROPERTY HEADRACE_CORE_PARTS ${target})
 endfunction()
 
-# headrace_test(NAME [LABELS ...] SOURCES ... [ALONE ...] LIBRARIES ...): one Catch2 program; each file is noted as registered.
+# headrace_test(NAME [LABELS ...] SOURCES ... [APART ...] [ALONE ...] LIBRARIES ...): one Catch2 program;
+# each file is noted as registered.
 function(headrace_test name)
-  cmake_parse_arguments(TEST "" "TIMEOUT;SANITIZED" "SOURCES;ALONE;LIBRARIES;LABELS" ${ARGN})
+  cmake_parse_arguments(TEST "" "TIMEOUT;SANITIZED" "SOURCES;APART;ALONE;LIBRARIES;LABELS" ${ARGN})
   add_executable(test_${name} ${TEST_SOURCES})
-  headrace_groups(test_${name} ALONE ${TEST_ALONE})
+  headrace_groups(test_${name} KIND test APART ${TEST_APART} ALONE ${TEST_ALONE})
   target_link_libraries(test_${name} PRIVATE headrace_test_main headrace_warnings ${TEST_LIBRARIES})
-  # Optimized further, the tests' own code takes a fifth longer to compile.
-  target_compile_options(test_${name} PRIVATE $<$<CONFIG:Release>:-O1>)
-  # What is sanitized is the product. The checks for undefined behaviour in the tests' own code took half of the
-  # time to compile it.
-  if(HEADRACE_SANITIZE MATCHES "undefined")
-    target_compile_options(test_${name} PRIVATE -fno-sanitize=undefined)
-  endif()
   if(NOT TEST_TIMEOUT)
     set(TEST_TIMEOUT 300)
   endif()

@@ -1,7 +1,7 @@
 file(GLOB sources CONFIGURE_DEPENDS *.cc control/*.cc events/*.cc handlers/*.cc runtime/*.cc storage/*.cc threads/*.cc
      zones/*.cc)
 add_library(headrace_node STATIC ${sources})
-headrace_groups(headrace_node APART settings.cc loop_life.cc runtime_calls.cc)
+headrace_groups(headrace_node)
 add_library(headrace::node ALIAS headrace_node)
 target_link_libraries(headrace_node
   PUBLIC headrace_core_base headrace_core_calendar headrace_core_value headrace_core_topic headrace_core_flow headrace_core_store

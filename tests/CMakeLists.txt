@@ -2,7 +2,7 @@ find_package(Catch2 2.13 REQUIRED)
 add_library(headrace_test_main STATIC test_main.cc)
 target_link_libraries(headrace_test_main PUBLIC Catch2::Catch2)
 # Most of Catch2: with the optimizer it takes up to a minute.
-target_compile_options(headrace_test_main PRIVATE -O0)
+target_compile_options(headrace_test_main PRIVATE -O0 -fno-sanitize=undefined)
 
 file(GLOB folders CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*/CMakeLists.txt
      ${CMAKE_CURRENT_SOURCE_DIR}/unit/*/CMakeLists.txt)
@@ -20,7 +20,7 @@ endforeach()
 get_property(registered GLOBAL PROPERTY HEADRACE_TEST_FILES)
 file(GLOB_RECURSE written CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*_test.cc)
 foreach(file IN LISTS written)
-  if(HEADRACE_SANITIZE)
+  if(HEADRACE_SANITIZE OR NOT HEADRACE_TOOLS)  # These builds leave some tests out.
     break()
   endif()
   if(NOT file IN_LIST registered)

@@ -6,7 +6,8 @@ find_package(pybind11 CONFIG REQUIRED)
 file(GLOB sources CONFIGURE_DEPENDS *.cc)
 # Without pybind11's link-time optimisation: it makes the build slow and the module no faster.
 pybind11_add_module(_headrace MODULE NO_EXTRAS ${sources})
-headrace_groups(_headrace APART database.cc publish.cc settings.cc)
+headrace_groups(_headrace)
+set_target_properties(_headrace PROPERTIES DISABLE_PRECOMPILE_HEADERS ON)  # Python.h must come first.
 # The docstrings come from the stubs. The table is in no group, so a changed stub compiles nothing else.
 file(GLOB stubs CONFIGURE_DEPENDS headrace/*.pyi)
 add_custom_command(OUTPUT docstring_table.cc
@@ -28,6 +29,3 @@ list(TRANSFORM shields REPLACE "^SHIELD\\([^,]*, ([A-Za-z_]+),.*" "LINKER:--wrap
 target_link_options(_headrace PRIVATE ${shields})
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS shields.cc)
 install(TARGETS _headrace LIBRARY DESTINATION headrace COMPONENT python)
-if(SKBUILD AND HEADRACE_TOOLS)
-  install(TARGETS headrace_cli RUNTIME DESTINATION ${SKBUILD_SCRIPTS_DIR} COMPONENT python)
-endif()

@@ -6,7 +6,7 @@ pkg_check_modules(libcurl REQUIRED IMPORTED_TARGET libcurl>=7.85)
 
 file(GLOB sources CONFIGURE_DEPENDS *.cc)
 add_library(headrace_daemon STATIC ${sources})
-headrace_groups(headrace_daemon APART exec_action.cc)
+headrace_groups(headrace_daemon KIND cold)
 target_include_directories(headrace_daemon PUBLIC ${PROJECT_SOURCE_DIR})
 target_link_libraries(headrace_daemon
   PUBLIC headrace::node headrace::client headrace_database_drivers nlohmann_json::nlohmann_json

@@ -8,11 +8,6 @@ endif()
 headrace_test(system_node SOURCES ${sources}
   LIBRARIES headrace::client headrace::node headrace_test_fault_env
   LABELS system)
-if(HEADRACE_SANITIZE)
-  # g++ 12 then takes the halves of a list of params for uninitialized.
-  target_compile_options(test_system_node PRIVATE -Wno-maybe-uninitialized)
-endif()
-
 # Rules about the sources themselves, and the installed tree: once, in a build without sanitizers.
 if(NOT HEADRACE_SANITIZE)
   find_program(HEADRACE_PYTHON3 python3 REQUIRED)

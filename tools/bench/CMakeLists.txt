@@ -15,8 +15,7 @@ foreach(name events_python jobs_python)
 endforeach()
 
 add_library(headrace_bench STATIC ${sources})
-headrace_groups(headrace_bench APART meeting.cc mesh.cc outbox.cc python_pair.cc relay.cc relay_table.cc restart.cc schedules.cc travel.cc
-  ALONE idle.cc jobs.cc jobs_roles.cc latency.cc limits.cc limits_zmq.cc process.cc spread.cc stall.cc)
+headrace_groups(headrace_bench)
 target_include_directories(headrace_bench
   PUBLIC ${PROJECT_SOURCE_DIR} PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/generated)
 target_link_libraries(headrace_bench
@@ -24,6 +23,6 @@ target_link_libraries(headrace_bench
   PRIVATE headrace_warnings headrace_database_drivers PkgConfig::libzmq leveldb::leveldb Threads::Threads)
 
 add_library(headrace_bench_command STATIC ${command_sources})
-headrace_groups(headrace_bench_command)
+headrace_groups(headrace_bench_command KIND cold)
 target_link_libraries(headrace_bench_command
   PUBLIC headrace_bench headrace_cli_parts PRIVATE headrace_warnings)

@@ -5,9 +5,7 @@ find_package(nlohmann_json REQUIRED)
 file(GLOB sources CONFIGURE_DEPENDS *.cc)
 list(REMOVE_ITEM sources ${CMAKE_CURRENT_SOURCE_DIR}/main.cc)
 add_library(headrace_cli_parts STATIC ${sources})
-headrace_groups(headrace_cli_parts APART job_add_command.cc members_command.cc register_command.cc settings_command.cc)
-# It reads options and prints; optimized further, it only takes longer to compile.
-target_compile_options(headrace_cli_parts PRIVATE $<$<CONFIG:Release>:-Og>)
+headrace_groups(headrace_cli_parts KIND cold)
 target_compile_definitions(headrace_cli_parts PRIVATE HEADRACE_VERSION="${PROJECT_VERSION}")
 target_include_directories(headrace_cli_parts PUBLIC ${PROJECT_SOURCE_DIR})
 target_link_libraries(headrace_cli_parts
@@ -15,5 +13,15 @@ target_link_libraries(headrace_cli_parts
   PRIVATE headrace_warnings)
 
 add_executable(headrace_cli main.cc)
+headrace_kind(headrace_cli hot)
+# The linker keeps the first copy of each inline function and template. The hot objects therefore come first,
+# or hot code would call the slower copies from cold code.
+get_property(parts GLOBAL PROPERTY HEADRACE_CORE_PARTS)
+foreach(hot headrace_bench headrace_database headrace_client headrace_node headrace_transport ${parts})
+  target_sources(headrace_cli PRIVATE $<TARGET_OBJECTS:${hot}>)
+endforeach()
 set_target_properties(headrace_cli PROPERTIES OUTPUT_NAME headrace)
 target_link_libraries(headrace_cli PRIVATE headrace_cli_parts headrace_bench_command headrace_warnings)
+if(SKBUILD)
+  install(TARGETS headrace_cli RUNTIME DESTINATION ${SKBUILD_SCRIPTS_DIR} COMPONENT python)
+endif()

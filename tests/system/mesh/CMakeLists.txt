@@ -1,6 +1,7 @@
 headrace_test(system_stress SOURCES stress_test.cc LIBRARIES headrace::node headrace::client LABELS system)
 
 add_executable(headrace_mesh_guest guest.cc)
+headrace_kind(headrace_mesh_guest cold)
 target_link_libraries(headrace_mesh_guest PRIVATE headrace::node headrace_warnings)
 headrace_test(system_restarts SOURCES restarts_test.cc LIBRARIES headrace::node LABELS soak)
 target_compile_definitions(test_system_restarts PRIVATE

@@ -19,6 +19,7 @@ endif()
 # plants/NAME.cmake; the test passes if the mistake is found. Sources take the place of those in
 # the library; where a header is among them, everything that includes it is built again.
 add_library(flow_plant_main OBJECT plant_main.cc)
+headrace_kind(flow_plant_main cold)
 target_link_libraries(flow_plant_main PUBLIC headrace_core_flow PRIVATE headrace_warnings)
 
 function(flow_plant name)
@@ -42,8 +43,9 @@ function(flow_plant name)
       endif()
     endforeach()
     target_include_directories(flow_plant_${name} BEFORE PRIVATE ${out})
-    headrace_groups(flow_plant_${name})
+    headrace_groups(flow_plant_${name} KIND cold)
   else()
+    headrace_kind(flow_plant_${name} cold)
     target_sources(flow_plant_${name} PRIVATE $<TARGET_OBJECTS:flow_plant_main>
                                               $<TARGET_OBJECTS:flow_world>)
   endif()

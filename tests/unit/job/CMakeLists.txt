@@ -3,4 +3,3 @@ headrace_test(unit_job
     intake_test.cc queues_test.cc owner_store_test.cc owner_bounds_test.cc owner_change_test.cc
     mend_test.cc many_keys_test.cc delayed_order_test.cc options_test.cc
   LIBRARIES headrace_core_job)
-headrace_groups(test_unit_job APART intake_test.cc record_test.cc)
