@@ -74,6 +74,8 @@ Getter special_getter(std::string_view name) {
   if (name == "max_attempts") return [](const JobInfo& job) -> py::object { return py::int_(job.max_attempts); };
   if (name == "error") return [](const JobInfo& job) -> py::object { return from_text(job.error); };
   if (name == "traceback") return [](const JobInfo& job) -> py::object { return from_text(job.traceback); };
+  // A result may be large, so it is not copied into a Value first.
+  if (name == "result") return [](const JobInfo& job) -> py::object { return job.result ? from_value(*job.result) : py::none(); };
   return name == "progress" ? progress_of : nullptr;
 }
 

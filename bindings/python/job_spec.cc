@@ -63,7 +63,16 @@ py::dict row_options(const py::dict& options) {
     if (!set_job_option(spec, name, py::reinterpret_borrow<py::object>(given), ZeroLimit::kUnset))
       raise_invalid("option '" + name + "': a job has no such option");
   }
-  return from_params(given_options(spec));
+  // A datetime stays as it is, because its value in UTC may be beyond the range of the type.
+  ParamSet converted = given_options(spec);
+  py::dict row;
+  for (const auto& [key, given] : options) {
+    if (!is_datetime(given)) continue;
+    converted.erase(std::string(py::str(key)));
+    row[key] = given;
+  }
+  row.attr("update")(from_params(converted));
+  return row;
 }
 
 }  // namespace

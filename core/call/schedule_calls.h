@@ -37,7 +37,6 @@ struct ChangeSchedule {
     const bool declares = how == How::kPrune || by.kind == DeclaredBy::kFile;
     return declares ? Action::kDeclareSchedules : Action::kManage;
   }
-  Topics topics() const { return topics_of_items(definition.item); }
   NodeId addressee() const { return at; }
   void fields(auto& f) {
     f.number(how, static_cast<std::uint64_t>(How::kRun))

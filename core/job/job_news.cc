@@ -17,15 +17,25 @@ constexpr auto kNewsFields = std::to_array<std::string_view>(
     {"id", "topic", "queue", "state", "attempt", "owner", "added", "consumer", "started",
      "finished", "not_before", "error", "title"});
 
+const auto& news_fields() {
+  static const auto kFields = [] {
+    std::array<JobField, kNewsFields.size()> fields;
+    std::ranges::transform(kNewsFields, fields.begin(), [](std::string_view name) {
+      const auto all = job_fields();
+      return *std::ranges::find(all, name, &JobField::name);
+    });
+    return fields;
+  }();
+  return kFields;
+}
+
 Bytes news_of(const Job& job, const Viewpoint& from) {
   JobInfo info = to_listed(job, from, JobQuery::Detail::kBrief);
   if (job.state == JobState::kSucceeded) ++info.attempt;
   info.error = fit_text(job.error, limits::kErrorBytes);
   info.title = job.extras->title;
   ParamSet news;
-  for (const auto& field : job_fields()) {
-    if (std::find(kNewsFields.begin(), kNewsFields.end(), field.name) == kNewsFields.end())
-      continue;
+  for (const auto& field : news_fields()) {
     if (auto value = field.of(info); !value.is_nil())
       news.set(std::string(field.name), std::move(value));
   }

@@ -56,6 +56,7 @@ std::optional<std::string> text_of(const toml::node& node) {
   if (const auto* number = node.as_integer()) return std::to_string(number->get());
   if (const auto* number = node.as_floating_point()) {
     std::ostringstream text;
+    text.precision(15);
     text << number->get();
     return text.str();
   }
