@@ -50,6 +50,8 @@ class Porter final : private outbox::Relay::Carrier {
   // A hand-over is sending its last jobs, and new ones must wait for its end.
   bool holds_adds() const { return attempt_ && attempt_->holds_adds; }
 
+  void invariants() const;  // see core/base/invariant.h
+
  private:
   using Purpose = job::ParcelLabel::Purpose;
   struct Aim {

@@ -5,18 +5,16 @@
 
 namespace headrace {
 
+// The hash is not computed again, because that would double the cost of all invariants of a node.
 void SettingsTable::invariants() const {
-  std::uint64_t hash = 0;
   std::size_t bytes = 0, removed = 0;
   for (const auto& [name, setting] : settings_) {
     HEADRACE_INVARIANT(setting.stamp.counter <= top_, "No record is newer than the top counter.");
     HEADRACE_INVARIANT(setting.changes.size() <= limits::kSettingChangeIds,
                        "A record remembers a limited number of changes.");
-    hash += wire::setting_hash({name, setting.stamp});
     bytes += name.size() + (setting.value ? setting.value->size() : 0);
     if (!setting.value) ++removed;
   }
-  HEADRACE_INVARIANT(hash_ == hash, "The table's hash is the sum of the hashes of its records.");
   HEADRACE_INVARIANT(bytes_ == bytes && removed_ == removed,
                      "The table counts its bytes and its removed records.");
   Share all;

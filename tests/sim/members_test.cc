@@ -20,6 +20,7 @@ MemberOutcome run(const MemberRequest& request) { return run_members(request, nu
 
 void require_holds(const MemberRequest& request) {
   const auto outcome = run(request);
+  CHECK(outcome.broken_invariants == std::vector<std::string>{});
   for (const auto& verdict : outcome.verdicts) {
     INFO(request.scenario->name << ", " << request.members << " members, seed "
                                 << verdict.worst_seed << ": " << verdict.worst.name << " "
@@ -63,6 +64,21 @@ TEST_CASE("without Lifeguard stalled members have healthy ones declared dead") {
   const auto outcome = run(request);
   CHECK_FALSE(outcome.holds());
   CHECK(figure(outcome, kFalseDeaths) > 100);
+}
+
+TEST_CASE("a broken invariant of a member fails the run, which names the seed and the member") {
+  const auto corrupt_a_view = [](MemberWorld& world) {
+    world.form();
+    ++const_cast<MemberRecord&>(world[3].members().back()).advert_version;
+    world.run(std::chrono::seconds{30});
+    return MemberFigures{};
+  };
+  const MemberScenario scenario{"corrupt", "", corrupt_a_view, std::chrono::seconds{30}};
+  const auto outcome = run({.scenario = &scenario, .members = kLeastMembers, .seed = 7});
+  CHECK_FALSE(outcome.holds());
+  REQUIRE(outcome.broken_invariants.size() == 1);
+  CHECK_THAT(outcome.broken_invariants[0],
+             Catch::StartsWith("seed 7, member 3: The count and the hash of the view"));
 }
 
 TEST_CASE("a seed gives the same trace each time, and another seed another") {

@@ -47,7 +47,8 @@ const char* name_of(Check check) {
                                                               "limits hold over the cluster",
                                                               "a time fires once",
                                                               "a time fires when it may",
-                                                              "no time is missing"};
+                                                              "no time is missing",
+                                                              "invariants hold after each turn"};
   return kNames.at(static_cast<std::size_t>(check));
 }
 

@@ -51,8 +51,9 @@ enum class Check : unsigned {
   kFiresOnce,     // a time has a second job only at a node that could not know of the first
   kFiresInTime,   // ... none too soon, and none later than its catch-up rule allows
   kFiresAll,      // ... and one wherever that wants one; all are counted
+  kInvariants,    // the invariants() of each node hold after each of its turns
 };
-inline constexpr std::size_t kChecks = 31;
+inline constexpr std::size_t kChecks = 32;
 const char* name_of(Check check);
 
 class Ledger final {

@@ -4,6 +4,7 @@
 
 #include "core/job/job_owner.h"
 #include "core/base/check.h"
+#include "core/base/invariant.h"
 #include "core/job_store/numbering.h"
 #include "core/store/meta.h"
 #include "headrace/limits/membership.h"
@@ -258,6 +259,7 @@ void Machine::turn() {
   carry_out(peer.end_turn(at));
   if (life != life_ || !up()) return;
   check_marks();
+  check_invariants();
   set_timer();
 }
 
@@ -291,6 +293,22 @@ void Machine::check_marks() {
     world_.ledger.holds(plan_.number, occupancy, consumer.occupancy, std::max(high, consumer.high));
     consumer.high = high;
     consumer.occupancy = occupancy;
+  }
+}
+
+void Machine::check_invariants() {
+  if (process_->broke_invariant) return;
+  if (world_.plant == Plant::kMiscountsBundles && store_) {
+    auto& owner = const_cast<job::JobOwner&>(*process_->peer->owner());
+    ++const_cast<job::Queue&>(owner.queue(owner.queues().all().begin()->second)).bundles;
+  }
+  try {
+    process_->peer->invariants();
+    process_->plane->invariants();
+  } catch (const BrokenInvariant& broken) {
+    process_->broke_invariant = true;
+    world_.ledger.broken(Check::kInvariants,
+                         named() + ", turn " + std::to_string(turns_) + ": " + broken.what());
   }
 }
 

@@ -67,6 +67,7 @@ enum class Plant : std::uint8_t {
   kForgetsCatchUp,    // all schedules catch one time up
   kAlwaysCatchesUp,   // ... or all
   kAlwaysFailsOver,   // all are stood in for
+  kMiscountsBundles,  // a count that the owner of jobs keeps for a queue is wrong
 };
 
 struct Disk {
@@ -190,6 +191,7 @@ class Machine final {
   void watch_for_spin(bool had_input);
   void set_timer();
   void check_marks();
+  void check_invariants();
 
   // machine_actions.cc
   void carry_out(TurnOutput output);

@@ -50,6 +50,7 @@ class Plane final : public EventPort {
   void flush(Peer& peer, const Now& now, const Emit& emit);
   void tick(MonoTime now);
   MonoTime next_timer() const { return machine_.next_timer(); }
+  void invariants() const { machine_.invariants(); }
 
   // Workers: one batch of callbacks, which took so long. False if nothing waits: then it is told as runnable again.
   std::vector<RegistrationId> take_runnable() { return std::exchange(runnable_, {}); }

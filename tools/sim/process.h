@@ -42,6 +42,7 @@ struct Machine::Process {
   Nanos held_up{0};
   unsigned idle_turns = 0;
   MonoTime idle_since{};
+  bool broke_invariant = false;  // only the first is reported, because others follow from it
 
   // The disk's threads.
   std::vector<Commit> pending, under_way;

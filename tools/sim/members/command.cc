@@ -111,6 +111,9 @@ void print(const MemberRequest& request, const MemberOutcome& outcome) {
       std::cout << "        repeat it: " << repeat_line(request, verdict.worst_seed) << '\n';
     }
   }
+  for (const auto& what : outcome.broken_invariants) {
+    std::cout << "BROKEN  invariant, " << what << '\n';
+  }
   std::cout << "trace hash: " << hex(outcome.hash) << '\n';
 }
 
@@ -138,6 +141,7 @@ void print_json(const MemberRequest& request, const MemberOutcome& outcome) {
     one["holds"] = verdict.holds();
     out["figures"].push_back(std::move(one));
   }
+  out["broken_invariants"] = outcome.broken_invariants;
   out["trace_hash"] = hex(outcome.hash);
   std::cout << out.dump(2) << '\n';
 }
@@ -145,7 +149,8 @@ void print_json(const MemberRequest& request, const MemberOutcome& outcome) {
 }  // namespace
 
 bool MemberOutcome::holds() const {
-  return std::all_of(verdicts.begin(), verdicts.end(), [](const auto& v) { return v.holds(); });
+  return broken_invariants.empty() &&
+         std::all_of(verdicts.begin(), verdicts.end(), [](const auto& v) { return v.holds(); });
 }
 
 bool find_profile(const std::string& name, Profile& profile) {
@@ -169,6 +174,7 @@ MemberOutcome run_members(const MemberRequest& request, std::ostream* trace, boo
     if (progress) setup.progress = Progress(request, i);
     MemberWorld world(std::move(setup));
     runs.push_back(request.scenario->play(world));
+    if (!world.broken_invariant().empty()) out.broken_invariants.push_back(world.broken_invariant());
     all.mix(world.hash());
     out.hash = request.seeds == 1 ? world.hash() : all.hash();
   }

@@ -18,6 +18,7 @@ struct MemberRequest {
 
 struct MemberOutcome {
   std::vector<Verdict> verdicts;
+  std::vector<std::string> broken_invariants;  // at most one for each seed
   std::uint64_t hash = 0;  // of all seeds
 
   bool holds() const;

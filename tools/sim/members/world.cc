@@ -4,12 +4,16 @@
 #include <utility>
 
 #include "core/base/check.h"
+#include "core/base/invariant.h"
 
 namespace headrace::sim {
 namespace {
 
 constexpr Incarnation kFirstIncarnation = 1'790'000'000'000;  // as large as one of these years is
 constexpr std::string_view kAddressHead = "tcp://10.";
+// A check walks a member's whole view. A world therefore checks a sample of the turns, so that
+// an average turn pays for this many members.
+constexpr Place kMembersCheckedATurn = 4;
 
 std::string address(Place place) {
   return std::string(kAddressHead) + std::to_string(place >> 16) + '.' +
@@ -174,11 +178,23 @@ void MemberWorld::drain(Place place) {
       }
     }
   }
+  check_invariants(place);
   // What is overdue is due now: time never runs backwards.
   const auto next = std::max(slot.membership->next_timer(), now_);
   if (next >= slot.timer_at) return;
   slot.timer_at = next;
   push(next, place, kTimer);
+}
+
+void MemberWorld::check_invariants(Place place) {
+  if (++turns_unchecked_ * kMembersCheckedATurn < size() || !broken_invariant_.empty()) return;
+  turns_unchecked_ = 0;
+  try {
+    slots_[place].membership->invariants();
+  } catch (const BrokenInvariant& broken) {
+    broken_invariant_ = "seed " + std::to_string(setup_.seed) + ", member " +
+                        std::to_string(place) + ": " + broken.what();
+  }
 }
 
 void MemberWorld::send(Place from, SendMember mail) {

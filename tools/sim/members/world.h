@@ -10,6 +10,7 @@
 #include <memory>
 #include <ostream>
 #include <queue>
+#include <string>
 #include <vector>
 
 #include "core/member/membership.h"
@@ -61,6 +62,8 @@ class MemberWorld final {
   MemberWatch watch;
   Random random;  // the scenario's choices
   std::uint64_t hash() const { return trace_.hash(); }
+  // The first invariant that a member broke, with the seed and the member; empty if none.
+  const std::string& broken_invariant() const { return broken_invariant_; }
 
  private:
   static constexpr std::uint64_t kIdsHigh = 0x5EED000000000000ULL;
@@ -94,6 +97,7 @@ class MemberWorld final {
   void handle(const Event& event);
   void deliver(Place place, std::uint32_t number);
   void drain(Place place);
+  void check_invariants(Place place);
   void send(Place from, SendMember mail);
   void push(MonoTime at, Place place, std::uint32_t mail) {
     events_.push({at, ++said_, place, mail});
@@ -109,6 +113,8 @@ class MemberWorld final {
   std::uint64_t said_ = 0;
   std::vector<Mail> mails_;
   std::vector<std::uint32_t> free_mails_;
+  Place turns_unchecked_ = 0;
+  std::string broken_invariant_;
 };
 
 }  // namespace headrace::sim
