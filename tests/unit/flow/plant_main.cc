@@ -9,6 +9,10 @@
 
 using namespace headrace::flow_test;
 
+// The world's own checks must find each mistake, so this program has no invariants.
+void headrace::WindowSender::invariants() const {}
+void headrace::WindowReceiver::invariants() const {}
+
 namespace {
 
 int caught(std::uint64_t seeds) {

@@ -125,6 +125,7 @@ void World::consumer_turn(int r) {
   states_.clear();
   dropped_.clear();
   at.window->collect(states_, dropped_);
+  at.window->invariants();
   for (const auto& dropped : dropped_) drop(r, dropped);
   for (auto& [to, state] : states_) {
     Message message;
@@ -171,6 +172,7 @@ void World::owner_turn(int s) {
   dispatch(s);
   for (int r = 0; r < shape_.receivers; ++r) {
     auto out = window(s, r).collect();
+    window(s, r).invariants();
     Message message;
     message.sender = s, message.receiver = r, message.life = owner(s).life;
     if (out.announce) {

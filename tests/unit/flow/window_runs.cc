@@ -4,6 +4,8 @@
 #include <cmath>
 #include <initializer_list>
 
+#include "core/base/invariant.h"
+
 namespace headrace::flow_test {
 namespace {
 
@@ -129,6 +131,8 @@ std::string random_run(std::uint64_t seed, std::int64_t* steps) {
     run(world, shape, random);
   } catch (const Violation& violation) {
     breach = violation.what;
+  } catch (const BrokenInvariant& broken) {
+    breach = broken.what();
   }
   if (steps != nullptr) *steps += world.steps();
   return breach;

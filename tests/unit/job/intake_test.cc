@@ -37,6 +37,7 @@ class IntakeWorld {
   void settle() {
     for (int rounds = 0; rounds < 50; ++rounds) {
       intake.end_turn(now);
+      intake.invariants();
       auto outgoing = sender.collect();
       if (outgoing.announce)
         intake.on_announce(now, owner, life, {number, "default"}, *outgoing.announce);

@@ -19,6 +19,7 @@ void finish_sweeps(Queues& queues) {
   for (int turn = 0; !queues.settled(); ++turn) {
     REQUIRE(turn < 1000);
     queues.advance({}, 0);
+    queues.invariants();
   }
 }
 

@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <deque>
 
+#include "core/base/invariant.h"
 #include "tests/unit/job/owner_world.h"
 
 namespace headrace::job {
@@ -56,7 +57,19 @@ TEST_CASE("Each feed has the jobs of its pattern by priority and age, whenever i
       plain.erase({-lane.priority, expected.front()});
     }
     if (random.chance(0.2)) queues.close_feed(feed);
+    queues.invariants();
   }
+}
+
+TEST_CASE("The invariants of the queues name a count that disagrees with the lanes") {
+  Queues queues(std::make_shared<QueueTable>());
+  Lane& lane = queues.admit({"a", 4});
+  queues.push(lane, {1, 1});
+  queues.invariants();
+  lane.waiting.pop();
+  CHECK_THROWS_AS(queues.invariants(), BrokenInvariant);
+  CHECK_THROWS_WITH(queues.invariants(),
+                    Catch::StartsWith("The head of a lane is its first waiting job."));
 }
 
 TEST_CASE("Of parked jobs only those are looked up whose time is near") {

@@ -59,6 +59,7 @@ void Cluster::leave(std::size_t place) {
 
 void Cluster::drain(std::size_t place) {
   Node& node = *nodes_[place];
+  if (node->members().size() <= 20) node->invariants();  // the simulator checks larger views
   for (auto& output : node->take_outputs()) {
     auto* send = std::get_if<SendMember>(&output);
     if (send == nullptr) {

@@ -40,6 +40,11 @@ PLANTS = {
 }
 OF_THE_WORLD = ["no sync at the opening"]  # which stands in for the Peer
 MAIN = """
+// The world's own checks must find each mistake, so this program has no invariants.
+void headrace::outbox::Lines::invariants() const {}
+void headrace::outbox::Stream::invariants() const {}
+void headrace::outbox::Marks::invariants() const {}
+
 int main() {
   int missed = 0;
   for (const char* name : {NAMES}) missed += headrace::outbox::finds(name) ? 0 : 1;

@@ -156,6 +156,8 @@ void StreamWorld::end_turn(End& end) {
   charges_ += head().front.attempts - (head().done == done ? attempts : 0);
   expect(charges_ <= refusals_.size(), "charged more often than refused");
   if (&end == &receiver) marks->end_turn(end.turn);
+  end.lines->invariants();
+  &end == &sender ? stream->invariants() : marks->invariants();
   auto output = end.turn.end();
   for (auto& commit : output.commits) {
     if (&end == &sender) check_verdicts(commit.batch);

@@ -55,6 +55,8 @@ void Keepers::cut(Keeper& one, bool away) {
 void Keepers::end_turn(Keeper& one) {
   Turn turn;
   one.settings->end_turn(turn);
+  // Filling a large table would take quadratic time.
+  if (one.settings->table().all().size() <= 200) one.settings->invariants();
   auto output = turn.end();
   for (const auto& commit : output.commits) REQUIRE(one.store.write(commit.batch, true));
   for (auto& [after, action] : output.actions) {
