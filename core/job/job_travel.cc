@@ -1,4 +1,4 @@
-// Jobs that go to another owner, or come from one. Where and when, core/peer/porter decides.
+// Jobs that go to another owner, or come from one. Where and when, core/engine/porter decides.
 //
 // A job that is sent stays here as it is, and nothing may happen to it, until the other has taken or
 // refused it. So it is found all the time, and one that is refused has not lost its place.

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <set>
+#include <utility>
 
 namespace headrace::database {
 
@@ -31,8 +32,9 @@ std::string is_among(Dialect dialect, std::span<const RowKey> rows) {
   for (const RowKey& row : rows) stamps.insert(row.stamp);
   const bool sqlite = dialect == Dialect::kSqlite;
   std::string list;
-  for (const auto one : stamps) list.append(one).append(sqlite ? "','" : ",");
-  list.resize(list.size() - (sqlite ? 3 : 1));
+  const char* separator = "";
+  for (const auto one : stamps)
+    list.append(std::exchange(separator, sqlite ? "','" : ",")).append(one);
   // PostgreSQL plans one literal much sooner than many.
   return "(" + has_number(rows) + " AND " + sql_stamp(dialect) +
          (sqlite ? " IN ('" + list + "'))" : " = ANY ('{" + list + "}'))");

@@ -92,7 +92,8 @@ TEST_CASE("Stale stores that start together do not convince each other") {
   REQUIRE(w.restart(two));
   one.peer->on_heard_of(w.now, two.id(), "c3");
   w.advance(600ms);
-  REQUIRE(one.peer->store()->settings.table().hash(0) == two.peer->settings()->table().hash(0));
+  REQUIRE(one.peer->store()->settings.table().hash(0) ==
+          two.peer->store()->settings.table().hash(0));
   CHECK_FALSE(w.publish(one).routed);
   const auto change = w.begin(one, call::ChangeSetting{{}, "x", Bytes("\x01")});
   CHECK_FALSE(one.answers.contains(change));
