@@ -77,5 +77,5 @@ def run_script(
     """Runs `code` as a program of its own."""
     return subprocess.run(
         [sys.executable, "-X", "faulthandler", "-c", textwrap.dedent(code), *map(str, arguments)],
-        capture_output=True, text=True, timeout=timeout, check=False, cwd=Path(__file__).parent,
+        capture_output=True, text=True, timeout=timeout, check=False, cwd=Path(__file__).parent / "support",
     )  # fmt: skip

@@ -155,7 +155,7 @@ def test_help_shows_defaults() -> None:
     env = {**os.environ, "HEADRACE_NODE": "tcp://10.1.2.3:4"}
     assert "tcp://10.1.2.3:4" in run("members", "--help", env=env).stdout
     assert "tcp://127.0.0.1:7420" in run("node", "--help").stdout
-    assert "(=4)" in run("job", "add", "--help").stdout
+    assert "Default: the queue's, or 4" in run("job", "add", "--help").stdout
 
 
 USAGE: List[Tuple[Sequence[str], str, str]] = [
