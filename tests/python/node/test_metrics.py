@@ -122,7 +122,7 @@ def test_the_counters_of_a_relay_outlive_it(node: headrace.Node, tmp_path: Path)
         for rows in (1, 2):
             outbox.add(connection, "work")
             connection.commit()
-            assert node.relay(lambda: sqlite3.connect(path), start=False).once() == 1
+            assert outbox.Relay(node, lambda: sqlite3.connect(path)).once() == 1
             assert values(node)["relay_rows_sent_total"] == rows
 
 

@@ -73,7 +73,7 @@ TEST_CASE("a member that does not know the call for metrics causes an error, not
   Bytes reply;
   encode(reply, wire::AnswerMessage{*hello, 0, {}, {greeting, 0}});
   w.frame(one, PeerWorld::framed(w.head(old, one), {reply}));
-  w.advance(Millis{10});
+  REQUIRE(w.until([&] { return one.answers.contains(call); }));
   const Result<Answer>& answer = one.answers.at(call);
   REQUIRE_FALSE(answer);
   CHECK(answer.error().code == Code::kUnreachable);
