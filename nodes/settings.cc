@@ -8,7 +8,7 @@
 #include "core/base/answer_time.h"
 #include "core/settings/settings_table.h"
 #include "core/value/value_codec.h"
-#include "headrace/limits/settings.h"
+#include "headrace/limits/fields.h"
 #include "nodes/control/call_target.h"
 
 namespace headrace {

@@ -9,7 +9,7 @@
 #include <thread>
 #include <utility>
 
-#include "headrace/limits/membership.h"
+#include "headrace/limits/fields.h"
 #include "transport/interfaces.h"
 #include "transport/mutex.h"
 #include "transport/thread.h"

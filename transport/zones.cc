@@ -5,7 +5,7 @@
 #include <set>
 #include <utility>
 
-#include "headrace/limits/membership.h"
+#include "headrace/limits/fields.h"
 #include "transport/interfaces.h"
 
 namespace headrace::transport {

@@ -6,7 +6,7 @@
 #include "bindings/python/convert.h"
 #include "bindings/python/errors.h"
 #include "bindings/python/jobs.h"
-#include "headrace/limits/jobs.h"
+#include "headrace/limits/fields.h"
 
 namespace headrace::python {
 namespace {

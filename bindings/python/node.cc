@@ -23,6 +23,7 @@
 #include "bindings/python/registrations.h"
 #include "bindings/python/schedules.h"
 #include "bindings/python/settings.h"
+#include "headrace/limits/fields.h"
 #include "headrace/limits/jobs.h"
 
 namespace headrace::python {

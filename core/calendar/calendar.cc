@@ -4,7 +4,7 @@
 
 #include "core/base/utf8.h"
 #include "core/calendar/local_time.h"
-#include "headrace/limits/schedules.h"
+#include "headrace/limits/fields.h"
 
 namespace headrace::calendar {
 namespace {

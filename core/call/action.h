@@ -12,7 +12,7 @@ namespace headrace::call {
 
 using wire::Kind;
 
-// The numbers travel in an Identity, so append only.
+// The numbers travel in a CallerIdentity, so append only.
 enum class Action : std::uint8_t {
   kConnect,
   kRead,    // Lists members, jobs, queues, schedules, settings or durable events.

@@ -7,10 +7,9 @@
 #include "core/call/info_codec.h"
 #include "core/call/wanted_fields.h"
 #include "headrace/limits/events.h"
-#include "headrace/limits/membership.h"
+#include "headrace/limits/fields.h"
 #include "headrace/limits/messages.h"
 #include "headrace/limits/metrics.h"
-#include "headrace/limits/settings.h"
 
 namespace headrace::call {
 namespace {

@@ -12,7 +12,7 @@
 #include "headrace/error.h"
 #include "headrace/ids.h"
 #include "headrace/job.h"
-#include "headrace/limits/jobs.h"
+#include "headrace/limits/fields.h"
 #include "headrace/limits/messages.h"
 #include "headrace/member.h"
 #include "headrace/metric.h"

@@ -4,7 +4,7 @@
 #include <array>
 #include <utility>
 
-#include "headrace/limits/jobs.h"
+#include "headrace/limits/fields.h"
 
 namespace headrace::call {
 namespace {

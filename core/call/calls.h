@@ -41,7 +41,8 @@ using Any = std::variant<Hello, AddJobs, AddPart, GetJob, FindJobs, WaitJob, Cha
 // A node of release 0.1 would leave it without an answer; and what its caller is told instead.
 bool needs_queues(const Any& call);
 Error has_no_queues(const std::string& node, const Any& call);
-Error has_no_metrics(const std::string& node);  // likewise, for ReadMetrics and release 0.1 or 0.2
+// The error for a ReadMetrics call to a node of release 0.1 or 0.2.
+Error has_no_metrics(const std::string& node);
 
 // kInvalid names the job.
 Result<AddJobs> add_of(std::vector<JobSpec> specs);

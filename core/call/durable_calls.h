@@ -11,7 +11,7 @@
 #include "core/call/durable_codec.h"
 #include "core/call/event_row.h"
 #include "core/call/fields.h"
-#include "headrace/limits/jobs.h"
+#include "headrace/limits/fields.h"
 #include "headrace/limits/messages.h"
 
 namespace headrace::call {

@@ -3,8 +3,7 @@
 #include "core/call/fields.h"
 #include "core/call/wanted_fields.h"
 #include "headrace/limits/durable.h"
-#include "headrace/limits/events.h"
-#include "headrace/limits/jobs.h"
+#include "headrace/limits/fields.h"
 #include "headrace/limits/messages.h"
 
 namespace headrace::call {

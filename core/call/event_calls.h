@@ -11,7 +11,7 @@
 #include "core/call/fields.h"
 #include "core/call/wanted_fields.h"
 #include "core/wire/registration_calls.h"
-#include "headrace/limits/events.h"
+#include "headrace/limits/fields.h"
 #include "headrace/limits/messages.h"
 
 namespace headrace::call {

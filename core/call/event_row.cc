@@ -4,6 +4,7 @@
 #include "headrace/endian.h"
 #include "headrace/limits/durable.h"
 #include "headrace/limits/events.h"
+#include "headrace/limits/fields.h"
 #include "headrace/limits/messages.h"
 #include "headrace/topic.h"
 

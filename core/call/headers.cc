@@ -4,6 +4,7 @@
 #include "core/call/event_row.h"
 #include "core/wire/codec.h"
 #include "headrace/limits/events.h"
+#include "headrace/limits/fields.h"
 #include "headrace/limits/messages.h"
 
 namespace headrace {

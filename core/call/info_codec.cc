@@ -5,6 +5,7 @@
 #include "core/value/value_codec.h"
 #include "core/wire/codec.h"
 #include "core/wire/job.h"
+#include "headrace/limits/fields.h"
 #include "headrace/limits/jobs.h"
 #include "headrace/limits/messages.h"
 

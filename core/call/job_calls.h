@@ -10,7 +10,7 @@
 #include "core/call/fields.h"
 #include "core/call/job_query.h"
 #include "core/call/new_job.h"
-#include "headrace/limits/jobs.h"
+#include "headrace/limits/fields.h"
 #include "headrace/limits/messages.h"
 
 namespace headrace::call {

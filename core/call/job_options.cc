@@ -10,6 +10,9 @@
 #include "core/call/new_job.h"
 #include "core/queue/option_value.h"
 #include "core/value/value_codec.h"
+#include "headrace/limits/fields.h"
+#include "headrace/limits/jobs.h"
+#include "headrace/limits/messages.h"
 
 namespace headrace {
 namespace {

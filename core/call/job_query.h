@@ -2,10 +2,8 @@
 #pragma once
 
 #include "headrace/job.h"
-#include "headrace/limits/jobs.h"
+#include "headrace/limits/fields.h"
 #include "headrace/limits/messages.h"
-#include "headrace/limits/queues.h"
-#include "headrace/limits/selectors.h"
 
 namespace headrace {
 

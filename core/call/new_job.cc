@@ -9,6 +9,7 @@
 #include "core/call/job_query.h"
 #include "core/queue/queue_spec.h"
 #include "core/value/value_codec.h"
+#include "headrace/limits/fields.h"
 #include "headrace/limits/jobs.h"
 #include "headrace/limits/messages.h"
 #include "headrace/topic.h"

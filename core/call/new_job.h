@@ -11,9 +11,8 @@
 #include "headrace/error.h"
 #include "headrace/ids.h"
 #include "headrace/job.h"
-#include "headrace/limits/jobs.h"
+#include "headrace/limits/fields.h"
 #include "headrace/limits/messages.h"
-#include "headrace/limits/queues.h"
 #include "headrace/time.h"
 
 namespace headrace {
@@ -46,7 +45,7 @@ struct JobExtras {
         .millis(soft_time_limit);
     f.time(expires).id(retry_of);
     const Bytes before = named_options();
-    Bytes named = before;
+    Bytes named = before;  // NOLINT(performance-unnecessary-copy-initialization): Get changes it.
     f.later(named, Bytes{});
     if (named != before) set_named_options(named);
   }

@@ -11,7 +11,7 @@
 #include "core/call/answers.h"
 #include "core/call/fields.h"
 #include "core/wire/settings.h"
-#include "headrace/limits/settings.h"
+#include "headrace/limits/fields.h"
 
 namespace headrace::call {
 

@@ -10,7 +10,7 @@
 #include "core/call/answers.h"
 #include "core/call/fields.h"
 #include "core/wire/settings.h"
-#include "headrace/limits/queues.h"
+#include "headrace/limits/fields.h"
 
 namespace headrace::call {
 

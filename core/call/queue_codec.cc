@@ -1,9 +1,9 @@
 // How queues and owners stand, in the replies of calls.
 #include "core/call/answers.h"
 #include "core/call/fields.h"
+#include "headrace/limits/fields.h"
 #include "headrace/limits/messages.h"
 #include "headrace/limits/queues.h"
-#include "headrace/limits/settings.h"
 
 namespace headrace::call {
 

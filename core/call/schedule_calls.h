@@ -10,8 +10,7 @@
 #include "core/call/fields.h"
 #include "core/call/schedule_codec.h"
 #include "core/wire/settings.h"
-#include "headrace/limits/schedules.h"
-#include "headrace/limits/settings.h"
+#include "headrace/limits/fields.h"
 
 namespace headrace::call {
 

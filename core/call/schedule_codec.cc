@@ -3,10 +3,8 @@
 #include "core/base/utf8.h"
 #include "core/call/event_row.h"
 #include "core/call/job_options.h"
-#include "headrace/limits/jobs.h"
+#include "headrace/limits/fields.h"
 #include "headrace/limits/messages.h"
-#include "headrace/limits/schedules.h"
-#include "headrace/limits/settings.h"
 
 namespace headrace {
 namespace {

@@ -2,9 +2,8 @@
 #pragma once
 
 #include "core/call/fields.h"
+#include "headrace/limits/fields.h"
 #include "headrace/limits/messages.h"
-#include "headrace/limits/schedules.h"
-#include "headrace/limits/settings.h"
 #include "headrace/schedule.h"
 
 namespace headrace {

@@ -1,8 +1,8 @@
 // The fields of a registration, of a Wanted as of a RegistrationInfo.
 #pragma once
 
+#include "headrace/limits/fields.h"
 #include "headrace/limits/messages.h"
-#include "headrace/limits/selectors.h"
 #include "headrace/registration.h"
 
 namespace headrace::call {

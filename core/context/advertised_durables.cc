@@ -4,6 +4,7 @@
 #include "core/event/registration_advert.h"
 #include "core/outbox/registrations.h"
 #include "headrace/limits/durable.h"
+#include "headrace/limits/fields.h"
 #include "headrace/limits/settings.h"
 
 namespace headrace {

@@ -1,7 +1,7 @@
 #include "core/context/new_durables.h"
 
 #include "core/context/advertised_durables.h"
-#include "headrace/limits/durable.h"
+#include "headrace/limits/fields.h"
 #include "headrace/limits/settings.h"
 
 namespace headrace {

@@ -1,11 +1,10 @@
 #include "core/context/node_advert.h"
 
 #include "core/wire/codec.h"
+#include "headrace/limits/fields.h"
 #include "headrace/limits/jobs.h"
-#include "headrace/limits/membership.h"
 #include "headrace/limits/messages.h"
 #include "headrace/limits/node.h"
-#include "headrace/limits/settings.h"
 
 namespace headrace {
 

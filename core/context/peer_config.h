@@ -30,8 +30,8 @@ struct PeerConfig {
   std::map<std::string, std::string> tags;
   std::vector<std::string> seeds;       // control endpoints to join through
   std::vector<std::string> remembered;  // of an earlier start
-  std::string
-      owner;  // without a store: who takes durable calls; empty: the first seed that has one
+  // without a store: who takes durable calls; empty: the first seed that has one
+  std::string owner;
   bool has_store = false;
   bool reopened = false;  // by this process, after a failed write
   bool daemon = false;    // somebody answers ServeCall
@@ -42,8 +42,8 @@ struct PeerConfig {
   Bytes place{};                   // of the store: at another than before it may be a copy
   bool moved = false;              // ... but is none
   calendar::FindZone find_zone{};  // empty: it knows UTC alone
-  std::shared_ptr<schedule::Declared::Own>
-      declared{};       // by its program, also to Peers before this one
+  // by its program, also to Peers before this one
+  std::shared_ptr<schedule::Declared::Own> declared{};
   Millis discovery{0};  // within which nodes answer its beacon; 0: it has none
   // Adds the metrics of the parts around the Peer, such as sockets and the disk. May be empty.
   std::function<void(MetricList& out)> other_metrics{};

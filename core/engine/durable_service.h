@@ -1,4 +1,4 @@
-// DurableService: the calls about durable events, and what the Relay has to know of the rest.
+// DurableService: serves the calls about durable events, and keeps the Relay up to date.
 #pragma once
 
 #include "core/engine/store_parts.h"
@@ -9,7 +9,7 @@ class DurableService final : public Service {
  public:
   using Service::Service;
 
-  // After the owner. kStore.
+  // Call after the owner has opened. Fails with kStore.
   Result<void> open(const Snapshot& store);
 
   void serve(Ticket ticket, call::Transact& call);

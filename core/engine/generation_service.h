@@ -10,7 +10,7 @@ class GenerationService final : public Service {
  public:
   using Service::Service;
 
-  // After the shared records. kStore.
+  // Call after the shared records have opened. Fails with kStore.
   Result<void> open(const Snapshot& store);
 
   // Takes an add that must wait while the store asks for its generation, and returns true.

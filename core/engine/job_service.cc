@@ -1,6 +1,6 @@
 #include "core/engine/job_service.h"
 
-#include "headrace/limits/jobs.h"
+#include "headrace/limits/fields.h"
 #include "headrace/limits/node.h"
 
 namespace headrace {

@@ -10,7 +10,7 @@ class JobService final : public Service {
  public:
   using Service::Service;
 
-  // `queues` as in the shared records. kStore.
+  // `queues` comes from the shared records. Fails with kStore.
   Result<void> open(const Snapshot& store, job::QueueTablePtr queues);
 
   void serve(Ticket ticket, call::AddJobs& call);
@@ -22,7 +22,7 @@ class JobService final : public Service {
   // Ends the call, unless it waits for the job's end and that has not come.
   void look_at(Ticket ticket, const JobId& id, bool payload = false);
 
-  // Returns false if the kind is none for an owner. Fails `in` if the message is malformed.
+  // Returns false if `kind` is not a message for an owner. Fails `in` if the message is malformed.
   bool receive(const NodeId& from, Incarnation life, wire::Kind kind, wire::Reader& in);
   void tick();
   void end_turn() { for_results_.end_turn(turn_); }

@@ -1,7 +1,7 @@
 // Porter: the parcels that leave.
 #include "core/engine/porter.h"
 
-#include "headrace/limits/queues.h"
+#include "headrace/limits/fields.h"
 
 namespace headrace {
 namespace {

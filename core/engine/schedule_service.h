@@ -9,7 +9,7 @@ class ScheduleService final : public Service {
  public:
   using Service::Service;
 
-  // Last of all. kStore.
+  // Call after all other services have opened. Fails with kStore.
   Result<void> open(const Snapshot& store);
 
   void serve(Ticket ticket, call::ChangeSchedule& call);

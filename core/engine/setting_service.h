@@ -9,7 +9,7 @@ class SettingService final : public Service {
  public:
   using Service::Service;
 
-  // First of all. kStore.
+  // Call before any other service opens. Fails with kStore.
   Result<void> open(const Snapshot& store);
 
   void serve(Ticket ticket, call::ReadSettings& call);

@@ -47,9 +47,8 @@ void TransferService::follow_whereabouts() {
   if (parts_.retired || !settings_.has_retired_itself(node_.config.id)) return;
   parts_.retired = true;
   parts_.owner->refuse_adds(has_retired());
-  if (parts_.owner->counts().unfinished > 0)
-    turn_.note(LogCode::warning("node.retired"),
-               has_retired().message);  // a copy from before
+  if (parts_.owner->counts().unfinished > 0)  // a copy from before
+    turn_.note(LogCode::warning("node.retired"), has_retired().message);
 }
 
 // Who waits for it goes on at its new owner; another node is told which that is.

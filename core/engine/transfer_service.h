@@ -1,5 +1,5 @@
 // TransferService: jobs that change their owner. It serves the calls about queue moves and hand-overs,
-// and looks after those who wait for such jobs.
+// and redirects the calls that wait for such jobs.
 #pragma once
 
 #include "core/engine/held_adds.h"
@@ -11,7 +11,7 @@ class TransferService final : public Service {
  public:
   using Service::Service;
 
-  // After the relay. kStore, or kForbidden if the store has retired.
+  // Call after the relay has opened. Fails with kStore, or kForbidden if the store has retired.
   Result<void> open(const Snapshot& store);
 
   void serve(Ticket ticket, call::FindIds& call);

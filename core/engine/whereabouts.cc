@@ -5,7 +5,7 @@
 #include "core/base/words.h"
 #include "core/context/node_advert.h"
 #include "core/value/value_codec.h"
-#include "headrace/limits/membership.h"
+#include "headrace/limits/fields.h"
 #include "headrace/limits/messages.h"
 
 namespace headrace {

@@ -8,7 +8,7 @@
 #include "core/wire/event_extras.h"
 #include "core/wire/kinds.h"
 #include "headrace/limits/events.h"
-#include "headrace/limits/membership.h"
+#include "headrace/limits/fields.h"
 #include "headrace/limits/messages.h"
 #include "headrace/limits/windows.h"
 

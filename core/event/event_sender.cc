@@ -7,7 +7,7 @@
 #include "core/flow/period.h"
 #include "core/wire/kinds.h"
 #include "headrace/limits/events.h"
-#include "headrace/limits/membership.h"
+#include "headrace/limits/fields.h"
 #include "headrace/limits/messages.h"
 
 namespace headrace {

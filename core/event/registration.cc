@@ -1,6 +1,6 @@
 #include "core/event/registration.h"
 
-#include "headrace/limits/selectors.h"
+#include "headrace/limits/fields.h"
 #include "headrace/topic.h"
 
 namespace headrace {

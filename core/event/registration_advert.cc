@@ -1,8 +1,8 @@
 #include "core/event/registration_advert.h"
 
 #include "headrace/limits/events.h"
+#include "headrace/limits/fields.h"
 #include "headrace/limits/messages.h"
-#include "headrace/limits/selectors.h"
 
 namespace headrace {
 namespace {

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "core/base/check.h"
+#include "headrace/limits/fields.h"
 #include "headrace/limits/jobs.h"
 #include "headrace/limits/node.h"
 

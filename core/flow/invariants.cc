@@ -3,7 +3,7 @@
 #include "core/flow/byte_window.h"
 #include "core/flow/window_receiver.h"
 #include "core/flow/window_sender.h"
-#include "headrace/limits/jobs.h"
+#include "headrace/limits/fields.h"
 #include "headrace/limits/windows.h"
 
 namespace headrace {

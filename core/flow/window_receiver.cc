@@ -6,7 +6,7 @@
 
 #include "core/base/check.h"
 #include "core/flow/period.h"
-#include "headrace/limits/jobs.h"
+#include "headrace/limits/fields.h"
 #include "headrace/limits/windows.h"
 
 namespace headrace {

@@ -4,7 +4,7 @@
 
 #include "core/base/check.h"
 #include "core/flow/period.h"
-#include "headrace/limits/jobs.h"
+#include "headrace/limits/fields.h"
 
 namespace headrace {
 

@@ -5,7 +5,7 @@
 #include "core/job/job_owner.h"
 #include "core/job/limited.h"
 #include "core/wire/blob.h"
-#include "headrace/limits/jobs.h"
+#include "headrace/limits/fields.h"
 #include "headrace/limits/messages.h"
 #include "headrace/limits/node.h"
 

@@ -1,7 +1,7 @@
 // One id is one job, wherever the job is: the owner's side of tombstones, and the check of arriving
 // jobs against the ids that the store has.
 #include "core/job/job_owner.h"
-#include "headrace/limits/queues.h"
+#include "headrace/limits/fields.h"
 
 namespace headrace::job {
 namespace {

@@ -8,7 +8,7 @@
 #include "core/flow/period.h"
 #include "core/wire/blob.h"
 #include "core/wire/kinds.h"
-#include "headrace/limits/jobs.h"
+#include "headrace/limits/fields.h"
 #include "headrace/limits/messages.h"
 
 namespace headrace::job {

@@ -7,7 +7,7 @@
 #include <algorithm>
 
 #include "core/job/job_owner.h"
-#include "headrace/limits/jobs.h"
+#include "headrace/limits/fields.h"
 #include "headrace/limits/node.h"
 
 namespace headrace::job {

@@ -77,7 +77,7 @@ void JobOwner::restore(Turn& turn, JobReader& reader, const Standing& job) {
   if (lane == nullptr || job.dispatch || lapsed) {
     auto read = reader.job(job.number);
     // One that cannot be read must not stop the others.
-      if (!read) turn.note(LogCode::warning("job.record_unreadable"), read.error().message);
+    if (!read) turn.note(LogCode::warning("job.record_unreadable"), read.error().message);
     whole = read.value_or(nullptr);
   }
   if (lane == nullptr) {
@@ -227,9 +227,9 @@ void JobOwner::metrics(MetricList& out) const {
   out.counter("headrace_jobs_dispatched_total", now.dispatched, "Deliveries of jobs to consumers.");
   out.counter("headrace_jobs_succeeded_total", now.succeeded, "Jobs that finished as SUCCEEDED.");
   out.counter("headrace_jobs_unsuccessful_total", now.unsuccessful,
-              "Jobs that finished in any other state.");
+              "Jobs that finished in a state other than SUCCEEDED.");
   out.counter("headrace_jobs_retried_total", now.retried,
-              "Failed attempts after which the job was to run again.");
+              "Failed attempts that were followed by a retry.");
   out.counter("headrace_jobs_requeued_total", now.taken_back,
               "Deliveries that ended without an outcome.");
   out.counter("headrace_job_completions_refused_total", now.refused_completions,

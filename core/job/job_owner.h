@@ -1,7 +1,7 @@
-// The jobs of which this node is the owner: each one's way through the three parts of the engine. The Journal
+// The jobs of which this node is the owner: each one's way through the three parts of the owner. The Journal
 // (core/job_store) has the records, the Queues know what is next, the Dispatcher who gets it.
 //
-// Owned by the Peer; called by its thread; nothing blocks: rows go into the turn's batch and what must be read
+// Owned by the StoreEngine; called by its thread; nothing blocks: rows go into the turn's batch and what must be read
 // comes back as an input. The owner alone changes a job; nothing leaves before the batch it depends on (core/turn).
 //
 // A job goes: add -> QUEUED (or ACTIVE at once if a consumer has credit: one batch) -> ACTIVE under a token ->

@@ -1,6 +1,6 @@
 // What the queues' options, and the nodes that consume, mean for the windows.
 #include "core/job/job_owner.h"
-#include "headrace/limits/jobs.h"
+#include "headrace/limits/fields.h"
 
 namespace headrace::job {
 

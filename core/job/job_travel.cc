@@ -4,6 +4,7 @@
 // refused it. So it is found all the time, and one that is refused has not lost its place.
 #include "core/job/job_owner.h"
 #include "core/job/limited.h"
+#include "headrace/limits/fields.h"
 #include "headrace/limits/queues.h"
 
 namespace headrace::job {

@@ -8,10 +8,8 @@
 #include "core/queue/queue_spec.h"
 #include "core/turn/turn.h"
 #include "core/wire/job.h"
-#include "headrace/limits/jobs.h"
+#include "headrace/limits/fields.h"
 #include "headrace/limits/messages.h"
-#include "headrace/limits/queues.h"
-#include "headrace/limits/windows.h"
 
 namespace headrace::job {
 

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "core/job_store/chapter.h"
-#include "headrace/limits/jobs.h"
+#include "headrace/limits/fields.h"
 #include "headrace/limits/node.h"
 
 namespace headrace::job {

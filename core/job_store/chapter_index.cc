@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "core/base/check.h"
+#include "core/store/keys.h"
 
 namespace headrace::job {
 namespace {

@@ -2,6 +2,7 @@
 
 #include "core/call/job_options.h"
 #include "core/value/value_codec.h"
+#include "headrace/limits/fields.h"
 #include "headrace/limits/jobs.h"
 
 namespace headrace::job {

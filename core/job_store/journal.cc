@@ -4,10 +4,9 @@
 #include "core/call/fields.h"
 #include "core/job_store/mend.h"
 #include "core/job_store/rows.h"
-#include "headrace/limits/jobs.h"
+#include "headrace/limits/fields.h"
 #include "headrace/limits/messages.h"
 #include "headrace/limits/node.h"
-#include "headrace/limits/queues.h"
 
 namespace headrace::job {
 namespace {

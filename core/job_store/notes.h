@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "headrace/bytes.h"
-#include "headrace/limits/jobs.h"
+#include "headrace/limits/fields.h"
 #include "headrace/time.h"
 
 namespace headrace::job {

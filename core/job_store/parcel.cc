@@ -5,6 +5,7 @@
 #include "core/call/event_row.h"
 #include "core/call/fields.h"
 #include "headrace/limits/durable.h"
+#include "headrace/limits/fields.h"
 #include "headrace/limits/queues.h"
 #include "headrace/topic.h"
 

@@ -4,9 +4,8 @@
 
 #include "core/job_store/chapter.h"
 #include "core/job_store/info.h"
-#include "headrace/limits/jobs.h"
+#include "headrace/limits/fields.h"
 #include "headrace/limits/messages.h"
-#include "headrace/limits/queues.h"
 
 namespace headrace::job {
 

@@ -4,6 +4,7 @@
 
 #include "core/call/fields.h"
 #include "core/wire/codec.h"
+#include "headrace/limits/fields.h"
 #include "headrace/limits/jobs.h"
 #include "headrace/limits/messages.h"
 

@@ -17,7 +17,7 @@
 #include "core/wire/job.h"
 #include "headrace/ids.h"
 #include "headrace/job.h"
-#include "headrace/limits/queues.h"
+#include "headrace/limits/fields.h"
 
 namespace headrace::job {
 

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "headrace/limits/jobs.h"
+#include "headrace/limits/fields.h"
 #include "headrace/limits/node.h"
 
 namespace headrace::job {

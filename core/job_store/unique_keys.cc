@@ -1,9 +1,9 @@
 #include "core/job_store/unique_keys.h"
 
 #include "core/job_store/rows.h"
+#include "headrace/limits/fields.h"
 #include "headrace/limits/jobs.h"
 #include "headrace/limits/messages.h"
-#include "headrace/limits/queues.h"
 
 namespace headrace::job {
 

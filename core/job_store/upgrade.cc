@@ -6,6 +6,7 @@
 #include "core/job_store/journal.h"
 #include "core/job_store/rows.h"
 #include "core/store/meta.h"
+#include "headrace/limits/fields.h"
 #include "headrace/limits/jobs.h"
 #include "headrace/limits/messages.h"
 

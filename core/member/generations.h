@@ -8,7 +8,7 @@
 #include <map>
 
 #include "headrace/ids.h"
-#include "headrace/limits/membership.h"
+#include "headrace/limits/fields.h"
 
 namespace headrace {
 

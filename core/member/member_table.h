@@ -14,7 +14,7 @@
 #include "core/base/random.h"
 #include "core/member/lives.h"
 #include "core/member/outputs.h"
-#include "headrace/limits/membership.h"
+#include "headrace/limits/fields.h"
 #include "headrace/time.h"
 
 namespace headrace {

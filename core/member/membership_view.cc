@@ -4,6 +4,7 @@
 
 #include "core/base/name.h"
 #include "core/member/membership.h"
+#include "headrace/limits/fields.h"
 #include "headrace/limits/membership.h"
 
 namespace headrace {

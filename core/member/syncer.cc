@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "headrace/limits/fields.h"
 #include "headrace/limits/membership.h"
 
 namespace headrace {

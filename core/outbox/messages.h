@@ -4,6 +4,7 @@
 
 #include "core/outbox/line_rows.h"
 #include "headrace/limits/durable.h"
+#include "headrace/limits/fields.h"
 #include "headrace/limits/messages.h"
 
 namespace headrace::outbox {

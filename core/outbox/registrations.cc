@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "core/base/utf8.h"
-#include "headrace/limits/durable.h"
+#include "headrace/limits/fields.h"
 #include "headrace/topic.h"
 
 namespace headrace::outbox {

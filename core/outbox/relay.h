@@ -1,7 +1,8 @@
 // Relay: the durable events of one node with a store. It routes what is published here into a Stream
 // for each registration, and puts what streams bring into the Inboxes of this node's own.
 //
-// Owned by the Peer, which tells it of members and shared records; one thread; nothing blocks but open().
+// Owned by the StoreEngine, which tells it of members and shared records; one thread; nothing
+// blocks but open().
 #pragma once
 
 #include <memory>

@@ -8,9 +8,9 @@
 #include "core/base/words.h"
 #include "core/queue/option_value.h"
 #include "core/value/value_codec.h"
+#include "headrace/limits/fields.h"
 #include "headrace/limits/jobs.h"
 #include "headrace/limits/queues.h"
-#include "headrace/limits/windows.h"
 
 namespace headrace::job {
 namespace {

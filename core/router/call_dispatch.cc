@@ -8,7 +8,7 @@
 #include "core/settings/shared_settings.h"
 #include "core/value/value_codec.h"
 #include "headrace/limits/durable.h"
-#include "headrace/limits/jobs.h"
+#include "headrace/limits/fields.h"
 
 namespace headrace {
 namespace {

@@ -4,7 +4,7 @@
 #include "core/context/node_advert.h"
 #include "core/router/add_parts.h"
 #include "core/router/call_router.h"
-#include "headrace/limits/jobs.h"
+#include "headrace/limits/fields.h"
 #include "headrace/limits/messages.h"
 
 namespace headrace {

@@ -14,8 +14,8 @@ constexpr std::chrono::seconds kRemoteWait{30};  // the most that a caller elsew
 constexpr std::chrono::seconds kLastLook{10};    // for the answer to whoever has waited in vain
 // What is told of jobs beside that which release 0.1 tells: no answer fails for it.
 constexpr std::size_t kDetails = 2 << 20;
-constexpr std::size_t kControlBody = 16
-                                     << 10;  // larger replies go over the data lane between nodes
+// Larger replies go over the data lane between nodes.
+constexpr std::size_t kControlBody = 16 << 10;
 
 }  // namespace
 

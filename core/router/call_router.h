@@ -42,7 +42,7 @@ class CallRouter final {
   bool receive_from_client(BytesView client, const IdentityPtr& identity, wire::Kind kind,
                            wire::Reader& in);
 
-  // --- For those who serve calls.
+  // --- For the Peer and the services.
   // Decides where an authorized call is served. Implemented in call_dispatch.cc.
   void dispatch(Ticket ticket, call::Any& call);
   // Sends the answer once `after` is reached. Does nothing if the call has been answered.

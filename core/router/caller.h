@@ -6,7 +6,7 @@
 #include "core/router/caller_identity.h"
 #include "headrace/bytes.h"
 #include "headrace/ids.h"
-#include "headrace/limits/jobs.h"
+#include "headrace/limits/fields.h"
 
 namespace headrace {
 

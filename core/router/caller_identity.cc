@@ -1,5 +1,8 @@
 #include "core/router/caller_identity.h"
 
+#include "headrace/limits/clients.h"
+#include "headrace/limits/messages.h"
+
 namespace headrace {
 
 void encode(Bytes& out, const CallOnBehalf& message) {

@@ -1,4 +1,4 @@
-// The two interfaces through which the CallRouter hands calls to those who serve them.
+// The two interfaces through which the CallRouter hands calls to the node and to its store.
 //
 // A server answers with CallRouter::close_call(), in this turn or in a later one. It may move from
 // the call that it is given.

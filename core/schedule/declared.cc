@@ -2,8 +2,8 @@
 
 #include "core/schedule/firing.h"
 #include "headrace/endian.h"
+#include "headrace/limits/fields.h"
 #include "headrace/limits/schedules.h"
-#include "headrace/limits/settings.h"
 
 namespace headrace::schedule {
 namespace {

@@ -1,7 +1,7 @@
 #include "core/schedule/firing.h"
 
 #include "core/wire/frame.h"
-#include "headrace/limits/jobs.h"
+#include "headrace/limits/fields.h"
 
 namespace headrace::schedule {
 namespace {

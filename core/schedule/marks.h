@@ -10,6 +10,7 @@
 
 #include "core/call/schedule_codec.h"
 #include "core/turn/turn.h"
+#include "headrace/limits/fields.h"
 #include "headrace/limits/messages.h"
 #include "headrace/limits/schedules.h"
 

@@ -5,7 +5,7 @@
 // Declared::is_outdated()), and declares or prunes them again. Asking covers every way in which a
 // record gets outdated: a restart, a lost race, a partition, a process too brief to be noticed.
 //
-// Owned by the Peer, with a store or not, which makes the calls. One thread.
+// Owned by ScheduleDeclarations (core/peer), which makes the calls. One thread.
 #pragma once
 
 #include "core/schedule/declared.h"

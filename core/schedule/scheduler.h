@@ -5,8 +5,8 @@
 // `failover`, the node with the lowest id **stands in**. A job and the mark that says so are one
 // batch. A node that begins to fire a schedule, or has stood still, holds a round first (Exchange).
 //
-// Owned by the Peer; one thread; nothing blocks but the first use of a time zone. A turn costs what
-// is due in it.
+// Owned by the StoreEngine; one thread; nothing blocks but the first use of a time zone. A turn
+// costs what is due in it.
 #pragma once
 
 #include "core/base/metric_list.h"

@@ -2,9 +2,9 @@
 
 #include "core/base/utf8.h"
 #include "core/schedule/firing.h"
+#include "headrace/limits/fields.h"
 #include "headrace/limits/messages.h"
 #include "headrace/limits/schedules.h"
-#include "headrace/limits/settings.h"
 
 namespace headrace::schedule {
 namespace {

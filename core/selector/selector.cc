@@ -7,7 +7,7 @@
 #include "core/selector/evaluation.h"
 #include "core/selector/parser.h"
 #include "core/selector/printer.h"
-#include "headrace/limits/selectors.h"
+#include "headrace/limits/fields.h"
 
 namespace headrace {
 namespace {

@@ -7,6 +7,7 @@
 #include "core/store/meta.h"
 #include "core/store/quarantine.h"
 #include "core/store/record.h"
+#include "headrace/limits/fields.h"
 #include "headrace/limits/settings.h"
 
 namespace headrace {

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "headrace/limits/fields.h"
 #include "headrace/limits/settings.h"
 
 namespace headrace {

@@ -19,9 +19,10 @@
 // `$store.ID` retires a node: it is not waited for any more, and not heard. A node that retires
 // itself writes a map there, and is answered with that whatever it says.
 //
-// Owned by the Peer, called by its one thread. A pure state machine: time comes in, mail and rows
-// go out at the end of a turn. Mail and answers leave when the rows that they tell of are synced, so
-// a version that anybody has seen is never given again, whatever is lost with the power.
+// Owned by the StoreEngine, called by its one thread. A pure state machine: time comes in, mail and
+// rows go out at the end of a turn. Mail and answers leave when the rows that they tell of are
+// synced, so a version that anybody has seen is never given again, whatever is lost with the
+// power.
 // Limits: limits::kSettings...; one pull at a time, and a ration for what is answered.
 #pragma once
 

@@ -1,6 +1,6 @@
 #include "core/wire/call.h"
 
-#include "headrace/limits/events.h"
+#include "headrace/limits/fields.h"
 #include "headrace/limits/messages.h"
 
 namespace headrace::wire {

@@ -4,6 +4,7 @@
 #include <tuple>
 
 #include "core/wire/kinds.h"
+#include "headrace/limits/fields.h"
 #include "headrace/limits/jobs.h"
 #include "headrace/limits/messages.h"
 #include "headrace/limits/windows.h"

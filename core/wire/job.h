@@ -10,7 +10,7 @@
 #include "core/wire/window.h"
 #include "headrace/bytes.h"
 #include "headrace/ids.h"
-#include "headrace/limits/jobs.h"
+#include "headrace/limits/fields.h"
 #include "headrace/limits/messages.h"
 
 namespace headrace::wire {

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "core/wire/codec.h"
+#include "headrace/limits/fields.h"
 #include "headrace/limits/membership.h"
 #include "headrace/limits/messages.h"
 

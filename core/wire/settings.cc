@@ -2,6 +2,7 @@
 
 #include "core/wire/frame.h"
 #include "core/wire/kinds.h"
+#include "headrace/limits/fields.h"
 #include "headrace/limits/settings.h"
 
 namespace headrace::wire {

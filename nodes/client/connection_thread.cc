@@ -3,7 +3,7 @@
 
 #include "core/value/value_codec.h"
 #include "core/wire/kinds.h"
-#include "headrace/limits/jobs.h"
+#include "headrace/limits/fields.h"
 #include "nodes/client/connection.h"
 #include "transport/thread.h"
 

@@ -1,6 +1,6 @@
 #include "headrace/outbox.h"
 
-#include "headrace/limits/jobs.h"
+#include "headrace/limits/fields.h"
 #include "headrace/limits/messages.h"
 #include "nodes/control/owners.h"
 

@@ -2,7 +2,7 @@
 
 #include <map>
 
-#include "headrace/limits/jobs.h"
+#include "headrace/limits/fields.h"
 #include "nodes/threads/interrupt.h"
 
 namespace headrace::control {

@@ -5,7 +5,7 @@
 
 #include "core/base/utf8.h"
 #include "core/queue/queue_table.h"
-#include "headrace/limits/settings.h"
+#include "headrace/limits/fields.h"
 #include "headrace/settings.h"
 #include "nodes/control/owners.h"
 #include "nodes/threads/interrupt.h"

@@ -4,6 +4,7 @@
 
 #include "core/schedule/firing.h"
 #include "core/schedule/times.h"
+#include "headrace/limits/fields.h"
 #include "headrace/limits/settings.h"
 #include "nodes/control/declarer.h"
 #include "nodes/control/owners.h"

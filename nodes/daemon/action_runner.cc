@@ -23,7 +23,7 @@ void ActionTotals::metrics(MetricList& out) const {
               "Events that were dropped before their action could run.");
   out.counter("headrace_actions_succeeded_total", acted, "Actions that succeeded.");
   out.counter("headrace_actions_failed_total", failed,
-              "Actions that failed and were not retried again.");
+              "Actions that failed on their last attempt.");
 }
 
 std::size_t ActionRunner::Waiting::bytes() const {

@@ -8,6 +8,7 @@
 
 #include "core/base/utf8.h"
 #include "core/base/words.h"
+#include "headrace/limits/fields.h"
 #include "headrace/limits/jobs.h"
 #include "headrace/limits/messages.h"
 #include "nodes/daemon/action_table.h"

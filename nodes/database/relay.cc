@@ -175,8 +175,7 @@ void Relay::leave(bool keep_lease) {
     if (unmarked_.size() == 0) return;
     return options_.note(LogCode::warning("relay.rows_unmarked"),
                          std::to_string(unmarked_.size()) +
-                             " rows were relayed but not marked, and will be "
-                             "relayed again: " +
+                             " rows were relayed but not marked, and will be relayed again: " +
                              marked.error().message);
   }
   if (keep_lease || !lease_.held()) return;

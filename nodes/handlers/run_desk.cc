@@ -5,6 +5,7 @@
 #include "core/base/utf8.h"
 #include "core/base/words.h"
 #include "core/call/event_row.h"
+#include "headrace/limits/fields.h"
 #include "headrace/limits/jobs.h"
 #include "nodes/threads/interrupt.h"
 

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "core/value/value_codec.h"
-#include "headrace/limits/jobs.h"
+#include "headrace/limits/fields.h"
 #include "headrace/node.h"
 #include "nodes/handlers/consumer_entry.h"
 #include "transport/thread.h"

@@ -4,6 +4,7 @@
 #include <iterator>
 #include <utility>
 
+#include "headrace/limits/fields.h"
 #include "headrace/limits/membership.h"
 #include "headrace/limits/node.h"
 #include "nodes/threads/clock.h"

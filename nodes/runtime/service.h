@@ -27,7 +27,8 @@ struct Service {
   std::function<void(const Snapshot& store, Write write)> load{};
   // On the loop's thread: must not wait.
   std::function<void(ServedCall call)> serve{};
-  std::function<void(MetricList& out)> metrics{};  // likewise
+  // Called on the loop's thread. Must not wait.
+  std::function<void(MetricList& out)> metrics{};
 };
 
 }  // namespace headrace::runtime

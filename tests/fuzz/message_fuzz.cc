@@ -27,8 +27,8 @@
 #include "core/wire/frame.h"
 #include "core/wire/job.h"
 #include "core/wire/window.h"
+#include "headrace/limits/fields.h"
 #include "headrace/limits/jobs.h"
-#include "headrace/limits/queues.h"
 
 using namespace headrace;
 

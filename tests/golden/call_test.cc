@@ -2,7 +2,7 @@
 #include "core/call/calls.h"
 #include "core/wire/call.h"
 #include "headrace/headers.h"
-#include "headrace/limits/jobs.h"
+#include "headrace/limits/fields.h"
 #include "headrace/limits/messages.h"
 #include "tests/golden/golden.h"
 #include "tests/unit/call_bytes.h"

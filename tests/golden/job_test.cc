@@ -2,7 +2,7 @@
 #include "core/call/info_codec.h"
 #include "core/wire/blob.h"
 #include "core/wire/window.h"
-#include "headrace/limits/jobs.h"
+#include "headrace/limits/fields.h"
 #include "tests/golden/golden.h"
 #include "tests/unit/call_bytes.h"
 

@@ -7,7 +7,7 @@
 
 #include "core/base/words.h"
 #include "core/calendar/calendar.h"
-#include "headrace/limits/settings.h"
+#include "headrace/limits/fields.h"
 #include "nodes/threads/clock.h"
 #include "nodes/zones/zones.h"
 #include "tools/bench/in_range.h"

@@ -4,8 +4,7 @@
 
 #include "core/job/job_owner.h"
 #include "core/store/memory_store.h"
-#include "headrace/limits/jobs.h"
-#include "headrace/limits/membership.h"
+#include "headrace/limits/fields.h"
 #include "headrace/limits/node.h"
 #include "tools/bench/in_range.h"
 #include "tools/bench/meeting.h"

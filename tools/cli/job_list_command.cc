@@ -2,7 +2,7 @@
 #include <algorithm>
 #include <iostream>
 
-#include "headrace/limits/jobs.h"
+#include "headrace/limits/fields.h"
 #include "tools/cli/commands.h"
 #include "tools/cli/job_filter.h"
 #include "tools/cli/json.h"

@@ -2,7 +2,7 @@
 #include <iostream>
 
 #include "core/base/words.h"
-#include "headrace/limits/jobs.h"
+#include "headrace/limits/fields.h"
 #include "nodes/database/schema.h"
 #include "nodes/database/url.h"
 #include "tools/cli/commands.h"

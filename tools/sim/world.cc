@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "core/job/job_owner.h"
-#include "headrace/limits/jobs.h"
+#include "headrace/limits/fields.h"
 #include "tools/sim/durable_programs.h"
 #include "tools/sim/schedule_programs.h"
 

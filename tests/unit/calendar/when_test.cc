@@ -1,4 +1,4 @@
-#include "headrace/limits/schedules.h"
+#include "headrace/limits/fields.h"
 #include "tests/unit/calendar/times.h"
 
 namespace headrace::calendar {

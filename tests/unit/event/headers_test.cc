@@ -5,6 +5,7 @@
 
 #include "core/value/value_codec.h"
 #include "headrace/limits/events.h"
+#include "headrace/limits/fields.h"
 #include "headrace/limits/messages.h"
 
 using namespace headrace;

@@ -3,6 +3,7 @@
 #include <catch2/catch.hpp>
 
 #include "core/base/random.h"
+#include "headrace/limits/fields.h"
 #include "headrace/limits/jobs.h"
 
 using namespace headrace;

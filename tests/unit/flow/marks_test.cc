@@ -2,6 +2,7 @@
 
 #include <catch2/catch.hpp>
 
+#include "headrace/limits/fields.h"
 #include "headrace/limits/jobs.h"
 
 using namespace headrace;

@@ -2,7 +2,7 @@
 
 #include <catch2/catch.hpp>
 
-#include "headrace/limits/jobs.h"
+#include "headrace/limits/fields.h"
 
 using namespace headrace;
 

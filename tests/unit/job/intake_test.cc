@@ -8,7 +8,7 @@
 #include "core/flow/window_sender.h"
 #include "core/wire/blob.h"
 #include "core/wire/kinds.h"
-#include "headrace/limits/jobs.h"
+#include "headrace/limits/fields.h"
 #include "headrace/limits/messages.h"
 #include "tests/unit/job/turn_log.h"
 

@@ -1,5 +1,6 @@
 // How jobs end, and what a completion counts for.
 #include "core/value/value_codec.h"
+#include "headrace/limits/fields.h"
 #include "headrace/limits/jobs.h"
 #include "headrace/limits/messages.h"
 #include "tests/unit/job/owner_world.h"

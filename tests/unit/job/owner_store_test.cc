@@ -1,7 +1,7 @@
 // The rows of jobs: how many there are, what crashes and damage leave of them, and that all go in the end.
 #include "core/job_store/upgrade.h"
 #include "core/value/value_codec.h"
-#include "headrace/limits/jobs.h"
+#include "headrace/limits/fields.h"
 #include "headrace/limits/messages.h"
 #include "headrace/limits/node.h"
 #include "tests/unit/job/owner_world.h"

@@ -6,6 +6,7 @@
 #include "core/call/info_codec.h"
 #include "core/call/new_job.h"
 #include "core/job_store/info.h"
+#include "headrace/limits/fields.h"
 #include "headrace/limits/jobs.h"
 #include "headrace/limits/messages.h"
 #include "tests/unit/call_bytes.h"

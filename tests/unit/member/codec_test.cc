@@ -3,6 +3,7 @@
 #include "core/base/random.h"
 #include "core/wire/codec.h"
 #include "core/wire/member.h"
+#include "headrace/limits/fields.h"
 #include "headrace/limits/membership.h"
 #include "headrace/limits/messages.h"
 

@@ -1,7 +1,7 @@
 // Who is there: how nodes meet, and meet again.
 #include <catch2/catch.hpp>
 
-#include "headrace/limits/membership.h"
+#include "headrace/limits/fields.h"
 #include "tests/unit/member/cluster.h"
 
 using namespace headrace;

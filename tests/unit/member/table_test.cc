@@ -3,7 +3,7 @@
 #include <map>
 
 #include "core/member/member_table.h"
-#include "headrace/limits/membership.h"
+#include "headrace/limits/fields.h"
 
 using namespace headrace;
 

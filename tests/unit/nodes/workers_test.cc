@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-#include "headrace/limits/jobs.h"
+#include "headrace/limits/fields.h"
 #include "nodes/handlers/consumer_entry.h"
 #include "nodes/handlers/slots.h"
 #include "nodes/threads/clock.h"

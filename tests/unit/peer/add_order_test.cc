@@ -4,7 +4,7 @@
 #include <numeric>
 
 #include "headrace/limits/clients.h"
-#include "headrace/limits/jobs.h"
+#include "headrace/limits/fields.h"
 #include "tests/unit/call_bytes.h"
 #include "tests/unit/peer/peer_world.h"
 

@@ -5,7 +5,7 @@
 #include "core/wire/registration_calls.h"
 #include "headrace/limits/clients.h"
 #include "headrace/limits/daemon.h"
-#include "headrace/limits/jobs.h"
+#include "headrace/limits/fields.h"
 #include "headrace/limits/messages.h"
 #include "headrace/limits/node.h"
 #include "tests/unit/call_bytes.h"

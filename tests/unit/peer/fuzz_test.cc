@@ -1,7 +1,7 @@
 // Whatever arrives: nothing ends a node, and it goes on serving.
 #include "core/base/random.h"
 #include "core/wire/call.h"
-#include "headrace/limits/jobs.h"
+#include "headrace/limits/fields.h"
 #include "headrace/limits/messages.h"
 #include "tests/unit/call_bytes.h"
 #include "tests/unit/peer/peer_world.h"

@@ -1,6 +1,6 @@
 // A whole node as one machine: mail, calls, and the one output rule.
 #include "core/value/value_codec.h"
-#include "headrace/limits/jobs.h"
+#include "headrace/limits/fields.h"
 #include "headrace/limits/messages.h"
 #include "tests/unit/peer/peer_world.h"
 

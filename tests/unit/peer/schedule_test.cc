@@ -2,7 +2,7 @@
 #include "core/schedule/marks.h"
 #include "core/store/keys.h"
 #include "core/store/quarantine.h"
-#include "headrace/limits/jobs.h"
+#include "headrace/limits/fields.h"
 #include "headrace/limits/schedules.h"
 #include "tests/unit/peer/schedule_world.h"
 

@@ -1,6 +1,7 @@
 // Each limit: at it, and one past it.
 #include "headrace/limits/selectors.h"
 
+#include "headrace/limits/fields.h"
 #include "tests/unit/selector/support.h"
 
 using namespace headrace;

@@ -6,6 +6,7 @@
 #include "core/store/keys.h"
 #include "core/store/memory_store.h"
 #include "core/store/quarantine.h"
+#include "headrace/limits/fields.h"
 #include "headrace/limits/settings.h"
 
 namespace headrace {

@@ -1,6 +1,7 @@
 // What shared records promise where it is hard to keep: restarts, absences, newcomers, faulty
 // peers.
 #include "core/wire/frame.h"
+#include "headrace/limits/fields.h"
 #include "headrace/limits/settings.h"
 #include "tests/unit/settings/keepers.h"
 

@@ -2,7 +2,7 @@
 
 #include <catch2/catch.hpp>
 
-#include "headrace/limits/membership.h"
+#include "headrace/limits/fields.h"
 #include "transport/interfaces.h"
 
 using namespace headrace;

@@ -10,7 +10,6 @@ namespace headrace::limits {
 
 inline constexpr std::size_t kDurablePayloadBytes = kJobPayloadBytes;  // each destination has a copy, which is written whole
 inline constexpr std::size_t kDurableRowBytes = kDurablePayloadBytes + 2 * kParamsBytes;  // or a job, with its errors and notes
-inline constexpr std::size_t kDurableNameBytes = 64;
 inline constexpr std::size_t kDurableRegistrations = 4'096;  // of a cluster: every node with a store has a stream to each
 inline constexpr unsigned kDurableCrashes = 5;               // of a program in its callback for one event
 inline constexpr std::size_t kTransactionItems = 100'000;    // events and jobs

@@ -19,7 +19,6 @@ inline constexpr std::size_t kEvaluatorParamsBytes = 3'000;  // encoded; as hex 
 inline constexpr std::size_t kVerdicts = 256;               // of a publisher's evaluators on one event, which carries 8 bytes for each
 inline constexpr std::size_t kExtrasBytes = 64 << 10;       // of an event, beside parameters and payload
 inline constexpr std::size_t kHeaders = 64;                 // of an event
-inline constexpr std::size_t kHeadersBytes = 16 << 10;      // of one event, encoded: leaves most of the extras to groups
 inline constexpr std::size_t kEventQueueBytes = 64 << 20;   // waiting for sockets, to all nodes: 16 full windows
 inline constexpr std::size_t kPiecesUnderWay = 4;           // to a node: what a small event waits behind; a round trip's worth
 inline constexpr std::size_t kPayloadsAtOnce = 4;           // that go to a node in pieces by turns, so that it holds no more halves

@@ -7,8 +7,6 @@
 namespace headrace::limits {
 // clang-format off
 
-inline constexpr std::size_t kMembers = 20'000;
-
 inline constexpr std::size_t kGossipBytes = 16 << 10;       // updates in one message: large batches stop gossip storms
 inline constexpr std::size_t kUpdatesPerMessage = 4'096;    // taken from one message; far above what fits the budget
 inline constexpr std::size_t kSyncEntries = 1'024;          // in one chunk of a view, some 32 kB
@@ -21,7 +19,6 @@ inline constexpr std::uint64_t kAdvertVersions = 1ULL << 40;  // of one incarnat
 inline constexpr std::size_t kSeeds = 1'024;                // seeds and remembered peers dialled at a start
 inline constexpr std::size_t kRelayedPings = 1'024;         // pings under way on behalf of others
 inline constexpr std::uint64_t kIncarnations = INT64_MAX;   // of one identity; an honest node counts milliseconds
-inline constexpr std::uint64_t kRefutations = 1ULL << 40;   // of one incarnation; an honest node never gets there
 
 // clang-format on
 }  // namespace headrace::limits

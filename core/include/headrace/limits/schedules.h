@@ -7,9 +7,6 @@ namespace headrace::limits {
 // clang-format off
 
 // Schedules. Each is a shared record, so kSettings bounds their number, and kSettingBytes the size of one.
-inline constexpr std::size_t kScheduleNameBytes = 100;      // leaves room in a job's tag
-inline constexpr std::size_t kScheduleWhens = 64;           // of one schedule: each is asked for each next time
-inline constexpr std::size_t kWhenBytes = 1'024;            // one of them: a cron line that lists all it can
 inline constexpr std::size_t kCatchUp = 1'000;              // times that fire after one pause: a queue is not flooded
 inline constexpr std::size_t kCountedMisses = 10'000;       // of one pause, which are counted one by one
 inline constexpr std::size_t kStoodIn = 100;                // times that a home is told were fired for it: the first ones

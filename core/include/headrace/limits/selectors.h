@@ -7,7 +7,6 @@ namespace headrace::limits {
 // clang-format off
 
 // Selectors: whoever registers has them evaluated at every publisher, so each costs little.
-inline constexpr std::size_t kSelectorBytes = 8'192;        // as written, and in the canonical form
 inline constexpr std::size_t kSelectorDepth = 64;           // of parentheses, signs and NOTs: bounds the stack
 inline constexpr std::size_t kSelectorNodes = 1'024;        // operands and operators: some 10 ns each
 inline constexpr std::size_t kSelectorNames = 64;           // different parameters and fields

@@ -9,10 +9,7 @@ namespace headrace::limits {
 
 // Shared records: every node with a store keeps all of them, in memory too. A node makes up to these; it takes twice as
 // many from others, since two halves of a cluster may each fill theirs while they are apart.
-inline constexpr std::size_t kSettingNameBytes = 255;
-inline constexpr std::size_t kSettingBytes = 64 << 10;      // a value; bulk belongs elsewhere
-inline constexpr std::size_t kSettings = 20'000;            // removed ones included, until all have heard of it
-inline constexpr std::size_t kSettingsBytes = 16 << 20;     // their names and values
+inline constexpr std::size_t kSettingsBytes = 16 << 20;     // the names and values of all kSettings records
 inline constexpr std::size_t kSettingsShare = 2;            // one node's part of both: half, so that others have room
 inline constexpr std::size_t kSettingBatchBytes = 32 << 10; // records in one message, or one larger record
 inline constexpr std::size_t kSettingEntries = 4'096;       // names in one message

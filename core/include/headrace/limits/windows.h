@@ -4,8 +4,7 @@
 #include <cstddef>
 #include <cstdint>
 
-#include "headrace/limits/jobs.h"
-#include "headrace/limits/membership.h"
+#include "headrace/limits/fields.h"
 
 namespace headrace::limits {
 // clang-format off
@@ -14,7 +13,6 @@ inline constexpr std::uint64_t kWindowCount = 1ULL << 62;   // cumulative number
 inline constexpr std::size_t kHeldItems = 2 * kHighWaterMark;  // held or unacknowledged of one sender: the window's own bound
 inline constexpr std::size_t kClaims = 32'768;  // of earlier lives, a message: within a frame whatever the numbers
 inline constexpr std::size_t kWindowSenders = kMembers;     // that one consumer accounts for; further ones are not heard
-inline constexpr std::uint64_t kWindowWeight = 100;         // of a sender in the split of a window
 inline constexpr std::uint64_t kLaneWindowBytes = 4 << 20;  // of an event lane: some milliseconds of a fast link
 inline constexpr std::uint64_t kLaneWindowsBytes = 2 * kLaneWindowBytes;  // of all lanes in use: none gets less than a chunk
 
