@@ -10,7 +10,7 @@ namespace headrace::limits {
 // clang-format off
 
 inline constexpr std::uint64_t kWindowCount = 1ULL << 62;   // cumulative numbers: sums of two never overflow
-inline constexpr std::size_t kHeldItems = 2 * kHighWaterMark;  // held or unacknowledged of one sender: the window's own bound
+inline constexpr std::size_t kHeldItems = std::size_t{2} * kHighWaterMark;  // held or unacknowledged of one sender: the window's own bound
 inline constexpr std::size_t kClaims = 32'768;  // of earlier lives, a message: within a frame whatever the numbers
 inline constexpr std::size_t kWindowSenders = kMembers;     // that one consumer accounts for; further ones are not heard
 inline constexpr std::uint64_t kLaneWindowBytes = 4 << 20;  // of an event lane: some milliseconds of a fast link
