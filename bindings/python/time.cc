@@ -27,6 +27,10 @@ double to_seconds(py::handle object, const char* what) {
   auto* const raw = object.ptr();
   if (PyFloat_Check(raw)) return PyFloat_AS_DOUBLE(raw);
   if (PyDelta_Check(raw)) {
+    // The longest timedeltas would overflow Micros. They mean for ever, or are negative.
+    constexpr int kMostDays = 100'000'000;
+    const int days = PyDateTime_DELTA_GET_DAYS(raw);
+    if (days > kMostDays || days < -kMostDays) return days * 86'400.0;
     return std::chrono::duration<double>(of_delta(object)).count();
   }
   if (PyLong_Check(raw) && !PyBool_Check(raw)) {

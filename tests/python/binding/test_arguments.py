@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import inspect
+from datetime import timedelta
 from typing import Any
 
 import pytest
@@ -47,3 +48,10 @@ def test_the_signature_is_there_to_read() -> None:
     assert list(inspect.signature(headrace.Node.publish).parameters) == names + durable
     names.remove("timeout")
     assert list(inspect.signature(headrace.Node.try_publish).parameters) == names
+
+
+def test_the_longest_timedeltas_do_not_overflow(node):
+    node.consume("t", lambda job: 7)
+    assert node.jobs.add("t").result(timedelta.max) == 7
+    with pytest.raises(headrace.Invalid, match="expected 0 or more seconds"):
+        node.wait_ready(timedelta.min)
