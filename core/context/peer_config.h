@@ -12,10 +12,15 @@
 #include "core/calendar/zone.h"
 #include "core/job/owner_options.h"
 #include "core/schedule/declared.h"
+#include "core/trust/mode.h"
 #include "headrace/ids.h"
 #include "headrace/time.h"
 
 namespace headrace {
+
+namespace trust {
+class Revocations;
+}
 
 struct PeerConfig {
   NodeId id;
@@ -47,6 +52,15 @@ struct PeerConfig {
   Millis discovery{0};  // within which nodes answer its beacon; 0: it has none
   // Adds the metrics of the parts around the Peer, such as sockets and the disk. May be empty.
   std::function<void(MetricList& out)> other_metrics{};
+
+  trust::Mode security = trust::Mode::kPlain;
+  std::string credential{};  // The name in the node's certificate. Empty without a credential.
+  // Null without a credential. The Peer adds to the set, which outlives the Peer.
+  std::shared_ptr<trust::Revocations> revocations{};
+  // How the node listens, for workers that follow it.
+  std::string listen_host{};  // "*" or a numeric address.
+  bool lan = false;
+  std::vector<std::uint32_t> admitted_users{};  // Its own user among them. Empty: not private.
 };
 
 }  // namespace headrace

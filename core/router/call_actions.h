@@ -33,6 +33,7 @@ struct ClientPublish {
 struct ServeCall {
   std::uint64_t ticket = 0;
   call::Any call;
+  bool other_user = false;  // See CallerIdentity::other_user.
 };
 
 // What is told of an add that nobody knows the outcome of.

@@ -138,6 +138,7 @@ struct ClientUnsubscribe {
 
 struct MembersChanged {};          // Peer::members() has changed
 struct ReadyNow {};                // Peer::ready() has become true
+struct RevocationsChanged {};      // PeerConfig::revocations has grown: cut the keys off, and save the set
 struct IncarnationNeeded {         // open anew above it: a peer knows a higher one of this node, unless `why` says otherwise
   Incarnation above = 0;
   std::string why =
@@ -147,7 +148,7 @@ struct IncarnationNeeded {         // open anew above it: a peer knows a higher 
 using Action = std::variant<Send, SendEndpoint, SendClient, Reach, Unreach, StartJob, StopJob, WithdrawJobs, JobNoted,
                             WaitRefused, SystemEvent, HandleRows, DurableEnded, Boxed<AnswerCall>,
                             Boxed<ClientSubscribe>, ClientUnsubscribe, Boxed<ClientPublish>, Boxed<ServeCall>,
-                            MembersChanged, ReadyNow, IncarnationNeeded, Note>;
+                            MembersChanged, ReadyNow, RevocationsChanged, IncarnationNeeded, Note>;
 
 struct TurnOutput {
   std::vector<Commit> commits;

@@ -17,6 +17,7 @@ struct ServedCall {
   call::Any call;
   // Once; any thread, until the node is closed. The client hears of it when `rows` are on disk.
   std::function<void(Result<Bytes> body, WriteBatch rows)> answer;
+  bool other_user = false;  // The client belongs to another user of this machine.
 };
 
 struct Service {

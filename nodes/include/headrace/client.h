@@ -45,6 +45,13 @@ struct ClientOptions {
   std::string endpoint{kDefaultEndpoint};  // The endpoint of the node.
   std::string cluster{};                   // The cluster that the node must be in. Empty: any.
   Millis timeout{5000};                    // How long connect() waits for the node's first answer.
+  // The path or the text of a credential. Empty: $HEADRACE_CREDENTIAL, or else the credential that
+  // `headrace pair` has stored, if there is one. See docs/operations/security.md.
+  std::string credential{};
+  // A client with a credential accepts a node that listens in plain text only on loopback, or with
+  // one of these two options. $HEADRACE_MIGRATE=1 sets `migrate`.
+  bool migrate = false;
+  bool insecure = false;
 };
 
 // Receives events from its creation until its destruction. It may outlive the Client.

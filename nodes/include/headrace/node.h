@@ -81,11 +81,11 @@ struct NodeOptions {
   std::string owner{};
   std::string cluster{"default"};             // Nodes with another cluster name are ignored.
   std::map<std::string, std::string> tags{};  // Labels that a queue's `nodes` option can select.
-  // Required to listen on any address but loopback. There is no authentication or encryption, so
-  // anyone who can reach the node can read and change all data.
+  // Listen in plain text on any address. Anyone who can reach the node can then read and change all
+  // data. Without this option, an address other than loopback needs a `credential`.
   bool insecure = false;
-  // Listen on all interfaces and discover nodes on the local network. Requires `insecure`. By
-  // default, a node discovers only the nodes of the same user on this machine.
+  // Listen on all interfaces and discover nodes on the local network. By default, a node discovers
+  // only the nodes of the same user on this machine.
   bool lan = false;
   bool beacon = true;  // Discover the other nodes of the cluster with UDP beacons.
   // The UDP port for beacons. It must be the same on all nodes. 0: use $HEADRACE_BEACON (a port or
@@ -110,6 +110,18 @@ struct NodeOptions {
   // Set this if `data` was moved or restored and no other copy of it is running. The node then
   // skips the duplicate-identity check at start-up (docs/operations/storage.md).
   bool moved = false;
+
+  // docs/operations/security.md explains the following options.
+  // The path or the text of a credential. Empty: $HEADRACE_CREDENTIAL, or else the credential that
+  // `headrace pair` has stored. A node on loopback uses only a credential that is named.
+  std::string credential{};
+  // Also connect to nodes that listen in plain text, during a rolling upgrade. $HEADRACE_MIGRATE=1
+  // has the same effect.
+  bool migrate = false;
+  // Other users of this machine whom a plain node admits, by name or ID. Implies `is_private`.
+  std::vector<std::string> allow_users{};
+  // A plain node refuses all users of this machine but its own, root and `allow_users`.
+  bool is_private = false;
 };
 
 // The options of Node::hand_over().
@@ -130,7 +142,7 @@ class Node {
   // node joins the cluster in the background: see wait_ready().
   // - kInUse: another node or program holds the port or the data directory.
   // - kStore: the store cannot be opened.
-  // - kForbidden: the options expose the node to the network, and `insecure` is not set.
+  // - kForbidden: the node is to listen on the network, but has no usable credential.
   // - kInvalid: an option is invalid.
   static Result<Node> open(NodeOptions options = {});
 

@@ -1,0 +1,67 @@
+#include "core/trust/key.h"
+
+#include <sodium.h>
+
+#include <algorithm>
+
+#include "core/base/check.h"
+
+namespace headrace::trust {
+namespace {
+
+constexpr int kBase64 = sodium_base64_VARIANT_URLSAFE_NO_PADDING;
+
+}  // namespace
+
+void start_sodium() { HEADRACE_CHECK(sodium_init() >= 0); }
+
+Key public_key_of(const Key& secret) {
+  start_sodium();
+  Key key{};
+  HEADRACE_CHECK(crypto_scalarmult_base(key.data(), secret.data()) == 0);
+  return key;
+}
+
+std::optional<Key> key_from(BytesView bytes) {
+  Key key{};
+  if (bytes.size() != key.size()) return std::nullopt;
+  std::copy(bytes.begin(), bytes.end(), key.begin());
+  return key;
+}
+
+std::string to_base64(BytesView bytes) {
+  std::string text(sodium_base64_encoded_len(bytes.size(), kBase64), '\0');
+  sodium_bin2base64(text.data(), text.size(), reinterpret_cast<const unsigned char*>(bytes.data()),
+                    bytes.size(), kBase64);
+  text.pop_back();  // The terminating zero.
+  return text;
+}
+
+std::optional<Bytes> from_base64(std::string_view text) {
+  // libsodium would take a zero byte for one of the characters to skip.
+  if (text.find('\0') != std::string_view::npos) return std::nullopt;
+  Bytes bytes(text.size(), '\0');
+  std::size_t size = 0;
+  if (!text.empty() &&
+      sodium_base642bin(reinterpret_cast<unsigned char*>(bytes.data()), bytes.size(), text.data(),
+                        text.size(), " \t\r\n", &size, nullptr, kBase64) != 0) {
+    return std::nullopt;
+  }
+  bytes.resize(size);
+  return bytes;
+}
+
+std::optional<Bytes> open_signed(BytesView signed_data, std::string_view tag,
+                                 const Key& authority) {
+  if (signed_data.size() < crypto_sign_BYTES + tag.size()) return std::nullopt;
+  const auto contents = signed_data.substr(crypto_sign_BYTES);
+  if (!contents.starts_with(tag)) return std::nullopt;
+  start_sodium();
+  if (crypto_sign_open(nullptr, nullptr, reinterpret_cast<const unsigned char*>(signed_data.data()),
+                       signed_data.size(), authority.data()) != 0) {
+    return std::nullopt;
+  }
+  return Bytes(contents.substr(tag.size()));
+}
+
+}  // namespace headrace::trust

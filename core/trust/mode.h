@@ -1,0 +1,30 @@
+// Mode: how a node listens and dials. The order is that of a rolling upgrade, and the numbers are
+// part of the protocol.
+#pragma once
+
+#include <cstdint>
+#include <string_view>
+
+namespace headrace::trust {
+
+enum class Mode : std::uint8_t {
+  kPlain,            // Listens and dials in plain text, and uses no credential.
+  kPlainMigrating,   // Listens in plain text, and dials both kinds of node.
+  kSecureMigrating,  // Listens securely, and dials both kinds of node.
+  kSecure,
+};
+
+constexpr bool listens_securely(Mode mode) { return mode >= Mode::kSecureMigrating; }
+
+// As Member::security shows it.
+constexpr std::string_view mode_name(Mode mode) {
+  switch (mode) {
+    case Mode::kPlain: return "plain";
+    case Mode::kPlainMigrating: return "plain+migrate";
+    case Mode::kSecureMigrating: return "secure+migrate";
+    case Mode::kSecure: break;
+  }
+  return "secure";
+}
+
+}  // namespace headrace::trust

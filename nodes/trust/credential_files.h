@@ -1,0 +1,34 @@
+// Where a program finds its credential. Any thread. The functions read files and the environment.
+#pragma once
+
+#include <filesystem>
+#include <memory>
+#include <string>
+#include <string_view>
+
+#include "core/trust/credential.h"
+#include "headrace/error.h"
+
+namespace headrace::runtime {
+
+// $XDG_CONFIG_HOME/headrace, or ~/.config/headrace. Empty if the user has no home.
+std::filesystem::path config_folder();
+
+// Whether `option` or $HEADRACE_CREDENTIAL names a credential.
+bool names_credential(std::string_view option);
+
+struct FoundCredential {
+  std::shared_ptr<const trust::Credential> credential{};  // Null if there is none.
+  std::filesystem::path path{};  // Absolute. Empty if the credential was given as text.
+  std::string warning{};         // Other users can read a named file.
+};
+
+// Reads the credential that `option` names, or else the one that $HEADRACE_CREDENTIAL names, or
+// else the default one in config_folder(). A name is a path or the credential's text. A missing
+// default is no error. kInvalid, kNotFound, kForbidden. No error quotes a secret.
+Result<FoundCredential> find_credential(std::string_view option);
+
+// Whether `option` or $HEADRACE_MIGRATE asks for migration. kInvalid.
+Result<bool> wants_migration(bool option);
+
+}  // namespace headrace::runtime

@@ -1,0 +1,30 @@
+// Asks the kernel which user of this machine owns a TCP socket. Any thread. Each function takes a
+// few system calls and does not wait.
+#pragma once
+
+#include <sys/types.h>
+
+#include <cstdint>
+#include <optional>
+
+#include "transport/endpoint.h"
+
+namespace headrace::transport {
+
+// The other end of an accepted connection.
+struct Dialler {
+  enum class Kind : std::uint8_t {
+    kRemote,   // Another machine, or another network namespace.
+    kUser,     // A process of `user` on this machine.
+    kGone,     // The dialler has closed its socket, so nobody can tell whose it was.
+    kUnknown,  // This kernel does not answer the question.
+  };
+  Kind kind = Kind::kUnknown;
+  uid_t user = 0;
+};
+Dialler dialler_of(int connection);
+
+// The user who listens at a numeric address of this machine. Nothing if nobody does.
+std::optional<uid_t> listener_at(const Endpoint& at);
+
+}  // namespace headrace::transport
