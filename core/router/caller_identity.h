@@ -9,6 +9,7 @@
 #include <string>
 
 #include "core/call/action.h"
+#include "core/trust/certificate.h"
 #include "core/wire/codec.h"
 #include "headrace/limits/clients.h"
 #include "headrace/limits/messages.h"
@@ -28,6 +29,12 @@ struct CallerIdentity {
   bool operator==(const CallerIdentity&) const = default;
 };
 using IdentityPtr = std::shared_ptr<const CallerIdentity>;
+
+IdentityPtr identity_of(const trust::Certificate& certificate);
+// Another user of this machine at a plain node. If the user is not `admitted`, only Hello is
+// answered. An admitted user may make every call, but ServeCall::other_user is set, so that the
+// daemon never runs commands for the user.
+IdentityPtr identity_of_other_user(const std::string& user, bool admitted);
 
 // The most that an identity adds to the size of a call.
 inline constexpr std::size_t kIdentityBytes =
