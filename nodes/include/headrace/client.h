@@ -54,6 +54,17 @@ struct ClientOptions {
   bool insecure = false;
 };
 
+// How a node listens. A worker uses these values to listen like the node that it joins.
+struct Listening {
+  // "*" or a numeric address. Empty for a node of release 0.1 or 0.2, which does not report it.
+  std::string host{};
+  bool lan = false;                // The node's NodeOptions::lan.
+  std::string security = "plain";  // As Member::security.
+  // The numeric IDs of the users that a private node admits, including the node's own user. Empty
+  // if the node is not private.
+  std::vector<std::uint32_t> admitted_users{};
+};
+
 // Receives events from its creation until its destruction. It may outlive the Client.
 class [[nodiscard]] ClientSubscription {
  public:
@@ -91,6 +102,8 @@ class Client {
   const NodeId& node() const;
   const std::string& node_name() const;
   const std::string& cluster() const;
+  // How the node listens, as the node reported it during connect().
+  Listening listening() const;
 
   // Adds (enqueues) a job, like Jobs::add(). Blocks until the job is stored at `spec.level`.
   Result<JobId> add(JobSpec spec, Millis timeout = Millis{30000});
@@ -153,6 +166,13 @@ class Client {
   Result<std::vector<RegistrationInfo>> registrations(Millis timeout = Millis{5000});
   // Like Node::metrics(). An empty `node` means the node that the client is connected to.
   Result<std::vector<Metric>> metrics(std::string_view node = {}, Millis timeout = Millis{5000});
+
+  // Passes revocations that the cluster's authority has signed to the node, which tells all
+  // members. Blocks until the node has cut the revoked credentials off. A repeated call has no
+  // effect. kForbidden: a revocation is from another authority. kInvalid: the node has no
+  // credential. kFull: 512 credentials (limits::kRevocations) have been revoked. After an error the
+  // node still keeps the valid revocations of the list.
+  Result<void> revoke(std::vector<Bytes> revocations, Millis timeout = Millis{10000});
 
   // Stores a registration in a daemon, which runs the registration's action for each event. Blocks
   // until the registration is on the daemon's disk, and returns its number. These three functions
