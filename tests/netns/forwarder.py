@@ -70,4 +70,5 @@ def main():
             write(fd, packet)
 
 
-main()
+if __name__ == "__main__":
+    main()

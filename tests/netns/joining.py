@@ -1,0 +1,136 @@
+"""Who gets into a secure cluster, and who does not: joining.py CHECK.
+
+HEADRACE_ROUNDS repeats a check.
+"""
+
+import json
+import sys
+from concurrent.futures import ThreadPoolExecutor
+
+from machines import JOBS, PATIENCE, now, on_machines, say
+
+# isort: split
+from harness import main, wait_for
+from resident import TOPIC
+from wire import PlainListener
+
+
+def result_of_job(machine, topic, *options):
+    output = machine.run("job", "add", topic, "--wait", str(PATIENCE - 10), "--json", *options)
+    return json.loads(output.splitlines()[-1])["result"]
+
+
+def pairing(site):
+    """After two commands for each machine, `--lan` and `lan=True` need no further option."""
+    first, *others = machines = site.machines
+    used = first.pair(others[0])
+    # A used code is refused, and the attempt does not end the `pair` that waits for another code.
+    offer = first.start("pair-waiting", "pair", "--json")
+    code = json.loads(offer.line(PATIENCE))["code"]
+    say(f"a used code: {others[1].refused(*used).strip()}")
+    assert not others[1].credential.exists()
+    others[1].run("pair", first.address, code)
+    assert offer.process.wait(PATIENCE) == 0
+    for newcomer in others[2:]:
+        first.pair(newcomer)
+    names = [machine.name for machine in machines]
+
+    daemons = [machine.daemon() for machine in machines]
+    nodes = [each.resident({}, work=[f"{JOBS}.{each.name}"], events=True) for each in machines]
+    for machine in machines:
+        members = machine.wait_members(daemons + nodes)
+
+    def described():
+        members.update(first.members())
+        return all(member["credential"] for member in members.values())
+
+    wait_for(lambda: f"members lack their credential: {members}", described, PATIENCE)
+    for name, daemon, node in zip(names, daemons, nodes, strict=True):
+        for member in (members[daemon.id], members[node.id]):
+            assert (member["security"], member["credential"]) == ("secure", name), member
+
+    since = now()
+    for node in nodes:
+        node.wait_events(names, since)
+    for machine in machines:
+        for name in names:
+            assert result_of_job(machine, f"{JOBS}.{name}")["worker"] == name
+
+    # This worker has no network option, so it must listen as the daemon beside it does.
+    others[-1].start("job-run", "job", "run", "where", "--", "uname", "-n")
+    assert result_of_job(first, "where") == f"{others[-1].name}\n"
+    assert result_of_job(others[0], "where", "--node", others[1].endpoint) == f"{others[-1].name}\n"
+    site.check_events()
+
+
+def outsiders(site):
+    """Machines without a credential or with another authority get nowhere, and learn why."""
+    member, bare, foreign, *_ = site.machines
+    member.run("keygen", "spare", "--output", str(member.home / "spare.cred"))
+    foreign.run("keygen", "spare", "--output", str(foreign.home / "spare.cred"))
+    daemon = member.daemon()
+    insider = member.resident({}, events=True)
+
+    assert "headrace pair" in bare.refused("node", "--lan", "--data", str(bare.data))
+    seed, private = {"join": member.endpoint}, f"{JOBS}.private"
+    plain = bare.resident({**seed, "insecure": True}, work=[private], events=True)
+    stranger = foreign.resident(seed, work=[private], events=True)
+    job = member.run("job", "add", private).split()[0]
+
+    commands = [("members",), ("job", "add", f"{JOBS}.outside"), ("pub", f"{TOPIC}.event.outside")]
+    with ThreadPoolExecutor(6) as threads:
+        attempts = [
+            (word, threads.submit(machine.refused, *words, "--node", member.endpoint))
+            for machine, word in ((bare, "credential"), (foreign, "authority"))
+            for words in commands
+        ]
+    for word, attempt in attempts:
+        assert word in attempt.result(), attempt.result()
+    say(f"without a credential: {plain.wait_log('security.dial_refused', 'credential')}")
+    say(f"with another authority: {stranger.wait_log('security.dial_refused', 'authority')}")
+
+    member.wait_members([daemon, insider])
+    assert {row["id"]: row["deliveries"] for row in member.jobs().values()} == {job: 0}
+    for node in (insider, plain, stranger):
+        node.wait_events([node.name], 0)
+        assert {event["sender"] for event in node.events["received"]} == {node.name}
+
+
+def plain_listeners(site):
+    """A program with a credential sends nothing to a plain listener on another machine."""
+    first, second, unpaired, *_ = site.machines
+    first.pair(second)
+
+    unpaired.daemon("--insecure", "--no-beacon")
+    add = "job", "add", f"{JOBS}.secret", "--node"
+    message = first.refused(*add, unpaired.endpoint)
+    assert "plain" in message, message
+    assert not unpaired.jobs()
+    first.run(*add, unpaired.endpoint, HEADRACE_MIGRATE=1)
+    assert len(unpaired.jobs()) == 1
+
+    # A plain listener takes the three ports of a member that has crashed.
+    options = {"listen": "tcp://*:7420", "data": str(first.data), "join": second.endpoint}
+    node = first.resident(options, add=[f"{JOBS}.{second.name}"], events=True)
+    options = {"listen": "tcp://*:7420", "join": first.endpoint}
+    crashed = second.resident(options, work=[f"{JOBS}.{second.name}"], events=True)
+    node.wait_results([crashed.name], 0)
+    crashed.wait_events([node.name], 0)
+    crashed.kill()
+    listener = PlainListener(second)
+    say(node.wait_log("security.dial_refused", "plain"))
+    visits = len(listener.visits_of(first))
+    node.wait_until(lambda: "dials again", lambda: len(listener.visits_of(first)) > visits)
+    assert "plain" in first.refused(*add, second.endpoint)
+    assert not listener.frames_of(first)
+    assert not any(TOPIC.encode() in sent for sent in listener.visits_of(first))
+
+    # The control: the listener does record the frames of a client that accepts plain text.
+    unpaired.start("plain-client", "members", "--node", second.endpoint)
+    wait_for("a plain client sends a frame", lambda: listener.frames_of(unpaired), PATIENCE)
+
+
+CHECKS = {check.__name__: on_machines(check) for check in (pairing, outsiders, plain_listeners)}
+
+if __name__ == "__main__":
+    sys.exit(main(CHECKS))
