@@ -3,8 +3,6 @@
 #pragma once
 
 #include <cstdint>
-#include <string>
-#include <vector>
 
 #include "core/wire/kinds.h"
 
@@ -12,7 +10,6 @@ namespace headrace::call {
 
 using wire::Kind;
 
-// The numbers travel in a CallerIdentity, so append only.
 enum class Action : std::uint8_t {
   kConnect,
   kRead,    // Lists members, jobs, queues, schedules, settings or durable events.
@@ -28,9 +25,6 @@ enum class Action : std::uint8_t {
   kRegisterDurable,
   kHandOver,
 };
-
-// The topics or patterns to which a call is confined. An empty string stands for all topics.
-using Topics = std::vector<std::string>;
 
 // Who serves a call. If the call has a function `addressee()` that returns another node's ID, the
 // call is forwarded to that node.

@@ -100,15 +100,6 @@ Action action_of(const Any& call) {
       call);
 }
 
-Topics topics_of(const Any& call) {
-  return std::visit(
-      [](const auto& which) {
-        if constexpr (requires { which.topics(); }) return which.topics();
-        return Topics{};
-      },
-      call);
-}
-
 std::uint64_t* follows_of(Any& call) {
   if (auto* add = std::get_if<AddJobs>(&call)) return &add->follows;
   if (auto* transaction = std::get_if<Transact>(&call)) return &transaction->follows;

@@ -2,8 +2,8 @@
 // owner. Each is one type: its kind on the wire, its answer, and its fields, for all who ask, pass on and
 // answer it. `kChanges`: without an answer nobody knows whether it was done, and that is told.
 //
-// For authorization, each type declares its action (`kAction`, or `action()` if the fields decide)
-// and, if the call is confined to topics, `topics()`. For routing, each type declares `kServer`.
+// For authorization, each type declares its action (`kAction`, or `action()` if the fields decide).
+// For routing, each type declares `kServer`.
 //
 // The types stand in the headers *_calls.h. Include only the header that you need, because each new
 // call recompiles all users of this one. docs/internals/contributing.md shows how to add a call.
@@ -53,7 +53,6 @@ std::size_t bytes_of(const Any& call);
 bool changes(const Any& call);
 bool adds(const Any& call);  // jobs or durable events
 Action action_of(const Any& call);
-Topics topics_of(const Any& call);
 // The field `follows` of a call that keeps its order, or null for any other call.
 std::uint64_t* follows_of(Any& call);
 

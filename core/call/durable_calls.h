@@ -30,7 +30,6 @@ struct Transact {  // all or none
   Action action() const {
     return has_local_event(items) ? Action::kPublishLocal : Action::kTransact;
   }
-  Topics topics() const { return topics_of_items(items); }
   void fields(auto& f) {
     f.flag(repeat).number(level, static_cast<std::uint64_t>(Level::kOs)).payload(items);
     f.later(follows, std::uint64_t{0}).later(announced, Bytes{});
@@ -47,7 +46,6 @@ struct Declare {
   std::string name{};
   DurableRecord record{};
 
-  Topics topics() const { return {record.wanted.topic}; }
   void fields(auto&) {}
 };
 

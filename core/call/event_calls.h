@@ -30,7 +30,6 @@ struct Publish {
   enum class Answers : std::uint8_t { kNone, kFirst, kAll } answers = Answers::kNone;
   bool retain = false;  // the node keeps it as the last one of its topic
 
-  Topics topics() const { return {topic}; }
   template <typename Fields>
   void fields(Fields& f) {
     f.text(topic, limits::kTopicBytes)
@@ -50,7 +49,6 @@ struct Subscribe {
   std::uint64_t subscription = 0;  // the client's number
   Wanted wanted{};
 
-  Topics topics() const { return {wanted.topic}; }
   template <typename Fields>
   void fields(Fields& f) {
     WantedFields registration{wanted};

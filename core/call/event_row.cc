@@ -24,18 +24,11 @@ Result<void> check_published(const EventRow& event) {
                                   std::to_string(limits::kDurablePayloadBytes));
 }
 
-// Reads the next item and passes it on. Fails `in` if the item is malformed.
-template <typename OnEvent, typename OnJob>
-void read_item(wire::Reader& in, const OnEvent& on_event, const OnJob& on_job) {
-  wire::Reader as_event = in;
-  const auto row = as_event.bin(limits::kDurableRowBytes);
-  if (const auto event = EventRow::read(row)) {
-    in = as_event;
-    return on_event(*event, row);
-  }
-  NewJob job;
-  if (!call::Get::whole(in, job)) return in.fail();
-  on_job(job);
+// Returns the row of an item that is an event, or an empty string for a job.
+BytesView row_of_item(BytesView item) {
+  wire::Reader in(item);
+  const auto row = in.bin(limits::kDurableRowBytes);
+  return in.ok() ? row : BytesView{};
 }
 
 }  // namespace
@@ -115,16 +108,15 @@ Result<void> append_item(Bytes& items, const DurableEvent& event, const EventId&
 
 Result<Items> read_items(BytesView bytes, std::size_t most) {
   Items items;
-  Result<void> published;
   for (wire::Reader in(bytes); !in.at_end();) {
-    read_item(
-        in,
-        [&](const EventRow& event, BytesView row) {
-          published = check_published(event);
-          items.events.push_back(row);
-        },
-        [&](NewJob& job) { items.jobs.push_back(std::move(job)); });
-    if (!published) return fail(published.error());
+    const auto item = in.raw();
+    const auto row = row_of_item(item);
+    if (const auto event = EventRow::read(row)) {
+      if (auto good = check_published(*event); !good) return fail(good.error());
+      items.events.push_back(row);
+    } else if (!call::from_bytes(item, items.jobs.emplace_back())) {
+      in.fail();
+    }
     if (!in.ok() || items.jobs.size() + items.events.size() > most)
       return fail(Code::kInvalid, "the list of jobs and events is malformed or too long");
   }
@@ -133,23 +125,11 @@ Result<Items> read_items(BytesView bytes, std::size_t most) {
 }
 
 bool has_local_event(BytesView items) {
-  bool local = false;
-  for (wire::Reader in(items); !local && in.ok() && !in.at_end();) {
-    read_item(
-        in, [&](const EventRow& event, BytesView) { local = event.has(EventRow::kLocal); },
-        [](NewJob&) {});
-  }
-  return local;
-}
-
-std::vector<std::string> topics_of_items(BytesView items) {
-  std::vector<std::string> topics;
   for (wire::Reader in(items); in.ok() && !in.at_end();) {
-    read_item(
-        in, [&](const EventRow& event, BytesView) { topics.emplace_back(event.topic); },
-        [&](NewJob& job) { topics.push_back(std::move(job.topic)); });
+    const auto row = row_of_item(in.raw());
+    if (row.size() >= EventRow::kFixedBytes && (row[kFlagsAt] & EventRow::kLocal) != 0) return true;
   }
-  return topics;
+  return false;
 }
 
 }  // namespace headrace

@@ -64,8 +64,7 @@ struct Items {
 // Both with kInvalid, naming the value and the rule; kForbidden: `$sys`.
 Result<void> append_item(Bytes& items, const DurableEvent& event, const EventId& id);
 Result<Items> read_items(BytesView items, std::size_t most);
-// These two read `items` only as far as it is well-formed.
+// Reads `items` only as far as it is well-formed, and decodes no item.
 bool has_local_event(BytesView items);
-std::vector<std::string> topics_of_items(BytesView items);
 
 }  // namespace headrace

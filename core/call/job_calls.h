@@ -15,13 +15,6 @@
 
 namespace headrace::call {
 
-inline Topics topics_of(const std::vector<NewJob>& jobs) {
-  Topics topics;
-  topics.reserve(jobs.size());
-  for (const NewJob& job : jobs) topics.push_back(job.topic);
-  return topics;
-}
-
 struct AddJobs {  // all or none
   static constexpr Kind kKind{91};
   static constexpr Server kServer = Server::kOwner;
@@ -34,7 +27,6 @@ struct AddJobs {  // all or none
       false;  // the node that asks listens to $sys.job, which its advert may not have told yet
   std::uint64_t follows = 0;  // the caller's previous unanswered add: see add_order.h
 
-  Topics topics() const { return topics_of(jobs); }
   template <typename Fields>
   void fields(Fields& f) {
     f.flag(repeat)
@@ -57,7 +49,6 @@ struct AddPart {
   std::uint64_t total = 0;
   std::vector<NewJob> jobs{};
 
-  Topics topics() const { return topics_of(jobs); }
   template <typename Fields>
   void fields(Fields& f) {
     f.flag(look_up)
@@ -90,7 +81,6 @@ struct FindJobs {
   JobFilter filter{};
   JobQuery query{};
 
-  Topics topics() const { return {filter.topic}; }
   NodeId addressee() const { return query.owner; }
   template <typename Fields>
   void fields(Fields& f) {

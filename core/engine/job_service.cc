@@ -1,5 +1,6 @@
 #include "core/engine/job_service.h"
 
+#include "core/router/authorize.h"
 #include "headrace/limits/fields.h"
 #include "headrace/limits/node.h"
 
@@ -94,7 +95,9 @@ void JobService::serve(Ticket ticket, call::ChangeJobs& call) {
 
 void JobService::serve(Ticket ticket, call::WaitJob& call) {
   desk_.wait_for(ticket, call.id);
-  if (!parts_.owner->surely_runs(call.id)) look_at(ticket, call.id);
+  // A caller that may not see the job is refused now, and not when the job finishes.
+  if (is_limited(desk_.at(ticket).caller.identity) || !parts_.owner->surely_runs(call.id))
+    look_at(ticket, call.id);
 }
 
 // Those who wait hear of the end as soon as it is as safe as the job.
@@ -115,7 +118,9 @@ void JobService::look_at(Ticket ticket, const JobId& id, bool payload) {
   using Look = job::JobOwner::Look;
   const auto seen = [this, ticket, id, payload](Result<JobInfo> info) {
     auto* call = desk_.find(ticket);
-    if (call == nullptr || (info && call->waits && !is_terminal(info->state))) return;
+    if (call == nullptr) return;
+    if (info && call->waits && !is_terminal(info->state) && authorize_job(call->caller, *info))
+      return;
     if (info) return router_.close_call(ticket, std::move(*info), turn_.visible());
     if (info.error().code != Code::kNotFound || call->caller.kind == Caller::Kind::kNode ||
         (parts_.owner->made(id) && !node_.jobs_travel)) {

@@ -28,10 +28,10 @@ Meant meant(const Job& job) { return {job.topic, job.params, job.payload_bytes};
 
 Result<void> check_same(const NewJob& job, const Meant& known) {
   if (meant(job) == known) return {};
-  return fail(Code::kInvalid, "the id " + job.id->hex() + " belongs to a job at topic '" +
-                                  std::string(known.topic) +
-                                  "' whose topic, parameters or payload differ from this job's: give "
-                                  "each job its own id");
+  // The message does not name the other job's topic, which the caller may not be allowed to see.
+  return fail(Code::kInvalid, "the id " + job.id->hex() +
+                                  " belongs to a job whose topic, parameters or payload differ from "
+                                  "this job's: give each job its own id");
 }
 
 Result<void> check_same(const NewJob& job, const Job& stored) {

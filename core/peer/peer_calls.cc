@@ -21,7 +21,8 @@ void Peer::serve(Ticket ticket, call::Any& call) {
       turn_.act(box(ClientPublish{ticket, std::move(which)}));
     } else if constexpr (Call::kServer == call::Server::kNode) {
       static_assert(Call::kAction == call::Action::kManageDaemon, "The call needs Peer::answer().");
-      turn_.act(box(ServeCall{ticket, std::move(call)}));
+      const bool other_user = caller.identity && caller.identity->other_user;
+      turn_.act(box(ServeCall{ticket, std::move(call), other_user}));
     } else {
       HEADRACE_CHECK(!"The router has handed a call for the store to the node.");
     }

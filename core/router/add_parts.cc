@@ -11,7 +11,8 @@ namespace headrace {
 namespace {
 
 constexpr std::size_t kFieldBytes = 48;  // of a job on the wire, beside its texts, at most
-constexpr std::size_t kMessageBytes = limits::kFrameBytes - 1024 - kIdentityBytes;
+constexpr std::size_t kCallBytes = 64;   // of a call on the wire, beside its jobs, at most
+constexpr std::size_t kMessageBytes = wire::kMessageBytes - 1024 - kIdentityBytes;
 constexpr std::size_t kPartBytes =
     4 << 20;  // arrives before it is asked for again, also over a slow link
 constexpr std::chrono::seconds kPartSilence{30};
@@ -22,7 +23,8 @@ std::size_t wire_bytes(const NewJob& job) {
 }
 
 // Behind the last job that fits into one message with its blobs; the first always does.
-std::size_t end_of_part(const std::vector<NewJob>& jobs, std::size_t first, std::size_t most) {
+std::size_t end_of_part(const std::vector<NewJob>& jobs, std::size_t first, std::size_t most,
+                        std::size_t message_bytes = kMessageBytes) {
   std::size_t all = 0, apart = 0, blobs = 0;
   for (auto i = first; i < jobs.size(); ++i) {
     all += wire_bytes(jobs[i]);
@@ -30,17 +32,29 @@ std::size_t end_of_part(const std::vector<NewJob>& jobs, std::size_t first, std:
       apart += jobs[i].payload.size();
       ++blobs;
     }
-    if (i > first && (all > most || all - apart > kMessageBytes || blobs > limits::kBlobs))
+    if (i > first && (all > most || all - apart > message_bytes || blobs > limits::kBlobs))
       return i;
   }
   return jobs.size();
 }
 
+// Takes a copy, because encoding gives each job an ID.
+std::size_t encoded_bytes(call::AddJobs add) {
+  const call::Cut cut = [](BytesView) { return UINT64_MAX; };
+  Bytes encoded;
+  call::Put::whole(encoded, add, &cut);
+  return encoded.size();
+}
+
 }  // namespace
 
 // Owners of release 0.1 know no parts: what they can take goes whole.
-bool needs_parts(const call::AddJobs& add) {
-  return end_of_part(add.jobs, 0, limits::kLinkBytes - limits::kFrameBytes) < add.jobs.size();
+bool needs_parts(const call::AddJobs& add, std::size_t wrapper_bytes) {
+  constexpr std::size_t kMost = limits::kLinkBytes - limits::kFrameBytes;
+  if (end_of_part(add.jobs, 0, kMost) == add.jobs.size()) return false;
+  if (end_of_part(add.jobs, 0, kMost, limits::kFrameBytes) < add.jobs.size()) return true;
+  // This close to the limit, the estimate cannot decide.
+  return encoded_bytes(add) + kCallBytes + wrapper_bytes > wire::kMessageBytes;
 }
 
 call::AddPart part_of(const call::AddJobs& add, std::size_t first) {

@@ -12,7 +12,8 @@
 
 namespace headrace {
 
-bool needs_parts(const call::AddJobs& add);
+// `wrapper_bytes` is the size of what is sent around the call.
+bool needs_parts(const call::AddJobs& add, std::size_t wrapper_bytes = 0);
 call::AddPart part_of(const call::AddJobs& add, std::size_t first);
 
 class AddParts final {

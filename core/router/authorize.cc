@@ -4,6 +4,8 @@
 
 #include "core/base/utf8.h"
 #include "core/base/words.h"
+#include "core/schedule/firing.h"
+#include "headrace/limits/durable.h"
 
 namespace headrace {
 namespace {
@@ -49,40 +51,175 @@ Result<void> check_kind(Caller::Kind caller, call::Action action, const PeerConf
   return {};
 }
 
-// `topic` may be a pattern, whose wildcards must then all stand below `root`.
-bool is_within(std::string_view topic, std::string_view root) {
-  return topic.starts_with(root) && (topic.size() == root.size() || topic[root.size()] == '.');
-}
+// Which of the limited roles may take an action. The role node may take every action.
+struct RoleRule {
+  bool client = false;
+  bool viewer = false;
+  std::string_view deed = "make this call";  // Completes the sentence "It may not ...".
+};
 
-// A call that names no topic, such as a change of jobs by their numbers, can affect any topic.
-call::Topics affected_topics(const call::Any& call) {
+// The table of roles. Like check_kind(), the switch has no default.
+RoleRule rule_of(call::Action action) {
   using enum call::Action;
-  auto topics = call::topics_of(call);
-  const auto action = call::action_of(call);
-  const bool harmless = action == kConnect || action == kGetJob || action == kSubscribe;
-  if (topics.empty() && !harmless) topics.emplace_back();
-  return topics;
-}
-
-Result<void> check_identity(const CallerIdentity& identity, const call::Any& call) {
-  if ((identity.actions & CallerIdentity::bit(call::action_of(call))) == 0)
-    return fail(Code::kForbidden, shown(identity.name) + " is not allowed to make this call");
-  if (identity.topics.empty()) return {};
-  for (const auto& topic : affected_topics(call)) {
-    const auto covers = [&](const std::string& root) { return is_within(topic, root); };
-    if (std::ranges::any_of(identity.topics, covers)) continue;
-    return fail(Code::kForbidden, shown(identity.name) + " is not allowed to use " +
-                                      (topic.empty() ? "all topics" : "the topic " + shown(topic)));
+  switch (action) {
+    case kConnect:
+    case kGetJob:
+    case kSubscribe: return {.client = true, .viewer = true};
+    case kRead: return {.viewer = true, .deed = "list or search what the cluster holds"};
+    case kAddJobs: return {.client = true, .deed = "add jobs"};
+    case kTransact: return {.client = true, .deed = "publish durable events or add jobs"};
+    case kPublish: return {.client = true, .deed = "publish events or send requests"};
+    case kPublishLocal: return {.deed = "publish local events"};
+    case kManage: return {.deed = "change what the cluster holds"};
+    case kManageDaemon: return {.deed = "list or change the registrations of a daemon"};
+    case kDeclareSchedules: return {.deed = "change schedules"};
+    case kRegisterDurable: return {.deed = "create durable registrations"};
+    case kHandOver: return {.deed = "start a hand-over"};
   }
   return {};
 }
 
+tl::unexpected<Error> role_refusal(const CallerIdentity& identity, const std::string& deed) {
+  std::string message = "the credential " + shown(identity.name) + " has the role " +
+                        std::string(trust::role_name(identity.role));
+  std::string_view joint = " for ";
+  for (const auto& topic : identity.topics)
+    message.append(std::exchange(joint, ", ")) += shown(topic);
+  return fail(Code::kForbidden, message + ", so it may not " + deed);
+}
+
+Result<void> check_role(const CallerIdentity& identity, call::Action action) {
+  const RoleRule rule = rule_of(action);
+  if (identity.role == trust::Role::kClient ? rule.client : rule.viewer) return {};
+  const std::string role = rule.client ? "client" : rule.viewer ? "viewer" : "node";
+  return role_refusal(identity,
+                      std::string(rule.deed) + "; use a credential with the role " + role);
+}
+
+// `topic` may be a pattern, whose wildcards must then all stand below one of the identity's topics.
+bool covers(const CallerIdentity& identity, std::string_view topic) {
+  const auto is_root = [topic](std::string_view root) {
+    return topic.starts_with(root) && (topic.size() == root.size() || topic[root.size()] == '.');
+  };
+  return identity.topics.empty() || std::ranges::any_of(identity.topics, is_root);
+}
+
+// Checks the contents of a call whose action the identity's role allows.
+class ContentCheck final {
+ public:
+  ContentCheck(const CallerIdentity& identity, Caller::Kind from, const IsReservedId& is_reserved)
+      : identity_(identity), from_(from), is_reserved_(is_reserved) {}
+
+  // A call that has no overload here could reach any topic.
+  template <typename Call>
+  Result<void> operator()(const Call& /*call*/) const {
+    if (identity_.topics.empty()) return {};
+    return refuse("make a call that reaches other topics");
+  }
+
+  Result<void> operator()(const call::Hello& /*call*/) const { return {}; }
+  Result<void> operator()(const call::Unsubscribe& /*call*/) const { return {}; }
+  // authorize_job() checks the answers of these two.
+  Result<void> operator()(const call::GetJob& /*call*/) const { return {}; }
+  Result<void> operator()(const call::WaitJob& /*call*/) const { return {}; }
+
+  Result<void> operator()(const call::Publish& call) const { return check_topic(call.topic); }
+  Result<void> operator()(const call::AddJobs& call) const { return check_jobs(call.jobs); }
+  Result<void> operator()(const call::AddPart& call) const { return check_jobs(call.jobs); }
+
+  Result<void> operator()(const call::Subscribe& call) const {
+    const Wanted& wanted = call.wanted;
+    if (identity_.role == trust::Role::kViewer && (!wanted.aside || !wanted.group.empty()))
+      return refuse("take events from other subscribers; subscribe without --take and --group");
+    return check_topic(wanted.topic);
+  }
+
+  Result<void> operator()(const call::Transact& call) const {
+    // The store would wait for the announced records. Only a forwarding node knows of any.
+    if (from_ != Caller::Kind::kNode && !call.announced.empty())
+      return refuse("announce durable registrations");
+    const auto items = read_items(call.items, limits::kTransactionItems);
+    if (!items) return fail(items.error());
+    for (const auto row : items->events) {
+      const auto event = EventRow::read(row).value_or(EventRow{});
+      if (auto good = check_topic(event.topic); !good) return good;
+    }
+    return check_jobs(items->jobs);
+  }
+
+ private:
+  tl::unexpected<Error> refuse(const std::string& deed) const {
+    return role_refusal(identity_, deed);
+  }
+
+  Result<void> check_topic(std::string_view topic) const {
+    if (covers(identity_, topic)) return {};
+    return refuse("use the topic " + shown(topic));
+  }
+
+  Result<void> check_jobs(const std::vector<NewJob>& jobs) const {
+    for (const NewJob& job : jobs) {
+      if (auto good = check_topic(job.topic); !good) return good;
+      // The IDs that a node makes count up, so the caller could take the ID of a future job.
+      if (job.id && is_reserved_ && is_reserved_(*job.id))
+        return refuse("give a job an id that begins like the id of a node");
+      if (!job.extras) continue;
+      if (auto good = check_options(*job.extras); !good) return good;
+    }
+    return {};
+  }
+
+  Result<void> check_options(const JobExtras& options) const {
+    // A schedule knows its jobs by these three, and would skip, delay or misreport its own runs.
+    const auto of_schedule = [](const std::string& text) {
+      return text.starts_with(schedule::kTag);
+    };
+    if (of_schedule(options.key) || of_schedule(options.unique) ||
+        std::ranges::any_of(options.tags, of_schedule))
+      return refuse("use a key or a tag that begins with " + shown(schedule::kTag));
+    if (identity_.topics.empty()) return {};
+    if (!options.queue.empty()) return refuse("name a queue; the job's topic selects the queue");
+    // All topics of a queue share its ordering keys, so a job could hold up those of other topics.
+    if (options.key.empty() || covers(identity_, options.key)) return {};
+    return refuse("use the ordering key " + shown(options.key) + "; begin the key with " +
+                  shown(identity_.topics.front() + "."));
+  }
+
+  const CallerIdentity& identity_;
+  Caller::Kind from_;
+  const IsReservedId& is_reserved_;
+};
+
+Error user_refusal(const std::string& user, const PeerConfig& node) {
+  return {Code::kForbidden, "node " + node.name +
+                                " belongs to another user of this machine and refuses the user " +
+                                shown(user) + "; start that node with --allow-user " + user +
+                                " (Python: allow_users), or name your own node with --node"};
+}
+
 }  // namespace
 
-Result<void> authorize(const Caller& caller, const call::Any& call, const PeerConfig& node) {
-  auto allowed = check_kind(caller.kind, call::action_of(call), node);
-  if (!allowed || !caller.identity) return allowed;
-  return check_identity(*caller.identity, call);
+Result<void> authorize(const Caller& caller, const call::Any& call, const PeerConfig& node,
+                       const IsReservedId& is_reserved) {
+  const auto action = call::action_of(call);
+  const IdentityPtr& identity = caller.identity;
+  if (identity && !identity->admitted && action != call::Action::kConnect)
+    return fail(user_refusal(identity->name, node));
+  if (is_limited(identity)) {
+    auto allowed = check_role(*identity, action);
+    if (allowed) allowed = std::visit(ContentCheck(*identity, caller.kind, is_reserved), call);
+    if (!allowed) return allowed;
+  }
+  return check_kind(caller.kind, action, node);
+}
+
+Result<void> authorize_job(const Caller& caller, const JobInfo& job) {
+  if (!caller.identity || covers(*caller.identity, job.topic)) return {};
+  return role_refusal(*caller.identity, "get or await a job of another topic");
+}
+
+bool may_send_payloads(const IdentityPtr& identity) {
+  return !identity || (identity->admitted && identity->role != trust::Role::kViewer);
 }
 
 }  // namespace headrace

@@ -117,7 +117,8 @@ void CallRouter::pass_on(Ticket ticket, Call& call, const NodeId& to) {
 
 template <>
 void CallRouter::pass_on(Ticket ticket, call::AddJobs& call, const NodeId&) {
-  if (needs_parts(call)) desk_.at(ticket).part = 0;
+  Desk::Entry& open = desk_.at(ticket);
+  if (needs_parts(call, is_limited(open.caller.identity) ? kIdentityBytes : 0)) open.part = 0;
   call.hears = node_.hears_jobs;
   forward(ticket, std::move(call));
 }

@@ -171,7 +171,7 @@ void CallRouter::send_call(Ticket ticket) {
            return blob;
          });
   const auto lane = call::lane_of(*call.question, message);
-  if (call.caller.identity) {
+  if (is_limited(call.caller.identity)) {
     const Bytes inner = std::exchange(message, {});
     encode(message, CallOnBehalf{*call.caller.identity, inner});
   }

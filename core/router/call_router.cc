@@ -17,6 +17,14 @@ constexpr std::size_t kDetails = 2 << 20;
 // Larger replies go over the data lane between nodes.
 constexpr std::size_t kControlBody = 16 << 10;
 
+// An owner looks for the IDs of new jobs only if the caller asks for that. A limited caller is not
+// trusted to ask, because its job would otherwise take over the ID of a stored job.
+void demand_id_lookup(call::Any& call) {
+  if (auto* add = std::get_if<call::AddJobs>(&call)) add->repeat = true;
+  if (auto* part = std::get_if<call::AddPart>(&call)) part->look_up = true;
+  if (auto* transaction = std::get_if<call::Transact>(&call)) transaction->repeat = true;
+}
+
 }  // namespace
 
 CallRouter::CallRouter(NodeContext& node, NodePort& server)
@@ -58,7 +66,9 @@ bool CallRouter::receive_from_client(BytesView client, const IdentityPtr& identi
   const Bytes source(client);
   subscriptions_.heard(source);
   switch (kind) {
-    case wire::Kind::kBlob: payloads_.add_piece(turn_.mono, source, in); return true;
+    case wire::Kind::kBlob:
+      if (may_send_payloads(identity)) payloads_.add_piece(turn_.mono, source, in);
+      return true;
     case wire::Kind::kClientAlive: return true;
     default:
       return on_call({.kind = Caller::Kind::kClient, .client = source, .identity = identity}, kind,
@@ -92,6 +102,8 @@ bool CallRouter::on_call(Caller caller, wire::Kind kind, wire::Reader& in, const
     return true;
   }
   auto call = call::decode(in, kind, [&](std::uint64_t blob) {
+    // The pieces of such a caller were dropped. An empty payload lets the call get its refusal.
+    if (!may_send_payloads(caller.identity)) return std::optional(Bytes{});
     return payloads_.take(source, {{}, blob});
   });
   if (!in.ok()) reply(caller, fail(Code::kProtocol, "the call is malformed, or beyond a limit"));
@@ -124,8 +136,13 @@ void CallRouter::begin(Caller caller, call::Any call, MonoTime deadline) {
   const auto ticket = desk_.open(std::move(caller), deadline);
   auto& open = desk_.at(ticket);
   open.changes = call::changes(call);
-  auto allowed = authorize(open.caller, call, node_.config);
+  const auto is_reserved = [this](const JobId& job) {
+    return std::ranges::any_of(node_.membership.members(),
+                               [&](const auto& member) { return has_made(member.id(), job); });
+  };
+  auto allowed = authorize(open.caller, call, node_.config, is_reserved);
   if (!allowed) ++calls_refused_;
+  if (is_limited(open.caller.identity)) demand_id_lookup(call);
   if (allowed && store_ != nullptr) allowed = store_->accepts(call);
   if (!allowed) return close_call(ticket, fail(allowed.error()));
   if (store_ == nullptr || !store_->hold(ticket, call)) dispatch(ticket, call);
@@ -137,6 +154,11 @@ void CallRouter::close_call(Ticket ticket, Result<Answer> answer, const After& a
   auto* job = answer ? std::get_if<JobInfo>(&*answer) : nullptr;
   if (job != nullptr && !is_terminal(job->state) && store_ != nullptr && store_->is_superseded())
     job->why = "its node is superseded by a restored copy";
+  if (auto allowed = job != nullptr ? authorize_job(call->caller, *job) : Result<void>{};
+      !allowed) {
+    ++calls_refused_;
+    answer = fail(allowed.error());
+  }
   if (call->then) {
     if (answer)
       turn_.when(after, [then = call->then, told = std::move(*answer)](Turn&) { then(told); });

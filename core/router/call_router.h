@@ -129,7 +129,7 @@ class CallRouter final {
   NewDurables new_durables_;          // without a store
   std::set<NodeId> newly_reachable_;  // in this turn: calls to them are sent again
   bool had_view_ = false;
-  std::uint64_t calls_refused_ = 0;  // by authorize()
+  std::uint64_t calls_refused_ = 0;  // by authorize() and authorize_job()
 };
 
 }  // namespace headrace

@@ -1,15 +1,24 @@
 #include "core/router/caller_identity.h"
 
-#include "headrace/limits/clients.h"
-#include "headrace/limits/messages.h"
+#include "core/wire/kinds.h"
 
 namespace headrace {
+
+IdentityPtr identity_of(const trust::Certificate& certificate) {
+  return std::make_shared<const CallerIdentity>(
+      CallerIdentity{certificate.name, certificate.role, certificate.topics});
+}
+
+IdentityPtr identity_of_other_user(const std::string& user, bool admitted) {
+  return std::make_shared<const CallerIdentity>(CallerIdentity{
+      .name = user, .role = trust::Role::kNode, .other_user = true, .admitted = admitted});
+}
 
 void encode(Bytes& out, const CallOnBehalf& message) {
   const CallerIdentity& identity = message.identity;
   wire::Writer writer(out);
-  writer.array(5).u64(number(wire::Kind::kCallOnBehalf)).text(identity.name).u64(identity.actions);
-  writer.array(identity.topics.size());
+  writer.array(5).u64(number(wire::Kind::kCallOnBehalf)).text(identity.name);
+  writer.text(trust::role_name(identity.role)).array(identity.topics.size());
   for (const auto& topic : identity.topics) writer.text(topic);
   writer.bin(message.call);
 }
@@ -17,7 +26,11 @@ void encode(Bytes& out, const CallOnBehalf& message) {
 bool decode(wire::Reader& in, CallOnBehalf& message) {
   CallerIdentity& identity = message.identity;
   identity.name = in.text(limits::kNameBytes);
-  identity.actions = in.u64();
+  if (const auto role = trust::role_named(in.text(limits::kNameBytes))) {
+    identity.role = *role;
+  } else {
+    in.fail();
+  }
   identity.topics.resize(in.array(limits::kIdentityTopics));
   for (auto& topic : identity.topics) topic = in.text(limits::kTopicBytes);
   message.call = in.bin(limits::kFrameBytes);

@@ -1,14 +1,14 @@
-// CallerIdentity: who a client is and what it may do, as verified by whoever feeds the Peer.
+// CallerIdentity: who a client is, as verified by whoever feeds the Peer. authorize() decides what
+// the identity may do.
 //
-// A node that forwards such a client's call sends the identity along, in a CallOnBehalf message.
-// Nodes trust each other, so the receiver does not verify the identity again.
+// A node that forwards a call of a limited identity sends the identity along, in a CallOnBehalf
+// message. Nodes trust each other, so the receiver does not verify the identity again.
 #pragma once
 
-#include <cstdint>
 #include <memory>
 #include <string>
+#include <vector>
 
-#include "core/call/action.h"
 #include "core/trust/certificate.h"
 #include "core/wire/codec.h"
 #include "headrace/limits/clients.h"
@@ -17,15 +17,15 @@
 namespace headrace {
 
 struct CallerIdentity {
-  std::string name{};         // At most limits::kNameBytes.
-  std::uint64_t actions = 0;  // One bit for each call::Action that is allowed.
-  // If not empty, only calls that are confined to these topics and the topics below them are
-  // allowed, and calls that get a job by its ID. At most limits::kIdentityTopics.
-  call::Topics topics{};
+  std::string name{};  // Of the credential, or of the other user.
+  trust::Role role = trust::Role::kViewer;
+  // If not empty, a client may use only these topics and the topics below them.
+  std::vector<std::string> topics{};
+  // The client belongs to another user of this machine. Such an identity has the role node, and
+  // stays at the node that verified it.
+  bool other_user = false;
+  bool admitted = true;  // False for another user whom the node refuses.
 
-  static constexpr std::uint64_t bit(call::Action action) {
-    return std::uint64_t{1} << static_cast<unsigned>(action);
-  }
   bool operator==(const CallerIdentity&) const = default;
 };
 using IdentityPtr = std::shared_ptr<const CallerIdentity>;
@@ -36,13 +36,18 @@ IdentityPtr identity_of(const trust::Certificate& certificate);
 // daemon never runs commands for the user.
 IdentityPtr identity_of_other_user(const std::string& user, bool admitted);
 
+// True for the roles client and viewer.
+inline bool is_limited(const IdentityPtr& identity) {
+  return identity && identity->role != trust::Role::kNode;
+}
+
 // The most that an identity adds to the size of a call.
 inline constexpr std::size_t kIdentityBytes =
     32 + limits::kNameBytes + limits::kIdentityTopics * (3 + limits::kTopicBytes);
 
 struct CallOnBehalf {
-  CallerIdentity identity{};
-  BytesView call{};  // A whole message.
+  CallerIdentity identity{};  // Only the name, the role and the topics are sent.
+  BytesView call{};           // A whole message.
 };
 void encode(Bytes& out, const CallOnBehalf& message);
 bool decode(wire::Reader& in, CallOnBehalf& message);

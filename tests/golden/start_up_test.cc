@@ -26,9 +26,7 @@ TEST_CASE("The cause of a call's wait has the bytes of the specification") {
 }
 
 TEST_CASE("A call on behalf of a client has the bytes of the specification") {
-  const auto actions =
-      CallerIdentity::bit(call::Action::kGetJob) | CallerIdentity::bit(call::Action::kAddJobs);
-  const CallOnBehalf message{{"jo", actions, {"a"}}, "\x92\x65\x05"};
+  const CallOnBehalf message{{"jo", trust::Role::kClient, {"a"}}, "\x92\x65\x05"};
   auto in = check_bytes("call_on_behalf", Kind::kCallOnBehalf, message);
   CallOnBehalf read;
   REQUIRE(decode(in, read));

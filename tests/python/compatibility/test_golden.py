@@ -180,7 +180,7 @@ EXPECTED = {
     "call_unsubscribe": [[98, 5, 8]],
     "client_event": [[99, 8, ONE, EVENT, TIME, 1, "a.b", b"", b"hi", 0, HEADERS]],
     "wait_cause": [[199, 5, b"no"]],
-    "call_on_behalf": [[200, "jo", 12, ["a"], b"\x92\x65\x05"]],
+    "call_on_behalf": [[200, "jo", "client", ["a"], b"\x92\x65\x05"]],
     "client_alive": [[100]],
     "call_hello": [[101, 5]],
     "call_read_metrics": [[119, 5, TWO]],

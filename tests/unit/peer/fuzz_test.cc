@@ -71,7 +71,7 @@ std::vector<Bytes> samples() {
   ask(8, call::Hello{});
   put(wire::ClientAlive{});
   const auto wrapped = test::encoded(add);
-  put(CallOnBehalf{{"jo", UINT64_MAX, {"work"}}, wrapped});
+  put(CallOnBehalf{{"jo", trust::Role::kClient, {"work"}}, wrapped});
   wire::AnswerMessage reply;
   reply.call = 1;
   reply.body.inlined = payload;
