@@ -20,7 +20,8 @@ target_include_directories(headrace_bench
   PUBLIC ${PROJECT_SOURCE_DIR} PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/generated)
 target_link_libraries(headrace_bench
   PUBLIC headrace::node headrace::client nlohmann_json::nlohmann_json
-  PRIVATE headrace_warnings headrace_database_drivers PkgConfig::libzmq leveldb::leveldb Threads::Threads)
+  PRIVATE headrace_warnings headrace_database_drivers PkgConfig::libsodium PkgConfig::libzmq leveldb::leveldb
+          Threads::Threads)
 
 add_library(headrace_bench_command STATIC ${command_sources})
 headrace_groups(headrace_bench_command KIND cold)

@@ -14,12 +14,14 @@
 #include "tools/bench/idle.h"
 #include "tools/bench/jobs.h"
 #include "tools/bench/jobs_python.h"
+#include "tools/bench/joining.h"
 #include "tools/bench/latency.h"
 #include "tools/bench/limits.h"
 #include "tools/bench/mesh.h"
 #include "tools/bench/outbox.h"
 #include "tools/bench/relay.h"
 #include "tools/bench/schedules.h"
+#include "tools/bench/security.h"
 #include "tools/bench/stall.h"
 #include "tools/bench/travel.h"
 #include "tools/bench/turns.h"
@@ -49,6 +51,11 @@ void add_directory(Options& options) {
 
 void add_pin(Options& options) {
   options.add()("pin", "a CPU for each process, where there are two");
+}
+
+void add_secure(Options& options,
+                const char* help = "Use secure links, with temporary credentials.") {
+  options.add()("secure", help);
 }
 
 // Reads numbers off the command line; remembers the first that does not fit.
@@ -103,6 +110,7 @@ int run_limits(const cli::Arguments& arguments) {
   add_seconds(options, "disk-seconds", "2", "for each figure of the disk");
   add_directory(options);
   add_pin(options);
+  add_secure(options, "Measure libzmq with CURVE encryption.");
   if (const auto code = options.parse(arguments)) return *code;
   LimitsOptions given;
   Reader reader(options);
@@ -112,6 +120,7 @@ int run_limits(const cli::Arguments& arguments) {
   reader.seconds("disk-seconds", given.disk_time);
   given.directory = options.text("dir");
   given.pin = options.has("pin");
+  given.secure = options.has("secure");
   return finish(options, reader, checked(given), measure_limits);
 }
 
@@ -136,7 +145,7 @@ std::string unused(const Options& options) {
   const bool stall = options.has("stall");
   const std::vector<const char*> others =
       stall ? std::vector{"count", "python", "subscribers", "topics", "registrations", "params",
-                          "where"}
+                          "where", "secure"}
             : std::vector{"rate", "seconds", "wait"};
   for (const std::string name : others) {
     if (!options.given(name)) continue;
@@ -161,6 +170,7 @@ int run_events(const cli::Arguments& arguments) {
   options.add()("where", po::value<std::string>()->default_value("", "")->value_name("SELECTOR"),
                 "registered for; must select those parameters, which the events then have");
   add_pin(options);
+  add_secure(options);
   const StallOptions stall;
   options.add()("stall",
                 "instead: what one of two subscribers notices when the other is stopped; takes "
@@ -181,6 +191,7 @@ int run_events(const cli::Arguments& arguments) {
   given.params = options.has("params");
   given.where = options.text("where");
   given.pin = options.has("pin");
+  given.secure = options.has("secure");
   if (options.has("python")) {
     return finish(options, reader, checked(PythonEventsOptions{given, options.text("python")}),
                   measure_python_events);
@@ -194,12 +205,14 @@ int run_latency(const cli::Arguments& arguments) {
   add_number(options, "size", 100, "bytes of a payload");
   add_number(options, "count", 20'000, "round trips");
   add_pin(options);
+  add_secure(options);
   if (const auto code = options.parse(arguments)) return *code;
   LatencyOptions given;
   Reader reader(options);
   reader.number("size", given.size);
   reader.number("count", given.count);
   given.pin = options.has("pin");
+  given.secure = options.has("secure");
   return finish(options, reader, checked(given), measure_latency);
 }
 
@@ -221,6 +234,7 @@ void add_jobs_options(Options& options) {
                 "only: runs of a handler that does nothing, in one Python process");
   add_directory(options);
   add_pin(options);
+  add_secure(options);
 }
 
 int run_jobs(const cli::Arguments& arguments) {
@@ -244,8 +258,10 @@ int run_jobs(const cli::Arguments& arguments) {
   given.client = options.has("client");
   given.directory = options.text("dir");
   given.pin = options.has("pin");
+  given.secure = options.has("secure");
   if (!options.has("python")) return finish(options, reader, checked(given), measure_jobs);
-  for (const std::string name : {"workers", "window", "starts", "standing", "standing-seconds", "client"}) {
+  for (const std::string name :
+       {"workers", "window", "starts", "standing", "standing-seconds", "client", "secure"}) {
     if (options.given(name)) return options.wrong("--" + name + " does not go with --python");
   }
   return finish(options, reader, checked(PythonJobsOptions{given, options.text("python")}), measure_python_jobs);
@@ -381,6 +397,19 @@ int run_mesh(const cli::Arguments& arguments) {
                 given.restart ? kHowToReadRestart : "");
 }
 
+int run_joining(const cli::Arguments& arguments) {
+  Options options("bench join", "[OPTION...]",
+                  "Measure how long a new node needs to start and to join another node.");
+  JoiningOptions given;
+  add_number(options, "count", given.count, "Number of joins, each with two new nodes.");
+  add_secure(options);
+  if (const auto code = options.parse(arguments)) return *code;
+  Reader reader(options);
+  reader.number("count", given.count);
+  given.secure = options.has("secure");
+  return finish(options, reader, checked(given), measure_joining);
+}
+
 int run_travel(const cli::Arguments& arguments) {
   Options options("bench travel", "[OPTION...]",
                   "Jobs that change their owner: a queue of the cluster, its move, a node that retires.");
@@ -411,6 +440,10 @@ int run_schedules(const cli::Arguments& arguments) {
   return finish(options, reader, checked(given), measure_schedules);
 }
 
+constexpr std::string_view kHowToReadSecure =
+    "headrace is measured with secure links, and plain is the same figure with plain links.\n"
+    "plain_ratio is headrace / plain. ratio is headrace / limit, where libzmq uses CURVE too.\n";
+
 int run_compare(const cli::Arguments& arguments) {
   Options options("bench compare", "WHAT [OPTION...]",
                   "Measures events, fanout, latency, jobs or outbox, and what the parts could do, in turn.");
@@ -419,6 +452,7 @@ int run_compare(const cli::Arguments& arguments) {
   add_number(options, "size", 100, "bytes of a payload");
   add_number(options, "count", 0, "events, round trips or jobs of a round; 0: as each bench does");
   add_directory(options);
+  add_secure(options, "Compare secure links with plain links, and with libzmq using CURVE.");
   if (const auto code = options.parse(arguments)) return *code;
   CompareOptions given;
   Reader reader(options);
@@ -427,7 +461,9 @@ int run_compare(const cli::Arguments& arguments) {
   reader.number("size", given.size);
   reader.number("count", given.count);
   given.directory = options.text("dir");
-  return finish(options, reader, checked(given), measure_compare);
+  given.secure = options.has("secure");
+  return finish(options, reader, checked(given), measure_compare,
+                given.secure ? kHowToReadSecure : "");
 }
 
 const std::vector<cli::Command>& benches() {
@@ -444,6 +480,7 @@ const std::vector<cli::Command>& benches() {
       {"relay", "rows a second out of SQLite and PostgreSQL, and their time", run_relay},
       {"idle", "memory and CPU of a node with nothing to do", run_idle},
       {"mesh", "what it costs that many nodes know each other", run_mesh},
+      {"join", "how long a node needs to join a cluster", run_joining},
       {"compare", "Headrace beside what the parts could do", run_compare}};
   return kBenches;
 }
@@ -453,6 +490,7 @@ const std::vector<cli::Command>& benches() {
 int run_bench(const cli::Arguments& arguments) {
   // Roles meet by address; nobody else's nodes take part in a measurement.
   ::setenv("HEADRACE_BEACON", "off", 1);
+  hide_user_credentials();
   const auto is_known = [&](const cli::Command& bench) { return bench.name == arguments.front(); };
   const bool known = arguments.empty() || arguments.front().starts_with('-') ||
                      std::any_of(benches().begin(), benches().end(), is_known);

@@ -30,6 +30,7 @@ using Measure = std::function<Result<Measured>(const CompareOptions&, const Prog
 struct Sides {
   std::string_view what, headrace_figure, limit_figure;
   Measure headrace, limit;
+  bool in_plain_run = true, in_secure_run = true;
 };
 
 Result<Measured> rate(const Result<double>& result) {
@@ -44,6 +45,7 @@ Result<Measured> events_of(const CompareOptions& options, unsigned subscribers,
   events.count = options.count;
   events.subscribers = subscribers;
   events.pin = true;
+  events.secure = options.secure;
   auto result = measure_events(events, progress);
   if (!result) return fail(result.error());
   return Measured{result->delivered_per_s};
@@ -54,6 +56,7 @@ LimitsOptions limits_of(const CompareOptions& options) {
   limits.size = options.size;
   limits.messages = options.count;
   limits.directory = options.directory;
+  limits.secure = options.secure;
   return limits;
 }
 
@@ -62,6 +65,7 @@ Result<Measured> latency_of(const CompareOptions& options, const Progress& progr
   latency.size = options.size;
   if (options.count > 0) latency.count = static_cast<std::uint32_t>(options.count);
   latency.pin = true;
+  latency.secure = options.secure;
   auto result = measure_latency(latency, progress);
   if (!result) return fail(result.error());
   return Measured{result->p50_us, result->p99_us};
@@ -76,12 +80,21 @@ Result<Measured> round_trip_of(const CompareOptions& options, const Progress& pr
   return Measured{result->p50_us, result->p99_us};
 }
 
-Result<Measured> adds_of(const CompareOptions& options, const Progress& progress) {
+JobsOptions jobs_of(const CompareOptions& options) {
   JobsOptions jobs;
   jobs.size = options.size;
   if (options.count > 0) jobs.count = options.count;
   jobs.directory = options.directory;
-  return rate(measure_adds(jobs, progress));
+  jobs.secure = options.secure;
+  return jobs;
+}
+
+Result<Measured> adds_of(const CompareOptions& options, const Progress& progress) {
+  return rate(measure_adds(jobs_of(options), progress));
+}
+
+Result<Measured> adds_and_runs_of(const CompareOptions& options, const Progress& progress) {
+  return rate(measure_adds_and_runs(jobs_of(options), progress));
 }
 
 Result<Measured> publishes_of(const CompareOptions& options, const Progress& progress) {
@@ -117,34 +130,44 @@ const std::vector<Sides>& all_sides() {
          return rate(measure_pub_sub(limits, kFanOut, progress));
        }},
       {"latency", "p50_us", "zmq_rtt_p50_us", latency_of, round_trip_of},
-      {"jobs", "adds_per_s", "leveldb_sync_1000_per_s", adds_of, puts_of},
-      {"outbox", "publishes_per_s", "leveldb_sync_1000_per_s", publishes_of, puts_of},
+      // An owner's own adds cross no link, so a secure comparison also runs the jobs.
+      {.what = "jobs", .headrace_figure = "adds_per_s", .limit_figure = "leveldb_sync_1000_per_s",
+       .headrace = adds_of, .limit = puts_of, .in_secure_run = false},
+      {.what = "jobs", .headrace_figure = "both_per_s", .limit_figure = "leveldb_sync_1000_per_s",
+       .headrace = adds_and_runs_of, .limit = puts_of, .in_plain_run = false},
+      {.what = "outbox", .headrace_figure = "publishes_per_s",
+       .limit_figure = "leveldb_sync_1000_per_s", .headrace = publishes_of, .limit = puts_of,
+       .in_secure_run = false},
   };
   return kAll;
 }
 
-const Sides* find_sides(std::string_view what) {
+const Sides* find_sides(const CompareOptions& options) {
   for (const auto& sides : all_sides()) {
-    if (sides.what == what) return &sides;
+    const bool fits = options.secure ? sides.in_secure_run : sides.in_plain_run;
+    if (fits && sides.what == options.what) return &sides;
   }
   return nullptr;
 }
 
-CompareRound round_of(const Measured& headrace, const Measured& limit) {
-  CompareRound round{{headrace.figure, limit.figure}};
-  if (headrace.p99_us && limit.p99_us) round.p99_us = {*headrace.p99_us, *limit.p99_us};
+CompareRound round_of(const Measured& headrace, const Measured& limit, const Measured& plain) {
+  CompareRound round{{headrace.figure, limit.figure, plain.figure}};
+  if (headrace.p99_us && limit.p99_us) {
+    round.p99_us = {*headrace.p99_us, *limit.p99_us, plain.p99_us.value_or(0)};
+  }
   return round;
 }
 
 CompareRound medians_of(const std::vector<CompareRound>& rounds) {
   const auto middle = [&](const auto& figure_of) {
-    std::vector<double> headrace, limit;
+    std::vector<double> headrace, limit, plain;
     for (const auto& round : rounds) {
       const CompareFigure& figure = figure_of(round);
       headrace.push_back(figure.headrace);
       limit.push_back(figure.limit);
+      plain.push_back(figure.plain);
     }
-    return CompareFigure{median(headrace), median(limit)};
+    return CompareFigure{median(headrace), median(limit), median(plain)};
   };
   CompareRound medians{middle([](const auto& round) -> auto& { return round.figure; })};
   if (rounds.front().p99_us) {
@@ -156,9 +179,11 @@ CompareRound medians_of(const std::vector<CompareRound>& rounds) {
 }  // namespace
 
 Result<CompareOptions> checked(CompareOptions options) {
-  if (find_sides(options.what) == nullptr) {
+  if (find_sides(options) == nullptr) {
     return fail(Code::kInvalid,
-                "cannot compare " + shown(options.what) + ": give events, fanout, latency, jobs or outbox");
+                "cannot compare " + shown(options.what) +
+                    (options.secure ? " with --secure: give events, fanout, latency or jobs"
+                                    : ": give events, fanout, latency, jobs or outbox"));
   }
   if (options.rounds < 1 || options.rounds > kMaxRounds) {
     return fail(Code::kInvalid, "rounds " + std::to_string(options.rounds) + ": give 1 to 100");
@@ -170,22 +195,29 @@ Result<CompareOptions> checked(CompareOptions options) {
 Result<CompareResult> measure_compare(const CompareOptions& given, const Progress& progress) {
   auto options = checked(given);
   if (!options) return fail(options.error());
-  const auto* sides = find_sides(options->what);
+  const auto* sides = find_sides(*options);
   CompareResult result;
-  const double steps = 2.0 * options->rounds;
+  CompareOptions plain_options = *options;
+  plain_options.secure = false;
+  const double steps_in_round = options->secure ? 3 : 2;
+  const double steps = steps_in_round * options->rounds;
   for (unsigned round = 0; round < options->rounds; ++round) {
-    auto side = [&](std::string_view who, unsigned step) -> Progress {
+    unsigned next_step = 0;
+    auto side = [&](std::string_view who) -> Progress {
       if (!progress) return {};
-      return [&, who, step](std::string_view, double done) {
+      return [&, who, step = next_step++](std::string_view, double done) {
         progress(std::string(who) + ", round " + std::to_string(round + 1),
-                 (2.0 * round + step + done) / steps);
+                 (steps_in_round * round + step + done) / steps);
       };
     };
-    auto ours = sides->headrace(*options, side("Headrace", 0));
+    auto ours = sides->headrace(*options, side("Headrace"));
     if (!ours) return fail(ours.error());
-    auto theirs = sides->limit(*options, side("limit", 1));
+    Result<Measured> plain = Measured{};
+    if (options->secure) plain = sides->headrace(plain_options, side("Headrace with plain links"));
+    if (!plain) return fail(plain.error());
+    auto theirs = sides->limit(*options, side("limit"));
     if (!theirs) return fail(theirs.error());
-    result.rounds.push_back(round_of(*ours, *theirs));
+    result.rounds.push_back(round_of(*ours, *theirs, *plain));
   }
   result.medians = medians_of(result.rounds);
   return result;
@@ -198,11 +230,12 @@ nlohmann::json to_json(const CompareOptions& options, const CompareResult& resul
                       {"size", options.size},
                       {"count", options.count},
                       {"directory", options.directory.string()},
+                      {"secure", options.secure},
                       {"ratio", figure.ratio()},
                       {"headrace", figure.headrace},
                       {"limit", figure.limit},
                       {"every_round", nlohmann::json::array()}};
-  if (const auto* sides = find_sides(options.what)) {
+  if (const auto* sides = find_sides(options)) {
     json["headrace_figure"] = sides->headrace_figure;
     json["limit_figure"] = sides->limit_figure;
   }
@@ -211,11 +244,23 @@ nlohmann::json to_json(const CompareOptions& options, const CompareResult& resul
     json["p99_headrace"] = p99_us->headrace;
     json["p99_limit"] = p99_us->limit;
   }
+  if (options.secure) {
+    json["plain"] = figure.plain;
+    json["plain_ratio"] = figure.plain_ratio();
+    if (p99_us) {
+      json["p99_plain"] = p99_us->plain;
+      json["p99_plain_ratio"] = p99_us->plain_ratio();
+    }
+  }
   for (const auto& round : result.rounds) {
     nlohmann::json row{{"headrace", round.figure.headrace}, {"limit", round.figure.limit}};
     if (round.p99_us) {
       row["p99_headrace"] = round.p99_us->headrace;
       row["p99_limit"] = round.p99_us->limit;
+    }
+    if (options.secure) {
+      row["plain"] = round.figure.plain;
+      if (round.p99_us) row["p99_plain"] = round.p99_us->plain;
     }
     json["every_round"].push_back(std::move(row));
   }

@@ -1,5 +1,6 @@
 // Headrace beside what the parts could do: both measured in turn, round after round, because the
-// machine drifts; medians of the rounds, and their ratio.
+// machine drifts; medians of the rounds, and their ratio. With `secure`, Headrace and libzmq both
+// use CURVE, and each round also measures Headrace with plain links.
 //
 // measure_compare blocks until it is over. Call from a process that has no threads (see Crew).
 #pragma once
@@ -23,11 +24,14 @@ struct CompareOptions {
   std::size_t size = 100;   // bytes of a payload
   std::uint64_t count = 0;  // of events, round trips or jobs in a round; 0: what each bench takes
   std::filesystem::path directory{"/var/tmp"};  // a scratch folder on the disk to measure
+  bool secure = false;                          // Not for outbox, whose figure involves no link.
 };
 
 struct CompareFigure {
   double headrace = 0, limit = 0;
+  double plain = 0;  // Headrace with plain links. Only a secure comparison measures this figure.
   double ratio() const { return headrace / limit; }
+  double plain_ratio() const { return headrace / plain; }
 };
 
 struct CompareRound {

@@ -10,7 +10,7 @@ namespace headrace::bench {
 Result<PythonEventsOptions> checked(PythonEventsOptions options) {
   const auto& [events, interpreter] = options;
   if (events.subscribers != 1 || events.topics != 1 || events.registrations != 0 ||
-      events.params || !events.where.empty()) {
+      events.params || !events.where.empty() || events.secure) {
     return fail(Code::kInvalid, "with --python there are --size, --count and --pin only");
   }
   auto good = checked(events);

@@ -108,6 +108,7 @@ Result<void> Phases::run_phase(std::string_view what, std::uint64_t jobs, unsign
   starts_ = std::make_unique<Starts>(jobs);
   *times_ = Times{};
   JobsBoard& board = **board_;
+  board.owner.security = Security(options_.secure);
   auto tick = [&] {
     if (!progress_) return;
     const auto steps = workers > 0 ? board.answered + board.ran() : board.answered.load();
@@ -279,6 +280,17 @@ Result<double> measure_adds(const JobsOptions& given, const Progress& progress) 
   return phases.result().adds_per_s;
 }
 
+Result<double> measure_adds_and_runs(const JobsOptions& given, const Progress& progress) {
+  auto options = checked(given);
+  if (!options) return fail(options.error());
+  Phases phases(*options, progress);
+  if (auto state = phases.add_and_run(); !state) return fail(state.error());
+  if (const auto lost = phases.result().lost; lost > 0) {
+    return fail(Code::kInternal, std::to_string(lost) + " jobs were added but did not run");
+  }
+  return phases.result().both_per_s;
+}
+
 nlohmann::json to_json(const JobsOptions& options, const JobsResult& result) {
   nlohmann::json json{
       {"size", options.size},
@@ -292,6 +304,7 @@ nlohmann::json to_json(const JobsOptions& options, const JobsResult& result) {
       {"standing_seconds", static_cast<double>(options.standing_time.count()) / 1e3},
       {"client", options.client},
       {"pin", options.pin},
+      {"secure", options.secure},
       {"directory", options.directory.string()},
       {"adds_per_s", result.adds_per_s},
       {"both_per_s", result.both_per_s},

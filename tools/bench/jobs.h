@@ -33,6 +33,7 @@ struct JobsOptions {
   bool client = false;            // the producer is a client, not the owner itself
   bool pin = false;               // a CPU for each process, where there are two
   std::filesystem::path directory{"/var/tmp"};  // a scratch folder on the disk to measure
+  bool secure = false;                          // The nodes and the client use secure links.
 };
 
 struct JobsResult {
@@ -58,6 +59,8 @@ Result<JobsOptions> checked(JobsOptions options);
 Result<JobsResult> measure_jobs(const JobsOptions& options, const Progress& progress);
 // adds_per_s alone.
 Result<double> measure_adds(const JobsOptions& options, const Progress& progress);
+// both_per_s alone. Fails if a job is lost.
+Result<double> measure_adds_and_runs(const JobsOptions& options, const Progress& progress);
 nlohmann::json to_json(const JobsOptions& options, const JobsResult& result);
 
 }  // namespace headrace::bench

@@ -63,9 +63,11 @@ class Remote final : public Producer {
 
 std::unique_ptr<Producer> producer_of(Node& owner) { return std::make_unique<Embedded>(owner); }
 
-Result<std::unique_ptr<Producer>> producer_at(const std::string& endpoint) {
+Result<std::unique_ptr<Producer>> producer_at(const std::string& endpoint,
+                                              const std::string& credential) {
   ClientOptions options;
   options.endpoint = endpoint;
+  options.credential = credential;
   auto client = Client::connect(std::move(options));
   if (!client) return fail(client.error());
   return std::make_unique<Remote>(std::move(*client));

@@ -27,7 +27,8 @@ class Producer {
 };
 
 std::unique_ptr<Producer> producer_of(Node& owner);  // the owner must outlive it
-Result<std::unique_ptr<Producer>> producer_at(const std::string& endpoint);
+Result<std::unique_ptr<Producer>> producer_at(const std::string& endpoint,
+                                              const std::string& credential);
 
 // Keeps at most `window` adds without an answer. It must end before the producer.
 class Pipeline final {

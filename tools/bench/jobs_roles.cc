@@ -64,7 +64,7 @@ Result<void> own(JobsBoard& board, const JobsOptions& options, const std::string
   node_options.note = [&board](const NodeNote& note) {
     if (note.level == NoteLevel::kWarning && board.over == 0) std::cerr << note.text << '\n';
   };
-  auto node = Node::open(std::move(node_options));
+  auto node = board.owner.security.open(std::move(node_options));
   if (!node) return fail(node.error());
   board.owner_process = getpid();
   board.owner.tell(node->endpoint());
@@ -175,7 +175,9 @@ Result<void> run_roles(JobsBoard& board, Starts& starts, const JobsOptions& opti
     started = crew.start("client", cpu(), [&]() -> Result<void> {
       auto endpoint = board.owner.wait();
       if (!endpoint) return fail(endpoint.error());
-      auto producer = producer_at(*endpoint);
+      auto credential = board.owner.security.new_credential();
+      if (!credential) return fail(credential.error());
+      auto producer = producer_at(*endpoint, *credential);
       if (!producer) return fail(producer.error());
       return lead_from(board, **producer, workers, lead);
     });

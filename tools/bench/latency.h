@@ -18,6 +18,7 @@ struct LatencyOptions {
   std::size_t size = 100;        // bytes of a payload, 1 to 64 MiB
   std::uint32_t count = 20'000;  // round trips, after a tenth as many that are not counted
   bool pin = false;              // a CPU for each process, where there are two
+  bool secure = false;           // The nodes use secure links.
 };
 
 struct LatencyResult {

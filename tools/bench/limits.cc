@@ -70,6 +70,7 @@ nlohmann::json to_json(const LimitsOptions& options, const LimitsResult& result)
           {"disk_time_ms", options.disk_time.count()},
           {"directory", options.directory.string()},
           {"pin", options.pin},
+          {"secure", options.secure},
           {"zmq_push_pull_per_s", result.zmq_push_pull_per_s},
           {"zmq_pub_sub_8_per_s", result.zmq_pub_sub_8_per_s},
           {"zmq_rtt_p50_us", result.zmq_rtt.p50_us},

@@ -25,6 +25,7 @@ struct LimitsOptions {
   Millis disk_time{2000};              // for each figure of the disk
   std::filesystem::path directory{"/var/tmp"};  // a scratch folder on the disk to measure
   bool pin = true;                              // a CPU for each process, where there are two
+  bool secure = false;                          // libzmq uses CURVE.
 };
 
 struct RoundTrip {

@@ -2,6 +2,7 @@
 #include <zmq.hpp>
 
 #include "tools/bench/limits.h"
+#include "tools/bench/security.h"
 #include "tools/bench/stats.h"
 
 namespace headrace::bench {
@@ -15,9 +16,15 @@ constexpr Millis kZmqStart{10'000};  // for all roles to be there
 // an empty message: shows a subscriber that its subscription stands
 constexpr char kWarmUpMessage[] = "";
 
-struct ZmqBoard {
+struct ZmqListener {
+  trust::Key key{};  // The public CURVE key of a secure listener. It is set before `port`.
   std::atomic<std::uint32_t> port{0};
+};
+
+struct ZmqBoard {
+  ZmqListener listener;
   std::atomic<std::uint32_t> ready{0};
+  std::atomic<std::uint32_t> done{0};  // Receivers that have all messages.
   std::array<Tally, kMaxZmqSubscribers> tallies{};
 };
 
@@ -36,31 +43,52 @@ zmq::socket_t make_socket(zmq::context_t& context, zmq::socket_type type,
   return socket;
 }
 
-// Binds a free port and tells the others.
-void bind(zmq::socket_t& socket, std::atomic<std::uint32_t>& port) {
-  socket.bind("tcp://127.0.0.1:*");
-  std::string endpoint = socket.get(zmq::sockopt::last_endpoint);
-  port = static_cast<std::uint32_t>(std::stoul(endpoint.substr(endpoint.rfind(':') + 1)));
+// Gives the socket a new CURVE key pair, and returns the public key.
+trust::Key set_new_curve_keys(zmq::socket_t& socket) {
+  const trust::Key secret = random_key();
+  const trust::Key key = trust::public_key_of(secret);
+  socket.set(zmq::sockopt::curve_secretkey, trust::bytes_of(secret));
+  socket.set(zmq::sockopt::curve_publickey, trust::bytes_of(key));
+  return key;
 }
 
-Result<void> connect(zmq::socket_t& socket, const std::atomic<std::uint32_t>& port) {
+// Binds a free port and tells the others.
+void bind(zmq::socket_t& socket, ZmqListener& listener, const LimitsOptions& options) {
+  if (options.secure) {
+    listener.key = set_new_curve_keys(socket);
+    socket.set(zmq::sockopt::curve_server, true);
+  }
+  socket.bind("tcp://127.0.0.1:*");
+  std::string endpoint = socket.get(zmq::sockopt::last_endpoint);
+  listener.port = static_cast<std::uint32_t>(std::stoul(endpoint.substr(endpoint.rfind(':') + 1)));
+}
+
+Result<void> connect(zmq::socket_t& socket, const ZmqListener& listener,
+                     const LimitsOptions& options) {
+  const auto& port = listener.port;
   if (auto there = await(port, 1, kZmqStart, "the other side to bind"); !there) return there;
+  if (options.secure) {
+    set_new_curve_keys(socket);
+    socket.set(zmq::sockopt::curve_serverkey, trust::bytes_of(listener.key));
+  }
   socket.connect("tcp://127.0.0.1:" + std::to_string(port.load()));
   return {};
 }
 
-Result<void> send_all(zmq::socket_t& socket, const LimitsOptions& options) {
+Result<void> send_all(zmq::socket_t& socket, const LimitsOptions& options, const ZmqBoard& board,
+                      unsigned receivers) {
   std::string body(options.size, 'x');
   for (std::uint64_t i = 0; i < options.messages; ++i) {
     if (!socket.send(zmq::buffer(body))) return fail(Code::kTimeout, "nobody takes the messages");
   }
-  return {};
+  // The socket stays open until all has arrived, however far the receivers are behind.
+  return await(board.done, receivers, kZmqCase, "the receivers to finish");
 }
 
 // Counts messages of the right size until all have come. Empty ones are warm-up: the first is
 // answered on `ready`.
 Result<void> receive_all(zmq::socket_t& socket, const LimitsOptions& options, Tally& tally,
-                         std::atomic<std::uint32_t>& ready) {
+                         ZmqBoard& board) {
   zmq::message_t message;
   bool warm = false;
   while (tally.count.load(std::memory_order_relaxed) < options.messages) {
@@ -69,7 +97,7 @@ Result<void> receive_all(zmq::socket_t& socket, const LimitsOptions& options, Ta
                                       std::to_string(options.messages) + " messages came");
     }
     if (message.size() == 0) {
-      if (!std::exchange(warm, true)) ++ready;
+      if (!std::exchange(warm, true)) ++board.ready;
       continue;
     }
     if (message.size() != options.size)
@@ -77,6 +105,7 @@ Result<void> receive_all(zmq::socket_t& socket, const LimitsOptions& options, Ta
     tally.hit();
   }
   tally.end();
+  ++board.done;
   return {};
 }
 
@@ -97,7 +126,7 @@ Result<void> publish(ZmqBoard& board, const LimitsOptions& options, unsigned sub
   zmq::context_t context;
   zmq::socket_t socket = make_socket(context, zmq::socket_type::pub, kIdle);
   socket.set(zmq::sockopt::xpub_nodrop, true);
-  bind(socket, board.port);
+  bind(socket, board.listener, options);
   // Subscriptions travel by themselves: send into the void until every subscriber has heard
   // something.
   std::int64_t deadline = now_ns() + Nanos(kZmqStart).count();
@@ -106,18 +135,19 @@ Result<void> publish(ZmqBoard& board, const LimitsOptions& options, unsigned sub
     if (!socket.send(zmq::buffer(kWarmUpMessage, 0)))
       return fail(Code::kTimeout, "nobody takes the messages");
   }
-  return send_all(socket, options);
+  return send_all(socket, options, board, subscribers);
 }
 
 struct RoundTripBoard {
-  std::atomic<std::uint32_t> port{0}, done{0};
+  ZmqListener listener;
+  std::atomic<std::uint32_t> done{0};
   std::array<std::int64_t, kMaxSamples> samples_ns{};
 };
 
-Result<void> echo(RoundTripBoard& board) {
+Result<void> echo(RoundTripBoard& board, const LimitsOptions& options) {
   zmq::context_t context;
   zmq::socket_t socket = make_socket(context, zmq::socket_type::router);
-  bind(socket, board.port);
+  bind(socket, board.listener, options);
   zmq::message_t route, body;
   for (;;) {
     if (!socket.recv(route) || !socket.recv(body)) return fail(Code::kTimeout, "no request came");
@@ -132,7 +162,7 @@ Result<void> echo(RoundTripBoard& board) {
 Result<void> ping(RoundTripBoard& board, const LimitsOptions& options) {
   zmq::context_t context;
   zmq::socket_t socket = make_socket(context, zmq::socket_type::dealer, kIdle);
-  if (auto connected = connect(socket, board.port); !connected) return connected;
+  if (auto connected = connect(socket, board.listener, options); !connected) return connected;
   std::string body(options.size, 'x');
   zmq::message_t answer;
   std::uint32_t warm_up = options.round_trips / 10;
@@ -159,15 +189,15 @@ Result<double> measure_push_pull(const LimitsOptions& given, const Progress& pro
   auto receiving = crew.start("receiver", cpu(*options, 1), [&]() -> Result<void> {
     zmq::context_t context;
     zmq::socket_t socket = make_socket(context, zmq::socket_type::pull);
-    bind(socket, board->port);
-    return receive_all(socket, *options, board->tallies[0], board->ready);
+    bind(socket, board->listener, *options);
+    return receive_all(socket, *options, board->tallies[0], *board);
   });
   if (!receiving) return fail(receiving.error());
   auto sending = crew.start("sender", cpu(*options, 0), [&]() -> Result<void> {
     zmq::context_t context;
     zmq::socket_t socket = make_socket(context, zmq::socket_type::push, kIdle);
-    if (auto connected = connect(socket, board->port); !connected) return connected;
-    return send_all(socket, *options);
+    if (auto connected = connect(socket, board->listener, *options); !connected) return connected;
+    return send_all(socket, *options, *board, 1);
   });
   if (!sending) return fail(sending.error());
   return finish(crew, *board, 1, *options, "libzmq PUSH/PULL", progress);
@@ -189,8 +219,10 @@ Result<double> measure_pub_sub(const LimitsOptions& given, unsigned subscribers,
           zmq::context_t context;
           zmq::socket_t socket = make_socket(context, zmq::socket_type::sub);
           socket.set(zmq::sockopt::subscribe, "");
-          if (auto connected = connect(socket, board->port); !connected) return connected;
-          return receive_all(socket, *options, board->tallies[i], board->ready);
+          if (auto connected = connect(socket, board->listener, *options); !connected) {
+            return connected;
+          }
+          return receive_all(socket, *options, board->tallies[i], *board);
         });
     if (!started) return fail(started.error());
   }
@@ -205,7 +237,8 @@ Result<RoundTrip> measure_round_trip(const LimitsOptions& given, const Progress&
   if (!options) return fail(options.error());
   Shared<RoundTripBoard> board;
   Crew crew;
-  if (auto started = crew.start("echo", cpu(*options, 1), [&] { return echo(*board); }); !started) {
+  if (auto started = crew.start("echo", cpu(*options, 1), [&] { return echo(*board, *options); });
+      !started) {
     return fail(started.error());
   }
   if (auto started = crew.start("ping", cpu(*options, 0), [&] { return ping(*board, *options); });

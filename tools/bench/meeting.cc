@@ -23,7 +23,7 @@ Result<Node> join(const MeetingPoint& point) {
   if (!endpoint) return fail(endpoint.error());
   NodeOptions options;
   options.join = {*endpoint};
-  auto node = Node::open(std::move(options));
+  auto node = point.security.open(std::move(options));
   if (!node) return node;
   if (auto ready = node->wait_ready(kStart); !ready) return fail(ready.error());
   return node;

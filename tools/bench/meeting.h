@@ -11,6 +11,7 @@
 #include "headrace/limits/messages.h"
 #include "headrace/node.h"
 #include "headrace/time.h"
+#include "tools/bench/security.h"
 
 namespace headrace::bench {
 
@@ -20,6 +21,7 @@ inline constexpr Millis kCase{600'000};  // no measurement takes longer
 struct MeetingPoint {
   std::array<char, limits::kEndpointBytes + 1> endpoint{};
   std::atomic<std::uint32_t> told{0};
+  Security security{};  // Of all nodes that meet here. Set it before the roles start.
 
   void tell(const std::string& where);
   Result<std::string> wait() const;

@@ -5,6 +5,7 @@ echoed, that nothing was lost, and that nothing is left behind.
 """
 
 import json
+import math
 import os
 import pathlib
 import signal
@@ -229,8 +230,10 @@ def compare():
     def check(folder):
         for what, count in ("events", 2000), ("fanout", 1000), ("latency", 50), ("jobs", 500), ("outbox", 500):
             report = measure("compare", what, "--rounds", "2", "--count", str(count), "--dir", folder)
-            expect(report, {"what": what, "rounds": 2, "size": 100, "count": count},
+            expect(report, {"what": what, "rounds": 2, "size": 100, "count": count, "secure": False},
                    ["ratio", "headrace", "limit"])
+            assert "plain" not in report
+            assert what != "jobs" or report["headrace_figure"] == "adds_per_s"
             assert abs(report["ratio"] - report["headrace"] / report["limit"]) < 1e-9
             rounds = report["every_round"]
             assert len(rounds) == 2
@@ -242,6 +245,57 @@ def compare():
                 middle = sum(each[side] for each in rounds) / 2
                 assert abs(report[side] - middle) <= 1e-9 * middle
     in_scratch(check)
+
+
+def join():
+    for secure in False, True:
+        report = measure("join", "--count", "2", *(["--secure"] if secure else []))
+        expect(report, {"count": 2, "secure": secure}, ["p50_ms"])
+        assert report["p50_ms"] <= report["most_ms"]
+
+
+def secure():
+    """A benchmark fails if one of its nodes reports another mode, so a figure proves the mode."""
+    def check(folder):
+        report = measure("events", "--secure", "--count", "200", "--size", "65536")
+        expect(report, {"secure": True, "lost": 0}, ["delivered_per_s"])
+        expect(measure("latency", "--secure", "--count", "20"), {"secure": True}, ["p50_us"])
+        report = measure("jobs", "--secure", "--client", "--count", "200", "--starts", "5", "--dir", folder)
+        expect(report, {"secure": True, "client": True, "lost": 0}, ["both_per_s"])
+        report = measure("limits", "--secure", "--count", "1000", "--round-trips", "20",
+                         "--disk-seconds", "0.05", "--dir", folder)
+        expect(report, {"secure": True}, ["zmq_push_pull_per_s", "zmq_pub_sub_8_per_s", "zmq_rtt_p50_us"])
+    in_scratch(check)
+
+
+def compare_secure():
+    def check(folder):
+        for what, count, figure in (("events", 2000, "delivered_per_s"), ("latency", 50, "p50_us"),
+                                    ("jobs", 500, "both_per_s")):
+            report = measure("compare", what, "--secure", "--rounds", "1", "--count", str(count), "--dir", folder)
+            expect(report, {"what": what, "secure": True, "headrace_figure": figure}, ["headrace", "plain", "limit"])
+            [only_round] = report["every_round"]
+            for prefix in ("", "p99_") if what == "latency" else ("",):
+                ours, plain, limit = (report[prefix + side] for side in ("headrace", "plain", "limit"))
+                assert only_round[prefix + "plain"] == plain
+                assert math.isclose(report[prefix + "plain_ratio"], ours / plain)
+                assert math.isclose(report[prefix + "ratio"], ours / limit)
+    in_scratch(check)
+
+
+def user_credentials():
+    """The user's files are damaged here, so a node or a client that read them would fail."""
+    with tempfile.TemporaryDirectory() as home:
+        configuration = pathlib.Path(home, "headrace")
+        configuration.mkdir()
+        (configuration / "credential").write_text("hrc1_damaged")
+        (configuration / "revoked").mkdir()
+        os.environ.update(HOME=home, XDG_CONFIG_HOME=home, HEADRACE_CREDENTIAL="hrc1_damaged", HEADRACE_MIGRATE="1")
+        for secure in False, True:
+            report = measure("jobs", "--client", "--count", "100", "--starts", "2", "--dir", home,
+                             *(["--secure"] if secure else []))
+            expect(report, {"secure": secure, "lost": 0}, ["both_per_s"])
+        assert sorted(path.name for path in pathlib.Path(home).rglob("*")) == ["credential", "headrace", "revoked"]
 
 
 def table():
@@ -257,6 +311,11 @@ def bad_input():
         ([], ["which command"]),
         (["compare"], ["WHAT is missing"]),
         (["compare", "speed"], ["speed", "fanout"]),
+        (["compare", "outbox", "--secure"], ["outbox", "--secure"]),
+        (["events", "--stall", "--secure"], ["--secure", "--stall"]),
+        (["events", "--python", "--secure"], ["--python"]),
+        (["jobs", "--python", "--secure"], ["--secure", "--python"]),
+        (["join", "--count", "0"], ["count 0"]),
         (["events", "--size", "0"], ["size 0"]),
         (["events", "--size", str((64 << 20) + 1)], ["size 67108865"]),
         (["events", "--subscribers", "-1"], ["subscribers -1"]),
@@ -284,5 +343,5 @@ def bad_input():
 CHECKS = {check.__name__: check
           for check in (limits, events, stall, stall_in_the_background, killed, latency, jobs, jobs_by_client,
                         jobs_standing, backlog, turns, outbox, relay, travel, schedules, idle, mesh, mesh_restart,
-                        compare, table, bad_input)}
+                        compare, table, bad_input, join, secure, compare_secure, user_credentials)}
 CHECKS[sys.argv[2]]()
