@@ -29,6 +29,7 @@ struct MemberRow {
     member.since = now - std::clamp<Millis>(age, Millis{0}, std::chrono::hours{24 * 365 * 10});
     f.span(member.round_trip);
     if (f.more()) f.span(member.clock_skew);
+    f.later(member.security, Bytes("plain")).later(member.credential, Bytes());
   }
 };
 

@@ -14,6 +14,7 @@
 #include "headrace/job.h"
 #include "headrace/limits/fields.h"
 #include "headrace/limits/messages.h"
+#include "headrace/limits/security.h"
 #include "headrace/member.h"
 #include "headrace/metric.h"
 #include "headrace/published.h"
@@ -39,12 +40,21 @@ struct Greeting {
   bool has_store = false;
   bool has_queues = false;   // not so release 0.1
   bool has_metrics = false;  // not so releases 0.1 and 0.2
+  // Releases 0.1 and 0.2 have neither the call Revoke nor the fields below, which Listening explains.
+  bool has_security = false;
+  std::string listen_host{};
+  bool lan = false;
+  std::string security = "plain";
+  std::vector<std::uint32_t> admitted_users{};
 
   template <typename Fields>
   void fields(Fields& f) {
     f.id(id).number(incarnation).text(name, limits::kNameBytes).text(cluster, limits::kNameBytes);
     f.text(data_endpoint, limits::kEndpointBytes).flag(has_store).later(has_queues, false);
-    f.later(has_metrics, false);
+    f.later(has_metrics, false).later(has_security, false);
+    if (!has_security) return;
+    f.text(listen_host, limits::kEndpointBytes).flag(lan).text(security, limits::kNameBytes);
+    f.numbers(admitted_users, limits::kAllowedUsers + 2, UINT32_MAX);  // With its own user and root.
   }
 };
 

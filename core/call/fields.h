@@ -107,6 +107,11 @@ class Put final {
     for (const auto& value : values) writer_.text(value);
     return wrote(writer_);
   }
+  Put& bins(const std::vector<Bytes>& values, std::size_t, std::size_t) {
+    writer_.array(values.size());
+    for (const auto& value : values) writer_.bin(value);
+    return wrote(writer_);
+  }
   Put& params(const ParamSet& value) { return bin(encode(value).value_or(Bytes{}), 0); }
   Put& params(const std::optional<ParamSet>& value) {
     return value ? params(*value) : wrote(writer_.nil());
@@ -287,6 +292,11 @@ class Get final {
   Get& texts(std::vector<std::string>& values, std::size_t max, std::size_t bytes) {
     for (auto left = next().array(max); left > 0 && in_.ok(); --left)
       values.emplace_back(in_.text(bytes));
+    return *this;
+  }
+  Get& bins(std::vector<Bytes>& values, std::size_t max, std::size_t bytes) {
+    for (auto left = next().array(max); left > 0 && in_.ok(); --left)
+      values.emplace_back(in_.bin(bytes));
     return *this;
   }
   Get& params(ParamSet& value) {

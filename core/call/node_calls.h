@@ -10,8 +10,10 @@
 #include "core/call/action.h"
 #include "core/call/answers.h"
 #include "core/call/fields.h"
+#include "core/trust/revocations.h"
 #include "core/wire/settings.h"
 #include "headrace/limits/fields.h"
+#include "headrace/limits/security.h"
 
 namespace headrace::call {
 
@@ -90,6 +92,21 @@ struct ReadMetrics {
   template <typename Fields>
   void fields(Fields& f) {
     f.id(node);
+  }
+};
+
+// Releases 0.1 and 0.2 ignore this call, so a caller also checks Greeting::has_security.
+struct Revoke {
+  static constexpr Kind kKind{126};
+  static constexpr Server kServer = Server::kNode;
+  static constexpr Action kAction = Action::kManage;
+  static constexpr bool kChanges = true;
+  using Answer = Nothing;
+  std::vector<Bytes> revocations{};
+
+  template <typename Fields>
+  void fields(Fields& f) {
+    f.bins(revocations, limits::kRevocations, trust::kRevocationBytes);
   }
 };
 

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "core/job/job_intake.h"
+#include "core/trust/mode.h"
 #include "headrace/bytes.h"
 #include "headrace/error.h"
 
@@ -20,6 +21,8 @@ struct NodeAdvert {
   BytesView declared{};            // schedules: core/schedule/declared.h
   BytesView declared_hashes{};     // of their definitions and handlers
   BytesView durables{};            // the records of its durable registrations: advertised_durables.h
+  BytesView credential{};          // The name of its credential. If empty, `security` is not sent.
+  trust::Mode security = trust::Mode::kPlain;
 };
 
 Bytes encode_advert(const NodeAdvert& advert);

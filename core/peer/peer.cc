@@ -171,6 +171,7 @@ TurnOutput Peer::end_turn(const Now& now) {
   follow_listening();
   if (now.mono >= node_.advert_at) publish_advert();
   follow_membership();
+  revocations_.end_turn();
   router_.end_turn(node_.members_changed || was_ready_ != node_.membership.ready());
   declarations_.end_turn(!node_.closing && !(engine_ && store()->retired));
   intake_.end_turn(turn_);
@@ -203,7 +204,8 @@ TurnOutput Peer::end_turn(const Now& now) {
 MonoTime Peer::next_timer(const Now& now) const {
   if (resumes_ || node_.advert_at <= now.mono) return now.mono;
   return std::min({node_.membership.next_timer(), intake_.next_timer(), router_.next_timer(), node_.advert_at,
-                   std::max(declarations_.next_timer(), now.mono), engine_ ? engine_->next_timer(now) : kNever});
+                   std::max(declarations_.next_timer(), now.mono), revocations_.next_timer(),
+                   engine_ ? engine_->next_timer(now) : kNever});
 }
 
 // --- What it knows.

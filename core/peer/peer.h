@@ -20,7 +20,9 @@
 #include "core/context/node_context.h"
 #include "core/job/job_intake.h"
 #include "core/peer/commit_gate.h"
+#include "core/peer/member_security.h"
 #include "core/peer/ping_figures.h"
+#include "core/peer/revocation_exchange.h"
 #include "core/peer/schedule_declarations.h"
 #include "core/router/call_router.h"
 
@@ -147,6 +149,7 @@ class Peer final : private NodePort {
   Result<Answer> answer(const Caller& caller, call::ListRegistrations& call) const;
   Result<Answer> answer(const Caller& caller, call::ReadMetrics& call) const;
   Result<Answer> answer(const Caller& caller, call::ViewQueues& call) const;
+  Result<Answer> answer(const Caller& caller, call::Revoke& call);
   Result<Answer> answer(const Caller& caller, call::Subscribe& call);
   Result<Answer> answer(const Caller& caller, call::Unsubscribe& call);
 
@@ -156,6 +159,8 @@ class Peer final : private NodePort {
   CallRouter router_{node_, *this};
   std::unique_ptr<StoreEngine> engine_;  // with a store
   ScheduleDeclarations declarations_{node_, router_};
+  RevocationExchange revocations_{node_};
+  MemberSecurity member_security_{node_};
   CommitGate gate_;
 
   AfterQueue<Continuation> later_;

@@ -77,6 +77,10 @@ void Peer::on_frame(const Now& now, wire::Lane, BytesView client, BytesView fram
 }
 
 bool Peer::on_node_mail(const NodeId& from, Incarnation life, wire::Kind kind, wire::Reader& in) {
+  if (kind == wire::Kind::kRevocations) {
+    revocations_.receive(from, in);
+    return true;
+  }
   if (StoreEngine::takes(kind)) return !engine_ || engine_->receive(from, life, kind, in);
   if (!is_call_kind(kind)) return on_job_mail(from, life, kind, in);
   follow_listening();

@@ -83,12 +83,14 @@ void Peer::follow(const MemberChanged& change) {
   const Liveness liveness = liveness_of(change);
   if (liveness == Liveness::kUp) {
     reach(id);
+    revocations_.on_met(id);
     if (node_.membership.find(id)->about().has_store) router_.on_reachable(id);
   } else if (liveness == Liveness::kDown) {
     intake_.on_dead(id);
     node_.events.remove_member(id);
   } else if (liveness == Liveness::kForgotten) {
     pings_.erase(id);
+    member_security_.forget(id);
     router_.on_forgotten(id);
     intake_.forget(turn_, id);
   }
@@ -110,6 +112,7 @@ void Peer::follow(const MemberRestarted& restart) {
   router_.payloads().forget(Bytes(restart.id.raw()));  // the next life numbers them anew
   if (!node_.is_live(restart.id)) return;
   reach(restart.id);
+  revocations_.on_met(restart.id);
   router_.on_reachable(restart.id);
 }
 
@@ -123,6 +126,7 @@ void Peer::follow(const AdvertChanged& change) {
     return turn_.note(LogCode::warning("member.metadata_invalid"),
                       "ignoring an update from node " + change.id.hex() + ": " + advert.error().message);
   node_.declared.set(change.id, advert->declared, advert->declared_hashes);
+  member_security_.on_advert(*member, *advert);
   router_.on_advert(change.id, *advert);
   if (engine_) engine_->on_advert(change.id, *advert);
   node_.events.set_member(change.id, member->life->incarnation, advert->registrations);
@@ -133,7 +137,8 @@ void Peer::publish_advert() {
   node_.advert_at = kNever;
   const auto declared = node_.declared.advert(), hashes = node_.declared.advert_hashes();
   const auto durables = engine_ ? advertise_durables(store()->settings, config.id) : Bytes{};
-  NodeAdvert advert{intake_.adverts(), registrations_, config.cores, node_.hears_jobs, node_.jobs_travel, {}, declared, hashes, durables};
+  NodeAdvert advert{intake_.adverts(), registrations_, config.cores, node_.hears_jobs, node_.jobs_travel, {}, declared, hashes, durables,
+                    config.credential, config.security};
   if (engine_) advert.succeeds = engine_->succeeds();
   node_.membership.set_advert(turn_.mono, encode_advert(advert));
   if (!engine_) return;
@@ -159,6 +164,7 @@ std::vector<Member> Peer::members(const Now& now) const {
       row.round_trip = pings->second.round_trip();
       row.clock_skew = pings->second.clock_skew();
     }
+    member_security_.describe(row);
     rows.push_back(std::move(row));
   }
   return rows;

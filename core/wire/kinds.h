@@ -24,6 +24,9 @@ enum class Kind : std::uint8_t {
   kAdvert = 14,
   kAdvertEdits = 15,
 
+  // Between nodes with a credential, control lane: core/peer/revocation_exchange.h.
+  kRevocations = 16,
+
   // Windows of job queues.
   kAnnounce = 20,     // owner to consumer, control
   kWindowState = 21,  // consumer to owner, control

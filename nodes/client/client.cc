@@ -11,6 +11,7 @@
 #include "core/settings/settings_table.h"
 #include "core/value/value_codec.h"
 #include "headrace/limits/messages.h"
+#include "headrace/limits/security.h"
 #include "headrace/topic.h"
 #include "nodes/client/connection.h"
 #include "nodes/control/job_failure.h"
@@ -68,6 +69,11 @@ Result<Client> Client::connect(ClientOptions options) {
 const NodeId& Client::node() const { return connection_->greeting().id; }
 const std::string& Client::node_name() const { return connection_->greeting().name; }
 const std::string& Client::cluster() const { return connection_->greeting().cluster; }
+
+Listening Client::listening() const {
+  const Greeting& node = connection_->greeting();
+  return {node.listen_host, node.lan, node.security, node.admitted_users};
+}
 
 Result<void> Client::add_async(JobSpec spec, std::function<void(Result<JobId>)> done,
                                Millis timeout) {
@@ -240,6 +246,21 @@ Result<std::vector<RegistrationInfo>> Client::registrations(Millis timeout) {
 
 Result<std::vector<Metric>> Client::metrics(std::string_view node, Millis timeout) {
   return read_metrics(*connection_, node, timeout);
+}
+
+Result<void> Client::revoke(std::vector<Bytes> revocations, Millis timeout) {
+  if (revocations.size() > limits::kRevocations) {
+    return fail(Code::kInvalid, std::to_string(revocations.size()) +
+                                    " revocations in one call; the limit is " +
+                                    std::to_string(limits::kRevocations));
+  }
+  for (const Bytes& revocation : revocations) {
+    if (revocation.size() == trust::kRevocationBytes) continue;
+    return fail(Code::kInvalid, "invalid revocation: it has " + std::to_string(revocation.size()) +
+                                    " bytes instead of " + std::to_string(trust::kRevocationBytes));
+  }
+  const auto done = ask(*connection_, call::Revoke{std::move(revocations)}, timeout);
+  return done ? Result<void>{} : fail(done.error());
 }
 
 // --- What a daemon keeps.

@@ -138,6 +138,11 @@ Result<void> Connection::call(Request request) {
     if (online_ && !hello_.has_metrics && std::holds_alternative<call::ReadMetrics>(request.call)) {
       return fail(call::has_no_metrics(hello_.name));
     }
+    if (online_ && !hello_.has_security && std::holds_alternative<call::Revoke>(request.call)) {
+      return fail(Code::kInvalid, "node " + hello_.name +
+                                      " runs release 0.1 or 0.2, which has no revocations; connect "
+                                      "to a node that has a credential");
+    }
     const auto number = ++last_call_;
     pending_bytes_ += bytes;
     due_.emplace(std::min(request.deadline, Steady::now() + kRepeat + request.patience), number);

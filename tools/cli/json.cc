@@ -25,7 +25,9 @@ Json to_json(const Member& member) {
           {"round_trip_us", member.round_trip ? Json(member.round_trip->count()) : Json(nullptr)},
           {"clock_skew_ms", member.clock_skew
                                 ? Json(static_cast<double>(member.clock_skew->count()) / 1'000)
-                                : Json(nullptr)}};
+                                : Json(nullptr)},
+          {"security", member.security},
+          {"credential", member.credential}};
 }
 
 Json to_json(const Reply& reply) {

@@ -1,4 +1,5 @@
 // `headrace members`: the nodes that a node knows, once or as they change.
+#include <algorithm>
 #include <csignal>
 #include <iostream>
 
@@ -59,6 +60,15 @@ void print_table(const std::vector<Member>& members) {
     rows.push_back({cell(member.name), cell(member.state), age(member.since), round_trip(member),
                     clock_skew(member), cell(member.endpoint), member.id.hex(),
                     std::to_string(member.advert_version), cell(tags_of(member))});
+  }
+  if (std::ranges::any_of(members, [](const Member& one) { return !one.credential.empty(); })) {
+    rows[0].insert(rows[0].end() - 1, {"SECURITY", "CREDENTIAL"});
+    for (std::size_t i = 0; i < members.size(); ++i) {
+      const Member& member = members[i];
+      auto& row = rows[i + 1];
+      row.insert(row.end() - 1,
+                 {cell(member.security), member.credential.empty() ? "-" : cell(member.credential)});
+    }
   }
   std::cout << table(rows);
 }

@@ -217,6 +217,7 @@ class Machine final {
   void act(ServeCall&) {}
   void act(MembersChanged&) {}
   void act(ReadyNow&) {}
+  void act(RevocationsChanged&) {}
   void act(IncarnationNeeded& action);
   void act(Note& action);
   void watch(const NodeId& to, BytesView message);

@@ -236,6 +236,14 @@ class Member:
     def clock_skew(self) -> float | None:
         """How far the member's clock is ahead of this node's, or `None` if not measured."""
 
+    @property
+    def security(self) -> str:
+        """The member's mode: `plain`, `plain+migrate`, `secure+migrate`, `secure` or `unknown`."""
+
+    @property
+    def credential(self) -> str:
+        """The name of the member's credential, or an empty string if the member has none."""
+
 class RegistrationInfo:
     """A registration's options, and its counters since it was made."""
 

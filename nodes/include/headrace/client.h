@@ -169,9 +169,9 @@ class Client {
 
   // Passes revocations that the cluster's authority has signed to the node, which tells all
   // members. Blocks until the node has cut the revoked credentials off. A repeated call has no
-  // effect. kForbidden: a revocation is from another authority. kInvalid: the node has no
-  // credential. kFull: 512 credentials (limits::kRevocations) have been revoked. After an error the
-  // node still keeps the valid revocations of the list.
+  // effect. kForbidden: a revocation is from another authority. kFull: 512 credentials
+  // (limits::kRevocations) have been revoked. After these two errors the node still keeps the other
+  // revocations of the list. kInvalid: the node has no credential, or the list is malformed.
   Result<void> revoke(std::vector<Bytes> revocations, Millis timeout = Millis{10000});
 
   // Stores a registration in a daemon, which runs the registration's action for each event. Blocks
