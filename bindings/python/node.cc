@@ -18,6 +18,7 @@
 #include "bindings/python/docstrings.h"
 #include "bindings/python/durable.h"
 #include "bindings/python/errors.h"
+#include "bindings/python/hidden_arguments.h"
 #include "bindings/python/jobs.h"
 #include "bindings/python/queues.h"
 #include "bindings/python/registrations.h"
@@ -36,24 +37,35 @@ struct ConsumerObject {
   Consumer handle;
 };
 
-std::vector<std::string> to_endpoints(const py::object& join) {
-  if (PyUnicode_Check(join.ptr())) return {std::string(to_text(join, "join"))};
-  std::vector<std::string> endpoints;
-  for (const auto& endpoint : join) endpoints.emplace_back(to_text(endpoint, "join"));
-  return endpoints;
+std::vector<std::string> one_or_more_texts(const py::object& given, const char* what) {
+  if (PyUnicode_Check(given.ptr())) return {std::string(to_text(given, what))};
+  std::vector<std::string> texts;
+  for (const auto& text : given) texts.emplace_back(to_text(text, what));
+  return texts;
+}
+
+// A str is a path or the text of a credential. No error quotes the value.
+std::string to_credential(const py::object& given) {
+  if (!py::hasattr(given, "__fspath__")) return text_or_empty(given, "credential");
+  return py::module_::import("os").attr("fsencode")(given).cast<std::string>();
 }
 
 NodeObject open(const py::object& name, const std::optional<std::filesystem::path>& data,
                 const py::object& listen, const py::object& join, const py::object& owner,
                 const py::object& cluster, const py::object& tags, bool insecure, bool lan,
                 bool beacon, const py::object& keep_results, const py::object& keep_results_count,
-                const py::object& parallel, bool moved) {
+                const py::object& parallel, bool moved, const py::object& credential, bool migrate,
+                bool is_private, const py::object& allow_users) {
   NodeOptions options;
+  options.credential = to_credential(credential);
+  options.migrate = migrate;
+  options.is_private = is_private;
+  options.allow_users = one_or_more_texts(allow_users, "allow_users");
   options.moved = moved;
   options.name = text_or_empty(name, "name");
   if (data) options.data = *data;
   options.listen = text_or_empty(listen, "listen");
-  options.join = to_endpoints(join);
+  options.join = one_or_more_texts(join, "join");
   options.owner = text_or_empty(owner, "owner");
   options.cluster = to_text(cluster, "cluster");
   options.tags = to_texts(tags, "tags");
@@ -255,7 +267,8 @@ void bind_life(NodeClass& node) {
            py::arg("cluster") = "default", py::arg("tags") = py::none(),
            py::arg("insecure") = false, py::arg("lan") = false, py::arg("beacon") = true,
            py::arg("keep_results") = 86'400, py::arg("keep_results_count") = 250'000, py::arg("parallel") = py::none(),
-           py::arg("moved") = false)
+           py::arg("moved") = false, py::arg("credential") = py::none(), py::arg("migrate") = false,
+           py::arg("private") = false, py::arg("allow_users") = py::tuple())
       .def(
           "close", close_node, py::arg("drain") = 5.0, py::kw_only(), py::arg("hand_over").noconvert() = false,
           py::arg("retire").noconvert() = false)
@@ -318,6 +331,7 @@ void bind_node(py::module_& module) {
   bind_handles(module);
   NodeClass node(module, "Node", class_docstring("Node"));
   bind_life(node);
+  hide_constructor_arguments(node);
   bind_events(node);
   bind_registrations(module, node);
   bind_publish(node);

@@ -122,8 +122,8 @@ class Node:
         owner: The endpoint of the owner node. By default, the first seed that has a store.
         cluster: The cluster name. Nodes of other clusters are ignored.
         tags: Labels that other nodes see, and that a queue's `nodes` option selects by.
-        insecure: Allows listening beyond loopback, without authentication or encryption.
-        lan: Listens on all interfaces. Needs `insecure`.
+        insecure: Listens in plain text on any address, without authentication or encryption.
+        lan: Listens on all interfaces. Needs a credential, or `insecure`.
         beacon: Discovers your user's nodes on this machine, or with `lan` the nodes on the network.
         keep_results: How long succeeded jobs are retained. Other finished jobs stay for a week, or
             for this long if it is longer.
@@ -131,11 +131,19 @@ class Node:
         parallel: The most job handlers that run at once, over all consumers. By default, no limit.
         moved: Skips the start-up hold of a moved or restored data directory. Pass it only if no
             other copy runs.
+        credential: The path or the text of a credential. By default, `HEADRACE_CREDENTIAL`, or else
+            the credential that `headrace pair` has stored. A node on loopback uses only a
+            credential that this argument or the variable names.
+        migrate: Also connects to nodes that listen in plain text, during a rolling upgrade.
+        private: Makes a node that listens in plain text refuse the other users of this machine,
+            except root and `allow_users`.
+        allow_users: The names or numeric IDs of other users to admit. Implies `private`.
 
     Raises:
         InUse: The port or the data directory is in use.
         Store: The data directory cannot be opened.
-        Forbidden: The options need `insecure`, or the node has retired.
+        NotFound: The credential file does not exist.
+        Forbidden: The options need a credential or `insecure`, or the node has retired.
     """
 
     def __init__(
@@ -155,6 +163,10 @@ class Node:
         keep_results_count: int = 250_000,
         parallel: int | None = None,
         moved: bool = False,
+        credential: str | os.PathLike[str] | None = None,
+        migrate: bool = False,
+        private: bool = False,
+        allow_users: str | Iterable[str] = (),
     ) -> None: ...
     def __enter__(self) -> Self: ...
     def __exit__(
