@@ -208,6 +208,10 @@ void bind_member(py::module_& module) {
                                if (!member.clock_skew) return {};
                                return std::chrono::duration<double>(*member.clock_skew).count();
                              })
+      .def_property_readonly("security",
+                             [](const Member& member) { return from_text(member.security); })
+      .def_property_readonly("credential",
+                             [](const Member& member) { return from_text(member.credential); })
       .def("__repr__", [](const Member& member) {
         return "<headrace.Member " + member.name + " " + member.state + " " + member.endpoint + ">";
       });

@@ -36,7 +36,8 @@ using Any = std::variant<Hello, AddJobs, AddPart, GetJob, FindJobs, WaitJob, Cha
                          ChangeQueue, ViewQueues, ListMembers, ListRegistrations, Publish,
                          Subscribe, Unsubscribe, ChangeSetting, ReadSettings, KeepRegistration,
                          ListKept, RemoveKept, Transact, Declare, ViewOutbox, ChangeOutbox,
-                         MoveQueue, HandOver, ChangeSchedule, ViewSchedules, FindIds, ReadMetrics>;
+                         MoveQueue, HandOver, ChangeSchedule, ViewSchedules, FindIds, ReadMetrics,
+                         Revoke>;
 
 // A node of release 0.1 would leave it without an answer; and what its caller is told instead.
 bool needs_queues(const Any& call);

@@ -39,7 +39,12 @@ Result<Answer> Peer::answer(const Caller&, call::Hello&) const {
                   config.data_endpoint,
                   config.has_store,
                   /*has_queues=*/true,
-                  /*has_metrics=*/true};
+                  /*has_metrics=*/true,
+                  /*has_security=*/true,
+                  config.listen_host,
+                  config.lan,
+                  std::string(trust::mode_name(config.security)),
+                  config.admitted_users};
 }
 
 Result<Answer> Peer::answer(const Caller&, call::ListMembers&) const { return members(turn_); }
@@ -56,6 +61,10 @@ Result<Answer> Peer::answer(const Caller&, call::ReadMetrics&) const {
 
 Result<Answer> Peer::answer(const Caller&, call::ViewQueues&) const {
   return QueueView{.consumers = intake_.loads()};
+}
+
+Result<Answer> Peer::answer(const Caller&, call::Revoke& call) {
+  return revocations_.revoke(call.revocations).map([] { return Nothing{}; });
 }
 
 Result<Answer> Peer::answer(const Caller& caller, call::Subscribe& call) {

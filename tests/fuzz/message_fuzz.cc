@@ -13,6 +13,7 @@
 #include "core/event/route.h"
 #include "core/job/messages.h"
 #include "core/job_store/parcel.h"
+#include "core/peer/revocation_exchange.h"
 #include "core/router/caller_identity.h"
 #include "core/schedule/exchange.h"
 #include "core/schedule/record.h"
@@ -263,6 +264,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   whole<wire::AnswerMessage>(input);
   whole<wire::WaitCause>(input);
   whole<CallOnBehalf>(input);
+  whole<RevocationsMessage>(input);
   whole<wire::ClientEventMessage>(input);
   whole<wire::EventGone>(input);
   part<wire::WindowId>(input);

@@ -186,6 +186,14 @@ EXPECTED = {
     "call_read_metrics": [[119, 5, TWO]],
     "metrics_body": [[["a_total", 0, 300, "A."], ["b", 1, 7, "B."]]],
     "hello_with_metrics_body": [[ONE, 1000, "one", "default", "d:2", True, True, True]],
+    "hello_with_security_body": [
+        [ONE, 1000, "one", "default", "d:2", True, True, True, True, "*", True, "secure", [1000]]
+    ],
+    "secure_members_body": [[[ONE, "one", "alive", "c:1", 1000, {}, "d:2", 7, 0, None, None, b"secure", b"a"]]],
+    "advert_security_body": [[[], b"", 2, False, False, [], b"", b"", b"", ["a", 2]]],
+    "revocations_digest": [[16, 7, None]],
+    "revocations": [[16, 7, [b"r", b"s"]]],
+    "call_revoke": [[126, 5, [b"r", b"s"]]],
     "call_add_registration": [[140, 5, b"\x66" * 16, ["a.b", "log", {"file": "x"}]]],
     "call_list_registrations": [[141, 5]],
     "call_remove_registration": [[142, 5, True, 3]],

@@ -57,6 +57,24 @@ TEST_CASE("a node that says nothing is unreachable once the time is over") {
   CHECK(client.error().code == Code::kUnreachable);
 }
 
+TEST_CASE("a released node has no revocations, and does not tell how it listens") {
+  FakeNode node({}, answer_none);
+  auto client = connect_to(node);
+  CHECK(client.listening().host.empty());
+  CHECK(client.listening().security == "plain");
+  const auto done = client.revoke({Bytes(100, 'r')});
+  REQUIRE_FALSE(done.has_value());
+  CHECK_THAT(done.error().message, Catch::Contains("runs release 0.1 or 0.2"));
+}
+
+TEST_CASE("a list of revocations that no node could read is refused") {
+  FakeNode node({}, answer_none);
+  auto client = connect_to(node);
+  CHECK_THAT(client.revoke({Bytes(101, 'r')}).error().message, Catch::Contains("101 bytes"));
+  CHECK_THAT(client.revoke(std::vector<Bytes>(513, Bytes(100, 'r'))).error().message,
+             Catch::Contains("the limit is 512"));
+}
+
 TEST_CASE("an asynchronous add without a function for its answer is refused") {
   FakeNode node({}, answer_all);
   const auto sent = connect_to(node).add_async({.topic = "a"}, {});

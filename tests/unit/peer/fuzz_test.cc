@@ -5,6 +5,7 @@
 #include "headrace/limits/messages.h"
 #include "tests/unit/call_bytes.h"
 #include "tests/unit/peer/peer_world.h"
+#include "tests/unit/trust/trust_vectors.h"
 
 namespace headrace {
 namespace {
@@ -69,6 +70,9 @@ std::vector<Bytes> samples() {
   ask(6, call::Subscribe{1, {"a.b", true}});
   ask(7, call::Unsubscribe{1});
   ask(8, call::Hello{});
+  ask(9, call::Revoke{{test::kSignedRevocation}});
+  put(RevocationsMessage{1});
+  put(RevocationsMessage{1, test::revocations(0, 2)});
   put(wire::ClientAlive{});
   const auto wrapped = test::encoded(add);
   put(CallOnBehalf{{"jo", trust::Role::kClient, {"work"}}, wrapped});
@@ -101,6 +105,9 @@ TEST_CASE("Frames damaged anywhere, from members and clients, end nothing and ar
     INFO("seed " << seed);
     Random random(seed);
     PeerWorld w;
+    w.configure = [](PeerConfig& config) {
+      if (config.has_store) config.revocations = std::make_shared<trust::Revocations>(test::kAuthority.public_key());
+    };
     auto& owner = w.add(1, true);
     auto& worker = w.add(2, false);
     owner.peer->add_consumer(w.now, {*TopicPattern::parse("work"), 1, {}});
