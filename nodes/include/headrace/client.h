@@ -199,4 +199,14 @@ class Client {
   std::shared_ptr<client::Connection> connection_;
 };
 
+// Completes `options` for a worker that joins the running node at `endpoint`. Pass the result to
+// Node::open(). The function asks that node, so it blocks and fails as Client::connect() does.
+//
+// The worker joins the node's cluster and listens as the node does: on loopback, on one address or
+// on all interfaces, and securely or in plain text. It migrates if the node does, and admits the
+// same users. Options that you have set take precedence. With your own `listen` or `lan`, the
+// worker listens on the network in plain text only if you also set `insecure`.
+// kInvalid: the node could not connect to a worker with your `insecure` or `credential`.
+Result<NodeOptions> options_to_join(std::string endpoint, NodeOptions options = {});
+
 }  // namespace headrace

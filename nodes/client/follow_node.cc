@@ -1,0 +1,72 @@
+#include "nodes/client/follow_node.h"
+
+#include "core/trust/mode.h"
+#include "transport/endpoint.h"
+
+namespace headrace::client {
+namespace {
+
+// A mode of a later release counts as the strictest one.
+trust::Mode mode_of(const Listening& listening) {
+  using trust::Mode;
+  for (const Mode mode : {Mode::kPlain, Mode::kPlainMigrating, Mode::kSecureMigrating}) {
+    if (listening.security == trust::mode_name(mode)) return mode;
+  }
+  return Mode::kSecure;
+}
+
+Result<void> check_can_meet(const FollowedNode& node, const NodeOptions& worker) {
+  const trust::Mode mode = mode_of(node.listening);
+  if (mode == trust::Mode::kSecure && worker.insecure) {
+    return fail(Code::kInvalid, "node " + node.name +
+                                    " is secure, and does not connect to a worker that listens in "
+                                    "plain text; leave out --insecure");
+  }
+  if (mode == trust::Mode::kPlain && node.credential_named && !worker.migrate) {
+    return fail(Code::kInvalid,
+                "node " + node.name +
+                    " uses no credential, and cannot connect to a worker that uses one; leave out "
+                    "--credential and $HEADRACE_CREDENTIAL, or pass --migrate");
+  }
+  return {};
+}
+
+void follow_users(const FollowedNode& node, NodeOptions& worker) {
+  if (node.listening.admitted_users.empty() || worker.is_private || !worker.allow_users.empty()) {
+    return;
+  }
+  worker.is_private = true;
+  if (!node.on_this_machine) return;  // The same IDs mean other users here.
+  for (const auto user : node.listening.admitted_users) {
+    if (user != 0 && user != node.own_user) worker.allow_users.push_back(std::to_string(user));
+  }
+}
+
+}  // namespace
+
+Result<NodeOptions> follow_node(const FollowedNode& node, NodeOptions worker) {
+  if (auto good = check_can_meet(node, worker); !good) return fail(good.error());
+  follow_users(node, worker);
+
+  const trust::Mode mode = mode_of(node.listening);
+  const bool migrates =
+      mode == trust::Mode::kPlainMigrating || mode == trust::Mode::kSecureMigrating;
+  const bool has_credential = node.credential_named || !node.default_credential.empty();
+  if (migrates && has_credential) worker.migrate = true;
+  // On loopback, a node uses the default credential only if the options name it.
+  if ((trust::listens_securely(mode) || worker.migrate) && !node.credential_named) {
+    worker.credential = node.default_credential;
+  }
+
+  // The node's choice of plain text does not extend to an address that the caller has chosen.
+  if (worker.lan || !worker.listen.empty()) return worker;
+  const transport::Endpoint address{node.listening.host, 0};
+  if (!address.is_loopback()) worker.listen = address.text();
+  worker.lan = node.listening.lan;
+  if (!trust::listens_securely(mode) && (!address.is_loopback() || worker.migrate)) {
+    worker.insecure = true;
+  }
+  return worker;
+}
+
+}  // namespace headrace::client

@@ -1,0 +1,29 @@
+// The rule behind options_to_join(): how a worker listens, given how the node that it joins
+// listens. A pure function; any thread.
+#pragma once
+
+#include <sys/types.h>
+
+#include <string>
+
+#include "headrace/client.h"
+
+namespace headrace::client {
+
+// What options_to_join() has found out about the node and about this machine.
+struct FollowedNode {
+  std::string name{};
+  // `host` is an address of this machine, or stands for all interfaces.
+  Listening listening{};
+  bool on_this_machine = true;
+  uid_t own_user = 0;             // The user who runs the worker.
+  bool credential_named = false;  // By the worker's options or by $HEADRACE_CREDENTIAL.
+  // The path of the default credential. Empty if there is none, or if a credential is named.
+  std::string default_credential{};
+};
+
+// Fills in the options that `worker` leaves open. kInvalid: the node could not connect to a worker
+// with these options.
+Result<NodeOptions> follow_node(const FollowedNode& node, NodeOptions worker);
+
+}  // namespace headrace::client

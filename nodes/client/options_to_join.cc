@@ -1,0 +1,104 @@
+// options_to_join(): gathers the facts about a running node that follow_node() decides from.
+#include <netdb.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "headrace/client.h"
+#include "nodes/client/follow_node.h"
+#include "nodes/trust/credential_files.h"
+#include "transport/interfaces.h"
+
+namespace headrace {
+namespace {
+
+bool is_own_address(const std::string& host) {
+  return transport::Endpoint{host}.is_loopback() ||
+         std::ranges::any_of(transport::interfaces(),
+                             [&](const auto& one) { return one.host == host; });
+}
+
+// The address of this machine from which the kernel would reach `to`. Connecting a UDP socket only
+// looks up the route, and sends nothing.
+Result<std::string> own_address_towards(const transport::Endpoint& to) {
+  addrinfo hints{};
+  hints.ai_flags = AI_NUMERICHOST | AI_NUMERICSERV;
+  hints.ai_socktype = SOCK_DGRAM;
+  addrinfo* found = nullptr;
+  std::string own;
+  if (::getaddrinfo(to.host.c_str(), std::to_string(to.port).c_str(), &hints, &found) == 0) {
+    if (const int fd = ::socket(found->ai_family, SOCK_DGRAM | SOCK_CLOEXEC, 0); fd >= 0) {
+      if (::connect(fd, found->ai_addr, found->ai_addrlen) == 0) {
+        own = transport::socket_end(fd, ::getsockname).host;
+      }
+      ::close(fd);
+    }
+    ::freeaddrinfo(found);
+  }
+  if (!own.empty()) return own;
+  return fail(Code::kUnreachable, "this machine has no route to the node's address " + to.text() +
+                                      "; choose the worker's address with --listen or --lan");
+}
+
+// The endpoint that the node gives to the other members.
+Result<transport::Endpoint> announced_endpoint(Client& client, Millis timeout) {
+  const auto members = client.members(timeout);
+  if (!members) return fail(members.error());
+  const auto row = std::ranges::find(*members, client.node(), &Member::id);
+  if (row != members->end()) return transport::Endpoint::parse(row->endpoint);
+  return fail(Code::kProtocol, "node " + client.node_name() +
+                                   " is missing from its own list of members; check that the node "
+                                   "runs a compatible version of Headrace");
+}
+
+Result<client::FollowedNode> describe_node(Client& client, const ClientOptions& via,
+                                           bool needs_address) {
+  const auto announced = announced_endpoint(client, via.timeout);
+  if (!announced) return fail(announced.error());
+  client::FollowedNode node{.name = client.node_name(),
+                            .listening = client.listening(),
+                            .on_this_machine = is_own_address(announced->host),
+                            .own_user = ::geteuid()};
+  std::string& host = node.listening.host;
+  // An older release may listen on more addresses, but only the announced one is certain.
+  if (host.empty()) host = announced->host;
+  if (!needs_address || node.on_this_machine || transport::Endpoint{host}.is_wildcard()) {
+    return node;
+  }
+  // A link-local address is usable only with the name of this machine's interface.
+  const auto dialled = transport::Endpoint::parse(via.endpoint);
+  auto own = own_address_towards(dialled && dialled->is_link_local() ? *dialled : *announced);
+  if (!own) return fail(own.error());
+  host = std::move(*own);
+  return node;
+}
+
+}  // namespace
+
+Result<NodeOptions> options_to_join(std::string endpoint, NodeOptions options) {
+  const ClientOptions via{.endpoint = std::move(endpoint),
+                          .credential = options.credential,
+                          .migrate = options.migrate,
+                          .insecure = options.insecure};
+  auto client = Client::connect(via);
+  if (!client) return fail(client.error());
+  auto node = describe_node(*client, via, !options.lan && options.listen.empty());
+  if (!node) return fail(node.error());
+
+  node->credential_named = runtime::names_credential(options.credential);
+  if (!node->credential_named) {
+    const auto found = runtime::find_credential({});
+    if (!found) return fail(found.error());
+    if (found->credential) node->default_credential = found->path.string();
+  }
+  const auto migrate = runtime::wants_migration(options.migrate);
+  if (!migrate) return fail(migrate.error());
+  options.migrate = *migrate;
+  options.join.insert(options.join.begin(), via.endpoint);
+  options.cluster = client->cluster();
+  return client::follow_node(*node, std::move(options));
+}
+
+}  // namespace headrace

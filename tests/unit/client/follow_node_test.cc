@@ -1,0 +1,72 @@
+#include "nodes/client/follow_node.h"
+
+#include <catch2/catch.hpp>
+
+using namespace headrace;
+using client::follow_node;
+using client::FollowedNode;
+
+TEST_CASE("a worker of a plain node on loopback keeps the default options") {
+  const auto worker =
+      follow_node({.listening = {.host = "127.0.0.1"}, .default_credential = "/paired"}, {})
+          .value();
+  CHECK(worker.listen.empty());
+  CHECK(worker.credential.empty());
+  CHECK_FALSE((worker.lan || worker.insecure || worker.migrate || worker.is_private));
+}
+
+TEST_CASE("a worker listens on the addresses of its node, and discovers nodes if its node does") {
+  for (const bool lan : {false, true}) {
+    const auto worker = follow_node({.listening = {.host = "*", .lan = lan}}, {}).value();
+    CHECK(worker.listen == "tcp://*:*");
+    CHECK(worker.lan == lan);
+  }
+  CHECK(follow_node({.listening = {.host = "10.0.0.5"}}, {})->listen == "tcp://10.0.0.5:*");
+  CHECK(follow_node({.listening = {.host = "fd00::5"}}, {})->listen == "tcp://[fd00::5]:*");
+}
+
+TEST_CASE("a worker on the network takes the mode of its node") {
+  const auto [mode, insecure, migrate] = GENERATE(table<std::string, bool, bool>({
+      {"plain", true, false},
+      {"plain+migrate", true, true},
+      {"secure+migrate", false, true},
+      {"secure", false, false},
+      {"a mode of a later release", false, false},
+  }));
+  const auto worker =
+      follow_node({.listening = {.host = "*", .security = mode}, .default_credential = "/paired"},
+                  {})
+          .value();
+  CHECK(worker.insecure == insecure);
+  CHECK(worker.migrate == migrate);
+  CHECK(worker.credential == (insecure && !migrate ? "" : "/paired"));
+}
+
+TEST_CASE("a worker without a credential stays plain in the first step of an upgrade") {
+  const auto worker =
+      follow_node({.listening = {.host = "*", .security = "plain+migrate"}}, {}).value();
+  CHECK(worker.insecure);
+  CHECK_FALSE(worker.migrate);
+}
+
+TEST_CASE("a worker with an address of its own does not inherit plain text") {
+  for (const char* host : {"127.0.0.1", "10.0.0.5", "*"}) {
+    const FollowedNode node{.listening = {.host = host}};
+    CHECK_FALSE(follow_node(node, {.lan = true})->insecure);
+    const auto worker = follow_node(node, {.listen = "tcp://10.0.0.6:1"}).value();
+    CHECK(worker.listen == "tcp://10.0.0.6:1");
+    CHECK_FALSE(worker.insecure);
+  }
+}
+
+TEST_CASE("a worker admits the users of a private node on the same machine") {
+  FollowedNode node{.listening = {.host = "*", .admitted_users = {0, 1000, 1001}},
+                    .own_user = 1001};
+  CHECK(follow_node(node, {})->allow_users == std::vector<std::string>{"1000"});
+  CHECK(follow_node(node, {.allow_users = {"ada"}})->allow_users ==
+        std::vector<std::string>{"ada"});
+  node.on_this_machine = false;
+  const auto remote = follow_node(node, {}).value();
+  CHECK(remote.is_private);
+  CHECK(remote.allow_users.empty());
+}
