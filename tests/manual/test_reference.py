@@ -11,7 +11,7 @@ import pytest
 from page import ROOT, blocks, pages, prose
 
 GENERATOR = "tools/reference/cli_page.py"
-SHARED_FLAGS = {"json", "help", "version", "node"}
+SHARED_FLAGS = {"json", "help", "version", "node", "credential", "migrate", "insecure"}
 JOB_OPTIONS = headrace._headrace._JOB_OPTIONS
 UNITS = {"KiB": 1 << 10, "MiB": 1 << 20}
 
@@ -250,7 +250,7 @@ def accepted_keys(flags):
     (event,) = find(r"^Result<void> set_option[^\0]*?^}", read("nodes/database/item.cc"))
     # For the job options of schedules and registrations, the file refers to the job reference.
     schedule = set(find(compared, read("nodes/daemon/schedule_keys.cc") + event))
-    command_line_only = find(compared, read("tools/cli/node_command.cc"))
+    command_line_only = find(compared, read("tools/cli/node_options.cc"))
     named = find(r'\bk\w+Key = "([\w-]+)"', register)
     return {
         "": flags[("node",)] - set(command_line_only),

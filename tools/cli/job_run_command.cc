@@ -9,7 +9,9 @@
 #include "tools/cli/daemon_signals.h"
 #include "tools/cli/json.h"
 #include "tools/cli/reach.h"
+#include "tools/cli/security_options.h"
 #include "tools/cli/worker_options.h"
+#include "transport/endpoint.h"
 
 namespace headrace::cli {
 namespace {
@@ -21,9 +23,10 @@ void declare_run(Options& options) {
   add("parallel", number_value(1), "commands that run at once");
   add("name", text_value("NAME"), "of this worker's node");
   declare_worker(options);
-  add("lan", "listen on all interfaces: owners on other machines must reach it");
-  add("listen", text_value("ENDPOINT"), "or at this address or interface");
-  add("insecure", "allow others than this machine to connect, without any security");
+  add("lan", "Listen on all interfaces, and discover nodes on the LAN.");
+  add("listen", text_value("ENDPOINT"),
+      "The address or interface to listen on. Without --listen and --lan, the worker listens as its --node does.");
+  declare_local_users(options);
   options.reaches_node();
 }
 
@@ -41,20 +44,29 @@ void tell_outcome(const RunningJob& job, const JobEnd& end, bool json) {
   std::cout << text + '\n' << std::flush;
 }
 
-Result<Node> join_as_worker(const Options& options, NodeOptions chosen) {
-  const auto client = reach(options);
-  if (!client) return fail(client.error());
-  chosen.name = options.text_or_empty("name");
-  chosen.listen = options.text_or_empty("listen");
-  chosen.join = {options.text("node")};
-  chosen.cluster = client->cluster();
-  chosen.insecure = options.has("insecure");
-  chosen.lan = options.has("lan");
-  auto node = Node::open(std::move(chosen));
-  if (!node || node->wait_ready(Millis{10'000})) return node;
+// Tells the user that the worker is open to the network, although no flag has asked for that.
+void tell_followed_address(const Node& node, const NodeOptions& chosen) {
+  const bool everywhere = transport::Endpoint::parse(chosen.listen).value().is_wildcard();
+  std::cerr << "headrace: like the node at " + chosen.join.front() + ", " + node.name() + " listens " +
+                   (chosen.insecure ? "in plain text" : "securely") + " on " +
+                   (everywhere ? "all interfaces" : "the network") + ", at " + node.endpoint() +
+                   "; --listen chooses another address\n";
+}
+
+Result<Node> join_as_worker(const Options& options, NodeOptions given) {
+  given.name = options.text_or_empty("name");
+  given.listen = options.text_or_empty("listen");
+  given.lan = options.has("lan");
+  if (const auto read = read_security(options, given); !read) return fail(read.error());
+  const auto chosen = options_to_join(node_to_reach(options), given);
+  if (!chosen) return fail(chosen.error());
+  auto node = Node::open(*chosen);
+  if (!node) return node;
+  if (chosen->listen != given.listen) tell_followed_address(*node, *chosen);
+  if (node->wait_ready(Millis{10'000})) return node;
   return fail(Code::kUnreachable,
-              "node " + client->node_name() + " cannot reach this worker at " + node->endpoint() +
-                  "; if that node is on another machine, pass --lan or --listen, with --insecure");
+              "the node at " + options.text("node") + " cannot reach this worker at " + node->endpoint() +
+                  "; check the firewall, or choose another address with --listen or --lan");
 }
 
 }  // namespace

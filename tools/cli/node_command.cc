@@ -6,7 +6,6 @@
 #include <iostream>
 #include <thread>
 
-#include "core/base/utf8.h"
 #include "nodes/daemon/daemon.h"
 #include "nodes/daemon/job_consumers.h"
 #include "nodes/daemon/node_file.h"
@@ -14,9 +13,8 @@
 #include "nodes/runtime/setup.h"
 #include "tools/cli/commands.h"
 #include "tools/cli/daemon_signals.h"
-#include "tools/cli/data_option.h"
 #include "tools/cli/json.h"
-#include "tools/cli/options.h"
+#include "tools/cli/node_options.h"
 #include "tools/cli/queue_report.h"
 #include "tools/cli/reach.h"
 #include "tools/cli/worker_options.h"
@@ -26,103 +24,9 @@
 namespace headrace::cli {
 namespace {
 
-constexpr std::uint16_t kPort = 7420;
 constexpr Millis kDrain{5000};
 constexpr Millis kStopWithin{1000};  // of actions that are told to stop after the drain
 constexpr Millis kLook{1000};  // for registrations that could not be made so far
-
-void declare(Options& options) {
-  options.add()("name", po::value<std::string>()->value_name("NAME"),
-                "a name for people; by default two words made from its id")(
-      "data", po::value<std::string>()->value_name("DIR"), kDataHelp)(
-      "listen", po::value<std::string>()->value_name("ENDPOINT"),
-      "an address or interface; by default tcp://127.0.0.1:7420, or a free port if that is taken")(
-      "join", po::value<std::vector<std::string>>()->value_name("ENDPOINT"),
-      "a node to join the cluster through; may be repeated")(
-      "cluster", po::value<std::string>()->default_value("default")->value_name("NAME"),
-      "nodes of another cluster are not heard")(
-      "lan", "listen on all interfaces, and be found on the network")(
-      "no-beacon", "find others, and be found, by --join alone")(
-      "beacon-port", number_value(0),
-      "UDP, the same in all nodes; 0: $HEADRACE_BEACON (a port, or off), else 7420")(
-      "keep-results", po::value<std::string>()->default_value("86400")->value_name("SECONDS"),
-      "for so long the results of jobs are kept")("keep-results-count", number_value(250'000),
-                                                  "of so many jobs results are kept")(
-      "insecure", "allow others than this machine to connect, without any security")(
-      "moved", "--data was moved or restored, and no copy of it runs")(
-      "allow-exec", "clients may register commands, and files anywhere")(
-      "sendmail", po::value<std::string>()->default_value("/usr/sbin/sendmail")->value_name("FILE"),
-      "hands over mail where a registration names no server")(
-      "config", po::value<std::string>()->value_name("FILE"),
-      "TOML: these options, registrations, queues, consumers, schedules; see docs/reference/node.toml");
-  declare_worker(options);
-  auto add = options.add();
-  add("parallel", number_value(0), "jobs that its consumers run at once, together; 0: no limit");
-  add("database", texts_value("URL"), "relay its outbox: sqlite:FILE or postgresql://...");
-  add("set", "the file's queues replace those that the cluster has by their names");
-  add("hand-over", "at SIGINT or SIGTERM, give its jobs to another node first");
-  add("retire", "do that at once, and leave for good");
-  add("heir", text_value("NODE"), "that node; by default the one with a store that has run longest");
-}
-
-Result<transport::Endpoint> listen_endpoint(const Options& options) {
-  const bool lan = options.has("lan");
-  if (lan && options.has("listen")) {
-    return fail(Code::kInvalid, "--lan and --listen exclude each other");
-  }
-  transport::Endpoint endpoint{lan ? "*" : "127.0.0.1", kPort};
-  if (options.has("listen")) {
-    auto parsed = transport::Endpoint::parse(options.text("listen"));
-    if (!parsed) return parsed;
-    endpoint = std::move(*parsed);
-  }
-  return endpoint;
-}
-
-// The options of its file, unless the command line has them, and its registrations.
-Result<daemon::NodeFile> read_config(Options& options) {
-  if (!options.has("config")) return daemon::NodeFile{};
-  auto file = daemon::read_node_file(options.text("config"));
-  if (!file) return fail(file.error());
-  for (const auto& [name, values, flag, where] : file->options) {
-    const bool of_the_line = name == "config" || name == "json" || name == "help" ||
-                             name == "version" || name == "retire";  // not of the node
-    const auto set = of_the_line ? fail(Code::kInvalid, "unknown key " + shown(name))
-                                 : options.set_unless_given(name, values, flag);
-    if (!set) return fail(set.error().code, where + set.error().message);
-  }
-  return file;
-}
-
-Result<NodeOptions> node_options(const Options& options) {
-  NodeOptions node;
-  const auto parallel = options.number("parallel", 0, UINT32_MAX);
-  if (!parallel) return fail(parallel.error());
-  node.parallel = static_cast<unsigned>(*parallel);
-  if (options.has("name")) node.name = options.text("name");
-  node.cluster = options.text("cluster");
-  node.join = options.all("join");
-  node.insecure = options.has("insecure");
-  node.moved = options.has("moved");
-  node.lan = options.has("lan");
-  node.beacon = !options.has("no-beacon");
-  const auto port = options.number("beacon-port", 0, UINT16_MAX);
-  if (!port) return fail(port.error());
-  node.beacon_port = static_cast<std::uint16_t>(*port);
-  auto data = data_of(options);
-  if (!data) return fail(data.error());
-  node.data = std::move(*data);
-  const auto keep = parse_seconds(options.text("keep-results"));
-  if (!keep) return fail(keep.error().code, "option --keep-results: " + keep.error().message);
-  node.keep_results = *keep;
-  const auto count = options.number("keep-results-count", 0, INT64_MAX);
-  if (!count) return fail(count.error());
-  node.keep_results_count = *count;
-  auto listen = listen_endpoint(options);
-  if (!listen) return fail(listen.error());
-  node.listen = listen->text();
-  return node;
-}
 
 Result<daemon::Relays> relays_of(const Options& options, const daemon::NodeFile& file) {
   daemon::Relays relays;
@@ -155,6 +59,21 @@ Result<Node> open(NodeOptions node, bool any_port, runtime::Service service) {
   endpoint.port = 0;
   node.listen = endpoint.text();
   return runtime::open_node(std::move(node), internal);
+}
+
+// Warns about a set-up that works, but probably not as the operator expects.
+void warn_at_start(const Options& options, const Node& node) {
+  const auto bound = transport::Endpoint::parse(node.endpoint());
+  if (!options.has("listen") && bound && bound->port != kDaemonPort) {
+    print_note(LogCode::warning("daemon.port_taken"),
+               "port " + std::to_string(kDaemonPort) + " is taken, so commands reach this daemon "
+               "only with --node " + node.endpoint() + " or $HEADRACE_NODE");
+  }
+  if (options.has("insecure") && options.has("allow-exec")) {
+    print_note(LogCode::warning("daemon.insecure_exec"),
+               "with --insecure and --allow-exec, anyone who can reach this daemon over the network "
+               "can run commands as its user; run `headrace pair`, and leave out --insecure");
+  }
 }
 
 void print_ready(const Node& node, const std::string& data, bool json) {
@@ -228,7 +147,7 @@ bool are_alike(const std::vector<daemon::Declared>& some, const std::vector<daem
 // Its registrations, queues and schedules are then as the file says. All else is settled when the daemon starts.
 void read_again(const Arguments& arguments, const daemon::NodeFile& first, daemon::Daemon& daemon, const Node& node) {
   Options options("node", "", "");
-  declare(options);
+  declare_node(options);
   if (options.parse(arguments)) return;  // it was taken before
   if (!options.has("config")) {
     return print_note(LogCode::warning("daemon.no_config_file"),
@@ -290,7 +209,7 @@ int run_node(const Arguments& arguments) {
   Options options("node", "[OPTION...]",
                   "Runs a node until SIGINT or SIGTERM; prints a line when it is ready, and where its data is.\n"
                   "SIGHUP has it read the registrations, queues and schedules of its file again.");
-  declare(options);
+  declare_node(options);
   if (const auto code = options.parse(arguments)) return *code;
   const auto file = read_config(options);
   if (!file) return options.wrong(file.error().message);
@@ -313,6 +232,7 @@ int run_node(const Arguments& arguments) {
   const auto daemon = std::make_shared<daemon::Daemon>(of_daemon);
   auto node = open(std::move(*chosen), !options.has("listen"), daemon->service());
   if (!node) return failure(node.error());
+  warn_at_start(options, *node);
   daemon::JobConsumers consumers(*node);
   auto started = declare_queues(*node, *file, options.has("set"));
   if (started) started = daemon->start(*node, file->registrations);

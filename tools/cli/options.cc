@@ -9,13 +9,14 @@
 #include "core/base/utf8.h"
 #include "core/base/words.h"
 #include "headrace/client.h"
+#include "tools/cli/security_options.h"
 
 namespace headrace::cli {
 namespace {
 
-std::string default_node() {
+std::string node_in_environment() {
   const char* named = std::getenv("HEADRACE_NODE");
-  return named != nullptr && *named != '\0' ? named : std::string(kDefaultEndpoint);
+  return named != nullptr ? named : "";
 }
 
 // "-p" and "--priority" as they were given, for messages.
@@ -55,10 +56,14 @@ void Options::rest(const std::string& name) {
 }
 
 void Options::reaches_node() {
-  const auto node = default_node();
+  auto node = node_in_environment();
+  if (node.empty()) node = kDefaultEndpoint;
   add()("node", po::value<std::string>()->default_value(node)->value_name("ENDPOINT"),
-        "the running node to use; $HEADRACE_NODE is the default");
+        "The running node to use. Default: $HEADRACE_NODE.");
+  declare_link_security(*this);
 }
+
+bool Options::names_node() const { return given("node") || !node_in_environment().empty(); }
 
 void Options::print_help() const {
   std::cout << "usage: headrace " << command_ << ' ' << synopsis_ << "\n"
@@ -94,6 +99,7 @@ std::optional<int> Options::parse(const Arguments& arguments) {
   for (const auto& name : required_) {
     if (!has(name)) return wrong(upper(name) + " is missing");
   }
+  if (const auto path = credential_path(*this); !path) return wrong(path.error().message);
   return {};
 }
 

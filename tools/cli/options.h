@@ -27,8 +27,10 @@ class Options final {
   void positional(const std::string& name);
   // Any number of values behind those.
   void rest(const std::string& name);
-  // --node, for commands that reach a running node.
+  // --node and the flags for a secure link, for commands that reach a running node.
   void reaches_node();
+  // Whether --node or $HEADRACE_NODE names the node.
+  bool names_node() const;
 
   // Nothing: go on. Else the exit code: help or version was asked for, or the line is wrong.
   std::optional<int> parse(const Arguments& arguments);

@@ -6,7 +6,11 @@
 
 namespace headrace::cli {
 
-// The node that --node names.
+// The endpoint in --node. Warns on standard error if that is only the default, and the program that
+// listens there belongs to another ordinary user.
+std::string node_to_reach(const Options& options);
+
+// Connects to node_to_reach().
 Result<Client> reach(const Options& options);
 
 // The exit code for an error of the library: what breaks a rule is a fault of usage.

@@ -8,10 +8,9 @@ namespace headrace::cli {
 
 inline void declare_worker(Options& options) {
   auto add = options.add();
-  add("tag", texts_value("KEY=TEXT"),
-      "of the node, for queues that choose their nodes; may be repeated");
+  add("tag", texts_value("KEY=TEXT"), "A label by which queues select nodes. May be repeated.");
   add("drain", text_value("DURATION")->default_value("5"),
-      "for so long jobs may go on after SIGTERM; the rest is handed back");
+      "Requeue the jobs that still run this long after SIGTERM.");
 }
 
 // Gives the time to drain. kInvalid.

@@ -8,7 +8,8 @@ from pathlib import Path
 
 PROGRAM = Path(__file__).resolve().parents[2] / "build/release/bin/headrace"
 # An option that the page explains once, with the continuation lines of its description.
-SHARED_OPTION = re.compile(r"^  (?:-h \[ )?--(?:json|help|version|node) .*\n(?: {4,}.*\n)*", re.M)
+SHARED_NAMES = "json|help|version|node|credential|migrate|insecure"
+SHARED_OPTION = re.compile(rf"^  (?:-h \[ )?--(?:{SHARED_NAMES}) .*\n(?: {{4,}}.*\n)*", re.M)
 
 Command = tuple[str, ...]
 
@@ -32,6 +33,14 @@ The help texts on this page leave out these options.
 | `-h`, `--help` | Print the help text. |
 | `--version` | Print the version. |
 | `--node ENDPOINT` | Connect to the node at this address. |
+| `--credential FILE` | Use the credential in this file. The default is `HEADRACE_CREDENTIAL`, or \
+else the credential that `headrace pair` has stored. |
+| `--migrate` | Also connect to nodes that listen in plain text, during a rolling upgrade. |
+| `--insecure` | Allow plain text on the network, without authentication. A node then listens in \
+plain text, and a client with a credential accepts such a node. |
+
+`headrace node` and the commands with `--node` accept `--credential`, `--migrate` and `--insecure`.
+The [security](../operations/security.md) page explains when you need them.
 
 Write options after the command, for example `headrace job list --json`. In a help text, `(=VALUE)`
 shows the default.
@@ -40,7 +49,8 @@ shows the default.
 
 Most commands connect to one running node as a client. They use the address in `--node`, then the
 one in `HEADRACE_NODE`, and otherwise `tcp://127.0.0.1:7420`. They do not use discovery. If no node
-answers, the command fails within 5 s.
+answers, the command fails within 5 s. If you name no node and the default address belongs to
+another ordinary user (ID 1000 and above), the command prints a warning.
 
 These commands take no `--node`: {without_node}.
 
@@ -75,10 +85,15 @@ least four. The command fails if several jobs match. Event IDs and the option `-
 | Variable | Read by | Effect |
 |---|---|---|
 | `HEADRACE_NODE` | The program | The default for `--node`. |
+| `HEADRACE_CREDENTIAL` | All | The path or the text of a credential. The option `credential` \
+takes precedence. |
+| `HEADRACE_MIGRATE` | All | The value `1` has the effect of the option `migrate`. |
 | `HEADRACE_BEACON` | All | The UDP port of the [discovery beacon](../operations/network.md), or \
 `off`. The default is 7420. A port given in the node's options takes precedence. |
 | `HEADRACE_LOG` | The C++ library, `headrace job run` | If it is set, a node without a log \
 callback prints informational messages as well as warnings on standard error. |
+| `XDG_CONFIG_HOME` | All | The default credential is in `$XDG_CONFIG_HOME/headrace`, or in \
+`$HOME/.config/headrace` without this variable. |
 | `XDG_STATE_HOME` | The program | The default for `--data` is `$XDG_STATE_HOME/headrace`. A \
 relative path is ignored. |
 | `HOME` | All | Replaces `~` or `$HOME` at the start of a data directory. Without \

@@ -42,7 +42,7 @@ def test_each_command_has_help_that_fits_a_screen():
     for word in "", "list", "show", "set", "add", "suspend", "resume", "run", "remove":
         text = run("schedule", *word.split(), "--help").stdout
         assert text.startswith(f"usage: headrace schedule {word}")
-        assert len(text.splitlines()) <= 27 + len(of_jobs)
+        assert len(text.splitlines()) <= 30 + len(of_jobs)
         assert max(map(len, text.splitlines())) <= 100
     text = " ".join(run("schedule", "set", "--help").stdout.split())
     assert "fires on either" in text and "UTC unless --tz" in text

@@ -1,0 +1,23 @@
+// The options of `headrace node`, from its command line and from its configuration file.
+#pragma once
+
+#include <cstdint>
+
+#include "headrace/node.h"
+#include "nodes/daemon/node_file.h"
+#include "tools/cli/options.h"
+
+namespace headrace::cli {
+
+// The port on which a daemon listens without --listen.
+inline constexpr std::uint16_t kDaemonPort = 7420;
+
+void declare_node(Options& options);
+
+// Reads the file that --config names, and sets each option that the command line has not set.
+Result<daemon::NodeFile> read_config(Options& options);
+
+// kInvalid.
+Result<NodeOptions> node_options(const Options& options);
+
+}  // namespace headrace::cli
