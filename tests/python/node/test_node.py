@@ -98,7 +98,7 @@ def test_two_nodes_of_one_machine_find_each_other_without_being_told(
         ({"tags": {"a": 5}}, headrace.Invalid, "tags"),
         ({"tags": "a"}, headrace.Invalid, "tags"),
         ({"listen": "tcp://0.0.0.0:0"}, headrace.Forbidden, "insecure"),
-        ({"lan": True}, headrace.Forbidden, "no authentication"),
+        ({"lan": True}, headrace.Forbidden, "headrace pair"),
         ({"data": "/proc/no/such"}, headrace.Invalid, "/proc/no"),
     ],
 )

@@ -259,9 +259,10 @@ def copied():
 
 def lan():
     with Folder() as folder:
+        os.environ["XDG_CONFIG_HOME"] = folder.scratch.name  # This machine may have a credential.
         refused = folder.start("refused", "--lan")
         assert refused.process.wait(PATIENCE) == 2
-        assert "no authentication" in refused.notes.read_text() and "--insecure" in refused.notes.read_text()
+        assert "headrace pair" in refused.notes.read_text() and "--insecure" in refused.notes.read_text()
 
 
 CHECKS = {check.__name__: check

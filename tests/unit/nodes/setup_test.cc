@@ -37,7 +37,7 @@ TEST_CASE("a node listens on loopback unless it is told that others may come in"
 TEST_CASE("a node of the LAN listens on all interfaces, and is told what it lacks for that") {
   const auto error = refused({.lan = true});
   CHECK(error.code == Code::kForbidden);
-  CHECK(names(error, "no authentication"));
+  CHECK(names(error, "headrace pair"));
   CHECK(names(error, "--insecure"));
   const auto setup = make_setup({.insecure = true, .lan = true, .beacon_port = 1}, {});
   REQUIRE(setup);
