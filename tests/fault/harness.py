@@ -26,6 +26,10 @@ PROGRAM = str(pathlib.Path(os.environ.get("HEADRACE_BIN", ".")) / "headrace")
 SKIPPED = 77
 # Daemons and actors of one test find none of another's; here they meet by address.
 os.environ["HEADRACE_BEACON"] = "off"
+# A developer's own credential must not change a test.
+os.environ["XDG_CONFIG_HOME"] = os.devnull
+os.environ.pop("HEADRACE_CREDENTIAL", None)
+os.environ.pop("HEADRACE_MIGRATE", None)
 LIBC = ctypes.CDLL(None)
 PR_SET_PDEATHSIG = 1
 

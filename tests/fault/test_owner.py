@@ -12,6 +12,10 @@ import headrace
 import pytest
 
 os.environ["HEADRACE_BEACON"] = "off"
+# A developer's own credential must not change a test.
+os.environ["XDG_CONFIG_HOME"] = os.devnull
+os.environ.pop("HEADRACE_CREDENTIAL", None)
+os.environ.pop("HEADRACE_MIGRATE", None)
 
 # Says where it is, then does what it is told, line by line.
 NODE = """

@@ -16,6 +16,10 @@ import headrace
 import pytest
 
 os.environ["HEADRACE_BEACON"] = "off"
+# A developer's own credential must not change a test.
+os.environ["XDG_CONFIG_HOME"] = os.devnull
+os.environ.pop("HEADRACE_CREDENTIAL", None)
+os.environ.pop("HEADRACE_MIGRATE", None)
 DEADLINE = 90
 
 # Says where it is, and runs jobs until its input ends. A job's result names its run.

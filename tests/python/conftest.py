@@ -3,9 +3,11 @@ from __future__ import annotations
 import atexit
 import os
 import re
+import shutil
 import socket
 import subprocess
 import sys
+import tempfile
 import textwrap
 import time
 from collections.abc import Callable, Iterator
@@ -23,6 +25,11 @@ from databases import db, server  # noqa: E402, F401 - fixtures
 
 # Nodes of one test find none of another's. Who tests the beacon asks for a port of its own.
 os.environ["HEADRACE_BEACON"] = "off"
+# A developer's own credential must not change a test.
+os.environ["XDG_CONFIG_HOME"] = tempfile.mkdtemp(prefix="headrace_config_")
+os.environ.pop("HEADRACE_CREDENTIAL", None)
+os.environ.pop("HEADRACE_MIGRATE", None)
+atexit.register(shutil.rmtree, os.environ["XDG_CONFIG_HOME"], ignore_errors=True)
 
 
 def wait_for(holds: Callable[[], object], timeout: float = 20.0) -> None:

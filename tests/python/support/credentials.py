@@ -1,0 +1,40 @@
+"""Credentials for tests. Each `home` is a folder that stands for one user of one machine."""
+
+import os
+import subprocess
+from collections.abc import Iterable
+from pathlib import Path
+
+PROGRAM = Path(os.environ.get("HEADRACE_BIN", ".")).resolve() / "headrace"
+
+
+def config_folder(home: Path) -> Path:
+    """The folder of the default credential and of the authority."""
+    return home / ".config/headrace"
+
+
+def environment(home: Path) -> dict[str, str]:
+    """The environment of a program whose configuration and default data are in `home`."""
+    home.mkdir(parents=True, exist_ok=True)
+    dropped = ("HEADRACE_CREDENTIAL", "HEADRACE_MIGRATE", "XDG_STATE_HOME")
+    kept = {name: value for name, value in os.environ.items() if name not in dropped}
+    return kept | {"HOME": str(home), "XDG_CONFIG_HOME": str(config_folder(home).parent)}
+
+
+def keygen(home: Path, name: str, role: str = "node", topics: Iterable[str] = ()) -> Path:
+    """Issues the credential `home`/NAME.cred.
+
+    The first call for a home also creates its authority and its default credential.
+    """
+    command = [PROGRAM, "keygen", name, "--role", role, *(f"--topic={topic}" for topic in topics)]
+    done = subprocess.run(
+        command,
+        env=environment(home),
+        cwd=home,
+        capture_output=True,
+        text=True,
+        timeout=60,
+        check=False,
+    )
+    assert done.returncode == 0, done.stderr
+    return home / f"{name}.cred"
