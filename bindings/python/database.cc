@@ -6,6 +6,7 @@
 #include "bindings/python/errors.h"
 #include "nodes/database/item.h"
 #include "nodes/database/relay.h"
+#include "nodes/database/secret_file.h"
 #include "nodes/database/url.h"
 
 namespace headrace::python {
@@ -206,7 +207,11 @@ void bind_database(py::module_& module, NodeClass& node) {
     return py::make_tuple(parsed.dialect == Dialect::kSqlite, parsed.target);
   });
   module.def("_sqlite_file", database::sqlite_file);
+  module.def("_read_secret_file",
+             [](const std::string& path) { return take(database::read_secret_file(path)); });
   module.attr("_UNREADABLE_URL") = database::kUnreadableUrl;
+  module.attr("_PASSWORD_TWICE") = database::kPasswordTwice;
+  module.attr("_SQLITE_HAS_NO_PASSWORD") = database::kSqliteHasNoPassword;
   node.def(
       "relay",
       [](const NodeObject& self, const py::object& connect, const py::kwargs& options) {

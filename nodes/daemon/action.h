@@ -48,6 +48,12 @@ struct ActionPlace {
   std::filesystem::path logs;                      // where files lie that others name
   std::string sendmail;                            // the program
   Log output;                                      // one line for the daemon's log
+  bool other_user = false;                         // the client belongs to another local user
+
+  // For a place that is not trusted: the end of a refusal, which says what to do instead.
+  std::string how_to_allow() const;
+  // kForbidden. `what` completes "this daemon does not allow clients to".
+  tl::unexpected<Error> forbid(const std::string& what) const;
 };
 
 using MakeAction = Result<std::unique_ptr<Action>>(KeyValues& settings, const ActionPlace& place);

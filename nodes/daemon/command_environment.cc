@@ -4,6 +4,7 @@
 #include <string_view>
 
 #include "nodes/daemon/event_json.h"
+#include "nodes/runtime/setup.h"
 
 namespace headrace::daemon {
 namespace {
@@ -21,13 +22,21 @@ bool is_plain(const std::string& name) {
 
 }  // namespace
 
-std::vector<std::string> command_environment(const ClientEvent& event, const std::string& endpoint,
+NodeAccess access_to(const Node& node) {
+  const auto mode = runtime::security_mode(node);
+  return {node.endpoint(), runtime::credential_path(node).string(),
+          mode == trust::Mode::kPlainMigrating || mode == trust::Mode::kSecureMigrating};
+}
+
+std::vector<std::string> command_environment(const ClientEvent& event, const NodeAccess& node,
                                              const char* const* inherited) {
   std::vector<std::string> all;
   for (; *inherited != nullptr; ++inherited) {
     if (!std::string_view(*inherited).starts_with(kOurs)) all.emplace_back(*inherited);
   }
-  all.push_back("HEADRACE_NODE=" + endpoint);
+  all.push_back("HEADRACE_NODE=" + node.endpoint);
+  if (!node.credential.empty()) all.push_back("HEADRACE_CREDENTIAL=" + node.credential);
+  if (node.migrate) all.emplace_back("HEADRACE_MIGRATE=1");
   all.push_back("HEADRACE_TOPIC=" + event.topic);
   all.push_back("HEADRACE_ID=" + event.id.hex());
   all.push_back("HEADRACE_PUBLISHER=" + event.node.hex());

@@ -5,6 +5,8 @@
 //   HEADRACE_PARAM_name                             one of them: a text as it is, else JSON
 //   HEADRACE_SCHEDULE  _DUE                         the parameters `$schedule` and `$due`
 //   HEADRACE_NODE                                   where `headrace` reaches the daemon
+//   HEADRACE_CREDENTIAL                             the path of the node's credential, never its text
+//   HEADRACE_MIGRATE                                1 while the node migrates
 //
 // `exec` adds HEADRACE_EVENT: the file that has all of the event as JSON, whatever its size, until
 // the command ends.
@@ -19,11 +21,20 @@
 #include <vector>
 
 #include "headrace/event_queue.h"
+#include "headrace/node.h"
 
 namespace headrace::daemon {
 
+// What a command needs to call the node that runs it.
+struct NodeAccess {
+  std::string endpoint;
+  std::string credential{};  // An absolute path. Empty if the node has no credential file.
+  bool migrate = false;
+};
+NodeAccess access_to(const Node& node);
+
 // `inherited`: a null-terminated list like `environ`, of which variables of ours are left out.
-std::vector<std::string> command_environment(const ClientEvent& event, const std::string& endpoint,
+std::vector<std::string> command_environment(const ClientEvent& event, const NodeAccess& node,
                                              const char* const* inherited);
 
 }  // namespace headrace::daemon

@@ -116,13 +116,15 @@ void Daemon::stop_now(Millis patience) {
 }
 
 Daemon::Answer Daemon::answer(runtime::ServedCall& served) {
-  if (auto* wanted = std::get_if<call::KeepRegistration>(&served.call)) return add(std::move(*wanted));
+  if (auto* wanted = std::get_if<call::KeepRegistration>(&served.call)) {
+    return add(std::move(*wanted), served.other_user);
+  }
   if (const auto* unwanted = std::get_if<call::RemoveKept>(&served.call)) return remove(*unwanted);
   return list();
 }
 
 // A repeat writes its row again: the answer to the first may have been lost with the write.
-Daemon::Answer Daemon::add(call::KeepRegistration call) {
+Daemon::Answer Daemon::add(call::KeepRegistration call, bool other_user) {
   auto at = std::find_if(entries_.begin(), entries_.end(), [&](const Entry& entry) {
     return entry.number != 0 && entry.request == call.request;
   });
@@ -131,7 +133,7 @@ Daemon::Answer Daemon::add(call::KeepRegistration call) {
     at = std::find_if(entries_.begin(), entries_.end(), [&](const Entry& entry) {
       return entry.number != 0 && replaces(call.text, entry.text);
     });
-    if (auto put = put_in(at, {0, call.request, std::move(call.text)}); !put) {
+    if (auto put = put_in(at, {0, call.request, std::move(call.text)}, other_user); !put) {
       return {fail(put.error())};
     }
   }
@@ -141,7 +143,10 @@ Daemon::Answer Daemon::add(call::KeepRegistration call) {
 }
 
 // In the place of that one, if there is one, whose number it gets. `at` is where it then stands.
-Result<void> Daemon::put_in(std::vector<Entry>::iterator& at, Entry entry) {
+//
+// The store need not remember `other_user`. Such an entry is stored only if it needs no trust, and
+// trust changes nothing about an action that was made without it.
+Result<void> Daemon::put_in(std::vector<Entry>::iterator& at, Entry entry, bool other_user) {
   const bool is_new = at == entries_.end();
   if (is_new && entries_.size() >= limits::kKeptRegistrations) {
     return fail(Code::kFull,
@@ -149,17 +154,21 @@ Result<void> Daemon::put_in(std::vector<Entry>::iterator& at, Entry entry) {
                     std::to_string(limits::kKeptRegistrations) +
                     " registrations; remove one with `headrace register remove`");
   }
-  if (!is_new && at->registration && at->left == 0 && are_alike(at->text, entry.text)) {
-    at->request = entry.request;  // it goes on
-    return {};
-  }
+  const bool goes_on =
+      !is_new && at->registration && at->left == 0 && are_alike(at->text, entry.text);
+  const auto go_on = [&] {
+    at->request = entry.request;
+    return Result<void>{};
+  };
+  if (goes_on && !other_user) return go_on();  // another user may not repeat a trusted entry
   entry.number = is_new ? last_number_ + 1 : at->number;
-  auto prepared = prepare(entry, settings_of(entry.text));
+  auto prepared = prepare(entry, settings_of(entry.text), other_user);
   if (!prepared) {
     // Whoever asks is not waiting for it to pass, nor to reach another node.
     auto [code, why] = prepared.error();
     return fail(may_pass(code) ? Code::kInvalid : code, std::move(why));
   }
+  if (goes_on) return go_on();
   auto begun = begin(entry, std::move(*prepared), is_new ? nullptr : &*at);
   if (!begun) return begun;
   if (is_new) {

@@ -35,7 +35,8 @@ namespace headrace::daemon {
 struct DaemonOptions {
   std::filesystem::path logs;  // where files lie that clients name
   std::string sendmail = "/usr/sbin/sendmail";
-  bool allow_exec = false;                       // clients may name commands, and any file
+  bool allow_exec = false;                       // clients may name commands, and any file,
+                                                 // unless they belong to another local user
   Log note;  // one line; any thread; must not wait
 };
 
@@ -94,7 +95,8 @@ class Daemon final {
   };
 
   void load(const Snapshot& store);
-  Result<Prepared> prepare(const Entry& entry, std::vector<KeyValue> settings) const;
+  Result<Prepared> prepare(const Entry& entry, std::vector<KeyValue> settings,
+                           bool other_user = false) const;
   Result<void> begin(Entry& entry, Prepared prepared, Entry* before = nullptr);
   Result<void> open(Entry& entry);
   void set_aside(Entry& entry, const Error& error);
@@ -108,8 +110,8 @@ class Daemon final {
   void replace_declared(const std::vector<Declared>& declared);
   void settle_counts();
   Answer answer(runtime::ServedCall& served);
-  Answer add(call::KeepRegistration call);
-  Result<void> put_in(std::vector<Entry>::iterator& at, Entry entry);
+  Answer add(call::KeepRegistration call, bool other_user);
+  Result<void> put_in(std::vector<Entry>::iterator& at, Entry entry, bool other_user);
   Answer remove(const call::RemoveKept& call);
   Answer list() const;
 

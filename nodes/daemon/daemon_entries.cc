@@ -14,8 +14,16 @@
 
 namespace headrace::daemon {
 std::string Daemon::name_of(const Entry& entry) {
-  return (entry.number == 0 ? "declared" : std::to_string(entry.number)) + " (" +
-         entry.text.action + " " + entry.text.topic + ")";
+  auto name = (entry.number == 0 ? "declared" : std::to_string(entry.number)) + " (" +
+              entry.text.action + " " + entry.text.topic;
+  // Declared entries have no number, and the URLs of two webhooks may look the same.
+  const auto text = without_secrets(entry.text);
+  for (const auto& [key, value] : text.settings) {
+    if (key == "url" || key == "url-file" || (key == "name" && entry.number == 0)) {
+      name.append(", ").append(key).append("=").append(printable(value, 200));
+    }
+  }
+  return name + ")";
 }
 
 std::vector<KeyValue> Daemon::settings_of(const wire::RegistrationText& text) {
@@ -31,7 +39,8 @@ void Daemon::close(Entry& entry) {
 }
 
 // `settings` are those of the entry, with what is known of where they stand.
-Result<Daemon::Prepared> Daemon::prepare(const Entry& entry, std::vector<KeyValue> settings) const {
+Result<Daemon::Prepared> Daemon::prepare(const Entry& entry, std::vector<KeyValue> settings,
+                                         bool other_user) const {
   auto topic = TopicPattern::parse(entry.text.topic);
   if (!topic) return fail(topic.error());
   const auto kind = find_action(entry.text.action);
@@ -44,10 +53,11 @@ Result<Daemon::Prepared> Daemon::prepare(const Entry& entry, std::vector<KeyValu
   const auto options = take_on_options(left);
   const auto count = take_count(left);
   take_name(left);
+  const bool trusted = entry.number == 0 || (options_.allow_exec && !other_user);
   auto action = (*kind)->make(
-      left, {*node_, std::move(*topic), options, entry.number == 0 || options_.allow_exec,
-             options_.logs, options_.sendmail,
-             [note](LogCode code, const std::string& text) { note(code, "prints: " + text); }});
+      left, {*node_, std::move(*topic), options, trusted, options_.logs, options_.sendmail,
+             [note](LogCode code, const std::string& text) { note(code, "prints: " + text); },
+             other_user});
   if (!action) return fail(action.error());
   const auto wanted = to_wanted(entry.text.topic, options);
   if (!wanted) return fail(wanted.error());

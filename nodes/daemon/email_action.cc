@@ -11,6 +11,7 @@
 #include "nodes/daemon/host_port.h"
 #include "nodes/daemon/mail_message.h"
 #include "nodes/daemon/retry.h"
+#include "nodes/daemon/secret_setting.h"
 #include "nodes/daemon/transfer.h"
 
 namespace headrace::daemon {
@@ -25,6 +26,7 @@ struct MailPlan {
   std::string sendmail;  // the program
   std::string subject;   // empty: the topic's
   RetryPlan retry;
+  SecretSetting password;
 };
 
 std::string listed(const std::vector<Refusal>& refusals) {
@@ -48,6 +50,9 @@ class EmailAction final : public Action {
     std::vector<Refusal> refused;
     auto ours = turn;
     auto done = retry(plan_.retry, ours, [&](Millis&) -> Result<void> {
+      auto password = plan_.password.read();
+      if (!password) return fail(password.error());
+      mail.password = std::move(*password);
       mail.message = message;
       const auto sent =
           mail.server.empty() ? hand_over(mail, turn.stop) : transfer_.send(mail, turn.stop);
@@ -89,7 +94,8 @@ class EmailAction final : public Action {
     ChildProcess child;
     child.arguments = {plan_.sendmail, "-i", "-f", mail.from, "--", to};
     for (const char* const* variable = environ; *variable != nullptr; ++variable) {
-      child.environment.emplace_back(*variable);
+      const std::string_view text(*variable);
+      if (!text.starts_with("HEADRACE_CREDENTIAL=")) child.environment.emplace_back(text);
     }
     child.input = message;
     child.timeout = mail.timeout;
@@ -141,14 +147,19 @@ void take_server(SmtpMail& mail, std::string server, KeyValues& settings) {
   mail.server = std::move(server);
 }
 
-Tls take_tls(KeyValues& settings, const SmtpMail& mail) {
+Tls take_tls(KeyValues& settings, const SmtpMail& mail, bool has_password) {
   // A password never crosses in the clear unless somebody says so.
-  const bool required = mail.tls_at_once || !mail.password.empty();
+  const bool required = mail.tls_at_once || has_password;
   const auto text = settings.text("tls", required ? "required" : "try");
   if (text == "off" && !mail.tls_at_once) return Tls::kOff;
   if (text == "off") settings.refuse("smtps:// always uses TLS; give try or required");
   if (text != "try" && text != "required") settings.refuse("give off, try or required");
   return text == "try" ? Tls::kTry : Tls::kRequired;
+}
+
+// Some mail systems deliver to "|COMMAND" and to "/FILE".
+bool names_command_or_file(const std::string& recipient) {
+  return recipient.starts_with('|') || recipient.starts_with('/');
 }
 
 }  // namespace
@@ -165,12 +176,17 @@ Result<std::unique_ptr<Action>> make_email(KeyValues& settings, const ActionPlac
   if (auto server = settings.take("smtp")) {
     take_server(plan.smtp, std::move(*server), settings);
     plan.smtp.user = settings.text("user", "");
-    plan.smtp.password = settings.text("password", "");
-    plan.smtp.tls = take_tls(settings, plan.smtp);
+    auto password = SecretSetting::take(settings, "password", place);
+    if (!password) return fail(password.error());
+    plan.password = std::move(*password);
+    plan.smtp.tls = take_tls(settings, plan.smtp, !plan.password.empty());
+  } else if (!place.trusted && std::ranges::any_of(plan.smtp.to, names_command_or_file)) {
+    return place.forbid("send mail to a command or a file");
   }
   plan.smtp.timeout = settings.seconds("timeout", kMailTimeout, Millis{1}, kLongestMail);
   plan.retry = take_retry_plan(settings);
   if (auto good = settings.done(); !good) return fail(good.error());
+  if (const auto now = plan.password.read(); !now) return fail(now.error());
   if (plan.smtp.server.empty() && ::access(plan.sendmail.c_str(), X_OK) != 0) {
     return fail(Code::kUnreachable, "this machine has no " + plan.sendmail +
                                         ": name a mail server with smtp=HOST:PORT");

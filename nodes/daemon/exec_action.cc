@@ -22,11 +22,10 @@ constexpr Millis kLongest{24 * 3'600'000};
 
 class ExecAction final : public Action {
  public:
-  ExecAction(std::string command, Millis timeout, std::string endpoint,
-             Log output)
+  ExecAction(std::string command, Millis timeout, NodeAccess node, Log output)
       : command_(std::move(command)),
         timeout_(timeout),
-        endpoint_(std::move(endpoint)),
+        node_(std::move(node)),
         output_(std::move(output)) {}
 
   Result<void> act(const ActionEvent& event, const ActionTurn& turn) override {
@@ -34,7 +33,7 @@ class ExecAction final : public Action {
     if (!whole) return fail(whole.error());
     ChildProcess child;
     child.arguments = {"/bin/sh", "-c", command_};
-    child.environment = command_environment(event, endpoint_, environ);
+    child.environment = command_environment(event, node_, environ);
     child.environment.push_back("HEADRACE_EVENT=" + whole->path());
     child.input = event.payload;
     child.timeout = timeout_;
@@ -62,7 +61,7 @@ class ExecAction final : public Action {
 
   const std::string command_;
   const Millis timeout_;
-  const std::string endpoint_;
+  const NodeAccess node_;
   const Log output_;
 };
 
@@ -72,12 +71,8 @@ Result<std::unique_ptr<Action>> make_exec(KeyValues& settings, const ActionPlace
   auto command = settings.required("command");
   const auto timeout = settings.seconds("timeout", kTimeout, Millis{1}, kLongest);
   if (auto good = settings.done(); !good) return fail(good.error());
-  if (!place.trusted) {
-    return fail(Code::kForbidden,
-                "this daemon does not allow clients to register commands; start it with "
-                "--allow-exec, or declare the registration in its --config file");
-  }
-  return std::make_unique<ExecAction>(std::move(command), timeout, place.node.endpoint(),
+  if (!place.trusted) return place.forbid("register commands");
+  return std::make_unique<ExecAction>(std::move(command), timeout, access_to(place.node),
                                       place.output);
 }
 

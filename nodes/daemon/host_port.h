@@ -4,15 +4,17 @@
 #include <string>
 
 #include "headrace/error.h"
+#include "nodes/daemon/secrets.h"
 #include "transport/endpoint.h"
 
 namespace headrace::daemon {
 
-// kInvalid, naming the text.
+// kInvalid, naming the text without the secrets that a URL may hold.
 inline Result<transport::Endpoint> parse_host_port(const std::string& text) {
   auto endpoint = transport::Endpoint::parse("tcp://" + text);
   if (!endpoint || !check_dialable(*endpoint)) {
-    return fail(Code::kInvalid, "'" + text + "' is not HOST:PORT, for example 127.0.0.1:514");
+    const auto safe = text.find_first_of("@/?#=") == std::string::npos ? text : shown_url(text);
+    return fail(Code::kInvalid, "'" + safe + "' is not HOST:PORT, for example 127.0.0.1:514");
   }
   return endpoint;
 }

@@ -93,7 +93,7 @@ JobOutcome run_command(const std::vector<std::string>& arguments, const Node& no
   const auto whole = MemoryFile::with(line(to_json(event.params)) + '\n');
   if (!whole) return JobOutcome::fail(whole.error().message);
   LogLines log(job);
-  ChildProcess child{arguments, command_environment(event, node.endpoint(), environ), job.payload(),
+  ChildProcess child{arguments, command_environment(event, access_to(node), environ), job.payload(),
                      kLongestDuration, limits::kJobPayloadBytes};
   child.environment.push_back("HEADRACE_PARAMS_FILE=" + whole->path());
   child.environment.push_back("HEADRACE_ATTEMPT=" + std::to_string(job.attempt()));

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "core/base/utf8.h"
+#include "nodes/daemon/secrets.h"
 
 namespace headrace::daemon {
 namespace {
@@ -97,7 +98,7 @@ Result<void> KeyValues::done() const {
   if (error_) return fail(*error_);
   if (left_.empty()) return {};
   const auto& unknown = left_.front();
-  return fail(Code::kInvalid, unknown.where + "unknown key " + shown(unknown.key));
+  return fail(Code::kInvalid, unknown.where + "unknown key " + shown(without_secrets(unknown.key)));
 }
 
 }  // namespace headrace::daemon

@@ -98,8 +98,7 @@ Result<std::unique_ptr<Action>> make_log(KeyValues& settings, const ActionPlace&
   const auto file = settings.required("file");
   if (!place.trusted && !is_plain_name(file)) {
     settings.refuse(shown(file) + " is not a plain file name; clients can only log to files in " +
-                    place.logs.string() +
-                    "; for another path, use the daemon's --config file or start it with --allow-exec");
+                    place.logs.string() + "; " + place.how_to_allow());
   }
   const auto max_bytes = settings.number("max-bytes", kMaxBytes, 1, UINT64_MAX / 2);
   const auto keep = static_cast<unsigned>(settings.number("keep", 5, 0, 1000));

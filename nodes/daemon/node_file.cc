@@ -222,6 +222,20 @@ Result<void> read_schedules(const toml::node& node, const Places& places, NodeFi
   return {};
 }
 
+// The parser quotes the text that it cannot read, which may be a password. Only the keys in "cannot
+// redefine" and "cannot insert", and what the parser has expected, are safe to show.
+std::string without_values(const toml::parse_error& error) {
+  std::string text(error.description());
+  const auto has = [&text](const char* words) { return text.find(words) != std::string::npos; };
+  if (has(", saw ") && !has(", saw EOF")) text.erase(text.find(", saw "));
+  if (has("'") && !has("expected") && !has("cannot redefine") && !has("cannot insert")) {
+    const auto first = text.find('\'');
+    const auto last = text.rfind('\'');
+    text.replace(first, last > first ? last + 1 - first : std::string::npos, "'***'");
+  }
+  return text + " (column " + std::to_string(error.source().begin.column) + ")";
+}
+
 }  // namespace
 
 Result<NodeFile> parse_node_file(std::string_view text, const std::string& name) {
@@ -229,8 +243,7 @@ Result<NodeFile> parse_node_file(std::string_view text, const std::string& name)
   const Places places(name);
   const toml::parse_result parsed = toml::parse(text);
   if (!parsed) {
-    return fail(Code::kInvalid,
-                places.of(parsed.error().source()) + std::string(parsed.error().description()));
+    return fail(Code::kInvalid, places.of(parsed.error().source()) + without_values(parsed.error()));
   }
   NodeFile file;
   for (const auto& [key, node] : in_order(parsed.table())) {

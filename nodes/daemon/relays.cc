@@ -9,8 +9,13 @@ namespace headrace::daemon {
 
 Result<void> Relays::add(KeyValues settings) {
   database::RelayOptions options;
-  auto source = database::to_source(settings.required("database"));
+  const auto url = settings.required("database");
+  auto source = database::to_source(url);
   if (!source) settings.refuse(source.error().message);
+  if (const auto file = settings.take("password-file"); file && source) {
+    source = database::to_source(url, file);
+    if (!source) settings.refuse(source.error().message);
+  }
   const auto table = database::TableName::parse(settings.text("table", database::kDefaultTable));
   if (!table) settings.refuse(table.error().message);
   options.batch = settings.number("batch", options.batch, 1, database::kMostBatch);

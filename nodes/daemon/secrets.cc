@@ -1,34 +1,80 @@
 #include "nodes/daemon/secrets.h"
 
+#include <algorithm>
+
 namespace headrace::daemon {
 namespace {
 
 constexpr std::string_view kHidden = "***";
-constexpr std::string_view kBlank = " \t\r\n\"'";  // ends a URL inside other text
+constexpr std::string_view kBlank = " \t\r\n";  // ends a URL inside other text
+constexpr std::string_view kAfterUrl = "\"'),;";
+constexpr auto kNowhere = std::string_view::npos;
+
+bool is_alphanumeric(char c) {
+  return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9');
+}
+
+// The length of "https://" at the start of `url`, or 0. libcurl accepts one to three slashes.
+std::size_t scheme_length(std::string_view url) {
+  const auto colon = url.find(":/");
+  const auto in_scheme = [](char c) { return is_alphanumeric(c) || c == '+'; };
+  if (colon == kNowhere || !std::ranges::all_of(url.substr(0, colon), in_scheme)) return 0;
+  return std::min(url.find_first_not_of('/', colon + 1), url.size());
+}
+
+// False for "user:pass", which is what precedes a slash in a password.
+bool is_host_and_port(std::string_view text) {
+  const bool bracketed = text.starts_with('[') && text.find(']') != kNowhere;
+  const auto host = text.substr(0, bracketed ? text.find(']') + 1 : text.find(':'));
+  const auto port = text.substr(host.size());
+  const auto in_host = [](char c) {
+    return is_alphanumeric(c) || static_cast<unsigned char>(c) >= 0x80 ||
+           std::string_view(".-_[]:%").find(c) != kNowhere;
+  };
+  return std::ranges::all_of(host, in_host) && port.find_first_not_of(":0123456789") == kNowhere;
+}
+
+// The end of the URL that begins at `begin`. A URL in quotes may hold spaces.
+std::size_t end_of_url(std::string_view text, std::size_t begin) {
+  const char before = begin == 0 ? ' ' : text[begin - 1];
+  const auto quote = before == '"' || before == '\'' ? text.find(before, begin) : kNowhere;
+  const auto blank = text.find_first_of(kBlank, quote == kNowhere ? begin : quote);
+  return text.substr(0, blank).find_last_not_of(kAfterUrl) + 1;
+}
 
 }  // namespace
 
+std::string shown_url(std::string_view url) {
+  std::string out(url.substr(0, scheme_length(url)));
+  url.remove_prefix(out.size());
+  if (out.ends_with("///") && !url.empty()) return out.append(kHidden);  // a path, or a host
+  const auto authority = url.substr(0, url.find_first_of("/?#"));
+  const auto rest = url.substr(authority.size());
+  const auto host = authority.substr(authority.rfind('@') + 1);
+  if (!is_host_and_port(host)) return out.append(kHidden);
+  if (host.size() < authority.size()) out.append(kHidden).append("@");
+  out.append(host).append(rest.substr(0, 1));
+  return rest.size() > 1 ? out.append(kHidden) : out;
+}
+
 std::string without_secrets(std::string_view text) {
   std::string out;
-  for (;;) {
-    const auto slashes = text.find("://");
-    if (slashes == std::string_view::npos) return out.append(text);
-    out.append(text.substr(0, slashes + 3));
-    text.remove_prefix(slashes + 3);
-    const auto url = text.substr(0, text.find_first_of(kBlank));
-    text.remove_prefix(url.size());
-    const auto user_end = url.substr(0, url.find_first_of("/?#")).rfind('@');
-    const auto rest = user_end == std::string_view::npos ? url : url.substr(user_end);
-    if (rest.size() < url.size()) out.append(kHidden);
-    const auto query = rest.find('?');
-    out.append(rest.substr(0, query));
-    if (query != std::string_view::npos) out.append("?").append(kHidden);
+  for (auto begin = text.find("://"); begin != kNowhere; begin = text.find("://")) {
+    while (begin > 0 && is_alphanumeric(text[begin - 1])) --begin;
+    const auto end = end_of_url(text, begin);
+    out.append(text.substr(0, begin)).append(shown_url(text.substr(begin, end - begin)));
+    text.remove_prefix(end);
   }
+  return out.append(text);
 }
 
 wire::RegistrationText without_secrets(wire::RegistrationText text) {
   for (auto& [key, value] : text.settings) {
-    value = key == "password" ? std::string(kHidden) : without_secrets(value);
+    if (key == "password") {
+      value = kHidden;
+    } else {
+      value = key == "url" ? shown_url(value) : without_secrets(value);
+    }
   }
   return text;
 }

@@ -1,5 +1,5 @@
-// What nobody is shown: passwords among settings, and what a URL says beside where it leads.
-// Pure functions; any thread.
+// What nobody is shown: passwords among settings, and all of a URL but its scheme, host and port.
+// Chat services keep the secret of a webhook in the path. Pure functions; any thread.
 #pragma once
 
 #include <string>
@@ -9,7 +9,10 @@
 
 namespace headrace::daemon {
 
-// `text` with the user and password, and the query, of each URL in it as `***`.
+// `url` with `***` for its user and password, and for all that follows the port. The URL may be
+// malformed or lack a scheme. If no host can be made out, only the scheme is shown.
+std::string shown_url(std::string_view url);
+// `text` with shown_url() for each URL in it.
 std::string without_secrets(std::string_view text);
 // The same of a registration's settings, whose passwords are left out whole.
 wire::RegistrationText without_secrets(wire::RegistrationText text);

@@ -77,7 +77,12 @@ std::string part_of(const std::string& url, CURLUPart part) {
 std::string by_way_of(const std::string& proxy) {
   if (proxy.empty()) return {};
   const auto url = proxy.find("://") == std::string::npos ? "http://" + proxy : proxy;
-  return " (by way of the proxy " + without_secrets(url) + ")";
+  return " (by way of the proxy " + shown_url(url) + ")";
+}
+
+// libcurl quotes a proxy that it cannot parse, and cuts a long quotation short.
+bool quotes_proxy(std::string_view text, const std::string& proxy) {
+  return shown_url(proxy) != proxy && text.find(proxy.substr(0, 64)) != std::string_view::npos;
 }
 
 std::string proxy_to(const std::string& url) {
@@ -167,7 +172,8 @@ Result<void> Transfer::perform(const std::string& url, const std::string& proxy,
   curl_easy_setopt(curl, CURLOPT_ERRORBUFFER, nullptr);
   if (result == CURLE_OK) return {};
   if (result == CURLE_ABORTED_BY_CALLBACK) return fail(Code::kClosed, "stopped");
-  const std::string text = why[0] != '\0' ? why.data() : curl_easy_strerror(result);
+  std::string text = why[0] != '\0' ? why.data() : curl_easy_strerror(result);
+  if (quotes_proxy(text, proxy)) text = "the proxy's URL is malformed or unsupported";
   return fail(result == CURLE_OPERATION_TIMEDOUT ? Code::kTimeout
               : may_pass(result)                 ? Code::kUnreachable
                                                  : Code::kInvalid,
@@ -218,7 +224,7 @@ Result<void> Transfer::try_post(const HttpPost& post, const std::stop_token& sto
   pause = std::chrono::seconds{std::clamp<curl_off_t>(seconds, 0, kLongestPause.count())};
   return fail(passes ? Code::kUnreachable : Code::kInvalid,
               "the server answers " + std::to_string(status) +
-                  (elsewhere == nullptr ? "" : ": it redirects to " + without_secrets(elsewhere)) +
+                  (elsewhere == nullptr ? "" : ": it redirects to " + shown_url(elsewhere)) +
                   by_way_of(proxy));
 }
 

@@ -3,7 +3,8 @@
 find_package(nlohmann_json REQUIRED)
 
 add_library(headrace_database STATIC connection.cc delivery.cc file_watch.cc item.cc json_parse.cc lease.cc
-            marker.cc reader.cc relay.cc row_sql.cc schema.cc survey.cc typed_json.cc url.cc watchdog.cc)
+            marker.cc reader.cc relay.cc row_sql.cc schema.cc secret_file.cc survey.cc typed_json.cc url.cc
+            watchdog.cc)
 headrace_groups(headrace_database)
 target_link_libraries(headrace_database
   PUBLIC headrace::node PRIVATE nlohmann_json::nlohmann_json PkgConfig::libsodium headrace_warnings)

@@ -2,10 +2,11 @@
 
 namespace headrace::database {
 
-Result<Source> to_source(const std::string& url) {
-  return parse_url(url).and_then([](const Url& parsed) -> Result<Source> {
-    if (parsed.dialect == Dialect::kSqlite) return sqlite_source(parsed.target);
-    return postgresql_source(parsed.target);
+Result<Source> to_source(const std::string& url, const std::optional<std::string>& password_file) {
+  return parse_url(url).and_then([&](const Url& parsed) -> Result<Source> {
+    if (parsed.dialect != Dialect::kSqlite) return postgresql_source(parsed.target, password_file);
+    if (password_file) return fail(Code::kInvalid, kSqliteHasNoPassword);
+    return sqlite_source(parsed.target);
   });
 }
 

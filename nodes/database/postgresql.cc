@@ -6,6 +6,7 @@
 
 #include "core/base/utf8.h"
 #include "nodes/database/drivers.h"
+#include "nodes/database/secret_file.h"
 
 namespace headrace::database {
 namespace {
@@ -29,13 +30,15 @@ std::string numbered(const std::string& sql) {
 
 class Postgresql final : public Database {
  public:
-  static Result<std::unique_ptr<Database>> open(const std::string& url) {
+  // libpq ignores an empty `password`.
+  static Result<std::unique_ptr<Database>> open(const std::string& url,
+                                                const std::string& password) {
     // The URL overrides those before it. A server that has vanished is noticed within half a minute.
-    const auto keys = std::to_array<const char*>({"connect_timeout", "keepalives_idle",
-                                                  "tcp_user_timeout", "fallback_application_name",
-                                                  "dbname", "client_encoding", nullptr});
-    const auto values =
-        std::to_array<const char*>({"10", "10", "30000", "headrace", url.c_str(), "UTF8", nullptr});
+    const auto keys = std::to_array<const char*>(
+        {"connect_timeout", "keepalives_idle", "tcp_user_timeout", "fallback_application_name",
+         "dbname", "client_encoding", "password", nullptr});
+    const auto values = std::to_array<const char*>(
+        {"10", "10", "30000", "headrace", url.c_str(), "UTF8", password.c_str(), nullptr});
     PGconn* handle = PQconnectdbParams(keys.data(), values.data(), 1);
     auto made = std::make_unique<Postgresql>(handle);
     if (PQstatus(handle) != CONNECTION_OK) return made->failure();
@@ -149,7 +152,8 @@ class Postgresql final : public Database {
 
 }  // namespace
 
-Result<Source> postgresql_source(const std::string& target) {
+Result<Source> postgresql_source(const std::string& target,
+                                 const std::optional<std::string>& password_file) {
   const std::unique_ptr<PQconninfoOption, void (*)(PQconninfoOption*)> parsed(
       PQconninfoParse(target.c_str(), nullptr), PQconninfoFree);
   if (parsed == nullptr) return fail(Code::kInvalid, kUnreadableUrl);
@@ -159,8 +163,16 @@ Result<Source> postgresql_source(const std::string& target) {
   }
   const auto place =
       parts["host"] + (parts["port"].empty() ? "" : ":") + parts["port"] + "/" + parts["dbname"];
-  return Source{Dialect::kPostgresql, "postgresql://" + printable(place),
-                [target] { return Postgresql::open(target); }};
+  if (password_file && !parts["password"].empty()) return fail(Code::kInvalid, kPasswordTwice);
+  const auto password = [password_file] {
+    return password_file ? read_secret_file(*password_file) : Result<std::string>();
+  };
+  if (const auto now = password(); !now) return fail(now.error());
+  const auto connect = [target, password] {
+    return password().and_then([&](const auto& text) { return Postgresql::open(target, text); });
+  };
+  return Source{Dialect::kPostgresql, "postgresql://" + printable(place), connect,
+                !parts["password"].empty() || !parts["sslpassword"].empty()};
 }
 
 }  // namespace headrace::database

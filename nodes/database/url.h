@@ -10,6 +10,9 @@ inline constexpr const char* kUnreadableUrl =
     "the URL cannot be read: use only the parameters that libpq knows, and in a password write %40 "
     "for @, %2F for / and %25 for %";
 
+inline constexpr const char* kPasswordTwice = "the URL also holds a password; remove it there";
+inline constexpr const char* kSqliteHasNoPassword = "an SQLite database has no password";
+
 struct Url {
   Dialect dialect = Dialect::kSqlite;
   std::string target;  // what follows "sqlite:", or a URL for libpq

@@ -13,6 +13,7 @@
 #include "nodes/runtime/setup.h"
 #include "tools/cli/commands.h"
 #include "tools/cli/daemon_signals.h"
+#include "tools/cli/database_options.h"
 #include "tools/cli/json.h"
 #include "tools/cli/node_options.h"
 #include "tools/cli/queue_report.h"
@@ -27,18 +28,6 @@ namespace {
 constexpr Millis kDrain{5000};
 constexpr Millis kStopWithin{1000};  // of actions that are told to stop after the drain
 constexpr Millis kLook{1000};  // for registrations that could not be made so far
-
-Result<daemon::Relays> relays_of(const Options& options, const daemon::NodeFile& file) {
-  daemon::Relays relays;
-  Result<void> good;
-  for (const auto& url : options.all("database")) {
-    if (good) good = relays.add(daemon::KeyValues({{"database", url, "option --"}}));
-  }
-  for (const auto& relay : file.relays) {
-    if (good) good = relays.add(daemon::KeyValues(relay.settings));
-  }
-  return good.map([&] { return std::move(relays); });
-}
 
 void print_line(const std::string& text) {
   const auto now = std::chrono::floor<Micros>(std::chrono::system_clock::now());
@@ -211,6 +200,7 @@ int run_node(const Arguments& arguments) {
                   "SIGHUP has it read the registrations, queues and schedules of its file again.");
   declare_node(options);
   if (const auto code = options.parse(arguments)) return *code;
+  const auto typed_databases = options.all("database");  // before the file adds its own
   const auto file = read_config(options);
   if (!file) return options.wrong(file.error().message);
   auto chosen = node_options(options);
@@ -246,6 +236,7 @@ int run_node(const Arguments& arguments) {
     if (!relays->stop(kDrain)) std::_Exit(ended(options, started.error()));
     return ended(options, started.error());
   }
+  warn_of_typed_passwords(typed_databases, print_note);
   print_ready(*node, data.string(), options.json());
   for (auto wish = signals.next(kLook); wish != DaemonSignals::Wish::kEnd;
        wish = signals.next(kLook)) {

@@ -46,7 +46,7 @@ void declare_node(Options& options) {
   declare_link_security(options);
   declare_local_users(options);
   add("moved", "--data was moved or restored, and no copy of it runs.");
-  add("allow-exec", "Let clients register commands, and logs at any path.");
+  add("allow-exec", "Let clients register commands, and files at any path.");
   add("sendmail", text_value("FILE")->default_value("/usr/sbin/sendmail"),
       "Sends the mail of registrations that name no server.");
   add("config", text_value("FILE"),
@@ -55,6 +55,8 @@ void declare_node(Options& options) {
   declare_worker(options);
   add("parallel", number_value(0), "The most jobs that run at once. 0 means no limit.");
   add("database", texts_value("URL"), "Relay this outbox table: sqlite:FILE or postgresql://...");
+  add("database-password-file", text_value("FILE"),
+      "Read the password for each PostgreSQL URL of --database from FILE.");
   add("set", "Let the file's queues replace those of the same name.");
   add("hand-over", "On SIGINT or SIGTERM, transfer the jobs to another node.");
   add("retire", "Transfer the jobs now, and remove this node permanently.");

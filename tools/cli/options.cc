@@ -31,7 +31,8 @@ std::string upper(std::string text) {
 
 std::string message_of(const po::error& error) {
   if (const auto* unknown = dynamic_cast<const po::unknown_option*>(&error)) {
-    return "unknown option " + shown(dashed(unknown->get_option_name()));
+    const auto given = unknown->get_option_name();  // a value after `=` may be a password
+    return "unknown option " + shown(dashed(given.substr(0, given.find('='))));
   }
   if (const auto* bad = dynamic_cast<const po::validation_error*>(&error)) {
     return "option " + dashed(bad->get_option_name()) + ": " + bad->what();

@@ -6,6 +6,7 @@
 #include "core/base/utf8.h"
 #include "headrace/topic.h"
 #include "nodes/daemon/action_table.h"
+#include "nodes/daemon/secrets.h"
 #include "tools/cli/commands.h"
 #include "tools/cli/json.h"
 #include "tools/cli/reach.h"
@@ -28,10 +29,13 @@ std::string summary() {
   return text.substr(0, text.size() - 1);
 }
 
-Result<std::pair<std::string, std::string>> parse_setting(const std::string& argument) {
+// The error does not quote the argument, which may be a password or a URL.
+Result<std::pair<std::string, std::string>> parse_setting(const std::string& argument,
+                                                          std::size_t position) {
   const auto equals = argument.find('=');
-  if (equals == std::string::npos || equals == 0) {
-    return fail(Code::kInvalid, shown(argument) + " is not KEY=VALUE");
+  if (equals == std::string::npos || equals == 0 || argument.find_first_of(":/") < equals) {
+    return fail(Code::kInvalid,
+                "setting " + std::to_string(position) + " after the action is not KEY=VALUE");
   }
   return std::pair(argument.substr(0, equals), argument.substr(equals + 1));
 }
@@ -77,13 +81,13 @@ int run_register_add(const Arguments& arguments) {
   if (const auto code = options.parse(arguments)) return *code;
   wire::RegistrationText text{options.text("topic"), options.text("action"), {}};
   if (const auto good = TopicPattern::parse(text.topic); !good) {
-    return options.wrong(good.error().message);
+    return options.wrong(daemon::without_secrets(good.error().message));
   }
   if (const auto good = daemon::find_action(text.action); !good) {
     return options.wrong(good.error().message);
   }
   for (const auto& argument : options.all("settings")) {
-    auto setting = parse_setting(argument);
+    auto setting = parse_setting(argument, text.settings.size() + 1);
     if (!setting) return options.wrong(setting.error().message);
     const bool twice =
         std::any_of(text.settings.begin(), text.settings.end(),

@@ -36,6 +36,8 @@ class Relay:
         keep_sent: How long a relayed row stays in the table as `SENT`.
         no_destination: What happens to an event that matches no durable registration. `"drop"`
             loses it, `"dead"` marks its row `DEAD`, and `"wait"` holds it and all later rows.
+        password_file: A file that holds the password for a PostgreSQL URL in `connect`. The relay
+            reads the file for each new connection.
     """
 
     def __init__(
@@ -48,8 +50,9 @@ class Relay:
         lease: Seconds = 10,
         keep_sent: Seconds = 0,
         no_destination: Literal["drop", "wait", "dead"] = "drop",
+        password_file: str | os.PathLike[str] | None = None,
     ) -> None:
-        new_connection = to_connect(connect)
+        new_connection = to_connect(connect, password_file)
         self._relay = _native._make_relay(node, table, batch, lease, keep_sent, no_destination)
         self._open = lambda: Driver(new_connection)
         self._node_id = node.id

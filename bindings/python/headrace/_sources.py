@@ -29,12 +29,17 @@ Source = str | Engine | Callable[[], Any]
 """A relay's database: a URL, a SQLAlchemy engine, or a function that returns a new connection."""
 
 
-def to_connect(source: Any) -> Callable[[], Any]:
+def to_connect(
+    source: Any, password_file: str | os.PathLike[str] | None = None
+) -> Callable[[], Any]:
     """Returns a function that makes a new connection. Nothing is opened yet."""
+    file = None if password_file is None else os.fsencode(password_file)
     if isinstance(source, str):
-        return _from_url(source)
+        return _from_url(source, file)
     if hasattr(source, "render_as_string"):
-        return _from_url_object(source)
+        return _from_url(_to_url(source), file)
+    if file is not None:
+        raise Invalid("password_file: this option needs a URL, not an engine or a function")
     if hasattr(source, "url") and hasattr(source, "pool"):
         return _from_engine(source)
     if callable(source) and not hasattr(source, "cursor"):
@@ -54,22 +59,25 @@ def _from_engine(engine: Any) -> Callable[[], Any]:
             raise Invalid("connect: a relay cannot share an in-memory database. Use a file")
         # A second pool has the engine's settings and events, and none of its connections.
         return lambda: engine.pool.recreate().connect()
-    return _from_url_object(url)
+    return _from_url(_to_url(url))
 
 
-def _from_url_object(url: Any) -> Callable[[], Any]:
+def _to_url(url: Any) -> str:
+    """Writes SQLAlchemy's URL object as the daemon takes it."""
     if url.get_backend_name() == "sqlite":
-        return _from_url(f"sqlite:{url.database or ''}")
+        return f"sqlite:{url.database or ''}"
     if "ssl" in url.query:
         url = url.update_query_dict({"sslmode": url.query["ssl"]})
     url = url.difference_update_query(_ASYNCPG_ONLY)
     # SQLAlchemy writes a space in the query as `+`, which libpq does not decode.
     place = url.set(query={}).render_as_string(hide_password=False)
-    return _from_url(f"{place}?{urlencode(url.query, doseq=True, quote_via=quote)}".rstrip("?"))
+    return f"{place}?{urlencode(url.query, doseq=True, quote_via=quote)}".rstrip("?")
 
 
-def _from_url(url: str) -> Callable[[], Any]:
+def _from_url(url: str, password_file: bytes | None = None) -> Callable[[], Any]:
     sqlite, target = _native._parse_url(url)
+    if sqlite and password_file is not None:
+        raise Invalid(f"password_file: {_native._SQLITE_HAS_NO_PASSWORD}")
     if sqlite:
         return _SqliteFile(target)
     if importlib.util.find_spec("psycopg"):
@@ -87,7 +95,13 @@ def _from_url(url: str) -> Callable[[], Any]:
         settings = {"connect_timeout": 10, "fallback_application_name": "headrace", **parse(target)}
     except (driver.Error, UnicodeError):  # the message may quote the password
         raise Invalid(f"connect: {_native._UNREADABLE_URL}") from None
-    return lambda: driver.connect(**settings)
+    if password_file is None:
+        return lambda: driver.connect(**settings)
+    if settings.pop("password", None):
+        raise Invalid(f"password_file: {_native._PASSWORD_TWICE}")
+    _native._read_secret_file(password_file)  # an unusable file raises Invalid at once
+    path = os.path.abspath(os.path.expanduser(password_file))  # the program may change directory
+    return lambda: driver.connect(**settings, password=_native._read_secret_file(path))
 
 
 class _SqliteFile:

@@ -166,7 +166,7 @@ def test_the_error_of_a_redirection_says_where_to(daemon: Daemon) -> None:
         assert len(seen) == 1
     assert (
         row(daemon, number)["error"]
-        == "the server answers 301: it redirects to https://***@new.test/hook"
+        == "the server answers 301: it redirects to https://***@new.test/***"
     )
 
 

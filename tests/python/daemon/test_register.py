@@ -205,7 +205,7 @@ def test_a_webhook_tries_again_until_the_server_takes_the_event(daemon: Daemon) 
         wait_for(lambda: row(daemon, number)["acted"] == 1)
         assert "secret" not in run("register", "list", *at(daemon)).stdout
     assert row(daemon, number)["settings"]["url"] == (
-        f"http://***@127.0.0.1:{hook.server_port}/hook?***"
+        f"http://***@127.0.0.1:{hook.server_port}/***"
     )
     assert len(hook.posts) == 3
     assert len({headers["Headrace-Event"] for headers, _ in hook.posts}) == 1
@@ -444,6 +444,7 @@ def documented_file() -> str:
 def test_the_documented_file_is_taken_whole(tmp_path: pathlib.Path) -> None:
     text, joined = re.subn(r"^join = .*$", "", documented_file(), flags=re.MULTILINE)
     assert joined == 1  # nobody outside of this machine is asked for anything
+    text = re.sub(r"^[\w-]*(password|url)-file = .*$", "", text, flags=re.MULTILINE)  # alternatives
     text = text.replace('"/usr/sbin/sendmail"', '"/bin/true"').replace("/var/lib/shop", str(tmp_path))
     config = tmp_path / "node.toml"
     config.write_text(text)

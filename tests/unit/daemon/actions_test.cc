@@ -109,6 +109,24 @@ TEST_CASE("only who is trusted names files elsewhere, and commands") {
   CHECK(place.refusal("exec", {{"command", "true"}}).empty());
 }
 
+TEST_CASE("an untrusted registration reads no file, and mails to no file or command") {
+  Place place;
+  const auto file = (place.folder / "url").string();
+  const std::vector<std::pair<std::string, std::vector<KeyValue>>> wanted{
+      {"webhook", {{"url-file", file}}},
+      {"email", {{"to", "a@b"}, {"smtp", "h:1"}, {"password-file", file}}},
+      {"email", {{"to", "a@b,|true"}}},
+      {"email", {{"to", file}}},
+  };
+  for (const auto& [action, settings] : wanted) {
+    CAPTURE(action);
+    place.trusted = false;
+    CHECK(place.make(action, settings).error().code == Code::kForbidden);
+    place.trusted = true;  // the file and sendmail may appear later
+    CHECK(place.make(action, settings).error().code == Code::kUnreachable);
+  }
+}
+
 TEST_CASE("a registration that would hear what it publishes is refused") {
   Place place;
   const auto refused = [&](const char* topic, const char* to, bool sink) {

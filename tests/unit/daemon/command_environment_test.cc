@@ -14,11 +14,12 @@ using namespace std::string_literals;
 namespace {
 
 std::map<std::string, std::string> environment(const ParamSet& params,
-                                               std::vector<const char*> inherited = {}) {
+                                               std::vector<const char*> inherited = {},
+                                               const NodeAccess& node = {"tcp://h:1"}) {
   inherited.push_back(nullptr);
   std::map<std::string, std::string> all;
   for (const auto& variable :
-       command_environment(event_at("a.b", params), "tcp://h:1", inherited.data())) {
+       command_environment(event_at("a.b", params), node, inherited.data())) {
     const auto equals = variable.find('=');
     REQUIRE(equals != std::string::npos);
     REQUIRE(all.emplace(variable.substr(0, equals), variable.substr(equals + 1)).second);
@@ -44,6 +45,16 @@ TEST_CASE("a command finds the event in its environment") {
   CHECK(all["HEADRACE_PARAM_list"] == R"({"k":true})");
   CHECK(all["HEADRACE_OMITTED"] == "0");
   CHECK_FALSE(all.contains("HEADRACE_PARAM_old"));
+}
+
+TEST_CASE("a command gets the path of the node's credential, and never an inherited one") {
+  const std::vector<const char*> inherited{"HEADRACE_CREDENTIAL=hrc1_x", "HEADRACE_MIGRATE=1"};
+  const auto plain = environment({}, inherited);
+  CHECK_FALSE(plain.contains("HEADRACE_CREDENTIAL"));
+  CHECK_FALSE(plain.contains("HEADRACE_MIGRATE"));
+  const auto secure = environment({}, inherited, {"tcp://h:1", "/etc/hall.cred", true});
+  CHECK(secure.at("HEADRACE_CREDENTIAL") == "/etc/hall.cred");
+  CHECK(secure.at("HEADRACE_MIGRATE") == "1");
 }
 
 TEST_CASE("no parameter makes a variable of another name") {

@@ -127,3 +127,17 @@ TEST_CASE("a table whose name begins with a wrong character is refused") {
     CHECK_THAT(refusal_of(text), Catch::StartsWith("f:1: "));
   }
 }
+
+TEST_CASE("a syntax error names its line and column, and quotes no value") {
+  for (const std::string value : {"tZ", "nZ", "12Z", "77777777777777777777777", "\"a\\Z\"",
+                                  "\"a\"Z\"", "http://u:Z@h", "'Z"}) {
+    const auto why = parse_node_file("password = " + value + "\n", "f").error().message;
+    CAPTURE(value, why);
+    CHECK(why.starts_with("f:1: "));
+    CHECK(why.find("(column ") != std::string::npos);
+    CHECK(why.find('Z') == std::string::npos);
+    CHECK(why.find("777") == std::string::npos);
+  }
+  CHECK(parse_node_file("name = 1\nname = 2", "f").error().message.find("'name'") !=
+        std::string::npos);
+}

@@ -12,5 +12,8 @@ inline constexpr std::size_t kActionSettings = 64;          // of one of them
 inline constexpr std::size_t kActionSettingBytes = 32 << 10;  // all of these: a list of all registrations fits an answer
 inline constexpr std::size_t kActionQueueBytes = 8 << 20;   // events that wait for one action; one always fits
 
+// A file that holds a password or a webhook's URL. The longest access tokens have a few KiB.
+inline constexpr std::size_t kSecretFileBytes = 32 << 10;
+
 // clang-format on
 }  // namespace headrace::limits

@@ -1,0 +1,68 @@
+#include "nodes/database/secret_file.h"
+
+#include <fcntl.h>
+#include <iconv.h>
+#include <sys/stat.h>
+
+#include <cstdint>
+
+#include "core/base/utf8.h"
+#include "headrace/limits/daemon.h"
+#include "nodes/trust/private_file.h"
+
+namespace headrace::database {
+namespace {
+
+// Returns `bytes` unchanged unless they are valid UTF-16 with a byte order mark.
+std::string utf16_to_utf8(std::string bytes) {
+  if (!bytes.starts_with("\xFF\xFE") && !bytes.starts_with("\xFE\xFF")) return bytes;
+  iconv_t converter = ::iconv_open("UTF-8", "UTF-16");
+  if (reinterpret_cast<std::intptr_t>(converter) == -1) return bytes;
+  std::string text(2 * bytes.size(), '\0');
+  char* from = bytes.data();
+  char* to = text.data();
+  std::size_t unread = bytes.size();
+  std::size_t room = text.size();
+  ::iconv(converter, &from, &unread, &to, &room);
+  ::iconv_close(converter);
+  return unread == 0 ? text.substr(0, text.size() - room) : bytes;
+}
+
+Result<std::string> only_line_of(std::string text) {
+  constexpr std::string_view kByteOrderMark = "\xEF\xBB\xBF";
+  if (text.starts_with(kByteOrderMark)) text.erase(0, kByteOrderMark.size());
+  if (!is_utf8(text) || text.find('\0') != std::string::npos) {
+    return fail(Code::kInvalid, "its encoding is unknown; save it as UTF-8");
+  }
+  text.erase(text.find_last_not_of("\r\n") + 1);
+  text.erase(0, text.find_first_not_of("\r\n"));
+  if (text.empty()) return fail(Code::kInvalid, "it is empty");
+  if (text.find_first_of("\r\n") != std::string::npos) {
+    return fail(Code::kInvalid, "it has several lines; write only the secret into it");
+  }
+  return text;
+}
+
+}  // namespace
+
+Result<std::string> read_secret_file(const std::string& path) {
+  if (path.empty() || path.find("://") != std::string::npos ||
+      path.find('\0') != std::string::npos) {
+    return fail(Code::kInvalid, "give the path of the file that holds the secret");
+  }
+  const auto name = runtime::expand_path(path);
+  auto file = runtime::PrivateFile::open(name, O_RDONLY | O_NONBLOCK);
+  if (!file) return fail(Code::kInvalid, file.error().message);
+  const auto refusal = "cannot read " + printable(name.native()) + ": ";
+  // A pipe is refused, because the secret is read again whenever it is needed.
+  if (!S_ISREG(file->status().st_mode)) {
+    return fail(Code::kInvalid, refusal + "it is not a regular file");
+  }
+  const auto bytes = file->read(limits::kSecretFileBytes);
+  if (!bytes) return fail(Code::kInvalid, bytes.error().message);
+  auto secret = only_line_of(utf16_to_utf8(*bytes));
+  if (!secret) secret.error().message.insert(0, refusal);
+  return secret;
+}
+
+}  // namespace headrace::database

@@ -1,0 +1,15 @@
+// Files that hold one secret, such as a password. Any thread. Reading blocks on the disk.
+#pragma once
+
+#include <string>
+
+#include "headrace/error.h"
+
+namespace headrace::database {
+
+// The only line of the file at `path`, as UTF-8. The file is UTF-8, or UTF-16 with a byte order
+// mark. Line ends around the secret are dropped, but spaces belong to the secret.
+// A leading `~` is the home directory. kInvalid. No error quotes the contents.
+Result<std::string> read_secret_file(const std::string& path);
+
+}  // namespace headrace::database
