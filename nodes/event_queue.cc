@@ -51,9 +51,13 @@ void EventQueue::drop() {
 }
 
 void EventQueue::close() {
+  close({Code::kClosed, "no more events: the subscription, or its node or client, is closed"});
+}
+
+void EventQueue::close(Error why) {
   {
     const std::lock_guard lock(mutex_);
-    closed_ = true;
+    if (!closed_) closed_ = std::move(why);
   }
   changed_.notify_all();
 }
@@ -71,9 +75,7 @@ Result<std::optional<ReceivedEvent>> EventQueue::next(Millis timeout) {
     bytes_ -= next.bytes;
     return std::optional(std::move(next.event));
   }
-  if (closed_)
-    return fail(Code::kClosed,
-                "no more events: the subscription, or its node or client, is closed");
+  if (closed_) return fail(*closed_);
   return std::optional<ReceivedEvent>{};
 }
 

@@ -243,6 +243,8 @@ Result<Node> runtime::open_node(NodeOptions options, InternalOptions internal) {
 
 bool runtime::in_callback(const Node& node) { return node.runtime_->in_callback(); }
 
+const runtime::Setup& runtime::setup_of(const Node& node) { return node.runtime_->setup(); }
+
 void runtime::count(const Node& node, const MetricList& increments) {
   if (node.runtime_->usable()) node.runtime_->board().count(increments);
 }

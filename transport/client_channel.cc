@@ -1,11 +1,11 @@
 #include "transport/client_channel.h"
 
+#include <poll.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <array>
 #include <chrono>
-#include <cstring>
 #include <string>
 #include <utility>
 
@@ -13,6 +13,8 @@
 #include "transport/redial_watch.h"
 #include "transport/sockets.h"
 #include "transport/standard_streams.h"
+#include "transport/steady_time.h"
+#include "transport/visit.h"
 #include "transport/waker.h"
 #include "transport/zones.h"
 
@@ -23,7 +25,6 @@ namespace {
 using SteadyClock = std::chrono::steady_clock;
 using wire::Lane;
 
-constexpr const char* kMonitor = "inproc://monitor-";
 constexpr int kWatched = ZMQ_EVENT_HANDSHAKE_SUCCEEDED | ZMQ_EVENT_HANDSHAKE_FAILED_NO_DETAIL |
                          ZMQ_EVENT_HANDSHAKE_FAILED_PROTOCOL | ZMQ_EVENT_HANDSHAKE_FAILED_AUTH |
                          ZMQ_EVENT_CONNECT_RETRIED | ZMQ_EVENT_DISCONNECTED;
@@ -34,6 +35,7 @@ constexpr Millis kLinger{200};
 // node is away, they take turns at this distance.
 constexpr Millis kSilent{2'000};
 constexpr Millis kTurn{1'000};
+constexpr Millis kLookForDoor{500};
 
 // What is left until `end`, in whole milliseconds, never too short.
 long left_ms(SteadyClock::time_point end) {
@@ -50,9 +52,13 @@ SteadyClock::time_point end_of(Millis timeout) {
 
 class ClientChannel::Impl {
  public:
-  Impl(const Endpoint& node, Names::LookUp look_up)
-      : node_(node), names_([this] { waker_.wake(); }, std::move(look_up)) {}
+  Impl(const Endpoint& node, Names::LookUp look_up, Security security)
+      : node_(node),
+        given_mode_(security.mode),
+        security_(std::move(security)),
+        names_([this] { waker_.wake(); }, std::move(look_up)) {}
   ~Impl() {
+    stop_monitor(control());
     close_socket(monitor_, Millis{0});
     for (auto& dealer : dealers_) close_socket(dealer.socket, kLinger);
   }
@@ -67,6 +73,7 @@ class ClientChannel::Impl {
 
   const RoutingId self_ = RoutingId::new_client();
   Waker waker_;
+  std::optional<Error> refusal_;
 
  private:
   enum class State : unsigned char { kDialing, kFailed, kConnected };
@@ -80,12 +87,21 @@ class ClientChannel::Impl {
   LaneDealer& dealer_of(Lane lane) { return dealers_[static_cast<std::size_t>(lane)]; }
   zmq::socket_t& control() { return dealer_of(Lane::kControl).socket; }
   Result<void> open_control();
+  Result<void> dial_control(const std::optional<Endpoint>& to);
+  void close_control();
+  void go_on_visiting();
+  std::optional<Error> look_for_door();
+  int wait(long most_ms, bool for_frames);
   Result<void> open_data(const Endpoint& at);
   void renew_if_given_up(Lane lane);
   void watch();
   std::optional<std::size_t> seek(Millis pause);
 
   const Endpoint node_;
+  const trust::Mode given_mode_;
+  Security security_;  // for the address that is dialled
+  std::optional<Visit> visit_;
+  std::optional<Listener> listener_;  // as the latest visit has found it
   const pid_t pid_ = getpid();
   zmq::context_t context_{1};
   std::array<LaneDealer, 2> dealers_{
@@ -111,40 +127,97 @@ Result<void> ClientChannel::Impl::open() {
   return open_control();
 }
 
-// Replaces the control DEALER and its monitor, and dials `at_` if that is known.
+// Begins anew with `at_`, if that is known.
 Result<void> ClientChannel::Impl::open_control() {
-  auto dealer = make_dealer(context_, Lane::kControl, self_, Threads::kShared);
-  if (!dealer) return fail(dealer.error());
-  const auto address = kMonitor + std::to_string(++monitors_made_);
-  if (zmq_socket_monitor(dealer->handle(), address.c_str(), kWatched) != 0) {
-    return fail(Code::kFull, std::string("cannot create a socket: ") + zmq_strerror(zmq_errno()));
-  }
-  zmq::socket_t monitor;
-  try {
-    monitor = zmq::socket_t(context_, zmq::socket_type::pair);
-    monitor.connect(address);
-  } catch (const zmq::error_t& error) {
-    return fail(Code::kFull, std::string("cannot create a socket: ") + error.what());
-  }
-  // libzmq's thread would wait for ever to hand an event to a monitor whose reader is closed.
-  if (control()) zmq_socket_monitor(control().handle(), nullptr, 0);
+  if (!security_.credential) return dial_control(at_);
+  close_control();
+  close_socket(dealer_of(Lane::kData).socket, Millis{0});
+  data_at_.reset();
+  if (!at_) return {};
+  security_.mode = at_->is_loopback() ? trust::Mode::kSecureMigrating : given_mode_;
+  const auto is_revoked = [this](const trust::Key& key) {
+    return std::ranges::find(security_.revoked, key) != security_.revoked.end();
+  };
+  visit_.emplace(*at_, security_, is_revoked, steady_now());
+  return {};
+}
+
+void ClientChannel::Impl::close_control() {
+  stop_monitor(control());
   close_socket(control(), Millis{0});
   close_socket(monitor_, Millis{0});
-  monitor_ = std::move(monitor);
-  dealer_of(Lane::kControl) = {std::move(*dealer), RedialWatch(Lane::kControl), SteadyClock::now()};
   state_ = State::kDialing;
   ended_at_.reset();
-  if (!at_) return {};
-  not_for_children_.emplace(NotForChildren::connection(*at_));
-  return dial(control(), *at_);
+}
+
+// Replaces the control DEALER and its monitor.
+Result<void> ClientChannel::Impl::dial_control(const std::optional<Endpoint>& to) {
+  auto dealer = make_dealer(context_, Lane::kControl, self_, Threads::kShared);
+  if (!dealer) return fail(dealer.error());
+  if (listener_) prepare_after_visit(*dealer, *security_.credential, listener_->key);
+  // Without a redial, only CLOSED reports a failed connect.
+  auto monitor = make_monitor(context_, *dealer, std::to_string(++monitors_made_),
+                              kWatched | (listener_ ? ZMQ_EVENT_CLOSED : 0));
+  if (!monitor) return fail(monitor.error());
+  close_control();
+  monitor_ = std::move(*monitor);
+  dealer_of(Lane::kControl) = {std::move(*dealer), RedialWatch(Lane::kControl), SteadyClock::now()};
+  if (!to) return {};
+  not_for_children_.emplace(NotForChildren::connection(*to));
+  return dial(control(), *to);
+}
+
+void ClientChannel::Impl::go_on_visiting() {
+  const auto outcome = visit_->step(steady_now());
+  if (!outcome) return;
+  visit_.reset();
+  const bool refused = !*outcome && outcome->error().code == Code::kForbidden;
+  refusal_ = refused ? std::optional(outcome->error()) : std::nullopt;
+  if (*outcome) listener_ = **outcome;
+  if (*outcome && dial_control(listener_->control)) return;
+  state_ = State::kFailed;
+  ended_at_ = SteadyClock::now();
+}
+
+// To libzmq, a door looks like a connection that breaks. Blocks for up to kLookForDoor.
+std::optional<Error> ClientChannel::Impl::look_for_door() {
+  if (security_.credential || !at_) return std::nullopt;
+  Visit look(*at_, security_, {}, steady_now());
+  const auto end = end_of(kLookForDoor);
+  auto outcome = look.step(steady_now());
+  for (; !outcome && left_ms(end) > 0; outcome = look.step(steady_now())) {
+    pollfd item{look.fd(), POLLIN, 0};
+    ::poll(&item, 1, static_cast<int>(left_ms(end)));
+  }
+  if (!outcome || *outcome || outcome->error().code != Code::kForbidden) return std::nullopt;
+  return Error{Code::kForbidden,
+               outcome->error().message +
+                   "; run `headrace pair` to get one, or name one with --credential or "
+                   "$HEADRACE_CREDENTIAL"};
+}
+
+// Returns 0 if the time has passed.
+int ClientChannel::Impl::wait(long most_ms, bool for_frames) {
+  std::array<zmq_pollitem_t, 3> items{{{nullptr, waker_.fd(), ZMQ_POLLIN, 0}}};
+  std::size_t count = 1;
+  if (visit_) {
+    items[count++] = {nullptr, visit_->fd(), ZMQ_POLLIN, 0};
+    most_ms = std::min<long>(most_ms, wait_ms(visit_->deadline() - steady_now()));
+  } else if (control()) {
+    items[count++] = {monitor_.handle(), 0, ZMQ_POLLIN, 0};
+    if (for_frames) items[count++] = {control().handle(), 0, ZMQ_POLLIN, 0};
+  }
+  return zmq_poll(items.data(), static_cast<int>(count), most_ms);
 }
 
 Result<void> ClientChannel::Impl::open_data(const Endpoint& at) {
   auto dealer = make_dealer(context_, Lane::kData, self_, Threads::kShared);
   if (!dealer) return fail(dealer.error());
+  if (listener_) prepare_after_visit(*dealer, *security_.credential, listener_->key);
   if (auto dialled = dial(*dealer, at); !dialled) return dialled;
   close_socket(dealer_of(Lane::kData).socket, kLinger);
-  dealer_of(Lane::kData) = {std::move(*dealer), RedialWatch(Lane::kData), SteadyClock::now()};
+  dealer_of(Lane::kData) = {std::move(*dealer), RedialWatch(Lane::kData, listener_ && listener_->key),
+                            SteadyClock::now()};
   data_at_ = at;
   return {};
 }
@@ -179,15 +252,11 @@ std::optional<std::size_t> ClientChannel::Impl::seek(Millis pause) {
   return hosts->size();
 }
 
-// Takes in what the monitor has seen. An event is two parts: number and value, address.
+// Takes in what the visit and the monitor have seen.
 void ClientChannel::Impl::watch() {
-  zmq::message_t event;
-  zmq::message_t address;
-  while (take_part(monitor_, event)) {
-    if (event.more()) take_part(monitor_, address);
-    std::uint16_t number = 0;
-    if (event.size() < sizeof(number)) continue;
-    std::memcpy(&number, event.data(), sizeof(number));
+  if (visit_) go_on_visiting();
+  while (const auto event = take_event(monitor_)) {
+    const auto number = event->number;
     const bool stood = state_ == State::kConnected;
     state_ = number == ZMQ_EVENT_HANDSHAKE_SUCCEEDED ? State::kConnected : State::kFailed;
     if (stood && state_ == State::kFailed) broke_ = true;
@@ -198,9 +267,11 @@ void ClientChannel::Impl::watch() {
 
 Result<void> ClientChannel::Impl::connect(Millis timeout) {
   const auto end = end_of(timeout);
-  watch();
   if (state_ == State::kFailed) state_ = State::kDialing;
+  refusal_.reset();
+  watch();
   for (std::size_t failed = 0; state_ != State::kConnected; watch()) {
+    if (refusal_) return fail(*refusal_);
     failed += state_ == State::kFailed ? 1 : 0;
     const auto places = seek(Millis{0});
     renew_if_given_up(Lane::kControl);
@@ -209,14 +280,17 @@ Result<void> ClientChannel::Impl::connect(Millis timeout) {
                                        ": check the name, or give the node's address");
     }
     if (places && failed >= *places) {
+      if (auto secure = look_for_door()) return fail(std::move(*secure));
       return fail(Code::kUnreachable, "no node answers at " + node_.text() +
                                           ": start one there (headrace node), or name another");
     }
-    std::array<zmq_pollitem_t, 2> items{
-        {{monitor_.handle(), 0, ZMQ_POLLIN, 0}, {nullptr, waker_.fd(), ZMQ_POLLIN, 0}}};
     const auto left = left_ms(end);
-    const auto wait = std::min<long>(left, kRedialAfterError.count());
-    if (zmq_poll(items.data(), 2, wait) == 0 && left == 0) {
+    if (wait(std::min<long>(left, kRedialAfterError.count()), false) == 0 && left == 0) {
+      if (listener_ && listener_->key && !visit_) {
+        return fail(Code::kProtocol, "the node at " + node_.text() + " answers, but its port " +
+                                         std::to_string(listener_->control.port) +
+                                         " does not; a secure node needs three open TCP ports");
+      }
       return fail(Code::kTimeout, "no answer from " + node_.text() + " within " +
                                       std::to_string(timeout.count()) +
                                       " ms: check the address and that the node is running");
@@ -232,17 +306,19 @@ Result<void> ClientChannel::Impl::set_data_endpoint(const Endpoint& data) {
   // Of a link-local address the node names the interface that it has there.
   if (data.is_link_local() && node_.is_link_local()) at.host = node_.host;
   if (data.host == node_.host && at_) at.host = at_->host;
+  if (listener_) at.host = listener_->control.host;
   if (data_at_ == at) return {};
   return open_data(at);
 }
 
 Result<void> ClientChannel::Impl::send(Lane lane, Bytes& frame, Millis timeout) {
   auto& dealer = dealer_of(lane);
-  if (!dealer.socket) return fail(Code::kInvalid, "the node's data endpoint is not known yet");
+  if (!dealer.socket) return fail(Code::kInvalid, "the lane is not connected yet");
   const auto end = end_of(timeout);
   if (dealer.watch.never_connected(SteadyClock::now() - dealer.opened)) renew_if_given_up(lane);
-  while (dealer.watch.put(dealer.socket, frame) != Put::kDone) {
+  while (!dealer.socket || dealer.watch.put(dealer.socket, frame) != Put::kDone) {
     renew_if_given_up(lane);
+    if (!dealer.socket) return fail(Code::kUnreachable, "the connection to " + node_.text() + " broke");
     zmq_pollitem_t item{dealer.socket.handle(), 0, ZMQ_POLLOUT, 0};
     const auto left = left_ms(end);
     if (zmq_poll(&item, 1, std::min<long>(left, kRedialAfterError.count())) == 0 && left == 0) {
@@ -258,12 +334,14 @@ Result<std::optional<Frame>> ClientChannel::Impl::recv(Millis timeout) {
   const auto end = end_of(timeout);
   for (;;) {
     zmq::message_t body;
-    if (take_part(control(), body)) {
+    if (control() && take_part(control(), body)) {
       if (!body.more()) return Frame(std::move(body));
       while (body.more() && take_part(control(), body)) continue;  // no frame of ours: dropped
       continue;
     }
+    const bool visiting = visit_.has_value();
     watch();
+    if (visiting && !visit_) return std::optional<Frame>{};  // The caller may have frames to send.
     const bool connected = state_ == State::kConnected;
     if (!connected) {
       seek(kTurn);
@@ -273,18 +351,16 @@ Result<std::optional<Frame>> ClientChannel::Impl::recv(Millis timeout) {
       return fail(Code::kUnreachable, "the connection to " + node_.text() + " broke");
     }
     if (waker_.clear()) return std::optional<Frame>{};
-    std::array<zmq_pollitem_t, 3> items{{{control().handle(), 0, ZMQ_POLLIN, 0},
-                                         {monitor_.handle(), 0, ZMQ_POLLIN, 0},
-                                         {nullptr, waker_.fd(), ZMQ_POLLIN, 0}}};
     const auto left = left_ms(end);
-    const auto wait = connected ? left : std::min<long>(left, kRedialAfterError.count());
-    if (zmq_poll(items.data(), 3, wait) == 0 && left == 0) return std::optional<Frame>{};
+    const auto most = connected ? left : std::min<long>(left, kRedialAfterError.count());
+    if (wait(most, true) == 0 && left == 0) return std::optional<Frame>{};
   }
 }
 
-Result<ClientChannel> ClientChannel::open(const Endpoint& node, Names::LookUp look_up) {
+Result<ClientChannel> ClientChannel::open(const Endpoint& node, Names::LookUp look_up,
+                                          Security security) {
   fill_standard_streams();
-  auto impl = std::make_unique<Impl>(node, std::move(look_up));
+  auto impl = std::make_unique<Impl>(node, std::move(look_up), std::move(security));
   if (auto opened = impl->open(); !opened) return fail(opened.error());
   return ClientChannel(std::move(impl));
 }
@@ -299,6 +375,7 @@ ClientChannel::~ClientChannel() {
 
 const RoutingId& ClientChannel::routing_id() const { return impl_->self_; }
 Result<void> ClientChannel::connect(Millis timeout) { return impl_->connect(timeout); }
+const Error* ClientChannel::refusal() const { return impl_->refusal_ ? &*impl_->refusal_ : nullptr; }
 Result<void> ClientChannel::set_data_endpoint(const Endpoint& data) {
   return impl_->set_data_endpoint(data);
 }

@@ -8,6 +8,9 @@
 //
 // Of a node that was given by its name all addresses are tried in turn, and they are looked up again
 // while none answers.
+//
+// With a credential, each connection begins with a Visit at the node's address. Such a channel
+// accepts a plain node only on loopback, or if its Security says so.
 #pragma once
 
 #include <memory>
@@ -21,13 +24,15 @@
 #include "transport/frame.h"
 #include "transport/names.h"
 #include "transport/routing_id.h"
+#include "transport/security.h"
 
 namespace headrace::transport {
 
 class ClientChannel final {
  public:
   // Starts to dial. kInvalid for what can't be dialled. `look_up`: see Names.
-  static Result<ClientChannel> open(const Endpoint& node, Names::LookUp look_up = {});
+  static Result<ClientChannel> open(const Endpoint& node, Names::LookUp look_up = {},
+                                    Security security = {});
   ~ClientChannel();
   ClientChannel(ClientChannel&&) noexcept;
   ClientChannel& operator=(ClientChannel&&) = delete;
@@ -36,8 +41,10 @@ class ClientChannel final {
 
   // Waits until the node's socket has shaken hands. kUnreachable as soon as a dial fails, with the
   // address and the way out (libzmq dials on: calling again waits for the next try); kNotFound if
-  // the node's name has no address; kTimeout if nothing answers.
+  // the node's name has no address; kTimeout if nothing answers; kForbidden, as refusal().
   Result<void> connect(Millis timeout);
+  // Why the latest attempt to connect was refused, by the node or by this side. Null if it was not.
+  const Error* refusal() const;
   // Until it is called, frames for the data lane are refused with kInvalid.
   Result<void> set_data_endpoint(const Endpoint& data);
 

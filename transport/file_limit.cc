@@ -15,13 +15,13 @@ namespace {
 
 rlimit before_raise{};  // all 0: nothing was raised
 
-rlim_t soft_limit() {
+}  // namespace
+
+std::size_t file_limit() {
   rlimit limit{};
   getrlimit(RLIMIT_NOFILE, &limit);
   return limit.rlim_cur;
 }
-
-}  // namespace
 
 std::size_t raise_file_limit() {
   rlimit limit{};
@@ -51,7 +51,7 @@ Result<void> check_descriptors(std::size_t count) {
               "a node needs about " + std::to_string(count) +
                   " free file descriptors to start and three for each peer; this process is "
                   "limited to " +
-                  std::to_string(soft_limit()) + ": raise the limit of open files (ulimit -n)");
+                  std::to_string(file_limit()) + ": raise the limit of open files (ulimit -n)");
 }
 
 bool SpareDescriptors::fewer_than(std::size_t reserve) {
@@ -60,7 +60,7 @@ bool SpareDescriptors::fewer_than(std::size_t reserve) {
   if (given < 0) return true;
   ::close(given);
   highest_ = std::max(highest_, static_cast<std::size_t>(given));
-  const std::size_t limit = soft_limit();
+  const std::size_t limit = file_limit();
   if (highest_ + kUnseen + reserve < limit) return false;
   // The kernel gives the lowest that is free, which may be a hole among many that are taken.
   std::vector<pollfd> all(limit);

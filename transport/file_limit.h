@@ -8,6 +8,8 @@
 
 namespace headrace::transport {
 
+// The soft limit of open files, as it is now.
+std::size_t file_limit();
 // Raises the soft limit of open files to the hard one, and returns the limit that then holds. Never
 // fails: what can't be raised stays. For a program's main: the limit is the process's, and that of
 // all it starts, some of which go wrong with a high one.

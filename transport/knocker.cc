@@ -1,7 +1,5 @@
 #include "transport/knocker.h"
 
-#include <arpa/inet.h>
-#include <net/if.h>
 #include <sys/epoll.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -12,35 +10,9 @@
 #include <optional>
 #include <utility>
 
+#include "transport/tcp.h"
+
 namespace headrace::transport {
-
-namespace {
-
-struct Address {
-  sockaddr_storage bytes{};
-  socklen_t size = 0;
-};
-
-std::optional<Address> address_of(const Endpoint& at) {
-  Address address;
-  auto* v4 = reinterpret_cast<sockaddr_in*>(&address.bytes);
-  if (::inet_pton(AF_INET, at.host.c_str(), &v4->sin_addr) == 1) {
-    v4->sin_family = AF_INET;
-    v4->sin_port = htons(at.port);
-    address.size = sizeof *v4;
-    return address;
-  }
-  auto* v6 = reinterpret_cast<sockaddr_in6*>(&address.bytes);
-  const auto zone = at.host.find('%');
-  if (::inet_pton(AF_INET6, at.host.substr(0, zone).c_str(), &v6->sin6_addr) != 1) return {};
-  v6->sin6_family = AF_INET6;
-  v6->sin6_port = htons(at.port);
-  if (zone != std::string::npos) v6->sin6_scope_id = ::if_nametoindex(at.host.c_str() + zone + 1);
-  address.size = sizeof *v6;
-  return address;
-}
-
-}  // namespace
 
 Knocker::~Knocker() {
   for (auto& knock : knocks_) hang_up(knock);

@@ -12,9 +12,10 @@ constexpr std::chrono::seconds kFirstDataFrameWithin{60};
 
 }  // namespace
 
-RedialWatch::RedialWatch(wire::Lane lane)
+RedialWatch::RedialWatch(wire::Lane lane, bool secure)
     : every_(queue_limit(lane) / 4),
-      patience_(lane == wire::Lane::kControl ? kFirstControlFrameWithin : kFirstDataFrameWithin) {}
+      patience_(secure || lane == wire::Lane::kControl ? kFirstControlFrameWithin
+                                                       : kFirstDataFrameWithin) {}
 
 Put RedialWatch::put(zmq::socket_t& dealer, Bytes& frame,
                      const std::shared_ptr<SpareFrames>& spare) {

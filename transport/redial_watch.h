@@ -26,7 +26,8 @@ inline constexpr Millis kRedialAfterError{500};
 
 class RedialWatch final {
  public:
-  explicit RedialWatch(wire::Lane lane);
+  // `secure`: the peer's door has just answered, so the first frame should leave soon on either lane.
+  explicit RedialWatch(wire::Lane lane, bool secure = false);
 
   // As put_frame(). Every frame of the DEALER must be sent through this call.
   Put put(zmq::socket_t& dealer, Bytes& frame, const std::shared_ptr<SpareFrames>& spare = nullptr);

@@ -9,6 +9,7 @@
 #include "core/base/program_signals.h"
 #include "headrace/limits/messages.h"
 #include "headrace/limits/sockets.h"
+#include "transport/tcp.h"
 
 namespace headrace::transport {
 
@@ -19,9 +20,7 @@ namespace {
 constexpr std::size_t kLendFrom = 4096;
 
 constexpr int kBacklog = 4096;  // a restarted seed is dialled by everyone at once
-constexpr int kRedialMs = 200;
-constexpr int kRedialMaxMs = 5'000;
-constexpr int kHandshakeMs = 3'000;
+constexpr std::size_t kCurveBytes = 33;  // CURVE adds them to a frame, and ZMQ_MAXMSGSIZE counts them
 // A connection that is dead without a word is noticed by TCP itself, which costs no wake-ups of
 // ours: keep-alive while it is idle, the retransmission time-out while bytes are under way.
 constexpr int kKeepAliveIdleSeconds = 30;
@@ -48,7 +47,7 @@ Result<zmq::socket_t> make_socket(zmq::context_t& context, zmq::socket_type type
   socket.set(zmq::sockopt::sndhwm, queue_limit(lane));
   socket.set(zmq::sockopt::rcvhwm, queue_limit(lane));
   socket.set(zmq::sockopt::maxmsgsize, static_cast<std::int64_t>(limits::kFrameBytes));
-  socket.set(zmq::sockopt::handshake_ivl, kHandshakeMs);
+  socket.set(zmq::sockopt::handshake_ivl, static_cast<int>(kHandshakeTime.count()));
   socket.set(zmq::sockopt::tcp_keepalive, 1);
   socket.set(zmq::sockopt::tcp_keepalive_idle, kKeepAliveIdleSeconds);
   socket.set(zmq::sockopt::tcp_keepalive_intvl, kKeepAliveEverySeconds);
@@ -60,25 +59,15 @@ void pin(zmq::socket_t& socket, wire::Lane lane) {
   socket.set(zmq::sockopt::affinity, std::uint64_t{1} << static_cast<unsigned>(lane));
 }
 
-tl::unexpected<Error> bind_failed(const Endpoint& at, int error) {
-  const std::string where = "cannot listen on " + at.text() + ": ";
-  switch (error) {
-    case EADDRINUSE:
-      return fail(Code::kInUse, where + "port " + std::to_string(at.port) +
-                                    " is taken by another program; stop it, or give another port "
-                                    "(0 takes a free one)");
-    case EACCES:
-      return fail(Code::kForbidden, where + "port " + std::to_string(at.port) +
-                                        " needs privileges; give one above 1023");
-    case EADDRNOTAVAIL:
-    case ENODEV:
-    case EINVAL:
-    case EAFNOSUPPORT:
-      return fail(Code::kInvalid, where +
-                                      "no interface of this machine has that address; give one "
-                                      "that has, or * for all");
-    default: return fail(Code::kInternal, where + zmq_strerror(error));
-  }
+void set_key(zmq::socket_t& socket, int option, const trust::Key& key) {
+  // Fails if libzmq was built without CURVE. The socket must not go on in plain text then.
+  HEADRACE_CHECK(zmq_setsockopt(socket.handle(), option, key.data(), key.size()) == 0);
+}
+
+void set_own_key(zmq::socket_t& socket, const trust::Credential& credential) {
+  set_key(socket, ZMQ_CURVE_SECRETKEY, credential.secret);
+  set_key(socket, ZMQ_CURVE_PUBLICKEY, credential.certificate.key);
+  socket.set(zmq::sockopt::maxmsgsize, static_cast<std::int64_t>(limits::kFrameBytes + kCurveBytes));
 }
 
 struct Lent {
@@ -138,21 +127,41 @@ int queue_limit(wire::Lane lane) {
   return lane == wire::Lane::kControl ? limits::kControlFrames : limits::kDataFrames;
 }
 
-Result<zmq::socket_t> bind_router(zmq::context_t& context, wire::Lane lane, Endpoint& at) {
+Result<zmq::socket_t> bind_zap(zmq::context_t& context) {
+  auto zap = make_socket(context, zmq::socket_type::router, wire::Lane::kControl);
+  if (!zap) return zap;
+  if (unbroken([&] { return zmq_bind(zap->handle(), "inproc://zeromq.zap.01"); }) != 0)
+    return socket_failed("cannot create a socket");
+  return zap;
+}
+
+const char* zap_domain(wire::Lane lane) { return lane == wire::Lane::kControl ? "control" : "data"; }
+
+Result<zmq::socket_t> make_router(zmq::context_t& context, wire::Lane lane,
+                                  const trust::Credential* credential) {
   auto router = make_socket(context, zmq::socket_type::router, lane);
   if (!router) return router;
   pin(*router, lane);
   router->set(zmq::sockopt::router_handover, true);
   router->set(zmq::sockopt::router_mandatory, true);
   router->set(zmq::sockopt::backlog, kBacklog);
-  router->set(zmq::sockopt::ipv6, at.is_ipv6() || at.host == "*");  // then both families
-  if (unbroken([&] { return zmq_bind(router->handle(), at.text().c_str()); }) != 0) {
-    return bind_failed(at, zmq_errno());
+  router->set(zmq::sockopt::zap_domain, zap_domain(lane));
+  if (credential != nullptr) {
+    set_own_key(*router, *credential);
+    router->set(zmq::sockopt::curve_server, true);
   }
-  const auto bound = Endpoint::parse(router->get(zmq::sockopt::last_endpoint));
+  return router;
+}
+
+Result<void> bind_router(zmq::socket_t& router, Endpoint& at) {
+  router.set(zmq::sockopt::ipv6, at.is_ipv6() || at.host == "*");  // then both families
+  if (unbroken([&] { return zmq_bind(router.handle(), at.text().c_str()); }) != 0) {
+    return fail(listen_error(at, zmq_errno()));
+  }
+  const auto bound = Endpoint::parse(router.get(zmq::sockopt::last_endpoint));
   HEADRACE_CHECK(bound && bound->port != 0);
   at.port = bound->port;
-  return router;
+  return {};
 }
 
 Result<zmq::socket_t> make_dealer(zmq::context_t& context, wire::Lane lane, const RoutingId& self,
@@ -161,9 +170,17 @@ Result<zmq::socket_t> make_dealer(zmq::context_t& context, wire::Lane lane, cons
   if (!dealer) return dealer;
   if (threads == Threads::kOneForEachLane) pin(*dealer, lane);
   dealer->set(zmq::sockopt::routing_id, zmq::const_buffer(self.raw().data(), self.raw().size()));
-  dealer->set(zmq::sockopt::reconnect_ivl, kRedialMs);
-  dealer->set(zmq::sockopt::reconnect_ivl_max, kRedialMaxMs);
+  dealer->set(zmq::sockopt::reconnect_ivl, static_cast<int>(kFirstRedial.count()));
+  dealer->set(zmq::sockopt::reconnect_ivl_max, static_cast<int>(kLongestRedial.count()));
   return dealer;
+}
+
+void prepare_after_visit(zmq::socket_t& dealer, const trust::Credential& credential,
+                         const std::optional<trust::Key>& listener) {
+  dealer.set(zmq::sockopt::reconnect_ivl, -1);
+  if (!listener) return;
+  set_own_key(dealer, credential);
+  set_key(dealer, ZMQ_CURVE_SERVERKEY, *listener);
 }
 
 Result<void> dial(zmq::socket_t& dealer, const Endpoint& to) {
@@ -198,6 +215,39 @@ Put put_frame_to(zmq::socket_t& router, const RoutingId& to, Bytes& frame) {
 
 bool take_part(zmq::socket_t& socket, zmq::message_t& part) {
   return unbroken([&] { return zmq_msg_recv(part.handle(), socket.handle(), ZMQ_DONTWAIT); }) >= 0;
+}
+
+void put_parts(zmq::socket_t& socket, std::initializer_list<std::string_view> parts) {
+  auto left = parts.size();
+  for (const auto part : parts) send_copy(socket.handle(), part, --left > 0 ? ZMQ_SNDMORE : 0);
+}
+
+Result<zmq::socket_t> make_monitor(zmq::context_t& context, zmq::socket_t& socket,
+                                   const std::string& name, int events) {
+  const auto address = "inproc://monitor-" + name;
+  auto monitor = make_socket(context, zmq::socket_type::pair, wire::Lane::kControl);
+  if (!monitor) return monitor;
+  monitor->set(zmq::sockopt::rcvhwm, 0);  // libzmq's thread would wait for room
+  if (zmq_socket_monitor(socket.handle(), address.c_str(), events) != 0)
+    return socket_failed("cannot create a socket");
+  HEADRACE_CHECK(unbroken([&] { return zmq_connect(monitor->handle(), address.c_str()); }) == 0);
+  return monitor;
+}
+
+void stop_monitor(zmq::socket_t& socket) {
+  if (socket) zmq_socket_monitor(socket.handle(), nullptr, 0);
+}
+
+// An event is two parts: number and value, address.
+std::optional<MonitorEvent> take_event(zmq::socket_t& monitor) {
+  zmq::message_t part;
+  if (!monitor || !take_part(monitor, part)) return std::nullopt;
+  MonitorEvent event;
+  HEADRACE_CHECK(part.size() >= sizeof event.number + sizeof event.value);
+  std::memcpy(&event.number, part.data(), sizeof event.number);
+  std::memcpy(&event.value, part.data<char>() + sizeof event.number, sizeof event.value);
+  if (part.more()) take_part(monitor, part);
+  return event;
 }
 
 }  // namespace headrace::transport

@@ -3,9 +3,13 @@
 // None of these calls waits or throws. A socket that can't be made is an Error.
 #pragma once
 
+#include <initializer_list>
 #include <memory>
+#include <optional>
+#include <string>
 #include <zmq.hpp>
 
+#include "core/trust/credential.h"
 #include "core/wire/frame.h"
 #include "headrace/bytes.h"
 #include "headrace/error.h"
@@ -19,10 +23,25 @@ namespace headrace::transport {
 // The I/O thread that carries a lane: a node has one for each, a client one for both.
 enum class Threads : unsigned char { kOneForEachLane, kShared };
 
-// Bound to `at`, whose port is set to the one taken. kInUse, kForbidden, kInvalid.
-Result<zmq::socket_t> bind_router(zmq::context_t& context, wire::Lane lane, Endpoint& at);
+inline constexpr Millis kHandshakeTime{3'000};
+inline constexpr Millis kFirstRedial{200};
+inline constexpr Millis kLongestRedial{5'000};
+
+// The ROUTER that receives the ZAP requests of all other sockets of the context.
+Result<zmq::socket_t> bind_zap(zmq::context_t& context);
+const char* zap_domain(wire::Lane lane);
+// A ROUTER that asks ZAP about each connection. With a credential, the ROUTER is a CURVE server.
+Result<zmq::socket_t> make_router(zmq::context_t& context, wire::Lane lane,
+                                  const trust::Credential* credential);
+// Sets the port of `at` to the one taken. kInUse, kForbidden, kInvalid.
+Result<void> bind_router(zmq::socket_t& router, Endpoint& at);
+
 Result<zmq::socket_t> make_dealer(zmq::context_t& context, wire::Lane lane, const RoutingId& self,
                                   Threads threads);
+// Turns libzmq's redial off. With the listener's key, also makes the DEALER a CURVE client. That key
+// must be certified, because a listener whose key a DEALER accepts can make libzmq abort.
+void prepare_after_visit(zmq::socket_t& dealer, const trust::Credential& credential,
+                         const std::optional<trust::Key>& listener);
 // libzmq dials, and redials until the socket is closed or a protocol error occurs: see RedialWatch.
 // kInvalid for a name, which it would look up on the thread that carries the lane: see Names.
 Result<void> dial(zmq::socket_t& dealer, const Endpoint& to);
@@ -44,5 +63,18 @@ Put put_frame_to(zmq::socket_t& router, const RoutingId& to, Bytes& frame);
 
 // Takes one part; false if nothing is there.
 bool take_part(zmq::socket_t& socket, zmq::message_t& part);
+void put_parts(zmq::socket_t& socket, std::initializer_list<std::string_view> parts);
+
+// Returns the socket that receives these events of `socket`. `name` is unique in the context.
+Result<zmq::socket_t> make_monitor(zmq::context_t& context, zmq::socket_t& socket,
+                                   const std::string& name, int events);
+// Call this before the monitor's reader is closed. libzmq's thread would otherwise wait for ever to
+// hand an event over.
+void stop_monitor(zmq::socket_t& socket);
+struct MonitorEvent {
+  std::uint16_t number = 0;
+  std::int32_t value = 0;
+};
+std::optional<MonitorEvent> take_event(zmq::socket_t& monitor);
 
 }  // namespace headrace::transport

@@ -13,6 +13,9 @@
 // A link is redialled for ever, with a new DEALER after a protocol error (RedialWatch). Close the
 // link of a peer that is gone or has a new incarnation.
 //
+// Security (see Security). A secure node has a third port, its door, which is then the node's
+// address. The Gate checks who connects, and Dealers checks whom this node connects to.
+//
 // Limits. limits::kFrameBytes a frame, both ways: a larger one cuts the connection. Queues are
 // counted in frames: control 1,000 each way (small frames); data 64, some 4 MiB of full batches, so
 // that the owner's byte windows, which count what is queued there too, decide and libzmq only backs
@@ -30,6 +33,7 @@
 #include <span>
 #include <vector>
 
+#include "core/base/log.h"
 #include "core/base/metric_list.h"
 #include "core/wire/frame.h"
 #include "headrace/bytes.h"
@@ -40,6 +44,7 @@
 #include "transport/endpoint.h"
 #include "transport/frame.h"
 #include "transport/routing_id.h"
+#include "transport/security.h"
 
 namespace headrace::transport {
 
@@ -50,7 +55,7 @@ enum class LinkId : std::uint64_t {};
 
 enum class Sent : std::uint8_t {
   kQueued,  // taken; the frame was moved from
-  kFull,    // no room: the frame is untouched, on_room() tells when to try again
+  kFull,    // no room or no connection yet: the frame is untouched, on_room() tells when to try again
   kClosed,  // no such link or client, or the lane's address is not known; the frame is untouched
 };
 
@@ -63,8 +68,8 @@ struct Traffic {
 
 struct TransportOptions {
   NodeId node{};
-  // Where control listens. Port 0: a free one. Data takes the next port up, or a free one if that
-  // is taken.
+  // The node's address. Port 0: a free one. Each further listener takes the next port up, or a free
+  // one if that is taken.
   Endpoint listen{"127.0.0.1", 0};
   std::size_t max_control = limits::kDealers;
   std::size_t max_data = limits::kDealers;
@@ -72,6 +77,7 @@ struct TransportOptions {
   std::size_t kept_control = limits::kControlKept;
   Nanos spare_after = std::chrono::seconds(5);
   std::shared_ptr<Traffic> traffic{};  // counts there, if somebody wants to look on
+  Security security{};
 };
 
 // Called inside poll(), on the loop thread. It may call anything of the Transport but poll() and
@@ -80,11 +86,13 @@ class TransportEvents {
  public:
   virtual ~TransportEvents() = default;
   // Who sent it and whom it is for stands in the frame's head; `from` serves to answer a client.
-  virtual void on_frame(Lane lane, const RoutingId& from, Frame frame) = 0;
+  virtual void on_frame(Lane lane, const RoutingId& from, Frame frame, const Origin& origin) = 0;
   // A lane whose last send was kFull takes frames again.
   virtual void on_room(LinkId link, Lane lane) = 0;
   // A control connection from that node has ended: its process, or just its need for one.
   virtual void on_ended(const NodeId& /*node*/) {}
+  // A log message, for example about a peer that was refused.
+  virtual void on_note(Note&& /*note*/) {}
   // One of watch()'s has become readable.
   virtual void on_readable(int /*fd*/) {}
   // The thread begins to wait, and is about to go on. In between, and by one thread at a time, send()
@@ -134,6 +142,12 @@ class Transport final {
   void close_idle(Nanos idle);
   // The machine has these numeric addresses no longer: what was dialled from them is dialled anew.
   void lost_addresses(const std::vector<std::string>& hosts);
+
+  // Without a credential: finds out whether the link leads to a secure node, and logs that if so.
+  void look_for_door(LinkId link);
+  // Closes all connections to and from these keys, and refuses the keys from now on. Returns the
+  // clients that were cut off.
+  std::vector<RoutingId> revoke(const std::vector<trust::Key>& keys);
 
   // Frames over limits::kFrameBytes are a fault of the caller's. Large ones are not copied.
   Sent send(LinkId link, Lane lane, Bytes& frame);

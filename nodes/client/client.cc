@@ -1,6 +1,7 @@
 #include "headrace/client.h"
 
 #include <algorithm>
+#include <cstdio>
 #include <future>
 #include <thread>
 #include <utility>
@@ -19,6 +20,7 @@
 #include "nodes/control/on_options.h"
 #include "nodes/control/reply.h"
 #include "nodes/control/transaction.h"
+#include "nodes/trust/protection.h"
 
 namespace headrace {
 namespace {
@@ -60,8 +62,12 @@ Result<Client> Client::connect(ClientOptions options) {
   const auto endpoint = transport::Endpoint::parse(options.endpoint);
   if (!endpoint) return fail(endpoint.error());
   if (auto good = check_dialable(*endpoint); !good) return fail(good.error());
-  auto connection =
-      client::Connection::open(*endpoint, options.cluster, time_to_answer(options.timeout));
+  auto protection = runtime::protect_client(options);
+  if (!protection) return fail(protection.error());
+  for (const auto& warning : protection->warnings)  // A client has no log.
+    std::fputs(("headrace: warning: " + warning.text + '\n').c_str(), stderr);
+  auto connection = client::Connection::open(*endpoint, std::move(protection->security),
+                                             options.cluster, time_to_answer(options.timeout));
   if (!connection) return fail(connection.error());
   return Client(std::move(*connection));
 }

@@ -48,13 +48,16 @@ Connection::Connection(transport::ClientChannel channel, transport::Endpoint nod
 Connection::~Connection() { close(); }
 
 Result<std::shared_ptr<Connection>> Connection::open(const transport::Endpoint& node,
+                                                     transport::Security security,
                                                      const std::string& cluster, Millis timeout) {
   const auto deadline = Steady::now() + timeout;
-  auto channel = transport::ClientChannel::open(node);
+  auto channel = transport::ClientChannel::open(node, {}, std::move(security));
   if (!channel) return fail(channel.error());
   if (const auto there = channel->connect(timeout); !there) {
-    const bool nameless = there.error().code == Code::kNotFound;
-    return fail(Code::kUnreachable, nameless ? there.error().message : nobody_at(node));
+    const auto code = there.error().code;
+    if (code == Code::kForbidden) return fail(there.error());
+    const bool has_cause = code == Code::kNotFound || code == Code::kProtocol;
+    return fail(Code::kUnreachable, has_cause ? there.error().message : nobody_at(node));
   }
   std::shared_ptr<Connection> connection(new Connection(std::move(*channel), node));
   if (auto greeted = connection->greet(cluster, deadline); !greeted) return fail(greeted.error());

@@ -39,8 +39,10 @@ namespace headrace::client {
 
 class Connection final : public CallTarget {
  public:
-  // kUnreachable, kForbidden: a node of another cluster than `cluster`, if that is named.
+  // kUnreachable, kForbidden: a node of another cluster than `cluster`, if that is named, or one
+  // side refuses the other's credential.
   static Result<std::shared_ptr<Connection>> open(const transport::Endpoint& node,
+                                                  transport::Security security,
                                                   const std::string& cluster, Millis timeout);
   ~Connection() override;
   Connection(const Connection&) = delete;
@@ -101,6 +103,7 @@ class Connection final : public CallTarget {
   void on_hello(const Greeting& hello);
   void on_time();
   void on_broken();
+  void on_refused(const Error& why);
   void on_end();
   void finish(Ended& ended);
   void tell(const Request::Done& done, Result<Answer> answer) const;

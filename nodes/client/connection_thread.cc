@@ -43,6 +43,7 @@ void Connection::run() {
     } else if (*frame) {
       take(**frame);
     }
+    if (const auto* why = channel_.refusal()) on_refused(*why);
     on_time();
   }
   on_end();
@@ -211,6 +212,22 @@ void Connection::on_broken() {
     for (auto& builder : lanes_) builder.clear();
     end_sent([](const Request& request) { return !request.repeatable(); },
              "the connection to the node at " + node_.text() + " broke", ended);
+  }
+  finish(ended);
+}
+
+// Waiting would not help, for example after the credential has been revoked. The channel keeps
+// trying all the same, for later calls.
+void Connection::on_refused(const Error& why) {
+  Ended ended;
+  {
+    const std::lock_guard lock(mutex_);
+    while (!pending_.empty()) {
+      const auto error = given_up(pending_.begin()->second, why.message);
+      ended.emplace_back(remove(pending_.begin()).request.done,
+                         error.code == Code::kOutcomeUnknown ? error : why);
+    }
+    for (const auto& [number, subscribed] : std::exchange(subscriptions_, {})) subscribed.queue->close(why);
   }
   finish(ended);
 }

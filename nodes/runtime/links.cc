@@ -16,6 +16,8 @@ namespace {
 
 // A dial that is over soon keeps no old greetings for somebody who comes up later.
 constexpr std::chrono::seconds kDialKept{5};
+constexpr std::size_t kDialFrames = 8;  // the newest wait while the dial is at the door
+constexpr Millis kUnanswered{400};      // a dial that is used after this time has had no answer
 // Longer than it takes until each of a few hundred members was pinged: otherwise each ping is a
 // dial.
 constexpr std::chrono::seconds kIdleKept{300};
@@ -188,8 +190,12 @@ void Links::append_dial(const std::string& key, const Result<transport::Endpoint
       ++dropped_messages_;
       return;
     }
-    Dial dial{*id, wire::FrameBuilder(head(NodeId{}, 0)), now};
+    Dial dial{*id, wire::FrameBuilder(head(NodeId{}, 0)), now, now + kUnanswered};
     found = dials_.emplace(key, std::move(dial)).first;
+  }
+  if (now >= found->second.look_at) {
+    transport_.look_for_door(found->second.id);
+    found->second.look_at = now + kIdleKept;
   }
   found->second.used = now;
   found->second.frames.append(message);
@@ -262,10 +268,16 @@ void Links::flush(Link& link, wire::Lane lane) {
 void Links::flush_dial(Dial& dial) {
   while (!dial.frames.empty()) {
     auto frame = dial.frames.take();
-    if (transport_.send(dial.id, wire::Lane::kControl, frame) != transport::Sent::kQueued) {
-      ++dropped_frames_;
-    }
+    const auto sent = transport_.send(dial.id, wire::Lane::kControl, frame);
+    if (sent == transport::Sent::kFull && dial.frames.frames() < kDialFrames)
+      return dial.frames.put_back(std::move(frame));
+    if (sent != transport::Sent::kQueued) ++dropped_frames_;
   }
+}
+
+bool Links::idle() const {
+  return waiting_bytes_ == 0 &&
+         std::ranges::all_of(dials_, [](const auto& dial) { return dial.second.frames.empty(); });
 }
 
 std::optional<NodeId> Links::on_room(transport::LinkId link, wire::Lane lane) {

@@ -77,7 +77,7 @@ class Links final {
     return links_.empty() && dials_.empty() && sought_.empty() ? kNever : sweep_at_;
   }
   // Nothing waits for a lane.
-  bool idle() const { return waiting_bytes_ == 0; }
+  bool idle() const;
   void metrics(MetricList& out) const;
 
  private:
@@ -98,6 +98,7 @@ class Links final {
     transport::LinkId id{};
     wire::FrameBuilder frames;
     MonoTime used{};
+    MonoTime look_at = kNever;  // for a door, if the dial is still in use then
   };
 
   wire::FrameHead head(const NodeId& to, Incarnation incarnation) const;

@@ -27,6 +27,7 @@ Loop::Loop(LoopParts parts)
       inbox_([this] { parts_.transport.wake(); }),
       place_(parts_.setup.place),
       discovery_(discovery_options(), discovery_hooks(), new_seed()),
+      identities_(!parts_.setup.protection.security.admitted_users.empty(), parts_.note),
       calls_(parts_.done) {}
 
 Loop::~Loop() { join(Millis{0}); }
@@ -167,16 +168,18 @@ void Loop::woke_up() {
     peer_->held_up(now_, now_.mono - due_);
 }
 
-void Loop::on_frame(wire::Lane lane, const transport::RoutingId& from, transport::Frame frame) {
+void Loop::on_frame(wire::Lane lane, const transport::RoutingId& from, transport::Frame frame,
+                    const transport::Origin& origin) {
   woke_up();
   if (!peer_) return;
   const auto client = from.is_client() ? from.raw() : BytesView{};
+  const auto& identity = identities_.of(origin);
   if (lane == wire::Lane::kData && frame.size() < kReadAtOnce / 2) {
     const auto copy = std::make_shared<const Bytes>(frame.bytes());
-    return peer_->on_frame(now_, lane, client, *copy, copy);
+    return peer_->on_frame(now_, lane, client, *copy, copy, identity);
   }
   const auto hold = std::make_shared<const transport::Frame>(std::move(frame));
-  peer_->on_frame(now_, lane, client, hold->bytes(), hold);
+  peer_->on_frame(now_, lane, client, hold->bytes(), hold, identity);
 }
 
 void Loop::on_room(transport::LinkId link, wire::Lane lane) {

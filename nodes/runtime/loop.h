@@ -31,6 +31,7 @@
 #include "nodes/handlers/runs.h"
 #include "nodes/runtime/board.h"
 #include "nodes/runtime/calls.h"
+#include "nodes/runtime/client_identities.h"
 #include "nodes/runtime/discovery.h"
 #include "nodes/runtime/links.h"
 #include "nodes/runtime/member_news.h"
@@ -161,9 +162,11 @@ class Loop final : private transport::TransportEvents {
   void metrics(MetricList& out) const;  // of all parts outside the Peer
   void begin_later();
   void finish();
-  void on_frame(wire::Lane lane, const transport::RoutingId& from, transport::Frame frame) override;
+  void on_frame(wire::Lane lane, const transport::RoutingId& from, transport::Frame frame,
+                const transport::Origin& origin) override;
   void on_room(transport::LinkId link, wire::Lane lane) override;
   void on_ended(const NodeId& node) override;
+  void on_note(Note&& note) override { act(note); }
   void on_readable(int) override { discovery_.ready(); }
   void on_wait() override { turn_.unlock(); }
   void on_waited() override { turn_.lock(); }
@@ -194,6 +197,7 @@ class Loop final : private transport::TransportEvents {
   void act(ServeCall& action);
   void act(MembersChanged&) { members_changed_ = true; }
   void act(ReadyNow&) { parts_.board.set_ready(); }
+  void act(RevocationsChanged&);
   void act(IncarnationNeeded& action);
   void act(Note& action) { parts_.note(action.code, std::move(action.text)); }
   void flush();
@@ -244,6 +248,7 @@ class Loop final : private transport::TransportEvents {
   MonoTime look_at_ = kNever;
   Discovery discovery_;
   std::uint64_t starved_ = 0;  // dials without descriptors that were noted
+  ClientIdentities identities_;
   Runs runs_;
   Calls calls_;
   std::shared_ptr<schedule::Declared::Own> declared_ = std::make_shared<schedule::Declared::Own>();

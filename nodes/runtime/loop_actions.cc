@@ -2,7 +2,9 @@
 // ago if it waited for a commit, so its consumer, run, registration, call or client may be gone.
 #include <utility>
 
+#include "core/base/utf8.h"
 #include "nodes/runtime/loop.h"
+#include "nodes/trust/revocation_file.h"
 
 namespace headrace::runtime {
 
@@ -121,7 +123,26 @@ void Loop::act(ServeCall& action) {
       if (loop.peer_ && loop.era_ == era) loop.peer_->served(ticket, body, rows);
     });
   };
-  parts_.setup.internal.service.serve({std::move(action.call), std::move(answer)});
+  parts_.setup.internal.service.serve({std::move(action.call), std::move(answer), action.other_user});
+}
+
+// Blocks on the disk, so that the answer to the revoking call is true after a crash.
+void Loop::act(RevocationsChanged&) {
+  const auto& protection = parts_.setup.protection;
+  const auto& revocations = *protection.revocations;
+  for (const auto& client : parts_.transport.revoke(revocations.keys()))
+    gone_clients_.emplace_back(client.raw());
+  const auto& own = protection.security.credential->certificate;
+  parts_.note(LogCode::warning("security.revoked"),
+              revocations.contains(own.key)
+                  ? "this node's credential " + shown(own.name) +
+                        " has been revoked; get a new one with `headrace pair`, and restart the node"
+                  : "a credential has been revoked, and this node now refuses it (" +
+                        std::to_string(revocations.size()) + " in all)");
+  if (const auto saved = save_revocations(revocations, parts_.setup.options.data); !saved) {
+    parts_.note(LogCode::warning("security.revocations_not_saved"),
+                saved.error().message + "; after a restart, this node must learn of the revocation again");
+  }
 }
 
 void Loop::act(IncarnationNeeded& action) {

@@ -99,6 +99,13 @@ PeerConfig Loop::peer_config(Incarnation incarnation) const {
   config.reopened = era_ > 1;
   config.daemon = setup.internal.service.serve != nullptr;
   config.other_metrics = [this](MetricList& out) { metrics(out); };
+  const auto& security = setup.protection.security;
+  config.security = security.mode;
+  if (security.credential) config.credential = security.credential->certificate.name;
+  config.revocations = setup.protection.revocations;
+  config.listen_host = setup.listen.host;
+  config.lan = setup.options.lan;
+  config.admitted_users = security.admitted_users;
   return config;
 }
 

@@ -87,11 +87,14 @@ Result<Incarnation> Runtime::make_identity_and_name(Storage* storage) {
 }
 
 Result<void> Runtime::open_sockets() {
-  auto transport = transport::Transport::open(
-      {.node = setup_.identity.id, .listen = setup_.listen, .traffic = setup_.internal.traffic});
+  auto transport = transport::Transport::open({.node = setup_.identity.id,
+                                               .listen = setup_.listen,
+                                               .traffic = setup_.internal.traffic,
+                                               .security = setup_.protection.security});
   if (!transport) return fail(transport.error());
   transport_.emplace(std::move(*transport));
   setup_.place = place_of(transport_->control_endpoint(), transport_->data_endpoint());
+  for (const auto& warning : setup_.protection.warnings) log()(warning.code, warning.text);
   return {};
 }
 

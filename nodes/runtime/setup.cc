@@ -124,18 +124,7 @@ Result<void> check_reach(const NodeOptions& options, const transport::Endpoint& 
     return invalid("listen " + listen.text(),
                    "`lan` listens on all interfaces; give either `lan` or `listen`, not both");
   }
-  if (listen.is_loopback() || options.insecure) return {};
-  if (options.lan) {
-    return fail(Code::kForbidden,
-                "cannot listen on the network: this version has no authentication or encryption, "
-                "so anyone who can reach the node could read and change all data; on a trusted "
-                "network, pass --insecure (Python: insecure=True)");
-  }
-  return fail(Code::kForbidden,
-              "cannot listen on " + listen.text() +
-                  ": this version has no authentication or encryption, so anyone who can reach the "
-                  "node could read and change all data; listen on 127.0.0.1 or, on a trusted "
-                  "network, pass --insecure (Python: insecure=True)");
+  return {};
 }
 
 // A node that listens elsewhere was given its place by hand, and so are those that join it.
@@ -168,7 +157,10 @@ Result<Setup> make_setup(NodeOptions options, InternalOptions internal) {
   if (auto good = check_reach(options, *listen); !good) return fail(good.error());
   const auto beacon = beacon_port(options, *listen);
   if (!beacon) return fail(beacon.error());
+  auto protection = protect_node(options, *listen);
+  if (!protection) return fail(protection.error());
   Setup setup;
+  setup.protection = std::move(*protection);
   setup.beacon_port = *beacon;
   setup.cluster = wire::cluster_hash(options.cluster);
   setup.listen = std::move(*listen);
@@ -176,6 +168,12 @@ Result<Setup> make_setup(NodeOptions options, InternalOptions internal) {
   setup.internal = std::move(internal);
   return setup;
 }
+
+const std::filesystem::path& credential_path(const Node& node) {
+  return setup_of(node).protection.credential_path;
+}
+
+trust::Mode security_mode(const Node& node) { return setup_of(node).protection.security.mode; }
 
 wire::Description place_of(transport::Endpoint control, transport::Endpoint data) {
   wire::Description place;

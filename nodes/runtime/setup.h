@@ -13,6 +13,7 @@
 #include "nodes/runtime/service.h"
 #include "nodes/storage/identity.h"
 #include "nodes/threads/signal_mask.h"
+#include "nodes/trust/protection.h"
 #include "transport/endpoint.h"
 #include "transport/transport.h"
 
@@ -32,6 +33,9 @@ struct InternalOptions {
 Result<Node> open_node(NodeOptions options, InternalOptions internal);
 // Whether the calling thread runs a callback of that node.
 bool in_callback(const Node& node);
+// Empty if the node has no credential, or was given the credential as text.
+const std::filesystem::path& credential_path(const Node& node);
+trust::Mode security_mode(const Node& node);
 
 struct Setup {
   NodeOptions options;
@@ -41,11 +45,12 @@ struct Setup {
   wire::Description place;     // where others reached it at its start, see place_of()
   std::uint64_t cluster = 0;      // wire::cluster_hash
   std::uint16_t beacon_port = 0;  // 0: none
+  Protection protection;
 
   bool keeps() const { return !options.data.empty(); }
 };
 
-// Checks `options` and fills in what needs no disk and no socket. kInvalid, kForbidden, naming the
+// Checks `options` and fills in what needs no store and no socket. kInvalid, kForbidden, naming the
 // value and the way out.
 Result<Setup> make_setup(NodeOptions options, InternalOptions internal);
 

@@ -48,6 +48,7 @@ class EventQueue final {
   void push(const Event& event);  // Appends a copy.
   void drop();                    // Counts an event that was lost before it reached the buffer.
   void close();                   // Makes next() fail once the buffer is empty.
+  void close(Error why);          // The same, with this error instead of kClosed.
 
   // Blocks until an event is available, and returns it. Returns std::nullopt after `timeout`.
   // kClosed: the buffer is closed and empty.
@@ -73,7 +74,7 @@ class EventQueue final {
   OverflowQueue<Entry> events_;
   std::size_t bytes_ = 0;
   std::uint64_t dropped_ = 0;
-  bool closed_ = false;
+  std::optional<Error> closed_{};
 };
 
 namespace client {

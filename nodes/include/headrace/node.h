@@ -53,6 +53,8 @@ struct NodeOptions;
 namespace runtime {
 class Runtime;  // the threads behind a Node
 struct InternalOptions;
+struct Setup;
+const Setup& setup_of(const Node& node);
 Result<Node> open_node(NodeOptions options, InternalOptions internal);
 bool in_callback(const Node& node);
 void count(const Node& node, const MetricList& increments);  // Adds to the node's metrics.
@@ -289,6 +291,7 @@ class Node {
 
  private:
   friend Result<Node> runtime::open_node(NodeOptions options, runtime::InternalOptions internal);
+  friend const runtime::Setup& runtime::setup_of(const Node& node);
   friend bool runtime::in_callback(const Node& node);
   friend void runtime::count(const Node& node, const MetricList& increments);
   explicit Node(std::shared_ptr<runtime::Runtime> runtime);

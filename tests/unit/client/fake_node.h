@@ -136,7 +136,7 @@ class FakeNode final : private transport::TransportEvents {
   }
 
   void on_frame(wire::Lane lane, const transport::RoutingId& from,
-                transport::Frame frame) override {
+                transport::Frame frame, const transport::Origin&) override {
     wire::FrameReader reader(frame.bytes());
     while (const auto message = reader.next()) {
       wire::Reader in(*message);

@@ -39,7 +39,8 @@ struct End : transport::TransportEvents {
       : transport(*Transport::open({.node = node(number), .listen = {host, 0}})),
         links(transport, {.cluster = 9, .node = node(number), .incarnation = 100 + number}) {}
 
-  void on_frame(Lane lane, const transport::RoutingId&, transport::Frame frame) override {
+  void on_frame(Lane lane, const transport::RoutingId&, transport::Frame frame,
+                const transport::Origin&) override {
     wire::FrameReader reader(frame.bytes());
     Received got{reader.head(), {}, lane};
     while (const auto next = reader.next()) got.messages.emplace_back(*next);

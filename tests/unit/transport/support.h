@@ -23,7 +23,8 @@ struct Mail {
 
 class Inbox final : public TransportEvents {
  public:
-  void on_frame(Lane lane, const RoutingId& from, Frame frame) override {
+  void on_frame(Lane lane, const RoutingId& from, Frame frame,
+                const transport::Origin&) override {
     mail.push_back({lane, from, std::move(frame)});
   }
   void on_room(LinkId link, Lane lane) override { room.emplace_back(link, lane); }

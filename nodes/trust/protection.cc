@@ -1,0 +1,133 @@
+#include "nodes/trust/protection.h"
+
+#include <unistd.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "core/base/utf8.h"
+#include "headrace/limits/security.h"
+#include "nodes/trust/credential_files.h"
+#include "nodes/trust/revocation_file.h"
+#include "nodes/trust/user_names.h"
+
+namespace headrace::runtime {
+namespace {
+
+using trust::Mode;
+
+// Leaves the mode at kPlain if there is no credential.
+Result<Protection> with_credential(std::string_view option, Mode mode,
+                                   const std::filesystem::path& data) {
+  auto found = find_credential(option);
+  if (!found) return fail(found.error());
+  if (!found->credential) return Protection{};
+  auto revocations = load_revocations(*found->credential, data);
+  if (!revocations) return fail(revocations.error());
+  Protection protection{{mode, found->credential, revocations->keys()},
+                        std::make_shared<trust::Revocations>(std::move(*revocations)),
+                        std::move(found->path)};
+  if (!found->warning.empty()) {
+    protection.warnings.push_back(
+        {LogCode::warning("security.credential_readable"), std::move(found->warning)});
+  }
+  return protection;
+}
+
+Result<Mode> mode_of(const NodeOptions& options, const transport::Endpoint& listen) {
+  const auto migrate = wants_migration(options.migrate);
+  if (!migrate) return fail(migrate.error());
+  const bool named = names_credential(options.credential);
+  if (options.insecure && named && !*migrate) {
+    return fail(Code::kInvalid,
+                "a credential is named (by --credential or $HEADRACE_CREDENTIAL), but --insecure "
+                "would not use it; leave out one of them, or pass --migrate for a rolling upgrade");
+  }
+  if (options.insecure) return *migrate ? Mode::kPlainMigrating : Mode::kPlain;
+  if (listen.is_loopback() && !named) return Mode::kPlain;
+  return *migrate ? Mode::kSecureMigrating : Mode::kSecure;
+}
+
+Error lacks_credential(Mode mode, const NodeOptions& options, const transport::Endpoint& listen) {
+  if (mode == Mode::kPlainMigrating) {
+    return {Code::kForbidden,
+            "--migrate needs a credential, and this machine has none; run `headrace pair`, or "
+            "name one with --credential or $HEADRACE_CREDENTIAL"};
+  }
+  return {Code::kForbidden,
+          "cannot listen on " + (options.lan ? "the network" : listen.text()) +
+              " without a credential; run `headrace pair` once, or name a credential with "
+              "--credential or $HEADRACE_CREDENTIAL; to do without encryption and authentication "
+              "on a trusted network, pass --insecure (Python: insecure=True)"};
+}
+
+Result<void> check_may_be_node(const Protection& protection) {
+  const auto& own = protection.security.credential->certificate;
+  if (own.role != trust::Role::kNode) {
+    return fail(Code::kForbidden, "the credential " + shown(own.name) + " has the role " +
+                                      std::string(role_name(own.role)) +
+                                      ", but a node or a worker needs the role node");
+  }
+  if (!protection.revocations->contains(own.key)) return {};
+  return fail(Code::kForbidden, "the credential " + shown(own.name) +
+                                    " has been revoked; get a new one with `headrace pair`");
+}
+
+Result<std::vector<uid_t>> admitted_users(const NodeOptions& options) {
+  if (!options.is_private && options.allow_users.empty()) return std::vector<uid_t>();
+  if (options.allow_users.size() > limits::kAllowedUsers) {
+    return fail(Code::kInvalid, "at most " + std::to_string(limits::kAllowedUsers) +
+                                    " users can be allowed; give the others a credential");
+  }
+  std::vector<uid_t> users{::geteuid()};
+  for (const auto& name : options.allow_users) {
+    const auto user = user_named(name);
+    if (!user) return fail(user.error());
+    if (std::ranges::find(users, *user) == users.end()) users.push_back(*user);
+  }
+  return users;
+}
+
+void warn_of_mode(Protection& protection, const transport::Endpoint& listen) {
+  const auto mode = protection.security.mode;
+  if (mode == Mode::kSecureMigrating) {
+    protection.warnings.push_back(
+        {LogCode::warning("security.migrating"),
+         "this node also connects to nodes in plain text; once every node is secure, restart it "
+         "without --migrate"});
+  } else if (!trust::listens_securely(mode) && !listen.is_loopback()) {
+    protection.warnings.push_back(
+        {LogCode::warning("security.insecure"),
+         "listening without encryption or authentication: anyone who can reach this node can read "
+         "and change all data; `headrace pair` sets up a secure cluster"});
+  }
+}
+
+}  // namespace
+
+Result<Protection> protect_node(const NodeOptions& options, const transport::Endpoint& listen) {
+  const auto mode = mode_of(options, listen);
+  if (!mode) return fail(mode.error());
+  Result<Protection> protection;
+  if (*mode != Mode::kPlain) {
+    protection = with_credential(options.credential, *mode, options.data);
+    if (!protection) return protection;
+    if (!protection->security.credential) return fail(lacks_credential(*mode, options, listen));
+    if (auto good = check_may_be_node(*protection); !good) return fail(good.error());
+  }
+  auto users = admitted_users(options);
+  if (!users) return fail(users.error());
+  protection->security.admitted_users = std::move(*users);
+  warn_of_mode(*protection, listen);
+  return protection;
+}
+
+Result<Protection> protect_client(const ClientOptions& options) {
+  const auto migrate = wants_migration(options.migrate);
+  if (!migrate) return fail(migrate.error());
+  const bool accepts_plain = *migrate || options.insecure;
+  return with_credential(options.credential, accepts_plain ? Mode::kSecureMigrating : Mode::kSecure,
+                         {});
+}
+
+}  // namespace headrace::runtime

@@ -1,0 +1,28 @@
+// Protection: how a node or a client is protected, as its options, the environment and its files
+// decide. docs/operations/security.md states the rules. Any thread; the functions read files.
+#pragma once
+
+#include <filesystem>
+#include <memory>
+#include <vector>
+
+#include "core/base/log.h"
+#include "headrace/client.h"
+#include "headrace/node.h"
+#include "transport/endpoint.h"
+#include "transport/security.h"
+
+namespace headrace::runtime {
+
+struct Protection {
+  transport::Security security{};
+  std::shared_ptr<trust::Revocations> revocations{};  // Null without a credential.
+  std::filesystem::path credential_path{};            // Empty if the credential is no file.
+  std::vector<Note> warnings{};                       // To log when the node starts.
+};
+
+// For a node that listens at `listen`. kInvalid, kNotFound, kForbidden.
+Result<Protection> protect_node(const NodeOptions& options, const transport::Endpoint& listen);
+Result<Protection> protect_client(const ClientOptions& options);
+
+}  // namespace headrace::runtime

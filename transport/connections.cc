@@ -1,0 +1,153 @@
+#include "transport/connections.h"
+
+#include <fcntl.h>
+#include <sys/stat.h>
+
+#include <algorithm>
+
+#include "headrace/limits/security.h"
+#include "transport/file_limit.h"
+#include "transport/interfaces.h"
+#include "transport/sockets.h"
+#include "transport/tcp.h"
+
+namespace headrace::transport {
+namespace {
+
+// Before ZAP has answered, a ROUTER sends only ZMTP's greeting and, with CURVE, the WELCOME command.
+// The READY command that follows is longer than the slack.
+constexpr std::uint64_t kGreetingBytes = 64;
+constexpr std::uint64_t kWelcomeBytes = 170;
+constexpr std::uint64_t kSlackBytes = 8;
+// When the whole process is short of descriptors, only so many silent connections stay.
+constexpr std::size_t kSilentInShortage = 16;
+
+ino_t socket_behind(int fd) {
+  struct stat status {};
+  return ::fstat(fd, &status) == 0 ? status.st_ino : 0;
+}
+
+}  // namespace
+
+void Connections::accepted(wire::Lane lane, int fd, std::uint16_t port, MonoTime now) {
+  Connection connection{fd, socket_behind(fd), now};
+  // libzmq may have closed the connection since, and the descriptor may mean something else now.
+  if (socket_end(fd, ::getsockname).port != port || socket_end(fd, ::getpeername).host.empty())
+    return;
+  if (!secure_) connection.dialler = dialler_of(fd);
+  if (!secure_ && connection.dialler.kind == Dialler::Kind::kGone) shut(connection);
+  const MutexLock lock(mutex_);
+  connection.used = ++uses_;
+  table(lane).insert_or_assign(fd, connection);
+  newest_fd_ = static_cast<std::size_t>(fd);
+}
+
+std::optional<NodeId> Connections::ended(wire::Lane lane, int fd) {
+  const MutexLock lock(mutex_);
+  const auto entry = table(lane).extract(fd);
+  if (!entry) return std::nullopt;
+  const auto& from = entry.mapped().from;
+  return from ? from->node() : std::nullopt;
+}
+
+bool Connections::is_answered(Connection& connection) const {
+  const auto before_answer = kGreetingBytes + (secure_ ? kWelcomeBytes : 0) + kSlackBytes;
+  if (!connection.answered) connection.answered = bytes_acknowledged(connection.fd) > before_answer;
+  return connection.answered;
+}
+
+std::size_t Connections::enforce_limits(MonoTime now) {
+  const auto files = file_limit();
+  const auto most = std::min(limits::kConnections, files / 2);
+  const MutexLock lock(mutex_);
+  // The kernel gives the lowest free descriptor, so a high one shows that few are left.
+  const bool shortage = newest_fd_ >= files - files / 8;
+  if (!shortage && tables_[0].size() + tables_[1].size() <= std::min(most, limits::kHandshakes))
+    return 0;
+  std::vector<Connection*> open;
+  for (auto& lane : tables_) {
+    for (auto& [fd, connection] : lane) {
+      if (!connection.closing) open.push_back(&connection);
+    }
+  }
+  std::size_t closed = 0;
+  // Closes the least recently used of the matching connections, until `keep` of them are left.
+  const auto keep_only = [&](std::size_t keep, const auto& matches) {
+    const auto others = std::partition(open.begin(), open.end(), matches);
+    const auto count = static_cast<std::size_t>(others - open.begin());
+    if (count <= keep) return;
+    const auto kept = others - static_cast<std::ptrdiff_t>(keep);
+    std::ranges::nth_element(open.begin(), kept, others, {}, &Connection::used);
+    std::for_each(open.begin(), kept, [](Connection* connection) { shut(*connection); });
+    closed += count - keep;
+    open.erase(open.begin(), kept);
+  };
+  const auto is_silent = [](const Connection* connection) { return !connection->from; };
+  keep_only(limits::kHandshakes, [&](Connection* connection) {
+    return now - connection->accepted <= kHandshakeTime && !is_answered(*connection);
+  });
+  // Silent connections go first, but newcomers need a share, because they are silent too.
+  const auto heard = open.size() - static_cast<std::size_t>(std::ranges::count_if(open, is_silent));
+  const auto silent_share = std::max(most - std::min(most, heard), most / 4);
+  keep_only(shortage ? std::min(silent_share, kSilentInShortage) : silent_share, is_silent);
+  keep_only(most, [](const Connection*) { return true; });
+  return closed;
+}
+
+std::vector<std::pair<int, Dialler>> Connections::unanswered(wire::Lane lane) {
+  const MutexLock lock(mutex_);
+  std::vector<std::pair<int, Dialler>> waiting;
+  for (auto& [fd, connection] : table(lane)) {
+    if (!connection.closing && !is_answered(connection))
+      waiting.emplace_back(fd, connection.dialler);
+  }
+  return waiting;
+}
+
+bool Connections::heard(wire::Lane lane, int fd, const RoutingId& from,
+                        const trust::Certificate* certificate) {
+  const MutexLock lock(mutex_);
+  const auto found = table(lane).find(fd);
+  if (found == table(lane).end()) return false;
+  Connection& connection = found->second;
+  connection.used = ++uses_;
+  connection.certificate = certificate;
+  const bool first = !connection.from;
+  if (first || from != RoutingId::nameless()) connection.from = from;
+  return first;
+}
+
+void Connections::close(wire::Lane lane, int fd) {
+  const MutexLock lock(mutex_);
+  if (const auto found = table(lane).find(fd); found != table(lane).end()) shut(found->second);
+}
+
+std::vector<RoutingId> Connections::close_keys(const std::vector<trust::Key>& keys) {
+  const MutexLock lock(mutex_);
+  std::vector<RoutingId> clients;
+  for (auto& lane : tables_) {
+    for (auto& [fd, connection] : lane) {
+      if (connection.certificate == nullptr ||
+          std::ranges::find(keys, connection.certificate->key) == keys.end())
+        continue;
+      shut(connection);
+      if (connection.from && connection.from->is_client()) clients.push_back(*connection.from);
+    }
+  }
+  return clients;
+}
+
+std::size_t Connections::size() {
+  const MutexLock lock(mutex_);
+  return tables_[0].size() + tables_[1].size();
+}
+
+// A duplicate keeps its meaning between the check and the shutdown.
+void Connections::shut(Connection& connection) {
+  if (std::exchange(connection.closing, true)) return;
+  const Descriptor duplicate(::fcntl(connection.fd, F_DUPFD_CLOEXEC, 0));
+  const int fd = duplicate ? duplicate.get() : connection.fd;
+  if (socket_behind(fd) == connection.socket) ::shutdown(fd, SHUT_RDWR);
+}
+
+}  // namespace headrace::transport

@@ -1,0 +1,77 @@
+// Connections: the incoming connections of a node's two ROUTERs, and the limits on their number.
+//
+// libzmq accepts every connection and cannot be told to close one. But its monitor reports the
+// descriptor of each connection, and each frame names the descriptor over which it came. This class
+// shuts such a descriptor down, and libzmq then closes it. Descriptors are reused and reports are
+// late, so each entry also remembers which socket the descriptor meant.
+//
+// Any thread. Nothing blocks. The limits are limits::kHandshakes and limits::kConnections.
+#pragma once
+
+#include <sys/types.h>
+
+#include <array>
+#include <cstdint>
+#include <optional>
+#include <unordered_map>
+#include <utility>
+#include <vector>
+
+#include "core/trust/certificate.h"
+#include "core/wire/frame.h"
+#include "headrace/time.h"
+#include "transport/local_users.h"
+#include "transport/mutex.h"
+#include "transport/routing_id.h"
+
+namespace headrace::transport {
+
+class Connections final {
+ public:
+  explicit Connections(bool secure) : secure_(secure) {}
+
+  // Reports of the monitor. `port` is the lane's. ended() returns the node that was connected.
+  void accepted(wire::Lane lane, int fd, std::uint16_t port, MonoTime now);
+  std::optional<NodeId> ended(wire::Lane lane, int fd);
+  // Closes the connections beyond the limits, and returns their number.
+  std::size_t enforce_limits(MonoTime now);
+
+  // The descriptors of a plain lane that may still wait for ZAP's answer, with their diallers.
+  std::vector<std::pair<int, Dialler>> unanswered(wire::Lane lane);
+
+  // A frame has come over `fd`. Returns whether it is the connection's first.
+  bool heard(wire::Lane lane, int fd, const RoutingId& from, const trust::Certificate* certificate);
+  void close(wire::Lane lane, int fd);
+  // Closes the connections of these keys, and returns the clients among them.
+  std::vector<RoutingId> close_keys(const std::vector<trust::Key>& keys);
+
+  std::size_t size();
+
+ private:
+  struct Connection {
+    int fd = -1;
+    ino_t socket = 0;
+    MonoTime accepted{};
+    Dialler dialler{};
+    std::uint64_t used = 0;  // The value of uses_ at the accept or at the latest frame.
+    bool answered = false;   // By ZAP.
+    bool closing = false;
+    std::optional<RoutingId> from{};  // Known from the first frame on.
+    const trust::Certificate* certificate = nullptr;
+  };
+  using Table = std::unordered_map<int, Connection>;
+
+  Table& table(wire::Lane lane) HEADRACE_REQUIRES(mutex_) {
+    return tables_.at(static_cast<std::size_t>(lane));
+  }
+  bool is_answered(Connection& connection) const;
+  static void shut(Connection& connection);
+
+  const bool secure_;
+  Mutex mutex_;
+  std::array<Table, 2> tables_ HEADRACE_GUARDED_BY(mutex_);
+  std::uint64_t uses_ HEADRACE_GUARDED_BY(mutex_) = 0;
+  std::size_t newest_fd_ HEADRACE_GUARDED_BY(mutex_) = 0;
+};
+
+}  // namespace headrace::transport

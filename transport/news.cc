@@ -1,0 +1,28 @@
+#include "transport/news.h"
+
+#include <utility>
+
+namespace headrace::transport {
+
+void News::ended(const NodeId& node) {
+  const MutexLock lock(mutex_);
+  items_.ended.push_back(node);
+  waker_.wake();
+}
+
+void News::note_once(LogCode code, std::string text) {
+  const MutexLock lock(mutex_);
+  auto& texts = noted_[code.name()];
+  if (texts.size() >= kNotesPerCode || !texts.insert(text).second) return;
+  if (texts.size() == kNotesPerCode) text += "; further messages of this kind are not logged";
+  items_.notes.push_back({code, std::move(text)});
+  waker_.wake();
+}
+
+News::Items News::take() {
+  waker_.clear();
+  const MutexLock lock(mutex_);
+  return std::exchange(items_, {});
+}
+
+}  // namespace headrace::transport

@@ -1,0 +1,42 @@
+// News: what the parts of a Transport have to tell its owner. The gate's thread and senders put
+// items in, and Transport::poll() takes them out.
+//
+// Any thread. Nothing blocks.
+#pragma once
+
+#include <map>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "core/base/log.h"
+#include "headrace/ids.h"
+#include "transport/mutex.h"
+#include "transport/waker.h"
+
+namespace headrace::transport {
+
+class News final {
+ public:
+  // Refused peers try again for ever, so each text is logged once, and at most so many per code.
+  static constexpr std::size_t kNotesPerCode = 64;
+
+  struct Items {
+    std::vector<NodeId> ended;  // Nodes whose control connection has ended.
+    std::vector<Note> notes;
+  };
+
+  void ended(const NodeId& node);
+  void note_once(LogCode code, std::string text);
+
+  int fd() const { return waker_.fd(); }  // Readable when take() has something.
+  Items take();
+
+ private:
+  Waker waker_;
+  Mutex mutex_;
+  Items items_ HEADRACE_GUARDED_BY(mutex_);
+  std::map<std::string, std::set<std::string>> noted_ HEADRACE_GUARDED_BY(mutex_);  // By code.
+};
+
+}  // namespace headrace::transport

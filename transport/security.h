@@ -1,0 +1,35 @@
+// How a Transport or a ClientChannel protects its connections, and what it knows about a sender.
+#pragma once
+
+#include <sys/types.h>
+
+#include <memory>
+#include <optional>
+#include <vector>
+
+#include "core/trust/credential.h"
+#include "core/trust/mode.h"
+
+namespace headrace::transport {
+
+struct Security {
+  // A client listens nowhere, so its mode only says whether the client accepts a plain node.
+  trust::Mode mode = trust::Mode::kPlain;
+  std::shared_ptr<const trust::Credential> credential{};  // Null exactly in the mode kPlain.
+  std::vector<trust::Key> revoked{};
+  // The only users of this machine whom a plain listener admits. Empty: all users.
+  std::vector<uid_t> admitted_users{};
+};
+
+// What has been verified about the connection over which a frame came.
+struct Origin {
+  // At a secure listener. The certificate lives as long as the Transport.
+  const trust::Certificate* certificate = nullptr;
+  // At a plain listener: the sender runs on this machine, as neither this process's user nor root.
+  std::optional<uid_t> other_user{};
+  // False if Security::admitted_users excludes that user. Only a client's frames then arrive, so
+  // that the node can tell the client why it is refused.
+  bool admitted = true;
+};
+
+}  // namespace headrace::transport

@@ -1,0 +1,58 @@
+// Plain TCP sockets that do not block, for the few exchanges that libzmq does not carry.
+#pragma once
+
+#include <sys/socket.h>
+
+#include <cstdint>
+#include <optional>
+#include <utility>
+
+#include "headrace/bytes.h"
+#include "headrace/error.h"
+#include "transport/endpoint.h"
+
+namespace headrace::transport {
+
+// Owns a file descriptor.
+class Descriptor final {
+ public:
+  explicit Descriptor(int fd = -1) : fd_(fd) {}
+  ~Descriptor();
+  Descriptor(Descriptor&& other) noexcept : fd_(std::exchange(other.fd_, -1)) {}
+  Descriptor& operator=(Descriptor&& other) noexcept {
+    std::swap(fd_, other.fd_);
+    return *this;
+  }
+
+  int get() const { return fd_; }
+  explicit operator bool() const { return fd_ >= 0; }
+
+ private:
+  int fd_;
+};
+
+struct SocketAddress {
+  sockaddr_storage bytes{};
+  socklen_t size = 0;
+
+  const sockaddr* get() const { return reinterpret_cast<const sockaddr*>(&bytes); }
+};
+// Nothing unless the host is a numeric address.
+std::optional<SocketAddress> address_of(const Endpoint& at);
+
+// The error for a failed bind. `error` is an errno value.
+Error listen_error(const Endpoint& at, int error);
+// Listens at `at`, and sets its port to the one taken. kInUse, kForbidden, kInvalid.
+Result<Descriptor> tcp_listen(Endpoint& at);
+// Begins to connect. Returns no descriptor if the attempt fails at once.
+Descriptor tcp_connect(const Endpoint& to);
+
+// Appends what has arrived, until `buffer` has `most` bytes. False: the connection has ended.
+bool tcp_receive(const Descriptor& socket, Bytes& buffer, std::size_t most);
+// Sends a few kilobytes, for which a new connection always has room. False if that fails.
+bool tcp_send(const Descriptor& socket, BytesView bytes);
+
+// How many bytes the other end of a connection has acknowledged. 0 if the kernel does not say.
+std::uint64_t bytes_acknowledged(int connection);
+
+}  // namespace headrace::transport
