@@ -445,6 +445,7 @@ def test_the_documented_file_is_taken_whole(tmp_path: pathlib.Path) -> None:
     text, joined = re.subn(r"^join = .*$", "", documented_file(), flags=re.MULTILINE)
     assert joined == 1  # nobody outside of this machine is asked for anything
     text = re.sub(r"^[\w-]*(password|url)-file = .*$", "", text, flags=re.MULTILINE)  # alternatives
+    text = re.sub(r"^credential = .*$", "", text, flags=re.MULTILINE)  # this machine lacks the file
     text = text.replace('"/usr/sbin/sendmail"', '"/bin/true"').replace("/var/lib/shop", str(tmp_path))
     config = tmp_path / "node.toml"
     config.write_text(text)
