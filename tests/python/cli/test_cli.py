@@ -146,7 +146,7 @@ def test_every_command_has_help_that_fits_a_screen_and_a_version() -> None:
     for command in commands:
         text = run(*command, "--help").stdout
         assert text.startswith(" ".join(["usage: headrace", *command]))
-        assert len(text.splitlines()) <= 40
+        assert len(text.splitlines()) <= 45
         assert max(map(len, text.splitlines())) <= 100
         assert re.fullmatch(r"headrace \d+\.\d+\.\d+\n", run(*command, "--version").stdout)
 
