@@ -286,8 +286,10 @@ void JobOwner::stage_invariants() const {
   HEADRACE_INVARIANT(leaving_bytes_ == leaving_bytes,
                      "The owner counts the bytes of the jobs that wait for a commit or a read.");
   HEADRACE_INVARIANT(detached_.size() == detached, "Only detached dispatches have a deadline.");
-  HEADRACE_INVARIANT(detached == 0 || next_lease_ != kNever,
-                     "The lease timer runs while a dispatch is detached.");
+  for (const auto& [whose, until] : detached_) {
+    HEADRACE_INVARIANT(next_lease_ <= until,
+                       "The lease timer fires by the deadline of each detached dispatch.");
+  }
   for (const auto number : ordered_) {
     HEADRACE_INVARIANT(active_.contains(number) && orders_at_ != kNever,
                        "Orders are repeated by a timer, and only for active jobs.");

@@ -95,7 +95,9 @@ void JobOwner::detach(const Now& now, Active& active, MonoTime until) {
 void JobOwner::renew(const Now& now, Active& detached) {
   const Job& job = *detached.job;
   detached.heard = now.mono;
-  detached_[{job.dispatch->consumer, job.number}] = now.mono + job.course->lease;
+  const auto until = now.mono + job.course->lease;
+  detached_[{job.dispatch->consumer, job.number}] = until;
+  next_lease_ = std::min(next_lease_, until);
 }
 
 void JobOwner::on_state(Turn& turn, const NodeId& from, Incarnation life, const wire::WindowId& id,
@@ -145,7 +147,7 @@ void JobOwner::on_claims(Turn& turn, const NodeId& from, Incarnation life, const
   for (const auto number : detached_of(from)) {
     if (active_.at(number).job->dispatch->token.life == life_) continue;  // claims are of earlier lives
     if (claimed.contains(number)) {
-      renew(turn, active_.at(number));
+      if (Active& active = active_.at(number); !active.revoked) renew(turn, active);
     } else if (number >= claims.first && number <= claims.last) {  // else another message speaks for it
       // A later life of the consumer can't know what became of it; the same life says that it does not run it.
       const bool same = active_.at(number).job->dispatch->consumer_incarnation == life;

@@ -242,6 +242,45 @@ TEST_CASE(
   CHECK(consumer.job().item.deliveries == 1);
 }
 
+TEST_CASE("Claims do not renew the lease of a revoked dispatch") {
+  OwnerWorld w;
+  auto& consumer = w.consumer(2);
+  auto keyed = spec();
+  keyed.extras.edit().key = "a";
+  const auto id = w.add(keyed);
+  const auto claimed = claim_of(consumer.job());
+  w.reopen();
+  claim(w, consumer, consumer.life, {claimed});
+  w.owner->revoke_runs(w.now);
+  for (int i = 0; i < 3; ++i) {
+    w.advance(kLease / 3);
+    claim(w, consumer, consumer.life, {claimed});
+  }
+  w.advance(2s);
+  CHECK(w.state(id) == JobState::kActive);
+  w.advance(2s);  // Its place is kept for 1.1 leases, which are 33 s.
+  CHECK(w.state(id) == JobState::kQueued);
+}
+
+TEST_CASE("A report that brings the deadline of a detached job forward moves the timer too") {
+  OwnerWorld w;
+  auto& consumer = w.consumer(2);
+  auto keyed = spec();
+  keyed.extras.edit().key = "a";
+  const auto id = w.add(keyed);
+  const auto running = claim_of(consumer.job());
+  consumer.deaf = true;
+  w.owner->on_dead(w.now, consumer.node);  // The deadline is 1.1 leases away.
+  w.advance(1s);
+  w.owner->on_report(w.now, consumer.node, {running.job_number, running.token, 1});
+  w.settle();
+  CHECK(w.owner->next_timer(w.now) <= w.now.mono + kLease);
+  w.advance(32s);
+  CHECK(w.state(id) == JobState::kActive);
+  w.advance(2s);
+  CHECK(w.state(id) == JobState::kQueued);
+}
+
 TEST_CASE("A list of claims speaks for its range of numbers alone") {
   OwnerWorld w;
   auto& consumer = w.consumer(2);
