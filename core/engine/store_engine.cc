@@ -4,6 +4,7 @@
 
 #include "core/base/check.h"
 #include "core/context/advertised_durables.h"
+#include "core/context/contacts.h"
 #include "core/store/meta.h"
 
 namespace headrace {
@@ -53,6 +54,10 @@ Result<void> StoreEngine::open(const Snapshot& store) {
   return settings_.open(store)
       .and_then([&] { return generation_.open(store); })
       .and_then([&] { return jobs_.open(store, queues_.read_queues()); })
+      .map([&] {
+        parts_.owner->find_contacts_by(
+            [this](const NodeId& node) { return contact_of(node_.membership, node); });
+      })
       .and_then([&] { return durables_.open(store); })
       .and_then([&] { return transfer_.open(store); })
       .and_then([&] { return schedules_.open(store); });

@@ -16,6 +16,13 @@ wire::ItemHead WindowSender::take_item(std::uint64_t token) {
   return {announcement(false)};
 }
 
+wire::ItemId WindowSender::skip_item() {
+  HEADRACE_CHECK(credit() > 0);
+  ++used_;
+  announce_due_ = mark_due_ = true;
+  return {session_, sent()};
+}
+
 void WindowSender::set_want(std::uint64_t items) {
   want_ = std::min<std::uint64_t>(items, limits::kHighWaterMark);
 }
@@ -41,6 +48,7 @@ void WindowSender::on_state(const wire::WindowState& state, std::vector<std::uin
   ask_ = state.ask;
   announce_due_ |= state.echo || state.ask > 0;
   mark_due_ |= state.prove;
+  proving_ = state.prove;
 }
 
 // An item of an older session, or one that has passed, ended unrun unless the receiver lists it.
@@ -98,7 +106,7 @@ void WindowSender::on_alive() {
 void WindowSender::on_period() {
   if (away_) return;
   ++silent_;
-  const bool waiting = !flights_.empty() || starved();
+  const bool waiting = awaits_answer();
   const bool unheard = heard_burned_ < burned_;
   if ((waiting && silent_ >= kPatience) || unheard) announce_due_ = query_due_ = true;
   behind_ = sent() > passed_ ? behind_ + 1 : 0;
@@ -121,7 +129,7 @@ WindowSender::Outgoing WindowSender::collect(std::uint64_t spoken_for) {
   ask_ = 0;
   if (starved() && told_want_ == 0) announce_due_ = true;
   if (announce_due_) out.announce = announcement(query_due_);
-  if (mark_due_) out.mark = wire::Mark{announcement(false)};
+  if (mark_due_) out.mark = mark();
   announce_due_ = query_due_ = mark_due_ = false;
   return out;
 }

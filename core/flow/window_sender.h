@@ -43,6 +43,10 @@ class WindowSender final {
   std::uint64_t credit() const { return away_ ? 0 : limit_ - used_; }
   // Uses one credit; credit() > 0. `token` comes back if the item is handed back.
   wire::ItemHead take_item(std::uint64_t token);
+  // Uses one credit for a number that no item gets; credit() > 0. Only a mark makes it pass.
+  wire::ItemId skip_item();
+  // A mark for all items so far. The receiver writes off each of these items that the mark overtakes.
+  wire::Mark mark() { return {announcement(false)}; }
   // Items that could be sent now if there were credit. take_item() lowers it by one.
   void set_want(std::uint64_t items);
 
@@ -79,6 +83,10 @@ class WindowSender final {
   std::size_t flights() const { return flights_.size(); }
   bool flies(const wire::ItemId& item) const { return flights_.find(item) != nullptr; }
   bool away() const { return away_; }
+  // The receiver is queried unless it speaks by itself.
+  bool awaits_answer() const { return !flights_.empty() || starved(); }
+  // An item, or a mark that the receiver has asked for, is not known to have arrived.
+  bool awaits_arrival() const { return sent() > passed_ || proving_; }
 
   void invariants() const;  // see core/base/invariant.h
 
@@ -97,6 +105,7 @@ class WindowSender final {
   unsigned silent_ = 0;  // periods without news
   unsigned behind_ = 0;  // periods with items not known to have passed
   bool away_ = false;
+  bool proving_ = false;    // the receiver's last state asked for a mark
   bool took_back_ = false;  // and the receiver may not know
   bool announce_due_ = false, query_due_ = false, mark_due_ = false;
   ItemList<std::uint64_t> flights_;  // tokens

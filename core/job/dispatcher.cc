@@ -112,6 +112,15 @@ Dispatcher::Are Dispatcher::takers(const Bundle& bundle, Are enough) const {
   return best;
 }
 
+std::vector<const Window*> Dispatcher::windows_for(const Bundle& bundle) const {
+  std::vector<const Window*> found;
+  for (const Feed* feed : bundle.feeds) {
+    if (feed->closed) continue;
+    for (const auto& [key, window] : takers_.at(feed->number).windows) found.push_back(window);
+  }
+  return found;
+}
+
 Window* Dispatcher::find(const WindowKey& key) {
   const auto at = windows_.find(key);
   return at == windows_.end() ? nullptr : &at->second;
@@ -254,6 +263,9 @@ void Dispatcher::speak(Turn& turn, Window& window) {
   const bool borrows = std::exchange(window.borrows, false);
   window.sender.set_want(std::max<std::uint64_t>(
       (moves ? offered(window) : 0) + window.recorded.size(), (passed_over || borrows) && moves));
+  // Credit that this owner cannot use would be missing for other owners.
+  if (window.reach.data_blocked())
+    window.sender.set_want(window.feed != nullptr && window.reach.needs_probe() ? 1 : 0);
   const auto credit = window.sender.credit();
   const auto outgoing = window.sender.collect(moves ? window.leaving : 0);
   if (outgoing.announce) {

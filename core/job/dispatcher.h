@@ -15,6 +15,7 @@
 
 #include "core/flow/window_sender.h"
 #include "core/job/queues.h"
+#include "core/job/reachability.h"
 #include "core/turn/turn.h"
 
 namespace headrace::job {
@@ -48,6 +49,7 @@ struct Window {
   MonoTime refused = MonoTime::min();  // a connection to its node was
   Millis lease{};                      // the longest of what it holds
   bool silent = false;  // its lease lapsed and it has said nothing since: asked, given nothing
+  Reachability reach{};
 
   // A job is dispatched, then waits for its commit, and, if its credit went meanwhile, for another.
   std::uint64_t leaving = 0;            // in either wait
@@ -77,11 +79,15 @@ struct Window {
   MonoTime tell_again_at{};
   unsigned repeats = 0;  // periods for which that is said again: it may be lost
 
-  bool open() const { return feed != nullptr && !silent && !sender.away(); }
+  bool present() const { return feed != nullptr && !silent && !sender.away(); }
+  bool open() const { return present() && !reach.data_blocked(); }
   std::uint64_t held() const { return sender.flights() + leaving; }
   std::uint64_t room() const;  // by the options of its queue
   std::uint64_t credit() const;
-  bool needs_period() const { return sender.period_needed() || !recorded.empty() || repeats > 0; }
+  bool needs_period() const {
+    return sender.period_needed() || !recorded.empty() || repeats > 0 ||
+           (reach.data_blocked() && present());
+  }
 };
 
 class Dispatcher final {
@@ -114,6 +120,7 @@ class Dispatcher final {
   // The best that can be said of one of those who consume a bundle, or as much as is `enough`.
   enum class Are : std::uint8_t { kNone, kBarred, kAtLimit, kThere };
   Are takers(const Bundle& bundle, Are enough = Are::kThere) const;
+  std::vector<const Window*> windows_for(const Bundle& bundle) const;  // open or not
   std::uint64_t offered(
       const Window& window) const;  // jobs that it could get now, if it gave credit
   void resume();

@@ -106,6 +106,7 @@ void JobOwner::heard(Turn& turn, Window& window) {
   window.heard = turn.mono;
   window.silent = false;
   window.sender.on_heard();
+  window.reach.on_heard();
   dispatcher_.changed(window);
 }
 

@@ -10,7 +10,7 @@ namespace {
 
 bool takes_part(const Window& window) {
   const auto& topics = window.queue->spec.shape.topics;
-  return window.open() &&
+  return window.present() &&
          (topics.empty() || window.held() + window.feed->offered + window.runs.count > 0 ||
           std::any_of(topics.begin(), topics.end(),
                       [&](const auto& one) { return one.overlaps(window.feed->topics); }));
@@ -25,6 +25,8 @@ std::string JobOwner::why_waits(const Lane& lane) {
   if (spec.suspended) return queue + " is suspended";
   if (queues_.reshaping() || lane.queue->outdated > 0)
     return "the options of the queues have changed, and the waiting jobs are being sorted again";
+  const auto unreached = unreached_consumers(lane.bundle);
+  if (unreached.all) return unreached.why;
   const auto takers = dispatcher_.takers(lane.bundle);
   if (takers == Dispatcher::Are::kNone) return "no node consumes " + lane.topic;
   if (takers == Dispatcher::Are::kBarred)
@@ -50,6 +52,7 @@ std::string JobOwner::why_waits(const Lane& lane) {
     return queue + " is rate-limited to one job every " +
            format_duration(std::chrono::ceil<Micros>(spec.interval));
   }
+  if (!unreached.why.empty()) return unreached.why + "; the other consumers have no room";
   if (takers == Dispatcher::Are::kAtLimit)
     return "each node that consumes " + lane.topic + " holds as many jobs as " + queue + " allows";
   return "the consumers of " + lane.topic + " are busy";
@@ -144,6 +147,7 @@ void JobOwner::report(Turn& turn, const QueueCensus& census, Viewed done) {
 void JobOwner::tell_why(std::vector<JobInfo>& jobs) {
   std::map<const Lane*, std::string> known;
   for (JobInfo& job : jobs) {
+    if (job.state == JobState::kActive) job.why = why_undelivered(job.number);
     if (job.state != JobState::kQueued) continue;
     const auto priority = static_cast<std::uint8_t>(job.priority);
     const Lane* lane = queues_.find({job.topic, priority, job.queue, job.key});

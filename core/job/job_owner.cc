@@ -138,7 +138,9 @@ void JobOwner::end_turn(Turn& turn) {
 }
 
 void JobOwner::tick(Turn& turn) {
-  if (dispatcher_.tick(turn) || next_lease_ <= turn.mono) check_leases(turn);
+  const bool period = dispatcher_.tick(turn);
+  if (period) check_reachability(turn);
+  if (period || next_lease_ <= turn.mono) check_leases(turn);
   wake_delayed(turn);
 }
 
@@ -170,6 +172,7 @@ void JobOwner::look(Turn& turn, const JobId& id, Seen seen, Look how) {
     if (payload && job.payload.size() == job.payload_bytes) info.payload = job.payload;
     const Lane* lane = info.state == JobState::kQueued ? queues_.find(job.lane_name()) : nullptr;
     if (lane != nullptr) info.why = sent_.contains(job.number) ? kIsSent : why_waits(*lane);
+    if (info.state == JobState::kActive) info.why = why_undelivered(job.number);
     return info;
   };
   if (const auto job = find_unstored(id)) return seen(completed(to_info(*job, viewpoint(turn)), *job));

@@ -139,6 +139,7 @@ class JobOwner final {
   // The consumers of a node, all of them, whenever its advert or incarnation changes.
   void set_consumers(Turn& turn, const NodeId& node, Incarnation life, const std::vector<ConsumerAdvert>& consumers,
                      NodeFacts facts = {});
+  void find_contacts_by(FindContact find) { find_contact_ = std::move(find); }
   void set_listening(const NodeId& node, bool listens);  // to `$sys.job`; this one, too
   void on_refused(const Now& now, const NodeId& node);   // a connection to it was: its process is gone
   void on_dead(Turn& turn, const NodeId& node);
@@ -341,6 +342,19 @@ class JobOwner final {
   void drop_window(Turn& turn, Window& window, Proof proof);
   void check_leases(Turn& turn);
 
+  // job_reach.cc. Each sentence is empty if there is nothing to say.
+  struct Unreached {
+    std::string why{};  // about the consumer that is worst off
+    bool all = false;   // no other consumer could take a job
+  };
+  Contact contact(const NodeId& node) const;
+  void check_reachability(Turn& turn);
+  void check_reachability(Turn& turn, Window& window);
+  void lose_undelivered(Turn& turn, const Window& window);
+  std::string why_unreached(const Window& window) const;
+  std::string why_undelivered(std::uint64_t number) const;
+  Unreached unreached_consumers(const Bundle& bundle) const;
+
   // job_lapse.cc
   void remember_lapsed(Turn& turn, const JobPtr& job, const Dispatch& dispatch);
   void forget_lapsed(const NodeId& node, Incarnation below);
@@ -398,6 +412,7 @@ class JobOwner final {
   const OwnerConfig config_;
   const Ended ended_;
   Publish publish_;
+  FindContact find_contact_;
   Journal journal_;
   Lookups lookups_{journal_.chapters()};
   Unstored unstored_;
@@ -419,6 +434,7 @@ class JobOwner final {
   std::map<std::string, QueueNumber> window_names_;
   std::map<NodeId, ConsumingNode> nodes_;
   std::set<NodeId> listeners_;
+  std::set<NodeId> unreachable_;  // consuming nodes that have been logged as such
   std::optional<Error> refusal_;
   ByNumber<Active> active_;
   std::map<std::uint64_t, JobPtr> lapsed_;  // queued jobs whose last consumer may still run them

@@ -21,6 +21,7 @@
 #include "core/job/job_intake.h"
 #include "core/peer/commit_gate.h"
 #include "core/peer/member_security.h"
+#include "core/peer/loopback_warning.h"
 #include "core/peer/ping_figures.h"
 #include "core/peer/revocation_exchange.h"
 #include "core/peer/schedule_declarations.h"
@@ -167,6 +168,7 @@ class Peer final : private NodePort {
   bool resumes_ = false;  // some of these need not wait
   Bytes registrations_;
   std::map<NodeId, PingFigures> pings_;
+  LoopbackWarning loopback_warning_;
   MonoTime held_up_at_ = MonoTime::min();
   bool was_ready_ = false;
 

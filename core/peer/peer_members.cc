@@ -84,7 +84,9 @@ void Peer::follow(const MemberChanged& change) {
   if (liveness == Liveness::kUp) {
     reach(id);
     revocations_.on_met(id);
-    if (node_.membership.find(id)->about().has_store) router_.on_reachable(id);
+    const auto& about = node_.membership.find(id)->about();
+    if (about.has_store) router_.on_reachable(id);
+    loopback_warning_.on_met(turn_, node_.membership.find(node_.config.id)->about(), about);
   } else if (liveness == Liveness::kDown) {
     intake_.on_dead(id);
     node_.events.remove_member(id);

@@ -175,7 +175,7 @@ class JobInfo:
 
     @property
     def why(self) -> str | None:
-        """The reason that the job is still `QUEUED`."""
+        """The reason that the job is still `QUEUED`, or has not reached its worker."""
 
     @property
     def correlation_id(self) -> str | None:

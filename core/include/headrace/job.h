@@ -146,7 +146,7 @@ struct JobInfo {
   bool stopping = false;  // The job was stopped or removed, and finishes when its handler returns.
   // Links made by JobControl::retry(): the job that this one copies, and the copy of this one.
   std::optional<JobId> retry_of{}, retried_as{};
-  std::string why{};  // For a QUEUED job: a sentence that explains why it is waiting.
+  std::string why{};  // Why a QUEUED job is waiting, or an ACTIVE job has not reached its worker.
   // Ties the job to the request that caused it. Empty if the option was not set.
   std::string correlation_id{};
 };

@@ -4,6 +4,6 @@ headrace_test(unit_peer
           schedule_clock_test.cc schedule_declarers_test.cc up_to_date_test.cc
           add_order_test.cc restored_copy_test.cc
           move_order_test.cc steady_adds_test.cc travelling_ids_test.cc
-          authorize_test.cc hand_back_test.cc prefetch_test.cc security_test.cc
+          authorize_test.cc hand_back_test.cc prefetch_test.cc unreachable_test.cc security_test.cc
   ALONE settings_test.cc
   LIBRARIES headrace_core_peer)

@@ -30,6 +30,7 @@ TestPeer& PeerWorld::add(std::uint64_t number, bool with_store, const std::strin
   config.owner = owner;
   config.has_store = with_store;
   config.daemon = daemon;
+  if (configure) configure(config);
   one->peer = std::make_unique<Peer>(config, one->events);
   std::unique_ptr<Snapshot> snapshot;
   if (with_store) snapshot = std::move(*one->store.snapshot());
@@ -37,6 +38,10 @@ TestPeer& PeerWorld::add(std::uint64_t number, bool with_store, const std::strin
   snapshot.reset();
   peers.push_back(std::move(one));
   return *peers.back();
+}
+
+bool PeerWorld::connects(const TestPeer& from, const TestPeer* to, wire::Lane lane) const {
+  return to != nullptr && !to->cut && !from.cut && !(blocks && blocks(from, *to, lane));
 }
 
 TestPeer* PeerWorld::at_endpoint(const std::string& endpoint) {
@@ -98,11 +103,11 @@ void PeerWorld::carry(TestPeer& one, Action& action) {
     if (loses && loses(send->message)) return;
     from.receiver_incarnation = reach->second.incarnation;
     auto* to = at_endpoint(reach->second.control);
-    if (to != nullptr && !to->cut && !one.cut)
+    if (connects(one, to, send->lane))
       wire_.push_back({to, framed(from, {send->message}), send->lane});
   } else if (auto* mail = std::get_if<SendEndpoint>(&action)) {
     auto* to = at_endpoint(mail->endpoint);
-    if (to != nullptr && !to->cut && !one.cut)
+    if (connects(one, to, wire::Lane::kControl))
       wire_.push_back({to, framed(from, {mail->message}), wire::Lane::kControl});
   } else if (auto* client = std::get_if<SendClient>(&action)) {
     one.to_clients[client->routing_id].push_back(client->message);

@@ -89,10 +89,14 @@ class PeerWorld {
   std::size_t frames = 0;
   std::vector<std::pair<NodeId, Bytes>> seen;  // messages on the wire and who they went to
   std::function<bool(BytesView message)> loses;  // on its way between two nodes
+  // Like a firewall, for every message on this lane and in this direction.
+  std::function<bool(const TestPeer& from, const TestPeer& to, wire::Lane lane)> blocks;
+  std::function<void(PeerConfig& config)> configure;  // each node that is added
 
  private:
   bool turn(TestPeer& one);
   void carry(TestPeer& one, Action& action);
+  bool connects(const TestPeer& from, const TestPeer* to, wire::Lane lane) const;
   TestPeer* at_endpoint(const std::string& endpoint);
 
   struct Frame {

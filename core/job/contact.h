@@ -1,0 +1,21 @@
+// What membership knows about the way to a node, for messages that name the node.
+#pragma once
+
+#include <functional>
+#include <string>
+
+#include "headrace/ids.h"
+
+namespace headrace::job {
+
+struct Contact {
+  std::string name{};
+  std::string endpoint{};
+  std::string data_endpoint{};
+  bool loopback = false;  // The node listens only on a loopback address.
+  bool suspect = false;   // Other members get no answer from the node either.
+};
+
+using FindContact = std::function<Contact(const NodeId& node)>;
+
+}  // namespace headrace::job
