@@ -131,6 +131,8 @@ void PeerWorld::carry(TestPeer& one, Action& action) {
     one.serves.push_back(*serve);
   } else if (auto* note = std::get_if<Note>(&action)) {
     one.notes.push_back(note->text);
+  } else if (std::holds_alternative<RevocationsChanged>(action)) {
+    ++one.revocation_changes;
   }
 }
 

@@ -40,6 +40,7 @@ struct TestPeer {
   std::vector<ClientPublish> published;
   std::vector<ServeCall> serves;
   std::vector<std::string> notes;
+  std::size_t revocation_changes = 0;
   bool disk_stands_still = false, reads_stand_still = false;
   decltype(TurnOutput::reads) reads;  // that wait meanwhile
   bool cut = false;  // nothing comes in or goes out
