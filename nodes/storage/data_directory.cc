@@ -8,11 +8,9 @@
 
 namespace headrace::runtime {
 
-namespace {
-
 namespace fs = std::filesystem;
 
-fs::path home() {
+fs::path home_directory() {
   if (const char* named = std::getenv("HOME"); named != nullptr && *named != '\0') return named;
   std::array<char, 4096> room{};
   passwd user{};
@@ -21,15 +19,13 @@ fs::path home() {
   return found != nullptr ? found->pw_dir : "";
 }
 
-}  // namespace
-
 fs::path data_directory(const fs::path& data) {
   if (data.empty()) return data;
   std::error_code ignored;
   auto place = fs::absolute(data, ignored);
   const auto first = *data.begin();
   if ((first == "~" || first == "$HOME") && !fs::exists(place / "db", ignored)) {
-    if (const auto base = home(); !base.empty()) {
+    if (const auto base = home_directory(); !base.empty()) {
       place = fs::absolute(base, ignored);
       for (auto part = std::next(data.begin()); part != data.end(); ++part) place /= *part;
     }

@@ -1,0 +1,177 @@
+#include "nodes/trust/private_file.h"
+
+#include <fcntl.h>
+#include <sys/file.h>
+#include <unistd.h>
+
+#include <array>
+#include <cerrno>
+#include <cstdio>
+#include <cstdlib>
+#include <system_error>
+
+#include "core/base/utf8.h"
+#include "nodes/storage/data_directory.h"
+
+namespace headrace::runtime {
+namespace {
+
+tl::unexpected<Error> file_error(const char* verb, const std::filesystem::path& path,
+                                 int error = errno) {
+  Code code = Code::kStore;
+  if (error == ENOENT || error == ENOTDIR || error == ENAMETOOLONG) code = Code::kNotFound;
+  if (error == EACCES || error == EPERM) code = Code::kForbidden;
+  if (error == EEXIST) code = Code::kInUse;
+  return fail(code, std::string("cannot ") + verb + " " + printable(path.native()) + ": " +
+                        std::generic_category().message(error));
+}
+
+// Writes `text` to a new file in the folder of `path`, and returns the name of the new file.
+Result<std::string> write_draft(const std::filesystem::path& path, std::string_view text) {
+  std::string draft = path.parent_path() / ".headrace-XXXXXX";
+  const int fd = ::mkostemp(draft.data(), O_CLOEXEC);
+  if (fd < 0) return file_error("create", path);
+  ::close(fd);
+  auto file = PrivateFile::open(draft, O_WRONLY | O_NOFOLLOW);
+  const auto written = file ? file->write(text) : Result<void>(fail(file.error()));
+  if (written) return draft;
+  ::unlink(draft.c_str());
+  return fail(written.error());
+}
+
+bool rename_unless_present(const char* from, const char* to) {
+  if (::renameat2(AT_FDCWD, from, AT_FDCWD, to, RENAME_NOREPLACE) == 0) return true;
+  // NFS lacks the flag, but has hard links.
+  if ((errno != EINVAL && errno != ENOSYS) || ::link(from, to) != 0) return false;
+  ::unlink(from);
+  return true;
+}
+
+Result<void> write_atomically(const std::filesystem::path& path, std::string_view text,
+                              bool replace) {
+  const auto draft = write_draft(path, text);
+  if (!draft) return fail(draft.error());
+  const bool renamed = replace ? ::rename(draft->c_str(), path.c_str()) == 0
+                               : rename_unless_present(draft->c_str(), path.c_str());
+  if (renamed) return sync_folder(path.parent_path());
+  const int error = errno;
+  ::unlink(draft->c_str());
+  return file_error("create", path, error);
+}
+
+}  // namespace
+
+Result<PrivateFile> PrivateFile::open(const std::filesystem::path& path, int flags) {
+  const int fd = ::open(path.c_str(), flags | O_CLOEXEC | O_NOCTTY, 0600);
+  if (fd < 0) return file_error("open", path);
+  PrivateFile file(path, fd);
+  if (::fstat(fd, &file.status_) != 0) return file_error("open", path);
+  return file;
+}
+
+PrivateFile::~PrivateFile() {
+  if (fd_ >= 0) ::close(fd_);
+}
+
+Result<void> PrivateFile::check_private() const {
+  if (!S_ISREG(status_.st_mode) || (status_.st_mode & (S_IRGRP | S_IROTH)) == 0) return {};
+  const auto name = printable(path_.native());
+  return fail(Code::kForbidden, "other users can read " + name + "; run: chmod 600 " + name);
+}
+
+Result<std::string> PrivateFile::read(std::size_t most) {
+  if (S_ISDIR(status_.st_mode))
+    return fail(Code::kInvalid, printable(path_.native()) + " is a directory, not a file");
+  std::string text;
+  std::array<char, 8192> part{};
+  while (text.size() <= most) {
+    const auto got = ::read(fd_, part.data(), part.size());
+    if (got == 0) return text;
+    if (got < 0 && errno != EINTR) return file_error("read", path_);
+    if (got > 0) text.append(part.data(), static_cast<std::size_t>(got));
+  }
+  return fail(Code::kInvalid, printable(path_.native()) + " is too large; the limit is " +
+                                  std::to_string(most) + " bytes");
+}
+
+Result<void> PrivateFile::write(std::string_view text) {
+  while (!text.empty()) {
+    const auto wrote = ::write(fd_, text.data(), text.size());
+    if (wrote < 0 && errno != EINTR) return file_error("write", path_);
+    if (wrote > 0) text.remove_prefix(static_cast<std::size_t>(wrote));
+  }
+  // Some file systems cannot sync a folder.
+  if (::fsync(fd_) != 0 && errno != EINVAL) return file_error("sync", path_);
+  return {};
+}
+
+Result<void> PrivateFile::lock() {
+  while (::flock(fd_, LOCK_EX) != 0) {
+    if (errno != EINTR) return file_error("lock", path_);
+  }
+  return {};
+}
+
+bool is_visible(const std::filesystem::path& path) {
+  struct stat status {};
+  if (::stat(path.c_str(), &status) == 0) return true;
+  // After any other error, such as a disk fault, the caller opens the file and reports the cause.
+  return errno != ENOENT && errno != ENOTDIR && errno != ENAMETOOLONG && errno != EACCES &&
+         errno != EPERM;
+}
+
+std::filesystem::path expand_path(const std::filesystem::path& path) {
+  std::string text = path;
+  if (text == "~" || text.starts_with("~/")) {
+    if (const auto base = home_directory(); !base.empty()) text.replace(0, 1, base.native());
+  }
+  std::error_code error;
+  const auto whole = std::filesystem::absolute(text, error);
+  return error ? std::filesystem::path(text) : whole;
+}
+
+Result<void> make_private_folder(const std::filesystem::path& folder) {
+  if (is_visible(folder)) return {};
+  const auto parent = folder.parent_path();
+  if (parent != folder) {
+    if (auto made = make_private_folder(parent); !made) return made;
+  }
+  if (::mkdir(folder.c_str(), 0700) != 0 && errno != EEXIST) return file_error("create", folder);
+  return sync_folder(parent);
+}
+
+Result<void> sync_folder(const std::filesystem::path& folder) {
+  auto opened = PrivateFile::open(folder, O_RDONLY | O_DIRECTORY);
+  if (opened) return opened->write("");
+  // A user can create files in a folder without the right to list the folder.
+  if (opened.error().code == Code::kForbidden) return {};
+  return fail(opened.error());
+}
+
+Result<void> create_private_file(const std::filesystem::path& path, std::string_view text) {
+  return write_atomically(path, text, false);
+}
+
+Result<void> replace_private_file(const std::filesystem::path& path, std::string_view text) {
+  return write_atomically(path, text, true);
+}
+
+Result<void> check_can_create(const std::filesystem::path& path) {
+  struct stat status {};
+  if (::lstat(path.c_str(), &status) == 0) return file_error("create", path, EEXIST);
+  if (errno != ENOENT) return file_error("create", path);
+  const auto draft = write_draft(path, std::string(4096, '\n'));
+  if (!draft) return fail(draft.error());
+  ::unlink(draft->c_str());
+  return {};
+}
+
+std::string ascii_of(std::string_view text) {
+  std::string kept;
+  for (const char c : text) {
+    if (c == '\n' || (c >= ' ' && c <= '~')) kept += c;
+  }
+  return kept;
+}
+
+}  // namespace headrace::runtime

@@ -1,0 +1,66 @@
+// The files of the configuration folder, which only their owner may read. Any thread. The functions
+// block on the disk. An error names the path, and never quotes the contents.
+#pragma once
+
+#include <sys/stat.h>
+
+#include <filesystem>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "headrace/error.h"
+
+namespace headrace::runtime {
+
+// An open file or folder.
+class PrivateFile final {
+ public:
+  // `flags` are those of open(2). A new file gets the mode 0600. kNotFound, kForbidden, kStore.
+  static Result<PrivateFile> open(const std::filesystem::path& path, int flags);
+  ~PrivateFile();
+  PrivateFile(PrivateFile&& other) noexcept
+      : path_(std::move(other.path_)), fd_(std::exchange(other.fd_, -1)), status_(other.status_) {}
+  PrivateFile& operator=(PrivateFile&&) = delete;
+
+  // As it was when the file was opened.
+  const struct stat& status() const { return status_; }
+  // kForbidden if other users can read the file. The message names the chmod command.
+  Result<void> check_private() const;
+
+  // Reads to the end. kInvalid: the file is a folder, or has more than `most` bytes.
+  Result<std::string> read(std::size_t most);
+  // Writes `text`, and syncs the file.
+  Result<void> write(std::string_view text);
+  // Waits for an exclusive lock, which lasts until the file is closed.
+  Result<void> lock();
+
+ private:
+  PrivateFile(std::filesystem::path path, int fd) : path_(std::move(path)), fd_(fd) {}
+
+  std::filesystem::path path_;
+  int fd_;
+  struct stat status_ {};
+};
+
+// False also if this user cannot enter a folder on the way to `path`.
+bool is_visible(const std::filesystem::path& path);
+
+// Replaces a leading `~` by the home directory, and makes the path absolute.
+std::filesystem::path expand_path(const std::filesystem::path& path);
+
+// Creates the folder and its missing parents with the mode 0700.
+Result<void> make_private_folder(const std::filesystem::path& folder);
+Result<void> sync_folder(const std::filesystem::path& folder);
+
+// These functions are atomic, and sync the file and its folder. kInUse: the file exists.
+Result<void> create_private_file(const std::filesystem::path& path, std::string_view text);
+Result<void> replace_private_file(const std::filesystem::path& path, std::string_view text);
+// Returns the error that create_private_file() would return now, and leaves no file behind.
+Result<void> check_can_create(const std::filesystem::path& path);
+
+// Keeps only line feeds and printable ASCII. For an ASCII file, this undoes what editors and shells
+// add: a byte order mark, UTF-16, carriage returns and typographic quotes.
+std::string ascii_of(std::string_view text);
+
+}  // namespace headrace::runtime
