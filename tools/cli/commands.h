@@ -31,5 +31,9 @@ int run_register_list(const Arguments& arguments);
 int run_register_remove(const Arguments& arguments);
 int run_settings(const Arguments& arguments);
 int run_store(const Arguments& arguments);
+int run_pair(const Arguments& arguments);
+int run_keygen(const Arguments& arguments);
+int run_keys(const Arguments& arguments);
+int run_revoke(const Arguments& arguments);
 
 }  // namespace headrace::cli

@@ -24,6 +24,10 @@ int main(int argc, char** argv) {
        {"register", "let a daemon act on events", run_register},
        {"settings", "read and change what all nodes share", run_settings},
        {"store", "back up, check or repair what a node keeps", run_store},
+       {"pair", "add a machine to a secure cluster with a one-time code", run_pair},
+       {"keygen", "issue a credential as a file", run_keygen},
+       {"keys", "list the issued credentials", run_keys},
+       {"revoke", "revoke a credential permanently", run_revoke},
        {"bench", "measure this machine", headrace::bench::run_bench}},
       {argv + 1, argv + argc});
   if (std::cout.flush() || code != kDone) return code;

@@ -1,0 +1,30 @@
+// The messages of a pairing. docs/internals/protocol.md gives the format. Pure functions.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "core/trust/key.h"
+
+namespace headrace::cli {
+
+struct PairingMessage {
+  enum class Kind : std::uint8_t { kRequest = 1, kGrant, kRefusal, kConfirmation };
+
+  Kind kind = Kind::kRequest;
+  trust::Key key{};     // The authority's key in a grant, and otherwise the newcomer's key.
+  std::string text{};   // The proposed name in a request, or the reason of a refusal.
+  Bytes certificate{};  // This field and the next are empty except in a grant.
+  std::vector<Bytes> revocations{};
+};
+
+// The largest frames that the two sides accept. Frames of the CURVE handshake count too.
+inline constexpr std::int64_t kPairingRequestBytes = 1024;
+inline constexpr std::int64_t kPairingAnswerBytes = std::int64_t{64} << 10;
+
+Bytes encode_pairing(const PairingMessage& message);
+std::optional<PairingMessage> decode_pairing(BytesView bytes);
+
+}  // namespace headrace::cli
