@@ -1,0 +1,245 @@
+// The parsers of the door, certificates, revocations, credentials and pairing. The first byte of the
+// input selects the parser. Accepted input must read back the same, and no error may quote the
+// secret key.
+//
+// A fuzzer cannot forge a signature, so this program also signs fuzzed contents with a fixed
+// authority. The signed seeds in corpus/trust depend on kAuthoritySeed and kSecret.
+#include <sodium.h>
+
+#include <array>
+#include <cstdint>
+#include <cstdlib>
+#include <filesystem>
+#include <fstream>
+#include <string>
+
+#include "core/base/check.h"
+#include "core/trust/authority.h"
+#include "nodes/trust/credential_files.h"
+#include "nodes/trust/revocation_file.h"
+#include "tools/cli/pairing_code.h"
+#include "tools/cli/pairing_message.h"
+#include "transport/door_protocol.h"
+
+namespace {
+
+using namespace headrace;
+using namespace headrace::trust;
+using namespace headrace::transport;
+
+constexpr Key filled_with(unsigned char byte) {
+  Key key{};
+  key.fill(byte);
+  return key;
+}
+
+constexpr Key kAuthoritySeed = filled_with('A');
+// One repeated byte looks the same at each offset, also in base64.
+constexpr Key kSecret = filled_with('S');
+
+constexpr std::size_t kFileBytes = 16'384;  // Below the size limits of the files.
+
+const Authority& authority() {
+  static const Authority kAuthority(kAuthoritySeed);
+  return kAuthority;
+}
+
+// Unlike Authority, this function signs invalid contents too.
+Bytes sign_anything(std::string_view tag, BytesView contents) {
+  start_sodium();
+  Key public_key{};
+  std::array<unsigned char, crypto_sign_SECRETKEYBYTES> secret{};
+  crypto_sign_seed_keypair(public_key.data(), secret.data(), kAuthoritySeed.data());
+  const Bytes message = Bytes(tag).append(contents);
+  Bytes signed_data(crypto_sign_BYTES + message.size(), '\0');
+  crypto_sign(reinterpret_cast<unsigned char*>(signed_data.data()), nullptr,
+              reinterpret_cast<const unsigned char*>(message.data()), message.size(),
+              secret.data());
+  return signed_data;
+}
+
+// Looks for a part of kSecret as raw bytes, in base64 and in hexadecimal.
+void check_no_secret(const Error& error) {
+  for (const char* part : {"SSSSSS", "U1NTU1NT", "535353"})
+    HEADRACE_CHECK(error.message.find(part) == std::string::npos);
+}
+
+// Only a certificate that the authority has issued may open.
+void fuzz_signed_certificate(BytesView input) {
+  if (const auto certificate = open_certificate(input, authority().public_key()))
+    HEADRACE_CHECK(authority().certify(*certificate) == Bytes(input));
+}
+
+void fuzz_door_contents(BytesView contents) {
+  const Bytes item = door_item(contents);
+  const DoorItem read = read_door_item(item);
+  HEADRACE_CHECK(read.state == DoorItem::State::kComplete && read.contents == contents);
+
+  fuzz_signed_certificate(contents);
+  if (const auto verdict = decode_verdict(contents))
+    HEADRACE_CHECK(encode_verdict(*verdict) == contents);
+  const auto offer = decode_offer(contents);
+  if (!offer) return;
+  fuzz_signed_certificate(offer->certificate);
+  const Bytes encoded = encode_offer(*offer);
+  HEADRACE_CHECK(encoded.size() <= kDoorContentBytes);
+  const auto again = decode_offer(encoded);
+  HEADRACE_CHECK(again && again->certificate == offer->certificate);
+  HEADRACE_CHECK(again->control_port == offer->control_port);
+  HEADRACE_CHECK(again->data_port == offer->data_port);
+}
+
+// TCP may cut the bytes anywhere. Once the reader has decided, further bytes are an error.
+void fuzz_door_stream(BytesView input) {
+  bool decided = false;
+  for (std::size_t size = 0; size <= input.size(); ++size) {
+    const auto received = input.substr(0, size);
+    const DoorItem item = read_door_item(received);
+    HEADRACE_CHECK(!decided || item.state == DoorItem::State::kMalformed);
+    decided = item.state != DoorItem::State::kIncomplete;
+    HEADRACE_CHECK(decided || size < kDoorItemBytes);
+    if (item.state != DoorItem::State::kComplete) continue;
+    HEADRACE_CHECK(door_item(item.contents) == received);
+    fuzz_door_contents(item.contents);
+  }
+}
+
+void check_round_trip(const Credential& credential) {
+  const auto again = parse_credential(credential_text(credential));
+  HEADRACE_CHECK(again && again->secret == credential.secret);
+  HEADRACE_CHECK(again->certificate == credential.certificate);
+  HEADRACE_CHECK(again->authority == credential.authority);
+  HEADRACE_CHECK(again->revocations.all() == credential.revocations.all());
+}
+
+void fuzz_certificate(BytesView contents) {
+  const Key& signer = authority().public_key();
+  const auto decoded = decode_certificate(contents);
+  const Bytes signed_certificate = sign_anything(kCertificateTag, contents);
+  const auto credential = make_credential(kSecret, signed_certificate, signer);
+  if (!decoded) {
+    // The error may quote the certificate, which is public, but nothing else.
+    HEADRACE_CHECK(!credential && credential.error().message == decoded.error().message);
+    return;
+  }
+  HEADRACE_CHECK(decode_certificate(encode_certificate(*decoded)) == *decoded);
+  HEADRACE_CHECK(open_certificate(signed_certificate, signer) == *decoded);
+  HEADRACE_CHECK(!open_certificate(signed_certificate, Authority(kSecret).public_key()));
+  HEADRACE_CHECK(!open_certificate(sign_anything(kRevocationTag, contents), signer));
+  HEADRACE_CHECK(credential.has_value() == (decoded->key == public_key_of(kSecret)));
+  if (!credential) return check_no_secret(credential.error());
+  // A certificate in a longer encoding than the authority's may exceed a credential's limit.
+  if (contents == encode_certificate(*decoded)) check_round_trip(*credential);
+}
+
+// The input is tried as a signed revocation, and as the contents of one.
+void fuzz_revocation(BytesView input) {
+  Revocations unsigned_set(authority().public_key());
+  if (unsigned_set.add(input))
+    HEADRACE_CHECK(authority().revoke(unsigned_set.keys().at(0)) == input);
+
+  Revocations set(authority().public_key());
+  HEADRACE_CHECK(!set.add(sign_anything(kCertificateTag, input)));
+  Bytes revocation = sign_anything(kRevocationTag, input);
+  const auto key = key_from(input);
+  HEADRACE_CHECK(set.add(revocation).has_value() == key.has_value());
+  if (!key) return;
+  HEADRACE_CHECK(set.contains(*key) && set.all() == std::vector{revocation});
+  HEADRACE_CHECK(set.add(revocation) == false);
+  revocation.at(key->front() % revocation.size()) ^= 1;
+  HEADRACE_CHECK(!set.add(revocation) && set.size() == 1);
+}
+
+void fuzz_credential(std::string_view text) {
+  const auto credential = parse_credential(text);
+  if (!credential) return check_no_secret(credential.error());
+  HEADRACE_CHECK(credential->certificate.key == public_key_of(credential->secret));
+  check_round_trip(*credential);
+}
+
+// A temporary folder, which also takes the place of the user's configuration folder.
+class Folder final {
+ public:
+  Folder() {
+    std::string name = std::filesystem::temp_directory_path() / "headrace-fuzz-XXXXXX";
+    HEADRACE_CHECK(::mkdtemp(name.data()) != nullptr);
+    path_ = name;
+    ::setenv("XDG_CONFIG_HOME", name.c_str(), 1);
+  }
+  Folder(const Folder&) = delete;
+  Folder& operator=(const Folder&) = delete;
+  ~Folder() {
+    std::error_code ignored;
+    std::filesystem::remove_all(path_, ignored);
+  }
+
+  std::filesystem::path write(const char* name, BytesView contents) const {
+    std::ofstream file(path_ / name, std::ios::binary);
+    HEADRACE_CHECK(file << contents << std::flush);
+    return path_ / name;
+  }
+
+ private:
+  std::filesystem::path path_;
+};
+
+std::filesystem::path write_file(const char* name, BytesView contents) {
+  static const Folder kFolder;
+  return kFolder.write(name, contents.substr(0, kFileBytes));
+}
+
+void fuzz_credential_file(BytesView contents) {
+  const auto found = runtime::find_credential(write_file("credential", contents).native());
+  if (!found) return check_no_secret(found.error());
+  HEADRACE_CHECK(found->credential != nullptr);
+  check_round_trip(*found->credential);
+}
+
+// No damage to the file may stop a node, or lose a revocation that is saved afterwards.
+void fuzz_revoked_file(BytesView contents) {
+  const auto data = write_file("revoked", contents).parent_path();
+  const Credential credential{.authority = authority().public_key()};
+  auto set = runtime::load_revocations(credential, data);
+  HEADRACE_CHECK(set && set->add(authority().revoke(public_key_of(kSecret))));
+  HEADRACE_CHECK(runtime::save_revocations(*set, data));
+  const auto again = runtime::load_revocations(credential, data);
+  HEADRACE_CHECK(again && again->all() == set->all());
+}
+
+void fuzz_pairing_code(std::string_view text) {
+  const auto code = cli::PairingCode::parse(text);
+  if (!code) return check_no_secret(code.error());
+  const auto again = cli::PairingCode::parse(code->text());
+  HEADRACE_CHECK(again && again->text() == code->text());
+  HEADRACE_CHECK(again->listener_keys().secret_key == code->listener_keys().secret_key);
+}
+
+void fuzz_pairing_message(BytesView bytes) {
+  const auto message = cli::decode_pairing(bytes);
+  if (!message) return;
+  const auto again = cli::decode_pairing(cli::encode_pairing(*message));
+  HEADRACE_CHECK(again && again->kind == message->kind && again->key == message->key);
+  HEADRACE_CHECK(again->text == message->text && again->certificate == message->certificate);
+  HEADRACE_CHECK(again->revocations == message->revocations);
+}
+
+}  // namespace
+
+extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
+  if (size == 0) return 0;
+  const BytesView input(reinterpret_cast<const char*>(data) + 1, size - 1);
+  switch (data[0]) {
+    case 'd': fuzz_door_stream(input); break;
+    case 'o': fuzz_door_contents(input.substr(0, kDoorContentBytes)); break;
+    case 'c': fuzz_certificate(input); break;
+    case 'r': fuzz_revocation(input); break;
+    case 't': fuzz_credential(input); break;
+    case 'b': fuzz_credential(std::string(kCredentialPrefix) + to_base64(input)); break;
+    case 'f': fuzz_credential_file(input); break;
+    case 'v': fuzz_revoked_file(input); break;
+    case 'p': fuzz_pairing_code(input); break;
+    case 'm': fuzz_pairing_message(input); break;
+    default: break;
+  }
+  return 0;
+}
