@@ -38,8 +38,9 @@ std::string to_base64(BytesView bytes) {
 }
 
 std::optional<Bytes> from_base64(std::string_view text) {
-  // libsodium would take a zero byte for one of the characters to skip.
-  if (text.find('\0') != std::string_view::npos) return std::nullopt;
+  // libsodium would skip a zero byte, and would decode bytes beyond ASCII.
+  const auto is_foreign = [](char c) { return c == '\0' || static_cast<unsigned char>(c) > 0x7f; };
+  if (std::ranges::any_of(text, is_foreign)) return std::nullopt;
   Bytes bytes(text.size(), '\0');
   std::size_t size = 0;
   if (!text.empty() &&

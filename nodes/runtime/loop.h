@@ -197,7 +197,8 @@ class Loop final : private transport::TransportEvents {
   void act(ServeCall& action);
   void act(MembersChanged&) { members_changed_ = true; }
   void act(ReadyNow&) { parts_.board.set_ready(); }
-  void act(RevocationsChanged&);
+  void act(RevocationsChanged&) { apply_revocations(); }
+  void apply_revocations();
   void act(IncarnationNeeded& action);
   void act(Note& action) { parts_.note(action.code, std::move(action.text)); }
   void flush();
@@ -249,6 +250,7 @@ class Loop final : private transport::TransportEvents {
   Discovery discovery_;
   std::uint64_t starved_ = 0;  // dials without descriptors that were noted
   ClientIdentities identities_;
+  std::size_t revocations_applied_ = parts_.setup.protection.security.revoked.size();
   Runs runs_;
   Calls calls_;
   std::shared_ptr<schedule::Declared::Own> declared_ = std::make_shared<schedule::Declared::Own>();

@@ -127,9 +127,11 @@ void Loop::act(ServeCall& action) {
 }
 
 // Blocks on the disk, so that the answer to the revoking call is true after a crash.
-void Loop::act(RevocationsChanged&) {
+void Loop::apply_revocations() {
   const auto& protection = parts_.setup.protection;
+  if (!protection.revocations) return;
   const auto& revocations = *protection.revocations;
+  if (std::exchange(revocations_applied_, revocations.size()) == revocations.size()) return;
   for (const auto& client : parts_.transport.revoke(revocations.keys()))
     gone_clients_.emplace_back(client.raw());
   const auto& own = protection.security.credential->certificate;

@@ -181,6 +181,7 @@ void Loop::end_life(const Error& why) {
   down_ = Error{Code::kStore, why.message};
   calls_.end(peer_ ? peer_->abandon(why) : std::vector<AnswerCall>{}, why);
   runs_.stop_all();
+  apply_revocations();  // The Peer may have learned of one in its last turn.
   waiting_reads_.clear();
   clients_.reset();
   peer_.reset();

@@ -65,10 +65,10 @@ Result<FoundCredential> credential_from_text(std::string_view text, const std::s
 // A pipe gives its contents only once, but a program may open a client and then a node with the
 // same options. The pipe belongs to the whole process, so the memory of its contents does too.
 Result<std::string> read_credential_pipe(PrivateFile& pipe) {
-  static std::mutex mutex;
+  static std::mutex pipe_mutex;
   static std::pair<dev_t, ino_t> last_pipe;
   static std::string last_text;
-  const std::lock_guard lock(mutex);
+  const std::lock_guard lock(pipe_mutex);
   auto text = pipe.read(limits::kCredentialFileBytes);
   if (!text) return text;
   const std::pair identity(pipe.status().st_dev, pipe.status().st_ino);
