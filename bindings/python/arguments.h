@@ -8,6 +8,9 @@
 #include <cstddef>
 #include <exception>
 #include <new>
+#include <string>
+
+#include "bindings/python/refusals.h"
 
 namespace headrace::python {
 
@@ -37,7 +40,7 @@ class Signature final {
     for (Py_ssize_t i = 0; i < named; ++i) {
       PyObject* const name = PyTuple_GET_ITEM(keywords, i);
       const auto at = find(name);
-      if (at == kCount) refuse("got an unexpected keyword argument %R", name);
+      if (at == kCount) refuse_keyword(name);
       if (arguments[at] != nullptr) refuse("got multiple values for argument %R", name);
       arguments[at] = given[count + i];
     }
@@ -54,6 +57,12 @@ class Signature final {
     std::size_t at = 0;
     while (at < kCount && PyUnicode_Compare(names_[at], name) != 0) ++at;
     return at;
+  }
+
+  [[noreturn]] void refuse_keyword(PyObject* name) const {
+    std::string known;
+    for (PyObject* each : names_) known.append(py::str(each)).append(" ");
+    raise_unknown_keyword(function_, std::string(py::str(name)), known);
   }
 
   template <typename What>

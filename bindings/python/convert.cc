@@ -116,10 +116,8 @@ Value to_value(py::handle object, std::string_view what) {
 ParamSet to_params(py::handle object) {
   if (object.is_none()) return {};
   const Where root{nullptr, "params", 0, 0};
-  if (!PyDict_Check(object.ptr())) {
-    refuse(root, "expected a dict with str keys, found " + type_of(object));
-  }
-  return map_at(object, root);
+  if (!is_mapping(object)) refuse(root, "expected a dict with str keys, found " + type_of(object));
+  return map_at(py::dict(py::reinterpret_borrow<py::object>(object)), root);
 }
 
 py::object from_value(const Value& value) {
@@ -183,17 +181,23 @@ std::string text_or_empty(py::handle object, const char* what) {
   return object.is_none() ? std::string() : std::string(to_text(object, what));
 }
 
-PyObject* to_function(py::handle object, const char* what) {
+PyObject* to_function(py::handle object, const char* what, const char* arguments) {
   if (PyCallable_Check(object.ptr()) == 0) {
     raise_invalid(std::string(what) + ": expected a function, found " +
                   Py_TYPE(object.ptr())->tp_name);
   }
-  if (py::module_::import("inspect").attr("iscoroutinefunction")(object).cast<bool>()) {
-    raise_invalid(std::string(what) +
-                  ": an async function is not supported; pass a regular function, which may call "
-                  "asyncio.run_coroutine_threadsafe()");
-  }
+  py::module_::import("headrace._handler_checks").attr("check")(object, what, arguments);
   return object.ptr();
+}
+
+py::object replace_redefined(py::handle node, const char* end, py::handle topic,
+                             py::handle function) {
+  return py::module_::import("headrace._redefinitions").attr("replace")(node, end, topic, function);
+}
+
+bool is_mapping(py::handle object) {
+  return PyDict_Check(object.ptr()) ||
+         py::isinstance(object, py::module_::import("collections.abc").attr("Mapping"));
 }
 
 int to_int(py::handle object, const char* what, int least, int most) {

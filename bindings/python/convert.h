@@ -42,8 +42,13 @@ py::bytes from_bytes(std::string_view bytes);
 std::map<std::string, std::string> to_texts(py::handle object, const char* what);
 py::dict from_texts(const std::map<std::string, std::string>& texts);
 
-// What can be called, and is no coroutine. Borrowed.
-PyObject* to_function(py::handle object, const char* what);
+// What can be called with `arguments`, and is no coroutine. Borrowed.
+PyObject* to_function(py::handle object, const char* what, const char* arguments = "event");
+// In a notebook, ends the earlier definitions of `function` by calling the method `end` of their
+// handles. Pass the new handle to the returned function. See headrace/_redefinitions.py.
+py::object replace_redefined(py::handle node, const char* end, py::handle topic,
+                             py::handle function);
+bool is_mapping(py::handle object);
 
 int to_int(py::handle object, const char* what, int least, int most);
 

@@ -3,6 +3,7 @@
 #include "bindings/python/convert.h"
 #include "bindings/python/errors.h"
 #include "bindings/python/jobs.h"
+#include "bindings/python/refusals.h"
 
 namespace headrace::python {
 namespace {
@@ -114,7 +115,8 @@ DurableEvent to_durable(py::handle topic, py::handle params, py::handle payload,
     } else if (name == "id") {
       event.id = to_event_id(value);
     } else if (name != "durable") {
-      throw py::type_error("publish() got an unexpected keyword argument '" + name + "'");
+      raise_unknown_keyword("publish", name,
+                            "topic params payload headers retain local require level id durable");
     } else if (!py::bool_(value)) {
       raise_invalid(
           "durable=False is not allowed here, because only a durable event can be part of a "

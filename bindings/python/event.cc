@@ -10,6 +10,7 @@
 #include "bindings/python/convert.h"
 #include "bindings/python/docstrings.h"
 #include "bindings/python/errors.h"
+#include "bindings/python/refusals.h"
 
 namespace headrace::python {
 
@@ -94,11 +95,18 @@ const std::shared_ptr<Replier>& replier_of(PyObject* self) {
 PyObject* event_reply(PyObject* self, PyObject* arguments, PyObject* named) {
   static const char* const names[] = {"params", "payload", nullptr};
   PyObject *params = Py_None, *payload = nullptr;
-  if (PyArg_ParseTupleAndKeywords(arguments, named, "|OO:reply", const_cast<char**>(names), &params,
-                                  &payload) == 0) {
-    return nullptr;
-  }
   try {
+    if (named != nullptr) {
+      for (const auto& item : py::reinterpret_borrow<py::dict>(named)) {
+        const std::string name = py::str(item.first);
+        if (name != "params" && name != "payload")
+          raise_unknown_keyword("reply", name, "params payload");
+      }
+    }
+    if (PyArg_ParseTupleAndKeywords(arguments, named, "|OO:reply", const_cast<char**>(names),
+                                    &params, &payload) == 0) {
+      return nullptr;
+    }
     const auto replier = replier_of(self);
     const auto set = to_params(params);
     const py::object body =
@@ -115,6 +123,11 @@ PyObject* event_reply_later(PyObject* self, PyObject*) {
   return returned([&]() -> py::object {
     replier_of(self)->keep();
     return py::none();
+  });
+}
+PyObject* event_json(PyObject* self, PyObject*) {
+  return returned([&]() -> py::object {
+    return py::module_::import("json").attr("loads")(py::handle(as_event(self).payload));
   });
 }
 PyObject* event_repr(PyObject* self) {
@@ -146,10 +159,11 @@ std::array<PyGetSetDef, 8> event_getters{{
     {"is_request", event_is_request, nullptr, nullptr, nullptr},
     {},
 }};
-std::array<PyMethodDef, 3> event_methods{{
+std::array<PyMethodDef, 4> event_methods{{
     {"reply", reinterpret_cast<PyCFunction>(reinterpret_cast<void (*)()>(event_reply)),
      METH_VARARGS | METH_KEYWORDS, nullptr},
     {"reply_later", event_reply_later, METH_NOARGS, nullptr},
+    {"json", event_json, METH_NOARGS, nullptr},
     {},
 }};
 std::array<PyType_Slot, 7> event_slots{{

@@ -6,6 +6,7 @@
 #include "bindings/python/convert.h"
 #include "bindings/python/errors.h"
 #include "bindings/python/jobs.h"
+#include "bindings/python/refusals.h"
 #include "headrace/limits/fields.h"
 
 namespace headrace::python {
@@ -57,8 +58,11 @@ JobFilter to_filter(const py::kwargs& criteria) {
     const std::string name = py::str(key);
     const auto* known = std::find_if(kCriteria.begin(), kCriteria.end(),
                                      [&](const auto& one) { return one.name == name; });
-    if (known == kCriteria.end())
-      throw py::type_error("unknown job filter '" + name + "'; see headrace.JobFilter");
+    if (known == kCriteria.end()) {
+      std::string names;
+      for (const auto& one : kCriteria) names.append(one.name).append(" ");
+      throw py::type_error("unknown job filter '" + name + "'; " + keyword_hint(name, names));
+    }
     if (!value.is_none()) known->set(filter, value);
   }
   return filter;

@@ -2,6 +2,7 @@
 #include "bindings/python/convert.h"
 #include "bindings/python/errors.h"
 #include "bindings/python/jobs.h"
+#include "bindings/python/refusals.h"
 #include "core/call/job_options.h"
 
 namespace headrace::python {
@@ -24,6 +25,12 @@ Value to_option_value(const JobOption& option, py::handle given) {
     return std::string(py::str(given));
   raise_invalid(name + ": expected a " + std::string(to_string(option.type)) + ", found " +
                 Py_TYPE(raw)->tp_name);
+}
+
+std::string job_keywords() {
+  std::string known = "topic params payload";
+  for (const auto& option : job_options()) known.append(" ").append(option.name);
+  return known;
 }
 
 // Returns false if no option has this name.
@@ -61,7 +68,8 @@ py::dict row_options(const py::dict& options) {
   for (const auto& [key, given] : options) {
     const std::string name = py::str(key);
     if (!set_job_option(spec, name, py::reinterpret_borrow<py::object>(given), ZeroLimit::kUnset))
-      raise_invalid("option '" + name + "': a job has no such option");
+      raise_invalid("option '" + name + "': a job has no such option; " +
+                    keyword_hint(name, job_keywords()));
   }
   // A datetime stays as it is, because its value in UTC may be beyond the range of the type.
   ParamSet converted = given_options(spec);
@@ -102,18 +110,19 @@ JobSpec to_spec(py::handle topic, py::handle params, py::handle payload, const p
   JobSpec spec{std::string(to_text(topic, "topic")), to_params(params),
                Bytes(Buffer(payload).view())};
   if (const auto unknown = set_options(spec, options))
-    throw py::type_error("add() got an unexpected keyword argument '" + *unknown + "'");
+    raise_unknown_keyword("add", *unknown, job_keywords());
   return spec;
 }
 
 JobSpec to_spec(py::handle item, std::size_t index) {
   try {
-    if (!PyDict_Check(item.ptr()))
+    if (!is_mapping(item))
       raise_invalid(std::string("expected a dict of arguments for add(), found ") +
                     Py_TYPE(item.ptr())->tp_name);
     JobSpec spec;
-    if (const auto unknown = set_options(spec, py::reinterpret_borrow<py::dict>(item)))
-      raise_invalid("add() has no argument '" + *unknown + "'");
+    if (const auto unknown = set_options(spec, py::reinterpret_borrow<py::object>(item)))
+      raise_invalid("add() has no argument '" + *unknown + "'; " +
+                    keyword_hint(*unknown, job_keywords()));
     if (spec.topic.empty()) raise_invalid("it has no topic");
     return spec;
   } catch (py::error_already_set& error) {

@@ -12,6 +12,7 @@
 #include "bindings/python/node.h"
 #include "bindings/python/open_node.h"
 #include "bindings/python/queues.h"
+#include "bindings/python/refusals.h"
 #include "bindings/python/settings.h"
 
 namespace {
@@ -47,6 +48,7 @@ PYBIND11_MODULE(_headrace, module) {
   bind_node(module);
   close_classes(module);
   apply_docstrings(module);
+  explain_refusals(module);
   py::module_::import("atexit").attr("register")(py::cpp_function(&OpenNode::close_all));
 }
 #undef PyInit__headrace

@@ -18,7 +18,6 @@
 #include "bindings/python/docstrings.h"
 #include "bindings/python/durable.h"
 #include "bindings/python/errors.h"
-#include "bindings/python/hidden_arguments.h"
 #include "bindings/python/jobs.h"
 #include "bindings/python/queues.h"
 #include "bindings/python/registrations.h"
@@ -99,14 +98,16 @@ ConsumerOptions to_options(const Slots& slots) {
   return options;
 }
 
-ConsumerObject consume(const NodeObject& self, const py::object& topics, const py::object& function,
-                       const Slots& slots) {
+py::object consume(const NodeObject& self, const py::object& topics, const py::object& function,
+                   const Slots& slots) {
   auto& node = self.node->get();
-  auto handler = job_handler(self.node->keep(to_function(function, "fn")));
-  auto handle = take(
-      node.consume(std::string(to_text(topics, "topics")), std::move(handler), to_options(slots)));
+  auto handler = job_handler(self.node->keep(to_function(function, "fn", "job")));
+  std::string text(to_text(topics, "topics"));
+  const auto options = to_options(slots);
+  const auto remember = replace_redefined(py::cast(&self), "stop", topics, function);
+  auto handle = take(node.consume(std::move(text), std::move(handler), options));
   handle.keep();
-  return {self.node, std::move(handle)};
+  return remember(ConsumerObject{self.node, std::move(handle)});
 }
 
 py::cpp_function consumer(const py::object& self, const py::object& topics,
@@ -335,7 +336,6 @@ void bind_node(py::module_& module) {
   bind_handles(module);
   NodeClass node(module, "Node", class_docstring("Node"));
   bind_life(node);
-  hide_constructor_arguments(node);
   bind_events(node);
   bind_registrations(module, node);
   bind_publish(node);

@@ -92,6 +92,16 @@ void let_go(std::shared_ptr<Node> node) {
   if (auto thread = runtime::start_thread("hr-python", [last] { delete last; })) thread->detach();
 }
 
+void warn_unclosed(const std::string& name) {
+  const py::error_scope pending;
+  if (PyErr_WarnFormat(PyExc_ResourceWarning, 1,
+                       "unclosed headrace.Node %s was garbage collected, which interrupts its "
+                       "handlers; keep a reference to the node, and call close() or use `with`",
+                       name.c_str()) != 0) {
+    PyErr_WriteUnraisable(nullptr);
+  }
+}
+
 }  // namespace
 
 std::shared_ptr<OpenNode> OpenNode::open(NodeOptions options) {
@@ -124,7 +134,10 @@ OpenNode::~OpenNode() {
     new std::shared_ptr<Node>(std::move(node_));  // the parent's; never freed here
     return;
   }
-  if (!closing_) start_closing(Millis{0});
+  if (!closing_) {
+    start_closing(Millis{0});
+    warn_unclosed(name_);
+  }
   if (stop_fd_ >= 0) ::close(stop_fd_);
   const bool own_callback = runtime::in_callback(*node_);
   if (!own_callback) {

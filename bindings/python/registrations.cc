@@ -78,24 +78,25 @@ std::function<void(const Event&)> to_callback(const NodeObject& self, py::object
   return event_callback(self.node->keep(function.ptr()));
 }
 
-RegistrationObject add_registration(const NodeObject& self, const py::object& topic,
-                                    const py::object& function, const Wishes& wishes) {
+py::object add_registration(const NodeObject& self, const py::object& topic,
+                            const py::object& function, const Wishes& wishes) {
   auto& node = self.node->get();
   auto callback = to_callback(self, function, wishes.durable);
   std::string text(to_text(topic, "topic"));
   auto options = to_options(self, wishes);
+  const auto remember = replace_redefined(py::cast(&self), "unregister", topic, function);
   auto handle = waiting<GilUntilWait>(
       [&] { return node.on(std::move(text), std::move(callback), std::move(options)); });
   handle.keep();
-  return {self.node, std::move(handle)};
+  return remember(RegistrationObject{self.node, std::move(handle)});
 }
 
-RegistrationObject register_function(const NodeObject& self, const py::object& topic,
-                                     const py::object& function, bool sink, const py::object& where,
-                                     const py::object& every, const py::object& evaluate,
-                                     bool phase, const py::object& count, const py::object& group,
-                                     bool latest, const py::object& overflow,
-                                     const py::object& queue, const py::object& durable) {
+py::object register_function(const NodeObject& self, const py::object& topic,
+                             const py::object& function, bool sink, const py::object& where,
+                             const py::object& every, const py::object& evaluate, bool phase,
+                             const py::object& count, const py::object& group, bool latest,
+                             const py::object& overflow, const py::object& queue,
+                             const py::object& durable) {
   return add_registration(
       self, topic, function,
       {sink, where, every, evaluate, phase, count, group, latest, overflow, queue, durable});
@@ -119,8 +120,8 @@ py::cpp_function on(const py::object& self, const py::object& topic, bool sink,
 
 void offer_evaluator(const NodeObject& self, const py::object& name, const py::object& function) {
   auto& node = self.node->get();
-  take(node.offer_evaluator(std::string(to_text(name, "name")),
-                            evaluator_code(self.node->keep(to_function(function, "fn")))));
+  auto code = evaluator_code(self.node->keep(to_function(function, "fn", "event, **params")));
+  take(node.offer_evaluator(std::string(to_text(name, "name")), std::move(code)));
   drop_kept();
 }
 
@@ -164,10 +165,11 @@ py::object subscribe(const NodeObject& self, const py::object& topic, const py::
         SubscriptionObject{self.node, take(node.subscribe(std::move(text), std::move(options)))});
   }
   auto callback = to_callback(self, function, durable);
+  const auto remember = replace_redefined(py::cast(&self), "unregister", topic, function);
   auto handle = waiting<GilUntilWait>(
       [&] { return node.subscribe(std::move(text), std::move(callback), std::move(options)); });
   handle.keep();
-  return py::cast(RegistrationObject{self.node, std::move(handle)});
+  return remember(RegistrationObject{self.node, std::move(handle)});
 }
 
 constexpr Millis kEver = std::chrono::hours(24 * 365);

@@ -55,6 +55,10 @@ py::object payload_of(const py::object& self) {
   return py::reinterpret_steal<py::object>(view);
 }
 
+py::object json_of(const Run& run) {
+  return py::module_::import("json").attr("loads")(from_bytes(run.payload));
+}
+
 py::buffer_info buffer_of(Run& run) {
   return {const_cast<char*>(run.payload.data()),          1,   "B", 1,
           {static_cast<py::ssize_t>(run.payload.size())}, {1}, true};
@@ -144,6 +148,7 @@ void bind_running_job(py::module_& module) {
       .def_property_readonly("key", [](const Run& run) { return text_or_none(run.key); })
       .def_property_readonly("last_error", [](const Run& run) { return text_or_none(run.last_error); })
       .def_property_readonly("kept", [](const Run& run) { return from_params(live_of(run).kept()); })
+      .def("json", json_of)
       .def("progress", tell_progress, py::arg("done"), py::arg("of") = py::none())
       .def("log", add_to_log, py::arg("line"))
       .def("keep", keep_value, py::arg("name"), py::arg("value"), py::arg("timeout") = 5.0)

@@ -59,6 +59,10 @@ py::list items(const SettingsObject& self, const py::object& prefix, const py::o
   return list;
 }
 
+py::dict snapshot(const SettingsObject& self) {
+  return py::dict(py::object(items(self, py::str(), py::float_(5.0))));
+}
+
 py::object get_item(const SettingsObject& self, const py::object& name) {
   const auto value = find(self, name, kRead);
   if (!value) throw py::key_error(std::string(py::str(name)));
@@ -87,25 +91,28 @@ void delete_item(const SettingsObject& self, const py::object& name) {
 }  // namespace
 
 void bind_settings(py::module_& module) {
-  py::class_<SettingsObject>(module, "Settings")
+  py::class_<SettingsObject> settings(module, "Settings");
+  settings
       .def("get", get_setting, py::arg("name"), py::arg("default") = py::none(),
            py::arg("timeout") = 5.0)
       .def("set", set, py::arg("name"), py::arg("value"), py::arg("timeout") = 30.0)
       .def("remove", remove, py::arg("name"), py::arg("timeout") = 30.0)
       .def("items", items, py::arg("prefix") = "", py::arg("timeout") = 5.0)
-      .def("__iter__", [](const SettingsObject& self) {
-        py::list names;
-        for (const auto& item : items(self, py::str(), py::float_(5.0))) {
-          names.append(item[py::int_(0)]);
-        }
-        return py::iter(names);
-      })
+      .def("keys", [](const SettingsObject& self) { return snapshot(self).attr("keys")(); })
+      .def("values", [](const SettingsObject& self) { return snapshot(self).attr("values")(); })
+      .def("__iter__", [](const SettingsObject& self) { return py::iter(snapshot(self)); })
+      .def("__len__", [](const SettingsObject& self) { return snapshot(self).size(); })
+      .def("__bool__", [](const SettingsObject&) { return true; })
       .def("__getitem__", get_item, py::arg("name"))
       .def("__setitem__", set_item, py::arg("name"), py::arg("value"))
       .def("__delitem__", delete_item, py::arg("name"))
       .def("__contains__", [](const SettingsObject& self, const py::object& name) {
         return find(self, name, kRead).has_value();
       }, py::arg("name"));
+  // Unlike a dict, the object is always true and stays hashable, as released programs expect.
+  const py::object mapping = py::module_::import("collections.abc").attr("Mapping");
+  settings.attr("__eq__") = mapping.attr("__eq__");
+  mapping.attr("register")(settings);
 }
 
 }  // namespace headrace::python

@@ -23,16 +23,6 @@ Parameters, results and settings can hold `None`, `bool`, 64-bit `int`, `float`,
 """
 
 from . import _forks  # noqa: F401 - registers its hook
-from ._durable import (
-    Committed,
-    DestinationInfo,
-    Durable,
-    OutboxInfo,
-    OutboxRow,
-    Stored,
-    Transaction,
-)
-from ._evaluator import Evaluator
 from ._headrace import (
     Closed,
     Consumer,
@@ -70,24 +60,72 @@ from ._headrace import (
     Unreachable,
     __version__,
 )
-from ._outcome import Cancel, GiveUp, HandBack, Retry
-from ._reports import (
-    JobFigures,
-    JobList,
-    Metric,
-    OwnerInfo,
-    Progress,
-    QueueConsumer,
-    QueueInfo,
-    QueuePart,
-    QueueReport,
-    Tally,
-    Timing,
-)
-from ._schedule_info import Declarer, Firing, ScheduleCounts, ScheduleInfo, ScheduleOutcome
-from ._schedule_spec import ScheduleOptions
-from ._schedules import Schedule, Schedules
-from ._types import JobFilter, JobOptions, JobSpec
+
+# A script must start fast, so the other names are imported at their first use. Add a new name to
+# these imports, to _LAZY and to __all__.
+TYPE_CHECKING = False
+if TYPE_CHECKING:
+    from . import outbox as outbox
+    from ._durable import (
+        Committed,
+        DestinationInfo,
+        Durable,
+        OutboxInfo,
+        OutboxRow,
+        Stored,
+        Transaction,
+    )
+    from ._evaluator import Evaluator
+    from ._outcome import Cancel, GiveUp, HandBack, Retry
+    from ._reports import (
+        JobFigures,
+        JobList,
+        Metric,
+        OwnerInfo,
+        Progress,
+        QueueConsumer,
+        QueueInfo,
+        QueuePart,
+        QueueReport,
+        Tally,
+        Timing,
+    )
+    from ._schedule_info import Declarer, Firing, ScheduleCounts, ScheduleInfo, ScheduleOutcome
+    from ._schedule_spec import ScheduleOptions
+    from ._schedules import Schedule, Schedules
+    from ._types import JobFilter, JobOptions, JobSpec, JobState
+
+_LAZY = {
+    "_durable": "Committed DestinationInfo Durable OutboxInfo OutboxRow Stored Transaction",
+    "_evaluator": "Evaluator",
+    "_outcome": "Cancel GiveUp HandBack Retry",
+    "_reports": (
+        "JobFigures JobList Metric OwnerInfo Progress QueueConsumer "
+        "QueueInfo QueuePart QueueReport Tally Timing"
+    ),
+    "_schedule_info": "Declarer Firing ScheduleCounts ScheduleInfo ScheduleOutcome",
+    "_schedule_spec": "ScheduleOptions",
+    "_schedules": "Schedule Schedules",
+    "_types": "JobFilter JobOptions JobSpec JobState",
+}
+_SUBMODULES = ("aio", "outbox")
+
+if not TYPE_CHECKING:  # With __getattr__, a type checker would accept every misspelled name.
+
+    def __getattr__(name):
+        from importlib import import_module  # noqa: PLC0415
+
+        if name in _SUBMODULES:
+            return import_module(f"{__name__}.{name}")
+        for module, names in _LAZY.items():
+            if name in names.split():
+                globals()[name] = getattr(import_module(f"{__name__}.{module}"), name)
+                return globals()[name]
+        raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
+
+    def __dir__():
+        return sorted({*globals(), *__all__})
+
 
 __all__ = [
     "Cancel",
@@ -117,6 +155,7 @@ __all__ = [
     "JobList",
     "JobOptions",
     "JobSpec",
+    "JobState",
     "Jobs",
     "Member",
     "Metric",

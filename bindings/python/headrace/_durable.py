@@ -11,10 +11,10 @@ from datetime import datetime
 from typing import TYPE_CHECKING, Any, NamedTuple, TypedDict
 
 from ._headrace import Closed, Invalid
-from ._types import JobOptions, Params, Seconds
+from ._types import JobOptions, Params, Payload, Seconds
 
 if TYPE_CHECKING:
-    from typing_extensions import Buffer, Self, Unpack
+    from typing_extensions import Self, Unpack
 
 
 @dataclass(frozen=True)
@@ -234,7 +234,7 @@ class Transaction:
         self,
         topic: str,
         params: Params | None = None,
-        payload: Buffer = b"",
+        payload: Payload = b"",
         **options: Unpack[EventOptions],
     ) -> str:
         """Adds a durable event to the transaction and returns its ID."""
@@ -244,7 +244,7 @@ class Transaction:
         self,
         topic: str,
         params: Params | None = None,
-        payload: Buffer = b"",
+        payload: Payload = b"",
         **options: Unpack[JobOptions],
     ) -> str:
         """Adds a job to the transaction and returns its ID.

@@ -4,9 +4,9 @@ from datetime import datetime
 from types import TracebackType
 from typing import Any, final
 
-from typing_extensions import Buffer, Self
+from typing_extensions import Self
 
-from ._types import Params, Seconds
+from ._types import Params, Payload, Seconds
 
 @final
 class Event:
@@ -56,7 +56,10 @@ class Event:
     def is_request(self) -> bool:
         """Whether the publisher waits for `reply()`."""
 
-    def reply(self, params: Params | None = None, payload: Buffer = b"") -> None:
+    def json(self) -> Any:
+        """Parses the payload as JSON in UTF-8, UTF-16 or UTF-32, or raises `ValueError`."""
+
+    def reply(self, params: Params | None = None, payload: Payload = b"") -> None:
         """Answers a request.
 
         Call it once, before the callback returns or after `reply_later()`. If the callback raises

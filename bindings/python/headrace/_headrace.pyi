@@ -1,11 +1,11 @@
 """The extension module, whose public classes you import from `headrace`."""
 
 import os
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator, KeysView, Mapping, ValuesView
 from types import TracebackType
 from typing import Any, Literal, TypeVar, overload
 
-from typing_extensions import Buffer, Self, Unpack
+from typing_extensions import Self, Unpack
 
 from ._durable import Durable, Stored, Transaction
 from ._errors import Closed as Closed
@@ -43,7 +43,7 @@ from ._reports import Metric
 from ._schedule_spec import HandlerOptions, Whens
 from ._schedules import Schedules
 from ._sources import Source
-from ._types import Overflow, Params, Seconds
+from ._types import Overflow, Params, Payload, Seconds
 from .outbox import Relay
 
 __version__: str
@@ -59,7 +59,7 @@ _OnJob = TypeVar("_OnJob", bound=Callable[[RunningJob], object])
 class Ext:
     """An immutable MessagePack extension value, which Headrace passes on unchanged."""
 
-    def __init__(self, type: int, data: Buffer) -> None: ...
+    def __init__(self, type: int, data: Payload) -> None: ...
     @property
     def type(self) -> int:
         """The type code, from -128 to 127 except -1, which is the timestamp type."""
@@ -77,12 +77,12 @@ class Consumer:
     def stop(self) -> None:
         """Stops taking jobs, requeues prefetched jobs and lets running handlers finish."""
 
-class Settings:
+class Settings(Mapping[str, Any]):
     """The cluster settings, available as `node.settings`.
 
-    `settings[name]`, `del`, `in` and iteration work as for a dict. A name has 1 to 255 bytes and no
-    white space. A value has up to 64 KiB. After `OutcomeUnknown`, it is safe to repeat a change.
-    See docs/reference/settings.md.
+    It is a `Mapping` that also supports assignment and `del`, and it is true even when empty. A
+    name has 1 to 255 bytes and no white space. A value has up to 64 KiB. After `OutcomeUnknown`, it
+    is safe to repeat a change. See docs/reference/settings.md.
     """
 
     def get(self, name: str, default: Any = None, timeout: Seconds = 5.0) -> Any:
@@ -94,14 +94,24 @@ class Settings:
     def remove(self, name: str, timeout: Seconds = 30.0) -> None:
         """Removes a setting, or raises `NotFound`."""
 
-    def items(self, prefix: str = "", timeout: Seconds = 5.0) -> list[tuple[str, Any]]:
+    def items(  # type: ignore[override]
+        self, prefix: str = "", timeout: Seconds = 5.0
+    ) -> list[tuple[str, Any]]:
         """Returns `(name, value)` for each name that starts with `prefix`, sorted by name."""
 
+    def keys(self) -> KeysView[str]:
+        """Returns the current names, sorted."""
+
+    def values(self) -> ValuesView[Any]:
+        """Returns the current values, sorted by name."""
+
+    def __len__(self) -> int: ...
+    def __bool__(self) -> bool: ...
     def __iter__(self) -> Iterator[str]: ...
     def __getitem__(self, name: str) -> Any: ...
     def __setitem__(self, name: str, value: Any) -> None: ...
     def __delitem__(self, name: str) -> None: ...
-    def __contains__(self, name: str) -> bool: ...
+    def __contains__(self, name: str) -> bool: ...  # type: ignore[override]
 
 class Node:
     """A member of a cluster, through which a program uses events and jobs.
@@ -428,7 +438,7 @@ class Node:
         self,
         topic: str,
         params: Params | None = None,
-        payload: Buffer = b"",
+        payload: Payload = b"",
         timeout: Seconds | None = 1.0,
         headers: dict[str, str] | None = None,
         retain: bool = False,
@@ -466,7 +476,7 @@ class Node:
         self,
         topic: str,
         params: Params | None = None,
-        payload: Buffer = b"",
+        payload: Payload = b"",
         timeout: Seconds | None = ...,
         headers: dict[str, str] | None = None,
         retain: bool = False,
@@ -502,7 +512,7 @@ class Node:
         self,
         topic: str,
         params: Params | None = None,
-        payload: Buffer = b"",
+        payload: Payload = b"",
         headers: dict[str, str] | None = None,
         retain: bool = False,
         local: bool = False,
@@ -513,7 +523,7 @@ class Node:
         self,
         topic: str,
         params: Params | None = None,
-        payload: Buffer = b"",
+        payload: Payload = b"",
         timeout: Seconds = 5.0,
         headers: dict[str, str] | None = None,
     ) -> Reply:
@@ -531,7 +541,7 @@ class Node:
         self,
         topic: str,
         params: Params | None = None,
-        payload: Buffer = b"",
+        payload: Payload = b"",
         timeout: Seconds = 5.0,
         headers: dict[str, str] | None = None,
     ) -> list[Reply]:

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterable
-from difflib import get_close_matches
 
 # The keywords of other libraries, and likely guesses. The key holds Headrace's names for the same
 # thing, and the first name that the function accepts is suggested.
@@ -17,6 +17,7 @@ _SYNONYMS = {
     "id": "job_id task_id",
     "not_before": "at defer_until eta run_after run_at schedule_at",
     "parallel threads": "concurrency max_workers workers",
+    "state": "status",
     "params": "args kwargs parameters",
     "payload": "body data message",
     "queue": "queue_name routing_key",
@@ -29,7 +30,7 @@ _SYNONYMS = {
 }
 
 # Options that need more than another name. Each entry applies to the functions that add or define
-# jobs, which are those that accept `max_attempts`.
+# jobs, which are those that accept `max_attempts` and `priority`.
 _JOB_ADVICE = {
     "max_retries": "use max_attempts, which also counts the first attempt",
     "retries": "use max_attempts, which also counts the first attempt",
@@ -44,8 +45,10 @@ _JOB_ADVICE = {
 
 def hint(keyword: str, known: Iterable[str]) -> str:
     """Returns what to write instead of `keyword`, for a function that accepts `known`."""
+    from difflib import get_close_matches  # noqa: PLC0415 - only a wrong call needs it
+
     names = list(known)
-    if "max_attempts" in names and keyword in _JOB_ADVICE:
+    if {"max_attempts", "priority"} <= set(names) and keyword in _JOB_ADVICE:
         return _JOB_ADVICE[keyword]
     synonyms = [
         name
@@ -69,3 +72,21 @@ def unknown_keyword(function_name: str, keyword: str, known: Iterable[str]) -> T
     return TypeError(
         f"{function_name}() got an unexpected keyword argument {keyword!r}; {hint(keyword, known)}"
     )
+
+
+def explain_refusal(error: TypeError, keywords: Iterable[str] | None) -> TypeError:
+    """Returns the error to raise instead of pybind11's, which quotes the value of every argument.
+
+    An error that does not come from pybind11 is returned unchanged.
+    """
+    listing, found, _ = str(error).partition("\nInvoked with: ")
+    if not found:
+        return error
+    function = listing.partition("(")[0]
+    if constructor := re.search(r"1\. [\w.]*?(\w+)\(", listing):
+        function = constructor[1]
+    known = re.findall(r"(?:\(|, )(?!self:)(\w+): ", listing)
+    for keyword in keywords or ():
+        if keyword not in known and "**kwargs" not in listing:
+            return unknown_keyword(function, keyword, dict.fromkeys(known))
+    return TypeError(f"{listing}\nInvoked with the keywords: {list(keywords or ())}")

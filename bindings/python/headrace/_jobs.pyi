@@ -1,16 +1,26 @@
 """Jobs and queues. At run time these classes are in `_headrace`."""
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Mapping
 from concurrent.futures import Future
 from datetime import datetime
 from typing import Any, overload
 
-from typing_extensions import Buffer, Unpack
+from typing_extensions import Unpack
 
 from ._durable import EventOptions
 from ._records import JobInfo
 from ._reports import JobList, OwnerInfo, QueueInfo, QueueReport, Tally
-from ._types import Criteria, JobFilter, JobOptions, JobSpec, JobState, Level, Params, Seconds
+from ._types import (
+    Criteria,
+    JobFilter,
+    JobOptions,
+    JobSpec,
+    JobState,
+    Level,
+    Params,
+    Payload,
+    Seconds,
+)
 
 class RunningJob:
     """One attempt at a job, passed to its handler.
@@ -68,6 +78,9 @@ class RunningJob:
     def kept(self) -> dict[str, Any]:
         """The checkpoints that this and earlier attempts saved with `keep()`."""
 
+    def json(self) -> Any:
+        """Parses the payload as JSON in UTF-8, UTF-16 or UTF-32, or raises `ValueError`."""
+
     def progress(self, done: int, of: int | None = None) -> None:
         """Reports that `done` out of `of` steps are complete, without waiting."""
 
@@ -88,7 +101,7 @@ class RunningJob:
         self,
         topic: str,
         params: Params | None = None,
-        payload: Buffer = b"",
+        payload: Payload = b"",
         **options: Unpack[EventOptions],
     ) -> str:
         """Publishes a durable event only if this job succeeds, and returns the event's ID."""
@@ -97,7 +110,7 @@ class RunningJob:
         self,
         topic: str,
         params: Params | None = None,
-        payload: Buffer = b"",
+        payload: Payload = b"",
         **options: Unpack[JobOptions],
     ) -> str:
         """Adds a job only if this job succeeds, and returns the new job's ID.
@@ -162,7 +175,7 @@ class Jobs:
         self,
         topic: str,
         params: Params | None = None,
-        payload: Buffer = b"",
+        payload: Payload = b"",
         *,
         timeout: Seconds = 30.0,
         **options: Unpack[JobOptions],
@@ -182,7 +195,7 @@ class Jobs:
         self,
         topic: str,
         params: Params | None = None,
-        payload: Buffer = b"",
+        payload: Payload = b"",
         **options: Unpack[JobOptions],
     ) -> Future[JobHandle]:
         """Adds a job like `add()`, but returns a future, so that many jobs share a disk sync.
@@ -190,7 +203,9 @@ class Jobs:
         Waits only while too many calls are pending. Do not call it from a callback.
         """
 
-    def add_many(self, jobs: Iterable[JobSpec], timeout: Seconds = 30.0) -> list[JobHandle]:
+    def add_many(
+        self, jobs: Iterable[JobSpec | Mapping[str, Any]], timeout: Seconds = 30.0
+    ) -> list[JobHandle]:
         """Adds up to 100,000 jobs in one commit, either all or none."""
 
     def get(self, id: str, timeout: Seconds = 5.0) -> JobInfo:

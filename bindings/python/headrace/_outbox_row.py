@@ -8,15 +8,12 @@ import math
 import os
 from collections.abc import Mapping
 from datetime import datetime, timedelta, timezone
-from typing import TYPE_CHECKING, Any, NamedTuple
+from typing import Any, NamedTuple
 from uuid import UUID
 
 from . import _headrace
 from ._headrace import Ext, Invalid
-from ._types import Params
-
-if TYPE_CHECKING:
-    from typing_extensions import Buffer
+from ._types import Params, Payload
 
 _native: Any = _headrace
 
@@ -31,7 +28,7 @@ class Row(NamedTuple):
 
 
 def make_row(
-    kind: str, topic: str, params: Params | None, payload: Buffer, options: Mapping[str, Any]
+    kind: str, topic: str, params: Params | None, payload: Payload, options: Mapping[str, Any]
 ) -> Row:
     """Raises Invalid for what would make the row DEAD."""
     given = {name: value for name, value in options.items() if value is not None}
@@ -45,6 +42,7 @@ def make_row(
     if kind == "job":
         given = _native._row_options(given)
     _native._check_params(params)  # JSON would make text of a key that is none
+    params = dict(params or {})
     try:
         params_json = json.dumps(params, allow_nan=False) if params else None
     except (TypeError, ValueError):

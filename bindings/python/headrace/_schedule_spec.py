@@ -11,6 +11,7 @@ from zoneinfo import ZoneInfo
 
 from . import _headrace
 from ._headrace import Invalid
+from ._hints import unknown_keyword
 from ._types import CatchUp, Overlap, Params, Seconds, _CommonJobOptions
 
 _native: Any = _headrace
@@ -162,7 +163,7 @@ def schedule_fields(
     rest: dict[str, object] = {}
     for name, value in options.items():
         if name not in _ALL_KEYWORDS:
-            raise TypeError(f"a schedule got an unexpected keyword argument '{name}'")
+            raise unknown_keyword("schedule", name, sorted(_ALL_KEYWORDS))
         if value is None:
             continue
         if name in _Timing.__optional_keys__:

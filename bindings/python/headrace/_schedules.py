@@ -6,8 +6,10 @@ import builtins
 import threading
 from collections.abc import Callable, Iterator
 from datetime import datetime
+from types import CodeType
 from typing import TYPE_CHECKING, Any
 
+from . import _redefinitions
 from ._headrace import Consumer, Invalid, JobHandle, Node, NotFound
 from ._schedule_info import ScheduleInfo, schedule_info
 from ._schedule_spec import (
@@ -85,6 +87,7 @@ class Schedules:
         self._lock = threading.Lock()
         self._taken: set[str] = set()
         self._consumers: dict[str, Consumer] = {}
+        self._definitions: dict[str, CodeType | None] = {}
 
     def set(
         self,
@@ -168,13 +171,15 @@ class Schedules:
         fields["handler"] = handler_identity(function)
         # Before there is a consumer, which would begin with jobs that wait.
         self._calls.check(name, fields)
+        code = _redefinitions.definition(function)
         with self._lock:
-            if name in self._taken:
+            if name in self._taken and not _redefinitions.redefines(code, self._definitions[name]):
                 raise Invalid(
                     f"the schedule {name!r} already belongs to a function of this node; pass a "
                     "different name=, or pass a list of times to run one function at several times"
                 )
             self._taken.add(name)
+            self._definitions[name] = code
         consumer = None
         try:
             consumer = node.consume(topic, function, parallel)

@@ -2,15 +2,28 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 from datetime import datetime, timedelta
-from typing import Any, Literal, TypedDict, Union
+from typing import TYPE_CHECKING, Any, Literal, Protocol, TypedDict, Union
 from uuid import UUID
+
+if TYPE_CHECKING:
+    from typing_extensions import Buffer
+
+
+class _Array(Protocol):
+    """A numpy array, whose stubs declare the buffer protocol only from Python 3.12 on."""
+
+    @property
+    def __array_interface__(self) -> dict[str, Any]: ...
+
 
 Seconds = Union[float, timedelta]
 """A duration, as a number of seconds or a `timedelta`."""
-Params = dict[str, Any]
+Params = Mapping[str, Any]
 """Named values. See docs/guides/python.md for the types that a value can have."""
+Payload = Union["Buffer", _Array]
+"""Bulk data: `bytes`, or any other contiguous buffer, such as an array."""
 Level = Literal["disk", "os", "memory"]
 """A durability level, explained in docs/guarantees.md."""
 JobState = Literal[
@@ -83,7 +96,7 @@ class JobSpec(_JobSpecNeeded, JobOptions, total=False):
     """One job for `Jobs.add_many()`: a `topic`, and optionally the other arguments of `add()`."""
 
     params: Params | None
-    payload: bytes | bytearray | memoryview
+    payload: bytes | bytearray | memoryview | _Array
 
 
 class Criteria(TypedDict, total=False):

@@ -28,10 +28,10 @@ from ._connections import run, run_async
 from ._headrace import Error, Invalid, JobInfo, Node, NotFound
 from ._outbox_row import Row, make_row
 from ._relay import TABLE, Relay
-from ._types import JobOptions, JobState, Level, Params, Seconds
+from ._types import JobOptions, JobState, Level, Params, Payload, Seconds
 
 if TYPE_CHECKING:
-    from typing_extensions import Buffer, Unpack
+    from typing_extensions import Unpack
 
 __all__ = [
     "TABLE",
@@ -89,7 +89,7 @@ def publish(
     connection: Any,
     topic: str,
     params: Params | None = None,
-    payload: Buffer = b"",
+    payload: Payload = b"",
     *,
     headers: dict[str, str] | None = None,
     retain: bool = False,
@@ -112,7 +112,7 @@ def add(
     connection: Any,
     topic: str,
     params: Params | None = None,
-    payload: Buffer = b"",
+    payload: Payload = b"",
     *,
     table: str = TABLE,
     **options: Unpack[JobOptions],
@@ -162,7 +162,7 @@ async def apublish(
     connection: Any,
     topic: str,
     params: Params | None = None,
-    payload: Buffer = b"",
+    payload: Payload = b"",
     *,
     headers: dict[str, str] | None = None,
     retain: bool = False,
@@ -182,7 +182,7 @@ async def aadd(
     connection: Any,
     topic: str,
     params: Params | None = None,
-    payload: Buffer = b"",
+    payload: Payload = b"",
     *,
     table: str = TABLE,
     **options: Unpack[JobOptions],
@@ -215,7 +215,7 @@ async def alookup(
 def _event(
     topic: str,
     params: Params | None,
-    payload: Buffer,
+    payload: Payload,
     headers: dict[str, str] | None,
     retain: bool,
     require: int,
