@@ -2,11 +2,13 @@
 
 import os
 from collections.abc import Callable, Iterable, Iterator, KeysView, Mapping, ValuesView
+from concurrent.futures import Future
 from types import TracebackType
 from typing import Any, Literal, TypeVar, overload
 
 from typing_extensions import Self, Unpack
 
+from ._client import Client as Client
 from ._durable import Durable, Stored, Transaction
 from ._errors import Closed as Closed
 from ._errors import Error as Error
@@ -55,6 +57,16 @@ _OnEvent = TypeVar("_OnEvent", bound=Callable[[Event], object])
 """An event callback, which the decorator returns unchanged."""
 _OnJob = TypeVar("_OnJob", bound=Callable[[RunningJob], object])
 """A job handler, which the decorator returns unchanged."""
+
+def _open_client(
+    node: object, cluster: object, credential: object, migrate: bool, insecure: bool, timeout: object, /
+) -> Client: ...
+def _options_to_join(endpoint: str | None, /, **node_keywords: Any) -> dict[str, Any]:
+    """Completes the keywords of a `Node` that joins the node at `endpoint` as a worker.
+
+    It asks that node, and so blocks and fails like the first call of a client. `endpoint` has the
+    forms and the default of `connect()`.
+    """
 
 class Ext:
     """An immutable MessagePack extension value, which Headrace passes on unchanged."""
@@ -551,6 +563,31 @@ class Node:
         set.
         """
 
+    # See Client for the contract of these methods.
+    def _publish_durable_later(
+        self,
+        topic: str,
+        params: Params | None = None,
+        payload: Buffer = b"",
+        timeout: Seconds | None = 30.0,
+        **options: Any,
+    ) -> Future[Stored] | None: ...
+    def _request_later(
+        self,
+        topic: str,
+        params: Params | None = None,
+        payload: Buffer = b"",
+        timeout: Seconds = 5.0,
+        headers: dict[str, str] | None = None,
+    ) -> Future[Reply] | None: ...
+    def _request_all_later(
+        self,
+        topic: str,
+        params: Params | None = None,
+        payload: Buffer = b"",
+        timeout: Seconds = 5.0,
+        headers: dict[str, str] | None = None,
+    ) -> Future[list[Reply]] | None: ...
     def match_count(self, topic: str) -> int:
         """Returns the number of nodes that an event at `topic` may go to."""
 

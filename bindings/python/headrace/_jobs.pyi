@@ -164,6 +164,9 @@ class JobHandle:
         Raises `Full` at 65,536 open futures, including those cancelled in the last ten seconds.
         """
 
+    # See Client for the contract of the methods named `_..._later`.
+    def _info_later(self, timeout: Seconds = 5.0) -> Future[JobInfo] | None: ...
+
 class Jobs:
     """Adds, finds and changes jobs, available as `node.jobs`.
 
@@ -208,6 +211,19 @@ class Jobs:
     ) -> list[JobHandle]:
         """Adds up to 100,000 jobs in one commit, either all or none."""
 
+    def _add_later(
+        self,
+        topic: str,
+        params: Params | None = None,
+        payload: Buffer = b"",
+        *,
+        timeout: Seconds = 30.0,
+        **options: Unpack[JobOptions],
+    ) -> Future[JobHandle] | None: ...
+    def _add_many_later(
+        self, jobs: Iterable[JobSpec], timeout: Seconds = 30.0
+    ) -> Future[list[JobHandle]] | None: ...
+    def _get_later(self, id: str, timeout: Seconds = 5.0) -> Future[JobInfo] | None: ...
     def get(self, id: str, timeout: Seconds = 5.0) -> JobInfo:
         """Fetches a job's current state.
 
