@@ -29,11 +29,17 @@ Result<job::ConsumerConfig> consumer_config(const std::string& topics,
                                             const ConsumerOptions& options) {
   auto pattern = TopicPattern::parse(topics);
   if (!pattern) return fail(pattern.error());
+  std::vector patterns{std::move(*pattern)};
+  for (const auto& text : options.more_topics) {
+    auto further = TopicPattern::parse(text);
+    if (!further) return fail(further.error());
+    patterns.push_back(std::move(*further));
+  }
   if (options.parallel == 0 || options.parallel > limits::kParallel) {
     return fail(Code::kInvalid, "parallel " + std::to_string(options.parallel) + ": give 1 to " +
                                     std::to_string(limits::kParallel));
   }
-  job::ConsumerConfig config{std::move(*pattern), options.parallel, {}};
+  job::ConsumerConfig config{job::TopicSet(std::move(patterns)), options.parallel, {}};
   if (!options.hwm && !options.lwm) return config;
   if (!options.hwm) return fail(Code::kInvalid, "lwm was given without hwm; give both or none");
   auto marks = make_marks(*options.hwm, options.lwm, options.parallel);

@@ -5,12 +5,14 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "core/base/metric_list.h"
 #include "core/calendar/zone.h"
 #include "core/job/owner_options.h"
+#include "core/job/supervision.h"
 #include "core/schedule/declared.h"
 #include "core/trust/mode.h"
 #include "headrace/ids.h"
@@ -43,6 +45,7 @@ struct PeerConfig {
   job::OwnerOptions jobs{};
   unsigned cores = 1;
   unsigned parallel = 0;           // of all its consumers together; 0: no limit
+  std::optional<job::Supervision> supervision{};
   std::uint64_t disk_bytes = 0;    // of the file system under its store; 0: not known
   Bytes place{};                   // of the store: at another than before it may be a copy
   bool moved = false;              // ... but is none

@@ -32,7 +32,7 @@ std::uint64_t Window::credit() const {
              : 0;
 }
 
-void Dispatcher::open(Window window, const TopicPattern& topics) {
+void Dispatcher::open(Window window, const TopicSet& topics) {
   const auto key = window.key;
   Window& opened = windows_.emplace(key, std::move(window)).first->second;
   opened.feed = &queues_.open_feed(*opened.queue, topics);

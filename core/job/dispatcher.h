@@ -94,7 +94,7 @@ class Dispatcher final {
  public:
   explicit Dispatcher(Queues& queues) : queues_(queues) {}
 
-  void open(Window window, const TopicPattern& topics);
+  void open(Window window, const TopicSet& topics);
   void retire(Window& window);
   void erase(Window& window);
   Window* find(const WindowKey& key);

@@ -90,8 +90,8 @@ void Dispatcher::recall_for(Turn& turn, Window& idle, Window& from) {
   }
   from.recall_at = turn.mono + (from.sender.flights() > from.slots ? kRecallAgain : kMayWaitAgain);
   const auto pace = static_cast<std::uint64_t>(idle.mean_run.count()) / idle.slots;
-  send_recall(turn, from,
-              {.topics = idle.feed->topics.text(), .pace = pace, .most = idle.credit()});
+  auto topics = idle.feed->topics.common_pattern(from.feed->topics, from.partner);
+  send_recall(turn, from, {.topics = std::move(topics), .pace = pace, .most = idle.credit()});
 }
 
 void Dispatcher::balance(Turn& turn) {

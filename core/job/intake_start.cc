@@ -40,7 +40,7 @@ bool JobIntake::runs_alone(MonoTime now) {
 }
 
 void JobIntake::start_waiting(Turn& turn) {
-  if (runs_alone(turn.mono)) return;
+  if (overrun_ || runs_alone(turn.mono)) return;
   unsigned busy = 0;
   std::vector<Consumer*> ready;
   for (auto& [number, consumer] : consumers_) {
@@ -114,7 +114,11 @@ void JobIntake::begin(Turn& turn, RunId run, const Running& running) {
   const Terms& terms = *running.job->terms;
   if (terms.soft_time_limit != Millis{})
     watch(turn, run).stop_at = turn.mono + terms.soft_time_limit;
-  if (terms.time_limit != Millis{}) watch(turn, run).fail_at = turn.mono + terms.time_limit;
+  if (terms.time_limit == Millis{}) return;
+  const auto limit_at = watch(turn, run).fail_at = turn.mono + terms.time_limit;
+  if (!supervision_) return;
+  running_.at(run).limit_at = limit_at;
+  next_supervision_ = std::min(next_supervision_, limit_at);
 }
 
 void JobIntake::not_started(Turn& turn, const std::vector<RunId>& runs) {

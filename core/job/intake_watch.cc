@@ -113,7 +113,7 @@ void JobIntake::obey(Turn& turn, RunId run, const Order& order) {
 
 void JobIntake::begin_asked(Turn& turn, RunId run) {
   const Running& running = running_.at(run);
-  if (running.recalled || running.job->expired(turn.mono)) return tell_to_stop(turn, run);
+  if (overrun_ || running.recalled || running.job->expired(turn.mono)) return tell_to_stop(turn, run);
   Watch& watched = watched_.at(run);
   watched.asking = false;
   watched.begin_at = kNever;
@@ -121,8 +121,7 @@ void JobIntake::begin_asked(Turn& turn, RunId run) {
 }
 
 JobEnd JobIntake::too_late(const HeldJob& job) {
-  auto why = "it ran longer than its time limit of " + format_duration(job.terms->time_limit);
-  return {JobEnd::Kind::kFail, {}, std::move(why), {}};
+  return {JobEnd::Kind::kFail, {}, time_limit_error(job.terms->time_limit), {}};
 }
 
 // Its thread can't be ended, so it keeps its slot; the job goes on without it.
@@ -130,7 +129,9 @@ void JobIntake::fail_overdue(Turn& turn, RunId run) {
   Running& running = running_.at(run);
   const Terms& terms = *running.job->terms;
   if (!std::exchange(running.late, true) && terms.in_order) {
-    watch(turn, run).fail_at = turn.mono + terms.grace();
+    // On a supervised node, the run keeps its place until it returns or its process is killed.
+    watch(turn, run).fail_at = supervision_ ? kNever : turn.mono + terms.grace();
+    if (overrun_) keep_reporting(run);
     return tell_to_stop(turn, run);
   }
   running.overdue = true;
@@ -138,7 +139,8 @@ void JobIntake::fail_overdue(Turn& turn, RunId run) {
   refuse(turn, run);
 }
 
-void JobIntake::report(Turn& turn, const HeldJob& job, Watch& watched) {
+void JobIntake::report(Turn& turn, const Running& running, Watch& watched) const {
+  const HeldJob& job = *running.job;
   const bool news = watched.serial > watched.noted;
   const bool regular = job.terms->asks() || watched.reports;
   watched.report_at =
@@ -153,6 +155,8 @@ void JobIntake::report(Turn& turn, const HeldJob& job, Watch& watched) {
   if (news) report.notes = watched.notes;
   report.awaited = watched.awaited;
   report.asks_start = watched.asking && watched.begin_at == kNever;
+  report.will_be_killed = overrun_.has_value();
+  if (overrun_ && running.late) report.exceeded_limit = static_cast<std::uint64_t>(job.terms->time_limit.count());
   turn.send(job.from.node, wire::Lane::kControl, to_message(std::move(report)));
 }
 
@@ -167,7 +171,7 @@ void JobIntake::check_watched(Turn& turn) {
       fail_overdue(turn, run);
       continue;
     }
-    if (watched.report_at <= turn.mono) report(turn, *running.job, watched);
+    if (watched.report_at <= turn.mono) report(turn, running, watched);
     auto stop_at = running.stopping ? kNever : watched.stop_at;
     const Terms& terms = *running.job->terms;
     if (!running.stopping && (watched.asking || (terms.fenced && terms.in_order)))

@@ -13,7 +13,7 @@ bool takes_part(const Window& window) {
   return window.present() &&
          (topics.empty() || window.held() + window.feed->offered + window.runs.count > 0 ||
           std::any_of(topics.begin(), topics.end(),
-                      [&](const auto& one) { return one.overlaps(window.feed->topics); }));
+                      [&](const auto& one) { return window.feed->topics.overlaps(one); }));
 }
 
 }  // namespace
@@ -31,7 +31,8 @@ std::string JobOwner::why_waits(const Lane& lane) {
   if (takers == Dispatcher::Are::kNone) return "no node consumes " + lane.topic;
   if (takers == Dispatcher::Are::kBarred)
     return "the nodes that consume " + lane.topic +
-           " are suspended, or excluded by the `nodes` option of " + queue;
+           " are suspended, serve only other queues, or are excluded by the `nodes` option of " +
+           queue;
   if (const Group* group = lane.in ? lane.in->group : nullptr;
       group != nullptr && group->next != &lane) {
     const std::string behind =

@@ -97,7 +97,9 @@ void JobIntake::give_up_runs(Turn& turn) {
 std::vector<ConsumerAdvert> JobIntake::adverts() const {
   std::vector<ConsumerAdvert> adverts;
   for (const auto& [number, consumer] : consumers_) {
-    if (!consumer.stopped) adverts.push_back({number, consumer.config.topics.text(), consumer.config.parallel});
+    if (consumer.stopped) continue;
+    for (const auto& pattern : consumer.config.topics.patterns())
+      adverts.push_back({number, pattern.text(), consumer.config.parallel});
   }
   return adverts;
 }
@@ -273,7 +275,7 @@ void JobIntake::ended(Turn& turn, RunId run, JobEnd end, Nanos took) {
   // On the window's list stays only what an answer will take off.
   if (running.refused ? !completions_.contains(running.job->token) : goes_back) {
     window.hand_back(running.job->from, running.job->item);
-    if (watched != watched_.end()) report(turn, *running.job, watched->second);
+    if (watched != watched_.end()) report(turn, running, watched->second);
     if (!running.refused) hand_back(turn, {running.job});
   } else {
     window.on_ended(running.job->from, running.job->item);
@@ -396,6 +398,7 @@ void JobIntake::forget(Turn& turn, const NodeId& node) {
 void JobIntake::end_turn(Turn& turn) {
   if (last_number_ == 0 && owners_.empty()) return;
   check_watched(turn);
+  supervise(turn);
   for (auto& [number, consumer] : consumers_) {
     collect(turn, number, consumer);
     const bool ahead = consumer.running > consumer.config.parallel && !consumer.stopped;
@@ -504,19 +507,22 @@ void JobIntake::held_up() {
   for (const auto& [run, running] : running_) keep_reporting(run);
 }
 
-MonoTime JobIntake::next_timer() const { return std::min({next_period_, next_repeat_, next_watch_}); }
+MonoTime JobIntake::next_timer() const { return std::min({next_period_, next_repeat_, next_watch_, next_supervision_}); }
 
 void JobIntake::metrics(MetricList& out) const {
-  std::uint64_t consumers = 0, prefetched = 0;
+  std::uint64_t consumers = 0, prefetched = 0, waiting = 0;
   for (const auto& [number, consumer] : consumers_) {
     if (!consumer.stopped) ++consumers;
     prefetched += consumer.waiting.size();
+    waiting += consumer.lent;
   }
   out.gauge("headrace_consumers", consumers, "Job consumers on this node.");
   out.gauge("headrace_consumer_jobs_prefetched", prefetched,
             "Jobs that wait on this node for a free handler.");
   out.gauge("headrace_consumer_jobs_running", running_.size(),
             "Jobs that were passed to handlers on this node.");
+  out.gauge("headrace_consumer_jobs_waiting", waiting,
+            "Running jobs on this node whose handlers wait for another job.");
   out.gauge("headrace_consumer_completions_pending", completions_.size(),
             "Outcomes that the owner node has not acknowledged yet.");
 }

@@ -26,6 +26,8 @@
 #include "core/flow/window_receiver.h"
 #include "core/job/messages.h"
 #include "core/job/prefetch.h"
+#include "core/job/supervision.h"
+#include "core/job/topic_set.h"
 #include "core/turn/turn.h"
 #include "core/wire/job.h"
 #include "headrace/queue.h"
@@ -64,7 +66,7 @@ struct ConsumerAdvert {
 };
 
 struct ConsumerConfig {
-  TopicPattern topics;
+  TopicSet topics;
   unsigned parallel = 1;
   std::optional<Marks> marks;  // unset: automatic
 };
@@ -78,7 +80,8 @@ struct KnownHome {
 class JobIntake final {
  public:
   // `parallel`: of all consumers together; 0: no limit.
-  explicit JobIntake(Incarnation self, unsigned parallel = 0) : self_(self), parallel_(parallel) {}
+  explicit JobIntake(Incarnation self, unsigned parallel = 0, std::optional<Supervision> supervision = {})
+      : self_(self), parallel_(parallel), supervision_(std::move(supervision)) {}
 
   ConsumerNumber add_consumer(ConsumerConfig config);
   // Takes in nothing more and hands back what has not started; what runs goes on, and is answered for.
@@ -98,6 +101,8 @@ class JobIntake final {
   }
   bool told() const { return completions_.empty(); }  // every completion is answered
   std::size_t running() const { return running_.size(); }
+  // Set only on a supervised node, which then starts no further job.
+  const std::optional<Overrun>& overrun() const { return overrun_; }
   void metrics(MetricList& out) const;
 
   // Mail of an owner. `life` is the sending node's incarnation. The payload of a job comes resolved.
@@ -174,6 +179,7 @@ class JobIntake final {
     bool recalled = false;  // goes back if it has not begun
     bool late = false;      // past its time limit: its attempt fails
     bool overdue = false;   // and that is told, though it runs on
+    MonoTime limit_at = kNever;  // when it reaches its time limit, on a supervised node
 
     bool bars_lone_runs(MonoTime now) const;
   };
@@ -253,14 +259,22 @@ class JobIntake final {
   void begin_asked(Turn& turn, RunId run);
   static JobEnd too_late(const HeldJob& job);
   void fail_overdue(Turn& turn, RunId run);
-  static void report(Turn& turn, const HeldJob& job, Watch& watched);
+  void report(Turn& turn, const Running& running, Watch& watched) const;
   void check_watched(Turn& turn);
+
+  // intake_supervision.cc
+  bool loses_place(const Now& now, RunId run) const;
+  void supervise(const Now& now);
+  bool is_drained(const Now& now) const;
 
   // invariants.cc
   void consumer_invariants(const Consumer& consumer) const;
 
   Incarnation self_;
   unsigned parallel_;
+  std::optional<Supervision> supervision_;
+  std::optional<Overrun> overrun_;
+  MonoTime next_supervision_ = kNever;
   ConsumerNumber last_number_ = 0;
   RunId last_run_ = 0;
   std::map<ConsumerNumber, Consumer> consumers_;

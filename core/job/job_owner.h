@@ -213,6 +213,8 @@ class JobOwner final {
     MonoTime purged_until{};  // is dropped if it is handed back before
     std::uint8_t urgency = 0;  // its priority; of a job that has aged, the priority of the jobs that it passes
     bool revoked = false;     // is told that it is over, and its lease is not renewed
+    bool will_be_killed = false;  // as reported, so the loss of its consumer is not a crash
+    Millis exceeded_limit{};      // as reported, so that loss is a failed attempt
   };
   using Stage = Active::Stage;
   using Leaving = std::vector<wire::JobClaim>;
@@ -333,6 +335,7 @@ class JobOwner final {
   void take_back(Turn& turn, std::uint64_t number);
   void take_back(Turn& turn, const std::vector<std::uint64_t>& numbers);
   void lose(Turn& turn, std::uint64_t number, Proof proof);
+  void fail_killed(Turn& turn, const JobPtr& job, Millis exceeded_limit);
   void charge(Turn& turn, const JobPtr& job);
   void detach(const Now& now, Active& active, MonoTime until);
   void renew(const Now& now, Active& detached);

@@ -3,6 +3,21 @@
 #include "headrace/limits/fields.h"
 
 namespace headrace::job {
+namespace {
+
+// A consumer with several patterns has one advert for each pattern.
+std::optional<TopicSet> advertised_topics(const std::vector<ConsumerAdvert>& adverts,
+                                          ConsumerNumber consumer) {
+  std::vector<TopicPattern> patterns;
+  for (const auto& advert : adverts) {
+    if (advert.number != consumer) continue;
+    if (auto pattern = TopicPattern::parse(advert.topics)) patterns.push_back(std::move(*pattern));
+  }
+  if (patterns.empty()) return std::nullopt;
+  return TopicSet(std::move(patterns));
+}
+
+}  // namespace
 
 void JobOwner::set_consumers(Turn& turn, const NodeId& node, Incarnation life,
                              const std::vector<ConsumerAdvert>& adverts, NodeFacts facts) {
@@ -34,7 +49,7 @@ void JobOwner::open_windows(Turn& turn, const NodeId& id, const ConsumingNode& n
     const auto& name = window_names_.emplace(queue.spec.name + suffix, queue.number).first->first;
     for (const auto& advert : node.consumers) {
       if (dispatcher_.find({id, advert.number, queue.number}) != nullptr) continue;
-      const auto topics = TopicPattern::parse(advert.topics);
+      const auto topics = advertised_topics(node.consumers, advert.number);
       if (!topics) continue;
       dispatcher_.open({.key = {id, advert.number, queue.number},
                         .id = {advert.number, name},

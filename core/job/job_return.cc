@@ -54,11 +54,26 @@ void JobOwner::lose(Turn& turn, std::uint64_t number, Proof proof) {
     until = active.heard + std::max<Millis>(kDoubt, job->course->lease);
   }
   if (until > turn.mono) return detach(turn, active, until);
+  if (active.exceeded_limit != Millis{}) return fail_killed(turn, job, active.exceeded_limit);
   const Dispatch dispatch = *job->dispatch;
   const bool reports = active.window == nullptr || active.window->takes_orders;  // release 0.1 does not
   // A dispatch that has lapsed before was counted then.
-  job->course->lapsed.token == dispatch.token ? take_back(turn, number) : charge(turn, job);
+  const bool is_free = active.will_be_killed || job->course->lapsed.token == dispatch.token;
+  is_free ? take_back(turn, number) : charge(turn, job);
   if (may_still_run && !limited && reports && waits(*job)) remember_lapsed(turn, job, dispatch);
+}
+
+// Fails the attempt of a run whose process was killed because the run exceeded its time limit.
+void JobOwner::fail_killed(Turn& turn, const JobPtr& job, Millis exceeded_limit) {
+  const auto error = time_limit_error(exceeded_limit);
+  wire::JobDone done;
+  done.token = job->dispatch->token;
+  done.end = static_cast<std::uint8_t>(JobEnd::Kind::kFail);
+  done.error = error;
+  job->deliveries = job->dispatch->deliveries;
+  job->started = job->dispatch->started;
+  job->consumer = job->dispatch->consumer;
+  accept(turn, end_dispatch(job->number, Next::kElsewhere), done);
 }
 
 void JobOwner::charge(Turn& turn, const JobPtr& job) {

@@ -7,6 +7,7 @@
 
 #include "core/job/place_list.h"
 #include "core/job/sorted_lanes.h"
+#include "core/job/topic_set.h"
 #include "core/job_store/record.h"
 #include "core/queue/queue_spec.h"
 #include "headrace/queue.h"
@@ -43,11 +44,11 @@ struct Group {
   std::size_t lanes = 0;
 };
 
-// What the consumers of one pattern get from one queue.
+// What the consumers of one set of topics get from one queue.
 struct Feed {
   FeedNumber number = 0;
   Queue* queue = nullptr;
-  TopicPattern topics;
+  TopicSet topics;
   std::map<Rank, Lane*> ready{};  // of each bundle, the first lane that has a job to start
   std::uint64_t offered = 0;      // jobs
   std::uint64_t starts = 0;

@@ -2,6 +2,7 @@
 // sent none. On the wire a message is [kind, number, fields...]; any of them may be lost.
 #pragma once
 
+#include "core/base/words.h"
 #include "core/call/fields.h"
 #include "core/call/new_job.h"
 #include "core/job_store/notes.h"
@@ -51,6 +52,10 @@ struct Terms {
   }
 };
 
+inline std::string time_limit_error(Millis limit) {
+  return "it ran longer than its time limit of " + format_duration(limit);
+}
+
 // This job runs here, or is about to.
 struct Report {
   static constexpr wire::Kind kKind = wire::Kind::kJobReport;
@@ -61,11 +66,14 @@ struct Report {
   std::optional<Notes> notes{};
   JobId awaited{};          // the job whose end its handler waits for; zero: none
   bool asks_start = false;  // the run has a slot, and begins when this report is answered
+  bool will_be_killed = false;       // The process is about to be killed on purpose.
+  std::uint64_t exceeded_limit = 0;  // With that flag: the time limit that this run has passed, in ms.
 
   template <typename Fields>
   void fields(Fields& f) {
     f.number(token.life).number(token.number).number(sent, INT64_MAX).number(serial).maybe(notes);
     f.later(awaited, JobId{}).later(asks_start, false);
+    f.later(will_be_killed, false).later(exceeded_limit, std::uint64_t{0});
   }
 };
 

@@ -75,7 +75,7 @@ class Queues final {
   std::uint64_t waiting() const { return waiting_; }
   static JobFigures& figures_of(Lane& lane);
 
-  Feed& open_feed(Queue& queue, const TopicPattern& topics);  // or the one that is open
+  Feed& open_feed(Queue& queue, const TopicSet& topics);  // or the one that is open
   void close_feed(Feed& feed);
   Feed* feed(FeedNumber number);  // null: closed
   std::size_t feeds() const { return feeds_.size(); }
@@ -137,6 +137,7 @@ class Queues final {
 
   // queues_sweep.cc
   void sweep_for(Feed& feed);
+  void sweep_for(Feed& feed, const TopicPattern& topics);
   void swept(Feed& feed);
   Sweep& plan_sweep(TopicRange range);
   void sweep_some();

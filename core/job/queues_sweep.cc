@@ -54,21 +54,22 @@ bool Queues::follow(QueueTablePtr table) {
   return reshaped;
 }
 
-Feed& Queues::open_feed(Queue& queue, const TopicPattern& topics) {
-  auto& open = by_pattern_.at(topics);
-  for (Feed* feed : open) {
-    if (feed->queue == &queue) return *feed;
+Feed& Queues::open_feed(Queue& queue, const TopicSet& topics) {
+  for (Feed* feed : by_pattern_.at(topics.patterns().front())) {
+    if (feed->queue == &queue && feed->topics == topics) return *feed;
   }
   queue.feeds.insert(++last_feed_);
   Feed& feed = feeds_.emplace(last_feed_, Feed{last_feed_, &queue, topics}).first->second;
-  open.push_back(&feed);
+  for (const auto& pattern : topics.patterns()) by_pattern_.at(pattern).push_back(&feed);
   sweep_for(feed);
   return feed;
 }
 
 void Queues::close_feed(Feed& feed) {
-  std::erase(by_pattern_.at(feed.topics), &feed);
-  by_pattern_.prune(feed.topics);
+  for (const auto& pattern : feed.topics.patterns()) {
+    std::erase(by_pattern_.at(pattern), &feed);
+    by_pattern_.prune(pattern);
+  }
   feed.queue->feeds.erase(feed.number);
   feed.closed = true;
   sweep_for(feed);
@@ -80,9 +81,15 @@ Feed* Queues::feed(FeedNumber number) {
 }
 
 void Queues::sweep_for(Feed& feed) {
-  const std::string& pattern = feed.topics.text();
+  ++feed.sweeps;  // Keeps a closed feed alive until the loop has ended.
+  for (const auto& pattern : feed.topics.patterns()) sweep_for(feed, pattern);
+  swept(feed);
+}
+
+void Queues::sweep_for(Feed& feed, const TopicPattern& topics) {
+  const std::string& pattern = topics.text();
   TopicRange range{pattern.substr(0, pattern.find_first_of("*>")),
-                   feed.topics.form() == TopicPattern::Form::kTopic};
+                   topics.form() == TopicPattern::Form::kTopic};
   ++feed.sweeps;
   std::size_t seen = 0;
   for (auto at = bundles_.lower_bound({range.prefix});

@@ -9,7 +9,8 @@
 namespace headrace {
 
 Peer::Peer(PeerConfig config, EventPort& events)
-    : node_(std::move(config), events), intake_(node_.config.incarnation, node_.config.parallel) {}
+    : node_(std::move(config), events),
+      intake_(node_.config.incarnation, node_.config.parallel, node_.config.supervision) {}
 
 Peer::~Peer() = default;
 

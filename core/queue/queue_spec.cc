@@ -146,6 +146,9 @@ std::string_view type_name(QueueType type) { return kTypes.at(static_cast<std::s
 std::uint64_t QueueSpec::places_at(const std::map<std::string, std::string>& tags,
                                    unsigned cores) const {
   if (!nodes.selects_all() && !selects_tags(nodes, tags)) return 0;
+  const auto served = tags.find(std::string(kQueuesTag));
+  if (served != tags.end() && (',' + served->second + ',').find(',' + name + ',') == std::string::npos)
+    return 0;
   return core_share == 0
              ? parallel
              : static_cast<std::uint64_t>(std::max(std::llround(core_share * cores), 1LL));

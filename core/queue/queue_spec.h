@@ -14,6 +14,8 @@
 namespace headrace::job {
 
 inline constexpr std::string_view kDefaultQueue = "default";
+// A node with this tag takes jobs only from the queues that the value lists, separated by commas.
+inline constexpr std::string_view kQueuesTag = "headrace.queues";
 inline constexpr std::uint64_t kNoLimit = UINT64_MAX;
 // How long an owner waits for a word of a job it gave away.
 inline constexpr std::chrono::seconds kLease{30};

@@ -139,6 +139,7 @@ void Loop::see_to_input() {
     carry_out(peer_->end_turn(now_));
   }
   flush();
+  if (peer_ && peer_->intake().overrun()) follow_overrun(*peer_->intake().overrun());
   if (life_ends_) live_on();
   check_conditions();
 }
@@ -355,6 +356,15 @@ void Loop::add_consumer(std::shared_ptr<const ConsumerEntry> consumer) {
 }
 
 void Loop::stop_consumer(std::uint64_t key) { runs_.stop(now_, peer_.get(), key); }
+
+void Loop::follow_overrun(const job::Overrun& overrun) {
+  if (!std::exchange(overrun_reported_, true)) {
+    parts_.setup.internal.supervisor->report(overrun);
+    stop_consuming();
+    again_ = true;
+  }
+  if (overrun.kill_now) kill_own_process();
+}
 
 void Loop::stop_consuming() { runs_.stop_consuming(now_, peer_.get()); }
 

@@ -174,6 +174,7 @@ class Loop final : private transport::TransportEvents {
 
   // loop_actions.cc: what a turn asks for.
   void carry_out(TurnOutput output);
+  void follow_overrun(const job::Overrun& overrun);
   void submit_reads();
   void act(Send& action);
   void act(SendEndpoint& action);
@@ -265,6 +266,7 @@ class Loop final : private transport::TransportEvents {
   bool awake_ = false;
   bool more_ = false;   // the last wait left input behind
   bool again_ = false;  // there is something to do already: no wait
+  bool overrun_reported_ = false;
   bool lent_ = false;   // to a callback, after which the loop goes on without being woken
   unsigned ticks_put_off_ = 0;
   bool members_changed_ = true;

@@ -78,7 +78,10 @@ Result<void> Runtime::bring_up() {
 }
 
 Result<Incarnation> Runtime::make_identity_and_name(Storage* storage) {
-  auto identity = storage != nullptr ? keep_identity(setup_.options.data) : make_identity();
+  const auto& supervisor = setup_.internal.supervisor;
+  auto identity = storage != nullptr ? keep_identity(setup_.options.data)
+                  : supervisor       ? identity_from_key(supervisor->secret_key)
+                                     : make_identity();
   if (!identity) return fail(identity.error());
   setup_.identity = std::move(*identity);
   if (setup_.options.name.empty()) setup_.options.name = name_of(setup_.identity.id);

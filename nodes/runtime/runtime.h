@@ -82,7 +82,7 @@ class Runtime final : public CallTarget, public std::enable_shared_from_this<Run
                           std::stop_token given_up);
 
   Result<std::shared_ptr<ConsumerHandle>> consume(job::ConsumerConfig config, Handler handler);
-  void stop_consumer(std::uint64_t key);
+  void stop_consumer(std::uint64_t key, std::size_t patterns);
 
   Result<void> publish_async(const DurableEvent& event, std::function<void(Result<Stored>)> done);
   Result<std::shared_ptr<RegistrationHandle>> add_durable(const std::string& name, DurableRecord record,
@@ -148,6 +148,7 @@ class Runtime final : public CallTarget, public std::enable_shared_from_this<Run
 struct ConsumerHandle {
   std::weak_ptr<Runtime> runtime;
   std::uint64_t key = 0;
+  std::size_t patterns = 1;
   std::shared_ptr<Slots> slots{};
   bool kept = false;
   bool stopped = false;

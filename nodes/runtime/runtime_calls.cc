@@ -197,25 +197,26 @@ Result<std::shared_ptr<ConsumerHandle>> Runtime::consume(job::ConsumerConfig con
     slots_.push_back(slots);
   }
   // Other nodes cannot read an advert with more consumers.
-  if (consumers_++ >= limits::kConsumers) {
-    --consumers_;
-    return fail(Code::kFull, "this node has " + std::to_string(limits::kConsumers) +
-                                 " consumers, which is the limit; use a wildcard pattern to "
-                                 "consume several topics with one consumer");
+  handle->patterns = entry->config.topics.patterns().size();
+  if ((consumers_ += handle->patterns) > limits::kConsumers) {
+    consumers_ -= handle->patterns;
+    return fail(Code::kFull, "a node can have " + std::to_string(limits::kConsumers) +
+                                 " consumers, and each topic in a list counts as one; use a "
+                                 "wildcard pattern to consume several topics with one consumer");
   }
   if (!loop_->post([entry](Loop& loop) { loop.add_consumer(entry); })) return node_closed();
   return handle;
 }
 
-void Runtime::stop_consumer(std::uint64_t key) {
+void Runtime::stop_consumer(std::uint64_t key, std::size_t patterns) {
   if (!usable()) return;
   loop_->post([key](Loop& loop) { loop.stop_consumer(key); });
-  --consumers_;
+  consumers_ -= patterns;
 }
 
 void ConsumerHandle::stop() {
   if (std::exchange(stopped, true)) return;
-  if (const auto alive = runtime.lock()) alive->stop_consumer(key);
+  if (const auto alive = runtime.lock()) alive->stop_consumer(key, patterns);
 }
 
 void ConsumerHandle::end() {

@@ -4,6 +4,7 @@
 
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 
 #include "core/store/leveldb_store.h"
@@ -11,6 +12,7 @@
 #include "headrace/error.h"
 #include "headrace/node.h"
 #include "nodes/runtime/service.h"
+#include "nodes/runtime/supervisor.h"
 #include "nodes/storage/identity.h"
 #include "nodes/threads/signal_mask.h"
 #include "nodes/trust/protection.h"
@@ -27,6 +29,7 @@ struct InternalOptions {
   std::shared_ptr<transport::Traffic> traffic{};  // counts there, if set
   Service service{};                              // of a daemon
   SignalMask signals{};  // of callbacks: that of the thread which makes this
+  std::optional<Supervisor> supervisor{};  // of a child process of `headrace worker`
 };
 
 // As Node::open, for those programs.

@@ -125,6 +125,18 @@ Result<Identity> make_identity() {
   return identity;
 }
 
+Result<Identity> identity_from_key(BytesView secret_key) {
+  if (secret_key.size() != kKeyBytes) return fail(Code::kInvalid, "a node's secret key has 32 bytes");
+  if (sodium_init() < 0) return fail(Code::kInternal, "the system gives no random numbers");
+  std::array<char, kKeyText + 1> public_text{};
+  std::array<char, kKeyText + 1> secret_text{};
+  zmq_z85_encode(secret_text.data(), reinterpret_cast<const std::uint8_t*>(secret_key.data()), kKeyBytes);
+  if (zmq_curve_public(public_text.data(), secret_text.data()) != 0) {
+    return fail(Code::kInternal, "libzmq was built without CURVE, so this node can have no key");
+  }
+  return Identity{*id_of(public_text.data()), public_text.data(), secret_text.data()};
+}
+
 Result<Identity> keep_identity(const std::filesystem::path& directory) {
   const auto file = directory / "identity.key";
   const int fd = ::open(file.c_str(), O_RDONLY | O_CLOEXEC);

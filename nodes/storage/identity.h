@@ -22,6 +22,8 @@ struct Identity {
 };
 
 Result<Identity> make_identity();
+// The identity that has this secret key. kInvalid unless the key has 32 bytes.
+Result<Identity> identity_from_key(BytesView secret_key);
 
 // Reads it, or makes it where there is none yet: the file appears whole or not at all, and durably.
 // kStore if the file is damaged or the disk fails; a damaged file is left as it is.

@@ -11,6 +11,7 @@ int main(int argc, char** argv) {
   const int code = dispatch(
       "", "Events and durable jobs between programs on a LAN, with no broker to run.",
       {{"node", "run a node until interrupted", run_node},
+       {"worker", "run the tasks of a Python application", run_worker},
        {"pub", "publish an event", run_pub},
        {"sub", "print events as they come", run_sub},
        {"request", "publish an event and wait for answers", run_request},

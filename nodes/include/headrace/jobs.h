@@ -37,6 +37,9 @@ struct ConsumerOptions {
   // receives more when that number falls to `lwm`, which requires `hwm` and must be lower. Unset:
   // chosen automatically. See docs/guides/queues.md.
   std::optional<unsigned> hwm{}, lwm{};
+  // Further topics or wildcard patterns, whose jobs share the consumer's slots. An owner node that
+  // runs release 0.1 or 0.2 serves only one of a consumer's patterns.
+  std::vector<std::string> more_topics{};
 };
 
 // The return value of a job handler. `why` becomes JobInfo::error, cut to 2,000 bytes. `traceback`

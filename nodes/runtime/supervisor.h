@@ -1,0 +1,26 @@
+// The link from a child process of `headrace worker` to its parent.
+//
+// The loop uses this link, because a handler that hangs may hold Python's GIL forever.
+#pragma once
+
+#include <string>
+
+#include "core/job/supervision.h"
+
+namespace headrace::runtime {
+
+struct Supervisor {
+  job::Supervision rules{};
+  int socket = -1;  // The node does not own this descriptor.
+  // 32 bytes. A replacement gets the key of the process that it replaces. Owners then see a restart,
+  // which proves that the jobs of the earlier process no longer run.
+  std::string secret_key{};
+
+  // Sends the line "time_limit JOB TOPIC". Never blocks.
+  void report(const job::Overrun& overrun) const;
+};
+
+// Kills this process. If the process leads a process group, the whole group is killed.
+void kill_own_process();
+
+}  // namespace headrace::runtime

@@ -1,0 +1,87 @@
+// `headrace worker`: executes `python -m headrace worker`, which does all the work.
+#include <spawn.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include <cerrno>
+#include <cstdlib>
+#include <filesystem>
+#include <string>
+#include <system_error>
+#include <vector>
+
+#include "tools/cli/commands.h"
+
+namespace headrace::cli {
+namespace {
+
+// A plain folder named headrace, such as a data directory, is found too, but has no origin.
+constexpr const char* kFindPackage =
+    "import importlib.util as util, sys;"
+    "sys.exit(not getattr(util.find_spec('headrace'), 'origin', None))";
+
+// The interpreters to try, in order. A name without a folder is looked up in $PATH.
+std::vector<std::string> python_interpreters() {
+  std::vector<std::filesystem::path> folders;
+  std::error_code unknown;
+  const auto program = std::filesystem::read_symlink("/proc/self/exe", unknown);
+  if (!unknown) folders.push_back(program.parent_path());
+  if (const char* environment = std::getenv("VIRTUAL_ENV"); environment && *environment) {
+    folders.push_back(std::filesystem::path(environment) / "bin");
+  }
+  folders.emplace_back();
+  std::vector<std::string> interpreters;
+  for (const auto& folder : folders) {
+    for (const char* name : {"python", "python3"}) interpreters.push_back((folder / name).string());
+  }
+  return interpreters;
+}
+
+std::vector<char*> to_argv(Arguments& words) {
+  std::vector<char*> argv;
+  for (auto& word : words) argv.push_back(word.data());
+  argv.push_back(nullptr);
+  return argv;
+}
+
+enum class Interpreter { kMissing, kLacksPackage, kHasPackage };
+
+Interpreter probe_interpreter(const std::string& python) {
+  Arguments words{python, "-c", kFindPackage};
+  pid_t child = 0;
+  if (::posix_spawnp(&child, python.c_str(), nullptr, nullptr, to_argv(words).data(), environ) !=
+      0) {
+    return Interpreter::kMissing;
+  }
+  // If SIGCHLD is ignored, the status is lost. The interpreter then reports a missing package.
+  int status = 0;
+  while (::waitpid(child, &status, 0) < 0 && errno == EINTR) continue;
+  return status == 0 ? Interpreter::kHasPackage : Interpreter::kLacksPackage;
+}
+
+}  // namespace
+
+int run_worker(const Arguments& arguments) {
+  std::string tried;
+  for (const auto& python : python_interpreters()) {
+    const auto found = probe_interpreter(python);
+    if (found == Interpreter::kMissing) continue;
+    if (found == Interpreter::kLacksPackage) {
+      tried += (tried.empty() ? "" : ", ") + python;
+      continue;
+    }
+    Arguments words{python, "-m", "headrace", "worker"};
+    words.insert(words.end(), arguments.begin(), arguments.end());
+    ::execvp(python.c_str(), to_argv(words).data());
+    return failure({Code::kInternal,
+                    "cannot execute " + python + ": " + std::generic_category().message(errno)});
+  }
+  return failure({Code::kNotFound,
+                  "the worker needs the Python package headrace, but " +
+                      (tried.empty() ? "no Python interpreter was found"
+                                     : "the package is not installed for " + tried) +
+                      "; activate your application's virtual environment, and install the package "
+                      "there with pip"});
+}
+
+}  // namespace headrace::cli
