@@ -56,7 +56,7 @@ Error CallRouter::why_not_asked() const {
   if (!owner) {
     return {Code::kUnreachable,
             "no node with a data directory was found in time: check that the "
-            "node named in `join` is running and has a data directory"};
+            "node named in `join` is running, has a data directory and uses the same cluster name"};
   }
   const auto* member = node_.membership.find(*owner);
   return {Code::kUnreachable,

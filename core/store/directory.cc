@@ -18,6 +18,12 @@ namespace headrace {
 namespace {
 
 constexpr const char* kWayOut = "; make it writable or name another data directory";
+// A process in another container can have the same ID.
+constexpr const char* kOwnId =
+    ", which is this process's ID; close the node that this program opened earlier, or reuse it";
+constexpr const char* kOneOwner =
+    "; only one process can own a store, so stop that process, or connect to its node as a client "
+    "(Python: headrace.connect())";
 
 tl::unexpected<Error> refuse(const std::filesystem::path& path, const char* what, int error) {
   if (const auto foreign = foreign_file(path)) return fail(*foreign);
@@ -35,10 +41,15 @@ std::string read_start(const std::string& path, std::size_t limit) {
   return text.substr(0, text.find('\n'));
 }
 
-std::string describe_holder(const std::string& file) {
+int holder_pid(const std::string& file) {
   const auto text = read_start(file, 32);
   int pid = 0;
   std::from_chars(text.data(), text.data() + text.size(), pid);
+  return pid;
+}
+
+std::string describe_holder(const std::string& file) {
+  const int pid = holder_pid(file);
   if (pid <= 0) return "another process";
   const auto command = read_start("/proc/" + std::to_string(pid) + "/comm", 64);
   return "process " + std::to_string(pid) + (command.empty() ? "" : " (" + command + ")");
@@ -91,7 +102,7 @@ Result<DirectoryHold> DirectoryHold::take(const std::filesystem::path& directory
     const bool read = ::flock(fd, LOCK_SH | LOCK_NB) == 0;
     return fail(Code::kInUse, "the data directory " + directory.string() + " is in use by " +
                                   (read ? "a `headrace store` command" : describe_holder(file)) +
-                                  "; stop that process or name another data directory");
+                                  (!read && holder_pid(file) == ::getpid() ? kOwnId : kOneOwner));
   }
   // A full disk must not keep a node from opening: then the holder goes without a name.
   if (!write_pid(fd) && errno != ENOSPC) return refuse(directory, "cannot be written", errno);

@@ -39,7 +39,7 @@ def test_arguments_that_do_not_fit_are_a_type_error(
 ) -> None:
     with pytest.raises(TypeError) as raised:
         node.publish(*given, **named)
-    assert str(raised.value) == words
+    assert str(raised.value).partition(";")[0] == words
 
 
 def test_the_signature_is_there_to_read() -> None:

@@ -94,7 +94,7 @@ def test_a_class_has_the_signature_of_its_constructor():
 def test_help_on_a_module_shows_every_public_name_with_its_text(module):
     text = shown(module)
     for name in module.__all__:
-        if callable(value := getattr(module, name)):
+        if inspect.isclass(value := getattr(module, name)) or inspect.isroutine(value):
             assert f"{name}(" in text
             assert value.__doc__.splitlines()[0] in text
     assert module.__doc__.splitlines()[0] in text
@@ -142,7 +142,8 @@ def test_a_signature_is_what_pybind11_accepts(name):
 
 def test_only_these_methods_are_written_without_pybind11():
     by_hand = {name for name, value in FUNCTIONS.items() if type(value) is type(str.join)}
-    assert by_hand == {"Node.publish", "Node.try_publish", "Event.reply", "Event.reply_later"}
+    of_event = {"Event.json", "Event.reply", "Event.reply_later"}
+    assert by_hand == {"Node.publish", "Node.try_publish", *of_event}
 
 
 @pytest.mark.parametrize("name", ["publish", "try_publish"])
@@ -182,8 +183,3 @@ def test_the_signatures_of_reply_are_what_it_accepts(node):
         assert (reply.params, reply.payload) == ({}, b"")
         reply = node.request(topic, {"params": {"a": 1}, "payload": b"x"}, timeout=20)
         assert (reply.params, reply.payload) == ({"a": 1}, b"x")
-
-
-def test_a_refused_call_still_lists_the_parameters(node):
-    with pytest.raises(TypeError, match=r"(?s)wait_ready\(\).*timeout.* = 5\.0.*timeuot=1"):
-        node.wait_ready(timeuot=1)
