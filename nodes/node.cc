@@ -159,6 +159,10 @@ void Consumer::stop() {
   if (handle_) handle_->stop();
 }
 
+void Consumer::interrupt() {
+  if (handle_) handle_->interrupt();
+}
+
 // --- Jobs
 
 Jobs::Jobs(std::weak_ptr<runtime::Runtime> runtime) : JobControl(runtime), runtime_(std::move(runtime)) {}
@@ -248,6 +252,10 @@ Result<Node> runtime::open_node(NodeOptions options, InternalOptions internal) {
 }
 
 bool runtime::in_callback(const Node& node) { return node.runtime_->in_callback(); }
+
+std::vector<std::string> runtime::abandoned_jobs(const Node& node) {
+  return node.runtime_->abandoned_jobs();
+}
 
 const runtime::Setup& runtime::setup_of(const Node& node) { return node.runtime_->setup(); }
 
@@ -340,7 +348,7 @@ Result<Consumer> Node::consume(std::string topics, std::function<JobOutcome(Runn
   if (!handler) return no_function("the handler");
   auto config = consumer_config(topics, options);
   if (!config) return fail(config.error());
-  auto handle = runtime_->consume(std::move(*config), std::move(handler));
+  auto handle = runtime_->consume(std::move(*config), std::move(handler), options.one_thread);
   if (!handle) return fail(handle.error());
   return Consumer(std::move(*handle));
 }

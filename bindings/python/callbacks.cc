@@ -196,6 +196,14 @@ std::function<JobOutcome(RunningJob&)> job_handler(std::shared_ptr<Kept> functio
   };
 }
 
+JobOutcome outcome_of_result(const py::object& result) { return succeeded(result); }
+
+JobOutcome outcome_of_exception(const py::object& exception, const RunningJob& job) {
+  PyErr_Restore(py::type::of(exception).release().ptr(), exception.inc_ref().ptr(),
+                PyException_GetTraceback(exception.ptr()));
+  return failed_now(job);
+}
+
 void log_note(const NodeNote& note) {
   const CallbackGil gil;
   if (!gil) throw std::runtime_error("the interpreter is ending");

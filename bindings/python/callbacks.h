@@ -26,6 +26,10 @@ EvaluatorCode evaluator_code(std::shared_ptr<Kept> function);
 // Retry (see headrace/_outcome.py).
 std::function<JobOutcome(RunningJob&)> job_handler(std::shared_ptr<Kept> function);
 
+// The outcomes of a handler that returned `result`, and of one that raised. With the GIL.
+JobOutcome outcome_of_result(const py::object& result);
+JobOutcome outcome_of_exception(const py::object& exception, const RunningJob& job);
+
 // NodeOptions::note: to the logger "headrace".
 void log_note(const NodeNote& note);
 

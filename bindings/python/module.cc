@@ -8,6 +8,7 @@
 #include "bindings/python/errors.h"
 #include "bindings/python/event.h"
 #include "bindings/python/interpreter.h"
+#include "bindings/python/job_inbox.h"
 #include "bindings/python/jobs.h"
 #include "bindings/python/node.h"
 #include "bindings/python/open_node.h"
@@ -42,6 +43,7 @@ PYBIND11_MODULE(_headrace, module) {
   bind_event(module);
   bind_running_job(module);
   bind_job_info(module);
+  bind_job_inbox(module);
   bind_jobs(module);
   bind_queues(module);
   bind_settings(module);

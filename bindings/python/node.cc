@@ -18,6 +18,7 @@
 #include "bindings/python/docstrings.h"
 #include "bindings/python/durable.h"
 #include "bindings/python/errors.h"
+#include "bindings/python/job_inbox.h"
 #include "bindings/python/jobs.h"
 #include "bindings/python/queues.h"
 #include "bindings/python/registrations.h"
@@ -108,6 +109,19 @@ py::object consume(const NodeObject& self, const py::object& topics, const py::o
   auto handle = take(node.consume(std::move(text), std::move(handler), options));
   handle.keep();
   return remember(ConsumerObject{self.node, std::move(handle)});
+}
+
+ConsumerObject consume_into(const NodeObject& self, const py::object& inbox, int tag,
+                            const py::object& topics, const py::object& parallel,
+                            const py::object& hwm, const py::object& lwm) {
+  auto options = to_options(Slots{parallel, hwm, lwm});
+  options.one_thread = true;
+  const auto patterns = one_or_more_texts(topics, "topics");
+  if (patterns.empty()) raise_invalid("topics: name at least one topic or pattern");
+  options.more_topics.assign(patterns.begin() + 1, patterns.end());
+  auto handle = take(self.node->get().consume(patterns.front(), inbox_handler(inbox, tag), options));
+  handle.keep();
+  return {self.node, std::move(handle)};
 }
 
 py::cpp_function consumer(const py::object& self, const py::object& topics,
@@ -241,7 +255,11 @@ void bind_handles(py::module_& module) {
             self.node->get();
             self.handle.stop();
             drop_kept();
-          });
+          })
+      .def("_interrupt", [](ConsumerObject& self) {
+        self.node->get();
+        self.handle.interrupt();
+      });
 }
 
 std::uint64_t hand_over(const NodeObject& self, const py::object& to, bool retire, const py::object& drain,
@@ -324,6 +342,7 @@ void bind_consumers(NodeClass& node) {
           },
           py::arg("topics"), py::arg("fn"), py::arg("parallel") = 1, py::arg("hwm") = py::none(),
           py::arg("lwm") = py::none())
+      .def("_consume_into", consume_into)
       .def("consumer", consumer, py::arg("topics"), py::arg("parallel") = 1,
            py::arg("hwm") = py::none(), py::arg("lwm") = py::none());
 }

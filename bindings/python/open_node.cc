@@ -85,6 +85,15 @@ struct Closing : Background<void> {
 
 namespace {
 
+void warn_of_abandoned(const std::string& node, const std::vector<std::string>& jobs) {
+  if (jobs.empty()) return;
+  auto text = node + ": the node is closed and its jobs were requeued, but the futures or " +
+              "coroutines of these jobs have not finished: " + jobs.front();
+  for (std::size_t i = 1; i < jobs.size(); ++i) text += ", " + jobs[i];
+  text += "; if close() blocked the event loop that runs them, use headrace.aio.Node";
+  if (PyErr_WarnEx(PyExc_RuntimeWarning, text.c_str(), 1) != 0) throw py::error_already_set();
+}
+
 // The end of a Node waits for the callbacks that it left behind, so that has a thread of its own.
 void let_go(std::shared_ptr<Node> node) {
   auto* const last = new std::shared_ptr<Node>(std::move(node));
@@ -196,6 +205,7 @@ void OpenNode::close(Millis drain) {
   }
   if (PyErr_Occurred() != nullptr) throw py::error_already_set();
   forget_callbacks();
+  if (first) warn_of_abandoned(name_, runtime::abandoned_jobs(*node_));
   if (!closing->left_some()) return take(*closing->result);
   const auto text = name_ + ": " + closing->result->error().message;
   if (first && PyErr_WarnEx(PyExc_RuntimeWarning, text.c_str(), 1) != 0) {

@@ -36,7 +36,20 @@ struct Run {
   WallTime added;
   std::string_view key, last_error;
   py::object params{};  // null until somebody asks
+  StopReason last_reason = StopReason::kNone;  // When the handler returned.
 };
+
+py::object from_reason(StopReason reason) {
+  switch (reason) {
+    case StopReason::kClosing: return from_text("closing");
+    case StopReason::kSoftTimeLimit: return from_text("soft_time_limit");
+    case StopReason::kStopped: return from_text("stopped");
+    case StopReason::kLost: return from_text("lost");
+    case StopReason::kTimeLimit: return from_text("time_limit");
+    case StopReason::kNone: break;
+  }
+  return py::none();
+}
 
 py::object params_of(Run& run) {
   if (!run.params) {
@@ -70,6 +83,16 @@ RunningJob live_of(const Run& run) {
     raise({Code::kClosed,
            "the handler has returned; to use the job after that, return a Future from the handler"});
   return *run.live;
+}
+
+void call_on_stop(const Run& run, const py::object& callback) {
+  live_of(run).on_stop([kept = std::make_shared<Kept>(callback.ptr())](StopReason reason) {
+    const CallbackGil gil;
+    if (!gil) return;
+    PyObject* const result = call_shielded(kept->get(), from_reason(reason).ptr());
+    if (result == nullptr) PyErr_WriteUnraisable(kept->get());
+    Py_XDECREF(result);
+  });
 }
 
 std::uint64_t to_steps(const py::object& number, const char* what) {
@@ -125,7 +148,17 @@ RunningJobObject::RunningJobObject(RunningJob& job)
     : object_(py::cast(std::make_unique<Run>(job))) {}
 
 RunningJobObject::~RunningJobObject() {
-  if (Run& run = object_.cast<Run&>(); !run.deferred) run.live.reset();
+  Run& run = object_.cast<Run&>();
+  if (run.deferred || !run.live) return;
+  run.last_reason = run.live->stop_reason();
+  run.live.reset();
+}
+
+py::object to_running_job(const DeferredJob& job) {
+  RunningJob live = job.job();
+  auto run = std::make_unique<Run>(live);
+  run->deferred = job;
+  return py::cast(std::move(run));
 }
 
 DeferredJob RunningJobObject::defer() const {
@@ -144,6 +177,10 @@ void bind_running_job(py::module_& module) {
       .def_property_readonly("deliveries", [](const Run& run) { return run.deliveries; })
       .def_property_readonly(
           "stopping", [](const Run& run) { return !run.live || run.live->stopping(); })
+      .def_property_readonly(
+          "stop_reason",
+          [](const Run& run) { return from_reason(run.live ? run.live->stop_reason() : run.last_reason); })
+      .def("_on_stop", call_on_stop, py::arg("callback"))
       .def_property_readonly("added", [](const Run& run) { return from_time(run.added); })
       .def_property_readonly("key", [](const Run& run) { return text_or_none(run.key); })
       .def_property_readonly("last_error", [](const Run& run) { return text_or_none(run.last_error); })

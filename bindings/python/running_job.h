@@ -23,4 +23,6 @@ class RunningJobObject final {
   py::object object_;
 };
 
+py::object to_running_job(const DeferredJob& job);
+
 }  // namespace headrace::python

@@ -55,13 +55,16 @@ void JobIntake::note(Turn& turn, RunId run, Notes newer, std::uint64_t serial) {
   if (known) next_watch_ = std::min(next, watched.report_at);
 }
 
-void JobIntake::tell_to_stop(Turn& turn, RunId run) {
+void JobIntake::tell_to_stop(Turn& turn, RunId run, StopReason reason) {
   Running& running = running_.at(run);
-  if (std::exchange(running.stopping, true) && !running.refused) return;
+  if (running.late) reason = StopReason::kTimeLimit;
+  if (reason <= running.reason && !running.refused) return;
+  running.stopping = true;
+  running.reason = std::max(running.reason, reason);
   if (const auto at = watched_.find(run); at != watched_.end() && at->second.asking)
     return not_started(turn, {run});
   consumers_.at(running.consumer).withdraws = true;
-  turn.act(StopJob{run, running.refused});
+  turn.act(StopJob{run, running.refused, running.reason});
 }
 
 // Its end is told to nobody.
@@ -96,7 +99,7 @@ void JobIntake::obey(Turn& turn, RunId run, const Order& order) {
   }
   if (order.doubts && !running.job->terms->asks()) keep_reporting(run);
   if (!order.behind.is_zero()) turn.act(WaitRefused{run, order.behind});
-  if (order.say == Order::Say::kStop) tell_to_stop(turn, run);
+  if (order.say == Order::Say::kStop) tell_to_stop(turn, run, StopReason::kStopped);
   const auto at = watched_.find(run);
   if (at == watched_.end() || order.sent == 0) return;
   Watch& watched = at->second;
@@ -174,12 +177,13 @@ void JobIntake::check_watched(Turn& turn) {
     if (watched.report_at <= turn.mono) report(turn, running, watched);
     auto stop_at = running.stopping ? kNever : watched.stop_at;
     const Terms& terms = *running.job->terms;
-    if (!running.stopping && (watched.asking || (terms.fenced && terms.in_order)))
+    if (running.reason < StopReason::kLost && (watched.asking || (terms.fenced && terms.in_order)))
       stop_at = std::min(stop_at, watched.answered + running.job->trusted_for());
     next_watch_ = std::min(
         {next_watch_, watched.report_at, watched.fail_at, stop_at > turn.mono ? stop_at : kNever});
     if (stop_at <= turn.mono) {
-      tell_to_stop(turn, run);
+      const bool soft_limit = stop_at == watched.stop_at;
+      tell_to_stop(turn, run, soft_limit ? StopReason::kSoftTimeLimit : StopReason::kLost);
     } else if (watched.begin_at <= turn.mono) {
       begin_asked(turn, run);
     } else {

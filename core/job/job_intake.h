@@ -179,6 +179,7 @@ class JobIntake final {
     bool recalled = false;  // goes back if it has not begun
     bool late = false;      // past its time limit: its attempt fails
     bool overdue = false;   // and that is told, though it runs on
+    StopReason reason = StopReason::kNone;  // the latest that the handler was told
     MonoTime limit_at = kNever;  // when it reaches its time limit, on a supervised node
 
     bool bars_lone_runs(MonoTime now) const;
@@ -253,7 +254,7 @@ class JobIntake final {
   // intake_watch.cc
   Watch& watch(const Now& now, RunId run);
   void keep_reporting(RunId run);
-  void tell_to_stop(Turn& turn, RunId run);
+  void tell_to_stop(Turn& turn, RunId run, StopReason reason = StopReason::kLost);
   void refuse(Turn& turn, RunId run);
   void obey(Turn& turn, RunId run, const Order& order);
   void begin_asked(Turn& turn, RunId run);

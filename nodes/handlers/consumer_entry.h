@@ -26,6 +26,7 @@ struct ConsumerEntry {
   std::shared_ptr<Slots> slots{};
   std::function<void(std::uint64_t era, job::RunId run)> has_notes{};  // tells the loop
   Log warn{};
+  std::function<void(std::function<void()>)> call_back{};  // Runs user code on a worker.
 };
 
 // One run. Made by the loop, used by the worker that runs it; `stopping` by both.
@@ -35,6 +36,8 @@ struct RunningJobState : std::enable_shared_from_this<RunningJobState> {
   std::uint64_t era = 0;
   job::RunId run = 0;
   std::atomic<bool> stopping{false};
+  std::atomic<StopReason> stop_reason{StopReason::kNone};
+  bool lent = false;  // A deferred run has lent its slot. Guarded by RunDesk::while_open().
   std::optional<ParamSet> params{};  // decoded when first asked for
   bool unreadable = false;           // they could not be
   MonoTime began{};
@@ -46,6 +49,7 @@ struct RunningJobState : std::enable_shared_from_this<RunningJobState> {
 
   ~RunningJobState() { delete desk.load(); }
   RunDesk& open_desk();
+  void stop(StopReason reason);  // Keeps a later reason that is already set.
   void disown();  // nobody waits for its end
 };
 

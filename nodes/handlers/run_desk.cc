@@ -68,7 +68,7 @@ Result<void> RunDesk::keep(std::string name, Value value, Millis timeout) {
   }
   kept_ = std::move(all);
   fresh_.kept = std::move(*encoded);
-  const auto serial = changed();
+  const auto serial = kept_serial_ = changed();
   wait_until(answered_, lock.native(), deadline_after(mono_now(), timeout),
              [&]() HEADRACE_REQUIRES(mutex_) { return noted_ >= serial || !call_loop_; });
   if (noted_ >= serial) return {};
@@ -130,14 +130,53 @@ std::pair<job::Notes, std::uint64_t> RunDesk::take_notes() {
 
 void RunDesk::noted(std::uint64_t serial) {
   const transport::MutexLock lock(mutex_);
+  const bool checkpoint_waits = noted_ < kept_serial_;
   noted_ = serial;
   answered_.notify_all();
+  if (checkpoint_waits) call_watchers();
 }
 
 void RunDesk::disown() {
   const transport::MutexLock lock(mutex_);
   call_loop_ = nullptr;
   answered_.notify_all();
+  call_watchers();
+}
+
+void RunDesk::refuse_wait(const JobId& awaited) {
+  const transport::MutexLock lock(mutex_);
+  refused_wait_ = awaited;
+  call_watchers();
+}
+
+void RunDesk::watch(std::function<void()> watcher) {
+  const transport::MutexLock lock(mutex_);
+  if (!closed_) watchers_.emplace_back(std::move(watcher))();
+}
+
+void RunDesk::tell_watchers() {
+  const transport::MutexLock lock(mutex_);
+  call_watchers();
+}
+
+void RunDesk::call_watchers() {
+  if (closed_) return;
+  for (const auto& watcher : watchers_) watcher();
+}
+
+RunDesk::Watchers RunDesk::take_watchers() {
+  const transport::MutexLock lock(mutex_);
+  return std::exchange(watchers_, {});
+}
+
+RunNews RunDesk::news() {
+  const transport::MutexLock lock(mutex_);
+  return {kept_serial_, noted_, !call_loop_, refused_wait_};
+}
+
+void RunDesk::while_open(const std::function<void()>& action) {
+  const transport::MutexLock lock(mutex_);
+  if (!closed_) action();
 }
 
 void RunDesk::defer() {
@@ -146,11 +185,13 @@ void RunDesk::defer() {
 }
 
 void RunDesk::finish(JobEnd end) {
+  Watchers watchers;
   const transport::MutexLock lock(ending_);
   if (stage_ != Stage::kDeferred) return;
   stage_ = Stage::kFinished;
   if (resume_) {
     std::exchange(resume_, nullptr)(std::move(end));
+    watchers = take_watchers();
   } else {
     end_ = std::move(end);
   }
@@ -164,14 +205,20 @@ std::optional<JobEnd> RunDesk::await(std::function<void(JobEnd)> resume) {
   return std::move(end_);
 }
 
-void RunDesk::abandon() {
+void RunDesk::abandon(const std::function<void()>& before) {
+  Watchers watchers;
   const transport::MutexLock lock(ending_);
-  if (resume_) std::exchange(resume_, nullptr)(JobOutcome::hand_back().end());
+  if (!resume_) return;
+  before();
+  std::exchange(resume_, nullptr)(JobOutcome::hand_back().end());
+  watchers = take_watchers();
 }
 
 Bytes RunDesk::close() {
-  disown();
   const transport::MutexLock lock(mutex_);
+  closed_ = true;
+  call_loop_ = nullptr;
+  answered_.notify_all();
   return std::move(outputs_);
 }
 

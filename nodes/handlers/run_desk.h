@@ -7,9 +7,11 @@
 #include <condition_variable>
 #include <functional>
 #include <memory>
+#include <vector>
 
 #include "core/job/job_intake.h"
 #include "headrace/jobs.h"
+#include "nodes/handlers/deferred_run.h"
 #include "transport/mutex.h"
 
 namespace headrace::runtime {
@@ -31,13 +33,26 @@ class RunDesk final {
   std::pair<job::Notes, std::uint64_t> take_notes();
   void noted(std::uint64_t serial);
   void disown();  // its owner takes nothing more
+  void refuse_wait(const JobId& awaited);
+
+  // `watcher` is called now, and whenever the stop reason or news() may have changed, until the run
+  // ends. It runs on any thread and under the desk's lock, so it must not block or use the desk.
+  using Watchers = std::vector<std::function<void()>>;
+  void watch(std::function<void()> watcher);
+  void tell_watchers();
+  // Watchers may hold the run. Destroy them when the run has ended, with no lock held.
+  Watchers take_watchers();
+  RunNews news();
+  // Calls `action` unless the run has ended. The run cannot end meanwhile.
+  void while_open(const std::function<void()>& action);
 
   void defer();
   void finish(JobEnd end);  // the first counts
   // The handler has said "later". Nothing: `resume` is called when it is finished.
   std::optional<JobEnd> await(std::function<void(JobEnd)> resume);
   // One that is awaited is handed back. Returns when no `resume` is under way.
-  void abandon();
+  // `before` is called first, if there is something to hand back.
+  void abandon(const std::function<void()>& before);
   // What was added and published.
   Bytes close();
 
@@ -45,6 +60,7 @@ class RunDesk final {
   Result<void> add_output(BytesView item);
   Result<void> usable() const HEADRACE_REQUIRES(mutex_);
   std::uint64_t changed() HEADRACE_REQUIRES(mutex_);
+  void call_watchers() HEADRACE_REQUIRES(mutex_);
 
   const std::shared_ptr<const job::HeldJob> job_;
   transport::Mutex mutex_;
@@ -59,6 +75,10 @@ class RunDesk final {
   std::optional<std::pair<MonoTime, std::uint64_t>> first_step_ HEADRACE_GUARDED_BY(mutex_);
   Bytes outputs_ HEADRACE_GUARDED_BY(mutex_);
   std::size_t output_jobs_ HEADRACE_GUARDED_BY(mutex_) = 0;
+  std::uint64_t kept_serial_ HEADRACE_GUARDED_BY(mutex_) = 0;  // of the latest checkpoint
+  JobId refused_wait_ HEADRACE_GUARDED_BY(mutex_){};
+  Watchers watchers_ HEADRACE_GUARDED_BY(mutex_);
+  bool closed_ HEADRACE_GUARDED_BY(mutex_) = false;
 
   transport::Mutex ending_;  // taken before the other, and held through `resume_`
   enum class Stage {

@@ -1,5 +1,6 @@
 // What a handler sees of its job, and what it makes of it.
 #include <exception>
+#include <mutex>
 #include <string>
 #include <utility>
 
@@ -17,6 +18,18 @@ JobEnd unintended_end(JobEnd::Kind kind, std::string error) {
   end.unintended = true;
   return end;
 }
+
+// A callback of RunningJob::on_stop(). Several workers may have a reason for it at once.
+struct StopCallback {
+  void call(StopReason reason) {
+    const std::lock_guard lock(mutex);
+    if (reason > told) callback(told = reason);
+  }
+
+  std::function<void(StopReason)> callback;
+  std::mutex mutex;
+  StopReason told = StopReason::kNone;
+};
 
 }  // namespace
 
@@ -67,7 +80,19 @@ WallTime RunningJob::added() const { return state_.job->added.value_or(WallTime{
 std::string_view RunningJob::key() const { return state_.job->terms->key; }
 std::string_view RunningJob::last_error() const { return state_.job->terms->last_error; }
 std::shared_ptr<const void> RunningJob::hold() const { return state_.job; }
-bool RunningJob::stopping() const { return state_.stopping.load(std::memory_order_relaxed); }
+bool RunningJob::stopping() const { return state_.stopping.load(); }
+StopReason RunningJob::stop_reason() const { return state_.stop_reason.load(); }
+
+void RunningJob::on_stop(std::function<void(StopReason)> callback) {
+  if (!callback) return;
+  auto shared = std::make_shared<StopCallback>();
+  shared->callback = std::move(callback);
+  state_.open_desk().watch([state = &state_, shared, seen = StopReason::kNone]() mutable {
+    const auto reason = state->stop_reason.load();
+    if (std::exchange(seen, reason) == reason) return;
+    state->consumer->call_back([shared, reason] { shared->call(reason); });
+  });
+}
 
 const ParamSet& RunningJob::params() const {
   if (!state_.params) {
@@ -110,8 +135,24 @@ RunDesk& RunningJobState::open_desk() {
   return *made.release();
 }
 
+void RunningJobState::stop(StopReason reason) {
+  auto before = stop_reason.load();
+  while (before < reason && !stop_reason.compare_exchange_weak(before, reason)) continue;
+  stopping = true;
+  if (RunDesk* open = desk.load(); open != nullptr && before < reason) open->tell_watchers();
+}
+
+Error wait_refused(const JobId& awaited) {
+  return {Code::kInvalid,
+          "this handler cannot wait for job " + awaited.hex() +
+              ": that job is ordered after a job that waits for it (by its key, "
+              "or by an ordered or keyed queue), so it could never start; give "
+              "it another key or queue, or return without waiting"};
+}
+
 void RunningJobState::disown() {
-  stopping = disowned = true;
+  stop(StopReason::kLost);
+  disowned = true;
   if (RunDesk* open = desk.load()) open->disown();
 }
 

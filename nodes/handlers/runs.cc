@@ -94,7 +94,7 @@ void Runs::flush() {
 void Runs::stop(const StopJob& stop) {
   const auto found = runs_.find(stop.run);
   if (found == runs_.end()) return;
-  found->second->stopping.store(true, std::memory_order_relaxed);
+  found->second->stop(stop.reason);
   if (stop.over) found->second->disown();
 }
 
@@ -113,8 +113,8 @@ void Runs::noted(const JobNoted& noted) {
   if (const auto found = runs_.find(noted.run); found != runs_.end()) found->second->open_desk().noted(noted.serial);
 }
 
-void Runs::stop_all() {
-  for (const auto& [run, state] : runs_) state->stopping.store(true, std::memory_order_relaxed);
+void Runs::stop_all(StopReason reason) {
+  for (const auto& [run, state] : runs_) state->stop(reason);
 }
 
 bool Runs::in_grace(Nanos since) const {
@@ -133,6 +133,12 @@ void Runs::awaits(Peer& peer, std::uint64_t era, job::RunId run, const JobId& aw
 CallNumber Runs::waiting_call(job::RunId run, const JobId& awaited) const {
   const auto found = runs_.find(run);
   return found != runs_.end() && found->second->awaited == awaited ? found->second->waiting_call : 0;
+}
+
+void Runs::refuse_wait(const WaitRefused& refused) {
+  const auto found = runs_.find(refused.run);
+  if (found == runs_.end()) return;
+  if (RunDesk* desk = found->second->desk.load()) desk->refuse_wait(refused.awaited);
 }
 
 void Runs::ended(const Now& now, Peer& peer, JobEnded ended) {

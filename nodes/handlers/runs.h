@@ -35,12 +35,13 @@ class Runs final {
   void noted(const JobNoted& noted);
   // Whether one that keeps an order runs, and still has time to heed that it was told to stop `since`.
   bool in_grace(Nanos since) const;
-  void stop_all();
+  void stop_all(StopReason reason);
   // Of a handler, for another job. To `peer`, if it is of its era, as is the next.
   void waits(Peer& peer, std::uint64_t era, job::RunId run, bool waiting);
   void awaits(Peer& peer, std::uint64_t era, job::RunId run, const JobId& awaited);
   // The call in which the run's handler waits for that job. 0: there is none.
   CallNumber waiting_call(job::RunId run, const JobId& awaited) const;
+  void refuse_wait(const WaitRefused& refused);  // Tells a deferred run, which has no such call.
   void ended(const Now& now, Peer& peer, JobEnded ended);
   void flush();
 

@@ -21,6 +21,10 @@ struct ThreadRun {
 };
 thread_local ThreadRun thread_run;
 
+std::string name_of_run(const RunningJobState& run) {
+  return "job " + run.job->id.hex() + " at " + run.job->topic;
+}
+
 }  // namespace
 
 void Slots::add(std::vector<std::shared_ptr<RunningJobState>>& runs) {
@@ -34,9 +38,25 @@ void Slots::add(std::vector<std::shared_ptr<RunningJobState>>& runs) {
     }
   }
   runs.clear();
+  start_work(fresh);
+}
+
+// Has work() called once for each of these slots, which `working_` already counts.
+void Slots::start_work(std::size_t slots) {
+  if (one_thread_ && !workers_.by_program()) {
+    if (slots > 0 && due_.fetch_add(slots) == 0)
+      workers_.push([self = shared_from_this()] { self->work_in_turn(); });
+    return;
+  }
   std::vector<Workers::Task> tasks;
-  for (; fresh > 0; --fresh) tasks.push_back([self = shared_from_this()] { self->work(); });
+  for (; slots > 0; --slots) tasks.push_back([self = shared_from_this()] { self->work(); });
   workers_.push(tasks);
+}
+
+void Slots::work_in_turn() {
+  do {
+    work();
+  } while (--due_ > 0);
 }
 
 std::deque<std::shared_ptr<RunningJobState>> Slots::withdraw() {
@@ -50,7 +70,7 @@ std::shared_ptr<RunningJobState> Slots::next(const std::shared_ptr<RunningJobSta
                                              bool& last) {
   const transport::MutexLock lock(mutex_);
   if (done) std::erase(running_, done);
-  if (waiting_.empty() || ended_ || working_ + returning_ > parallel_) {
+  if (waiting_.empty() || interrupted_ || working_ + returning_ > parallel_) {
     --working_;
     changed_.notify_all();
     return nullptr;
@@ -71,6 +91,7 @@ void Slots::report(RunningJobState& run, JobEnd end, MonoTime now, bool urgent) 
   if (RunDesk* desk = run.desk.load()) {
     if (auto outputs = desk->close(); end.kind == JobEnd::Kind::kOk)
       end.outputs = std::move(outputs);
+    if (run.lent) take_back_now(run);
     run.stopping = true;
     run.consumer.reset();
   }
@@ -83,7 +104,7 @@ std::optional<JobEnd> Slots::put_off(const Run& run) {
   RunDesk& desk = run->open_desk();
   auto end = desk.await(
       [self = shared_from_this(), run](JobEnd later) { self->resume(run, std::move(later)); });
-  if (abandoned_) desk.abandon();
+  if (abandoned_) desk.abandon([&] { run->stop(StopReason::kLost); });
   return end;
 }
 
@@ -92,7 +113,7 @@ void Slots::resume(const Run& run, JobEnd end) {
   report(*run, std::move(end), mono_now(), true);
   const transport::MutexLock lock(mutex_);
   std::erase(running_, run);
-  if (!ended_) return workers_.push([self = shared_from_this()] { self->work(); });
+  if (!ended_ && !waiting_.empty()) return start_work(1);
   --working_;
   changed_.notify_all();
 }
@@ -113,6 +134,7 @@ void Slots::work() {
     const bool urgent = last || now - reported >= kTogether;
     if (urgent) reported = now;
     report(*run, std::move(*end), now, urgent);
+    if (RunDesk* desk = run->desk.load()) desk->take_watchers();
     if (!workers_.by_program()) continue;
     {
       const transport::MutexLock lock(mutex_);
@@ -122,23 +144,40 @@ void Slots::work() {
   }
 }
 
+void Slots::interrupt() {
+  std::vector<Run> runs;
+  {
+    const transport::MutexLock lock(mutex_);
+    interrupted_ = true;
+    runs = running_;
+  }
+  for (const auto& run : runs) run->stop(StopReason::kClosing);
+}
+
 void Slots::end() {
+  interrupt();
   const transport::MutexLock lock(mutex_);
   ended_ = true;
-  for (const auto& run : running_) run->stopping = true;
   changed_.notify_all();
 }
 
-void Slots::abandon() {
+std::vector<std::string> Slots::abandon() {
   std::vector<Run> runs;
   {
     const transport::MutexLock lock(mutex_);
     abandoned_ = true;
     runs = running_;
   }
+  std::vector<std::string> jobs;
   for (const auto& run : runs) {
-    if (RunDesk* desk = run->desk.load()) desk->abandon();
+    RunDesk* desk = run->desk.load();
+    if (desk == nullptr) continue;
+    desk->abandon([&] {
+      run->stop(StopReason::kLost);
+      jobs.push_back(name_of_run(*run));
+    });
   }
+  return jobs;
 }
 
 Millis Slots::grace() const {
@@ -159,9 +198,7 @@ bool Slots::wait_idle(MonoTime until) {
 std::vector<std::string> Slots::running() const {
   const transport::MutexLock lock(mutex_);
   std::vector<std::string> jobs;
-  for (const auto& run : running_) {
-    jobs.push_back("job " + run->job->id.hex() + " at " + run->job->topic);
-  }
+  for (const auto& run : running_) jobs.push_back(name_of_run(*run));
   return jobs;
 }
 
@@ -188,7 +225,7 @@ Result<void> Slots::lend(const RunningJobState& run) {
     changed_.notify_all();
   }
   lending_.report(run, true);
-  if (runnable) workers_.push([self = shared_from_this()] { self->work(); });
+  if (runnable) start_work(1);
   return {};
 }
 
@@ -205,6 +242,16 @@ void Slots::take_back(const RunningJobState& run) {
   lending_.report(run, false);
 }
 
+void Slots::take_back_now(RunningJobState& run) {
+  run.lent = false;
+  {
+    const transport::MutexLock lock(mutex_);
+    --lent_;
+    ++working_;
+  }
+  lending_.report(run, false);
+}
+
 bool Absence::possible() const { return thread_run.slots != nullptr && !begun_; }
 
 Result<void> Absence::begin() {
@@ -212,6 +259,11 @@ Result<void> Absence::begin() {
     return fail(Code::kInvalid,
                 "this handler cannot wait for a job that its own thread would have to run; when "
                 "your own event loop runs the handlers, wait outside of handlers");
+  }
+  if (thread_run.slots->one_thread_) {
+    return fail(Code::kInvalid,
+                "this handler cannot wait for a job, because its consumer has only one thread; "
+                "defer the job and use result_async()");
   }
   auto thread = thread_run.slots->workers_.reserve(1);
   if (!thread) return fail(thread.error());
@@ -236,12 +288,12 @@ Absence::~Absence() {
 
 bool Absence::over() { return thread_run.slots->ended_; }
 
-bool Absence::blocks(const JobInfo& job) {
-  if (is_terminal(job.state) || !thread_run.run->consumer->config.topics.matches(job.topic))
-    return false;
-  const bool elsewhere =
-      job.state == JobState::kActive && job.consumer != thread_run.slots->lending_.node;
-  return !elsewhere && !thread_run.slots->runs(job.id);
+bool Absence::blocks(const JobInfo& job) { return thread_run.slots->blocks(*thread_run.run, job); }
+
+bool Slots::blocks(const RunningJobState& run, const JobInfo& job) const {
+  if (is_terminal(job.state) || !run.consumer->config.topics.matches(job.topic)) return false;
+  const bool elsewhere = job.state == JobState::kActive && job.consumer != lending_.node;
+  return !elsewhere && !runs(job.id);
 }
 
 }  // namespace headrace::runtime

@@ -9,7 +9,8 @@
 // A handler that waits for another job lends its slot (Absence): that job may need it. Before it
 // goes on it has a slot again, so never more than `parallel` run.
 //
-// A run that its handler puts off keeps its slot, and no thread.
+// A run that its handler puts off keeps its slot, and no thread. It lends its slot through
+// DeferredRun. With `one_thread`, a single worker begins the runs of all slots.
 //
 // add() and withdraw() by the loop; end(), running() and wait_idle() by any thread; the rest runs on
 // workers. Shared by the consumer's entry and handle, and by the workers that run it.
@@ -45,20 +46,25 @@ class Slots final : public std::enable_shared_from_this<Slots> {
  public:
   // On a worker. Not `urgent`: the loop need not wake for it.
   using Report = std::function<void(JobEnded, bool urgent)>;
-  Slots(Workers& workers, Report report, unsigned parallel, Lending lending = {})
+  Slots(Workers& workers, Report report, unsigned parallel, Lending lending = {},
+        bool one_thread = false)
       : workers_(workers),
         report_(std::move(report)),
         parallel_(parallel),
-        lending_(std::move(lending)) {}
+        lending_(std::move(lending)),
+        one_thread_(one_thread) {}
 
   // Takes the runs out of `runs`.
   void add(std::vector<std::shared_ptr<RunningJobState>>& runs);
   // What has not begun: it will not.
   std::deque<std::shared_ptr<RunningJobState>> withdraw();
 
-  // No handler begins any more, those that run are told to stop, and none waits for a slot.
+  // No handler begins any more, and those that run are told to stop.
+  void interrupt();
+  // Likewise, and none waits for a slot.
   void end();
-  void abandon();        // then: runs that were put off are handed back
+  // Then: runs that were put off are handed back. Returns their names, as running() does.
+  std::vector<std::string> abandon();
   Millis grace() const;  // that those which keep an order are to have in between
   // Until no handler runs; at once if one of them waits for the caller (see waits.h). False if `until`
   // came first.
@@ -68,8 +74,11 @@ class Slots final : public std::enable_shared_from_this<Slots> {
 
  private:
   friend class Absence;
+  friend class DeferredRun;
 
   using Run = std::shared_ptr<RunningJobState>;
+  void start_work(std::size_t slots);
+  void work_in_turn();
   void work();
   std::optional<JobEnd> put_off(const Run& run);
   void resume(const Run& run, JobEnd end);
@@ -77,12 +86,16 @@ class Slots final : public std::enable_shared_from_this<Slots> {
   std::shared_ptr<RunningJobState> next(const std::shared_ptr<RunningJobState>& done, bool& last);
   Result<void> lend(const RunningJobState& run);
   void take_back(const RunningJobState& run);
+  void take_back_now(RunningJobState& run);  // even if that exceeds `parallel`
   bool runs(const JobId& job) const;
+  bool blocks(const RunningJobState& run, const JobInfo& job) const;
 
   Workers& workers_;
   const Report report_;
   const unsigned parallel_;
   const Lending lending_;
+  const bool one_thread_;
+  std::atomic<std::size_t> due_{0};  // With one thread: the calls of work() that have not returned.
   mutable transport::Mutex mutex_;
   std::condition_variable changed_;
   std::deque<std::shared_ptr<RunningJobState>> waiting_ HEADRACE_GUARDED_BY(mutex_);
@@ -92,7 +105,7 @@ class Slots final : public std::enable_shared_from_this<Slots> {
   unsigned working_ HEADRACE_GUARDED_BY(mutex_) = 0;
   unsigned lent_ HEADRACE_GUARDED_BY(mutex_) = 0;       // by those
   unsigned returning_ HEADRACE_GUARDED_BY(mutex_) = 0;  // of which so many want a slot again
-  std::atomic<bool> ended_{false}, abandoned_{false};
+  std::atomic<bool> interrupted_{false}, ended_{false}, abandoned_{false};
 };
 
 // The wait of a handler for another job, on the handler's thread. On other threads it is nothing.

@@ -368,7 +368,7 @@ void Loop::follow_overrun(const job::Overrun& overrun) {
 
 void Loop::stop_consuming() { runs_.stop_consuming(now_, peer_.get()); }
 
-void Loop::stop_running() { runs_.stop_all(); }
+void Loop::stop_running() { runs_.stop_all(StopReason::kClosing); }
 
 void Loop::leave() {
   discovery_.stop();

@@ -76,14 +76,11 @@ void Loop::act(WithdrawJobs& action) {
 }
 
 void Loop::act(WaitRefused& action) {
+  runs_.refuse_wait(action);
   const auto call = runs_.waiting_call(action.run, action.awaited);
   if (call == 0) return;
   peer_->forget_call(call);
-  calls_.answer({call, fail(Code::kInvalid,
-                            "this handler cannot wait for job " + action.awaited.hex() +
-                                ": that job is ordered after a job that waits for it (by its key, "
-                                "or by an ordered or keyed queue), so it could never start; give "
-                                "it another key or queue, or return without waiting")});
+  calls_.answer({call, fail(wait_refused(action.awaited))});
 }
 
 void Loop::act(HandleRows& action) {

@@ -181,7 +181,7 @@ void Loop::end_life(const Error& why) {
   life_ends_.reset();
   down_ = Error{Code::kStore, why.message};
   calls_.end(peer_ ? peer_->abandon(why) : std::vector<AnswerCall>{}, why);
-  runs_.stop_all();
+  runs_.stop_all(StopReason::kLost);
   apply_revocations();  // The Peer may have learned of one in its last turn.
   waiting_reads_.clear();
   clients_.reset();

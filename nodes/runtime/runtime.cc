@@ -199,8 +199,10 @@ void Runtime::shut_down(MonoTime drained_by) {
 bool Runtime::end_callbacks(MonoTime until) {
   for (const auto& slots : all_slots()) {
     slots->end();
-    slots->abandon();
+    const auto abandoned = slots->abandon();
     slots->withdraw();
+    const std::lock_guard lock(slots_mutex_);
+    abandoned_jobs_.insert(abandoned_jobs_.end(), abandoned.begin(), abandoned.end());
   }
   while (own_loop_.run()) continue;  // none begins; answers of add_async are told
   const bool told = done_.wait_idle(until);
@@ -215,6 +217,11 @@ std::vector<std::shared_ptr<Slots>> Runtime::all_slots() {
     if (auto slots = one.lock()) all.push_back(std::move(slots));
   }
   return all;
+}
+
+std::vector<std::string> Runtime::abandoned_jobs() {
+  const std::lock_guard lock(slots_mutex_);
+  return abandoned_jobs_;
 }
 
 std::vector<std::string> Runtime::running() {

@@ -81,7 +81,9 @@ class Runtime final : public CallTarget, public std::enable_shared_from_this<Run
   Result<void> wait_async(const JobId& id, std::function<void(Result<JobInfo>)> done,
                           std::stop_token given_up);
 
-  Result<std::shared_ptr<ConsumerHandle>> consume(job::ConsumerConfig config, Handler handler);
+  Result<std::shared_ptr<ConsumerHandle>> consume(job::ConsumerConfig config, Handler handler,
+                                                  bool one_thread);
+  std::vector<std::string> abandoned_jobs();  // See setup.h.
   void stop_consumer(std::uint64_t key, std::size_t patterns);
 
   Result<void> publish_async(const DurableEvent& event, std::function<void(Result<Stored>)> done);
@@ -137,6 +139,7 @@ class Runtime final : public CallTarget, public std::enable_shared_from_this<Run
   std::atomic<std::size_t> consumers_{0};  // added and not stopped
   std::mutex slots_mutex_;
   std::vector<std::weak_ptr<Slots>> slots_;  // of all consumers; guarded by slots_mutex_
+  std::vector<std::string> abandoned_jobs_;  // guarded by slots_mutex_
   const std::shared_ptr<std::atomic<std::size_t>> open_results_ =
       std::make_shared<std::atomic<std::size_t>>(0);
   std::mutex close_mutex_;
@@ -154,6 +157,7 @@ struct ConsumerHandle {
   bool stopped = false;
 
   void stop();
+  void interrupt();
   void end();  // waits for its handlers, too
 };
 

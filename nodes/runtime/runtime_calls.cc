@@ -156,10 +156,10 @@ Result<void> Runtime::step_aside(Absence& absence, const JobId& id, bool first) 
 }
 
 Result<std::shared_ptr<ConsumerHandle>> Runtime::consume(job::ConsumerConfig config,
-                                                         Handler handler) {
+                                                         Handler handler, bool one_thread) {
   if (auto ours = usable(); !ours) return fail(ours.error());
   if (board_.closed()) return node_closed();
-  auto threads = jobs_.reserve(config.parallel);
+  auto threads = jobs_.reserve(one_thread ? 1 : config.parallel);
   if (!threads) return fail(threads.error());
   const auto key = ++last_consumer_;
   // The window that was asked for bounds what waits, too.
@@ -176,14 +176,21 @@ Result<std::shared_ptr<ConsumerHandle>> Runtime::consume(job::ConsumerConfig con
                 loop_->post([era = run.era, id = run.run, awaited](Loop& loop) {
                   loop.job_awaits(era, id, awaited);
                 });
-              }});
+              }},
+      one_thread);
   // The loop lets go of it last.
   const std::shared_ptr<const ConsumerEntry> entry(
       new ConsumerEntry{key, std::move(config), std::move(handler), std::move(*threads), slots,
                         [this](std::uint64_t era, job::RunId run) {
                           loop_->post([era, run](Loop& loop) { loop.job_has_notes(era, run); });
                         },
-                        log()},
+                        log(),
+                        [this](std::function<void()> task) {
+                          std::vector<Done> calls;
+                          calls.push_back({[task = std::move(task)](const auto&) { task(); },
+                                           Answer{}, 0, false});
+                          done_.push(calls);
+                        }},
       [this](const ConsumerEntry* ended) {
         part_with(std::shared_ptr<const ConsumerEntry>(ended));
       });
@@ -217,6 +224,11 @@ void Runtime::stop_consumer(std::uint64_t key, std::size_t patterns) {
 void ConsumerHandle::stop() {
   if (std::exchange(stopped, true)) return;
   if (const auto alive = runtime.lock()) alive->stop_consumer(key, patterns);
+}
+
+void ConsumerHandle::interrupt() {
+  stop();
+  if (const auto alive = runtime.lock(); alive && alive->usable()) slots->interrupt();
 }
 
 void ConsumerHandle::end() {

@@ -36,6 +36,8 @@ struct InternalOptions {
 Result<Node> open_node(NodeOptions options, InternalOptions internal);
 // Whether the calling thread runs a callback of that node.
 bool in_callback(const Node& node);
+// Names the deferred jobs that were requeued because they were unfinished when the node closed.
+std::vector<std::string> abandoned_jobs(const Node& node);
 // Empty if the node has no credential, or was given the credential as text.
 const std::filesystem::path& credential_path(const Node& node);
 trust::Mode security_mode(const Node& node);

@@ -79,10 +79,11 @@ void DoneQueue::call(Done& done) {
     done.callback(std::move(done.answer));
   } catch (const std::exception& error) {
     note_(LogCode::warning("job.callback_threw"),
-          std::string("a callback of add_async or result_async threw: ") + error.what());
+          std::string("a callback of add_async, result_async or on_stop threw: ") + error.what());
   } catch (...) {
     note_(LogCode::warning("job.callback_threw"),
-          "a callback of add_async or result_async threw an exception that is not a std::exception");
+          "a callback of add_async, result_async or on_stop threw an exception that is not a "
+          "std::exception");
   }
 }
 

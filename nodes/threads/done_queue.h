@@ -1,7 +1,7 @@
 // DoneQueue: runs the `done` callbacks of calls on workers: those of add_async one at a time and in the
 // order of the answers, the others each by itself, so that one that waits holds up no other.
 //
-// Owned by the runtime. push() by the loop, once a turn. A callback that throws is noted and passed
+// Owned by the runtime. push() from any thread. A callback that throws is noted and passed
 // over. The place of a call is given back when its callback has ended, so a slow callback slows its
 // callers instead of piling up.
 #pragma once

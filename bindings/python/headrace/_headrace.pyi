@@ -89,6 +89,21 @@ class Consumer:
     def stop(self) -> None:
         """Stops taking jobs, requeues prefetched jobs and lets running handlers finish."""
 
+    # Like stop(), but also sets the stop reason "closing" in the running jobs.
+    def _interrupt(self) -> None: ...
+
+# Carries jobs to an asyncio loop. See job_inbox.cc.
+class _JobInbox:
+    def __init__(self) -> None: ...
+    def fileno(self) -> int: ...
+    def take(self) -> tuple[list[tuple[int, int, RunningJob]], list[int]]: ...
+    def succeed(self, ticket: int, result: object, /) -> None: ...
+    def fail(self, ticket: int, exception: BaseException | None, /) -> None: ...
+    def wait_for(self, ticket: int, awaited: str | None, /) -> None: ...
+    def blocks(self, ticket: int, job: JobInfo, /) -> bool: ...
+    def news(self, ticket: int, /) -> tuple[int, int, bool, tuple[str, Error] | None]: ...
+    def close(self) -> None: ...
+
 class Settings(Mapping[str, Any]):
     """The cluster settings, available as `node.settings`.
 
@@ -426,6 +441,16 @@ class Node:
             lwm: The consumer receives more jobs when it holds this few. By default, automatic.
         """
 
+    def _consume_into(
+        self,
+        inbox: _JobInbox,
+        tag: int,
+        topics: str | Iterable[str],
+        parallel: int,
+        hwm: int | None,
+        lwm: int | None,
+        /,
+    ) -> Consumer: ...
     def consumer(
         self, topics: str, parallel: int = 1, hwm: int | None = None, lwm: int | None = None
     ) -> Callable[[_OnJob], _OnJob]:

@@ -1,6 +1,6 @@
 """Jobs and queues. At run time these classes are in `_headrace`."""
 
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from concurrent.futures import Future
 from datetime import datetime
 from typing import Any, overload
@@ -20,6 +20,7 @@ from ._types import (
     Params,
     Payload,
     Seconds,
+    StopReason,
 )
 
 class RunningJob:
@@ -61,6 +62,14 @@ class RunningJob:
         An unreachable owner also sets it, if the job is ordered or has a concurrency limit.
         Returning may still count as success, so raise `HandBack` to break off.
         """
+
+    @property
+    def stop_reason(self) -> StopReason | None:
+        """Why `stopping` is set, or `None`."""
+
+    # Calls `callback(reason)` on a thread of the node each time that `stop_reason` changes, and
+    # once if it is already set. The last call can come after the handler has returned.
+    def _on_stop(self, callback: Callable[[StopReason], object]) -> None: ...
 
     @property
     def added(self) -> datetime:

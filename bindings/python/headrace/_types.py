@@ -30,6 +30,8 @@ JobState = Literal[
     "QUEUED", "DELAYED", "ACTIVE", "SUCCEEDED", "STOPPED", "GIVEN_UP", "ERROR", "DROPPED", "EXPIRED"
 ]
 """The state of a job, explained in docs/guides/jobs.md."""
+StopReason = Literal["closing", "soft_time_limit", "stopped", "lost", "time_limit"]
+"""Why a handler should stop, explained in docs/reference/jobs.md."""
 MemberState = Literal["alive", "suspect", "dead", "left", "duplicate"]
 """The state of a member, explained in docs/operations/network.md."""
 Overflow = Literal["newest", "oldest", "latest"]

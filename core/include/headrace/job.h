@@ -49,6 +49,18 @@ enum class Level : std::uint8_t {
 std::string_view to_string(Level level);           // "disk", "os" or "memory".
 Result<Level> parse_level(std::string_view text);  // kInvalid for an unknown name.
 
+// Why a handler should stop. A reason can only be replaced by a later one in this list.
+enum class StopReason : std::uint8_t {
+  kNone,
+  kClosing,        // The node is closing, or the consumer was interrupted or is being destroyed.
+  kSoftTimeLimit,  // The attempt has passed its soft time limit.
+  kStopped,        // The job was stopped or removed.
+  // The job was requeued or given to another worker. Or the job is ordered or under a concurrency
+  // limit, and its owner node is unreachable.
+  kLost,
+  kTimeLimit,  // The attempt has passed its time limit, and fails whatever the handler returns.
+};
+
 inline constexpr unsigned kUnlimited = UINT32_MAX;  // For `max_attempts`: retry indefinitely.
 
 // How long a job holds its deduplication key (JobSpec::unique).

@@ -40,6 +40,9 @@ struct ConsumerOptions {
   // Further topics or wildcard patterns, whose jobs share the consumer's slots. An owner node that
   // runs release 0.1 or 0.2 serves only one of a consumer's patterns.
   std::vector<std::string> more_topics{};
+  // Calls the handler on one thread, instead of starting a thread for each slot. Use it for a
+  // handler that calls RunningJob::defer() and returns without blocking.
+  bool one_thread = false;
 };
 
 // The return value of a job handler. `why` becomes JobInfo::error, cut to 2,000 bytes. `traceback`
@@ -104,6 +107,13 @@ class RunningJob {
   // The handler's outcome may still count. So if the work is incomplete, return
   // JobOutcome::hand_back() or fail(), not ok().
   bool stopping() const;
+  StopReason stop_reason() const;  // Why stopping() is true. kNone while it is false.
+
+  // Calls `callback` each time that stop_reason() changes, and once if it is already set. The calls
+  // run on a thread of the node, one at a time. A reason that is replaced at once may be skipped.
+  // The last call can come after the handler has returned, so `callback` must own what it uses.
+  void on_stop(std::function<void(StopReason)> callback);
+
   // The views from topic() and payload() stay valid for as long as you keep the returned pointer.
   [[nodiscard]] std::shared_ptr<const void> hold() const;
 
@@ -211,6 +221,8 @@ class [[nodiscard]] Consumer {
   Consumer& operator=(Consumer&&) noexcept;
   void keep();  // Leaves the consumer running until the node closes.
   void stop();  // Takes no more jobs and requeues prefetched jobs. Running jobs continue.
+  // Like stop(), but also asks running handlers to stop, with StopReason::kClosing. Does not block.
+  void interrupt();
 
  private:
   std::shared_ptr<runtime::ConsumerHandle> handle_;

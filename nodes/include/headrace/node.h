@@ -57,6 +57,7 @@ struct Setup;
 const Setup& setup_of(const Node& node);
 Result<Node> open_node(NodeOptions options, InternalOptions internal);
 bool in_callback(const Node& node);
+std::vector<std::string> abandoned_jobs(const Node& node);
 void count(const Node& node, const MetricList& increments);  // Adds to the node's metrics.
 }  // namespace runtime
 
@@ -293,6 +294,7 @@ class Node {
   friend Result<Node> runtime::open_node(NodeOptions options, runtime::InternalOptions internal);
   friend const runtime::Setup& runtime::setup_of(const Node& node);
   friend bool runtime::in_callback(const Node& node);
+  friend std::vector<std::string> runtime::abandoned_jobs(const Node& node);
   friend void runtime::count(const Node& node, const MetricList& increments);
   explicit Node(std::shared_ptr<runtime::Runtime> runtime);
   Result<Registration> add(const Result<Wanted>& wanted, std::function<void(const Event&)> callback,

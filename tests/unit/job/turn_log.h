@@ -38,7 +38,8 @@ struct TurnLog {
       } else if (auto* start = std::get_if<StartJob>(&action)) {
         started.emplace_back(start->run, std::move(start->job));
       } else if (const auto* stop = std::get_if<StopJob>(&action)) {
-        CHECK(stopping.insert(stop->run).second);  // told once
+        stopping.insert(stop->run);
+        CHECK(stop_reasons.emplace(stop->run, stop->reason).second);  // told once
       } else if (auto* note = std::get_if<Note>(&action)) {
         notes.push_back(std::move(note->text));
       } else {
@@ -54,6 +55,7 @@ struct TurnLog {
   std::vector<std::pair<After, Continuation>> later;
   std::vector<std::pair<RunId, std::shared_ptr<const HeldJob>>> started;
   std::set<RunId> stopping;
+  std::set<std::pair<RunId, StopReason>> stop_reasons;
   std::vector<std::string> notes;
 };
 

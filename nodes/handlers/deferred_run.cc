@@ -1,0 +1,47 @@
+#include "nodes/handlers/deferred_run.h"
+
+#include <utility>
+
+#include "core/base/check.h"
+#include "nodes/handlers/slots.h"
+
+namespace headrace::runtime {
+
+DeferredRun::DeferredRun() : state_(Absence::run()) { HEADRACE_CHECK(state_ != nullptr); }
+
+void DeferredRun::watch(std::function<void()> watcher) const {
+  // RunDesk::watch() calls the watcher at once, which is news only if the run is already stopping.
+  state_->open_desk().watch(
+      [state = state_.get(), watcher = std::move(watcher), first = true]() mutable {
+        if (!std::exchange(first, false) || state->stopping) watcher();
+      });
+}
+
+RunNews DeferredRun::news() const { return state_->open_desk().news(); }
+
+Result<void> DeferredRun::begin_wait(const JobId& awaited) const {
+  Result<void> lent;
+  state_->open_desk().while_open([&] {
+    Slots& slots = *state_->consumer->slots;
+    slots.lending_.awaits(*state_, awaited);
+    if (!state_->lent) lent = slots.lend(*state_);
+    state_->lent = lent.has_value();
+  });
+  return lent;
+}
+
+void DeferredRun::end_wait() const {
+  state_->open_desk().while_open([&] {
+    Slots& slots = *state_->consumer->slots;
+    slots.lending_.awaits(*state_, JobId{});
+    if (state_->lent) slots.take_back_now(*state_);
+  });
+}
+
+bool DeferredRun::blocks(const JobInfo& job) const {
+  bool blocks = false;
+  state_->open_desk().while_open([&] { blocks = state_->consumer->slots->blocks(*state_, job); });
+  return blocks;
+}
+
+}  // namespace headrace::runtime
