@@ -34,8 +34,8 @@ SUBJECTS = {
     "Types": "Ext __version__",
 }
 # The remaining names that signatures mention. They share one table at the end of the page.
-ALIASES = """Seconds Params Level JobState MemberState Overflow Criteria When Whens Made CatchUp
-    Overlap Source Engine _OnEvent _OnJob _Evaluates"""
+ALIASES = """Seconds Params Payload Level JobState MemberState Overflow Criteria When Whens Made
+    CatchUp Overlap Source Engine _OnEvent _OnJob _Evaluates"""
 # The classes that users construct. The page leaves out all other constructors.
 CONSTRUCTED = "Node Evaluator Retry HandBack GiveUp Cancel Durable Relay Ext"
 

@@ -57,7 +57,8 @@ def test_a_directory_in_use_is_refused_and_free_after_close(tmp_path: Path) -> N
 
 def test_dropping_a_node_closes_it(tmp_path: Path) -> None:
     node = headrace.Node(data=tmp_path)
-    del node
+    with pytest.warns(ResourceWarning):
+        del node
     headrace.Node(data=tmp_path).close()
 
 
@@ -215,6 +216,7 @@ def test_close_leaves_a_handler_behind_after_its_drain_and_others_get_the_job(
         leave.set()
 
 
+@pytest.mark.filterwarnings("ignore:unclosed headrace.Node")
 def test_a_handler_can_have_a_node_of_its_own(tmp_path: Path) -> None:
     def handler(job: headrace.RunningJob) -> str:
         heard = threading.Event()
