@@ -15,6 +15,7 @@
 #include "bindings/python/queues.h"
 #include "bindings/python/refusals.h"
 #include "bindings/python/settings.h"
+#include "bindings/python/supervised_node.h"
 
 namespace {
 
@@ -48,6 +49,7 @@ PYBIND11_MODULE(_headrace, module) {
   bind_queues(module);
   bind_settings(module);
   bind_node(module);
+  bind_supervised_node(module);
   close_classes(module);
   apply_docstrings(module);
   explain_refusals(module);

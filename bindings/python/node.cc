@@ -99,13 +99,23 @@ ConsumerOptions to_options(const Slots& slots) {
   return options;
 }
 
+// Returns the first of a consumer's topics, and puts the others into `options`.
+std::string split_topics(const py::object& topics, ConsumerOptions& options) {
+  const bool is_list = PyList_Check(topics.ptr()) || PyTuple_Check(topics.ptr());
+  if (!is_list) return std::string(to_text(topics, "topics"));
+  const auto patterns = one_or_more_texts(topics, "topics");
+  if (patterns.empty()) raise_invalid("topics: name at least one topic or pattern");
+  options.more_topics.assign(patterns.begin() + 1, patterns.end());
+  return patterns.front();
+}
+
 py::object consume(const NodeObject& self, const py::object& topics, const py::object& function,
                    const Slots& slots) {
   auto& node = self.node->get();
   auto handler = job_handler(self.node->keep(to_function(function, "fn", "job")));
-  std::string text(to_text(topics, "topics"));
-  const auto options = to_options(slots);
-  const auto remember = replace_redefined(py::cast(&self), "stop", topics, function);
+  auto options = to_options(slots);
+  auto text = split_topics(topics, options);
+  const auto remember = replace_redefined(py::cast(&self), "stop", from_text(text), function);
   auto handle = take(node.consume(std::move(text), std::move(handler), options));
   handle.keep();
   return remember(ConsumerObject{self.node, std::move(handle)});
@@ -116,10 +126,8 @@ ConsumerObject consume_into(const NodeObject& self, const py::object& inbox, int
                             const py::object& hwm, const py::object& lwm) {
   auto options = to_options(Slots{parallel, hwm, lwm});
   options.one_thread = true;
-  const auto patterns = one_or_more_texts(topics, "topics");
-  if (patterns.empty()) raise_invalid("topics: name at least one topic or pattern");
-  options.more_topics.assign(patterns.begin() + 1, patterns.end());
-  auto handle = take(self.node->get().consume(patterns.front(), inbox_handler(inbox, tag), options));
+  const auto first = split_topics(topics, options);
+  auto handle = take(self.node->get().consume(first, inbox_handler(inbox, tag), options));
   handle.keep();
   return {self.node, std::move(handle)};
 }
@@ -127,7 +135,8 @@ ConsumerObject consume_into(const NodeObject& self, const py::object& inbox, int
 py::cpp_function consumer(const py::object& self, const py::object& topics,
                           const py::object& parallel, const py::object& hwm,
                           const py::object& lwm) {
-  to_text(topics, "topics");
+  ConsumerOptions unused;
+  split_topics(topics, unused);  // Refuses a decorator that was written without brackets.
   return py::cpp_function(
       [self, topics, slots = Slots{parallel, hwm, lwm}](const py::object& function) {
         consume(self.cast<NodeObject&>(), topics, function, slots);

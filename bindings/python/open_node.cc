@@ -16,6 +16,7 @@
 #include <utility>
 
 #include "bindings/python/errors.h"
+#include "bindings/python/supervised_node.h"
 #include "nodes/runtime/setup.h"
 #include "nodes/threads/interrupt.h"
 #include "nodes/threads/signals.h"
@@ -116,6 +117,7 @@ void warn_unclosed(const std::string& name) {
 std::shared_ptr<OpenNode> OpenNode::open(NodeOptions options) {
   runtime::InternalOptions internal;  // made here, for the signal mask of this thread
   internal.callbacks_on_loop = false;  // they need the GIL, for which the loop must not wait
+  internal.supervisor = take_supervisor();
   auto task = Background<Node>::start([options = std::move(options), internal] {
     return runtime::open_node(options, internal);
   });

@@ -68,6 +68,11 @@ def _options_to_join(endpoint: str | None, /, **node_keywords: Any) -> dict[str,
     forms and the default of `connect()`.
     """
 
+# Opens the node of a worker process. See nodes/runtime/supervisor.h.
+def _open_supervised(
+    keywords: dict[str, Any], socket: int, key: bytes, drain: Seconds, cancellable: list[str], /
+) -> Node: ...
+
 class Ext:
     """An immutable MessagePack extension value, which Headrace passes on unchanged."""
 
@@ -420,7 +425,7 @@ class Node:
 
     def consume(
         self,
-        topics: str,
+        topics: str | list[str],
         fn: Callable[[RunningJob], object],
         parallel: int = 1,
         hwm: int | None = None,
@@ -436,6 +441,8 @@ class Node:
         other outcomes, raise `Retry`, `HandBack`, `GiveUp` or `Cancel`.
 
         Args:
+            topics: A topic or a pattern, or a list of them whose jobs share the slots. An owner
+                node that runs release 0.1 or 0.2 serves only one item of a list.
             parallel: The most jobs that run at once, up to 1,024.
             hwm: The prefetch limit: the most jobs that the consumer holds. By default, automatic.
             lwm: The consumer receives more jobs when it holds this few. By default, automatic.
@@ -445,14 +452,18 @@ class Node:
         self,
         inbox: _JobInbox,
         tag: int,
-        topics: str | Iterable[str],
+        topics: str | list[str],
         parallel: int,
         hwm: int | None,
         lwm: int | None,
         /,
     ) -> Consumer: ...
     def consumer(
-        self, topics: str, parallel: int = 1, hwm: int | None = None, lwm: int | None = None
+        self,
+        topics: str | list[str],
+        parallel: int = 1,
+        hwm: int | None = None,
+        lwm: int | None = None,
     ) -> Callable[[_OnJob], _OnJob]:
         """Returns a decorator that calls `consume()`, for the lifetime of the node."""
 

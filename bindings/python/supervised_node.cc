@@ -1,0 +1,35 @@
+#include "bindings/python/supervised_node.h"
+
+#include <string>
+#include <utility>
+
+#include "bindings/python/convert.h"
+
+namespace headrace::python {
+
+namespace {
+
+// Carries the supervisor past the constructor of Node, which has no argument for it.
+thread_local std::optional<runtime::Supervisor> next_supervisor;
+
+py::object open_supervised(const py::dict& keywords, int socket, const std::string& key,
+                           const py::object& drain, const py::list& cancellable) {
+  runtime::Supervisor supervisor{{to_millis(drain, "drain")}, socket, key};
+  for (const auto& topic : cancellable) {
+    supervisor.rules.cancellable.emplace(to_text(topic, "topic"));
+  }
+  const py::object node_class = py::module_::import("headrace._headrace").attr("Node");
+  next_supervisor = std::move(supervisor);
+  PyObject* const node = PyObject_Call(node_class.ptr(), py::tuple().ptr(), keywords.ptr());
+  next_supervisor.reset();
+  if (node == nullptr) throw py::error_already_set();
+  return py::reinterpret_steal<py::object>(node);
+}
+
+}  // namespace
+
+std::optional<runtime::Supervisor> take_supervisor() { return std::exchange(next_supervisor, {}); }
+
+void bind_supervised_node(py::module_& module) { module.def("_open_supervised", open_supervised); }
+
+}  // namespace headrace::python
