@@ -1,47 +1,81 @@
 #include "headrace/event_queue.h"
 
 #include <utility>
+#include <vector>
 
 #include "core/value/value_codec.h"
 #include "headrace/limits/clients.h"
 #include "headrace/node.h"
+#include "nodes/events/reading.h"
 #include "nodes/threads/interrupt.h"
 #include "transport/forks.h"
 
 namespace headrace {
+namespace {
 
-EventQueue::EventQueue(Overflow overflow, std::uint64_t most)
-    : overflow_(overflow), most_(most), forks_(transport::forks()), events_(overflow) {}
+// A paused feeder resumes when there is this much room. The step is small, because publishers wait
+// only for a registration that keeps moving.
+constexpr std::size_t kResumeRoom = 64 << 10;
+// A buffer with backpressure grows beyond its limit when its registration ends, up to this size.
+constexpr std::size_t kGrownBytes = 4 * limits::kClientEventBytes;
+
+tl::unexpected<Error> of_parent_process() {
+  return fail(Code::kClosed,
+              "this subscription belongs to the parent process; subscribe again in a forked child");
+}
+
+}  // namespace
+
+EventQueue::EventQueue(Overflow overflow, std::uint64_t most, Backpressure backpressure)
+    : overflow_(overflow),
+      most_(most),
+      forks_(transport::forks()),
+      events_(overflow),
+      backpressure_(backpressure) {}
 
 bool EventQueue::fits(std::size_t bytes) const {
   if (events_.empty()) return true;
+  if (has_backpressure()) return bytes_ < kGrownBytes;
   return bytes_ + bytes <= limits::kClientEventBytes && (most_ == 0 || events_.size() < most_);
 }
 
-void EventQueue::push(ReceivedEvent event, std::size_t bytes) {
-  {
-    const std::lock_guard lock(mutex_);
-    if (overflow_ == Overflow::kDropNewest && !fits(bytes)) {
-      ++dropped_;
-      return;
-    }
-    events_.push(
-        {std::move(event), bytes}, [&] { return fits(bytes); },
-        [this](const Entry& old) {
-          bytes_ -= old.bytes;
-          ++dropped_;
-        });
-    bytes_ += bytes;
-  }
-  changed_.notify_one();
+bool EventQueue::is_full() const {
+  return has_backpressure() && pauses_ &&
+         (bytes_ >= limits::kClientEventBytes || (most_ != 0 && events_.size() >= most_));
 }
 
-void EventQueue::push(const Event& event) {
+void EventQueue::push(ReceivedEvent event, std::size_t bytes) {
+  // These end after the lock, because the end of a request calls the node.
+  std::vector<std::shared_ptr<runtime::Handling>> dropped_requests;
+  std::unique_lock lock(mutex_);
+  if (closed_) return;
+  if (overflow_ == Overflow::kDropNewest && !fits(bytes)) {
+    ++dropped_;
+    return;
+  }
+  events_.push(
+      {std::move(event), bytes}, [&] { return fits(bytes); },
+      [&](const Entry& old) {
+        bytes_ -= old.bytes;
+        ++dropped_;
+        if (old.event.handling) dropped_requests.push_back(old.event.handling);
+      });
+  bytes_ += bytes;
+  must_pause_.store(is_full(), std::memory_order_relaxed);
+  const bool watched = std::exchange(watched_, false);
+  lock.unlock();
+  changed_.notify_one();
+  if (watched) ready_();
+}
+
+void EventQueue::push(const Event& event, std::shared_ptr<Replier> replier,
+                      std::shared_ptr<runtime::Handling> handling) {
   std::size_t bytes = sizeof(ReceivedEvent) + event.topic.size() + event.payload.size();
   for (const auto& [name, value] : event.headers) bytes += name.size() + value.size();
   if (!event.params.empty()) bytes += encode(event.params).value_or(Bytes()).size();
   push({std::string(event.topic), event.params, Bytes(event.payload), event.node, event.id,
-        event.time, event.seq, event.headers, event.durable},
+        event.time, event.seq, event.headers, event.durable, std::move(replier), event.attempt,
+        std::move(handling)},
        bytes);
 }
 
@@ -55,33 +89,70 @@ void EventQueue::close() {
 }
 
 void EventQueue::close(Error why) {
-  {
-    const std::lock_guard lock(mutex_);
-    if (!closed_) closed_ = std::move(why);
-  }
+  std::unique_lock lock(mutex_);
+  if (!closed_) closed_ = std::move(why);
+  const bool watched = std::exchange(watched_, false);
+  lock.unlock();
   changed_.notify_all();
+  if (watched) ready_();
 }
 
 Result<std::optional<ReceivedEvent>> EventQueue::next(Millis timeout) {
-  if (forks_ != transport::forks()) {
-    return fail(Code::kClosed,
-                "this subscription belongs to the parent process; subscribe again in a forked child");
-  }
+  if (forks_ != transport::forks()) return of_parent_process();
   std::unique_lock lock(mutex_);
+  if (backpressure_ == Backpressure::kOnceRead) backpressure_ = Backpressure::kAlways;
   runtime::wait_until(changed_, lock, runtime::deadline_after(runtime::mono_now(), timeout),
                       [this] { return closed_ || !events_.empty(); });
-  if (!events_.empty()) {
-    Entry next = events_.pop();
-    bytes_ -= next.bytes;
-    return std::optional(std::move(next.event));
+  return take(lock);
+}
+
+Result<std::optional<ReceivedEvent>> EventQueue::poll() {
+  if (forks_ != transport::forks()) return of_parent_process();
+  std::unique_lock lock(mutex_);
+  watched_ = events_.empty() && ready_;
+  return take(lock);
+}
+
+Result<std::optional<ReceivedEvent>> EventQueue::take(std::unique_lock<std::mutex>& lock) {
+  if (events_.empty()) {
+    if (closed_) return fail(*closed_);
+    return std::optional<ReceivedEvent>{};
   }
-  if (closed_) return fail(*closed_);
-  return std::optional<ReceivedEvent>{};
+  Entry next = events_.pop();
+  bytes_ -= next.bytes;
+  taken_.store(taken() + 1, std::memory_order_relaxed);
+  must_pause_.store(is_full(), std::memory_order_relaxed);
+  if (paused_ && bytes_ + kResumeRoom <= limits::kClientEventBytes &&
+      (most_ == 0 || events_.size() <= most_ / 2)) {
+    paused_ = false;
+    lock.unlock();
+    feeder_->resume();
+  }
+  return std::optional(std::move(next.event));
+}
+
+void EventQueue::watch(std::function<void()> ready) {
+  const std::lock_guard lock(mutex_);
+  ready_ = std::move(ready);
 }
 
 std::uint64_t EventQueue::dropped() const {
+  if (feeder_) feeder_->report_drops();
   const std::lock_guard lock(mutex_);
-  return dropped_;
+  return dropped_ + feeder_drops_;
+}
+
+bool EventQueue::pause() {
+  const std::lock_guard lock(mutex_);
+  paused_ = is_full();
+  return paused_;
+}
+
+bool EventQueue::stop_pausing() {
+  const std::lock_guard lock(mutex_);
+  pauses_ = false;
+  must_pause_.store(false, std::memory_order_relaxed);
+  return std::exchange(paused_, false);
 }
 
 }  // namespace headrace

@@ -12,6 +12,7 @@
 #include "nodes/control/metrics.h"
 #include "nodes/control/on_options.h"
 #include "nodes/control/transaction.h"
+#include "nodes/events/event_access.h"
 #include "nodes/runtime/runtime.h"
 #include "nodes/threads/clock.h"
 
@@ -300,7 +301,7 @@ Result<Registration> Node::subscribe(std::string topic, std::function<void(const
 
 Result<Registration> Node::add(const Result<Wanted>& wanted,
                                std::function<void(const Event&)> callback,
-                               OnOptions options) {
+                               OnOptions options, const std::shared_ptr<EventQueue>& buffer) {
   if (auto ours = runtime_->usable(); !ours) return fail(ours.error());
   if (!callback) return no_function("the callback");
   if (!wanted) return fail(wanted.error());
@@ -309,32 +310,21 @@ Result<Registration> Node::add(const Result<Wanted>& wanted,
       return fail(Code::kInvalid,
                   "a durable registration cannot use `evaluate` or a named evaluator; use `where`, "
                   "or filter in the callback");
-    auto handle = runtime_->add_durable(options.durable, {*wanted, options.durability}, std::move(callback));
+    auto handle = runtime_->add_durable(options.durable, {*wanted, options.durability}, std::move(callback), buffer);
     if (!handle) return fail(handle.error());
     return Registration(std::move(*handle));
   }
   if (options.durability != DurableOptions{}) return fail(Code::kInvalid, "`durability` needs a name in `durable`");
   const auto id =
-      runtime_->plane().add_registration(*wanted, std::move(callback), std::move(options.evaluate), std::move(options.evaluator));
+      runtime_->plane().add_registration(*wanted, std::move(callback), std::move(options.evaluate), std::move(options.evaluator), buffer);
   if (!id) return fail(id.error());
   return Registration(std::make_shared<runtime::RegistrationHandle>(
       runtime::RegistrationHandle{runtime_, *id, false}));
 }
 
 Result<Subscription> Node::subscribe(std::string topic, OnOptions options) {
-  if (!options.durable.empty())
-    return fail(Code::kInvalid,
-                "a durable subscription needs a callback, because an event is acknowledged when "
-                "the callback returns");
-  const auto queue = std::make_shared<EventQueue>(options.overflow, options.queue.value_or(0));
-  // Goes with the registration, whatever ends that: its count, the node, or the Subscription.
-  const std::shared_ptr<const void> last(nullptr, [queue](const void*) { queue->close(); });
-  options.overflow = Overflow::kDropNewest;
-  options.queue.reset();
-  auto registration = subscribe(
-      std::move(topic), [queue, last](const Event& event) { queue->push(event); }, std::move(options));
-  if (!registration) return fail(registration.error());
-  return Subscription(queue, std::make_shared<const Registration>(std::move(*registration)));
+  using runtime::EventAccess;
+  return EventAccess::subscribe(*this, std::move(topic), std::move(options), EventAccess::Reader::kThread);
 }
 
 Result<void> Node::offer_evaluator(const std::string& name, EvaluatorCode code) {
@@ -367,6 +357,21 @@ Result<Published> Node::try_publish(std::string_view topic, const ParamSet& para
   return encoded(params, options, [&](BytesView bytes, const runtime::EventOptions& rest) {
     return runtime_->plane().try_publish(topic, bytes, payload, rest);
   });
+}
+
+Result<Published> runtime::EventAccess::publish(Node& node, std::string_view topic, const ParamSet& params,
+                                                BytesView payload, Millis timeout, const PublishOptions& options,
+                                                std::shared_ptr<WaitingPublish>& waiting) {
+  if (auto ours = node.runtime_->usable(); !ours) return fail(ours.error());
+  auto& plane = node.runtime_->plane();
+  return encoded(params, options, [&](BytesView bytes, const EventOptions& rest) {
+    return plane.start_publish(topic, bytes, payload, timeout, waiting, rest,
+                               plane.verdicts(topic, bytes, payload, rest));
+  });
+}
+
+void runtime::EventAccess::withdraw(Node& node, const WaitingPublish& waiting) {
+  if (node.runtime_->usable()) node.runtime_->plane().withdraw(waiting);
 }
 
 Result<Stored> Node::publish_durable(const DurableEvent& event, Millis timeout) {

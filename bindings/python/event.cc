@@ -88,7 +88,8 @@ PyObject* event_is_request(PyObject* self, void*) {
 }
 const std::shared_ptr<Replier>& replier_of(PyObject* self) {
   if (as_event(self).replier == nullptr) {
-    raise_invalid("cannot reply: the event is not a request; check event.is_request first");
+    raise_invalid("cannot reply: the event is not a request; check event.is_request first, and pass "
+                  "requests=True to subscribe() if you iterate over the events");
   }
   return *as_event(self).replier;
 }
@@ -234,6 +235,12 @@ py::object to_event(const Event& event) {
   object.durable = event.durable;
   if (event.is_request()) object.replier = new std::shared_ptr<Replier>(*event.replier);
   return made;
+}
+
+py::object to_event(const ReceivedEvent& event) {
+  return to_event(Event{event.topic, event.params, event.payload, event.node, event.id, event.time,
+                        event.seq, event.headers, event.replier ? &event.replier : nullptr,
+                        event.durable, false, event.attempt});
 }
 
 py::object to_published(const Published& published) {

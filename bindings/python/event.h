@@ -12,6 +12,7 @@ namespace py = pybind11;
 
 void bind_event(py::module_& module);
 py::object to_event(const Event& event);
+py::object to_event(const ReceivedEvent& event);
 py::object to_published(const Published& published);
 
 }  // namespace headrace::python

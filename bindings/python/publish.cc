@@ -6,8 +6,10 @@
 #include "bindings/python/durable.h"
 #include "bindings/python/errors.h"
 #include "bindings/python/event.h"
+#include "bindings/python/event_reader.h"
 #include "bindings/python/node.h"
 #include "headrace/limits/messages.h"
+#include "nodes/events/event_access.h"
 
 namespace headrace::python {
 
@@ -103,6 +105,22 @@ PyObject* try_publish(PyObject* self, PyObject* const* given, Py_ssize_t count,
   });
 }
 
+// For headrace.aio, which passes the first seven arguments of publish(). Returns a _WaitingPublish
+// where publish() would block.
+PyObject* start_publish(PyObject* self, PyObject* const* given, Py_ssize_t count, PyObject* keywords) {
+  return returned([&] {
+    const auto [topic, params, payload, timeout, headers, retain, local, durable, require, level, id] =
+        publish_signature->read(given, count, keywords);
+    const auto& open = py::handle(self).cast<NodeObject&>().node;
+    auto& node = open->get();
+    const Outgoing event(topic, params, payload, headers, retain, local);
+    std::shared_ptr<runtime::WaitingPublish> later;
+    const auto published = take(runtime::EventAccess::publish(
+        node, event.topic(), event.params(), event.payload(), to_timeout(timeout), event.options(), later));
+    return later ? to_waiting_publish(open, std::move(later)) : to_published(published);
+  });
+}
+
 template <typename Function>
 PyCFunction as_method(Function* function) {
   return reinterpret_cast<PyCFunction>(reinterpret_cast<void (*)()>(function));
@@ -115,7 +133,8 @@ void bind_publish(const NodeClass& node) {
       "publish", {"topic", "params", "payload", "timeout", "headers", "retain", "local", "durable", "require", "level", "id"});
   try_publish_signature =
       new Signature<6>("try_publish", {"topic", "params", "payload", "headers", "retain", "local"});
-  static std::array<PyMethodDef, 2> methods{{
+  static std::array<PyMethodDef, 3> methods{{
+      {"_start_publish", as_method(start_publish), METH_FASTCALL | METH_KEYWORDS, nullptr},
       {"publish", as_method(publish), METH_FASTCALL | METH_KEYWORDS, nullptr},
       {"try_publish", as_method(try_publish), METH_FASTCALL | METH_KEYWORDS, nullptr},
   }};

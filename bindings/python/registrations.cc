@@ -12,7 +12,9 @@
 #include "bindings/python/durable.h"
 #include "bindings/python/errors.h"
 #include "bindings/python/event.h"
+#include "bindings/python/event_reader.h"
 #include "core/event/question.h"
+#include "nodes/events/event_access.h"
 
 namespace headrace::python {
 
@@ -155,11 +157,12 @@ py::object subscribe(const NodeObject& self, const py::object& topic, const py::
                      const py::object& where, const py::object& every, const py::object& evaluate,
                      bool phase, const py::object& count, const py::object& group, bool latest,
                      const py::object& overflow, const py::object& queue,
-                     const py::object& durable) {
+                     const py::object& durable, bool requests) {
   auto& node = self.node->get();
   std::string text(to_text(topic, "topic"));
   auto options = to_options(
       self, {false, where, every, evaluate, phase, count, group, latest, overflow, queue, durable});
+  options.requests = requests;
   if (function.is_none()) {
     return py::cast(
         SubscriptionObject{self.node, take(node.subscribe(std::move(text), std::move(options)))});
@@ -170,6 +173,23 @@ py::object subscribe(const NodeObject& self, const py::object& topic, const py::
       [&] { return node.subscribe(std::move(text), std::move(callback), std::move(options)); });
   handle.keep();
   return remember(RegistrationObject{self.node, std::move(handle)});
+}
+
+// The subscription behind a subscription or a handler of headrace.aio.
+SubscriptionObject listen_on_loop(const NodeObject& self, const py::object& topic, bool handles, bool claims,
+                                  const py::dict& given) {
+  using Access = runtime::EventAccess;
+  auto& node = self.node->get();
+  std::string text(to_text(topic, "topic"));
+  const auto is_set = [&](const char* name) { return static_cast<bool>(py::bool_(given[name])); };
+  auto options = to_options(self, {is_set("sink"), given["where"], given["every"], given["evaluate"], is_set("phase"),
+                                   given["count"], given["group"], is_set("latest"), given["overflow"],
+                                   given["queue"], given["durable"]});
+  options.requests = is_set("requests");
+  const auto reader = handles ? Access::Reader::kHandler : Access::Reader::kLoop;
+  return {self.node, waiting<GilUntilWait>([&] {
+            return Access::subscribe(node, std::move(text), std::move(options), reader, claims);
+          })};
 }
 
 constexpr Millis kEver = std::chrono::hours(24 * 365);
@@ -184,22 +204,17 @@ Result<std::optional<ReceivedEvent>> take_event(const SubscriptionObject& self, 
   return event;
 }
 
-py::object from_received(const ReceivedEvent& event) {
-  return to_event(Event{event.topic, event.params, event.payload, event.node, event.id, event.time,
-                        event.seq, event.headers, nullptr, event.durable});
-}
-
 py::object next_event(const SubscriptionObject& self, const py::object& timeout) {
   const auto wait = timeout.is_none() ? kEver : to_millis(timeout, "timeout");
   const auto event = take(take_event(self, wait));
-  return event ? from_received(*event) : py::none();
+  return event ? to_event(*event) : py::none();
 }
 
 py::object iterate(const SubscriptionObject& self) {
   for (;;) {
     const auto event = take_event(self, kEver);
     if (!event && event.error().code == Code::kClosed) throw py::stop_iteration();
-    if (const auto& got = take(event)) return from_received(*got);
+    if (const auto& got = take(event)) return to_event(*got);
   }
 }
 
@@ -245,6 +260,7 @@ void bind_classes(py::module_& module) {
       .def_property_readonly("dropped",
                              [](const SubscriptionObject& self) { return self.events.dropped(); })
       .def("close", end)
+      .def("_reader", [](const SubscriptionObject& self) { return to_reader(self.events.buffer()); })
       .def("__enter__", [](const py::object& self) { return self; })
       .def("__exit__", [](SubscriptionObject& self, const py::args&) { end(self); });
 }
@@ -253,6 +269,7 @@ void bind_classes(py::module_& module) {
 
 void bind_registrations(py::module_& module, NodeClass& node) {
   bind_registration_info(module);
+  bind_event_reader(module);
   bind_classes(module);
   node.def("register", register_function, py::arg("topic"), py::arg("fn"), py::arg("sink") = false,
            py::arg("where") = py::none(), py::arg("every") = 0, py::arg("evaluate") = py::none(),
@@ -268,7 +285,8 @@ void bind_registrations(py::module_& module, NodeClass& node) {
            py::arg("where") = py::none(), py::arg("every") = 0, py::arg("evaluate") = py::none(),
            py::arg("phase") = true, py::arg("count") = py::none(), py::arg("group") = py::none(),
            py::arg("latest") = false, py::arg("overflow") = "newest", py::arg("queue") = py::none(),
-           py::arg("durable") = py::none())
+           py::arg("durable") = py::none(), py::kw_only(), py::arg("requests") = false)
+      .def("_listen", listen_on_loop)
       .def("offer_evaluator", offer_evaluator, py::arg("name"), py::arg("fn"))
       .def("evaluator", evaluator, py::arg("name"))
       .def("registrations", registrations);

@@ -5,6 +5,7 @@
 // that asked is told that it waits in vain. Plain state under the lock of its EventIntake.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <memory>
 #include <utility>
@@ -30,6 +31,12 @@ struct Asked {
   ~Asked() {
     if (open == 0) return;
     if (const auto list = unanswered.lock()) list->push_back(asker);
+  }
+
+  // Whether a callback that takes this long would answer too late. One that took long once must
+  // not keep all others from being tried.
+  bool is_late(MonoTime now, Nanos takes) const {
+    return until != kNever && until - now <= std::min(takes, patience / 2);
   }
 
   const Asker asker;

@@ -100,6 +100,10 @@ class EventIntake final {
   Result<LocalRegistrations::Changed> add(LocalRegistration registration);
   // What waits in its queue is dropped.
   Result<LocalRegistrations::Changed> remove(RegistrationId id);
+  // Ends the registration as if its count had run out.
+  void drain(RegistrationId id) {
+    if (const auto at = takers_.find(id); at != takers_.end() && !at->second.spent) spend(id);
+  }
   // Null if there is none of that id.
   const Use* use(RegistrationId id) const;
   // Of registrations whose count has run out: what the advert says otherwise from now on, and later,

@@ -99,9 +99,7 @@ EventIntake::Placed EventIntake::place_request(const EventOrigin& origin,
 
 bool EventIntake::is_late(RegistrationId id, const EventBatch& batch, MonoTime now) const {
   const auto& asked = batch.origin.asked;
-  if (!asked || asked->until == kNever) return false;
-  // One that took long once must not keep all others from being tried.
-  return asked->until - now <= std::min(progress_(id).request, asked->patience / 2);
+  return asked && asked->is_late(now, progress_(id).request);
 }
 
 void EventIntake::pass_over(RegistrationId id, const EventBatch& batch) {

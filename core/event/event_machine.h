@@ -95,6 +95,8 @@ class EventMachine final {
   // It waits no longer.
   void cancel(EventParcel& parcel, MonoTime now);
   void wait(Waiting waiting) { waiting_.push_back(std::move(waiting)); }
+  // Makes has_work() true, so that a sleeping sender learns of a new deadline.
+  void wake_sender() { resume_due_ = true; }
   // Headrace's own, for this node's registrations alone. What finds no room in time is dropped.
   void publish_system(std::string_view topic, BytesView params, const Now& now);
   // See EventPort::on_stored(). Waits for nobody.

@@ -12,6 +12,7 @@
 #include "headrace/bytes.h"
 #include "headrace/error.h"
 #include "headrace/node.h"
+#include "nodes/events/reading.h"
 #include "transport/forks.h"
 #include "transport/mutex.h"
 
@@ -26,7 +27,7 @@ class WayBack final {
   void close();  // waits for answers that are on it; they must end by then
 
   // kInvalid: nothing was sent, and another answer may be.
-  Result<void> answer(Asked& asked, BytesView params, BytesView payload, bool failed);
+  Result<void> answer(Asked& asked, BytesView params, BytesView payload, bool failed, bool may_block);
   // Nobody here answers any more.
   void let_go(std::shared_ptr<Asked> asked);
 
@@ -40,7 +41,7 @@ class WayBack final {
   EventPlane* plane_ HEADRACE_GUARDED_BY(mutex_);
 };
 
-class Answering final : public Replier {
+class Answering final : public Replier, public Handling {
  public:
   Answering(std::shared_ptr<WayBack> back, std::shared_ptr<Asked> asked)
       : back_(std::move(back)), asked_(std::move(asked)) {}
@@ -52,7 +53,12 @@ class Answering final : public Replier {
   void keep() override;
   // The callback has ended. `failure`, if there is one, is the answer unless one was given. Waits
   // for a reply that is under way.
-  void end(const std::optional<std::string>& failure);
+  void finish(const std::optional<std::string>& failure) override;
+  bool is_late(Nanos takes) override;
+  // Leaves the request to the reader of an EventQueue. The end of the callback then has no effect,
+  // and a reply that finds no room waits in the node instead of blocking its caller.
+  void defer() { deferred_ = true; }
+  bool deferred() const { return deferred_; }
 
  private:
   Result<void> send(BytesView params, BytesView payload, bool failed) HEADRACE_REQUIRES(mutex_);
@@ -61,6 +67,7 @@ class Answering final : public Replier {
   transport::Mutex mutex_;
   std::shared_ptr<Asked> asked_ HEADRACE_GUARDED_BY(mutex_);  // null: it is over
   std::atomic<bool> kept_{false};
+  std::atomic<bool> deferred_{false};
 };
 
 }  // namespace headrace::runtime

@@ -1,9 +1,11 @@
 #include "nodes/events/durable_callbacks.h"
 
 #include "core/call/event_row.h"
+#include "nodes/events/reading.h"
 #include "nodes/events/waits.h"
 #include "nodes/threads/host_lock.h"
 #include "nodes/threads/interrupt.h"
+#include "transport/forks.h"
 #include "transport/thread.h"
 
 namespace headrace::runtime {
@@ -13,7 +15,7 @@ namespace {
 constexpr Millis kDurableTurn{10};
 
 // Why it failed.
-std::optional<std::string> call_with(const DurableCallbacks::Entry& entry, BytesView bytes,
+std::optional<std::string> call_with(const std::function<void(const Event&)>& callback, BytesView bytes,
                                      std::uint64_t failed) {
   const auto row = EventRow::read(bytes);
   if (!row) return "the stored event cannot be read";
@@ -21,9 +23,9 @@ std::optional<std::string> call_with(const DurableCallbacks::Entry& entry, Bytes
   if (!params) return params.error().message;
   try {
     const transport::ChildEndsHere forked;
-    entry.callback({row->topic, *params, row->payload, row->node, row->id, row->time, row->seq,
-                    decode_headers(row->headers), nullptr, !row->has(EventRow::kPlain),
-                    row->has(EventRow::kLocal), static_cast<unsigned>(failed + 1)});
+    callback({row->topic, *params, row->payload, row->node, row->id, row->time, row->seq,
+              decode_headers(row->headers), nullptr, !row->has(EventRow::kPlain),
+              row->has(EventRow::kLocal), static_cast<unsigned>(failed + 1)});
     return {};
   } catch (const std::exception& error) {
     return error.what();
@@ -33,6 +35,48 @@ std::optional<std::string> call_with(const DurableCallbacks::Entry& entry, Bytes
 }
 
 }  // namespace
+
+// Passes rows to the reader of a buffer, each when the one before it is finished. The run ends
+// with the last reference to this object.
+class DurableCallbacks::BufferedRun final : public Handling, public std::enable_shared_from_this<BufferedRun> {
+ public:
+  BufferedRun(DurableCallbacks& callbacks, std::shared_ptr<Entry> entry, HandleRows rows, Done done)
+      : callbacks_(callbacks), entry_(std::move(entry)), rows_(std::move(rows)), done_(std::move(done)) {}
+  BufferedRun(const BufferedRun&) = delete;
+  BufferedRun& operator=(const BufferedRun&) = delete;
+  ~BufferedRun() override {
+    const auto owner = entry_->owner.lock();
+    if (!owner || forks_ != transport::forks()) return;
+    callbacks_.end_run(rows_.name);
+    done_(std::move(outcome_));
+  }
+
+  void finish(const std::optional<std::string>& failure) override {
+    outcome_.error = failure;
+    if (failure || forks_ != transport::forks()) return;
+    ++outcome_.handled;
+    if (mono_now() < until_) pass_next();
+  }
+
+  // The reader may call finish() before this function has returned.
+  void pass_next() {
+    const auto buffer = entry_->buffer.lock();
+    if (!buffer || in_.at_end() || entry_->removed) return;
+    auto error = call_with([&](const Event& event) { buffer->push(event, {}, shared_from_this()); },
+                           in_.bin(rows_.rows.size()), outcome_.handled == 0 ? rows_.failed : 0);
+    if (error) outcome_.error = std::move(error);
+  }
+
+ private:
+  DurableCallbacks& callbacks_;
+  const std::shared_ptr<Entry> entry_;
+  const HandleRows rows_;
+  const Done done_;
+  const unsigned forks_ = transport::forks();
+  const MonoTime until_ = mono_now() + kDurableTurn;
+  wire::Reader in_{rows_.rows};
+  Outcome outcome_;
+};
 
 Result<void> DurableCallbacks::add(const std::shared_ptr<Entry>& entry) {
   std::shared_ptr<Entry> before;  // ends after the lock, as what it holds may call the node
@@ -51,6 +95,7 @@ bool DurableCallbacks::remove(Entry& entry) {
   transport::MutexLock lock(mutex_);
   const bool first = !entry.removed.exchange(true);
   if (first) entries_.erase(entry.name);
+  if (entry.buffered) return first;
   const auto over = [&]() HEADRACE_REQUIRES(mutex_) {
     const auto at = running_.find(entry.name);
     return at == running_.end() || at->second != &entry;
@@ -96,32 +141,39 @@ void DurableCallbacks::close() {
   for (const auto& [name, entry] : over) entry->removed = true;
 }
 
-DurableCallbacks::Outcome DurableCallbacks::run(const HandleRows& rows) {
+void DurableCallbacks::run(const HandleRows& rows, Done done) {
   std::shared_ptr<Entry> entry;
   transport::MutexLock lock(mutex_);
   // For one that began before the store was opened anew.
   left_.wait(lock.native(),
              [&]() HEADRACE_REQUIRES(mutex_) { return !running_.contains(rows.name); });
   const auto at = entries_.find(rows.name);
-  if (at == entries_.end()) return {};
-  entry = at->second;
-  running_[rows.name] = entry.get();
+  if (at != entries_.end()) {
+    entry = at->second;
+    running_[rows.name] = entry.get();
+  }
   lock.unlock();
+  if (!entry) return done({});
+  if (entry->buffered) return std::make_shared<BufferedRun>(*this, entry, rows, std::move(done))->pass_next();
   Outcome outcome;
   const Running here(entry.get());
   const auto until = mono_now() + kDurableTurn;
   for (wire::Reader in(rows.rows); !in.at_end() && !entry->removed;) {
     outcome.error =
-        call_with(*entry, in.bin(rows.rows.size()), outcome.handled == 0 ? rows.failed : 0);
+        call_with(entry->callback, in.bin(rows.rows.size()), outcome.handled == 0 ? rows.failed : 0);
     if (outcome.error) break;
     ++outcome.handled;
     if (mono_now() >= until) break;
   }
   let_go();
-  lock.lock();
-  running_.erase(rows.name);
+  end_run(rows.name);
+  done(std::move(outcome));
+}
+
+void DurableCallbacks::end_run(const std::string& name) {
+  const transport::MutexLock lock(mutex_);
+  running_.erase(name);
   left_.notify_all();
-  return outcome;
 }
 
 }  // namespace headrace::runtime

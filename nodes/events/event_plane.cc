@@ -170,29 +170,46 @@ Result<Published> EventPlane::publish(std::string_view topic, BytesView params, 
   return dropped;
 }
 
-void EventPlane::publish_async(std::string_view topic, BytesView params, BytesView payload,
-                               Millis patience, Done done, const EventOptions& options) {
-  const auto [extras, copy] = prepare(topic, payload, options);
+Result<Published> EventPlane::start_publish(std::string_view topic, BytesView params, BytesView payload,
+                                            Millis patience, std::shared_ptr<WaitingPublish>& waiting,
+                                            const EventOptions& options, BytesView verdicts) {
+  const auto [extras, copy] = prepare(topic, payload, options, verdicts);
   wire::EventMessage event{0, {}, topic, 0, params, payload, 0, extras};
   Lock lock(mutex_);
-  const auto found = offer(event, patience, options.retain ? &copy : nullptr);
-  if (!found) {
-    lock.unlock();
-    return done(fail(found.error()));
-  }
+  const auto found = offer(event, patience, options.retain ? &copy : nullptr, options.local);
+  if (!found) return fail(found.error());
   const auto& offered = **found;
   auto result = machine_.published(event, offered);
   if (offered.local || !offered.without_room.empty()) {
     const auto now = hooks_.mono();
     auto parcel = machine_.place(event, offered, copy, known(patience), now);
-    if (parcel->waiting > 0) {
-      machine_.wait({std::move(parcel), deadline_after(now, patience), result, std::move(done)});
-      return leave(lock);
-    }
     result.dropped = parcel->dropped;
+    if (parcel->waiting > 0) {
+      waiting = std::make_shared<WaitingPublish>(parcel);
+      machine_.wait({std::move(parcel), deadline_after(now, patience), result,
+                     [waiting](const Result<Published>& published) { waiting->settle(published); }});
+      machine_.wake_sender();
+    }
   }
   leave(lock);
-  done(result);
+  return result;
+}
+
+void EventPlane::withdraw(const WaitingPublish& waiting) {
+  Lock lock(mutex_);
+  if (const auto parcel = waiting.parcel(); parcel && parcel->waiting > 0) {
+    machine_.cancel(*parcel, hooks_.mono());
+    machine_.wake_sender();
+  }
+  leave(lock);
+}
+
+void EventPlane::publish_async(std::string_view topic, BytesView params, BytesView payload,
+                               Millis patience, Done done, const EventOptions& options) {
+  std::shared_ptr<WaitingPublish> waiting;
+  auto result = start_publish(topic, params, payload, patience, waiting, options);
+  if (waiting) return waiting->then(std::move(done));
+  done(std::move(result));
 }
 
 void EventPlane::publish_system(std::string_view topic, BytesView params) {

@@ -42,6 +42,7 @@
 #include "headrace/node.h"
 #include "headrace/time.h"
 #include "nodes/events/evaluators.h"
+#include "nodes/events/waiting_publish.h"
 #include "transport/mutex.h"
 
 namespace headrace::runtime {
@@ -99,6 +100,12 @@ class EventPlane final : public EventPort {
                                 const EventOptions& options = {}) {
     return publish(topic, params, payload, Millis{0}, options);
   }
+  // As publish(), but never blocks. If the event has to wait, the call sets `waiting`, which then
+  // gives the result.
+  Result<Published> start_publish(std::string_view topic, BytesView params, BytesView payload,
+                                  Millis patience, std::shared_ptr<WaitingPublish>& waiting,
+                                  const EventOptions& options = {}, BytesView verdicts = {});
+  void withdraw(const WaitingPublish& waiting);  // ends the wait, as its timeout would
   // An event that waits for its answers: the first, or all. `done` gets them, or the error, once, on
   // any thread and perhaps at once. Returns the request's number.
   std::uint64_t request(std::string_view topic, BytesView params, BytesView payload, Millis timeout,
@@ -114,9 +121,16 @@ class EventPlane final : public EventPort {
   // Until match_count() is above 0. kInvalid, kTimeout, kClosed.
   Result<void> wait_listener(std::string_view topic, Millis timeout);
 
-  // kInvalid, kFull, kClosed.
+  // kInvalid, kFull, kClosed. `buffer` is the queue that the callback fills, if there is one. No
+  // callback starts while the buffer asks for a pause.
   Result<RegistrationId> add_registration(const Wanted& wanted, Callback callback,
-                                          Evaluate evaluate = {}, NamedEvaluator named = {});
+                                          Evaluate evaluate = {}, NamedEvaluator named = {},
+                                          std::shared_ptr<EventQueue> buffer = {});
+  // For a registration with a buffer. See Feeder.
+  void resume(RegistrationId id) { hooks_.schedule(id); }
+  void drain(RegistrationId id);
+  void report_drops(RegistrationId id);
+  void count_failure(RegistrationId id);
   Evaluators& evaluators() { return evaluators_; }
   std::vector<RegistrationInfo> registrations() const override;  // by id
   bool hears_jobs() const override { return hears_jobs_.load(std::memory_order_relaxed); }
@@ -182,13 +196,16 @@ class EventPlane final : public EventPort {
  private:
   // A registration's callback.
   struct Runner {
-    Runner(Callback function, Evaluate evaluator, Question::Shared asks, bool wanted_phase)
-        : callback(std::move(function)), evaluate(std::move(evaluator)), question(std::move(asks)), phase(wanted_phase) {}
+    Runner(Callback function, Evaluate evaluator, Question::Shared asks, bool wanted_phase,
+           std::shared_ptr<EventQueue> filled)
+        : callback(std::move(function)), evaluate(std::move(evaluator)), question(std::move(asks)), phase(wanted_phase),
+          buffer(std::move(filled)) {}
 
     const Callback callback;
     const Evaluate evaluate;  // may be empty
     const Question::Shared question;  // whose verdict, if an event brings one, stands for `evaluate`
     const bool phase;
+    const std::shared_ptr<EventQueue> buffer;  // may be null
     std::atomic<std::uint64_t> ended{0};     // events that are done with
     std::atomic<std::uint64_t> declined{0};  // ... by `evaluate`
     std::atomic<std::uint64_t> failed{0};    // ... by an exception
@@ -222,7 +239,8 @@ class EventPlane final : public EventPort {
   Prepared prepare(std::string_view topic, BytesView payload, const EventOptions& options, BytesView verdicts = {});
   Result<std::uint32_t> deliver(Lock& lock, const wire::EventMessage& event, const Offered& offered,
                                 const Copy& payload, Millis timeout) HEADRACE_RELEASES(mutex_);
-  Result<void> answer(Asked& asked, BytesView params, BytesView payload, bool failed);
+  Result<void> answer(Asked& asked, BytesView params, BytesView payload, bool failed, bool may_block);
+  void pass_drops(RegistrationId id, const Runner& runner) const HEADRACE_REQUIRES(mutex_);
   void let_go_of(std::shared_ptr<Asked> asked);
   enum class Handed : std::uint8_t { kAll, kSome, kRefused };
   Handed hand_over(const Emit& emit, MonoTime now);

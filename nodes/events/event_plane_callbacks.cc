@@ -29,11 +29,17 @@ EventIntake::Progress EventPlane::progress(RegistrationId id) const {
   const auto at = runners_.find(id);
   if (at == runners_.end()) return {};
   const auto& [before, last] = at->second->requests;
-  return {at->second->ended.load(std::memory_order_relaxed), std::min(before, last)};
+  const Runner& runner = *at->second;
+  // The reader of a full buffer sets the pace, event by event.
+  const auto ended = runner.buffer && runner.buffer->has_backpressure()
+                         ? runner.buffer->taken() + runner.declined.load(std::memory_order_relaxed)
+                         : runner.ended.load(std::memory_order_relaxed);
+  return {ended, std::min(before, last)};
 }
 
 Result<RegistrationId> EventPlane::add_registration(const Wanted& wanted, Callback callback,
-                                                    Evaluate evaluate, NamedEvaluator named) {
+                                                    Evaluate evaluate, NamedEvaluator named,
+                                                    std::shared_ptr<EventQueue> buffer) {
   Question::Shared question;
   if (!named.name.empty() || !named.params.empty()) {
     if (evaluate) return fail(Code::kInvalid, "give either `evaluate` or a named evaluator, not both");
@@ -49,10 +55,37 @@ Result<RegistrationId> EventPlane::add_registration(const Wanted& wanted, Callba
   const auto id = machine_.add(std::move(*registration), hooks_.mono());
   if (!id) return id;
   runners_.emplace(
-      *id, std::make_shared<Runner>(std::move(callback), std::move(evaluate), std::move(question), wanted.phase));
+      *id, std::make_shared<Runner>(std::move(callback), std::move(evaluate), std::move(question), wanted.phase,
+                                    std::move(buffer)));
   hears_jobs_.store(machine_.hears_jobs(), std::memory_order_relaxed);  // for the very next add
   leave(lock);
   return id;
+}
+
+void EventPlane::drain(RegistrationId id) {
+  Lock lock(mutex_);
+  const auto at = runners_.find(id);
+  if (at == runners_.end() || closed_) return;
+  const auto buffer = at->second->buffer;
+  machine_.intake().drain(id);
+  leave(lock);
+  if (buffer && buffer->stop_pausing()) resume(id);
+}
+
+void EventPlane::pass_drops(RegistrationId id, const Runner& runner) const {
+  const auto* use = runner.buffer ? machine_.intake().use(id) : nullptr;
+  if (use != nullptr) runner.buffer->set_feeder_drops(use->dropped);
+}
+
+void EventPlane::report_drops(RegistrationId id) {
+  const Lock lock(mutex_);
+  if (const auto at = runners_.find(id); at != runners_.end()) pass_drops(id, *at->second);
+}
+
+void EventPlane::count_failure(RegistrationId id) {
+  failed_.fetch_add(1, std::memory_order_relaxed);
+  const Lock lock(mutex_);
+  if (const auto at = runners_.find(id); at != runners_.end()) ++at->second->failed;
 }
 
 std::vector<RegistrationInfo> EventPlane::registrations() const {
@@ -119,8 +152,17 @@ std::vector<std::string> EventPlane::running() const {
 }
 
 void EventPlane::shut() {
-  const Lock lock(mutex_);
+  Lock lock(mutex_);
   shut_ = true;
+  std::vector<std::pair<RegistrationId, std::shared_ptr<EventQueue>>> buffers;
+  for (const auto& [id, runner] : runners_) {
+    if (runner->buffer) buffers.emplace_back(id, runner->buffer);
+  }
+  lock.unlock();
+  // The close must not wait for a subscription that nobody reads.
+  for (const auto& [id, buffer] : buffers) {
+    if (buffer->stop_pausing()) resume(id);
+  }
 }
 
 void EventPlane::close() {
@@ -172,6 +214,7 @@ void EventPlane::run(RegistrationId id) {
     const auto ended = runner->ended.load(std::memory_order_relaxed) - before;
     runner->quick = now - began <= kQuick * ended;
     more = all && now < until && !runner->removed.load(std::memory_order_relaxed);
+    pass_drops(id, *runner);
     if (!all) {
       machine_.put_back(id, std::move(*batch));
     } else {
@@ -188,7 +231,7 @@ void EventPlane::run(RegistrationId id) {
     return leave(lock);
   }
   leave(lock);
-  hooks_.schedule(id);
+  if (!runner->buffer || !runner->buffer->pause()) hooks_.schedule(id);
 }
 
 // False if the turn is over before the batch is.
@@ -206,6 +249,7 @@ bool EventPlane::run_batch(Runner& runner, EventBatch& batch, MonoTime until) {
         done >= kCallbacksPerLook ? done % kCallbacksPerLook == 0 : std::has_single_bit(done);
     if (look && hooks_.mono() >= until) break;
     if (runner.removed.load(std::memory_order_relaxed)) break;
+    if (runner.buffer && runner.buffer->must_pause()) break;
     const wire::EventMessage& event = batch.events[batch.next++];
     const auto id = EventId::from_halves(id_base, event.seq);
     const Event plain{event.topic, none,       event.payload, origin.node,
@@ -244,7 +288,7 @@ void EventPlane::run_callback(Runner& runner, const Event& event, const wire::Ev
   const auto failure = invoke(runner, event, sent, answering);
   if (answering) {
     let_go();  // a reply that another thread sends may be in the way
-    answering->end(failure ? std::optional(failure->why) : std::nullopt);
+    if (!answering->deferred()) answering->finish(failure ? std::optional(failure->why) : std::nullopt);
   }
   if (failure) count(runner, event, *failure);
 }

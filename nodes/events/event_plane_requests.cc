@@ -25,12 +25,12 @@ void WayBack::close() {
   plane_ = nullptr;
 }
 
-Result<void> WayBack::answer(Asked& asked, BytesView params, BytesView payload, bool failed) {
+Result<void> WayBack::answer(Asked& asked, BytesView params, BytesView payload, bool failed, bool may_block) {
   if (!leads_home())
     return fail(Code::kClosed, "cannot reply after a fork: the node belongs to the parent process");
   const transport::ReadLock lock(mutex_);
   if (plane_ == nullptr) return fail(Code::kClosed, "the node is closed");
-  return plane_->answer(asked, params, payload, failed);
+  return plane_->answer(asked, params, payload, failed, may_block);
 }
 
 void WayBack::let_go(std::shared_ptr<Asked> asked) {
@@ -50,7 +50,7 @@ Answering::~Answering() {
 }
 
 Result<void> Answering::send(BytesView params, BytesView payload, bool failed) {
-  auto sent = back_->answer(*asked_, params, payload, failed);
+  auto sent = back_->answer(*asked_, params, payload, failed, !deferred_);
   if (sent || sent.error().code != Code::kInvalid) back_->let_go(std::move(asked_));
   return sent;
 }
@@ -65,7 +65,12 @@ Result<void> Answering::reply(const ParamSet& params, BytesView payload) {
 
 void Answering::keep() { kept_ = true; }
 
-void Answering::end(const std::optional<std::string>& failure) {
+bool Answering::is_late(Nanos takes) {
+  const transport::MutexLock lock(mutex_);
+  return asked_ && asked_->is_late(mono_now(), takes);
+}
+
+void Answering::finish(const std::optional<std::string>& failure) {
   const transport::MutexLock lock(mutex_);
   if (!asked_ || (kept_ && !failure)) return;
   if (failure) {
@@ -115,7 +120,7 @@ void EventPlane::let_go_of(std::shared_ptr<Asked> asked) {
   leave(lock);
 }
 
-Result<void> EventPlane::answer(Asked& asked, BytesView params, BytesView payload, bool failed) {
+Result<void> EventPlane::answer(Asked& asked, BytesView params, BytesView payload, bool failed, bool may_block) {
   if (payload.size() > limits::kEventPayloadBytes) {
     return fail(Code::kInvalid, "the answer's payload of " + std::to_string(payload.size()) +
                                     " bytes is larger than the limit of " +
@@ -130,6 +135,14 @@ Result<void> EventPlane::answer(Asked& asked, BytesView params, BytesView payloa
   if (!offered || *offered == nullptr || (*offered)->without_room.empty()) {
     leave(lock);
     return offered ? Result<void>() : fail(offered.error());
+  }
+  if (!may_block) {
+    const auto now = hooks_.mono();
+    machine_.wait({machine_.place(event, **offered, copy, kAnswerPatience, now), now + kAnswerPatience,
+                   Published{}, [](const Result<Published>&) {}});
+    machine_.wake_sender();
+    leave(lock);
+    return {};
   }
   const auto dropped = deliver(lock, event, **offered, copy, kAnswerPatience);
   if (!dropped) return fail(dropped.error());

@@ -85,9 +85,11 @@ void Loop::act(WaitRefused& action) {
 
 void Loop::act(HandleRows& action) {
   parts_.callbacks.push([this, era = era_, rows = std::move(action)] {
-    post([era, name = rows.name, outcome = parts_.durables.run(rows)](Loop& loop) {
-      if (loop.peer_ && loop.era_ == era) loop.peer_->on_rows_handled(name, outcome.handled, outcome.error);
-      loop.follow_durable(name);
+    parts_.durables.run(rows, [this, era, name = rows.name](const DurableCallbacks::Outcome& outcome) {
+      post([era, name, outcome](Loop& loop) {
+        if (loop.peer_ && loop.era_ == era) loop.peer_->on_rows_handled(name, outcome.handled, outcome.error);
+        loop.follow_durable(name);
+      });
     });
   });
 }

@@ -88,7 +88,8 @@ class Runtime final : public CallTarget, public std::enable_shared_from_this<Run
 
   Result<void> publish_async(const DurableEvent& event, std::function<void(Result<Stored>)> done);
   Result<std::shared_ptr<RegistrationHandle>> add_durable(const std::string& name, DurableRecord record,
-                                                          EventPlane::Callback callback);
+                                                          EventPlane::Callback callback,
+                                                          const std::shared_ptr<EventQueue>& buffer = {});
   bool remove_durable(DurableCallbacks::Entry& entry);
 
   // Whether the calling thread runs a callback of this node.

@@ -142,6 +142,9 @@ struct OnOptions {
   // rejected events do not cross the network. For all other events, this node must offer it. Cannot
   // be combined with `every`, `count`, `group` or `durable`.
   NamedEvaluator evaluator{};
+  // Lets the reader of a node's Subscription answer requests, through ReceivedEvent::replier. A
+  // callback can always answer.
+  bool requests = false;
 };
 
 // The handle of an event callback, from Node::on() or Node::subscribe().

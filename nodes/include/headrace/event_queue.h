@@ -2,11 +2,15 @@
 //
 // The buffer holds up to 16 MiB (limits::kClientEventBytes) and up to OnOptions::queue events.
 // OnOptions::overflow decides which events a full buffer drops. Dropped events are counted. An
-// empty buffer accepts one event of any size. Publishers never wait for this buffer.
+// empty buffer accepts one event of any size. With backpressure, a full buffer pauses the
+// registration that fills it instead, so that publishers wait as they do for a slow callback.
 #pragma once
 
+#include <atomic>
 #include <condition_variable>
 #include <cstdint>
+#include <functional>
+#include <memory>
 #include <mutex>
 #include <optional>
 #include <string>
@@ -23,6 +27,12 @@
 namespace headrace {
 
 struct Event;
+class Replier;
+
+namespace runtime {
+class Feeder;
+class Handling;
+}  // namespace runtime
 
 // An event that owns its data, unlike Event, so you can keep it.
 struct ReceivedEvent {
@@ -35,17 +45,27 @@ struct ReceivedEvent {
   std::uint64_t seq = 0;  // The sequence number among the publisher's events.
   Headers headers{};
   bool durable = false;  // The event was published as durable. Always false at a client.
+  // Answers a request, without blocking. Null unless the event is a request and OnOptions::requests
+  // is set. The requester waits until you reply or destroy the last copy of the event.
+  std::shared_ptr<Replier> replier{};
+  unsigned attempt = 1;                           // As Event::attempt.
+  std::shared_ptr<runtime::Handling> handling{};  // Internal.
 };
 using ClientEvent = ReceivedEvent;
 
 class EventQueue final {
  public:
+  enum class Backpressure : std::uint8_t { kNever, kOnceRead, kAlways };
+
   // `most` is the most events that may wait. 0: only the byte limit applies.
-  explicit EventQueue(Overflow overflow = Overflow::kDropNewest, std::uint64_t most = 0);
+  explicit EventQueue(Overflow overflow = Overflow::kDropNewest, std::uint64_t most = 0,
+                      Backpressure backpressure = Backpressure::kNever);
 
   // Appends an event and never blocks. `bytes` is the size that counts towards the byte limit.
   void push(ReceivedEvent event, std::size_t bytes);
-  void push(const Event& event);  // Appends a copy.
+  // Appends a copy.
+  void push(const Event& event, std::shared_ptr<Replier> replier = {},
+            std::shared_ptr<runtime::Handling> handling = {});
   void drop();                    // Counts an event that was lost before it reached the buffer.
   void close();                   // Makes next() fail once the buffer is empty.
   void close(Error why);          // The same, with this error instead of kClosed.
@@ -53,7 +73,23 @@ class EventQueue final {
   // Blocks until an event is available, and returns it. Returns std::nullopt after `timeout`.
   // kClosed: the buffer is closed and empty.
   Result<std::optional<ReceivedEvent>> next(Millis timeout);
+  // Like next(), but never blocks. After it has found the buffer empty, the next push() or close()
+  // calls the function that you gave to watch(), which must not block.
+  Result<std::optional<ReceivedEvent>> poll();
+  void watch(std::function<void()> ready);  // Call it once, before the first poll().
   std::uint64_t dropped() const;
+
+  // The remaining functions are for the registration of a node that fills the buffer.
+  void set_feeder(std::shared_ptr<runtime::Feeder> feeder) { feeder_ = std::move(feeder); }
+  runtime::Feeder* feeder() const { return feeder_.get(); }  // Null at a client.
+  bool has_backpressure() const { return backpressure_ == Backpressure::kAlways; }
+  bool must_pause() const { return must_pause_.load(std::memory_order_relaxed); }
+  // Returns true if the buffer is full. The buffer then resumes its feeder when it has room again.
+  bool pause();
+  // Lets the buffer grow to take the last events. Returns true if the feeder was paused.
+  bool stop_pausing();
+  std::uint64_t taken() const { return taken_.load(std::memory_order_relaxed); }
+  void set_feeder_drops(std::uint64_t total) { feeder_drops_ = total; }
 
  private:
   struct Entry {
@@ -64,6 +100,8 @@ class EventQueue final {
   };
 
   bool fits(std::size_t bytes) const;
+  bool is_full() const;
+  Result<std::optional<ReceivedEvent>> take(std::unique_lock<std::mutex>& lock);
 
   const Overflow overflow_;
   const std::uint64_t most_;
@@ -75,6 +113,18 @@ class EventQueue final {
   std::size_t bytes_ = 0;
   std::uint64_t dropped_ = 0;
   std::optional<Error> closed_{};
+  bool pauses_ = true;  // until stop_pausing()
+  bool paused_ = false;
+  bool watched_ = false;  // poll() has found the buffer empty
+
+  // These two are set before the first read.
+  std::shared_ptr<runtime::Feeder> feeder_;
+  std::function<void()> ready_;
+  // The event plane uses these under its own lock, where it must not take `mutex_`.
+  std::atomic<Backpressure> backpressure_;
+  std::atomic<bool> must_pause_{false};
+  std::atomic<std::uint64_t> taken_{0};
+  std::atomic<std::uint64_t> feeder_drops_{0};
 };
 
 namespace client {

@@ -52,6 +52,7 @@ struct NodeOptions;
 
 namespace runtime {
 class Runtime;  // the threads behind a Node
+struct EventAccess;
 struct InternalOptions;
 struct Setup;
 const Setup& setup_of(const Node& node);
@@ -206,7 +207,9 @@ class Node {
 
   // Subscribes without a callback: you read the events with Subscription::next(). The buffer holds
   // up to 16 MiB (limits::kClientEventBytes) and up to OnOptions::queue events. OnOptions::overflow
-  // decides which events a full buffer drops. OnOptions::durable is not allowed.
+  // decides which events a full buffer drops. If you set neither option, a full buffer slows
+  // publishers down as a callback does, from your first call of next() on. OnOptions::durable is
+  // not allowed.
   Result<Subscription> subscribe(std::string topic, OnOptions options = {});
 
   // Offers a filter function that registrations on any node can name in OnOptions::evaluator.
@@ -294,11 +297,12 @@ class Node {
   friend Result<Node> runtime::open_node(NodeOptions options, runtime::InternalOptions internal);
   friend const runtime::Setup& runtime::setup_of(const Node& node);
   friend bool runtime::in_callback(const Node& node);
+  friend runtime::EventAccess;
   friend std::vector<std::string> runtime::abandoned_jobs(const Node& node);
   friend void runtime::count(const Node& node, const MetricList& increments);
   explicit Node(std::shared_ptr<runtime::Runtime> runtime);
   Result<Registration> add(const Result<Wanted>& wanted, std::function<void(const Event&)> callback,
-                           OnOptions options);
+                           OnOptions options, const std::shared_ptr<EventQueue>& buffer = {});
   std::shared_ptr<runtime::Runtime> runtime_;
   std::unique_ptr<Jobs> jobs_;
   std::unique_ptr<Settings> settings_;

@@ -26,9 +26,12 @@ class [[nodiscard]] Subscription {
   std::uint64_t dropped() const { return queue_->dropped(); }
   // Ends the subscription. You can still read the buffered events.
   void close() {
+    static_cast<void>(dropped());  // Keeps the count of the registration, which ends here.
     held_.reset();
     queue_->close();
   }
+  // The buffer, for a reader that must not block.
+  const std::shared_ptr<EventQueue>& buffer() const { return queue_; }
 
  private:
   std::shared_ptr<EventQueue> queue_;
