@@ -55,11 +55,11 @@ using ClientEvent = ReceivedEvent;
 
 class EventQueue final {
  public:
-  enum class Backpressure : std::uint8_t { kNever, kOnceRead, kAlways };
+  enum class Backpressure : std::uint8_t { kNone, kOnceRead, kAlways };
 
   // `most` is the most events that may wait. 0: only the byte limit applies.
   explicit EventQueue(Overflow overflow = Overflow::kDropNewest, std::uint64_t most = 0,
-                      Backpressure backpressure = Backpressure::kNever);
+                      Backpressure backpressure = Backpressure::kNone);
 
   // Appends an event and never blocks. `bytes` is the size that counts towards the byte limit.
   void push(ReceivedEvent event, std::size_t bytes);
