@@ -1,9 +1,12 @@
 #include "bindings/python/supervised_node.h"
 
+#include <chrono>
 #include <string>
 #include <utility>
 
 #include "bindings/python/convert.h"
+#include "bindings/python/errors.h"
+#include "core/base/words.h"
 
 namespace headrace::python {
 
@@ -30,6 +33,11 @@ py::object open_supervised(const py::dict& keywords, int socket, const std::stri
 
 std::optional<runtime::Supervisor> take_supervisor() { return std::exchange(next_supervisor, {}); }
 
-void bind_supervised_node(py::module_& module) { module.def("_open_supervised", open_supervised); }
+void bind_supervised_node(py::module_& module) {
+  module.def("_open_supervised", open_supervised);
+  module.def("_parse_duration", [](py::handle text) {
+    return std::chrono::duration<double>(take(parse_duration(to_text(text, "duration")))).count();
+  });
+}
 
 }  // namespace headrace::python

@@ -68,6 +68,8 @@ def _options_to_join(endpoint: str | None, /, **node_keywords: Any) -> dict[str,
     forms and the default of `connect()`.
     """
 
+def _parse_duration(text: str, /) -> float: ...
+
 # Opens the node of a worker process. See nodes/runtime/supervisor.h.
 def _open_supervised(
     keywords: dict[str, Any], socket: int, key: bytes, drain: Seconds, cancellable: list[str], /
