@@ -66,6 +66,7 @@ from ._headrace import (
 TYPE_CHECKING = False
 if TYPE_CHECKING:
     from . import outbox as outbox
+    from ._app import App
     from ._durable import (
         Committed,
         DestinationInfo,
@@ -76,6 +77,7 @@ if TYPE_CHECKING:
         Transaction,
     )
     from ._evaluator import Evaluator
+    from ._job_context import current_job
     from ._outcome import Cancel, GiveUp, HandBack, Retry
     from ._reports import (
         JobFigures,
@@ -93,11 +95,18 @@ if TYPE_CHECKING:
     from ._schedule_info import Declarer, Firing, ScheduleCounts, ScheduleInfo, ScheduleOutcome
     from ._schedule_spec import ScheduleOptions
     from ._schedules import Schedule, Schedules
+    from ._task import Task
+    from ._task_handle import TaskHandle
+    from ._task_info import TaskInfo
+    from ._task_options import TaskOptions
     from ._types import JobFilter, JobOptions, JobSpec, JobState
+    from ._values import register_type
 
 _LAZY = {
+    "_app": "App",
     "_durable": "Committed DestinationInfo Durable OutboxInfo OutboxRow Stored Transaction",
     "_evaluator": "Evaluator",
+    "_job_context": "current_job",
     "_outcome": "Cancel GiveUp HandBack Retry",
     "_reports": (
         "JobFigures JobList Metric OwnerInfo Progress QueueConsumer "
@@ -106,7 +115,12 @@ _LAZY = {
     "_schedule_info": "Declarer Firing ScheduleCounts ScheduleInfo ScheduleOutcome",
     "_schedule_spec": "ScheduleOptions",
     "_schedules": "Schedule Schedules",
+    "_task": "Task",
+    "_task_handle": "TaskHandle",
+    "_task_info": "TaskInfo",
+    "_task_options": "TaskOptions",
     "_types": "JobFilter JobOptions JobSpec JobState",
+    "_values": "register_type",
 }
 _SUBMODULES = ("aio", "outbox")
 
@@ -128,6 +142,7 @@ if not TYPE_CHECKING:  # With __getattr__, a type checker would accept every mis
 
 
 __all__ = [
+    "App",
     "Cancel",
     "Closed",
     "Committed",
@@ -193,9 +208,15 @@ __all__ = [
     "Stored",
     "Subscription",
     "Tally",
+    "Task",
+    "TaskHandle",
+    "TaskInfo",
+    "TaskOptions",
     "Timeout",
     "Timing",
     "Transaction",
     "Unreachable",
     "__version__",
+    "current_job",
+    "register_type",
 ]

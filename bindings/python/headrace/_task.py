@@ -1,0 +1,248 @@
+"""A function that workers run: how its jobs are enqueued, and how a job calls it."""
+
+from __future__ import annotations
+
+import functools
+from collections.abc import Callable, Coroutine, Iterable, Mapping
+from contextlib import AsyncExitStack, ExitStack
+from contextvars import Context
+from types import CoroutineType, MappingProxyType
+from typing import TYPE_CHECKING, Any, Generic, ParamSpec, TypeVar, overload
+
+from ._headrace import Invalid, RunningJob
+from ._job_context import in_fresh_context, running
+from ._outcome import Cancel
+from ._task_handle import TaskHandle
+from ._task_options import USING_KEYWORDS, check_keywords, merge_job_options
+from ._types import JobOptions, Params
+from ._values import Signature
+
+if TYPE_CHECKING:
+    from typing_extensions import Self, Unpack
+
+    from ._app import App
+    from ._task_routes import Route
+
+P = ParamSpec("P")
+R = TypeVar("R")
+T = TypeVar("T")
+
+Calls = Iterable[tuple[Any, ...] | Mapping[str, Any]]
+"""The arguments of several jobs: a tuple of positional or a dict of keyword arguments for each."""
+
+
+class Task(Generic[P, R]):
+    """A function that `App.task()` has decorated. Calling the task calls the function directly.
+
+    The type parameters are the function's parameters and its return type. See docs/guides/tasks.md.
+    """
+
+    app: App
+    """The app that the task belongs to."""
+    function: Callable[P, R]
+    """The undecorated function."""
+    topic: str
+    """The topic of the task's jobs."""
+    is_async: bool
+    """Whether the function is defined with `async def`."""
+    options: Mapping[str, Any]
+    """The `JobOptions` of the task's jobs."""
+
+    def __init__(
+        self, app: App, function: Callable[P, R], topic: str, options: Mapping[str, Any]
+    ) -> None:
+        functools.update_wrapper(self, function, updated=())
+        self.app = app
+        self.function = function
+        self.topic = topic
+        self.options = MappingProxyType(merge_job_options({}, options))
+        self._signature = Signature(function)
+        self.is_async = self._signature.is_async
+        self._db: object = None
+        self._now = False
+
+    def __repr__(self) -> str:
+        return f"<headrace.Task {self.topic}>"
+
+    def __call__(self, /, *args: P.args, **kwargs: P.kwargs) -> R:
+        return self.function(*args, **kwargs)
+
+    def using(
+        self, *, db: object = None, now: bool | None = None, **options: Unpack[JobOptions]
+    ) -> Self:
+        """Returns a copy of the task that enqueues with other `JobOptions`.
+
+        Args:
+            db: A database connection or session, of a kind that `headrace.outbox` accepts. The job
+                is written to the outbox table, and commits with your transaction.
+            now: In a running task, enqueues at once instead of when that task's job succeeds.
+        """
+        check_keywords("using", options, USING_KEYWORDS)
+        copy = object.__new__(type(self))
+        vars(copy).update(vars(self))
+        if options:
+            copy.options = MappingProxyType(merge_job_options(self.options, options))
+        if db is not None:
+            copy._db = db
+        if now is not None:
+            copy._now = now
+        if copy._now and copy._db is not None:
+            raise Invalid(
+                "db= enqueues when the transaction commits, and now=True enqueues at once; "
+                "pass only one of them"
+            )
+        return copy
+
+    @overload
+    def enqueue(
+        self: Task[P, Coroutine[Any, Any, T]], /, *args: P.args, **kwargs: P.kwargs
+    ) -> TaskHandle[T]:
+        """Adds a job that calls the function with these arguments, and returns its handle.
+
+        The call returns when the job is stored. In a running task, the job is stored only if that
+        task's job succeeds.
+
+        Raises:
+            TypeError: The arguments do not match the function's parameters.
+            Invalid: A value does not match its annotation, or cannot be stored.
+            Unreachable: No node listens at the app's endpoint.
+        """
+
+    @overload
+    def enqueue(self, /, *args: P.args, **kwargs: P.kwargs) -> TaskHandle[R]: ...
+    def enqueue(self, /, *args: Any, **kwargs: Any) -> TaskHandle[Any]:
+        params = self._signature.encode_arguments(args, kwargs)
+        return TaskHandle(self.app, self._route().add(self.topic, params, self.options), self)
+
+    @overload
+    async def aenqueue(
+        self: Task[P, Coroutine[Any, Any, T]], /, *args: P.args, **kwargs: P.kwargs
+    ) -> TaskHandle[T]:
+        """The async form of `enqueue()`. If you cancel the call, the job may still be stored."""
+
+    @overload
+    async def aenqueue(self, /, *args: P.args, **kwargs: P.kwargs) -> TaskHandle[R]: ...
+    async def aenqueue(self, /, *args: Any, **kwargs: Any) -> TaskHandle[Any]:
+        params = self._signature.encode_arguments(args, kwargs)
+        job = await self._route().aadd(self.topic, params, self.options)
+        return TaskHandle(self.app, job, self)
+
+    @overload
+    def enqueue_many(self: Task[P, Coroutine[Any, Any, T]], calls: Calls) -> list[TaskHandle[T]]:
+        """Adds up to 100,000 jobs in one commit, either all or none.
+
+        Each item of `calls` is a tuple of positional arguments or a dict of keyword arguments.
+        """
+
+    @overload
+    def enqueue_many(self, calls: Calls) -> list[TaskHandle[R]]: ...
+    def enqueue_many(self, calls: Calls) -> list[TaskHandle[Any]]:
+        jobs = self._route().add_many(self.topic, self._encode_calls(calls), self.options)
+        return [TaskHandle(self.app, job, self) for job in jobs]
+
+    @overload
+    async def aenqueue_many(
+        self: Task[P, Coroutine[Any, Any, T]], calls: Calls
+    ) -> list[TaskHandle[T]]:
+        """The async form of `enqueue_many()`."""
+
+    @overload
+    async def aenqueue_many(self, calls: Calls) -> list[TaskHandle[R]]: ...
+    async def aenqueue_many(self, calls: Calls) -> list[TaskHandle[Any]]:
+        jobs = await self._route().aadd_many(self.topic, self._encode_calls(calls), self.options)
+        return [TaskHandle(self.app, job, self) for job in jobs]
+
+    def run_job(self, job: RunningJob) -> Any:
+        """Runs a job of a task that is not async, and returns the result in its stored form.
+
+        Workers call this method. It is a handler that you can also pass to `Node.consume()`.
+        """
+        return Context().run(self._call_in_hooks if self.app._job_hooks else self._call, job)
+
+    async def arun_job(self, job: RunningJob) -> Any:
+        """The form of `run_job()` for a task that is async."""
+        call = self._acall_in_hooks if self.app._job_hooks else self._acall
+        return await in_fresh_context(call(job))
+
+    def _route(self) -> Route:
+        return self.app._route(self._db, self._now)
+
+    def _encode_calls(self, calls: Calls) -> list[Params]:
+        encode = self._signature.encode_arguments
+        encoded = []
+        for index, call in enumerate(calls):
+            try:
+                if isinstance(call, tuple):
+                    encoded.append(encode(call, {}))
+                elif isinstance(call, Mapping):
+                    encoded.append(encode((), call))
+                else:
+                    raise TypeError(
+                        f"expected a tuple or a dict of arguments, found {type(call).__name__}; "
+                        "for a single argument, pass [(value,) for value in values]"
+                    )
+            except (TypeError, Invalid) as error:
+                kind = Invalid if isinstance(error, Invalid) else TypeError
+                raise kind(f"calls[{index}]: {error}") from error.__cause__
+        if len(encoded) > 1 and "id" in self.options:
+            raise Invalid("id: several jobs cannot have the same ID; enqueue each job by itself")
+        return encoded
+
+    def _call(self, job: RunningJob) -> Any:
+        running.set((job, self.app))
+        try:
+            args, kwargs = self._signature.decode_arguments(job.params)
+        except Invalid as error:
+            raise self._cancel(job, str(error)) from error.__cause__
+        result = self.function(*args, **kwargs)
+        try:
+            return self._signature.encode_result(result)
+        except Invalid as error:
+            raise self._cancel_for_result(job, result, error) from error.__cause__
+
+    async def _acall(self, job: RunningJob) -> Any:
+        running.set((job, self.app))
+        try:
+            args, kwargs = self._signature.decode_arguments(job.params)
+        except Invalid as error:
+            raise self._cancel(job, str(error)) from error.__cause__
+        awaitable: Any = self.function(*args, **kwargs)
+        result = await awaitable
+        try:
+            return self._signature.encode_result(result)
+        except Invalid as error:
+            raise self._cancel_for_result(job, result, error) from error.__cause__
+
+    def _call_in_hooks(self, job: RunningJob) -> Any:
+        running.set((job, self.app))
+        with ExitStack() as stack:
+            for hook in self.app._job_hooks:
+                if not hook.is_async:
+                    hook.enter(stack, job)
+            return self._call(job)
+
+    async def _acall_in_hooks(self, job: RunningJob) -> Any:
+        running.set((job, self.app))
+        async with AsyncExitStack() as stack:
+            for hook in self.app._job_hooks:
+                await hook.aenter(stack, job)
+            return await self._acall(job)
+
+    def _cancel_for_result(self, job: RunningJob, result: object, error: Invalid) -> Cancel:
+        if not isinstance(result, CoroutineType):
+            return self._cancel(job, str(error))
+        result.close()
+        return self._cancel(
+            job,
+            f"{self._signature.name}() returned a coroutine, which has not run; add the missing "
+            "`await`, or define the function and the wrappers of its decorators with `async def`",
+        )
+
+    def _cancel(self, job: RunningJob, why: str) -> Cancel:
+        """Logs that a value does not fit, and returns the exception that prevents a retry."""
+        from . import _log  # noqa: PLC0415 - logging is slow to import
+
+        _log.warning(
+            "task.invalid_value", "job %s at %s fails without a retry: %s", job.id, self.topic, why
+        )
+        return Cancel(why)

@@ -1,0 +1,81 @@
+"""The handle of a task's job."""
+
+from __future__ import annotations
+
+from collections.abc import Generator
+from typing import TYPE_CHECKING, Any, Generic, TypeVar
+
+from ._types import Seconds
+
+if TYPE_CHECKING:
+    from ._app import App
+    from ._task import Task
+    from ._task_info import TaskInfo
+    from ._task_jobs import JobRef
+
+R_co = TypeVar("R_co", covariant=True)
+
+
+class TaskHandle(Generic[R_co]):
+    """A reference to a task's job, whose type parameter is the type of the result.
+
+    `await handle` waits for the result. If the handle comes from a call with `db=`, it reads the
+    outbox table through that connection, so use it on the same thread while the connection is open.
+    """
+
+    def __init__(self, app: App, job: JobRef, task: Task[..., Any] | None = None) -> None:
+        self._app = app
+        self._job = job
+        self._task = task
+
+    def __repr__(self) -> str:
+        return f"<headrace.TaskHandle {self.id}>"
+
+    @property
+    def id(self) -> str:
+        """The job's ID, with which `App.job()` finds the job in any process."""
+        return self._job.id
+
+    @property
+    def existed(self) -> bool:
+        """Whether `enqueue()` returned an earlier job because of `unique`.
+
+        It is always `False` for a job that commits with a transaction or with another job.
+        """
+        return self._job.existed
+
+    def result(self, timeout: Seconds | None = None) -> R_co:
+        """Waits for the job to finish, and returns the result as the type that the task declares.
+
+        A task that calls this lends its concurrency slot while it waits.
+
+        Raises:
+            JobFailed: The job did not succeed.
+            Timeout: The job has not finished. It is not stopped.
+            NotFound: The job is no longer retained, or its transaction was rolled back.
+            Invalid: The calling task has enqueued the job without `now=True`, or the result does
+                not match the task's return annotation.
+        """
+        plain = self._job.result(timeout)
+        return self._decode(plain, self._task or self._app.tasks.get(self.info().topic or ""))
+
+    async def aresult(self, timeout: Seconds | None = None) -> R_co:
+        """The async form of `result()`. Cancelling the wait does not stop the job."""
+        plain = await self._job.aresult(timeout)
+        task = self._task or self._app.tasks.get((await self.ainfo()).topic or "")
+        return self._decode(plain, task)
+
+    def __await__(self) -> Generator[Any, None, R_co]:
+        return self.aresult().__await__()
+
+    def info(self, timeout: Seconds = 5.0) -> TaskInfo:
+        """Fetches the job's current status, or raises `NotFound`."""
+        return self._job.info(timeout)
+
+    async def ainfo(self, timeout: Seconds = 5.0) -> TaskInfo:
+        """The async form of `info()`."""
+        return await self._job.ainfo(timeout)
+
+    def _decode(self, plain: Any, task: Task[..., Any] | None) -> R_co:
+        result: R_co = plain if task is None else task._signature.decode_result(plain)
+        return result

@@ -1,0 +1,110 @@
+"""Finds a task's job and waits for it, on behalf of a `TaskHandle`."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any, Protocol
+
+from ._headrace import Invalid, JobHandle, RunningJob, Timeout
+from ._job_context import running
+from ._types import Seconds
+
+if TYPE_CHECKING:
+    from ._app import App
+    from ._task_info import TaskInfo
+
+
+class JobRef(Protocol):
+    """A job, wherever it is. Results are in their stored form."""
+
+    id: str
+    existed: bool
+
+    def result(self, timeout: Seconds | None) -> Any: ...
+    async def aresult(self, timeout: Seconds | None) -> Any: ...
+    def info(self, timeout: Seconds) -> TaskInfo: ...
+    async def ainfo(self, timeout: Seconds) -> TaskInfo: ...
+
+
+def to_seconds(timeout: Seconds | None) -> float | None:
+    if timeout is None or isinstance(timeout, int | float):
+        return timeout
+    return timeout.total_seconds()
+
+
+class StoredJob:
+    """A job in the store of a node."""
+
+    def __init__(self, app: App, id: str, handle: JobHandle | None = None) -> None:
+        self.id = id
+        self.existed = handle is not None and handle.existed
+        self._app = app
+        self._handle = handle
+
+    def result(self, timeout: Seconds | None) -> Any:
+        return self._find().result(timeout)
+
+    async def aresult(self, timeout: Seconds | None) -> Any:
+        import asyncio  # noqa: PLC0415 - slow to import
+
+        handle = self._handle or await asyncio.to_thread(self._find)
+        try:
+            return await asyncio.wait_for(asyncio.wrap_future(handle.future()), to_seconds(timeout))
+        except asyncio.TimeoutError:
+            raise Timeout(f"job {self.id} has not finished within {timeout} s") from None
+
+    def info(self, timeout: Seconds) -> TaskInfo:
+        from ._task_info import task_info  # noqa: PLC0415 - dataclasses is slow to import
+
+        return task_info(self._app.client.jobs.get(self.id, timeout))
+
+    async def ainfo(self, timeout: Seconds) -> TaskInfo:
+        import asyncio  # noqa: PLC0415 - slow to import
+
+        return await asyncio.to_thread(self.info, timeout)
+
+    def _find(self) -> JobHandle:
+        if self._handle is None:
+            self._handle = self._app.client.jobs.handle(self.id)
+        return self._handle
+
+
+class FollowUpJob:
+    """A job that is stored when its parent, the job that enqueued it, succeeds."""
+
+    existed = False
+
+    def __init__(self, job: JobRef, parent: RunningJob) -> None:
+        self.id = job.id
+        self._job = job
+        self._parent = parent
+
+    def result(self, timeout: Seconds | None) -> Any:
+        self._refuse_wait_in_parent()
+        return self._job.result(timeout)
+
+    async def aresult(self, timeout: Seconds | None) -> Any:
+        self._refuse_wait_in_parent()
+        return await self._job.aresult(timeout)
+
+    def info(self, timeout: Seconds) -> TaskInfo:
+        return self._pending() if self._in_parent() else self._job.info(timeout)
+
+    async def ainfo(self, timeout: Seconds) -> TaskInfo:
+        return self._pending() if self._in_parent() else await self._job.ainfo(timeout)
+
+    def _in_parent(self) -> bool:
+        current = running.get()
+        return current is not None and current[0] is self._parent
+
+    def _pending(self) -> TaskInfo:
+        from ._task_info import TaskInfo  # noqa: PLC0415 - dataclasses is slow to import
+
+        why = f"it is stored when job {self._parent.id} succeeds"
+        return TaskInfo(self.id, "PENDING", why=why)
+
+    def _refuse_wait_in_parent(self) -> None:
+        if self._in_parent():
+            raise Invalid(
+                f"cannot wait for job {self.id}, because it is stored only when the running job "
+                "succeeds; to wait for a job in a task, enqueue it with using(now=True)"
+            )

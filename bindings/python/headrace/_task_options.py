@@ -1,0 +1,68 @@
+"""The keywords of `App.task()` and `Task.using()`."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator, Mapping
+from typing import TYPE_CHECKING, Any
+
+from . import _headrace
+from ._types import CatchUp, Level, Overlap, Seconds, _CommonJobOptions
+
+if TYPE_CHECKING:
+    from datetime import timezone
+    from zoneinfo import ZoneInfo
+
+    from ._schedule_spec import Whens
+
+_native: Any = _headrace
+
+
+class TaskOptions(_CommonJobOptions, total=False):
+    """The keyword options of `App.task()`, where `None` selects the default.
+
+    The options that `JobOptions` also has apply to each job of the task.
+    """
+
+    name: str | None
+    """The topic of the task's jobs. By default, the app's name, a dot and the function's name."""
+    expires: Seconds | str | None
+    """A duration from enqueueing, after which no attempt starts."""
+    level: Level
+    """The durability level, `"disk"` by default."""
+    schedule: Whens | None
+    """When to run the task without arguments, in a form that `Schedules.set()` accepts."""
+    tz: str | ZoneInfo | timezone | None
+    """The time zone of `schedule`, UTC by default."""
+    catch_up: CatchUp | None
+    """Which missed times of `schedule` fire later: none, the last one (default), or all."""
+    overlap: Overlap | None
+    """What to do if the previous scheduled job has not finished, `"skip"` by default."""
+    jitter: Seconds | None
+    """Delays each scheduled job by up to this long."""
+    failover: bool | None
+    """Lets another node fire `schedule` while its home node is offline. `True` by default."""
+
+
+SCHEDULE_KEYWORDS = ("schedule", "tz", "catch_up", "overlap", "jitter", "failover")
+TASK_KEYWORDS = sorted(TaskOptions.__optional_keys__)
+USING_KEYWORDS = sorted([*_native._JOB_OPTIONS, "db", "now"])
+
+
+def check_keywords(function: str, given: Mapping[str, object], known: Collection[str]) -> None:
+    """Raises a TypeError with a hint for the first keyword that is not in `known`."""
+    for keyword in given:
+        if keyword not in known:
+            from ._hints import unknown_keyword  # noqa: PLC0415 - only needed for the error
+
+            raise unknown_keyword(function, keyword, known)
+
+
+def merge_job_options(base: Mapping[str, Any], changes: Mapping[str, Any]) -> dict[str, Any]:
+    """Returns `base` with the changes, of which `None` removes an option, or raises Invalid."""
+    merged = {
+        name: tuple(value) if isinstance(value, list | set | Iterator) else value
+        for name, value in {**base, **changes}.items()
+        if value is not None
+    }
+    _native._row_options(merged)
+    return merged

@@ -1,0 +1,175 @@
+"""Jobs of tasks that commit with a database transaction, through the outbox table."""
+
+from __future__ import annotations
+
+import time
+from contextlib import suppress
+from functools import partial
+from typing import TYPE_CHECKING, Any
+
+from . import _outbox_steps as steps
+from ._connections import _is_async, run, run_async
+from ._headrace import Error, Invalid, JobFailed, NotFound, Timeout, Unreachable
+from ._outbox_row import Row, make_row
+from ._task_info import TaskInfo
+from ._task_jobs import JobRef, StoredJob, to_seconds
+from ._task_routes import Options, Route
+from ._types import Params, Seconds
+
+if TYPE_CHECKING:
+    from ._app import App
+
+RowState = tuple[str, str] | None
+"""The state and the error of a job's row, or None if the table has no such row."""
+
+_FIRST_PAUSE = 0.005
+_LONGEST_PAUSE = 0.2
+_LOOKUP_TIMEOUT = 5.0
+
+
+def check_db(db: object, is_async: bool, method: str) -> None:
+    """Raises Invalid unless `db` suits a call of `method`, or of its async form."""
+    if _is_async(db) and not is_async:
+        raise Invalid(f"db: {type(db).__name__} is async; use `await a{method}()` with it")
+    if is_async and not _is_async(db):
+        raise Invalid(
+            f"db: {type(db).__name__} is not async and would block the loop; call {method}() "
+            "without the `a`, or pass an async session or connection"
+        )
+
+
+class OutboxRoute(Route):
+    """Writes jobs to the outbox table, without connecting to a node."""
+
+    def __init__(self, app: App, db: object) -> None:
+        self._app = app
+        self._db = db
+
+    def add(self, topic: str, params: Params, options: Options) -> JobRef:
+        return self.add_many(topic, [params], options)[0]
+
+    async def aadd(self, topic: str, params: Params, options: Options) -> JobRef:
+        return (await self.aadd_many(topic, [params], options))[0]
+
+    def add_many(self, topic: str, calls: list[Params], options: Options) -> list[JobRef]:
+        check_db(self._db, False, "enqueue")
+        inserts = self._inserts(topic, calls, options)
+        return [OutboxJob(self._app, run(self._db, insert), self._db) for insert in inserts]
+
+    async def aadd_many(self, topic: str, calls: list[Params], options: Options) -> list[JobRef]:
+        check_db(self._db, True, "enqueue")
+        ids = [await run_async(self._db, insert) for insert in self._inserts(topic, calls, options)]
+        return [OutboxJob(self._app, id, self._db) for id in ids]
+
+    def _inserts(self, topic: str, calls: list[Params], options: Options) -> list[Any]:
+        """Checks all rows before the first one is written."""
+        rows: list[Row] = [make_row("job", topic, params, b"", options) for params in calls]
+        return [partial(steps.insert, self._app.table, row) for row in rows]
+
+
+class OutboxJob:
+    """A job that is in the outbox table, or that a relay has moved to a node."""
+
+    existed = False
+
+    def __init__(self, app: App, id: str, db: object) -> None:
+        self.id = id
+        self._app = app
+        self._db = db
+        self._find_row = partial(steps.find_job, app.table, id)
+
+    def info(self, timeout: Seconds) -> TaskInfo:
+        check_db(self._db, False, "info")
+        return self._info(run(self._db, self._find_row), timeout)
+
+    async def ainfo(self, timeout: Seconds) -> TaskInfo:
+        import asyncio  # noqa: PLC0415 - slow to import
+
+        check_db(self._db, True, "info")
+        row = await run_async(self._db, self._find_row)
+        return await asyncio.to_thread(self._info, row, timeout)
+
+    def result(self, timeout: Seconds | None) -> Any:
+        wait = _Arrival(self.id, timeout)
+        while (id := self._arrived(self._row(wait))) is None:
+            time.sleep(wait.next_pause())
+        return StoredJob(self._app, id).result(wait.left())
+
+    async def aresult(self, timeout: Seconds | None) -> Any:
+        import asyncio  # noqa: PLC0415 - slow to import
+
+        wait = _Arrival(self.id, timeout)
+        while (id := await asyncio.to_thread(self._arrived, await self._arow(wait))) is None:
+            await asyncio.sleep(wait.next_pause())
+        return await StoredJob(self._app, id).aresult(wait.left())
+
+    # A wait reads the table only to notice that the job will never arrive. The wait therefore goes
+    # on if the connection has been closed, or is of the other kind.
+
+    def _row(self, wait: _Arrival) -> RowState:
+        if wait.is_late:
+            with suppress(Exception):
+                return run(self._db, self._find_row)
+        return "PENDING", ""
+
+    async def _arow(self, wait: _Arrival) -> RowState:
+        if wait.is_late:
+            with suppress(Exception):
+                return await run_async(self._db, self._find_row)
+        return "PENDING", ""
+
+    def _arrived(self, row: RowState) -> str | None:
+        """Returns the ID of the stored job, or None if the job may still arrive."""
+        if row is not None and row[0] == "PENDING":
+            # The transaction's snapshot may still show a row that has been relayed.
+            with suppress(NotFound, Unreachable):
+                return self._app.client.jobs.get(self.id).id
+            return None
+        info = self._info(row, _LOOKUP_TIMEOUT)
+        if info.state == "DEAD":
+            failure = JobFailed(f"job {self.id} cannot be relayed from the outbox: {info.error}")
+            failure.id = self.id
+            raise failure
+        return info.id
+
+    def _info(self, row: RowState, timeout: Seconds) -> TaskInfo:
+        state, error = row or (None, "")
+        if state == "PENDING":
+            return TaskInfo(self.id, "PENDING", why="it is in the outbox table")
+        if state == "DEAD":
+            if not error.startswith(f"the id {self.id} belongs to"):
+                with suppress(Error):  # The job may have been added again.
+                    return StoredJob(self._app, self.id).info(timeout)
+            return TaskInfo(self.id, "DEAD", error=error)
+        # The error of a duplicate is the ID of the job that held the `unique` key.
+        return StoredJob(self._app, error if state == "DUPLICATE" else self.id).info(timeout)
+
+
+class _Arrival:
+    """Paces the wait for a relay."""
+
+    def __init__(self, id: str, timeout: Seconds | None) -> None:
+        self._id = id
+        self._timeout = to_seconds(timeout)
+        self._began = time.monotonic()
+        self._pause = _FIRST_PAUSE
+
+    @property
+    def is_late(self) -> bool:
+        """Whether the job has taken longer than a running relay usually needs."""
+        return self._pause >= _LONGEST_PAUSE
+
+    def left(self) -> float | None:
+        if self._timeout is None:
+            return None
+        return max(0.0, self._began + self._timeout - time.monotonic())
+
+    def next_pause(self) -> float:
+        left = self.left()
+        if left == 0:
+            raise Timeout(
+                f"job {self._id} has not reached a node within {self._timeout} s; commit the "
+                "transaction, and run a relay such as `headrace worker --database URL`"
+            )
+        pause, self._pause = self._pause, min(2 * self._pause, _LONGEST_PAUSE)
+        return pause if left is None else min(pause, left)

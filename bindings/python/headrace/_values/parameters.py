@@ -1,0 +1,162 @@
+"""Maps the arguments of a call to a job's parameters, and back."""
+
+from __future__ import annotations
+
+import inspect
+from collections.abc import Callable, Mapping, Sequence
+from inspect import Parameter
+from typing import Any
+
+from .compiler import Compiler, Scope, nullable
+from .containers import UNTYPED, Items
+from .converter import Converter, Mismatch, Unsupported
+
+_BY_POSITION = (Parameter.POSITIONAL_ONLY, Parameter.POSITIONAL_OR_KEYWORD)
+_BY_NAME = (Parameter.POSITIONAL_OR_KEYWORD, Parameter.KEYWORD_ONLY)
+
+
+class Parameters:
+    """The converters of a function. The constructor raises Unsupported.
+
+    Each argument is stored under its parameter's name. `*args` is a list under its own name, and
+    the items of `**kwargs` stand beside the other arguments. Defaults are not stored.
+    """
+
+    def __init__(self, function: Callable[..., Any], local_names: Mapping[str, Any]) -> None:
+        try:
+            self._signature = inspect.signature(function)
+        except (NameError, ValueError) as error:  # Python 3.14 evaluates the annotations here.
+            raise Unsupported(f"cannot read the signature: {error}") from None
+        compiler = Compiler(local_names)
+        scope = _scope_of(function, local_names)
+
+        def compile(what: str, annotation: Any) -> Converter:
+            if annotation is Parameter.empty:
+                return UNTYPED
+            try:
+                return compiler.compile(annotation, scope)
+            except Unsupported as error:
+                raise Unsupported(f"{what}: {error}") from None
+
+        self.result = compile("the result", self._signature.return_annotation)
+        self._converters: dict[str, Converter] = {}
+        self._more_positions: str | None = None  # The name of *args.
+        self._more_keywords: Converter | None = None  # The converter of the values of **kwargs.
+        parameters = self._signature.parameters.values()
+        for each in parameters:
+            if each.kind is Parameter.VAR_KEYWORD and "Unpack[" in str(each.annotation):
+                raise Unsupported(f"{each.name}: take the TypedDict as a parameter, not as Unpack")
+            converter = compile(each.name, each.annotation)
+            if each.kind is Parameter.VAR_KEYWORD:
+                self._more_keywords = converter
+            elif each.kind is Parameter.VAR_POSITIONAL:
+                self._more_positions = each.name
+                self._converters[each.name] = Items("tuple", (tuple,), tuple, converter)
+            else:
+                allows_none = each.default is None
+                self._converters[each.name] = nullable(converter) if allows_none else converter
+
+        self._positions = [each.name for each in parameters if each.kind in _BY_POSITION]
+        self._keywords = {each.name for each in parameters if each.kind in _BY_NAME}
+        self._required = set(required_names(self._signature))
+        self._takes_all_by_name = self._keywords == self._converters.keys()
+        # The classes whose instances need no decoding.
+        self._plain = {name: each.cls for name, each in self._converters.items() if each.is_plain}
+
+    def encode(self, args: Sequence[Any], kwargs: Mapping[str, Any]) -> dict[str, Any]:
+        """Raises TypeError if the arguments do not bind, and Mismatch for a wrong value."""
+        arguments = dict(zip(self._positions, args, strict=False))
+        if len(args) > len(self._positions):
+            if self._more_positions is None:
+                raise TypeError(
+                    f"takes {len(self._positions)} positional arguments, but got {len(args)}"
+                )
+            arguments[self._more_positions] = tuple(args[len(self._positions) :])
+        for name, value in kwargs.items():
+            if name in arguments:
+                raise TypeError(f"got multiple values for argument {name!r}")
+            if name not in self._keywords:
+                self._check_extra_keyword(name)
+            arguments[name] = value
+        if not arguments.keys() >= self._required:
+            raise TypeError(f"is missing the argument {self._missing(arguments)}")
+
+        for name, value in arguments.items():
+            converter = self._converters.get(name) or self._more_keywords or UNTYPED
+            try:
+                arguments[name] = converter.encode(value)
+            except Mismatch as mismatch:
+                mismatch.inside(name)
+                raise
+        return arguments
+
+    def decode(self, params: Mapping[str, Any]) -> tuple[tuple[Any, ...], dict[str, Any]]:
+        """Raises Mismatch. Every job passes through this method, so it avoids calls."""
+        arguments = {}
+        plain = self._plain
+        for name, value in params.items():
+            if type(value) is plain.get(name):
+                arguments[name] = value
+            elif not name.startswith("$"):  # Schedules add $schedule and $due.
+                converter = self._converters.get(name) or self._more_keywords
+                if converter is None:
+                    raise Mismatch(f"the function has no parameter {name!r:.80}")
+                try:
+                    arguments[name] = converter.decode(value)
+                except Mismatch as mismatch:
+                    mismatch.inside(name)
+                    raise
+        if not arguments.keys() >= self._required:
+            raise Mismatch(f"the job lacks the parameter {self._missing(arguments)}")
+        if self._takes_all_by_name:
+            return (), arguments
+
+        parameters = self._signature.parameters
+        args = [arguments.pop(name, parameters[name].default) for name in self._positions]
+        if self._more_positions is not None:
+            args += arguments.pop(self._more_positions, ())
+        return tuple(args), arguments
+
+    def _missing(self, arguments: Mapping[str, Any]) -> str:
+        names = (name for name in self._converters if name in self._required - arguments.keys())
+        return ", ".join(map(repr, names))
+
+    def _check_extra_keyword(self, name: str) -> None:
+        if self._more_keywords is None:
+            raise TypeError(f"got an unexpected keyword argument {name!r}{self._advice(name)}")
+        if not isinstance(name, str) or name in self._converters or name.startswith("$"):
+            raise TypeError(f"cannot store the keyword argument {name!r}; choose another name")
+
+    def _advice(self, keyword: str) -> str:
+        """Users of other libraries pass job options beside the arguments."""
+        from .._hints import hint  # noqa: PLC0415 - only needed for the error
+        from .._task_options import USING_KEYWORDS  # noqa: PLC0415
+
+        if keyword in self._converters:
+            return "; pass it by position"
+        own = hint(str(keyword), sorted(self._keywords))
+        if not own.startswith("did you mean"):
+            for option in USING_KEYWORDS:
+                if hint(str(keyword), [option]).startswith("did you mean"):
+                    return f"; to set a job option, call using({option}=...) before enqueue()"
+        return f"; {own}"
+
+
+def required_names(signature: inspect.Signature) -> list[str]:
+    return [
+        each.name
+        for each in signature.parameters.values()
+        if each.default is Parameter.empty and each.kind in (*_BY_POSITION, *_BY_NAME)
+    ]
+
+
+def _scope_of(function: Any, local_names: Mapping[str, Any]) -> Scope:
+    while not hasattr(function := inspect.unwrap(function), "__globals__"):
+        if hasattr(function, "func"):  # functools.partial
+            function = function.func
+        elif inspect.isfunction(type(function).__call__):
+            function = type(function).__call__
+        else:
+            return Scope({}, local_names, {})
+    variables = {each.__name__: each for each in getattr(function, "__type_params__", ())}
+    return Scope(function.__globals__, {**local_names, **variables}, {})

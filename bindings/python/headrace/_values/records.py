@@ -1,0 +1,96 @@
+"""Converters for classes with named fields, and for the types that users have registered."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from typing import Any
+
+from .containers import UNTYPED
+from .converter import REJECTIONS, Converter, Mismatch
+
+
+class Record(Converter):
+    """A dataclass or a NamedTuple, stored as a map.
+
+    The fields are added after construction, so that a field can refer to the record itself.
+    """
+
+    def __init__(self, cls: type) -> None:
+        self.cls = self._build = cls
+        self.name = cls.__name__
+        self.fields: dict[str, Converter] = {}
+        self.required: set[str] = set()
+
+    def encode(self, value: Any) -> Any:
+        self.check_exact_class(value)
+        return self._convert({name: getattr(value, name) for name in self.fields}, encoding=True)
+
+    def decode(self, plain: Any) -> Any:
+        if type(plain) is not dict:
+            raise self.wrong_type(plain, f"{self.name} as a dict")
+        fields = self._convert(plain, encoding=False)
+        try:
+            return self._build(**fields)
+        except REJECTIONS as error:
+            raise self.rejected(error) from error
+
+    def _convert(self, given: Mapping[str, Any], encoding: bool) -> dict[str, Any]:
+        if not given.keys() >= self.required:
+            missing = ", ".join(map(repr, sorted(self.required - given.keys())))
+            raise Mismatch(f"{self.name} lacks {missing}")
+        converted = {}
+        for name, value in given.items():
+            field = self.fields.get(name)
+            if field is None:
+                raise Mismatch(f"{self.name} has no field {name!r:.80}")
+            try:
+                converted[name] = field.encode(value) if encoding else field.decode(value)
+            except Mismatch as mismatch:
+                mismatch.inside(f".{name}")
+                raise
+        return converted
+
+
+class TypedKeys(Record):
+    """A TypedDict."""
+
+    def __init__(self, cls: type) -> None:
+        super().__init__(cls)
+        self.cls = dict
+
+    def encode(self, value: Any) -> Any:
+        if not isinstance(value, Mapping):
+            raise self.wrong_type(value)
+        return self._convert(value, encoding=True)
+
+
+class Registered(Converter):
+    def __init__(
+        self, cls: type, encode: Callable[[Any], Any], decode: Callable[[Any], Any]
+    ) -> None:
+        self.cls: type = cls
+        self.name = cls.__name__
+        self._encode = encode
+        self._decode = decode
+
+    def encode(self, value: Any) -> Any:
+        if not isinstance(value, self.cls):
+            raise self.wrong_type(value)
+        try:
+            return UNTYPED.encode(self._encode(value))
+        except Mismatch as mismatch:
+            raise Mismatch(
+                f"the encode= function of {self.name} must return only None, bool, int, float, "
+                "str, bytes, lists, and dicts with str keys"
+            ) from mismatch
+        except REJECTIONS as error:
+            raise self.rejected(error) from error
+
+    def decode(self, plain: Any) -> Any:
+        try:
+            return self._decode(plain)
+        except REJECTIONS as error:
+            raise self.rejected(error) from error
+
+    def may_read(self, plain: Any) -> bool:
+        return True  # The user's function must not be called with the forms of other types.

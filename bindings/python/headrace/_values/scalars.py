@@ -1,0 +1,263 @@
+"""Converters for single values of the standard library."""
+
+from __future__ import annotations
+
+import operator
+import sys
+from collections.abc import Callable, Iterable
+from datetime import date, datetime, time, timedelta, timezone
+from enum import Enum, Flag
+from typing import Any
+
+from .converter import REJECTIONS, Converter, Mismatch
+
+
+def is_numpy(value: object, kind: str) -> bool:
+    """Whether `value` is an instance of the numpy class with this name."""
+    numpy = sys.modules.get("numpy")
+    return numpy is not None and isinstance(value, getattr(numpy, kind))
+
+
+class Exact(Converter):
+    """A type that parameters hold as it is."""
+
+    is_plain = True
+
+    def __init__(self, cls: type) -> None:
+        self.cls = cls
+        self.name = "None" if cls is type(None) else cls.__name__
+
+    def encode(self, value: Any) -> Any:
+        return self.decode(value)
+
+    def decode(self, plain: Any) -> Any:
+        if type(plain) is not self.cls:
+            raise self.wrong_type(plain)
+        return plain
+
+
+class Bool(Exact):
+    def encode(self, value: Any) -> Any:
+        return bool(value) if is_numpy(value, "bool_") else self.decode(value)
+
+
+class Int(Exact):
+    def encode(self, value: Any) -> Any:
+        if type(value) is not int:
+            try:
+                value = int(operator.index(value))
+            except TypeError:
+                raise self.wrong_type(value) from None
+        if not -(2**63) <= value < 2**64:
+            raise Mismatch("the int does not fit in 64 bits; pass it as a Decimal or a str")
+        return value
+
+
+class Float(Exact):
+    def encode(self, value: Any) -> Any:
+        if type(value) is float:
+            return value
+        if not isinstance(value, int | float) and not (
+            is_numpy(value, "floating") or is_numpy(value, "integer")
+        ):
+            raise self.wrong_type(value)
+        try:
+            return float(value)
+        except OverflowError as error:
+            raise self.rejected(error) from None
+
+    def decode(self, plain: Any) -> Any:
+        return float(plain) if type(plain) is int else super().decode(plain)
+
+
+class Str(Exact):
+    is_text = True
+
+    def encode(self, value: Any) -> Any:
+        if not isinstance(value, str):
+            raise self.wrong_type(value)
+        return str.__str__(value)  # The text itself, also of an Enum.
+
+
+class Binary(Converter):
+    """bytes, bytearray or memoryview."""
+
+    def __init__(self, cls: type) -> None:
+        self.cls: type = cls
+        self.name = cls.__name__
+        self.is_plain = cls is bytes
+
+    def encode(self, value: Any) -> Any:
+        if not isinstance(value, bytes | bytearray | memoryview):
+            raise self.wrong_type(value)
+        # The names of a structured format stand between colons.
+        if isinstance(value, memoryview) and "O" in "".join(value.format.split(":")[::2]):
+            raise Mismatch("the buffer holds addresses of Python objects; pass a list instead")
+        return bytes(value)
+
+    def decode(self, plain: Any) -> Any:
+        if type(plain) is not bytes:
+            raise self.wrong_type(plain, "bytes")
+        return self.cls(plain)
+
+
+class Complex(Converter):
+    name, cls = "complex", complex
+
+    def encode(self, value: Any) -> Any:
+        if not isinstance(value, int | float | complex):
+            raise self.wrong_type(value)
+        return [float(value.real), float(value.imag)]
+
+    def decode(self, plain: Any) -> Any:
+        match plain:
+            case [int() | float() as real, int() | float() as imaginary]:
+                return complex(real, imaginary)
+        raise self.wrong_type(plain, "a list of the real and the imaginary part")
+
+
+class Text(Converter):
+    """A type that is stored as its str(), such as UUID and Path."""
+
+    is_text = True
+
+    def __init__(self, cls: type, parse: Callable[[str], Any] | None = None) -> None:
+        self.cls: type = cls
+        self.name = cls.__name__
+        self._parse = parse or cls
+
+    def encode(self, value: Any) -> Any:
+        if not isinstance(value, self.cls):
+            raise self.wrong_type(value)
+        return str(value)
+
+    def decode(self, plain: Any) -> Any:
+        if type(plain) is not str:
+            raise self.wrong_type(plain, f"{self.name} as a str")
+        try:
+            return self._parse(plain)
+        except REJECTIONS:
+            raise Mismatch(f"invalid {self.name}: {plain[:80]!r}") from None
+
+
+class DecimalText(Text):
+    def decode(self, plain: Any) -> Any:
+        # The command line and SQL write numbers.
+        return super().decode(str(plain) if type(plain) in (int, float) else plain)
+
+
+class Date(Text):
+    def __init__(self) -> None:
+        super().__init__(date, date.fromisoformat)
+
+    def encode(self, value: Any) -> Any:
+        if isinstance(value, datetime):
+            raise Mismatch("expected date, found datetime; pass its date()")
+        return super().encode(value)
+
+
+class Time(Text):
+    def __init__(self) -> None:
+        super().__init__(time, time.fromisoformat)
+
+    def encode(self, value: Any) -> Any:
+        if isinstance(value, time) and value.tzinfo is not None and value.utcoffset() is None:
+            raise Mismatch("a time cannot keep a named time zone; pass a datetime")
+        return super().encode(value)
+
+
+class DateTime(Text):
+    """An aware datetime is a timestamp, which selectors can compare. A naive datetime is text."""
+
+    is_text = False
+
+    def __init__(self) -> None:
+        # Python 3.10 does not read the suffix Z.
+        super().__init__(datetime, lambda text: datetime.fromisoformat(text.replace("Z", "+00:00")))
+
+    def encode(self, value: Any) -> Any:
+        if not isinstance(value, datetime):
+            raise self.wrong_type(value)
+        if value.utcoffset() is None:
+            return datetime.isoformat(value)
+        try:
+            return value.astimezone(timezone.utc)
+        except OverflowError as error:
+            raise self.rejected(error) from None
+
+    def decode(self, plain: Any) -> Any:
+        return plain if isinstance(plain, datetime) else super().decode(plain)
+
+
+class TimeDelta(Converter):
+    name, cls = "timedelta", timedelta
+
+    def encode(self, value: Any) -> Any:
+        if not isinstance(value, timedelta):
+            raise self.wrong_type(value)
+        if value.microseconds and abs(value.days) > 200 * 365:
+            raise Mismatch("a timedelta of more than 200 years must have whole seconds")
+        return value.total_seconds()
+
+    def decode(self, plain: Any) -> Any:
+        if type(plain) not in (int, float):
+            raise self.wrong_type(plain, "timedelta as a number of seconds")
+        try:
+            return timedelta(seconds=plain)
+        except REJECTIONS as error:
+            raise self.rejected(error) from None
+
+
+class Enumeration(Converter):
+    """Stores a member's value, or its name if the class has values that are not plain."""
+
+    def __init__(self, cls: type[Enum]) -> None:
+        self.cls = self._enum = cls
+        self.name = cls.__name__
+        kinds = {type(member.value) for member in cls.__members__.values()}
+        self._by_name = not kinds <= {str, int, float, bool, bytes, type(None)}
+        self._kinds = {str} if self._by_name else kinds
+        self.is_text = self._kinds == {str}
+
+    def encode(self, value: Any) -> Any:
+        if not isinstance(value, self._enum):
+            raise self.wrong_type(value)
+        return value.name if self._by_name else value.value
+
+    def decode(self, plain: Any) -> Any:
+        try:
+            if type(plain) in self._kinds:
+                return self._enum[plain] if self._by_name else self._enum(plain)
+        except REJECTIONS:
+            pass
+        if issubclass(self._enum, Flag):
+            raise Mismatch(f"invalid {self.name}: {plain!r:.80}")
+        raise _not_one_of(map(self.encode, self._enum), plain)
+
+
+class Choice(Converter):
+    """A Literal."""
+
+    def __init__(self, choices: Iterable[object]) -> None:
+        self._pairs = [
+            (each, Enumeration(type(each)).encode(each) if isinstance(each, Enum) else each)
+            for each in choices
+        ]
+        self.name = f"Literal[{', '.join(repr(plain) for _, plain in self._pairs)}]"
+        self.is_text = all(type(plain) is str for _, plain in self._pairs)
+
+    def encode(self, value: Any) -> Any:
+        for choice, plain in self._pairs:
+            if type(choice) is type(value) and choice == value:
+                return plain
+        raise _not_one_of((choice for choice, _ in self._pairs), value)
+
+    def decode(self, plain: Any) -> Any:
+        for choice, stored in self._pairs:
+            if type(stored) is type(plain) and stored == plain:
+                return choice
+        raise _not_one_of((stored for _, stored in self._pairs), plain)
+
+
+def _not_one_of(choices: Iterable[object], found: object) -> Mismatch:
+    return Mismatch(f"expected one of {', '.join(map(repr, choices)):.200}, found {found!r:.80}")

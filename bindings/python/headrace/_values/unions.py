@@ -1,0 +1,102 @@
+"""Converters for unions and for aliases that refer to themselves."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Any
+
+from .converter import Converter, Mismatch
+
+_TAGGED = {"$type", "$value"}
+
+
+class Nullable(Converter):
+    """The union of one type and None."""
+
+    def __init__(self, other: Converter) -> None:
+        self.name = f"{other.name} | None"
+        self._other = other
+
+    def encode(self, value: Any) -> Any:
+        return None if value is None else self._other.encode(value)
+
+    def decode(self, plain: Any) -> Any:
+        return None if plain is None else self._other.decode(plain)
+
+
+class OneOf(Converter):
+    """A union, whose values are stored in the form of their member.
+
+    If another member could also read that form, as str could read a Decimal, the value is stored
+    as `{"$type": NAME, "$value": FORM}`. The order of the members therefore does not matter.
+    """
+
+    def __init__(self, members: Sequence[Converter]) -> None:
+        self.name = " | ".join(member.name for member in members)
+        self._members: dict[str, Converter] = {}
+        for member in members:
+            tag = member.name
+            while tag in self._members:  # Classes from two modules can have the same name.
+                tag += "'"
+            self._members[tag] = member
+        self._plain = {member.cls: member for member in members if member.is_plain}
+
+    def encode(self, value: Any) -> Any:
+        if (member := self._plain.get(type(value))) is not None:
+            return member.encode(value)
+        mismatches = []
+        for tag, member in sorted(self._members.items(), key=lambda m: m[1].cls is not type(value)):
+            try:
+                plain = member.encode(value)
+            except Mismatch as mismatch:
+                mismatches.append((member, mismatch))
+            else:
+                return plain if self._is_clear(member, plain) else {"$type": tag, "$value": plain}
+        raise self._best(mismatches, value)
+
+    def decode(self, plain: Any) -> Any:
+        if type(plain) in self._plain:
+            return plain
+        if _is_tagged(plain):
+            member = self._members.get(str(plain["$type"]))
+            if member is None:
+                raise Mismatch(f"expected {self.name}, found {plain['$type']!s:.80}")
+            return member.decode(plain["$value"])
+        mismatches = []
+        for member in self._members.values():
+            try:
+                return member.decode(plain)
+            except Mismatch as mismatch:
+                mismatches.append((member, mismatch))
+        raise self._best(mismatches, plain)
+
+    def _is_clear(self, member: Converter, plain: Any) -> bool:
+        """Whether decoding without a tag would choose `member`."""
+        if type(plain) in self._plain:
+            return self._plain[type(plain)] is member
+        others = (other for other in self._members.values() if other is not member)
+        return not _is_tagged(plain) and not any(other.may_read(plain) for other in others)
+
+    def _best(self, mismatches: list[tuple[Converter, Mismatch]], value: object) -> Mismatch:
+        """Prefers the error of the only member that came close."""
+        close = [error for member, error in mismatches if error.path or member.cls is type(value)]
+        return close[0] if len(close) == 1 else self.wrong_type(value)
+
+
+def _is_tagged(plain: object) -> bool:
+    return type(plain) is dict and plain.keys() == _TAGGED
+
+
+class Deferred(Converter):
+    """Stands for an alias inside its own definition."""
+
+    target: Converter
+
+    def __init__(self, name: str) -> None:
+        self.name = name
+
+    def encode(self, value: Any) -> Any:
+        return self.target.encode(value)
+
+    def decode(self, plain: Any) -> Any:
+        return self.target.decode(plain)
