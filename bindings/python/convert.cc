@@ -102,6 +102,22 @@ Value value_at(py::handle object, const Where& where) {
                     "headrace.Ext");
 }
 
+// In the format of a buffer, the names of fields stand between colons.
+bool format_has_objects(std::string_view format) {
+  bool in_name = false;
+  for (const char code : format) {
+    if (code == ':') in_name = !in_name;
+    if (code == 'O' && !in_name) return true;
+  }
+  return false;
+}
+
+[[noreturn]] void refuse_objects() {
+  raise_invalid(
+      "cannot send an array of dtype object, because its buffer holds addresses of Python "
+      "objects; use a numeric or fixed-width dtype, or pass a list in params");
+}
+
 std::string ext_repr(const Ext& ext) {
   return "headrace.Ext(" + std::to_string(ext.type) + ", " +
          std::string(py::repr(from_bytes(ext.data))) + ")";
@@ -217,9 +233,21 @@ Buffer::Buffer(py::handle object) {
     view_ = {PyBytes_AS_STRING(raw), static_cast<std::size_t>(PyBytes_GET_SIZE(raw))};
     return;
   }
-  if (PyObject_GetBuffer(raw, &buffer_, PyBUF_SIMPLE) != 0) {
+  if (PyObject_GetBuffer(raw, &buffer_, PyBUF_ND | PyBUF_FORMAT) == 0) {
+    if (buffer_.format != nullptr && format_has_objects(buffer_.format)) {
+      PyBuffer_Release(&buffer_);
+      refuse_objects();
+    }
+  } else {
+    // numpy has no format for some dtypes, such as datetime64.
     PyErr_Clear();
-    raise_invalid("payload: expected bytes or another contiguous buffer, found " + type_of(object));
+    const auto dtype = py::getattr(object, "dtype", py::none());
+    if (py::getattr(dtype, "hasobject", py::none()).ptr() == Py_True) refuse_objects();
+    if (PyObject_GetBuffer(raw, &buffer_, PyBUF_SIMPLE) != 0) {
+      PyErr_Clear();
+      raise_invalid("payload: expected bytes or another contiguous buffer, found " +
+                    type_of(object));
+    }
   }
   view_ = {static_cast<const char*>(buffer_.buf), static_cast<std::size_t>(buffer_.len)};
 }

@@ -67,6 +67,18 @@ struct BatchGil final : runtime::HostLock {
 };
 BatchGil batch_gil;
 
+// Installs a hook from threading.settrace() or threading.setprofile(), as a thread of Python does
+// when it starts. Coverage tools, debuggers and profilers reach other threads in this way.
+void install_thread_hook(const char* getter, const char* setter) {
+  PyObject* threading = PyImport_ImportModule("threading");
+  PyObject* hook = threading ? PyObject_CallMethod(threading, getter, nullptr) : nullptr;
+  PyObject* install = hook && hook != Py_None ? PySys_GetObject(setter) : nullptr;
+  if (install != nullptr) Py_XDECREF(PyObject_CallOneArg(install, hook));
+  if (PyErr_Occurred() != nullptr) PyErr_WriteUnraisable(hook);
+  Py_XDECREF(hook);
+  Py_XDECREF(threading);
+}
+
 void after_fork() { main_thread = PyThread_get_thread_ident(); }
 
 }  // namespace
@@ -122,10 +134,12 @@ void CallbackGil::take() {
   }
   try {
     PyGILState_Ensure();
+    attached.state = PyThreadState_Get();
+    install_thread_hook("gettrace", "settrace");
+    install_thread_hook("getprofile", "setprofile");
   } catch (abi::__forced_unwind&) {
     park();
   }
-  attached.state = PyThreadState_Get();
 }
 
 CallbackGil::~CallbackGil() {
