@@ -6,6 +6,7 @@ from typing import Any, final
 
 from typing_extensions import Self
 
+from ._records import Published
 from ._types import Params, Payload, Seconds
 
 @final
@@ -133,6 +134,7 @@ class Subscription:
     def close(self) -> None:
         """Stops receiving events, and leaves the buffered events readable."""
 
+    def _reader(self) -> _Reader: ...
     def __iter__(self) -> Self: ...
     def __next__(self) -> Event: ...
     def __enter__(self) -> Self: ...
@@ -143,3 +145,42 @@ class Subscription:
         traceback: TracebackType | None,
         /,
     ) -> None: ...
+
+# The remaining classes serve headrace.aio. None of their methods blocks.
+
+class _Wakeups:
+    """The numbers of the waits that can continue. Its descriptor is readable if there are any."""
+
+    def __init__(self) -> None: ...
+    def fileno(self) -> int: ...
+    def take(self) -> list[int]: ...
+
+class _Reader:
+    """Reads the buffer of a subscription."""
+
+    def watch(self, wakeups: _Wakeups, number: int, /) -> None:
+        """Adds `number` to `wakeups` when the buffer changes after a read has found it empty."""
+
+    def poll(self) -> Event | None:
+        """Returns the next event, if there is one. Raises `Closed` at the end."""
+
+    def begin(self) -> Event | None:
+        """Like `poll()`, but a request or durable event stays open until `finish()`."""
+
+    def finish(self, failure: str | None, /) -> None:
+        """Reports that the handler has returned, or has failed with this error."""
+
+    def drain(self) -> None:
+        """Accepts no more events, and closes the buffer once it has the accepted events."""
+
+    def discard(self) -> None:
+        """Closes and empties the buffer. An unfinished durable event counts no attempt."""
+
+    def id(self) -> int: ...
+
+class _WaitingPublish:
+    """A best-effort event that waits for room at a subscriber."""
+
+    def watch(self, wakeups: _Wakeups, number: int, /) -> None: ...
+    def result(self) -> Published | None: ...
+    def withdraw(self) -> None: ...

@@ -28,6 +28,9 @@ from ._errors import Timeout as Timeout
 from ._errors import Unreachable as Unreachable
 from ._evaluator import Evaluator
 from ._events import Event as Event
+from ._events import _Reader as _Reader
+from ._events import _WaitingPublish as _WaitingPublish
+from ._events import _Wakeups as _Wakeups
 from ._events import Registration as Registration
 from ._events import Reply as Reply
 from ._events import Subscription as Subscription
@@ -390,12 +393,18 @@ class Node:
         overflow: Overflow = "newest",
         queue: int | None = None,
         durable: str | Durable | None = None,
+        *,
+        requests: bool = False,
     ) -> Subscription:
         """Receives all events at `topic` and below, without claiming them.
 
         With `fn`, it calls `fn(event)` and returns a `Registration`. Without `fn`, it returns a
         `Subscription`, which buffers up to 16 MiB. The options are those of `register()`, but
-        `durable`, backpressure and replies to requests need `fn`.
+        `durable` needs `fn`.
+
+        Args:
+            requests: Lets the reader of a `Subscription` answer requests. The requester then waits
+                until you call `reply()` or discard the event.
         """
 
     @overload
@@ -414,6 +423,20 @@ class Node:
         queue: int | None = None,
         durable: str | Durable | None = None,
     ) -> Registration: ...
+    def _listen(
+        self, topic: str, handles: bool, claims: bool, options: dict[str, object], /
+    ) -> Subscription: ...
+    def _start_publish(
+        self,
+        topic: str,
+        params: Params | None,
+        payload: Payload,
+        timeout: Seconds | None,
+        headers: dict[str, str] | None,
+        retain: bool,
+        local: bool,
+        /,
+    ) -> Published | _WaitingPublish: ...
 
     def offer_evaluator(self, name: str, fn: Callable[..., object]) -> None:
         """Offers `fn(event, **params)` as a filter that any node's registrations can name.
