@@ -40,6 +40,7 @@ def rows(markdown):
 def run(programs, *arguments):
     return subprocess.run(
         [programs / "headrace", *arguments],
+        env=os.environ | {"VIRTUAL_ENV": sys.prefix},  # for `headrace worker`
         stdin=subprocess.DEVNULL,
         capture_output=True,
         text=True,
@@ -73,7 +74,9 @@ def commands_in_source():
 def flags_in_source():
     source = read("tools/cli/*.cc") + read("tools/cli/*.h") + read("tools/bench/bench_command.cc")
     declaration = r'(?:\badd\(|\)\(|\badd_(?:number|seconds)\(options,)\s*"([a-z-]+)(?:,\w)?",'
-    return {*find(declaration, source), *(option["flag"] for option in JOB_OPTIONS.values())}
+    of_jobs = [option["flag"] for option in JOB_OPTIONS.values()]
+    of_worker = find(r'\(\s*"--([a-z-]+)",', read("bindings/python/headrace/_worker/options.py"))
+    return {*find(declaration, source), *of_jobs, *of_worker}
 
 
 def flags_in_help(text):

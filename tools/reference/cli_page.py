@@ -1,12 +1,16 @@
 """Prints docs/reference/cli.md, made from the help texts of the program headrace."""
 
 import argparse
+import importlib.util
 import re
 import subprocess
 import sys
 from pathlib import Path
 
-PROGRAM = Path(__file__).resolve().parents[2] / "build/release/bin/headrace"
+BUILD = Path(__file__).resolve().parents[2] / "build"
+PROGRAM = BUILD / "release/bin/headrace"
+# The help text of `worker` comes from the Python package in this virtual environment.
+VIRTUAL_ENV = sys.prefix if importlib.util.find_spec("headrace") else str(BUILD / "venv")
 # An option that the page explains once, with the continuation lines of its description.
 SHARED_NAMES = "json|help|version|node|credential|migrate|insecure"
 SHARED_OPTION = re.compile(rf"^  (?:-h \[ )?--(?:{SHARED_NAMES}) .*\n(?: {{4,}}.*\n)*", re.M)
@@ -103,6 +107,8 @@ relative path is ignored. |
 | `http_proxy`, `https_proxy`, `all_proxy`, `no_proxy` | The program | The proxy for webhooks to \
 other machines. The upper-case names work too, except `HTTP_PROXY`. |
 | `PATH` | The program | Where `headrace job run` looks for its command. |
+| `VIRTUAL_ENV` | The program | `headrace worker` runs the first Python interpreter that has the \
+package. It looks beside the program, in this virtual environment, and in `PATH`. |
 | `SUDO_USER`, `USER`, `LOGNAME` | The program | The first one that is set names the user in the \
 source of a schedule. |
 
@@ -113,8 +119,9 @@ The commands that Headrace starts for events and jobs receive further variables.
 
 def read_help(program: Path, command: Command = ()) -> dict[Command, str]:
     """Returns the help texts of a command and of all commands below it."""
-    # The environment is empty because a help text shows HEADRACE_NODE as a default.
-    text = subprocess.check_output([program, *command, "--help"], env={}, encoding="utf-8")
+    # No variable is inherited, because a help text shows HEADRACE_NODE as a default.
+    env = {"VIRTUAL_ENV": VIRTUAL_ENV}
+    text = subprocess.check_output([program, *command, "--help"], env=env, encoding="utf-8")
     texts = {command: text}
     if text.startswith(f"usage: {title(command)} COMMAND "):
         for name in re.findall(r"^  ([a-z][\w-]*)  ", text, re.M):

@@ -1,0 +1,90 @@
+"""The connection between the parent and one child, which carries lines of text.
+
+The parent's first line is the child's `Assignment`. The other lines begin with one of the words
+below.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import dataclasses
+import json
+import socket
+from typing import Any
+
+# From the parent:
+STOP = "stop"  # Take no more jobs, and exit when the running jobs have finished.
+INTERRUPT = "interrupt"  # Tell the running jobs to stop, and exit soon in any case.
+# From the child:
+READY = "ready"  # The child takes jobs.
+STOPPING = "stopping"  # The child wants to exit, and asks for STOP.
+WAITING = "waiting"  # The child takes no more jobs, and all its running jobs wait for other jobs.
+TIME_LIMIT = "time_limit"  # Followed by a job's ID and topic. The child's node sends this line.
+
+
+@dataclasses.dataclass(frozen=True)
+class Assignment:
+    """Everything that a child needs to know. It has secrets, so it is not on the command line."""
+
+    app: str
+    path: list[str]
+    argv: list[str]
+    node_keywords: dict[str, Any]
+    threads: int
+    async_jobs: int
+    max_jobs: int | None
+    drain: float
+    log_level: str | None
+    node_key: str = ""
+
+    def to_line(self) -> str:
+        return json.dumps(dataclasses.asdict(self))
+
+    @classmethod
+    def from_line(cls, line: str) -> Assignment:
+        return cls(**json.loads(line))
+
+
+class Channel:
+    """One end of the connection."""
+
+    def __init__(self, connection: socket.socket) -> None:
+        self.is_open = True
+        self._socket = connection
+        self._received = b""
+
+    def fileno(self) -> int:
+        return self._socket.fileno()
+
+    def send(self, line: str) -> None:
+        """Has no effect if the other process has ended."""
+        with contextlib.suppress(ConnectionError):
+            self._socket.sendall(line.encode() + b"\n", socket.MSG_NOSIGNAL)
+
+    def receive(self) -> list[str]:
+        """Returns the lines that have arrived, without waiting."""
+        while self._read(socket.MSG_DONTWAIT):
+            pass
+        *lines, self._received = self._received.split(b"\n")
+        return [line.decode() for line in lines]
+
+    def wait_for_line(self) -> str:
+        while b"\n" not in self._received:
+            if not self._read(0):
+                raise EOFError("the other process has ended")
+        line, _, self._received = self._received.partition(b"\n")
+        return line.decode()
+
+    def close(self) -> None:
+        self._socket.close()
+
+    def _read(self, flags: int) -> bool:
+        try:
+            data = self._socket.recv(65536, flags)
+        except BlockingIOError:
+            return False
+        except ConnectionError:
+            data = b""
+        self._received += data
+        self.is_open = bool(data)
+        return self.is_open

@@ -1,0 +1,120 @@
+"""The parent process, from its command line to its exit code."""
+
+from __future__ import annotations
+
+import json
+import signal
+import sys
+import traceback
+from urllib.parse import parse_qs, urlsplit
+
+from .. import _log
+from .._app import App
+from .._headrace import Error, Invalid, Node
+from . import logs
+from .channel import Assignment
+from .errors import UsageError, WorkerError
+from .loading import load_app
+from .nodes import open_node
+from .options import Options, is_postgresql, parse
+from .signals import Signals
+from .supervisor import Supervisor
+
+
+def main(argv: list[str]) -> int:
+    """Runs `headrace worker` with these arguments on the main thread, and returns the exit code."""
+    try:
+        options = parse(argv)
+        app = _load(options)
+        logs.configure(options.log_level)
+        _run(options, app)
+    except (UsageError, Invalid) as error:
+        print(f"headrace worker: {error}; see: headrace worker --help", file=sys.stderr)
+        return 2
+    except (WorkerError, Error) as error:
+        print(f"headrace worker: {error}", file=sys.stderr)
+        return 1
+    except KeyboardInterrupt:  # No job has started yet.
+        return 128 + signal.SIGINT
+    return 0
+
+
+def _load(options: Options) -> App:
+    try:
+        return load_app(options.app)
+    except WorkerError:
+        raise
+    except Exception:
+        traceback.print_exc()
+        raise WorkerError(f"cannot import {options.app}; see the traceback above") from None
+
+
+def _run(options: Options, app: App) -> None:
+    node, child_keywords = open_node(options, app)
+    assignment = Assignment(
+        app=options.app,
+        path=[str(folder) for folder in sys.path],
+        argv=sys.argv,
+        node_keywords=child_keywords,
+        threads=options.threads,
+        async_jobs=options.async_jobs,
+        max_jobs=options.max_jobs,
+        drain=options.drain,
+        log_level=options.log_level,
+    )
+    with Signals(signal.SIGCHLD) as signals, node:
+        _create_queues(options, app, node)
+        app.declare_schedules(node)
+        _start_relays(options, node)
+        endpoint = node.endpoint if options.data is not None else child_keywords["join"][0]
+        supervisor = Supervisor(assignment, options.processes, node.name, signals)
+        supervisor.run(on_ready=lambda: _announce(options, app, node, endpoint))
+    _log.info("worker.stopped", "the worker has stopped")
+
+
+def _create_queues(options: Options, app: App, node: Node) -> None:
+    """Creates the missing queues that a task or --queues names, because a job needs its queue."""
+    named = {task.options.get("queue") or "default" for task in app.tasks.values()}
+    named = named.union(options.queues) - {"default"}
+    for name in sorted(named - set(node.queues)) if named else ():
+        node.queues[name].set()
+        _log.info("worker.queue_created", "created the queue %s with the default options", name)
+
+
+def _start_relays(options: Options, node: Node) -> None:
+    for url in options.database:
+        if not is_postgresql(url):
+            node.relay(url)
+            continue
+        node.relay(url, password_file=options.database_password_file)
+        parts = urlsplit(url)
+        if parts.password or "password" in parse_qs(parts.query):
+            _log.warning(
+                "worker.password_in_arguments",
+                "a --database URL holds a password, which every user of this machine can see with "
+                "`ps`; remove the password from the URL, and pass --database-password-file FILE",
+            )
+
+
+def _announce(options: Options, app: App, node: Node, endpoint: str) -> None:
+    tasks = sorted(app.tasks)
+    place = f"has joined {endpoint}"
+    if options.data is not None:
+        place = f"stores jobs in {options.data} and listens on {endpoint}"
+    sizes = f"processes: {options.processes}"
+    if not all(task.is_async for task in app.tasks.values()):
+        sizes += f", threads: {options.threads}"
+    if any(task.is_async for task in app.tasks.values()):
+        sizes += f", async jobs: {options.async_jobs}"
+    if options.queues:
+        sizes += f", queues: {','.join(options.queues)}"
+    _log.info(
+        "worker.ready",
+        "the worker is ready and %s (%s); tasks: %s",
+        place,
+        sizes,
+        ", ".join(tasks),
+    )
+    if options.json:
+        ready = {"name": node.name, "id": node.id, "data": options.data, "listen": node.endpoint}
+        print(json.dumps(ready | {"tasks": tasks}), flush=True)

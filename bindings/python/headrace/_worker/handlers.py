@@ -1,0 +1,101 @@
+"""The job handlers of a child, which call the tasks.
+
+Logging and counting are separate layers, so that a job pays only for those in use.
+"""
+
+from __future__ import annotations
+
+import itertools
+import logging
+import time
+from collections.abc import Awaitable, Callable, Iterable
+from typing import Any
+
+from .. import _log
+from .._headrace import RunningJob
+from .._outcome import HandBack
+from .._task import Task
+
+Handler = Callable[[RunningJob], object]
+AsyncHandler = Callable[[RunningJob], Awaitable[object]]
+
+
+class JobBudget:
+    """Lets `most` jobs start, on any threads. Calls `on_spent` at the last job and after it."""
+
+    def __init__(self, most: int, on_spent: Callable[[], None]) -> None:
+        self._most = most
+        self._on_spent = on_spent
+        self._numbers = itertools.count(1)
+
+    def spend(self) -> None:
+        number = next(self._numbers)
+        if number >= self._most:
+            self._on_spent()
+        if number > self._most:  # The node had passed this job on before the consumer stopped.
+            raise HandBack("its process has reached --max-jobs, so another process runs the job")
+
+
+def thread_handler(tasks: Iterable[Task[Any, Any]], budget: JobBudget | None) -> Handler:
+    runners = {task.topic: task.run_job for task in tasks}
+
+    def run(job: RunningJob) -> object:
+        return runners[job.topic](job)
+
+    def run_logged(job: RunningJob) -> object:
+        with _JobLog(job):
+            return run(job)
+
+    handler = run_logged if _logs_jobs() else run
+    return handler if budget is None else _counted(handler, budget)
+
+
+def async_handler(tasks: Iterable[Task[Any, Any]], budget: JobBudget | None) -> AsyncHandler:
+    runners = {task.topic: task.arun_job for task in tasks}
+    logs_jobs = _logs_jobs()
+
+    async def run(job: RunningJob) -> object:
+        if budget is not None:
+            budget.spend()
+        if not logs_jobs:
+            return await runners[job.topic](job)
+        with _JobLog(job):
+            return await runners[job.topic](job)
+
+    return run
+
+
+def _counted(handler: Handler, budget: JobBudget) -> Handler:
+    def run(job: RunningJob) -> object:
+        budget.spend()
+        return handler(job)
+
+    return run
+
+
+def _logs_jobs() -> bool:
+    return logging.getLogger("headrace").isEnabledFor(logging.INFO)
+
+
+class _JobLog:
+    """Logs the start and the end of an attempt. The node logs the traceback of a failure."""
+
+    def __init__(self, job: RunningJob) -> None:
+        self._job = job
+        self._started = time.monotonic()
+
+    def __enter__(self) -> None:
+        job = self._job
+        _log.info(
+            "worker.job_started", "job %s at %s started, attempt %d", job.id, job.topic, job.attempt
+        )
+
+    def __exit__(self, error: type[BaseException] | None, *_: object) -> None:
+        _log.info(
+            "worker.job_ended",
+            "job %s at %s %s after %.3fs",
+            self._job.id,
+            self._job.topic,
+            "returned" if error is None else f"raised {error.__name__}",
+            time.monotonic() - self._started,
+        )

@@ -1,0 +1,126 @@
+"""Opens the parent's node, which stores the jobs or joins the node that does."""
+
+from __future__ import annotations
+
+import os
+import re
+from typing import Any
+
+from .._app import App
+from .._connect import connect
+from .._headrace import InUse, Node, Timeout, Unreachable, _options_to_join
+from .errors import UsageError, WorkerError
+from .options import Options
+
+_DEFAULT_ENDPOINT = "tcp://127.0.0.1:7420"
+_LOOPBACK = re.compile(r"(tcp://)?(localhost|127(\.\d+){3}|\[::1\]):\d+")
+_QUEUES_TAG = "headrace.queues"  # kQueuesTag in core/queue/queue_spec.h
+_JOIN_WITHIN = 30.0
+
+
+def open_node(options: Options, app: App) -> tuple[Node, dict[str, Any]]:
+    """Returns the parent's node, and the keywords for the node of each child."""
+    endpoint = options.node or app.node or os.environ.get("HEADRACE_NODE") or _DEFAULT_ENDPOINT
+    cluster = options.cluster or app.connect_options.get("cluster")
+    return (_join if options.data is None else _open_store)(options, endpoint, cluster)
+
+
+def _join(options: Options, endpoint: str, cluster: str | None) -> tuple[Node, dict[str, Any]]:
+    try:
+        keywords = _options_to_join(endpoint, **_shared_keywords(options), **_own_keywords(options))
+    except (Unreachable, Timeout) as error:
+        raise WorkerError(
+            f"no node answers at {endpoint}; pass --data DIR to store the jobs in this worker, "
+            f"start a daemon with `headrace node`, or name a running node with --node ({error})"
+        ) from None
+    if cluster not in (None, keywords["cluster"]):
+        raise WorkerError(
+            f"the node at {endpoint} belongs to the cluster {keywords['cluster']!r}, not "
+            f"{cluster!r}; check --node and --cluster"
+        )
+    _check_release(options, endpoint)
+    node = Node(**keywords)
+    try:
+        node.wait_ready(_JOIN_WITHIN)
+    except Timeout:
+        node.close()
+        raise WorkerError(
+            f"the node at {endpoint} cannot reach this worker at {node.endpoint}; check the "
+            "firewall, or choose another address with --listen or --lan"
+        ) from None
+    if keywords.get("listen"):
+        keywords["listen"] = re.sub(r":\d+$", ":*", keywords["listen"])
+    return node, keywords
+
+
+def _check_release(options: Options, endpoint: str) -> None:
+    """Refuses a node of release 0.1 or 0.2, which would dispatch the jobs of only one task."""
+    with connect(endpoint, **_link_keywords(options)) as client:
+        try:
+            client.metrics()
+        except Unreachable:
+            client.members()  # This raises if the node has just stopped.
+            raise WorkerError(
+                f"the node at {endpoint} runs release 0.1 or 0.2, which cannot serve this worker; "
+                "upgrade that node first"
+            ) from None
+
+
+def _open_store(
+    options: Options, client_endpoint: str, cluster: str | None
+) -> tuple[Node, dict[str, Any]]:
+    shared = _shared_keywords(options)
+    keywords = shared | _own_keywords(options)
+    keywords |= {"listen": _listen_endpoint(options, client_endpoint), "private": True}
+    try:
+        node = Node(data=options.data, cluster=cluster or "default", **keywords)
+    except InUse as error:
+        raise WorkerError(
+            f"{error}; to add a worker to a running daemon or worker, leave out --data"
+        ) from None
+    try:
+        return node, _options_to_join(node.endpoint, **shared)
+    except BaseException:
+        node.close()
+        raise
+
+
+def _listen_endpoint(options: Options, client_endpoint: str) -> str:
+    if options.listen is not None:
+        if options.lan and not re.match(r"(tcp://)?(\*|0\.0\.0\.0|\[::\]):", options.listen):
+            raise UsageError(
+                f"--lan listens on all interfaces, but --listen names only {options.listen}; "
+                "leave out --lan, or pass --listen 'tcp://*:PORT'"
+            )
+        return options.listen
+    endpoint = client_endpoint if _LOOPBACK.fullmatch(client_endpoint) else _DEFAULT_ENDPOINT
+    address, _, port = endpoint.removeprefix("tcp://").rpartition(":")
+    return f"tcp://{'*' if options.lan else address}:{port}"
+
+
+def _link_keywords(options: Options) -> dict[str, Any]:
+    return {
+        "credential": options.credential,
+        "migrate": options.migrate,
+        "insecure": options.insecure,
+    }
+
+
+def _shared_keywords(options: Options) -> dict[str, Any]:
+    """Returns the keywords that the parent and the children have in common."""
+    pairs = (tag.partition("=") for tag in options.tag)
+    tags = {key: text if sign else "true" for key, sign, text in pairs}
+    if options.queues:
+        tags[_QUEUES_TAG] = ",".join(options.queues)
+    return _link_keywords(options) | {"tags": tags, "beacon": not options.no_beacon}
+
+
+def _own_keywords(options: Options) -> dict[str, Any]:
+    return {
+        "name": options.name,
+        "listen": options.listen,
+        "lan": options.lan,
+        "join": options.join,
+        "private": options.private,
+        "allow_users": options.allow_user,
+    }

@@ -1,0 +1,230 @@
+"""The command line of the worker."""
+
+from __future__ import annotations
+
+import argparse
+import os
+import re
+from collections.abc import Callable
+from dataclasses import dataclass
+from functools import partial
+from typing import NoReturn
+
+from .._headrace import Invalid, __version__, _parse_duration
+from .errors import UsageError
+
+_MOST_AT_ONCE = 1024  # The limit for the slots of a consumer.
+_SUMMARY = """\
+Run the tasks of a Python application until SIGINT or SIGTERM. MODULE:APP names a headrace.App,
+such as shop.tasks:app. With --data, the worker stores the jobs. Otherwise it joins a running node.
+"""
+
+
+@dataclass(frozen=True)
+class Options:
+    """The parsed command line. `_parser()` describes each field."""
+
+    app: str
+    processes: int
+    threads: int
+    async_jobs: int
+    queues: list[str]
+    max_jobs: int | None
+    drain: float
+    log_level: str | None
+    node: str | None
+    data: str | None
+    database: list[str]
+    database_password_file: str | None
+    name: str | None
+    listen: str | None
+    lan: bool
+    join: list[str]
+    cluster: str | None
+    no_beacon: bool
+    tag: list[str]
+    credential: str | None
+    migrate: bool
+    insecure: bool
+    private: bool
+    allow_user: list[str]
+    json: bool
+
+
+class _Parser(argparse.ArgumentParser):
+    def error(self, message: str) -> NoReturn:
+        raise UsageError(message)
+
+
+def parse(argv: list[str]) -> Options:
+    """Raises `UsageError`, or `SystemExit` after it has printed the help or the version."""
+    given, unknown = _parser().parse_known_args(argv)
+    if unknown:
+        # The text after `=` may be a password.
+        raise UsageError(f"unknown option or argument {unknown[0].partition('=')[0]!r}")
+    if given.app is None:
+        raise UsageError("MODULE:APP is missing; name your headrace.App, such as shop.tasks:app")
+    options = Options(**vars(given))
+    if options.data is not None and options.node is not None:
+        raise UsageError(
+            "--data stores the jobs in this worker, but --node takes them from another node; "
+            "leave out one of them, or join a cluster with --data and --join"
+        )
+    if options.database_password_file is not None and not any(map(is_postgresql, options.database)):
+        raise UsageError("--database-password-file needs a PostgreSQL URL in --database")
+    return options
+
+
+def is_postgresql(url: str) -> bool:
+    return url.startswith("postgres")
+
+
+def _parser() -> _Parser:
+    parser = _Parser(
+        prog="headrace worker",
+        usage="%(prog)s MODULE:APP [OPTION...]",
+        description=_SUMMARY,
+        formatter_class=partial(argparse.RawDescriptionHelpFormatter, width=100),
+        add_help=False,
+        allow_abbrev=False,
+    )
+    parser.add_argument("app", nargs="?", help=argparse.SUPPRESS)
+    _add_job_options(parser)
+    _add_node_options(parser)
+    add = parser.add_argument
+    add("--json", action="store_true", help="When ready, print the node and its tasks as JSON.")
+    add("--help", action="help", help="Print this text.")
+    add("-h", action="help", help=argparse.SUPPRESS)
+    add("--version", action="version", version=f"headrace {__version__}", help="Print the version.")
+    return parser
+
+
+def _add_job_options(parser: _Parser) -> None:
+    add = parser.add_argument
+    add(
+        "--processes",
+        type=_count(_MOST_AT_ONCE),
+        default=len(os.sched_getaffinity(0)),
+        metavar="N",
+        help="Processes that run jobs. Default: one for each core.",
+    )
+    add(
+        "--threads",
+        type=_count(_MOST_AT_ONCE),
+        default=1,
+        metavar="N",
+        help="Jobs of plain functions that each process runs at once. Default: 1.",
+    )
+    add(
+        "--async-jobs",
+        type=_count(_MOST_AT_ONCE),
+        default=100,
+        metavar="N",
+        help="Jobs of async functions that each process runs at once. Default: 100.",
+    )
+    add(
+        "--queues",
+        type=_names,
+        action="extend",
+        default=[],
+        metavar="A,B",
+        help="Take jobs only from these queues. Default: all queues.",
+    )
+    add(
+        "--max-jobs",
+        type=_count(10**12),
+        metavar="N",
+        help="Replace each process after this many jobs. Default: never.",
+    )
+    add(
+        "--drain",
+        type=_duration,
+        default=30.0,
+        metavar="DURATION",
+        help="How long running jobs may continue after SIGINT or SIGTERM, or after another job in "
+        "their process has exceeded its time limit. Default: 30s.",
+    )
+    add(
+        "--log-level",
+        type=str.upper,
+        choices=["DEBUG", "INFO", "WARNING", "ERROR"],
+        metavar="LEVEL",
+        help="debug, info (default), warning or error. From warning on, the start and the end of "
+        "a job are not logged.",
+    )
+
+
+def _add_node_options(parser: _Parser) -> None:
+    add = parser.add_argument
+    flag = partial(add, action="store_true")
+    repeated = partial(add, action="append", default=[])
+    add(
+        "--node",
+        metavar="ENDPOINT",
+        help="The node to join. Default: the app's node, $HEADRACE_NODE or tcp://127.0.0.1:7420.",
+    )
+    add("--data", type=_path, metavar="DIR", help="Store the jobs here, so no daemon is needed.")
+    repeated("--database", metavar="URL", help="Relay an outbox: sqlite:FILE or postgresql://...")
+    add(
+        "--database-password-file",
+        metavar="FILE",
+        help="Read the password for each PostgreSQL URL of --database from FILE.",
+    )
+    add("--name", help="Display name. The processes are called NAME-1, NAME-2 and so on.")
+    add(
+        "--listen",
+        metavar="ENDPOINT",
+        help="The address to listen on. Default: with --data, where the app's clients connect, and "
+        "otherwise as the joined node does.",
+    )
+    flag("--lan", help="Listen on all interfaces, and discover nodes on the LAN.")
+    repeated("--join", metavar="ENDPOINT", help="Join the cluster through this node too.")
+    add("--cluster", metavar="NAME", help='Default: the joined node\'s cluster, or "default".')
+    flag("--no-beacon", help="Turn discovery off.")
+    repeated("--tag", metavar="KEY=TEXT", help="A label by which queues select nodes.")
+    add("--credential", type=_credential, metavar="FILE", help="Use this credential.")
+    flag("--migrate", help="Also connect to plain-text nodes, during an upgrade.")
+    flag("--insecure", help="Allow plain text on the network, with no authentication.")
+    flag(
+        "--private", help="Refuse the other users of this machine, except root. --data implies it."
+    )
+    repeated("--allow-user", metavar="NAME", help="Like --private, but admit this user.")
+
+
+def _count(most: int) -> Callable[[str], int]:
+    def read(text: str) -> int:
+        if not text.isdecimal() or not 1 <= int(text) <= most:
+            raise argparse.ArgumentTypeError(f"{text!r} is not a number between 1 and {most}")
+        return int(text)
+
+    return read
+
+
+def _duration(text: str) -> float:
+    try:
+        return _parse_duration(text)
+    except Invalid as error:
+        raise argparse.ArgumentTypeError(str(error)) from None
+
+
+def _names(text: str) -> list[str]:
+    names = re.findall(r"[^,\s]+", text)
+    if not names:
+        raise argparse.ArgumentTypeError("name at least one queue")
+    return names
+
+
+def _path(text: str) -> str:
+    """Refuses an empty path, which is probably an unset shell variable."""
+    if not text.strip():
+        raise argparse.ArgumentTypeError("the path is empty")
+    return text
+
+
+def _credential(text: str) -> str:
+    if text.lstrip().startswith("hrc1_"):
+        raise argparse.ArgumentTypeError(
+            "give the path of a file, not the credential's text, because other users can read a "
+            "command line; $HEADRACE_CREDENTIAL accepts the text"
+        )
+    return _path(text)

@@ -1,0 +1,153 @@
+"""Keeps the child processes running, and shuts them down at a signal."""
+
+from __future__ import annotations
+
+import itertools
+import math
+import selectors
+import signal
+import time
+from collections.abc import Callable
+
+from .. import _log
+from .channel import Assignment
+from .errors import WorkerError
+from .process import Identity, Process
+from .signals import Signals
+
+_START_ATTEMPTS = 5
+_FIRST_PAUSE = 0.25  # Doubles after each failed start.
+
+
+class Supervisor:
+    """Runs `size` children, whose nodes are called `name-1`, `name-2` and so on."""
+
+    def __init__(self, assignment: Assignment, size: int, name: str, signals: Signals) -> None:
+        self._assignment = assignment
+        self._size = size
+        self._signals = signals
+        self._children: list[Process] = []
+        self._new_identities = (Identity(f"{name}-{number}") for number in itertools.count(1))
+        self._free_identities: list[Identity] = []
+        self._was_ready = False
+        self._failed_starts = 0
+        self._start_at = 0.0
+        self._signals_handled = 0
+        self._failure: str | None = None
+
+    def run(self, on_ready: Callable[[], None]) -> None:
+        """Returns when all children have ended. Raises `WorkerError` if they cannot start."""
+        try:
+            while True:
+                self._handle_signals()
+                self._advance_children()
+                if self._is_stopping and not self._children:
+                    break
+                self._start_children()
+                ready = sum(child.is_ready for child in self._children)
+                if ready >= self._size and not self._was_ready:
+                    self._was_ready = True
+                    on_ready()
+                self._wait()
+        finally:
+            for child in self._children:
+                child.kill()
+                child.join()
+        if self._failure is not None:
+            raise WorkerError(self._failure)
+
+    @property
+    def _is_stopping(self) -> bool:
+        return self._signals_handled > 0 or self._failure is not None
+
+    @property
+    def _vacancies(self) -> int:
+        working = sum(not child.is_waiting for child in self._children)
+        return 0 if self._is_stopping else self._size - working
+
+    def _handle_signals(self) -> None:
+        while self._signals_handled < self._signals.stops:
+            self._signals_handled += 1
+            step = min(self._signals_handled, 3)
+            for child in self._children:
+                (child.stop, child.interrupt, child.kill)[step - 1]()
+            if step == 1:
+                _log.info(
+                    "worker.stopping",
+                    "stopping; running jobs have %gs to finish, and a second signal interrupts them",
+                    self._assignment.drain,
+                )
+
+    def _advance_children(self) -> None:
+        for child in self._children.copy():
+            was_ready = child.is_ready
+            code = child.advance()
+            if child.is_ready and not was_ready:
+                self._failed_starts = 0
+            if code is not None:
+                self._children.remove(child)
+                self._free_identities.append(child.identity)
+                self._note_end(child, code)
+
+    def _note_end(self, child: Process, code: int) -> None:
+        if child.end_is_expected or (child.is_ready and code == 0 and child.was_stopped):
+            return
+        how = f"exited with code {code}" if code >= 0 else f"was killed by {_signal_name(-code)}"
+        if not child.is_ready:
+            # An error at the first start is in the application, so another attempt would not help.
+            self._note_failed_start(f"process {child.pid} {how}", code >= 0 and not self._was_ready)
+            return
+        _log.warning(
+            "worker.process_died",
+            "process %d %s; its running jobs are requeued%s",
+            child.pid,
+            how,
+            "" if self._is_stopping else ", and a new process replaces it",
+        )
+
+    def _note_failed_start(self, what: str, is_final: bool) -> None:
+        if self._is_stopping:
+            return
+        self._failed_starts += 1
+        if is_final or self._failed_starts >= _START_ATTEMPTS:
+            self._failure = f"cannot start a process for {self._assignment.app}: {what}"
+            for child in self._children:
+                child.stop()
+            return
+        pause = _FIRST_PAUSE * 2 ** (self._failed_starts - 1)
+        self._start_at = time.monotonic() + pause
+        _log.warning(
+            "worker.start_failed", "%s before it was ready; trying again in %gs", what, pause
+        )
+
+    def _start_children(self) -> None:
+        while self._vacancies > 0 and time.monotonic() >= self._start_at:
+            if not self._free_identities:
+                self._free_identities.append(next(self._new_identities))
+            try:
+                self._children.append(Process(self._assignment, self._free_identities[-1]))
+            except OSError as error:
+                self._note_failed_start(f"a new process failed ({error})", is_final=False)
+            else:
+                self._free_identities.pop()
+
+    def _wait(self) -> None:
+        if self._is_stopping and not self._children:
+            return
+        until = min((child.deadline for child in self._children), default=math.inf)
+        if self._vacancies > 0:
+            until = min(until, self._start_at)
+        with selectors.PollSelector() as selector:
+            selector.register(self._signals, selectors.EVENT_READ)
+            for child in self._children:
+                if child.channel.is_open:
+                    selector.register(child.channel, selectors.EVENT_READ)
+            selector.select(min(until - time.monotonic(), 3600))
+        self._signals.clear()
+
+
+def _signal_name(number: int) -> str:
+    try:
+        return signal.Signals(number).name
+    except ValueError:
+        return f"signal {number}"
