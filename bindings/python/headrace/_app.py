@@ -9,6 +9,7 @@ from types import MappingProxyType
 from typing import TYPE_CHECKING, Any, ClassVar, ParamSpec, Protocol, TypeVar, overload
 
 from . import _headrace
+from ._connect import connect
 from ._headrace import Invalid, Node, RunningJob
 from ._hooks import Hook
 from ._job_context import running
@@ -66,8 +67,8 @@ class App:
 
     name: str
     """The prefix of the tasks' topics."""
-    node: str | None
-    """The endpoint that was passed to the constructor."""
+    endpoint: str | None
+    """The `node` that was passed to the constructor."""
     table: str
     """The outbox table that `db=` uses."""
     connect_options: Mapping[str, Any]
@@ -89,7 +90,7 @@ class App:
     ) -> None:
         _check_topic(name, "the app's name")
         self.name = name
-        self.node = node
+        self.endpoint = node
         self.table = table
         options = {
             "cluster": cluster,
@@ -167,10 +168,8 @@ class App:
         if App._interceptor is not None:
             return App._interceptor.node()
         if (client := self._clients.get(None)) is None:
-            from . import connect  # noqa: PLC0415 - the package imports this module
-
             # setdefault() picks one client if threads race. A lock could be held during a fork.
-            created = connect(self.node, **self.connect_options)
+            created = connect(self.endpoint, **self.connect_options)
             client = self._clients.setdefault(None, created)
             if client is not created:
                 created.close()
@@ -262,7 +261,7 @@ class App:
         if db is None and not now and (current := running.get()) is not None:
             job, app = current
             # An app with an endpoint of its own may belong to another cluster.
-            if self.node in (None, app.node):
+            if self.endpoint in (None, app.endpoint):
                 parent = job
         if App._interceptor is not None:
             return App._interceptor.route(self, db, parent)

@@ -1,18 +1,14 @@
-"""The `contextvars` context of a task's job, which tells `current_job()` what is running."""
+"""Tells a task which job it runs, through the job's `contextvars` context."""
 
 from __future__ import annotations
 
-from collections.abc import Coroutine, Generator
-from contextvars import Context, ContextVar
-from types import coroutine
-from typing import TYPE_CHECKING, Any, TypeVar
+from contextvars import ContextVar
+from typing import TYPE_CHECKING
 
 from ._headrace import NotFound, RunningJob
 
 if TYPE_CHECKING:
     from ._app import App
-
-T = TypeVar("T")
 
 running: ContextVar[tuple[RunningJob, App] | None] = ContextVar("headrace_job", default=None)
 """The job that runs in this context, and the app of its task."""
@@ -32,25 +28,3 @@ def current_job() -> RunningJob:
             "headrace_app.run_all()"
         )
     return current[0]
-
-
-@coroutine
-def in_fresh_context(body: Coroutine[Any, Any, T]) -> Generator[Any, Any, T]:
-    """Awaits `body` in an empty context.
-
-    A new asyncio task would do the same, but would cost each job two more iterations of the loop.
-    """
-    run = Context().run
-    try:
-        awaited = run(body.send, None)
-        while True:
-            thrown, sent = None, None
-            try:
-                sent = yield awaited
-            except BaseException as error:
-                thrown = error
-            # Outside the `except` block, so that later exceptions do not get it as their context.
-            awaited = run(body.send, sent) if thrown is None else run(body.throw, thrown)
-    except StopIteration as end:
-        result: T = end.value
-        return result

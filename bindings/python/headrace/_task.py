@@ -10,7 +10,7 @@ from types import CoroutineType, MappingProxyType
 from typing import TYPE_CHECKING, Any, Generic, ParamSpec, TypeVar, overload
 
 from ._headrace import Invalid, RunningJob
-from ._job_context import in_fresh_context, running
+from ._job_context import running
 from ._outcome import Cancel
 from ._task_handle import TaskHandle
 from ._task_options import USING_KEYWORDS, check_keywords, merge_job_options
@@ -160,9 +160,11 @@ class Task(Generic[P, R]):
         return Context().run(self._call_in_hooks if self.app._job_hooks else self._call, job)
 
     async def arun_job(self, job: RunningJob) -> Any:
-        """The form of `run_job()` for a task that is async."""
-        call = self._acall_in_hooks if self.app._job_hooks else self._acall
-        return await in_fresh_context(call(job))
+        """The form of `run_job()` for an async task, and a handler for `aio.Node.consume()`.
+
+        It uses the caller's context, because an async consumer starts each job in an empty one.
+        """
+        return await (self._acall_in_hooks if self.app._job_hooks else self._acall)(job)
 
     def _route(self) -> Route:
         return self.app._route(self._db, self._now)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any, Protocol
 
-from ._headrace import Invalid, JobHandle, RunningJob, Timeout
+from ._headrace import Invalid, JobHandle, RunningJob
 from ._job_context import running
 from ._types import Seconds
 
@@ -25,12 +25,6 @@ class JobRef(Protocol):
     async def ainfo(self, timeout: Seconds) -> TaskInfo: ...
 
 
-def to_seconds(timeout: Seconds | None) -> float | None:
-    if timeout is None or isinstance(timeout, int | float):
-        return timeout
-    return timeout.total_seconds()
-
-
 class StoredJob:
     """A job in the store of a node."""
 
@@ -44,13 +38,10 @@ class StoredJob:
         return self._find().result(timeout)
 
     async def aresult(self, timeout: Seconds | None) -> Any:
-        import asyncio  # noqa: PLC0415 - slow to import
+        from .aio._calls import blocking  # noqa: PLC0415 - asyncio is slow to import
+        from .aio._waits import job_result  # noqa: PLC0415
 
-        handle = self._handle or await asyncio.to_thread(self._find)
-        try:
-            return await asyncio.wait_for(asyncio.wrap_future(handle.future()), to_seconds(timeout))
-        except asyncio.TimeoutError:
-            raise Timeout(f"job {self.id} has not finished within {timeout} s") from None
+        return await job_result(self._handle or await blocking(self._find), timeout)
 
     def info(self, timeout: Seconds) -> TaskInfo:
         from ._task_info import task_info  # noqa: PLC0415 - dataclasses is slow to import
@@ -58,9 +49,10 @@ class StoredJob:
         return task_info(self._app.client.jobs.get(self.id, timeout))
 
     async def ainfo(self, timeout: Seconds) -> TaskInfo:
-        import asyncio  # noqa: PLC0415 - slow to import
+        from ._task_info import task_info  # noqa: PLC0415 - dataclasses is slow to import
+        from .aio._jobs import Jobs  # noqa: PLC0415
 
-        return await asyncio.to_thread(self.info, timeout)
+        return task_info(await Jobs(self._app.client.jobs).get(self.id, timeout))
 
     def _find(self) -> JobHandle:
         if self._handle is None:

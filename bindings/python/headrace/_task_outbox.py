@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import time
 from contextlib import suppress
+from datetime import timedelta
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
@@ -12,7 +13,7 @@ from ._connections import _is_async, run, run_async
 from ._headrace import Error, Invalid, JobFailed, NotFound, Timeout, Unreachable
 from ._outbox_row import Row, make_row
 from ._task_info import TaskInfo
-from ._task_jobs import JobRef, StoredJob, to_seconds
+from ._task_jobs import JobRef, StoredJob
 from ._task_routes import Options, Route
 from ._types import Params, Seconds
 
@@ -83,11 +84,11 @@ class OutboxJob:
         return self._info(run(self._db, self._find_row), timeout)
 
     async def ainfo(self, timeout: Seconds) -> TaskInfo:
-        import asyncio  # noqa: PLC0415 - slow to import
+        from .aio._calls import blocking  # noqa: PLC0415 - asyncio is slow to import
 
         check_db(self._db, True, "info")
         row = await run_async(self._db, self._find_row)
-        return await asyncio.to_thread(self._info, row, timeout)
+        return await blocking(self._info, row, timeout)
 
     def result(self, timeout: Seconds | None) -> Any:
         wait = _Arrival(self.id, timeout)
@@ -98,8 +99,10 @@ class OutboxJob:
     async def aresult(self, timeout: Seconds | None) -> Any:
         import asyncio  # noqa: PLC0415 - slow to import
 
+        from .aio._calls import blocking  # noqa: PLC0415
+
         wait = _Arrival(self.id, timeout)
-        while (id := await asyncio.to_thread(self._arrived, await self._arow(wait))) is None:
+        while (id := await blocking(self._arrived, await self._arow(wait))) is None:
             await asyncio.sleep(wait.next_pause())
         return await StoredJob(self._app, id).aresult(wait.left())
 
@@ -150,7 +153,7 @@ class _Arrival:
 
     def __init__(self, id: str, timeout: Seconds | None) -> None:
         self._id = id
-        self._timeout = to_seconds(timeout)
+        self._timeout = timeout.total_seconds() if isinstance(timeout, timedelta) else timeout
         self._began = time.monotonic()
         self._pause = _FIRST_PAUSE
 

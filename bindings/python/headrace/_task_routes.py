@@ -44,22 +44,26 @@ class DirectRoute(Route):
         return StoredJob(self._app, handle.id, handle)
 
     async def aadd(self, topic: str, params: Params, options: Options) -> JobRef:
-        import asyncio  # noqa: PLC0415 - slow to import
+        from .aio._calls import without_thread  # noqa: PLC0415 - asyncio is slow to import
 
-        handle = await asyncio.wrap_future(self._app.client.jobs.submit(topic, params, **options))
+        jobs = self._app.client.jobs
+        handle = await without_thread(jobs._add_later, jobs.add, topic, params, **options)
         return StoredJob(self._app, handle.id, handle)
 
     def add_many(self, topic: str, calls: list[Params], options: Options) -> list[JobRef]:
-        if not calls:
-            return []
-        specs: list[Any] = [{"topic": topic, "params": params, **options} for params in calls]
-        handles = self._app.client.jobs.add_many(specs)
+        handles = self._app.client.jobs.add_many(_specs(topic, calls, options))
         return [StoredJob(self._app, handle.id, handle) for handle in handles]
 
     async def aadd_many(self, topic: str, calls: list[Params], options: Options) -> list[JobRef]:
-        import asyncio  # noqa: PLC0415 - slow to import
+        from .aio._calls import without_thread  # noqa: PLC0415 - asyncio is slow to import
 
-        return await asyncio.to_thread(self.add_many, topic, calls, options)
+        jobs, specs = self._app.client.jobs, _specs(topic, calls, options)
+        handles = await without_thread(jobs._add_many_later, jobs.add_many, specs)
+        return [StoredJob(self._app, handle.id, handle) for handle in handles]
+
+
+def _specs(topic: str, calls: list[Params], options: Options) -> list[Any]:
+    return [{"topic": topic, "params": params, **options} for params in calls]
 
 
 class FollowUpRoute(Route):

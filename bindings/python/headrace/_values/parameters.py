@@ -90,7 +90,7 @@ class Parameters:
                 raise
         return arguments
 
-    def decode(self, params: Mapping[str, Any]) -> tuple[tuple[Any, ...], dict[str, Any]]:
+    def decode_by_name(self, params: Mapping[str, Any]) -> dict[str, Any]:
         """Raises Mismatch. Every job passes through this method, so it avoids calls."""
         arguments = {}
         plain = self._plain
@@ -108,9 +108,13 @@ class Parameters:
                     raise
         if not arguments.keys() >= self._required:
             raise Mismatch(f"the job lacks the parameter {self._missing(arguments)}")
+        return arguments
+
+    def decode(self, params: Mapping[str, Any]) -> tuple[tuple[Any, ...], dict[str, Any]]:
+        """Returns the positional and the keyword arguments."""
+        arguments = self.decode_by_name(params)
         if self._takes_all_by_name:
             return (), arguments
-
         parameters = self._signature.parameters
         args = [arguments.pop(name, parameters[name].default) for name in self._positions]
         if self._more_positions is not None:

@@ -1,0 +1,177 @@
+"""A job in a test, and the stand-in for RunningJob that its task sees."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Callable, Mapping
+from datetime import datetime, timezone
+from typing import Any
+
+from .. import _headrace
+from .._headrace import Closed, Invalid
+from .._outbox_row import make_row
+from .._reports import Progress
+from .._task import Task
+from .._task_info import TaskInfo, to_json
+from .._types import JobState, Params, Seconds
+
+_native: Any = _headrace
+
+
+def as_stored(value: Any) -> Any:
+    """Returns a copy of a plain value, as it would come back from a store."""
+    if isinstance(value, dict):
+        return {key: as_stored(value[key]) for key in sorted(value)}
+    if isinstance(value, list | tuple):
+        return [as_stored(item) for item in value]
+    if isinstance(value, datetime):
+        return value.astimezone(timezone.utc)
+    return bytes(value) if isinstance(value, bytearray | memoryview) else value
+
+
+class QueuedJob:
+    """A job that was enqueued during a test."""
+
+    id: str
+    """The job's ID."""
+    topic: str
+    """The job's topic."""
+    task: Task[..., Any] | None
+    """The task, or `None` if a task has added the job for another program with `job.add()`."""
+    params: dict[str, Any]
+    """The arguments by name, in their stored form."""
+    options: dict[str, Any]
+    """The `JobOptions` from the decorator and from `using()`."""
+    state: JobState
+    """The job's state."""
+    attempts: int
+    """The number of failed attempts."""
+    error: str | None
+    """The error of the last failed attempt."""
+    progress: Progress | None
+    """The progress that the task reported last."""
+    log: list[str]
+    """The lines that the task passed to `job.log()`."""
+    kept: dict[str, Any]
+    """The checkpoints that the task saved."""
+    events: list[tuple[str, dict[str, Any]]]
+    """The topic and the parameters of each `job.publish()`, once the job has succeeded."""
+
+    def __init__(
+        self, topic: str, task: Task[..., Any] | None, params: Params, options: Mapping[str, Any]
+    ) -> None:
+        # A row of the outbox table has the same limits as a job, and its check needs no node.
+        row = make_row("job", topic, params, b"", {**options, "level": None})
+        self.id = row.id.replace("-", "").lower()
+        self.topic = topic
+        self.task = task
+        self.params = as_stored(params)
+        self.options = dict(options)
+        self.state = "QUEUED"
+        self.attempts = 0
+        self.error = None
+        self.progress = None
+        self.log = []
+        self.kept = {}
+        self.events = []
+        self._added = datetime.now(timezone.utc)
+        self._started: datetime | None = None
+        self._finished: datetime | None = None
+        self._deliveries = 0
+        self._generation = 0  # The number of jobs in the chain that led to this job.
+        self._result: Any = None
+        self._exception: BaseException | None = None
+
+    def __repr__(self) -> str:
+        return f"<headrace.testing.QueuedJob {self.topic} {self.params!r} {self.state}>"
+
+    @property
+    def arguments(self) -> dict[str, Any]:
+        """The arguments by name, as the task receives them. Defaults are left out."""
+        if self.task is None:
+            return self.params
+        return self.task._signature.resolve().decode_by_name(self.params)
+
+    @property
+    def result(self) -> Any:
+        """The result as a handle returns it. Raises `Invalid` unless the job has succeeded."""
+        if self.state != "SUCCEEDED" or self.task is None:
+            raise Invalid(f"the job at {self.topic} has no result, because it is {self.state}")
+        return self.task._signature.decode_result(as_stored(self._result))
+
+    def _info(self) -> TaskInfo:
+        return TaskInfo(
+            id=self.id,
+            state=self.state,
+            topic=self.topic,
+            result=to_json(self._result),
+            error=self.error,
+            attempt=self.attempts + (self.state == "ACTIVE"),
+            progress=self.progress,
+            added=self._added,
+            started=self._started,
+            finished=self._finished,
+        )
+
+
+class Attempt:
+    """Has the members of RunningJob, and collects what commits with the job's success."""
+
+    payload = memoryview(b"")
+    stopping = False
+    stop_reason = None
+
+    def __init__(self, job: QueuedJob, find_task: Callable[[str], Task[..., Any] | None]) -> None:
+        self.id = job.id
+        self.topic = job.topic
+        self.params = as_stored(job.params)
+        self.attempt = job.attempts + 1
+        self.deliveries = job._deliveries
+        self.added = job._added
+        self.key = job.options.get("key")
+        self.last_error = job.error
+        self._job = job
+        self._find_task = find_task
+        self._follow_ups: list[QueuedJob] = []
+        self._events: list[tuple[str, dict[str, Any]]] = []
+        self._is_over = False
+
+    @property
+    def kept(self) -> dict[str, Any]:
+        kept: dict[str, Any] = as_stored(self._live().kept)
+        return kept
+
+    def json(self) -> Any:
+        raise Invalid("the job of a task has no payload")
+
+    def progress(self, done: int, of: int | None = None) -> None:
+        self._live().progress = Progress(done, of, None)
+
+    def log(self, line: object) -> None:
+        self._live().log.append(str(line))
+
+    def keep(self, name: str, value: Any, timeout: Seconds = 5.0) -> bool:
+        _native._check_params({name: value})
+        self._live().kept[name] = as_stored(value)
+        return True
+
+    def publish(
+        self, topic: str, params: Params | None = None, payload: object = b"", **options: Any
+    ) -> str:
+        self._live()
+        _native._check_params(params)
+        self._events.append((topic, as_stored(dict(params or {}))))
+        return str(options.get("id") or os.urandom(16).hex())
+
+    def add(
+        self, topic: str, params: Params | None = None, payload: object = b"", **options: Any
+    ) -> str:
+        self._live()
+        job = QueuedJob(topic, self._find_task(topic), dict(params or {}), options)
+        self._follow_ups.append(job)
+        return job.id
+
+    def _live(self) -> QueuedJob:
+        if self._is_over:
+            raise Closed(f"this attempt at job {self.id} is over")
+        return self._job

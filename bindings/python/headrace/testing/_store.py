@@ -1,0 +1,135 @@
+"""The jobs of a test, and the rules by which their states change."""
+
+from __future__ import annotations
+
+import threading
+from collections.abc import Iterator
+from contextlib import contextmanager
+from datetime import datetime, timezone
+from typing import Any
+
+from .. import _headrace
+from .._app import App
+from .._headrace import Invalid, NotFound
+from .._outcome import Cancel, GiveUp, HandBack
+from .._task import Task
+from .._types import JobState
+from ._job import Attempt, QueuedJob, as_stored
+
+_native: Any = _headrace
+
+_DEFAULT_ATTEMPTS = 10
+# These two limits end a test whose jobs would go on for ever.
+_MOST_DELIVERIES = 1000
+_MOST_GENERATIONS = 1000
+
+
+class MemoryStore:
+    """Any thread may add jobs, because test clients of web frameworks use threads."""
+
+    def __init__(self) -> None:
+        self.apps: set[App] = set()
+        self._lock = threading.RLock()
+        self._jobs: dict[str, QueuedJob] = {}
+        self._queued: dict[str, QueuedJob] = {}
+        self._unique: dict[tuple[str, str], QueuedJob] = {}
+
+    def queued(self) -> list[QueuedJob]:
+        with self._lock:
+            return list(self._queued.values())
+
+    def next_runnable(self) -> QueuedJob | None:
+        with self._lock:
+            return next((job for job in self._queued.values() if job.task is not None), None)
+
+    def get(self, id: str) -> QueuedJob:
+        if id not in self._jobs:
+            raise NotFound(f"job {id} was not enqueued in this test")
+        return self._jobs[id]
+
+    def add(self, job: QueuedJob) -> QueuedJob:
+        """Returns `job`, or the earlier job that has its ID or holds its `unique` key."""
+        with self._lock:
+            if job.id in self._jobs:
+                return self._jobs[job.id]
+            if unique := job.options.get("unique"):
+                holder = self._unique.get((job.topic, unique))
+                if holder is not None and _holds_key(holder):
+                    return holder
+                self._unique[job.topic, unique] = job
+            self._jobs[job.id] = self._queued[job.id] = job
+            return job
+
+    @contextmanager
+    def attempt(self, job: QueuedJob, retry: bool) -> Iterator[Attempt]:
+        """Starts an attempt, and applies its outcome. The body calls `succeed()` or raises.
+
+        The body's exception passes only if the job has finished. Otherwise the job is queued again.
+        """
+        if job._generation >= _MOST_GENERATIONS:
+            raise Invalid(
+                f"tasks have enqueued each other {_MOST_GENERATIONS} times in a row, last "
+                f"{job.topic}; to run one job of an endless chain, call result() on its handle"
+            )
+        with self._lock:
+            del self._queued[job.id]
+            job.state = "ACTIVE"
+        job._started = datetime.now(timezone.utc)
+        job._deliveries += 1
+        attempt = Attempt(job, self._find_task)
+        try:
+            yield attempt
+        except BaseException as exception:
+            state = _state_after(job, exception, retry)
+            if state != "QUEUED":
+                job._exception = exception
+                _finish(job, state)
+                raise
+            with self._lock:
+                job.state = state
+                self._queued[job.id] = job
+        finally:
+            attempt._is_over = True
+
+    def succeed(self, attempt: Attempt, result: Any) -> None:
+        job = attempt._job
+        try:
+            _native._check_params({"result": result})
+        except Invalid as error:
+            raise Cancel(str(error).removeprefix("params.")) from None
+        job._result = as_stored(result)
+        job.events = attempt._events
+        _finish(job, "SUCCEEDED")
+        for follow_up in attempt._follow_ups:
+            follow_up._generation = job._generation + 1
+            self.add(follow_up)
+
+    def _find_task(self, topic: str) -> Task[..., Any] | None:
+        return next((app.tasks[topic] for app in list(self.apps) if topic in app.tasks), None)
+
+
+def _holds_key(job: QueuedJob) -> bool:
+    if job.options.get("unique_for"):
+        return True  # No time passes in a test.
+    until_started = job.options.get("unique_until") == "started"
+    return job._started is None if until_started else job._finished is None
+
+
+def _state_after(job: QueuedJob, exception: BaseException, retry: bool) -> JobState:
+    if isinstance(exception, HandBack) and job._deliveries < _MOST_DELIVERIES:
+        return "QUEUED"
+    job.error = f"{type(exception).__name__}: {exception}"
+    if isinstance(exception, Cancel):
+        return "ERROR"
+    job.attempts += 1
+    # Ctrl-C, pytest.fail() and a cancellation are not Exceptions, and end the test at once.
+    if not retry or isinstance(exception, GiveUp) or not isinstance(exception, Exception):
+        return "GIVEN_UP"
+    most = _native._row_options(job.options).get("max_attempts", _DEFAULT_ATTEMPTS)
+    is_last = job._deliveries >= _MOST_DELIVERIES or (most != "unlimited" and job.attempts >= most)
+    return "GIVEN_UP" if is_last else "QUEUED"
+
+
+def _finish(job: QueuedJob, state: JobState) -> None:
+    job.state = state
+    job._finished = datetime.now(timezone.utc)

@@ -1,0 +1,165 @@
+"""Takes the place of the node for all apps during a test."""
+
+from __future__ import annotations
+
+import asyncio
+import tempfile
+import threading
+from contextlib import ExitStack
+from typing import TYPE_CHECKING, Any
+
+from .._app import App, Interceptor
+from .._headrace import JobFailed, Node, RunningJob, Timeout
+from .._task_info import TaskInfo
+from .._task_jobs import JobRef
+from .._task_outbox import check_db
+from .._task_routes import FollowUpRoute, Options, Route
+from .._types import Params, Seconds
+from ._job import QueuedJob, as_stored
+from ._runner import Runner
+from ._store import MemoryStore
+
+if TYPE_CHECKING:
+    from typing_extensions import Self
+
+
+class AppTester:
+    """Collects the jobs that any `App` enqueues inside a `with` block, and runs them on request.
+
+    Values are converted and job hooks run as in a worker. Delays, priorities, time limits,
+    schedules and worker hooks have no effect. A job with `db=` is collected at once, and is not
+    written to the database. Waiting for a handle's result runs that job.
+    """
+
+    def __init__(self) -> None:
+        self._store = MemoryStore()
+        self._runner = Runner(self._store)
+        self._cleanup = ExitStack()
+
+    def __enter__(self) -> Self:
+        self._cleanup.callback(setattr, App, "_interceptor", App._interceptor)
+        self._cleanup.callback(self._runner.close)
+        interceptor: Interceptor = _Interceptor(self._store, self._runner, self._cleanup)
+        App._interceptor = interceptor
+        return self
+
+    def __exit__(self, *exception: object) -> None:
+        self._cleanup.close()
+
+    @property
+    def jobs(self) -> list[QueuedJob]:
+        """The jobs that have not run yet, oldest first."""
+        return self._store.queued()
+
+    def run_all(self, *, retry: bool = True) -> list[QueuedJob]:
+        """Runs the queued jobs and the jobs that they enqueue on this thread, and returns them.
+
+        A failed attempt is repeated at once, up to `max_attempts`, unless `retry` is `False`. If a
+        job does not succeed, the call raises the task's own exception and later jobs stay queued.
+        """
+        jobs = []
+        while job := self._store.next_runnable():
+            self._runner.run(job, retry)
+            jobs.append(job)
+        return jobs
+
+    async def arun_all(self, *, retry: bool = True) -> list[QueuedJob]:
+        """The form of `run_all()` for async tests.
+
+        Async tasks run on the test's loop, and other tasks on a thread.
+        """
+        jobs = []
+        while job := self._store.next_runnable():
+            await self._runner.arun(job, retry)
+            jobs.append(job)
+        return jobs
+
+
+class _Interceptor:
+    def __init__(self, store: MemoryStore, runner: Runner, cleanup: ExitStack) -> None:
+        self.store = store
+        self.runner = runner
+        self._cleanup = cleanup
+        self._node: Node | None = None
+        self._node_lock = threading.Lock()
+
+    def route(self, app: App, db: object, parent: RunningJob | None) -> Route:
+        self.store.apps.add(app)
+        return _MemoryRoute(self, app, db) if parent is None else FollowUpRoute(parent, app.job)
+
+    def find(self, id: str) -> JobRef:
+        return _MemoryJob(self, id)
+
+    def node(self) -> Node:
+        """Opens an isolated node, so that `app.client` cannot reach a developer's daemon."""
+        with self._node_lock:
+            if self._node is None:
+                data = self._cleanup.enter_context(tempfile.TemporaryDirectory(prefix="headrace-"))
+                self._node = self._cleanup.enter_context(Node(data=data, beacon=False))
+            return self._node
+
+
+class _MemoryRoute(Route):
+    def __init__(self, interceptor: _Interceptor, app: App, db: object) -> None:
+        self._interceptor = interceptor
+        self._app = app
+        self._db = db
+
+    def add(self, topic: str, params: Params, options: Options) -> JobRef:
+        return self._add(topic, params, options, is_async=False)
+
+    async def aadd(self, topic: str, params: Params, options: Options) -> JobRef:
+        return self._add(topic, params, options, is_async=True)
+
+    def _add(self, topic: str, params: Params, options: Options, is_async: bool) -> JobRef:
+        if self._db is not None:
+            check_db(self._db, is_async, "enqueue")
+        job = QueuedJob(topic, self._app.tasks[topic], params, options)
+        stored = self._interceptor.store.add(job)
+        return _MemoryJob(self._interceptor, stored.id, stored is not job and self._db is None)
+
+
+class _MemoryJob:
+    """As with a real handle, a failure arrives as JobFailed. Its cause is the task's exception."""
+
+    def __init__(self, interceptor: _Interceptor, id: str, existed: bool = False) -> None:
+        self.id = id
+        self.existed = existed
+        self._store = interceptor.store
+        self._runner = interceptor.runner
+
+    def result(self, timeout: Seconds | None) -> Any:
+        job = self._store.get(self.id)
+        try:
+            self._runner.run(job)
+        except Exception as error:
+            if error is not job._exception:
+                raise
+        return _result_of(job)
+
+    async def aresult(self, timeout: Seconds | None) -> Any:
+        job = self._store.get(self.id)
+        try:
+            await self._runner.arun(job)
+        except Exception as error:
+            if error is not job._exception:
+                raise
+        while job.state in ("ACTIVE", "QUEUED"):  # Another coroutine is running the job.
+            await asyncio.sleep(0.001)
+        return _result_of(job)
+
+    def info(self, timeout: Seconds) -> TaskInfo:
+        return self._store.get(self.id)._info()
+
+    async def ainfo(self, timeout: Seconds) -> TaskInfo:
+        return self.info(timeout)
+
+
+def _result_of(job: QueuedJob) -> Any:
+    if job.state == "SUCCEEDED":
+        return as_stored(job._result)
+    if job.state == "ACTIVE":
+        raise Timeout(f"job {job.id} is already running, so this test cannot wait for it")
+    failure = JobFailed(f"job {job.id} finished as {job.state}: {job.error}")
+    failure.id, failure.state, failure.attempts = job.id, job.state, job.attempts
+    raise failure from job._exception
