@@ -1,0 +1,204 @@
+"""The async forms of `Jobs`, `JobHandle` and `RunningJob`."""
+
+from __future__ import annotations
+
+from collections.abc import Generator, Iterable, Mapping
+from datetime import datetime
+from typing import TYPE_CHECKING, Any, overload
+
+from .. import _headrace
+from .._headrace import Invalid, JobInfo, NotFound, Unreachable
+from .._reports import Tally
+from .._types import JobFilter, JobOptions, JobSpec, Level, Params, Payload, Seconds, StopReason
+from ._attempt import Attempt
+from ._calls import Deadline, blocking, forwarded, pooled, without_thread
+from ._waits import job_info, job_result
+
+if TYPE_CHECKING:
+    from typing_extensions import Unpack
+
+
+class RunningJob:
+    """A `headrace.RunningJob` for an `async def` handler. Only `keep()` is awaited."""
+
+    def __init__(self, attempt: Attempt) -> None:
+        self._attempt = attempt
+        self._sync = attempt.job
+
+    def __repr__(self) -> str:
+        return repr(self._sync).replace("headrace.", "headrace.aio.", 1)
+
+    @property
+    def id(self) -> str:
+        return self._sync.id
+
+    @property
+    def topic(self) -> str:
+        return self._sync.topic
+
+    @property
+    def params(self) -> dict[str, Any]:
+        return self._sync.params
+
+    @property
+    def payload(self) -> memoryview:
+        return self._sync.payload
+
+    @property
+    def attempt(self) -> int:
+        return self._sync.attempt
+
+    @property
+    def deliveries(self) -> int:
+        return self._sync.deliveries
+
+    @property
+    def stopping(self) -> bool:
+        return self._sync.stopping
+
+    @property
+    def stop_reason(self) -> StopReason | None:
+        return self._sync.stop_reason
+
+    @property
+    def added(self) -> datetime:
+        return self._sync.added
+
+    @property
+    def key(self) -> str | None:
+        return self._sync.key
+
+    @property
+    def last_error(self) -> str | None:
+        return self._sync.last_error
+
+    @property
+    def kept(self) -> dict[str, Any]:
+        return self._sync.kept
+
+    json = forwarded(_headrace.RunningJob.json)
+    progress = forwarded(_headrace.RunningJob.progress)
+    log = forwarded(_headrace.RunningJob.log)
+    publish = forwarded(_headrace.RunningJob.publish)
+    add = forwarded(_headrace.RunningJob.add)
+
+    async def keep(self, name: str, value: Any, timeout: Seconds = 5.0) -> bool:
+        """Saves a checkpoint like `headrace.RunningJob.keep()`."""
+        return await self._attempt.keep(name, value, timeout)
+
+
+def current_job() -> RunningJob:
+    """Returns the job that the calling `async def` handler or task runs, or raises `Invalid`."""
+    attempt = Attempt.current()
+    if attempt is None:
+        raise Invalid(
+            "there is no current job, because the calling code is not an async job handler or "
+            "task; in a regular function, use headrace.current_job()"
+        )
+    return RunningJob(attempt)
+
+
+class JobHandle:
+    """A reference to a job. `await job` is short for `await job.result()`."""
+
+    def __init__(self, sync: _headrace.JobHandle) -> None:
+        self._sync = sync
+
+    def __repr__(self) -> str:
+        return f"<headrace.aio.JobHandle {self.id} {self.level}>"
+
+    def __await__(self) -> Generator[Any, None, Any]:
+        return job_result(self._sync).__await__()
+
+    @property
+    def id(self) -> str:
+        return self._sync.id
+
+    @property
+    def level(self) -> Level:
+        return self._sync.level
+
+    @property
+    def existed(self) -> bool:
+        return self._sync.existed
+
+    async def info(self, timeout: Seconds = 5.0) -> JobInfo:
+        """Fetches the job's current state from its owner node."""
+        return await job_info(self._sync, timeout)
+
+    async def result(self, timeout: Seconds | None = None) -> Any:
+        """Waits like `headrace.JobHandle.result()`. Cancelling the wait does not stop the job."""
+        return await job_result(self._sync, timeout)
+
+
+class Jobs:
+    """The async form of `headrace.Jobs`. Instead of `submit()`, run several `add()` at once."""
+
+    def __init__(self, sync: _headrace.Jobs) -> None:
+        self._sync = sync
+
+    async def add(
+        self,
+        topic: str,
+        params: Params | None = None,
+        payload: Payload = b"",
+        *,
+        timeout: Seconds = 30.0,
+        **options: Unpack[JobOptions],
+    ) -> JobHandle:
+        """Adds a job like `headrace.Jobs.add()`. If you cancel the call, the job may be stored."""
+        later, now = self._sync._add_later, self._sync.add
+        return JobHandle(
+            await without_thread(later, now, topic, params, payload, timeout=timeout, **options)
+        )
+
+    async def add_many(
+        self, jobs: Iterable[JobSpec | Mapping[str, Any]], timeout: Seconds = 30.0
+    ) -> list[JobHandle]:
+        """Adds up to 100,000 jobs in one commit, either all or none."""
+        later, now = self._sync._add_many_later, self._sync.add_many
+        return [JobHandle(one) for one in await without_thread(later, now, list(jobs), timeout)]
+
+    async def get(self, id: str, timeout: Seconds = 5.0) -> JobInfo:
+        """Fetches a job's current state like `headrace.Jobs.get()`."""
+        return await without_thread(self._sync._get_later, self._sync.get, id, timeout)
+
+    async def handle(self, id: str, timeout: Seconds | None = None) -> JobHandle:
+        """Returns the handle of an existing job like `headrace.Jobs.handle()`."""
+        deadline = Deadline(0 if timeout is None else timeout)
+        while True:
+            try:
+                await self.get(id)  # Keeps the wait for an offline owner node off the pool.
+                return JobHandle(await blocking(self._sync.handle, id))
+            except (NotFound, Unreachable):
+                if not await deadline.pause():
+                    raise
+
+    payload = pooled(_headrace.Jobs.payload)
+    find = pooled(_headrace.Jobs.find)
+    count = pooled(_headrace.Jobs.count)
+
+    @overload
+    async def stop(self, id: str, timeout: Seconds = 30.0) -> bool: ...
+    @overload
+    async def stop(self, *, timeout: Seconds = 30.0, **filter: Unpack[JobFilter]) -> Tally: ...
+    async def stop(self, *args: Any, **kwargs: Any) -> Any:
+        """Stops jobs like `headrace.Jobs.stop()`, which cancels their `async def` handlers."""
+        return await blocking(self._sync.stop, *args, **kwargs)
+
+    @overload
+    async def remove(self, id: str, timeout: Seconds = 30.0) -> None: ...
+    @overload
+    async def remove(self, *, timeout: Seconds = 30.0, **filter: Unpack[JobFilter]) -> Tally: ...
+    async def remove(self, *args: Any, **kwargs: Any) -> Any:
+        """Removes jobs like `headrace.Jobs.remove()`."""
+        return await blocking(self._sync.remove, *args, **kwargs)
+
+    @overload
+    async def retry(self, id: str, timeout: Seconds = 30.0) -> JobHandle: ...
+    @overload
+    async def retry(self, *, timeout: Seconds = 30.0, **filter: Unpack[JobFilter]) -> Tally: ...
+    async def retry(self, *args: Any, **kwargs: Any) -> Any:
+        """Adds new copies of finished jobs like `headrace.Jobs.retry()`."""
+        retried = await blocking(self._sync.retry, *args, **kwargs)
+        return JobHandle(retried) if isinstance(retried, _headrace.JobHandle) else retried
