@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Awaitable, Callable, Coroutine, Mapping
-from concurrent.futures import Future
 from functools import cached_property, partial
 from time import monotonic
 from typing import TYPE_CHECKING, Any, Literal, TypedDict, TypeVar, overload
@@ -13,21 +12,18 @@ from .. import _headrace, _hints, _redefinitions
 from .._durable import Durable, Stored
 from .._evaluator import Evaluator
 from .._handler_checks import check_signature
-from .._headrace import Closed, Event, Invalid, Published, RegistrationInfo, Reply, Timeout
+from .._headrace import Closed, Event, Invalid, Published, Reply, Timeout
 from .._types import Overflow, Params, Payload, Seconds
+from ._calls import Deadline, blocking, forwarded, without_thread
 from ._registration import Registration, close_registrations
-from ._subscription import Subscription, to_seconds
+from ._subscription import Subscription
 from ._wakeups import TIME_SLICE, Wakeup
 
 if TYPE_CHECKING:
     from typing_extensions import Unpack
 
-_Result = TypeVar("_Result")
 _Handler = Callable[[Event], object]
 _Decorated = TypeVar("_Decorated", bound=_Handler)
-
-_LISTENER_POLL = 0.005
-"""The seconds between two checks of `wait_listener()`."""
 
 
 class ClientSubscribeOptions(TypedDict, total=False):
@@ -78,28 +74,16 @@ def _check_options(function: str, options: Mapping[str, object], known: type) ->
 
 
 class _Events:
-    """What nodes and clients share. The subclass provides `_sync` and `_blocking`."""
+    """What nodes and clients share. The subclass provides `_sync`."""
 
     _sync: _headrace.Node | _headrace.Client
     _events_closed = False
-
-    if TYPE_CHECKING:
-
-        async def _blocking(self, function: Callable[..., _Result], /, *args: Any) -> _Result: ...
 
     @cached_property
     def _registrations(self) -> set[Registration]:
         return set()
 
-    async def _result(
-        self, started: Future[_Result] | None, blocking: Callable[..., _Result], *args: object
-    ) -> _Result:
-        """Awaits a call that has started, or else makes the blocking call on a thread."""
-        if started is None:
-            return await self._blocking(blocking, *args)
-        return await asyncio.wrap_future(started)
-
-    async def publish_durable(  # noqa: PLR0913 - the arguments of headrace.Node.publish()
+    async def publish_durable(
         self,
         topic: str,
         params: Params | None = None,
@@ -120,10 +104,9 @@ class _Events:
         given = {"headers": headers, "level": level, "id": id}
         options: dict[str, Any] = {"retain": retain, "local": local, "require": require}
         options.update((name, value) for name, value in given.items() if value is not None)
-        arguments: tuple[Any, ...] = (topic, params, payload, timeout)
-        started = self._sync._publish_durable_later(*arguments, **options)
-        blocking: Callable[..., Any] = partial(self._sync.publish, durable=True, **options)
-        return await self._result(started, blocking, *arguments)
+        later = self._sync._publish_durable_later
+        now: Callable[..., Any] = partial(self._sync.publish, durable=True)
+        return await without_thread(later, now, topic, params, payload, timeout, **options)
 
     async def request(
         self,
@@ -137,9 +120,8 @@ class _Events:
 
         Cancelling the call ends the request, but not a handler that has received it.
         """
-        arguments: tuple[Any, ...] = (topic, params, payload, timeout, headers)
-        started = self._sync._request_later(*arguments)
-        return await self._result(started, self._sync.request, *arguments)
+        later, now = self._sync._request_later, self._sync.request
+        return await without_thread(later, now, topic, params, payload, timeout, headers)
 
     async def request_all(
         self,
@@ -150,9 +132,8 @@ class _Events:
         headers: dict[str, str] | None = None,
     ) -> list[Reply]:
         """Publishes a request and returns all replies, like `headrace.Node.request_all()`."""
-        arguments: tuple[Any, ...] = (topic, params, payload, timeout, headers)
-        started = self._sync._request_all_later(*arguments)
-        return await self._result(started, self._sync.request_all, *arguments)
+        later, now = self._sync._request_all_later, self._sync.request_all
+        return await without_thread(later, now, topic, params, payload, timeout, headers)
 
     def _prepare_handler(
         self, topic: str, fn: _Handler, *, durable: bool
@@ -179,7 +160,7 @@ class _Events:
     async def _close_events(self, drain: Seconds) -> None:
         """Ends the handlers. Subscriptions and other waits end when `_sync` closes."""
         self._events_closed = True
-        await close_registrations(self._registrations, to_seconds(drain))
+        await close_registrations(self._registrations, Deadline(drain, "drain").left())
 
 
 class NodeEvents(_Events):
@@ -188,7 +169,7 @@ class NodeEvents(_Events):
     _sync: _headrace.Node
     _publish_yields_at = 0.0
 
-    async def publish(  # noqa: PLR0913 - the arguments of headrace.Node.publish()
+    async def publish(
         self,
         topic: str,
         params: Params | None = None,
@@ -213,45 +194,22 @@ class NodeEvents(_Events):
             self._publish_yields_at = monotonic() + TIME_SLICE
         return started
 
-    def try_publish(  # noqa: PLR0913 - the arguments of headrace.Node.try_publish()
-        self,
-        topic: str,
-        params: Params | None = None,
-        payload: Payload = b"",
-        headers: dict[str, str] | None = None,
-        *,
-        retain: bool = False,
-        local: bool = False,
-    ) -> Published:
-        """Publishes like `publish()`, but drops the event instead of waiting. Needs no `await`."""
-        return self._sync.try_publish(topic, params, payload, headers, retain, local)
-
-    def match_count(self, topic: str) -> int:
-        """Returns the number of nodes that an event at `topic` may go to."""
-        return self._sync.match_count(topic)
+    # These never wait, so they need no `await`.
+    try_publish = forwarded(_headrace.Node.try_publish)
+    match_count = forwarded(_headrace.Node.match_count)
+    registrations = forwarded(_headrace.Node.registrations)
+    offer_evaluator = forwarded(_headrace.Node.offer_evaluator)
+    evaluator = forwarded(_headrace.Node.evaluator)
 
     async def wait_listener(self, topic: str, timeout: Seconds = 5.0) -> None:
         """Waits until this node knows a registration or subscription for `topic`."""
-        deadline = monotonic() + to_seconds(timeout)
+        deadline = Deadline(timeout)
         while True:
             try:
                 return self._sync.wait_listener(topic, 0)
             except Timeout:
-                if monotonic() >= deadline:
+                if not await deadline.pause():
                     raise
-            await asyncio.sleep(_LISTENER_POLL)
-
-    def registrations(self) -> list[RegistrationInfo]:
-        """Returns this node's registrations with their counters."""
-        return self._sync.registrations()
-
-    def offer_evaluator(self, name: str, fn: Callable[..., object]) -> None:
-        """Offers a regular function as a filter, like `headrace.Node.offer_evaluator()`."""
-        self._sync.offer_evaluator(name, fn)
-
-    def evaluator(self, name: str) -> Callable[[Callable[..., _Result]], Callable[..., _Result]]:
-        """Returns a decorator that calls `offer_evaluator()`."""
-        return self._sync.evaluator(name)
 
     async def register(
         self, topic: str, fn: _Handler, **options: Unpack[RegisterOptions]
@@ -332,7 +290,7 @@ class NodeEvents(_Events):
         start = self._prepare_handler(topic, fn, durable=durable)
         listen = partial(self._listen, topic, options, handles=True, claims=claims)
         # If the wait is cancelled, the unused subscription ends with its last reference.
-        return start(await self._blocking(listen) if durable else listen())
+        return start(await blocking(listen) if durable else listen())
 
 
 async def _finish_publish(waiting: _headrace._WaitingPublish) -> Published:
@@ -350,7 +308,7 @@ class ClientEvents(_Events):
 
     _sync: _headrace.Client
 
-    async def publish(  # noqa: PLR0913 - the arguments of headrace.Client.publish()
+    async def publish(
         self,
         topic: str,
         params: Params | None = None,
@@ -364,10 +322,8 @@ class ClientEvents(_Events):
 
         If you cancel the call, the event may still be published.
         """
-        arguments: tuple[Any, ...] = (topic, params, payload, timeout, headers, retain)
-        started = self._sync._publish_later(*arguments)
-        blocking: Callable[..., Any] = self._sync.publish
-        return await self._result(started, blocking, *arguments)
+        later, now = self._sync._publish_later, self._sync.publish
+        return await without_thread(later, now, topic, params, payload, timeout, headers, retain)
 
     @overload
     def subscribe(
@@ -386,7 +342,7 @@ class ClientEvents(_Events):
         events when it is full.
         """
         _check_options("subscribe", options, ClientSubscribeOptions)
-        subscribe = partial(self._blocking, partial(self._sync.subscribe, topic, **options))
+        subscribe = partial(blocking, partial(self._sync.subscribe, topic, **options))
         if fn is None:
             return Subscription(subscribe)
         return self._register(self._prepare_handler(topic, fn, durable=False), subscribe)

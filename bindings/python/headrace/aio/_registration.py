@@ -85,7 +85,7 @@ class Registration:
             await asyncio.wait([worker])
             try:
                 return worker.result()
-            except BaseException as error:  # noqa: BLE001 - reported as the handler's failure
+            except BaseException as error:
                 self._fail(error)
 
     async def _work(self) -> None:
@@ -112,7 +112,7 @@ class Registration:
                 await result
             elif isinstance(result, concurrent.futures.Future):
                 await asyncio.wrap_future(result)
-        except Exception as error:  # noqa: BLE001 - reported, and the next event is handled
+        except Exception as error:
             self._fail(error)
         else:
             self._reader.finish(None)

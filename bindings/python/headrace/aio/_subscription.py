@@ -4,25 +4,17 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Awaitable, Callable, Generator
-from datetime import timedelta
 from time import monotonic
 from typing import TYPE_CHECKING, Any
 
 from .. import _headrace
-from .._headrace import Closed, Event, Invalid
+from .._headrace import Closed, Event
 from .._types import Seconds
+from ._calls import Deadline
 from ._wakeups import TIME_SLICE, Wakeup
 
 if TYPE_CHECKING:
     from typing_extensions import Self
-
-
-def to_seconds(timeout: Seconds) -> float:
-    """Returns the argument `timeout` as a number, or raises `Invalid`."""
-    seconds = timeout.total_seconds() if isinstance(timeout, timedelta) else timeout
-    if isinstance(seconds, (int, float)) and seconds >= 0:
-        return seconds
-    raise Invalid(f"invalid timeout: {timeout!r}; pass 0 or more seconds, or a timedelta")
 
 
 class _Open:
@@ -73,14 +65,14 @@ class Subscription:
         Each publisher's events on a topic arrive in order. Raises `Closed` once the subscription is
         closed and empty.
         """
-        deadline = None if timeout is None else monotonic() + to_seconds(timeout)
+        deadline = None if timeout is None else Deadline(timeout)
         parts = self._open or await self._opened()
         if monotonic() >= self._yield_at:
             await asyncio.sleep(0)
             self._yield_at = monotonic() + TIME_SLICE
         while (event := parts.reader.poll()) is None:
-            left = None if deadline is None else deadline - monotonic()
-            if left is not None and left <= 0:
+            left = None if deadline is None else deadline.left()
+            if left == 0:
                 return None
             await parts.wakeup.wait(left)
             self._yield_at = monotonic() + TIME_SLICE

@@ -7,6 +7,7 @@ import itertools
 from weakref import WeakKeyDictionary
 
 from .._headrace import _Reader, _WaitingPublish, _Wakeups
+from ._calls import release
 
 TIME_SLICE = 0.002
 """The seconds for which a task may publish or receive events before it lets other tasks run."""
@@ -27,7 +28,7 @@ class _LoopWakeups:
         woken = loop.create_future()
         futures = self._waiting.setdefault(number, [])
         futures.append(woken)
-        timer = None if timeout is None else loop.call_later(timeout, _wake, woken)
+        timer = None if timeout is None else loop.call_later(timeout, release, woken)
         try:
             await woken
         finally:
@@ -42,12 +43,7 @@ class _LoopWakeups:
     def _wake_ready(self) -> None:
         for number in self.native.take():
             for future in self._waiting.get(number, ()):
-                _wake(future)
-
-
-def _wake(future: asyncio.Future[None]) -> None:
-    if not future.done():
-        future.set_result(None)
+                release(future)
 
 
 _by_loop: WeakKeyDictionary[asyncio.AbstractEventLoop, _LoopWakeups] = WeakKeyDictionary()
