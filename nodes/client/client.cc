@@ -231,6 +231,7 @@ Result<ClientSubscription> Client::hear(Result<Wanted> wanted, const OnOptions& 
   if (!wanted) return fail(wanted.error());
   if (auto valid = to_registration(*wanted); !valid) return fail(valid.error());
   if (!options.durable.empty()) return fail(Code::kNoStore, "a durable registration needs a node with a data directory");
+  if (options.requests) return fail(Code::kInvalid, "a client cannot answer requests; open a Node instead");
   if (options.evaluate || !options.evaluator.name.empty()) {
     return fail(Code::kInvalid,
                 "a client cannot use `evaluate` or an evaluator; use `where`, or filter the events "

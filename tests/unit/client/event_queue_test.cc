@@ -61,3 +61,32 @@ TEST_CASE("a subscription drops what its overflow says") {
   CHECK(latest.dropped() == 3);
   CHECK(take(latest) == std::vector<std::uint64_t>{5, 4});
 }
+
+TEST_CASE("a buffer wakes its reader once after a poll has found it empty") {
+  EventQueue queue;
+  int woken = 0;
+  queue.watch([&] { ++woken; });
+  CHECK_FALSE(queue.poll().value().has_value());
+  queue.push({}, 1);
+  queue.push({}, 1);
+  CHECK(woken == 1);
+  CHECK(queue.poll().value().has_value());
+  CHECK(queue.poll().value().has_value());
+  CHECK_FALSE(queue.poll().value().has_value());
+  queue.close();
+  CHECK(woken == 2);
+  CHECK(queue.poll().error().code == Code::kClosed);
+}
+
+TEST_CASE("a full buffer with backpressure asks for a pause and drops nothing") {
+  EventQueue queue(Overflow::kDropNewest, 2, EventQueue::Backpressure::kAlways);
+  queue.push({}, 1);
+  CHECK_FALSE(queue.pause());
+  queue.push({}, 1);
+  CHECK(queue.must_pause());
+  CHECK(queue.pause());
+  CHECK(queue.stop_pausing());
+  queue.push({}, 1);
+  CHECK_FALSE(queue.must_pause());
+  CHECK(queue.dropped() == 0);
+}

@@ -23,8 +23,10 @@ from ._jobs import JobHandle, Jobs, RunningJob, current_job
 from ._node import Node, NodeOptions
 from ._outbox import Outbox, Relay, Transaction
 from ._queues import Queue, Queues
+from ._registration import Registration
 from ._schedules import Schedule, Schedules
 from ._settings import Settings
+from ._subscription import Subscription
 
 __all__ = [
     "Client",
@@ -35,11 +37,13 @@ __all__ = [
     "Outbox",
     "Queue",
     "Queues",
+    "Registration",
     "Relay",
     "RunningJob",
     "Schedule",
     "Schedules",
     "Settings",
+    "Subscription",
     "Transaction",
     "connect",
     "current_job",
