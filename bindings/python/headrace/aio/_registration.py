@@ -11,7 +11,7 @@ from contextvars import ContextVar
 from time import monotonic
 
 from .. import _failure, _headrace
-from .._headrace import Closed, Event
+from .._headrace import Closed, Error, Event, Invalid
 from ._wakeups import TIME_SLICE, Wakeup
 
 _CANCEL_PATIENCE = 1.0
@@ -95,6 +95,12 @@ class Registration:
             try:
                 event = self._reader.begin()
             except Closed:
+                return
+            except Invalid as error:  # Python cannot represent a parameter of this event.
+                self._fail(error)
+                continue
+            except Error as error:  # The node no longer admits this client.
+                self._fail(error)
                 return
             if event is None:
                 await self._wakeup.wait()
