@@ -50,6 +50,7 @@ bool Desk::is_in_order(const Caller& caller, call::Any& call) {
 Ticket Desk::open(Caller caller, MonoTime deadline) {
   const auto ticket = ++last_;
   if (caller.kind != Caller::Kind::kProgram) open_[caller.source()].emplace(caller.call, ticket);
+  if (caller.kind == Caller::Kind::kProgram && caller.call != 0) of_program_[caller.call] = ticket;
   calls_[ticket].caller = std::move(caller);
   set_deadline(ticket, deadline);
   return ticket;
@@ -67,7 +68,10 @@ std::optional<Desk::Entry> Desk::close(Ticket ticket) {
   adds_.give_up(ticket);
   Entry call = std::move(at->second);
   calls_.erase(at);  // its times find nothing and are passed over
-  if (call.caller.kind == Caller::Kind::kProgram) return call;
+  if (call.caller.kind == Caller::Kind::kProgram) {
+    of_program_.erase(call.caller.call);
+    return call;
+  }
   const auto open = open_.find(call.caller.source());
   open->second.erase(call.caller.call);
   if (open->second.empty()) open_.erase(open);
@@ -75,11 +79,7 @@ std::optional<Desk::Entry> Desk::close(Ticket ticket) {
 }
 
 void Desk::close_of_program(std::uint64_t number) {
-  for (const auto& [ticket, call] : calls_) {
-    if (call.caller.kind != Caller::Kind::kProgram || call.caller.call != number) continue;
-    close(ticket);
-    return;
-  }
+  if (const auto at = of_program_.find(number); at != of_program_.end()) close(at->second);
 }
 
 std::vector<Desk::Entry> Desk::close_all() {
@@ -87,6 +87,7 @@ std::vector<Desk::Entry> Desk::close_all() {
   calls.reserve(calls_.size());
   for (auto& [ticket, call] : calls_) calls.push_back(std::move(call));
   calls_.clear();
+  of_program_.clear();
   open_.clear();
   waiters_.clear();
   adds_ = {};

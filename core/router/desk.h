@@ -101,6 +101,7 @@ class Desk final {
 
   Ticket last_ = 0;
   std::unordered_map<Ticket, Entry> calls_;
+  std::unordered_map<std::uint64_t, Ticket> of_program_;  // By the number of the program's call.
   std::map<Bytes, std::unordered_map<std::uint64_t, Ticket>>
       open_;  // of others, by source and their number
   using Refused = std::map<std::pair<Bytes, std::uint64_t>, Error>;

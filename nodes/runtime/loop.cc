@@ -383,6 +383,11 @@ void Loop::job_awaits(std::uint64_t era, job::RunId run, const JobId& awaited) {
   if (peer_) runs_.awaits(*peer_, era, run, awaited);
 }
 
+void Loop::cancel_call(CallNumber call) {
+  if (peer_) peer_->forget_call(call);
+  calls_.answer({call, fail(Code::kClosed, "the call was cancelled")});
+}
+
 void Loop::job_has_notes(std::uint64_t era, job::RunId run) {
   if (peer_) runs_.take_notes(now_, *peer_, era, run);
 }

@@ -93,6 +93,7 @@ class Loop final : private transport::TransportEvents {
   void stop_running();    // tells the handlers
   void job_waits(std::uint64_t era, job::RunId run, bool waiting);
   void job_awaits(std::uint64_t era, job::RunId run, const JobId& awaited);
+  void cancel_call(CallNumber call);  // Answers the call with kClosed, if it is still open.
   void job_has_notes(std::uint64_t era, job::RunId run);
   void follow_durable(const std::string& name);  // whether it has a callback
   void shut_events() { parts_.plane.refuse_events(); }

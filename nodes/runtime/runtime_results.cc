@@ -3,11 +3,18 @@
 #include <utility>
 
 #include "headrace/limits/node.h"
+#include "nodes/control/on_stop.h"
 #include "nodes/handlers/job_rounds.h"
 #include "nodes/runtime/runtime.h"
 #include "nodes/threads/clock.h"
 
 namespace headrace::runtime {
+
+namespace {
+
+constexpr CallNumber kAnswered = UINT64_MAX;  // Instead of a call, when the wait is over.
+
+}  // namespace
 
 struct Runtime::OpenResult {
   OpenResult(std::shared_ptr<std::atomic<std::size_t>> all, const JobId& job,
@@ -23,6 +30,10 @@ struct Runtime::OpenResult {
   const JobId id;
   const std::function<void(Result<JobInfo>)> done;
   const std::stop_token given_up;
+  // The call of the latest round.
+  const std::shared_ptr<std::atomic<CallNumber>> call =
+      std::make_shared<std::atomic<CallNumber>>(0);
+  control::OnStop on_stop;
 };
 
 Result<void> Runtime::wait_async(const JobId& id, std::function<void(Result<JobInfo>)> done,
@@ -33,7 +44,11 @@ Result<void> Runtime::wait_async(const JobId& id, std::function<void(Result<JobI
                                  " results are waited for already; wait for some of them first");
   }
   const auto open =
-      std::make_shared<const OpenResult>(open_results_, id, std::move(done), std::move(given_up));
+      std::make_shared<OpenResult>(open_results_, id, std::move(done), std::move(given_up));
+  // A stop between two rounds takes effect at the end of the next round.
+  open->on_stop.watch(open->given_up, [this, call = open->call] {
+    if (usable() && *call != kAnswered) loop_->post([call](Loop& loop) { loop.cancel_call(*call); });
+  });
   if (wait_round(open, {})) return {};
   return fail(Code::kClosed, "the node is closed");
 }
@@ -41,6 +56,7 @@ Result<void> Runtime::wait_async(const JobId& id, std::function<void(Result<JobI
 // False if the loop has ended.
 bool Runtime::wait_round(std::shared_ptr<const OpenResult> open, MonoTime begin) {
   const JobId id = open->id;
+  const auto current = open->call;
   const auto until = std::max(begin, mono_now()) + kRound;
   Waiter waiter;
   waiter.on_worker = true;
@@ -52,9 +68,11 @@ bool Runtime::wait_round(std::shared_ptr<const OpenResult> open, MonoTime begin)
     const auto next = next_round(info);
     if (next && wait_round(open, *next > Millis{0} ? mono_now() + *next : MonoTime{})) return;
     if (next) info = fail(Code::kClosed, "the node is closed");
+    *open->call = kAnswered;
     open->done(std::move(info));
   };
-  return loop_->call(std::move(waiter), [id, until](Peer& peer, const Now& now, CallNumber number) {
+  return loop_->call(std::move(waiter), [id, until, current](Peer& peer, const Now& now, CallNumber number) {
+    *current = number;
     peer.ask(now, number, call::WaitJob{id}, until);
   });
 }

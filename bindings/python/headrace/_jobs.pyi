@@ -170,7 +170,7 @@ class JobHandle:
         A node runs done callbacks one at a time, so do not wait for another future in one. In a
         handler, use `result()`, because waiting for a future does not free the slot.
 
-        Raises `Full` at 65,536 open futures, including those cancelled in the last ten seconds.
+        Raises `Full` at 65,536 open futures.
         """
 
     # See Client for the contract of the methods named `_..._later`.
