@@ -14,10 +14,11 @@ from .errors import UsageError, WorkerError
 def load_app(target: str) -> App:
     """Returns the app. An exception from the application's own code keeps its traceback."""
     module_name, _, attribute = target.partition(":")
+    attribute = attribute or "app"
     if module_name.endswith(".py") or "/" in module_name:
         suggestion = module_name.removesuffix(".py").strip("./").replace("/", ".")
         raise UsageError(
-            f"{module_name!r} is a file name; name the module, as in {suggestion}:{attribute or 'app'}"
+            f"{module_name!r} is a file name; name the module, as in {suggestion}:{attribute}"
         )
     if not all(module_name.split(".")):
         raise UsageError(f"invalid MODULE:APP {target!r}; give a name such as shop.tasks:app")
@@ -33,7 +34,6 @@ def load_app(target: str) -> App:
             f"{sys.executable}; run the worker in your project's folder, or set PYTHONPATH"
         ) from None
 
-    attribute = attribute or "app"
     app = reduce(lambda parent, name: getattr(parent, name, None), attribute.split("."), module)
     if not isinstance(app, App):
         problem = "does not exist" if app is None else f"is a {type(app).__name__}"

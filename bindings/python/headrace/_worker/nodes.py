@@ -20,7 +20,7 @@ _JOIN_WITHIN = 30.0
 
 def open_node(options: Options, app: App) -> tuple[Node, dict[str, Any]]:
     """Returns the parent's node, and the keywords for the node of each child."""
-    endpoint = options.node or app.node or os.environ.get("HEADRACE_NODE") or _DEFAULT_ENDPOINT
+    endpoint = options.node or app.endpoint or os.environ.get("HEADRACE_NODE") or _DEFAULT_ENDPOINT
     cluster = options.cluster or app.connect_options.get("cluster")
     return (_join if options.data is None else _open_store)(options, endpoint, cluster)
 

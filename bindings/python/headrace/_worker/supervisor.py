@@ -74,7 +74,7 @@ class Supervisor:
             if step == 1:
                 _log.info(
                     "worker.stopping",
-                    "stopping; running jobs have %gs to finish, and a second signal interrupts them",
+                    "stopping; running jobs have %gs to finish, or until a second signal",
                     self._assignment.drain,
                 )
 
