@@ -213,7 +213,8 @@ void EventPlane::run(RegistrationId id) {
     last = now;
     const auto ended = runner->ended.load(std::memory_order_relaxed) - before;
     runner->quick = now - began <= kQuick * ended;
-    more = all && now < until && !runner->removed.load(std::memory_order_relaxed);
+    more = all && now < until && !runner->removed.load(std::memory_order_relaxed) &&
+           !(runner->buffer && runner->buffer->must_pause());
     pass_drops(id, *runner);
     if (!all) {
       machine_.put_back(id, std::move(*batch));
