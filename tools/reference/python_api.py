@@ -102,6 +102,7 @@ def read_package() -> dict[str, Definition]:
     The public module outbox.py sorts last, so its names replace those of private helpers.
     """
     found: dict[str, Definition] = {}
-    for file in sorted([*PACKAGE.glob("*.py"), *PACKAGE.glob("*.pyi")]):
+    patterns = "*.py", "*.pyi", "_values/registry.py", "testing/*.py"
+    for file in sorted(file for pattern in patterns for file in PACKAGE.glob(pattern)):
         found |= definitions(parse(file).body)
     return found

@@ -14,6 +14,8 @@ FIRST_LINE = (
 
 # The sections of each subject, in order. A method that is named here is left out of its class.
 SUBJECTS = {
+    "Tasks": """App TaskOptions Task TaskHandle TaskInfo current_job register_type AppTester
+        QueuedJob""",
     "Node": "Node Member Metric",
     "Events": """Node.publish Node.try_publish Node.subscribe Node.register Node.on Node.request
         Node.request_all Node.wait_listener Node.match_count Node.registrations
@@ -35,15 +37,16 @@ SUBJECTS = {
 }
 # The remaining names that signatures mention. They share one table at the end of the page.
 ALIASES = """Seconds Params Payload Level JobState MemberState Overflow Criteria When Whens Made
-    CatchUp Overlap Source Engine _OnEvent _OnJob _Evaluates"""
+    CatchUp Overlap Source Engine Calls _JobHook _WorkerHook _OnEvent _OnJob _Evaluates"""
 # The classes that users construct. The page leaves out all other constructors.
-CONSTRUCTED = "Node Evaluator Retry HandBack GiveUp Cancel Durable Relay Ext"
+CONSTRUCTED = "App Node Evaluator Retry HandBack GiveUp Cancel Durable Relay Ext"
 
 API = read_package()
 SECTIONS = " ".join(SUBJECTS.values()).split()
 TITLES = {name: f"headrace.{name}" for name in exported("__init__.py")} | {
     name: f"headrace.outbox.{name}" for name in exported("outbox.py")
 }
+TITLES |= {name: f"headrace.testing.{name}" for name in exported("testing/__init__.py")}
 
 
 def anchor(heading: str) -> str:

@@ -171,7 +171,7 @@ class Task(Generic[P, R]):
 
     def _encode_calls(self, calls: Calls) -> list[Params]:
         encode = self._signature.encode_arguments
-        encoded = []
+        encoded: list[Params] = []
         for index, call in enumerate(calls):
             try:
                 if isinstance(call, tuple):

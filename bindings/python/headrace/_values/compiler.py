@@ -255,7 +255,7 @@ def _fields(cls: Any) -> dict[str, bool]:
     if issubclass(cls, tuple):
         return {name: parameters[name].default is inspect.Parameter.empty for name in parameters}
     fields = {
-        field.name: field.default is field.default_factory is dataclasses.MISSING  # type: ignore[comparison-overlap]
+        field.name: field.default is field.default_factory is dataclasses.MISSING
         for field in dataclasses.fields(cls)
         if field.init
     }

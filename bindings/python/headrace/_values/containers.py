@@ -14,7 +14,7 @@ from .scalars import Binary, DateTime, Int, is_numpy
 Convert = Callable[[Any], Any]
 
 
-def _each(convert: Convert, items: Iterable[Any]) -> list[Any]:
+def _each(convert: Convert, items: Any) -> list[Any]:
     converted: list[Any] = []
     try:
         for item in items:
@@ -76,8 +76,8 @@ class FixedTuple(Converter):
 
     def __init__(self, items: tuple[Converter, ...]) -> None:
         self.name = f"tuple[{', '.join(item.name for item in items)}]"
-        self._encoders = [item.encode for item in items]
-        self._decoders = [item.decode for item in items]
+        self._encoders: list[Convert] = [item.encode for item in items]
+        self._decoders: list[Convert] = [item.decode for item in items]
 
     def encode(self, value: Any) -> Any:
         return self._convert(self._encoders, value)
