@@ -33,10 +33,10 @@ SUBJECTS = {
     "Settings": "Settings",
     "Errors": """Error Closed Forbidden Full Internal InUse Invalid JobFailed NoStore NotFound
         OutcomeUnknown Protocol RequestFailed Store Timeout Unreachable""",
-    "Types": "Ext __version__",
+    "Types": "Ext JobState __version__",
 }
 # The remaining names that signatures mention. They share one table at the end of the page.
-ALIASES = """Seconds Params Payload Level JobState MemberState Overflow Criteria When Whens Made
+ALIASES = """Seconds Params Payload Level MemberState Overflow Criteria When Whens Made
     CatchUp Overlap Source Engine Calls _JobHook _WorkerHook _OnEvent _OnJob _Evaluates"""
 # The classes that users construct. The page leaves out all other constructors.
 CONSTRUCTED = "App Node Evaluator Retry HandBack GiveUp Cancel Durable Relay Ext"

@@ -6,6 +6,7 @@ import json
 import signal
 import sys
 import traceback
+from collections.abc import Callable
 from urllib.parse import parse_qs, urlsplit
 
 from .. import _log
@@ -23,11 +24,16 @@ from .supervisor import Supervisor
 
 def main(argv: list[str]) -> int:
     """Runs `headrace worker` with these arguments on the main thread, and returns the exit code."""
+    return run(lambda: parse(argv), prepare=lambda node: None)
+
+
+def run(read_options: Callable[[], Options], prepare: Callable[[Node], None]) -> int:
+    """Runs a worker like `main()`. Calls `prepare` with the parent's node before any job runs."""
     try:
-        options = parse(argv)
+        options = read_options()
         app = _load(options)
         logs.configure(options.log_level)
-        _run(options, app)
+        _run(options, app, prepare)
     except (UsageError, Invalid) as error:
         print(f"headrace worker: {error}; see: headrace worker --help", file=sys.stderr)
         return 2
@@ -49,7 +55,7 @@ def _load(options: Options) -> App:
         raise WorkerError(f"cannot import {options.app}; see the traceback above") from None
 
 
-def _run(options: Options, app: App) -> None:
+def _run(options: Options, app: App, prepare: Callable[[Node], None]) -> None:
     node, child_keywords = open_node(options, app)
     assignment = Assignment(
         app=options.app,
@@ -64,6 +70,7 @@ def _run(options: Options, app: App) -> None:
     )
     with Signals(signal.SIGCHLD) as signals, node:
         _create_queues(options, app, node)
+        prepare(node)
         app.declare_schedules(node)
         _start_relays(options, node)
         endpoint = node.endpoint if options.data is not None else child_keywords["join"][0]

@@ -5,10 +5,10 @@ from __future__ import annotations
 import argparse
 import os
 import re
-from collections.abc import Callable
-from dataclasses import dataclass
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass, fields
 from functools import partial
-from typing import NoReturn
+from typing import Any, NoReturn
 
 from .._headrace import Invalid, __version__, _parse_duration
 from .errors import UsageError
@@ -64,7 +64,12 @@ def parse(argv: list[str]) -> Options:
         raise UsageError(f"unknown option or argument {unknown[0].partition('=')[0]!r}")
     if given.app is None:
         raise UsageError("MODULE:APP is missing; name your headrace.App, such as shop.tasks:app")
-    options = Options(**vars(given))
+    return from_values(vars(given))
+
+
+def from_values(values: Mapping[str, Any]) -> Options:
+    """Returns the options among the values that a parser has read, or raises `UsageError`."""
+    options = Options(**{field.name: values[field.name] for field in fields(Options)})
     if options.data is not None and options.node is not None:
         raise UsageError(
             "--data stores the jobs in this worker, but --node takes them from another node; "
@@ -89,17 +94,24 @@ def _parser() -> _Parser:
         allow_abbrev=False,
     )
     parser.add_argument("app", nargs="?", help=argparse.SUPPRESS)
-    _add_job_options(parser)
-    _add_node_options(parser)
+    add_options(parser)
     add = parser.add_argument
-    add("--json", action="store_true", help="When ready, print the node and its tasks as JSON.")
     add("--help", action="help", help="Print this text.")
     add("-h", action="help", help=argparse.SUPPRESS)
     add("--version", action="version", version=f"headrace {__version__}", help="Print the version.")
     return parser
 
 
-def _add_job_options(parser: _Parser) -> None:
+def add_options(parser: argparse.ArgumentParser) -> None:
+    """Adds the options that `manage.py headrace_worker` has too."""
+    _add_job_options(parser)
+    _add_node_options(parser)
+    parser.add_argument(
+        "--json", action="store_true", help="When ready, print the node and its tasks as JSON."
+    )
+
+
+def _add_job_options(parser: argparse.ArgumentParser) -> None:
     add = parser.add_argument
     add(
         "--processes",
@@ -154,7 +166,7 @@ def _add_job_options(parser: _Parser) -> None:
     )
 
 
-def _add_node_options(parser: _Parser) -> None:
+def _add_node_options(parser: argparse.ArgumentParser) -> None:
     add = parser.add_argument
     flag = partial(add, action="store_true")
     repeated = partial(add, action="append", default=[])
