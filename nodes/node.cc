@@ -13,6 +13,7 @@
 #include "nodes/control/on_options.h"
 #include "nodes/control/transaction.h"
 #include "nodes/events/event_access.h"
+#include "nodes/control/try_calls.h"
 #include "nodes/runtime/runtime.h"
 #include "nodes/threads/clock.h"
 
@@ -80,8 +81,8 @@ Result<Published> encoded(const ParamSet& params, const PublishOptions& options,
 // --- JobHandle
 
 Result<JobInfo> JobHandle::info(Millis timeout) const {
-  if (!runtime_) return closed();
-  return ask(*runtime_, call::GetJob{id_}, timeout);
+  if (!target_) return closed();
+  return ask(*target_, call::GetJob{id_}, timeout);
 }
 
 Result<Value> JobHandle::result(std::optional<Millis> timeout) const {
@@ -89,8 +90,8 @@ Result<Value> JobHandle::result(std::optional<Millis> timeout) const {
 }
 
 Result<JobInfo> JobHandle::wait(std::optional<Millis> timeout) const {
-  if (!runtime_) return closed();
-  return runtime_->wait(id_, timeout);
+  if (!target_) return closed();
+  return target_->wait(id_, timeout);
 }
 
 Result<void> JobHandle::result_async(std::function<void(Result<Value>)> done,
@@ -104,8 +105,8 @@ Result<void> JobHandle::result_async(std::function<void(Result<Value>)> done,
 Result<void> JobHandle::wait_async(std::function<void(Result<JobInfo>)> done,
                                    std::stop_token given_up) const {
   if (!done) return no_function("`done`");
-  if (!runtime_) return closed();
-  return runtime_->wait_async(id_, std::move(done), std::move(given_up));
+  if (!target_) return closed();
+  return target_->wait_async(id_, std::move(done), std::move(given_up));
 }
 
 // --- Registration
@@ -166,55 +167,48 @@ void Consumer::interrupt() {
 
 // --- Jobs
 
-Jobs::Jobs(std::weak_ptr<runtime::Runtime> runtime) : JobControl(runtime), runtime_(std::move(runtime)) {}
-
 Result<JobHandle> Jobs::add(JobSpec spec, Millis timeout) {
-  const auto runtime = runtime_.lock();
-  if (!runtime) return closed();
+  const auto target = lock_target();
+  if (!target) return closed();
   auto job = to_new_job(std::move(spec));
   if (!job) return fail(job.error());
-  call::AddJobs add{job->id.has_value()};  // an id from the caller says that this may be a repetition
-  add.jobs.push_back(std::move(*job));
-  const auto added = ask(*runtime, std::move(add), timeout);
+  const auto added = ask(*target, control::add_of_one(std::move(*job)), timeout);
   if (!added) return fail(added.error());
-  return JobHandle(runtime, added->ids.front(), added->level, added->existed(0));
+  return JobHandle(target, added->ids.front(), added->level, added->existed(0));
 }
 
 Result<void> Jobs::add_async(JobSpec spec, std::function<void(Result<JobHandle>)> done) {
   if (!done) return no_function("`done`");
-  const auto runtime = runtime_.lock();
-  if (!runtime) return closed();
+  const auto target = lock_target();
+  if (!target) return closed();
   auto job = to_new_job(std::move(spec));
   if (!job) return fail(job.error());
-  return runtime->add_async(std::move(*job), std::move(done));
+  return target->add_async(std::move(*job), std::move(done));
 }
 
 Result<std::vector<JobHandle>> Jobs::add_many(std::vector<JobSpec> specs, Millis timeout) {
-  const auto runtime = runtime_.lock();
-  if (!runtime) return closed();
-  std::vector<JobHandle> handles;
-  if (specs.empty()) return handles;
+  const auto target = lock_target();
+  if (!target) return closed();
+  if (specs.empty()) return std::vector<JobHandle>();
   auto add = call::add_of(std::move(specs));
   if (!add) return fail(add.error());
-  const auto added = ask(*runtime, std::move(*add), timeout);
+  const auto added = ask(*target, std::move(*add), timeout);
   if (!added) return fail(added.error());
-  handles.reserve(added->ids.size());
-  for (const auto& id : added->ids) handles.emplace_back(runtime, id, added->level, added->existed(handles.size()));
-  return handles;
+  return control::to_handles(target, *added);
 }
 
 Result<JobInfo> Jobs::get(JobId id, Millis timeout) const {
-  const auto runtime = runtime_.lock();
-  return runtime ? ask(*runtime, call::GetJob{id}, timeout) : closed();
+  const auto target = lock_target();
+  return target ? ask(*target, call::GetJob{id}, timeout) : closed();
 }
 
 Result<JobHandle> Jobs::handle(JobId id) const {
-  return get(id).map([&](const JobInfo& job) { return JobHandle(runtime_.lock(), id, job.level); });
+  return get(id).map([&](const JobInfo& job) { return JobHandle(lock_target(), id, job.level); });
 }
 
 Result<JobHandle> Jobs::handle(JobId id, Millis timeout) const {
   return control::await_arrival([&](Millis left) { return get(id, left); }, timeout)
-      .map([&](const JobInfo& job) { return JobHandle(runtime_.lock(), id, job.level); });
+      .map([&](const JobInfo& job) { return JobHandle(lock_target(), id, job.level); });
 }
 
 Result<std::vector<JobInfo>> Jobs::find(JobFilter filter, Millis timeout) const {
@@ -257,6 +251,8 @@ bool runtime::in_callback(const Node& node) { return node.runtime_->in_callback(
 std::vector<std::string> runtime::abandoned_jobs(const Node& node) {
   return node.runtime_->abandoned_jobs();
 }
+
+std::shared_ptr<CallTarget> runtime::target_of(const Node& node) { return node.runtime_; }
 
 const runtime::Setup& runtime::setup_of(const Node& node) { return node.runtime_->setup(); }
 
@@ -387,7 +383,7 @@ Result<Transaction> Node::transaction() { return Transaction::begin(runtime_); }
 
 Result<Reply> Node::request(std::string_view topic, const ParamSet& params, BytesView payload,
                             Millis timeout, const PublishOptions& options) {
-  auto replies = runtime_->request(topic, params, payload, timeout, false, options);
+  auto replies = runtime_->request({topic, params, payload, timeout, options}, false);
   if (!replies) return fail(replies.error());
   return std::move(replies->front());
 }
@@ -395,7 +391,7 @@ Result<Reply> Node::request(std::string_view topic, const ParamSet& params, Byte
 Result<std::vector<Reply>> Node::request_all(std::string_view topic, const ParamSet& params,
                                              BytesView payload, Millis timeout,
                                              const PublishOptions& options) {
-  return runtime_->request(topic, params, payload, timeout, true, options);
+  return runtime_->request({topic, params, payload, timeout, options}, true);
 }
 
 std::vector<RegistrationInfo> Node::registrations() const {

@@ -66,7 +66,8 @@ class ClientChannel::Impl {
   bool is_ours() const { return pid_ == getpid(); }
 
   Result<void> open();
-  Result<void> connect(Millis timeout);
+  Result<void> connect(Millis timeout, const std::function<bool()>& give_up);
+  void redial();
   Result<void> set_data_endpoint(const Endpoint& data);
   Result<void> send(Lane lane, Bytes& frame, Millis timeout);
   Result<std::optional<Frame>> recv(Millis timeout);
@@ -116,6 +117,7 @@ class ClientChannel::Impl {
   State state_ = State::kDialing;
   // Since then the control connection has ended, and libzmq has announced no redial.
   std::optional<SteadyClock::time_point> ended_at_;
+  bool has_failed_ = false;  // since the control socket was opened, so libzmq may be backing off
   bool broke_ = false;  // a connection that stood is gone, and recv() has not said so yet
   Names names_;
 };
@@ -147,6 +149,7 @@ void ClientChannel::Impl::close_control() {
   close_socket(control(), Millis{0});
   close_socket(monitor_, Millis{0});
   state_ = State::kDialing;
+  has_failed_ = false;
   ended_at_.reset();
 }
 
@@ -176,6 +179,7 @@ void ClientChannel::Impl::go_on_visiting() {
   if (*outcome) listener_ = **outcome;
   if (*outcome && dial_control(listener_->control)) return;
   state_ = State::kFailed;
+  has_failed_ = true;
   ended_at_ = SteadyClock::now();
 }
 
@@ -259,13 +263,21 @@ void ClientChannel::Impl::watch() {
     const auto number = event->number;
     const bool stood = state_ == State::kConnected;
     state_ = number == ZMQ_EVENT_HANDSHAKE_SUCCEEDED ? State::kConnected : State::kFailed;
+    has_failed_ = state_ == State::kFailed;
     if (stood && state_ == State::kFailed) broke_ = true;
     const bool goes_on = state_ == State::kConnected || number == ZMQ_EVENT_CONNECT_RETRIED;
     ended_at_ = goes_on ? std::nullopt : std::optional(SteadyClock::now());
   }
 }
 
-Result<void> ClientChannel::Impl::connect(Millis timeout) {
+void ClientChannel::Impl::redial() {
+  watch();
+  close_socket(dealer_of(Lane::kData).socket, Millis{0});
+  data_at_.reset();
+  if (has_failed_ && state_ != State::kConnected && open_control()) broke_ = false;
+}
+
+Result<void> ClientChannel::Impl::connect(Millis timeout, const std::function<bool()>& give_up) {
   const auto end = end_of(timeout);
   if (state_ == State::kFailed) state_ = State::kDialing;
   refusal_.reset();
@@ -284,6 +296,7 @@ Result<void> ClientChannel::Impl::connect(Millis timeout) {
       return fail(Code::kUnreachable, "no node answers at " + node_.text() +
                                           ": start one there (headrace node), or name another");
     }
+    if (give_up && give_up()) return fail(Code::kTimeout, "the wait was interrupted");
     const auto left = left_ms(end);
     if (wait(std::min<long>(left, kRedialAfterError.count()), false) == 0 && left == 0) {
       if (listener_ && listener_->key && !visit_) {
@@ -374,7 +387,10 @@ ClientChannel::~ClientChannel() {
 }
 
 const RoutingId& ClientChannel::routing_id() const { return impl_->self_; }
-Result<void> ClientChannel::connect(Millis timeout) { return impl_->connect(timeout); }
+Result<void> ClientChannel::connect(Millis timeout, const std::function<bool()>& give_up) {
+  return impl_->connect(timeout, give_up);
+}
+void ClientChannel::redial() { impl_->redial(); }
 const Error* ClientChannel::refusal() const { return impl_->refusal_ ? &*impl_->refusal_ : nullptr; }
 Result<void> ClientChannel::set_data_endpoint(const Endpoint& data) {
   return impl_->set_data_endpoint(data);

@@ -13,6 +13,7 @@
 // accepts a plain node only on loopback, or if its Security says so.
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <optional>
 
@@ -42,7 +43,12 @@ class ClientChannel final {
   // Waits until the node's socket has shaken hands. kUnreachable as soon as a dial fails, with the
   // address and the way out (libzmq dials on: calling again waits for the next try); kNotFound if
   // the node's name has no address; kTimeout if nothing answers; kForbidden, as refusal().
-  Result<void> connect(Millis timeout);
+  // `give_up` runs after each wake() and at least twice a second. If it returns true, the wait ends
+  // with kTimeout.
+  Result<void> connect(Millis timeout, const std::function<bool()>& give_up = {});
+  // After a failed dial or a broken connection, dials again now instead of after the backoff. Call
+  // set_data_endpoint() again afterwards.
+  void redial();
   // Why the latest attempt to connect was refused, by the node or by this side. Null if it was not.
   const Error* refusal() const;
   // Until it is called, frames for the data lane are refused with kInvalid.

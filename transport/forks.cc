@@ -180,6 +180,9 @@ Entries& entries() {
   return all;
 }
 
+// Forks must be counted from the start, because a client may exist long before its first socket.
+[[maybe_unused]] const Entries& registered_at_start = entries();
+
 }  // namespace
 
 NotForChildren::NotForChildren(int fd, const Endpoint& at) : number_(0) {

@@ -16,7 +16,7 @@ add_custom_command(OUTPUT docstring_table.cc
 target_sources(_headrace PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/docstring_table.cc)
 set_target_properties(_headrace PROPERTIES CXX_VISIBILITY_PRESET hidden)
 target_compile_definitions(_headrace PRIVATE HEADRACE_VERSION="${PROJECT_VERSION}")
-target_link_libraries(_headrace PRIVATE headrace_warnings headrace::node headrace_database)
+target_link_libraries(_headrace PRIVATE headrace_warnings headrace::node headrace::client headrace_database)
 # g++ 12 takes what an empty std::optional does not hold for uninitialized (GilUntilWait).
 target_compile_options(_headrace PRIVATE $<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>)
 # `catch (abi::__forced_unwind&)` binds a reference to no object, which the sanitizer would report.

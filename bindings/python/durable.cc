@@ -18,15 +18,9 @@ std::optional<EventId> to_event_id(py::handle id) {
 // --- Behind headrace.Transaction, which lets one thread at a time in.
 
 struct ItemsObject {
-  std::shared_ptr<OpenNode> node;
+  std::shared_ptr<Host> host;
   Transaction items;
 };
-
-py::object begin_transaction(const NodeObject& self) {
-  auto items = take(self.node->get().transaction());
-  items.detach();  // tasks share a thread
-  return durable_types().attr("Transaction")(py::cast(ItemsObject{self.node, std::move(items)}));
-}
 
 std::string publish_item(ItemsObject& self, py::handle topic, py::handle params, py::handle payload,
                          const py::dict& options) {
@@ -39,7 +33,7 @@ std::string add_item(ItemsObject& self, py::handle topic, py::handle params, py:
 }
 
 py::tuple commit_items(ItemsObject& self, py::handle timeout) {
-  self.node->get();
+  self.host->target();
   const auto done =
       waiting([&, wait = to_millis(timeout, "timeout")] { return self.items.commit(wait); });
   py::list events, jobs;
@@ -53,13 +47,13 @@ py::tuple commit_items(ItemsObject& self, py::handle timeout) {
 // --- node.outbox
 
 struct OutboxObject {
-  std::shared_ptr<OpenNode> node;
+  std::shared_ptr<Host> host;
 };
 
 template <auto kMethod, typename... Arguments>
 auto of_outbox(const OutboxObject& self, const Arguments&... arguments) {
   return waiting(
-      [&, outbox = self.node->get().outbox()] { return (outbox.*kMethod)(arguments...); });
+      [&, outbox = self.host->outbox()] { return (outbox.*kMethod)(arguments...); });
 }
 
 template <auto kMethod>
@@ -153,7 +147,15 @@ void set_durable(OnOptions& options, const py::object& durable) {
                         time("keep_sent")};
 }
 
-void bind_durable(py::module_& module, NodeClass& node) {
+py::object begin_transaction(std::shared_ptr<Host> host) {
+  auto items = take(Transaction::begin(host->target()));
+  items.detach();  // tasks share a thread
+  return durable_types().attr("Transaction")(py::cast(ItemsObject{std::move(host), std::move(items)}));
+}
+
+py::object to_outbox(std::shared_ptr<Host> host) { return py::cast(OutboxObject{std::move(host)}); }
+
+void bind_durable(py::module_& module) {
   py::class_<ItemsObject>(module, "_Items")
       .def("publish", publish_item)
       .def("add", add_item)
@@ -177,9 +179,6 @@ void bind_durable(py::module_& module, NodeClass& node) {
       .def("stop", of_relay<&Outbox::stop>)
       .def("start", of_relay<&Outbox::start>)
       .def("is_running", of_relay<&Outbox::is_running>);
-  node.def("transaction", begin_transaction)
-      .def_property_readonly("outbox",
-                             [](const NodeObject& self) { return OutboxObject{self.node}; });
 }
 
 }  // namespace headrace::python

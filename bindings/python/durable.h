@@ -5,7 +5,9 @@
 
 namespace headrace::python {
 
-void bind_durable(py::module_& module, NodeClass& node);
+void bind_durable(py::module_& module);
+py::object begin_transaction(std::shared_ptr<Host> host);
+py::object to_outbox(std::shared_ptr<Host> host);
 
 // `options`: headers, retain, local, require, level, id; and durable, if it is true.
 DurableEvent to_durable(py::handle topic, py::handle params, py::handle payload,

@@ -108,7 +108,9 @@ void raise_invalid(const std::string& message) { raise({Code::kInvalid, message}
 
 void raise_forked() {
   raise({Code::kClosed,
-         "this object belongs to the parent process; open a new node in a forked child"});
+         "this object belongs to the parent process; open a new node in a forked child, or use a "
+         "client, which reconnects after a fork: a daemon or a worker owns the store, and web "
+         "processes use headrace.connect() or headrace.App"});
 }
 
 }  // namespace headrace::python

@@ -1,14 +1,6 @@
 #include "bindings/python/futures.h"
 
-#include <functional>
-#include <memory>
-#include <stop_token>
-#include <utility>
-
-#include "bindings/python/convert.h"
-#include "bindings/python/errors.h"
 #include "bindings/python/interpreter.h"
-#include "bindings/python/jobs.h"
 
 namespace headrace::python {
 
@@ -26,38 +18,6 @@ py::object new_future() {
   return py::reinterpret_borrow<py::object>(future_class)();
 }
 
-// Sets what convert() makes of the value, or what it raises.
-template <typename T, typename Convert>
-void settle(py::handle future, Result<T> result, Convert convert) {
-  py::object exception;
-  if (result) {
-    try {
-      future.attr("set_result")(convert(*std::move(result)));
-      return;
-    } catch (py::error_already_set& error) {
-      exception = error.value();
-    }
-  } else {
-    exception = to_exception(result.error());
-  }
-  future.attr("set_exception")(exception);
-}
-
-// `begin` says whether the future still wants it.
-template <typename T, typename Begin, typename Convert>
-std::function<void(Result<T>)> settler(const py::object& future, Begin begin, Convert convert) {
-  return [future = std::make_shared<Kept>(future.ptr()), begin, convert](Result<T> result) {
-    const CallbackGil gil(CallbackGil::For::kBatch);
-    if (!gil) return;
-    try {
-      const py::handle target = future->get();
-      if (begin(target)) settle(target, std::move(result), convert);
-    } catch (py::error_already_set& error) {
-      error.discard_as_unraisable("a future of headrace");
-    }
-  };
-}
-
 bool begins(py::handle future) {  // false: cancelled, as who waits for it is told
   return future.attr("set_running_or_notify_cancel")().cast<bool>();
 }
@@ -70,27 +30,55 @@ bool begins_once(py::handle future, const Begun& begun) {
 
 }  // namespace
 
-AddFuture make_add_future() {
-  py::object future = new_future();
-  begins(future);
-  auto settle = settler<JobHandle>(
-      future, [](py::handle) { return true; },
-      [](JobHandle job) { return to_job_handle(std::move(job)); });
-  return {std::move(future), std::move(settle)};
+struct Promise::State {
+  State(PyObject* target, std::shared_ptr<Host> kept_open) : future(target), host(std::move(kept_open)) {}
+
+  Kept future;
+  std::shared_ptr<Host> host;
+  Begun begun;  // Null if the future is running from the start.
+};
+
+Promise::Promise(Host& host, Cancel cancel)
+    : future_(new_future()), state_(std::make_shared<State>(future_.ptr(), host.for_handles())) {
+  drop_kept();
+  if (cancel == Cancel::kRefused) {
+    begins(future_);
+    return;
+  }
+  std::stop_source stop;
+  given_up_ = stop.get_token();
+  state_->begun = std::make_shared<bool>(false);
+  future_.attr("add_done_callback")(
+      py::cpp_function([stop, begun = state_->begun](const py::object& done) mutable {
+        if (!done.attr("cancelled")().cast<bool>()) return;
+        begins_once(done, begun);
+        stop.request_stop();
+        drop_kept();
+      }));
 }
 
-py::object result_future(const JobHandle& job) {
-  py::object future = new_future();
-  std::stop_source given_up;
-  const auto begun = std::make_shared<bool>(false);
-  future.attr("add_done_callback")(
-      py::cpp_function([given_up, begun](const py::object& done) mutable {
-        if (done.attr("cancelled")().cast<bool>()) begins_once(done, begun);
-        given_up.request_stop();
-      }));
-  const auto begin = [begun](py::handle target) { return begins_once(target, begun); };
-  take(job.wait_async(settler<JobInfo>(future, begin, to_result), given_up.get_token()));
-  return future;
+py::object Promise::begin(const std::function<Result<bool>()>& call) const {
+  return waiting<GilUntilWait>(call) ? future_ : py::none();
+}
+
+void Promise::settle(State& state, const std::function<py::object()>& value) {
+  const CallbackGil gil(CallbackGil::For::kBatch);
+  if (!gil) return;
+  const auto future = py::reinterpret_borrow<py::object>(state.future.get());
+  state.future.clear();
+  try {
+    if (state.begun && !begins_once(future, state.begun)) return;
+    py::object result;
+    py::object exception;
+    try {
+      result = value();
+    } catch (py::error_already_set& error) {
+      exception = error.value();
+    }
+    future.attr(result ? "set_result" : "set_exception")(result ? result : exception);
+  } catch (py::error_already_set& error) {
+    error.discard_as_unraisable("a future of headrace");
+  }
 }
 
 }  // namespace headrace::python

@@ -79,12 +79,19 @@ void install_thread_hook(const char* getter, const char* setter) {
   Py_XDECREF(threading);
 }
 
-void after_fork() { main_thread = PyThread_get_thread_ident(); }
+// A child must not inherit the lock, which the threads of its own client or node will need.
+void lock_dropped() { dropped().mutex.lock(); }
+void unlock_dropped() { dropped().mutex.unlock(); }
+
+void after_fork() {
+  unlock_dropped();
+  main_thread = PyThread_get_thread_ident();
+}
 
 }  // namespace
 
 void start_interpreter_rules() {
-  pthread_atfork(nullptr, nullptr, after_fork);
+  pthread_atfork(lock_dropped, unlock_dropped, after_fork);
   PyObject* threading = PyImport_ImportModule("threading");
   PyObject* main = threading ? PyObject_CallMethod(threading, "main_thread", nullptr) : nullptr;
   PyObject* ident = main ? PyObject_GetAttrString(main, "ident") : nullptr;
@@ -173,9 +180,7 @@ void drop_kept() {
   if (!list.any.load(std::memory_order_relaxed)) return;
   std::vector<PyObject*> gone;
   {
-    // A fork may have caught it locked.
-    const std::unique_lock lock(list.mutex, std::try_to_lock);
-    if (!lock) return;
+    const std::lock_guard lock(list.mutex);
     gone.swap(list.objects);
     list.any = false;
   }

@@ -71,7 +71,7 @@ JobFilter to_filter(const py::kwargs& criteria) {
 py::object find_jobs(const JobsObject& self, const py::object& state, const py::object& topic,
                      const py::object& limit, const py::object& timeout, bool newest,
                      const py::object& after, const py::kwargs& criteria) {
-  const JobControl& jobs = self.node->get().jobs();
+  const auto jobs = self.host->jobs();
   auto filter = to_filter(criteria);
   if (!state.is_none()) set_states(filter, state);
   filter.topic = text_or_empty(topic, "topic");
@@ -88,7 +88,7 @@ py::object find_jobs(const JobsObject& self, const py::object& state, const py::
 
 template <auto kAll>
 py::object for_all(const JobsObject& self, const py::object& timeout, const py::kwargs& criteria) {
-  JobControl& jobs = self.node->get().jobs();
+  auto jobs = self.host->jobs();
   const auto filter = to_filter(criteria);
   const auto wait = to_millis(timeout, "timeout");
   return to_tally(waiting([&] { return (jobs.*kAll)(filter, wait); }));
@@ -104,26 +104,29 @@ py::object change_jobs(const JobsObject& self, const py::object& id, const py::o
     raise_invalid("pass exactly one of a job id and a filter; topic='*' matches all jobs");
   }
   if (id.is_none()) return for_all<kAll>(self, timeout, criteria);
-  return kOne(self.node->get().jobs(), to_job_id(id), to_millis(timeout, "timeout"));
+  return kOne(*self.host, to_job_id(id), to_millis(timeout, "timeout"));
 }
 
-py::object stop_job(Jobs& jobs, JobId id, Millis wait) {
+py::object stop_job(Host& host, JobId id, Millis wait) {
+  auto jobs = host.jobs();
   return py::bool_(waiting([&] { return jobs.stop(id, wait); }));
 }
 
-py::object remove_job(Jobs& jobs, JobId id, Millis wait) {
+py::object remove_job(Host& host, JobId id, Millis wait) {
+  auto jobs = host.jobs();
   waiting([&] { return jobs.remove(id, wait); });
   return py::none();
 }
 
-py::object retry_job(Jobs& jobs, JobId id, Millis wait) {
-  return to_job_handle(waiting([&] {
+py::object retry_job(Host& host, JobId id, Millis wait) {
+  auto jobs = host.jobs();
+  return to_job_handle(host, waiting([&] {
     return jobs.retry(id, wait).and_then([&](JobId again) { return jobs.handle(again, wait); });
   }));
 }
 
 py::object handle_of_job(const JobsObject& self, const py::object& id, const py::object& timeout) {
-  return to_job_handle(waiting([&jobs = self.node->get().jobs(), job = to_job_id(id),
+  return to_job_handle(*self.host, waiting([jobs = self.host->jobs(), job = to_job_id(id),
                                 wait = to_millis_or_none(timeout, "timeout")] {
     return wait ? jobs.handle(job, *wait) : jobs.handle(job);
   }));
@@ -131,7 +134,7 @@ py::object handle_of_job(const JobsObject& self, const py::object& id, const py:
 
 py::object payload_of_job(const JobsObject& self, const py::object& id, const py::object& timeout) {
   return from_bytes(
-      waiting([&jobs = self.node->get().jobs(), job = to_job_id(id),
+      waiting([jobs = self.host->jobs(), job = to_job_id(id),
                wait = to_millis(timeout, "timeout")] { return jobs.payload(job, wait); }));
 }
 

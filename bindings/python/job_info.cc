@@ -9,24 +9,14 @@ namespace headrace::python {
 
 namespace {
 
-// In a child made by fork the C++ handle is the parent's: neither used nor freed.
+// The C++ handle is made anew for each call, so the object outlasts a client's connection.
 struct HandleObject {
-  HandleObject(JobHandle job, bool was_there)
-      : forked(forks()), existed(was_there || job.existed()), handle(std::make_unique<JobHandle>(std::move(job))) {}
-  ~HandleObject() {
-    if (forked != forks()) static_cast<void>(handle.release());
-  }
-  HandleObject(const HandleObject&) = delete;
-  HandleObject& operator=(const HandleObject&) = delete;
+  JobHandle get() const { return {host->target(), id, level}; }
 
-  const JobHandle& get() const {
-    if (forked != forks()) raise_forked();
-    return *handle;
-  }
-
-  unsigned forked;
+  std::shared_ptr<Host> host;
+  JobId id;
+  Level level;
   bool existed;
-  std::unique_ptr<JobHandle> handle;
 };
 
 py::object time_or_none(const std::optional<WallTime>& time) {
@@ -34,30 +24,43 @@ py::object time_or_none(const std::optional<WallTime>& time) {
 }
 
 py::object info_of(const HandleObject& object, const py::object& timeout) {
-  const auto& handle = object.get();
+  const auto handle = object.get();
   const auto wait = to_millis(timeout, "timeout");
   return to_job_info(waiting([&] { return handle.info(wait); }));
 }
 
 py::object result_of(const HandleObject& object, const py::object& timeout) {
-  const auto& handle = object.get();
+  const auto handle = object.get();
   const auto wait = to_millis_or_none(timeout, "timeout");
   return to_result(waiting([&] { return handle.wait(wait); }));
 }
 
+// Cancelling the future ends the wait, and the job goes on.
+py::object result_future(const HandleObject& object) {
+  const auto handle = object.get();
+  const Promise promise(*object.host, Promise::Cancel::kAllowed);
+  take(handle.wait_async(promise.settler<JobInfo>(to_result), promise.given_up()));
+  return promise.future();
+}
+
+py::object info_later(const HandleObject& object, const py::object& timeout) {
+  return get_later(*object.host, object.id, timeout);
+}
+
 void bind_handle(py::module_& module) {
   py::class_<HandleObject>(module, "JobHandle")
-      .def_property_readonly("id", [](const HandleObject& job) { return job.handle->id().hex(); })
+      .def_property_readonly("id", [](const HandleObject& job) { return job.id.hex(); })
       .def_property_readonly(
           "level",
-          [](const HandleObject& job) { return std::string(to_string(job.handle->level())); })
+          [](const HandleObject& job) { return std::string(to_string(job.level)); })
       .def_property_readonly("existed", [](const HandleObject& job) { return job.existed; })
       .def("info", info_of, py::arg("timeout") = 5.0)
       .def("result", result_of, py::arg("timeout") = py::none())
-      .def("future", [](const HandleObject& object) { return result_future(object.get()); })
+      .def("future", result_future)
+      .def("_info_later", info_later, py::arg("timeout") = 5.0)
       .def("__repr__", [](const HandleObject& job) {
-        return "<headrace.JobHandle " + job.handle->id().hex() + " " +
-               std::string(to_string(job.handle->level())) + ">";
+        return "<headrace.JobHandle " + job.id.hex() + " " +
+               std::string(to_string(job.level)) + ">";
       });
 }
 
@@ -87,8 +90,8 @@ py::dict info_to_dict(const JobInfo& job) {
 
 }  // namespace
 
-py::object to_job_handle(JobHandle handle, bool existed) {
-  return py::cast(std::make_unique<HandleObject>(std::move(handle), existed));
+py::object to_job_handle(Host& host, const JobHandle& handle, bool existed) {
+  return py::cast(HandleObject{host.for_handles(), handle.id(), handle.level(), existed || handle.existed()});
 }
 
 py::object to_job_info(JobInfo info) {

@@ -5,7 +5,7 @@
 
 #include <memory>
 
-#include "bindings/python/open_node.h"
+#include "bindings/python/host.h"
 #include "headrace/node.h"
 
 namespace headrace::python {
@@ -14,13 +14,15 @@ namespace py = pybind11;
 
 // node.jobs
 struct JobsObject {
-  std::shared_ptr<OpenNode> node;
+  std::shared_ptr<Host> host;
 };
 
 void bind_jobs(py::module_& module);
 void bind_job_options(py::module_& module);  // the table of options, for the package
 void bind_job_info(py::module_& module);  // JobHandle and JobInfo
-py::object to_job_handle(JobHandle handle, bool existed = false);  // or as the handle says
+py::object to_job_handle(Host& host, const JobHandle& handle, bool existed = false);  // or as the handle says
+// Returns a future of the job's JobInfo, or None if too many calls are in progress.
+py::object get_later(Host& host, JobId id, py::handle timeout);
 py::object to_job_info(JobInfo info);
 py::object to_result(const JobInfo& ended);  // raises JobFailed
 

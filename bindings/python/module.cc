@@ -3,6 +3,7 @@
 #include <pybind11/pybind11.h>
 
 #include "bindings/python/callbacks.h"
+#include "bindings/python/client.h"
 #include "bindings/python/convert.h"
 #include "bindings/python/docstrings.h"
 #include "bindings/python/errors.h"
@@ -49,6 +50,7 @@ PYBIND11_MODULE(_headrace, module) {
   bind_queues(module);
   bind_settings(module);
   bind_node(module);
+  bind_client(module);
   bind_supervised_node(module);
   close_classes(module);
   apply_docstrings(module);

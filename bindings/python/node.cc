@@ -18,9 +18,9 @@
 #include "bindings/python/docstrings.h"
 #include "bindings/python/durable.h"
 #include "bindings/python/errors.h"
+#include "bindings/python/host_methods.h"
 #include "bindings/python/job_inbox.h"
 #include "bindings/python/jobs.h"
-#include "bindings/python/queues.h"
 #include "bindings/python/registrations.h"
 #include "bindings/python/schedules.h"
 #include "bindings/python/settings.h"
@@ -42,12 +42,6 @@ std::vector<std::string> one_or_more_texts(const py::object& given, const char* 
   std::vector<std::string> texts;
   for (const auto& text : given) texts.emplace_back(to_text(text, what));
   return texts;
-}
-
-// A str is a path or the text of a credential. No error quotes the value.
-std::string to_credential(const py::object& given) {
-  if (!py::hasattr(given, "__fspath__")) return text_or_empty(given, "credential");
-  return py::module_::import("os").attr("fsencode")(given).cast<std::string>();
 }
 
 NodeObject open(const py::object& name, const std::optional<std::filesystem::path>& data,
@@ -145,35 +139,6 @@ py::cpp_function consumer(const py::object& self, const py::object& topics,
       py::arg("function"));
 }
 
-// Of a request, as Python gives it.
-template <typename Ask>
-auto ask(const NodeObject& self, const py::object& topic, const py::object& params,
-         const py::object& payload, const py::object& timeout, const py::object& headers,
-         Ask ask) {
-  auto& node = self.node->get();
-  const auto text = to_text(topic, "topic");
-  const auto set = to_params(params);
-  const Buffer bytes(payload);
-  const auto wait = to_millis(timeout, "timeout");
-  const PublishOptions options{.headers = to_texts(headers, "headers")};
-  return waiting([&] { return (node.*ask)(text, set, bytes.view(), wait, options); });
-}
-
-Reply request(const NodeObject& self, const py::object& topic, const py::object& params,
-              const py::object& payload, const py::object& timeout, const py::object& headers) {
-  return ask(self, topic, params, payload, timeout, headers, &Node::request);
-}
-
-py::list request_all(const NodeObject& self, const py::object& topic, const py::object& params,
-                     const py::object& payload, const py::object& timeout,
-                     const py::object& headers) {
-  py::list replies;
-  for (auto& reply : ask(self, topic, params, payload, timeout, headers, &Node::request_all)) {
-    replies.append(py::cast(std::move(reply)));
-  }
-  return replies;
-}
-
 void wait_ready(const NodeObject& self, const py::object& timeout) {
   auto& node = self.node->get();
   const auto wait = to_millis(timeout, "timeout");
@@ -191,21 +156,6 @@ py::list members(const NodeObject& self) {
   py::list list;
   for (auto& member : self.node->get().members()) list.append(py::cast(std::move(member)));
   return list;
-}
-
-py::dict metrics(const NodeObject& self, const py::object& member, const py::object& timeout) {
-  const auto& node = self.node->get();
-  const auto name = text_or_empty(member, "node");
-  const auto wait = to_millis(timeout, "timeout");
-  const auto all = waiting([&] { return node.metrics(name, wait); });
-  const py::object make = reports().attr("Metric");
-  py::dict by_name;
-  for (const Metric& metric : all) {
-    const char* kind = metric.kind == MetricKind::kCounter ? "counter" : "gauge";
-    by_name[from_text(metric.name)] =
-        make(from_text(metric.name), kind, metric.value, from_text(metric.help));
-  }
-  return by_name;
 }
 
 void bind_member(py::module_& module) {
@@ -317,23 +267,15 @@ void bind_life(NodeClass& node) {
       .def_property_readonly(
           "endpoint", [](const NodeObject& self) { return from_text(self.node->endpoint()); })
       .def_property_readonly("jobs", [](const NodeObject& self) { return self.jobs; })
-      .def_property_readonly("queues", [](const NodeObject& self) { return QueuesObject{self.node}; })
       .def_property_readonly("settings", [](const NodeObject& self) { return self.settings; })
       .def("members", members)
-      .def("metrics", metrics, py::arg("node") = py::none(), py::arg("timeout") = 5.0)
       .def("__repr__", [](const NodeObject& self) {
         return "<headrace.Node " + self.node->name() + " " + self.node->endpoint() + ">";
       });
 }
 
 void bind_events(NodeClass& node) {
-  node.def("request", request, py::arg("topic"), py::arg("params") = py::none(),
-           py::arg("payload") = py::bytes(), py::arg("timeout") = 5.0,
-           py::arg("headers") = py::none())
-      .def("request_all", request_all, py::arg("topic"), py::arg("params") = py::none(),
-           py::arg("payload") = py::bytes(), py::arg("timeout") = 5.0,
-           py::arg("headers") = py::none())
-      .def(
+  node.def(
           "match_count",
           [](const NodeObject& self, const py::object& topic) {
             return self.node->get().match_count(to_text(topic, "topic"));
@@ -358,6 +300,11 @@ void bind_consumers(NodeClass& node) {
 
 }  // namespace
 
+std::string to_credential(const py::object& given) {
+  if (!py::hasattr(given, "__fspath__")) return text_or_empty(given, "credential");
+  return py::module_::import("os").attr("fsencode")(given).cast<std::string>();
+}
+
 void bind_node(py::module_& module) {
   bind_member(module);
   bind_reply(module);
@@ -367,7 +314,8 @@ void bind_node(py::module_& module) {
   bind_events(node);
   bind_registrations(module, node);
   bind_publish(node);
-  bind_durable(module, node);
+  bind_durable(module);
+  bind_host_methods(node);
   bind_database(module, node);
   bind_consumers(node);
   bind_schedules(module, node);

@@ -29,6 +29,9 @@ namespace headrace::python {
 
 using NodeClass = py::class_<NodeObject>;
 
+// A str is a path or the text of a credential. No error quotes the value.
+std::string to_credential(const py::object& given);
+
 void bind_node(py::module_& module);
 void bind_publish(const NodeClass& node);  // publish.cc: its methods publish and try_publish
 

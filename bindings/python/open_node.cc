@@ -16,6 +16,7 @@
 #include <utility>
 
 #include "bindings/python/errors.h"
+#include "bindings/python/open_client.h"
 #include "bindings/python/supervised_node.h"
 #include "nodes/runtime/setup.h"
 #include "nodes/threads/interrupt.h"
@@ -62,6 +63,24 @@ struct Background {
     std::unique_lock lock(mutex);
     return runtime::wait_until(done, lock, deadline, [this] { return result.has_value(); });
   }
+};
+
+// A node as its job handles and futures see it. It does not keep the node open.
+class WeakNode final : public Host, public std::enable_shared_from_this<WeakNode> {
+ public:
+  explicit WeakNode(const Node& node) : target_(runtime::target_of(node)) {}
+
+  std::shared_ptr<CallTarget> target() override {
+    if (forks_ != forks()) raise_forked();
+    auto alive = target_.lock();
+    if (!alive) raise({Code::kClosed, "the node is closed"});
+    return alive;
+  }
+  std::shared_ptr<Host> for_handles() override { return shared_from_this(); }
+
+ private:
+  const unsigned forks_ = forks();
+  const std::weak_ptr<CallTarget> target_;
 };
 
 void wait_readable(int fd, int other) {
@@ -135,6 +154,7 @@ OpenNode::OpenNode(Node node)
       id_(node_->id().hex()),
       name_(node_->name()),
       endpoint_(node_->endpoint()),
+      for_handles_(std::make_shared<WeakNode>(*node_)),
       stop_fd_(::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)) {
   open_nodes().insert(this);
 }
@@ -253,6 +273,7 @@ void OpenNode::close_all() {
       if (!closing->wait(deadline) || closing->left_some()) left.insert(name);
     }
   }
+  OpenClient::close_all();  // The handlers of the nodes may have used them until now.
   PyErr_Clear();  // a second Ctrl-C: leave at once
   drop_kept();
   begin_exit();

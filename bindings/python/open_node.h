@@ -10,6 +10,7 @@
 #include <string>
 #include <vector>
 
+#include "bindings/python/host.h"
 #include "bindings/python/interpreter.h"
 #include "headrace/node.h"
 
@@ -17,17 +18,19 @@ namespace headrace::python {
 
 struct Closing;  // a close that is under way or over
 
-class OpenNode final {
+class OpenNode final : public Host {
  public:
   static constexpr Millis kDrain{5'000};
 
   // Waits for the store to open; Ctrl-C ends that.
   static std::shared_ptr<OpenNode> open(NodeOptions options);
-  ~OpenNode();
+  ~OpenNode() override;
   OpenNode(const OpenNode&) = delete;
   OpenNode& operator=(const OpenNode&) = delete;
 
   Node& get();  // raises Closed in a forked child
+  std::shared_ptr<CallTarget> target() override { return runtime::target_of(get()); }
+  std::shared_ptr<Host> for_handles() override { return for_handles_; }
   bool closes() const { return closing_ != nullptr; }  // or has
   const std::string& id() const { return id_; }
   const std::string& name() const { return name_; }
@@ -42,7 +45,7 @@ class OpenNode final {
   void run();                // until stop(), close(), SIGTERM or Ctrl-C
   void stop();
 
-  // At the end of the interpreter: closes all that are open, as close() does.
+  // At the end of the interpreter: closes all that are open, as close() does, and then all clients.
   static void close_all();
 
  private:
@@ -53,6 +56,7 @@ class OpenNode final {
   const unsigned forks_;
   std::shared_ptr<Node> node_;
   const std::string id_, name_, endpoint_;
+  const std::shared_ptr<Host> for_handles_;
   int stop_fd_ = -1;
   std::shared_ptr<Closing> closing_;  // guarded by the GIL, as are the callbacks
   std::vector<std::weak_ptr<Kept>> callbacks_;

@@ -1,14 +1,17 @@
-// Node.publish and Node.try_publish, which are called up to a million times a second.
+// Node.publish and Node.try_publish, which are called up to a million times a second, and Client.publish.
 #include <optional>
 
 #include "bindings/python/arguments.h"
+#include "bindings/python/client.h"
 #include "bindings/python/convert.h"
 #include "bindings/python/durable.h"
 #include "bindings/python/errors.h"
 #include "bindings/python/event.h"
 #include "bindings/python/event_reader.h"
+#include "bindings/python/futures.h"
 #include "bindings/python/node.h"
 #include "headrace/limits/messages.h"
+#include "nodes/client/connection.h"
 #include "nodes/events/event_access.h"
 
 namespace headrace::python {
@@ -64,11 +67,15 @@ class Outgoing {
 
 Node& node_of(PyObject* self) { return py::handle(self).cast<NodeObject&>().node->get(); }
 
+Node* node_at(PyObject* self) { return &node_of(self); }
+std::shared_ptr<Client> client_at(PyObject* self) { return py::handle(self).cast<OpenClient&>().get(); }
+
+template <auto kPublisherAt>
 PyObject* publish(PyObject* self, PyObject* const* given, Py_ssize_t count, PyObject* keywords) {
   return returned([&] {
     const auto [topic, params, payload, timeout, headers, retain, local, durable, require, level, id] =
         publish_signature->read(given, count, keywords);
-    auto& node = node_of(self);
+    const auto publisher = kPublisherAt(self);
     if (is_true(durable)) {
       py::dict options;
       for (const auto& [name, value] : {std::pair("headers", headers), {"retain", retain}, {"local", local},
@@ -78,13 +85,13 @@ PyObject* publish(PyObject* self, PyObject* const* given, Py_ssize_t count, PyOb
       const py::bytes nothing;
       const auto event = to_durable(topic, is_given(params) ? params : Py_None, payload != nullptr ? payload : nothing.ptr(), options);
       const auto wait = timeout == nullptr ? Millis{30'000} : to_timeout(timeout);
-      return to_stored(waiting([&] { return node.publish_durable(event, wait); }));
+      return to_stored(waiting([&] { return publisher->publish_durable(event, wait); }));
     }
     if (is_true(require) || is_given(level) || is_given(id)) raise_invalid("`require`, `level` and `id` need durable=True");
     const Outgoing event(topic, params, payload, headers, retain, local);
     const auto wait = to_timeout(timeout);
     const auto call = [&] {
-      return node.publish(event.topic(), event.params(), event.payload(), wait, event.options());
+      return publisher->publish(event.topic(), event.params(), event.payload(), wait, event.options());
     };
     // Others need not wait while much is copied.
     const bool is_large = event.payload().size() > limits::kChunkBytes;
@@ -121,12 +128,41 @@ PyObject* start_publish(PyObject* self, PyObject* const* given, Py_ssize_t count
   });
 }
 
+py::object publish_later(OpenClient& self, const py::object& topic, const py::object& params,
+                         const py::object& payload, const py::object& timeout, const py::object& headers,
+                         const py::object& retain) {
+  const auto connection = client::connection_of(*self.get());
+  const Outgoing event(topic.ptr(), params.ptr(), payload.ptr(), headers.ptr(), retain.ptr(), nullptr);
+  const auto wait = to_timeout(timeout.ptr());
+  const Promise promise(self);
+  const auto settle = promise.settler<Published>(to_published);
+  return promise.begin([&] {
+    return connection->try_publish({event.topic(), event.params(), event.payload(), wait, event.options()}, settle);
+  });
+}
+
 template <typename Function>
 PyCFunction as_method(Function* function) {
   return reinterpret_cast<PyCFunction>(reinterpret_cast<void (*)()>(function));
 }
 
+// `method` must live as long as the process.
+void add_fast_method(py::handle type, PyMethodDef& method) {
+  const auto made = py::reinterpret_steal<py::object>(
+      PyDescr_NewMethod(reinterpret_cast<PyTypeObject*>(type.ptr()), &method));
+  if (!made) throw py::error_already_set();
+  type.attr(method.ml_name) = made;
+}
+
 }  // namespace
+
+void bind_client_publish(ClientClass& client) {
+  static PyMethodDef method{"publish", as_method(publish<client_at>), METH_FASTCALL | METH_KEYWORDS, nullptr};
+  add_fast_method(client, method);
+  client.def("_publish_later", publish_later, py::arg("topic"), py::arg("params") = py::none(),
+             py::arg("payload") = py::bytes(), py::arg("timeout") = 1.0, py::arg("headers") = py::none(),
+             py::arg("retain") = false);
+}
 
 void bind_publish(const NodeClass& node) {
   publish_signature = new Signature<11>(
@@ -135,15 +171,10 @@ void bind_publish(const NodeClass& node) {
       new Signature<6>("try_publish", {"topic", "params", "payload", "headers", "retain", "local"});
   static std::array<PyMethodDef, 3> methods{{
       {"_start_publish", as_method(start_publish), METH_FASTCALL | METH_KEYWORDS, nullptr},
-      {"publish", as_method(publish), METH_FASTCALL | METH_KEYWORDS, nullptr},
+      {"publish", as_method(publish<node_at>), METH_FASTCALL | METH_KEYWORDS, nullptr},
       {"try_publish", as_method(try_publish), METH_FASTCALL | METH_KEYWORDS, nullptr},
   }};
-  for (auto& method : methods) {
-    const auto made = py::reinterpret_steal<py::object>(
-        PyDescr_NewMethod(reinterpret_cast<PyTypeObject*>(node.ptr()), &method));
-    if (!made) throw py::error_already_set();
-    node.attr(method.ml_name) = made;
-  }
+  for (auto& method : methods) add_fast_method(node, method);
 }
 
 }  // namespace headrace::python

@@ -8,25 +8,25 @@ namespace headrace::python {
 namespace {
 
 struct QueueObject {
-  std::shared_ptr<OpenNode> node;
+  std::shared_ptr<Host> host;
   std::string name;
 };
 
 // What a method of Queues gives for a name.
 template <auto kMethod>
 auto with_name(const QueueObject& self, const py::object& timeout) {
-  auto queues = self.node->get().queues();
+  auto queues = self.host->queues();
   const auto wait = to_millis(timeout, "timeout");
   return waiting([&] { return (queues.*kMethod)(self.name, wait); });
 }
 
 template <auto kMethod>
 void with_node(const QueuesObject& self, const py::object& node, const py::object& timeout) {
-  with_name<kMethod>({self.node, std::string(to_text(node, "node"))}, timeout);
+  with_name<kMethod>({self.host, std::string(to_text(node, "node"))}, timeout);
 }
 
 py::dict set_queue(const QueueObject& self, const py::kwargs& given) {
-  auto queues = self.node->get().queues();
+  auto queues = self.host->queues();
   ParamSet options;
   for (const auto& [key, value] : given) {
     const std::string name = py::str(key);
@@ -38,7 +38,7 @@ py::dict set_queue(const QueueObject& self, const py::kwargs& given) {
 }
 
 py::object drain_queue(const QueueObject& self, const py::object& timeout) {
-  auto queues = self.node->get().queues();
+  auto queues = self.host->queues();
   const auto wait = to_millis_or_none(timeout, "timeout");
   return reports().attr("owners")(
       from_value(headrace::to_value(waiting([&] { return queues.drain(self.name, wait); }))));
@@ -46,14 +46,14 @@ py::object drain_queue(const QueueObject& self, const py::object& timeout) {
 
 void move_queue(const QueueObject& self, const py::object& to, bool force,
                 const py::object& timeout) {
-  auto queues = self.node->get().queues();
+  auto queues = self.host->queues();
   const std::string home(to_text(to, "to"));
   const auto wait = to_millis_or_none(timeout, "timeout");
   waiting([&] { return queues.move(self.name, home, force, wait); });
 }
 
 bool cancel_queue_move(const QueueObject& self, const py::object& timeout) {
-  auto queues = self.node->get().queues();
+  auto queues = self.host->queues();
   const auto wait = to_millis_or_none(timeout, "timeout");
   return waiting([&] { return queues.cancel_move(self.name, wait); });
 }
@@ -71,7 +71,7 @@ py::object show_queue(const QueueObject& self, const py::object& timeout) {
 }
 
 py::object list_queues(const QueuesObject& self, const py::object& timeout) {
-  return to_report(waiting([queues = self.node->get().queues(),
+  return to_report(waiting([queues = self.host->queues(),
                             wait = to_millis(timeout, "timeout")] { return queues.list(wait); }));
 }
 
@@ -97,7 +97,7 @@ void bind_queues(py::module_& module) {
       .def(
           "__getitem__",
           [](const QueuesObject& self, const py::object& name) {
-            return QueueObject{self.node, std::string(to_text(name, "name"))};
+            return QueueObject{self.host, std::string(to_text(name, "name"))};
           },
           py::arg("name"))
       .def("__iter__",

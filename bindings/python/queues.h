@@ -3,13 +3,13 @@
 
 #include <pybind11/pybind11.h>
 
-#include "bindings/python/open_node.h"
+#include "bindings/python/host.h"
 
 namespace headrace::python {
 
 // node.queues
 struct QueuesObject {
-  std::shared_ptr<OpenNode> node;
+  std::shared_ptr<Host> host;
 };
 
 void bind_queues(pybind11::module_& module);

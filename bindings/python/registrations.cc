@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "bindings/python/callbacks.h"
+#include "bindings/python/client.h"
 #include "bindings/python/convert.h"
 #include "bindings/python/durable.h"
 #include "bindings/python/errors.h"
@@ -28,7 +29,7 @@ struct RegistrationObject {
 };
 // Ends with the Python object.
 struct SubscriptionObject {
-  std::shared_ptr<OpenNode> node;
+  std::shared_ptr<Host> host;
   Subscription events;
 };
 
@@ -192,6 +193,22 @@ SubscriptionObject listen_on_loop(const NodeObject& self, const py::object& topi
           })};
 }
 
+SubscriptionObject subscribe_client(OpenClient& self, const py::object& topic, const py::object& function,
+                                    const py::object& where, const py::object& every, bool phase,
+                                    const py::object& group, bool latest, const py::object& overflow,
+                                    const py::object& queue) {
+  if (!function.is_none()) {
+    raise_invalid("fn: a client runs no callbacks; iterate over subscribe(topic), or open a headrace.Node");
+  }
+  const auto open = self.get();
+  std::string text(to_text(topic, "topic"));
+  const py::none none;
+  // Only `evaluate` needs a node.
+  auto options = to_options({}, {false, where, every, none, phase, none, group, latest, overflow, queue, none});
+  return {self.shared_from_this(),
+          client::to_shared(waiting([&] { return open->subscribe(std::move(text), std::move(options)); }))};
+}
+
 constexpr Millis kEver = std::chrono::hours(24 * 365);
 
 // Without the GIL; Ctrl-C ends it.
@@ -266,6 +283,13 @@ void bind_classes(py::module_& module) {
 }
 
 }  // namespace
+
+void bind_client_subscribe(ClientClass& client) {
+  client.def("subscribe", subscribe_client, py::arg("topic"), py::arg("fn") = py::none(), py::kw_only(),
+             py::arg("where") = py::none(), py::arg("every") = 0, py::arg("phase") = true,
+             py::arg("group") = py::none(), py::arg("latest") = false, py::arg("overflow") = "newest",
+             py::arg("queue") = py::none());
+}
 
 void bind_registrations(py::module_& module, NodeClass& node) {
   bind_registration_info(module);

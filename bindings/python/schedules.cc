@@ -11,7 +11,7 @@ namespace headrace::python {
 namespace {
 
 struct ScheduleCalls {
-  std::shared_ptr<OpenNode> node;
+  std::shared_ptr<Host> host;
 };
 
 bool to_bool(py::handle value, const std::string& what) {
@@ -51,7 +51,7 @@ ScheduleSpec to_schedule(py::handle fields) {
 // What each call needs, read while there is the GIL.
 struct Asked {
   Asked(const ScheduleCalls& self, py::handle given_name, py::handle timeout)
-      : schedules(self.node->get().schedules()),
+      : schedules(self.host->schedules()),
         name(text_or_empty(given_name, "name")),
         wait(to_millis(timeout, "timeout")) {}
 
@@ -84,8 +84,8 @@ py::object run_now(const ScheduleCalls& self, py::handle name, py::handle timeou
   Asked asked(self, name, timeout);
   const auto run = waiting([&] { return asked.schedules.run(asked.name, asked.wait); });
   if (run.event) return from_text(run.id.hex());
-  auto& jobs = self.node->get().jobs();
-  return to_job_handle(waiting([&] { return jobs.handle(run.id, asked.wait); }), run.skipped);
+  auto jobs = self.host->jobs();
+  return to_job_handle(*self.host, waiting([&] { return jobs.handle(run.id, asked.wait); }), run.skipped);
 }
 
 py::object remove_one(const ScheduleCalls& self, py::handle name, py::handle timeout) {
@@ -119,9 +119,9 @@ py::object schedule_decorator(const py::object& self, const py::object& when,
 
 }  // namespace
 
-py::object make_schedules(std::shared_ptr<OpenNode> node) {
+py::object make_schedules(std::shared_ptr<Host> host) {
   return py::module_::import("headrace._schedules")
-      .attr("Schedules")(ScheduleCalls{std::move(node)});
+      .attr("Schedules")(ScheduleCalls{std::move(host)});
 }
 
 void bind_schedules(py::module_& module, NodeClass& node) {

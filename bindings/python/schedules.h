@@ -5,7 +5,7 @@
 
 namespace headrace::python {
 
-py::object make_schedules(std::shared_ptr<OpenNode> node);  // a headrace.Schedules
+py::object make_schedules(std::shared_ptr<Host> host);  // a headrace.Schedules
 void bind_schedules(py::module_& module, NodeClass& node);
 
 }  // namespace headrace::python

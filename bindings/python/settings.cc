@@ -16,7 +16,7 @@ constexpr Millis kChange{30'000};
 
 // None where there is no such setting.
 std::optional<Value> find(const SettingsObject& self, const py::object& name, Millis timeout) {
-  const auto& settings = self.node->get().settings();
+  const auto settings = self.host->settings();
   const std::string text(to_text(name, "name"));
   return waiting([&]() -> Result<std::optional<Value>> {
     auto value = settings.get(text, timeout);
@@ -34,7 +34,7 @@ py::object get_setting(const SettingsObject& self, const py::object& name,
 
 void set(const SettingsObject& self, const py::object& name, const py::object& value,
          const py::object& timeout) {
-  auto& settings = self.node->get().settings();
+  auto settings = self.host->settings();
   const std::string text(to_text(name, "name"));
   const auto made = to_value(value, "value");
   const auto wait = to_millis(timeout, "timeout");
@@ -42,14 +42,14 @@ void set(const SettingsObject& self, const py::object& name, const py::object& v
 }
 
 void remove(const SettingsObject& self, const py::object& name, const py::object& timeout) {
-  auto& settings = self.node->get().settings();
+  auto settings = self.host->settings();
   const std::string text(to_text(name, "name"));
   const auto wait = to_millis(timeout, "timeout");
   waiting([&] { return settings.remove(text, wait); });
 }
 
 py::list items(const SettingsObject& self, const py::object& prefix, const py::object& timeout) {
-  const auto& settings = self.node->get().settings();
+  const auto settings = self.host->settings();
   const std::string text(to_text(prefix, "prefix"));
   const auto wait = to_millis(timeout, "timeout");
   py::list list;
@@ -70,14 +70,14 @@ py::object get_item(const SettingsObject& self, const py::object& name) {
 }
 
 void set_item(const SettingsObject& self, const py::object& name, const py::object& value) {
-  auto& settings = self.node->get().settings();
+  auto settings = self.host->settings();
   const std::string text(to_text(name, "name"));
   const auto made = to_value(value, "value");
   waiting([&] { return settings.set(text, made, kChange); });
 }
 
 void delete_item(const SettingsObject& self, const py::object& name) {
-  auto& settings = self.node->get().settings();
+  auto settings = self.host->settings();
   const std::string text(to_text(name, "name"));
   const bool removed = waiting([&]() -> Result<bool> {
     const auto gone = settings.remove(text, kChange);

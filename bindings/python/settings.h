@@ -5,7 +5,7 @@
 
 #include <memory>
 
-#include "bindings/python/open_node.h"
+#include "bindings/python/host.h"
 
 namespace headrace::python {
 
@@ -13,7 +13,7 @@ namespace py = pybind11;
 
 // node.settings
 struct SettingsObject {
-  std::shared_ptr<OpenNode> node;
+  std::shared_ptr<Host> host;
 };
 
 void bind_settings(py::module_& module);

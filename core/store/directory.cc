@@ -22,8 +22,8 @@ constexpr const char* kWayOut = "; make it writable or name another data directo
 constexpr const char* kOwnId =
     ", which is this process's ID; close the node that this program opened earlier, or reuse it";
 constexpr const char* kOneOwner =
-    "; only one process can own a store, so stop that process, or connect to its node as a client "
-    "(Python: headrace.connect())";
+    "; a daemon or a worker owns the store, and web processes use headrace.connect() or "
+    "headrace.App";
 
 tl::unexpected<Error> refuse(const std::filesystem::path& path, const char* what, int error) {
   if (const auto foreign = foreign_file(path)) return fail(*foreign);
@@ -53,6 +53,11 @@ std::string describe_holder(const std::string& file) {
   if (pid <= 0) return "another process";
   const auto command = read_start("/proc/" + std::to_string(pid) + "/comm", 64);
   return "process " + std::to_string(pid) + (command.empty() ? "" : " (" + command + ")");
+}
+
+std::string advice_for_second_owner(const std::string& file) {
+  if (holder_pid(file) == ::getpid()) return std::string(kOwnId) + kOneOwner;
+  return std::string(kOneOwner) + "; to replace the owner, stop that process first";
 }
 
 bool write_pid(int fd) {
@@ -102,7 +107,7 @@ Result<DirectoryHold> DirectoryHold::take(const std::filesystem::path& directory
     const bool read = ::flock(fd, LOCK_SH | LOCK_NB) == 0;
     return fail(Code::kInUse, "the data directory " + directory.string() + " is in use by " +
                                   (read ? "a `headrace store` command" : describe_holder(file)) +
-                                  (!read && holder_pid(file) == ::getpid() ? kOwnId : kOneOwner));
+                                  (read ? "; wait until it has finished" : advice_for_second_owner(file)));
   }
   // A full disk must not keep a node from opening: then the holder goes without a name.
   if (!write_pid(fd) && errno != ENOSPC) return refuse(directory, "cannot be written", errno);

@@ -1,43 +1,36 @@
 #include "headrace/client.h"
 
-#include <algorithm>
 #include <cstdio>
-#include <future>
-#include <thread>
 #include <utility>
 
 #include "core/base/answer_time.h"
 #include "core/event/registration.h"
-#include "core/router/add_parts.h"
 #include "core/settings/settings_table.h"
-#include "core/value/value_codec.h"
-#include "headrace/limits/messages.h"
 #include "headrace/limits/security.h"
-#include "headrace/topic.h"
 #include "nodes/client/connection.h"
 #include "nodes/control/job_failure.h"
 #include "nodes/control/metrics.h"
 #include "nodes/control/on_options.h"
-#include "nodes/control/reply.h"
 #include "nodes/control/transaction.h"
+#include "nodes/control/try_calls.h"
 #include "nodes/trust/protection.h"
 
 namespace headrace {
 namespace {
 
 using client::answered_by;
-using client::end_of;
-using client::Request;
-using client::Steady;
+using client::malformed_answer;
 
-constexpr Millis kWaitRound{1000};   // the node answers at the latest, ended or not
-constexpr Millis kAskAgain{100};     // while the job's owner is away
-constexpr Millis kAnswerTime{5000};  // for a node to answer beyond that
-
-Error malformed() {
-  return {Code::kProtocol,
-          "the node's answer is malformed; check that the node runs a compatible version of "
-          "Headrace"};
+Result<std::shared_ptr<client::Connection>> open_connection(const ClientOptions& options, bool on_demand) {
+  const auto endpoint = transport::Endpoint::parse(options.endpoint);
+  if (!endpoint) return fail(endpoint.error());
+  if (auto good = check_dialable(*endpoint); !good) return fail(good.error());
+  auto protection = runtime::protect_client(options);
+  if (!protection) return fail(protection.error());
+  for (const auto& warning : protection->warnings)  // A client has no log.
+    std::fputs(("headrace: warning: " + warning.text + '\n').c_str(), stderr);
+  return client::Connection::open({*endpoint, options.cluster, time_to_answer(options.timeout), on_demand},
+                                  std::move(protection->security));
 }
 
 }  // namespace
@@ -59,17 +52,19 @@ Client::~Client() {
 }
 
 Result<Client> Client::connect(ClientOptions options) {
-  const auto endpoint = transport::Endpoint::parse(options.endpoint);
-  if (!endpoint) return fail(endpoint.error());
-  if (auto good = check_dialable(*endpoint); !good) return fail(good.error());
-  auto protection = runtime::protect_client(options);
-  if (!protection) return fail(protection.error());
-  for (const auto& warning : protection->warnings)  // A client has no log.
-    std::fputs(("headrace: warning: " + warning.text + '\n').c_str(), stderr);
-  auto connection = client::Connection::open(*endpoint, std::move(protection->security),
-                                             options.cluster, time_to_answer(options.timeout));
+  auto connection = open_connection(options, false);
   if (!connection) return fail(connection.error());
   return Client(std::move(*connection));
+}
+
+Result<Client> client::connect_on_demand(const ClientOptions& options) {
+  auto connection = open_connection(options, true);
+  if (!connection) return fail(connection.error());
+  return Client(std::move(*connection));
+}
+
+const std::shared_ptr<client::Connection>& client::connection_of(const Client& client) {
+  return client.connection_;
 }
 
 const NodeId& Client::node() const { return connection_->greeting().id; }
@@ -86,38 +81,23 @@ Result<void> Client::add_async(JobSpec spec, std::function<void(Result<JobId>)> 
   if (!done) return fail(Code::kInvalid, "`done` is empty; give a function");
   auto job = to_new_job(std::move(spec));
   if (!job) return fail(job.error());
-  call::AddJobs add{job->id.has_value()};  // it may have been added before
-  add.jobs.push_back(std::move(*job));
-  return connection_->call({std::move(add), answered_by(timeout), {}, [done = std::move(done)](const Result<Answer>& answer) {
+  return connection_->call({control::add_of_one(std::move(*job)), answered_by(timeout), {},
+                            [done = std::move(done)](const Result<Answer>& answer) {
                               if (!answer) return done(fail(answer.error()));
-                              const auto& ids = std::get<Added>(*answer).ids;
-                              done(ids.size() == 1 ? Result<JobId>(ids.front()) : fail(malformed()));
+                              done(std::get<Added>(*answer).ids.front());
                             }});
 }
 
 Result<JobId> Client::add(JobSpec spec, Millis timeout) {
-  std::promise<Result<JobId>> promise;
-  auto answer = promise.get_future();
-  auto called = add_async(
-      std::move(spec), [&promise](Result<JobId> id) { promise.set_value(std::move(id)); }, timeout);
-  if (!called) return fail(called.error());
-  return answer.get();
+  return Jobs(connection_).add(std::move(spec), timeout).map(&JobHandle::id);
 }
 
 Result<std::vector<Client::AddedJob>> Client::add_many(std::vector<JobSpec> specs, Millis timeout) {
-  std::vector<AddedJob> rows(specs.size());
-  if (rows.empty()) return rows;
-  auto add = call::add_of(std::move(specs));
-  if (!add) return fail(add.error());
-  if (needs_parts(*add)) {
-    return fail(Code::kInvalid,
-                "the batch is too large for a client: the limit is 2 MiB plus eight large "
-                "payloads; add fewer jobs per call, or add them through a Node");
-  }
-  const auto added = ask(*connection_, std::move(*add), timeout);
-  if (!added) return fail(added.error());
-  if (added->ids.size() != rows.size()) return fail(malformed());
-  for (std::size_t i = 0; i < rows.size(); ++i) rows[i] = {added->ids[i], added->existed(i)};
+  const auto handles = Jobs(connection_).add_many(std::move(specs), timeout);
+  if (!handles) return fail(handles.error());
+  std::vector<AddedJob> rows;
+  rows.reserve(handles->size());
+  for (const auto& handle : *handles) rows.push_back({handle.id(), handle.existed()});
   return rows;
 }
 
@@ -140,82 +120,30 @@ Result<std::vector<JobInfo>> Client::find(JobFilter filter, Millis timeout) {
 }
 
 Result<JobInfo> Client::wait(JobId id, std::optional<Millis> timeout) {
-  const auto end = timeout ? end_of(*timeout) : Steady::time_point::max();
-  for (;;) {
-    const auto left = std::chrono::ceil<Millis>(std::max(end - Steady::now(), Steady::duration{0}));
-    const auto patience = std::min(kWaitRound, left);
-    // Not only for this round: over a slow link a large result takes its time.
-    auto answer = connection_->ask(
-        Request{call::WaitJob{id, patience}, timeout ? end + kAnswerTime : end, patience});
-    const auto info = answer ? Result<JobInfo>(std::get<JobInfo>(std::move(*answer))) : fail(answer.error());
-    if (info && is_terminal(info->state)) return info;
-    const bool silent =
-        !info && (info.error().code == Code::kTimeout || info.error().code == Code::kUnreachable);
-    if (!info && !silent) return info;
-    if (silent && Steady::now() + kAskAgain < end) std::this_thread::sleep_for(kAskAgain);
-    if (Steady::now() < end) continue;
-    if (silent) return info;
-    return fail(Code::kTimeout,
-                "job " + id.hex() + " did not finish in time and is still " +
-                    std::string(to_string(info->state)) +
-                                    (info->why.empty() ? "" : "; " + info->why));
-  }
+  return connection_->wait(id, timeout);
 }
-
-namespace {
-
-using Answers = call::Publish::Answers;
-
-// What the event plane of the node answers.
-template <typename Told>
-Result<Told> send_event(client::Connection& connection, std::string_view topic, const ParamSet& params,
-                        BytesView payload, Millis timeout, const PublishOptions& options, Answers answers) {
-  if (options.local)
-    return fail(Code::kInvalid,
-                "a client cannot publish a `local` event, because its events go through a node");
-  if (auto good = Topic::check(topic); !good) return fail(good.error());
-  if (payload.size() > limits::kEventPayloadBytes) {
-    return fail(Code::kInvalid, "the payload has " + std::to_string(payload.size()) +
-                                    " bytes, but the limit is " +
-                                    std::to_string(limits::kEventPayloadBytes) +
-                                    "; store the data elsewhere and send a reference");
-  }
-  auto encoded = encode(params);
-  if (!encoded) return fail(encoded.error());
-  auto headers = encode_headers(options.headers);
-  if (!headers) return fail(headers.error());
-  call::Publish event{std::string(topic), std::move(*encoded), Bytes(payload), timeout,
-                      std::move(*headers), answers, options.retain};
-  const auto answer = connection.ask(Request{std::move(event), end_of(timeout) + kAnswerTime, timeout});
-  if (!answer) return fail(answer.error());
-  Told told;
-  if (!call::from_body(std::get<Bytes>(*answer), told)) return fail(malformed());
-  return told;
-}
-
-}  // namespace
 
 Result<Published> Client::publish(std::string_view topic, const ParamSet& params, BytesView payload,
                                   Millis timeout, const PublishOptions& options) {
-  return send_event<Published>(*connection_, topic, params, payload, timeout, options, Answers::kNone);
+  return connection_->publish({topic, params, payload, timeout, options});
 }
 
 Result<Reply> Client::request(std::string_view topic, const ParamSet& params, BytesView payload,
                               Millis timeout, const PublishOptions& options) {
-  auto answers = send_event<std::vector<RawAnswer>>(*connection_, topic, params, payload, timeout,
-                                                    options, Answers::kFirst);
-  if (!answers) return fail(answers.error());
-  if (answers->size() != 1) return fail(malformed());
-  return to_reply(std::move(answers->front()));
+  auto replies = connection_->request({topic, params, payload, timeout, options}, false);
+  if (!replies) return fail(replies.error());
+  return std::move(replies->front());
 }
 
 Result<std::vector<Reply>> Client::request_all(std::string_view topic, const ParamSet& params,
                                                BytesView payload, Millis timeout,
                                                const PublishOptions& options) {
-  auto answers = send_event<std::vector<RawAnswer>>(*connection_, topic, params, payload, timeout,
-                                                    options, Answers::kAll);
-  if (!answers) return fail(answers.error());
-  return to_replies(std::move(*answers));
+  return connection_->request({topic, params, payload, timeout, options}, true);
+}
+
+Subscription client::to_shared(ClientSubscription subscription) {
+  auto queue = subscription.queue_;
+  return {std::move(queue), std::make_shared<const ClientSubscription>(std::move(subscription))};
 }
 
 Result<ClientSubscription> Client::subscribe(std::string topic, OnOptions options, Millis timeout) {
@@ -276,7 +204,7 @@ Result<std::uint64_t> Client::keep_registration(wire::RegistrationText text, Mil
   const auto body = ask(*connection_, call::KeepRegistration{{}, std::move(text)}, timeout);
   if (!body) return fail(body.error());
   std::uint64_t number = 0;
-  return wire::decode_body(*body, number) ? Result<std::uint64_t>(number) : fail(malformed());
+  return wire::decode_body(*body, number) ? Result<std::uint64_t>(number) : fail(malformed_answer());
 }
 
 Result<void> Client::remove_registration(std::uint64_t number, Millis timeout) {
@@ -288,7 +216,7 @@ Result<std::vector<wire::KeptRegistration>> Client::kept_registrations(Millis ti
   const auto body = ask(*connection_, call::ListKept{}, timeout);
   if (!body) return fail(body.error());
   std::vector<wire::KeptRegistration> rows;
-  if (!wire::decode_body(*body, rows)) return fail(malformed());
+  if (!wire::decode_body(*body, rows)) return fail(malformed_answer());
   return rows;
 }
 

@@ -6,10 +6,12 @@
 #include <future>
 
 #include "core/base/check.h"
+#include "core/router/add_parts.h"
 #include "core/wire/kinds.h"
 #include "headrace/limits/clients.h"
 #include "headrace/limits/messages.h"
-#include "transport/thread.h"
+#include "nodes/control/on_stop.h"
+#include "nodes/threads/interrupt.h"
 
 namespace headrace::client {
 namespace {
@@ -24,12 +26,6 @@ std::uint64_t random_number() {
   return number;
 }
 
-std::string nobody_at(const transport::Endpoint& node) {
-  return "no answer from " + node.text() +
-         ": is a node running there? Start one with `headrace node --listen " + node.text() +
-         "`, or name another node with --node";
-}
-
 Error parents() {
   return {Code::kClosed,
           "this client belongs to the parent process; connect again in a forked child"};
@@ -37,9 +33,9 @@ Error parents() {
 
 }  // namespace
 
-Connection::Connection(transport::ClientChannel channel, transport::Endpoint node)
+Connection::Connection(transport::ClientChannel channel, Dialing dialing)
     : channel_(std::move(channel)),
-      node_(std::move(node)),
+      dialing_(std::move(dialing)),
       id_half_(random_number()),
       blobs_(kBlobs, kBlobBytes),
       lanes_{wire::FrameBuilder({}), wire::FrameBuilder({})},
@@ -47,49 +43,19 @@ Connection::Connection(transport::ClientChannel channel, transport::Endpoint nod
 
 Connection::~Connection() { close(); }
 
-Result<std::shared_ptr<Connection>> Connection::open(const transport::Endpoint& node,
-                                                     transport::Security security,
-                                                     const std::string& cluster, Millis timeout) {
-  const auto deadline = Steady::now() + timeout;
-  auto channel = transport::ClientChannel::open(node, {}, std::move(security));
-  if (!channel) return fail(channel.error());
-  if (const auto there = channel->connect(timeout); !there) {
-    const auto code = there.error().code;
-    if (code == Code::kForbidden) return fail(there.error());
-    const bool has_cause = code == Code::kNotFound || code == Code::kProtocol;
-    return fail(Code::kUnreachable, has_cause ? there.error().message : nobody_at(node));
-  }
-  std::shared_ptr<Connection> connection(new Connection(std::move(*channel), node));
-  if (auto greeted = connection->greet(cluster, deadline); !greeted) return fail(greeted.error());
-  auto thread = transport::start_thread("hr-client", [raw = connection.get()] { raw->run(); });
-  if (!thread) return fail(thread.error());
-  connection->thread_ = std::move(*thread);
-  return connection;
+void Connection::drain(MonoTime deadline) {
+  if (!is_ours()) return;
+  const auto is_awaited = [this](const auto& one) {
+    const call::Any& call = one.second.request.call;
+    const auto* event = std::get_if<call::Publish>(&call);
+    const bool matters = event != nullptr ? event->answers == call::Publish::Answers::kNone : call::changes(call);
+    return matters && (online_ || !one.second.sent);
+  };
+  std::unique_lock lock(mutex_);
+  runtime::wait_until(drained_, lock, deadline, [&] { return std::ranges::none_of(pending_, is_awaited); });
 }
 
-// The first hello, before there is a thread.
-Result<void> Connection::greet(const std::string& cluster, Steady::time_point deadline) {
-  while (!online_) {
-    const auto now = Steady::now();
-    if (now >= deadline) return fail(Code::kUnreachable, nobody_at(node_));
-    if (now - hello_at_ >= kRepeat) say_hello(now);
-    flush();
-    const auto left = std::chrono::ceil<Millis>(std::min(deadline, hello_at_ + kRepeat) - now);
-    auto frame = channel_.recv(left);
-    if (!frame) return fail(Code::kUnreachable, nobody_at(node_));
-    if (*frame) take(**frame);
-  }
-  first_ = hello_;
-  if (!cluster.empty() && cluster != first_.cluster) {
-    return fail(Code::kForbidden,
-                "the node at " + node_.text() + " belongs to cluster '" + first_.cluster +
-                    "', not '" + cluster +
-                    "'; change the cluster name, or connect to another node");
-  }
-  return {};
-}
-
-void Connection::close() {
+void Connection::close(MonoTime callbacks_deadline) {
   if (is_ours()) {
     const std::lock_guard lock(mutex_);
     closing_ = true;
@@ -98,6 +64,12 @@ void Connection::close() {
   if (!thread_.joinable()) return;
   channel_.wake();
   thread_.join();
+  if (is_ours()) callbacks_->finish(callbacks_deadline);
+}
+
+bool Connection::is_online() {
+  const std::lock_guard lock(mutex_);
+  return online_;
 }
 
 // Made here, and the same for all repetitions: so that they are known as such.
@@ -121,19 +93,33 @@ bool Connection::has_room(std::size_t bytes) const {
          (pending_.size() < limits::kClientCalls && pending_bytes_ + bytes <= limits::kClientCallBytes);
 }
 
+Error Connection::no_room() const {
+  return {Code::kFull, "the node at " + dialing_.node.text() +
+                           " has answered none of the calls in progress in the time given: try again later"};
+}
+
 Result<void> Connection::call(Request request) {
+  const auto deadline = request.deadline;
+  const auto number = begin(std::move(request), deadline);
+  if (!number) return fail(number.error());
+  return *number != 0 ? Result<void>() : fail(no_room());
+}
+
+Result<std::uint64_t> Connection::begin(Request request, Steady::time_point room_deadline) {
   if (!is_ours()) return fail(parents());
+  if (const auto* add = std::get_if<call::AddJobs>(&request.call); add != nullptr && needs_parts(*add)) {
+    return fail(Code::kInvalid,
+                "the batch is too large for a client: the limit is 2 MiB plus eight large "
+                "payloads; add fewer jobs per call, or add them through a Node");
+  }
   const auto bytes = call::bytes_of(request.call);
+  std::uint64_t number = 0;
   {
     std::unique_lock lock(mutex_);
     const auto free = [&] { return closing_ || has_room(bytes); };
     // wait_until(max) would overflow inside.
-    const auto until = std::min(request.deadline, Steady::now() + std::chrono::hours(24 * 365));
-    if (!room_.wait_until(lock, until, free)) {
-      return fail(Code::kFull, "the node at " + node_.text() + " has answered none of " +
-                                   std::to_string(pending_.size()) +
-                                   " calls in the time given: try again later");
-    }
+    const auto until = to_mono(std::min(room_deadline, end_of(kLongestTimeout)));
+    if (!free() && (until <= runtime::mono_now() || !runtime::wait_until(room_, lock, until, free))) return 0;
     if (closing_) return fail(Code::kClosed, "the client is closed");
     if (online_ && !hello_.has_queues && call::needs_queues(request.call)) {
       return fail(call::has_no_queues(hello_.name, request.call));
@@ -146,10 +132,11 @@ Result<void> Connection::call(Request request) {
                                       " runs release 0.1 or 0.2, which has no revocations; connect "
                                       "to a node that has a credential");
     }
-    const auto number = ++last_call_;
+    number = ++last_call_;
     pending_bytes_ += bytes;
-    due_.emplace(std::min(request.deadline, Steady::now() + kRepeat + request.patience), number);
+    waits_ += request.in_rounds ? 1 : 0;
     auto& pending = pending_.emplace(number, Pending{std::move(request), bytes}).first->second;
+    set_due(number, pending, Steady::now() + kRepeat + pending.request.patience);
     give_ids(pending.request.call);
     if (call::follows_of(pending.request.call) != nullptr) {
       adds_.open(number, pending.request.call);
@@ -159,15 +146,63 @@ Result<void> Connection::call(Request request) {
     }
   }
   channel_.wake();
-  return {};
+  return number;
+}
+
+void Connection::set_due(std::uint64_t number, Pending& pending, Steady::time_point due) {
+  pending.due = std::min(pending.request.deadline, due);
+  due_.emplace(pending.due, number);
+}
+
+Result<bool> Connection::start(Request request, Then<Answer> done, Steady::time_point room_deadline,
+                               const std::stop_token& given_up) {
+  if (!is_ours()) return fail(parents());
+  if (auto started = callbacks_->start(); !started) return fail(started.error());
+  const auto on_stop = std::make_shared<control::OnStop>();
+  request.done = [callbacks = callbacks_, on_stop, done = std::move(done)](Result<Answer> answer) {
+    callbacks->push([done, answer = std::move(answer)]() mutable { done(std::move(answer)); });
+  };
+  const auto number = begin(std::move(request), room_deadline);
+  if (!number) return fail(number.error());
+  if (*number != 0 && given_up.stop_possible()) {
+    on_stop->watch(given_up, [weak = weak_from_this(), begun = *number] {
+      if (const auto self = weak.lock()) self->forget(begun);
+    });
+  }
+  return *number != 0;
+}
+
+void Connection::forget(std::uint64_t number) {
+  if (!is_ours()) return;
+  std::optional<Pending> forgotten;  // Its callback is destroyed without the lock.
+  {
+    const std::lock_guard lock(mutex_);
+    const auto at = pending_.find(number);
+    if (at == pending_.end()) return;
+    forgotten = remove(at);
+    end_wait_at_node(number, *forgotten);
+  }
+  room_.notify_one();
+  channel_.wake();
+}
+
+Result<bool> Connection::try_ask(call::Any call, Millis timeout, Then<Answer> done) {
+  return start({std::move(call), answered_by(timeout)}, std::move(done), {}, {});
 }
 
 Result<Answer> Connection::ask(Request request) {
-  std::promise<Result<Answer>> promise;
-  auto answer = promise.get_future();
-  request.done = [&promise](Result<Answer> given) { promise.set_value(std::move(given)); };
-  if (auto called = call(std::move(request)); !called) return fail(called.error());
-  return answer.get();
+  // Shared, because an interrupted caller does not wait for the callback.
+  const auto promise = std::make_shared<std::promise<Result<Answer>>>();
+  auto answer = promise->get_future();
+  request.done = [promise](Result<Answer> given) { promise->set_value(std::move(given)); };
+  const auto deadline = request.deadline;
+  const bool changes = call::changes(request.call);
+  const auto number = begin(std::move(request), deadline);
+  if (!number) return fail(number.error());
+  if (*number == 0) return fail(no_room());
+  if (runtime::wait_for(answer)) return answer.get();
+  forget(*number);
+  return fail(changes ? Code::kOutcomeUnknown : Code::kTimeout, "the wait was interrupted");
 }
 
 Result<Answer> Connection::ask(call::Any call, Millis timeout) {
@@ -202,7 +237,7 @@ void Connection::unsubscribe(std::uint64_t number) {
     if (subscriptions_.erase(number) == 0) return;
   }
   // In vain, if the client closes, or the node does not answer: then it finds out by itself.
-  static_cast<void>(call(Request{call::Unsubscribe{number}, Steady::now() + kRepeat, {}, [](const Result<Answer>&) {}}));
+  static_cast<void>(begin({call::Unsubscribe{number}, Steady::now() + kRepeat, {}, [](const Result<Answer>&) {}}, {}));
 }
 
 void Connection::send(std::uint64_t number, Pending& pending) {
@@ -262,7 +297,9 @@ Connection::Pending Connection::remove(std::unordered_map<std::uint64_t, Pending
   Pending pending = std::move(at->second);
   pending_bytes_ -= pending.bytes;
   adds_.give_up(at->first);
+  waits_ -= pending.request.in_rounds ? 1 : 0;
   pending_.erase(at);
+  drained_.notify_all();
   return pending;
 }
 

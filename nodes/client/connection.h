@@ -1,7 +1,7 @@
 // What a client and its node have to do with each other: the calls under way, the subscriptions,
 // and the thread that owns the channel.
 //
-// Owned by the Client; any thread, except where marked. start() waits for the node's first answer.
+// Owned by the Client; any thread, except where marked.
 //
 // The node's answer to a hello says who it is and where its data ROUTER is. When the connection
 // broke, or calls stay unanswered, the client says hello again; if another life of the node
@@ -9,6 +9,7 @@
 // second until their deadline. Adds are repeated in their order (core/call/add_order.h).
 #pragma once
 
+#include <atomic>
 #include <condition_variable>
 #include <cstdint>
 #include <functional>
@@ -28,6 +29,8 @@
 #include "core/wire/call.h"
 #include "core/wire/frame.h"
 #include "headrace/event_queue.h"
+#include "headrace/node.h"
+#include "nodes/client/callback_thread.h"
 #include "nodes/client/request.h"
 #include "nodes/control/call_target.h"
 #include "nodes/threads/signal_mask.h"
@@ -37,18 +40,25 @@
 
 namespace headrace::client {
 
-class Connection final : public CallTarget {
+struct Dialing {
+  transport::Endpoint node;
+  std::string cluster;  // Empty: any.
+  Millis timeout;       // For the node's first answer.
+  // open() does not wait for the node. Instead, a call that finds the client offline makes it dial,
+  // and fails as soon as the dial does. Otherwise such a call waits for the node until its deadline.
+  bool on_demand = false;
+};
+
+class Connection final : public CallTarget, public std::enable_shared_from_this<Connection> {
  public:
   // kUnreachable, kForbidden: a node of another cluster than `cluster`, if that is named, or one
   // side refuses the other's credential.
-  static Result<std::shared_ptr<Connection>> open(const transport::Endpoint& node,
-                                                  transport::Security security,
-                                                  const std::string& cluster, Millis timeout);
+  static Result<std::shared_ptr<Connection>> open(Dialing dialing, transport::Security security);
   ~Connection() override;
   Connection(const Connection&) = delete;
   Connection& operator=(const Connection&) = delete;
 
-  // As the node said at open().
+  // As the node said at open(). Empty for a connection on demand.
   const Greeting& greeting() const { return first_; }
 
   // Waits for a place, up to the deadline. After an error `done` is not called; else it will be,
@@ -58,13 +68,29 @@ class Connection final : public CallTarget {
   Result<Answer> ask(Request request);
   Result<Answer> ask(call::Any call, Millis timeout) override;
 
+  // The callbacks of these functions run on the CallbackThread.
+  Result<bool> try_ask(call::Any call, Millis timeout, Then<Answer> done) override;
+  Result<void> add_async(NewJob job, Then<JobHandle> done) override;
+  Result<void> wait_async(const JobId& id, Then<JobInfo> done, std::stop_token given_up) override;
+  Result<bool> try_request(const OutgoingEvent& event, bool all, Then<std::vector<Reply>> done,
+                           std::stop_token given_up) override;
+  Result<bool> try_publish(const OutgoingEvent& event, Then<Published> done);
+
+  Result<JobInfo> wait(const JobId& id, std::optional<Millis> timeout) override;
+  Result<std::vector<Reply>> request(const OutgoingEvent& event, bool all) override;
+  Result<Published> publish(const OutgoingEvent& event);
+
   Result<std::shared_ptr<EventQueue>> subscribe(std::uint64_t number, Wanted wanted,
                                                 Steady::time_point deadline);
   void unsubscribe(std::uint64_t number);
   std::uint64_t new_subscription();
 
-  // Ends the calls under way and the thread. Not on the client's own thread.
-  void close();
+  // Waits until the node has answered the calls that add, change or publish something, but not for
+  // a node that has gone away.
+  void drain(MonoTime deadline);
+  // Ends the calls under way and the thread. Not on the client's own thread. The first call also
+  // waits for the callbacks, until `callbacks_deadline`.
+  void close(MonoTime callbacks_deadline = kNever);
 
  private:
   struct Pending {
@@ -74,6 +100,8 @@ class Connection final : public CallTarget {
     bool sent = false;  // it may have reached the node
     unsigned put_off = 0;  // repeats, for a large answer that comes
     std::string wait_cause{};  // as the node has last told
+    Steady::time_point due{};  // of its newest entry in due_
+    bool pauses = false;  // between two rounds
   };
   struct Subscribed {
     Wanted wanted;
@@ -85,9 +113,22 @@ class Connection final : public CallTarget {
   // Between two hellos, repeats of a call, signs of life.
   static constexpr Millis kRepeat{1000};
 
-  Connection(transport::ClientChannel channel, transport::Endpoint node);
+  Connection(transport::ClientChannel channel, Dialing dialing);
 
-  Result<void> greet(const std::string& cluster, Steady::time_point deadline);
+  Result<void> greet();
+  Result<void> connect(const std::function<bool()>& give_up);
+  Result<void> check_cluster(const Greeting& node) const;
+  Error nobody_there() const;
+  Error no_room() const;
+  bool is_online();
+
+  // Returns the call's number, or 0 if there was no place until `room_deadline`.
+  Result<std::uint64_t> begin(Request request, Steady::time_point room_deadline);
+  // begin() with a callback of the program. Returns false if there was no place.
+  Result<bool> start(Request request, Then<Answer> done, Steady::time_point room_deadline,
+                     const std::stop_token& given_up);
+  // Drops a call without running its callback.
+  void forget(std::uint64_t number);
 
   bool is_ours() const { return forks_ == transport::forks(); }  // not in a forked child
 
@@ -95,6 +136,8 @@ class Connection final : public CallTarget {
 
   // On the client's thread.
   void run();
+  void dial_on_demand();
+  void end_unsent(const Error& why, std::uint64_t last = UINT64_MAX);
   bool flush();
   Millis until_due();
   void take(const transport::Frame& frame);
@@ -120,22 +163,31 @@ class Connection final : public CallTarget {
   void send_all_again();
   void look_at(Steady::time_point now, std::uint64_t number, bool& silent, Ended& ended);
   void end_sent(bool (*which)(const Request&), const std::string& why, Ended& ended);
+  void set_due(std::uint64_t number, Pending& pending, Steady::time_point due);
+  bool begin_next_round(std::uint64_t number, Pending& pending, const Result<Answer>& answer);
+  void end_wait_at_node(std::uint64_t number, const Pending& pending);
+  bool has_unsent() const;
   bool has_room(std::size_t bytes) const;
   void give_ids(call::Any& call);
   Pending remove(std::unordered_map<std::uint64_t, Pending>::iterator at);
   Error given_up(const Pending& pending, const std::string& why) const;
 
   transport::ClientChannel channel_;
-  const transport::Endpoint node_;
+  const Dialing dialing_;
   Greeting first_;
   const std::uint64_t id_half_;  // of the ids of this client's jobs
   const unsigned forks_ = transport::forks();
   const runtime::SignalMask signals_;  // of who connected: for the program's callbacks
   wire::BlobAssembler blobs_;    // the client's thread
   Steady::time_point piece_at_{};  // likewise: the last one came
+  Steady::time_point dialled_at_{};  // likewise
+  std::optional<Steady::time_point> hello_deadline_;  // likewise: set while a dial awaits the hello
+  const std::shared_ptr<CallbackThread> callbacks_ = std::make_shared<CallbackThread>();
+  std::atomic<std::size_t> waits_{0};  // pending calls in rounds
 
   std::mutex mutex_;
   std::condition_variable room_;
+  std::condition_variable drained_;
   Greeting hello_;  // the node as it is now
   wire::FrameBuilder lanes_[2];
   Bytes scratch_;  // the message being written

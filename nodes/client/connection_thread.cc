@@ -19,10 +19,11 @@ Result<Answer> answer_to(const call::Any& call, BytesView body) {
   return std::visit(
       [&](const auto& question) -> Result<Answer> {
         typename std::decay_t<decltype(question)>::Answer answer;
-        if (call::from_body(body, {limits::kResultBytes, now}, answer)) return Answer(std::move(answer));
-        return fail(Code::kProtocol,
-                    "the node's answer is malformed; check that the node runs a compatible version "
-                    "of Headrace");
+        if (!call::from_body(body, {limits::kResultBytes, now}, answer)) return fail(malformed_answer());
+        if constexpr (std::is_same_v<decltype(question), const call::AddJobs&>) {
+          if (answer.ids.size() != question.jobs.size()) return fail(malformed_answer());
+        }
+        return Answer(std::move(answer));
       },
       call);
 }
@@ -31,8 +32,9 @@ Result<Answer> answer_to(const call::Any& call, BytesView body) {
 
 void Connection::run() {
   for (;;) {
+    if (dialing_.on_demand) dial_on_demand();
     const bool all = flush();
-    const auto wait = all || !online_ ? until_due() : kBlocked;
+    const auto wait = all || !(online_ || hello_deadline_) ? until_due() : kBlocked;
     {
       const std::lock_guard lock(mutex_);
       if (closing_) break;
@@ -44,6 +46,7 @@ void Connection::run() {
       take(**frame);
     }
     if (const auto* why = channel_.refusal()) on_refused(*why);
+    if (hello_deadline_ && Steady::now() >= *hello_deadline_) end_unsent(nobody_there());
     on_time();
   }
   on_end();
@@ -122,20 +125,25 @@ void Connection::on_reply(const wire::AnswerMessage& reply, bool from_node) {
     if (reply.code == 0 && call::from_body(*body, {}, hello)) on_hello(hello);
     return;
   }
+  const auto answer_for = [&](const call::Any& call) -> Result<Answer> {
+    if (reply.code == 0) return answer_to(call, *body);
+    return fail(static_cast<Code>(reply.code), std::string(reply.message));
+  };
   Request request;
+  std::optional<Result<Answer>> answer;
   {
     const std::lock_guard lock(mutex_);
     const auto at = pending_.find(reply.call);
     if (!from_node || at == pending_.end()) return;
+    if (at->second.request.in_rounds) {
+      answer = answer_for(at->second.request.call);
+      if (begin_next_round(reply.call, at->second, *answer)) return;
+    }
     adds_.answered(to_mono(Steady::now()), reply.call);
     request = std::move(remove(at).request);
   }
   room_.notify_one();
-  if (reply.code == 0) {
-    tell(request.done, answer_to(request.call, *body));
-  } else {
-    tell(request.done, fail(static_cast<Code>(reply.code), std::string(reply.message)));
-  }
+  tell(request.done, answer ? std::move(*answer) : answer_for(request.call));
 }
 
 void Connection::on_event(const wire::ClientEventMessage& event) {
@@ -159,6 +167,9 @@ void Connection::on_event(const wire::ClientEventMessage& event) {
 
 // The node's answer to a hello: of the same life, then nothing has changed; or of another.
 void Connection::on_hello(const Greeting& hello) {
+  if (dialing_.on_demand) {
+    if (auto ours = check_cluster(hello); !ours) return end_unsent(ours.error());
+  }
   Ended ended;
   {
     const std::lock_guard lock(mutex_);
@@ -166,14 +177,15 @@ void Connection::on_hello(const Greeting& hello) {
     if (online_ && hello.id == hello_.id && hello.incarnation == hello_.incarnation) return;
     // Its two ROUTERs are bound to one interface: it is reached for data where it was for control.
     const auto told = transport::Endpoint::parse(hello.data_endpoint);
-    if (!told || !channel_.set_data_endpoint({node_.host, told->port})) return;
+    if (!told || !channel_.set_data_endpoint({dialing_.node.host, told->port})) return;
     if (hello.id != hello_.id) {
       // Its store knows nothing of what was sent to the other.
       end_sent([](const Request& request) { return call::changes(request.call); },
-               "another node has taken over " + node_.text(), ended);
+               "another node has taken over " + dialing_.node.text(), ended);
     }
     hello_ = hello;
     online_ = true;
+    hello_deadline_.reset();
     for (auto& builder : lanes_) {
       builder.clear();
       builder.set_head({wire::kProtocolVersion,
@@ -204,14 +216,16 @@ void Connection::send_all_again() {
 
 // The connection is gone, and with it what was under way. The channel dials on by itself.
 void Connection::on_broken() {
+  if (hello_deadline_) end_unsent(nobody_there());
   Ended ended;
   {
     const std::lock_guard lock(mutex_);
     online_ = false;
     hello_at_ = {};
+    drained_.notify_all();
     for (auto& builder : lanes_) builder.clear();
     end_sent([](const Request& request) { return !request.repeatable(); },
-             "the connection to the node at " + node_.text() + " broke", ended);
+             "the connection to the node at " + dialing_.node.text() + " broke", ended);
   }
   finish(ended);
 }
@@ -257,17 +271,21 @@ void Connection::on_time() {
 // A call that was not answered: it is over, or asked again.
 void Connection::look_at(Steady::time_point now, std::uint64_t number, bool& silent, Ended& ended) {
   const auto at = pending_.find(number);
-  if (at == pending_.end()) return;
+  if (at == pending_.end() || at->second.due > now) return;
   Pending& pending = at->second;
   const auto& request = pending.request;
   if (now >= request.deadline) {
-    const auto why = "the node at " + node_.text() +
+    const auto why = "the node at " + dialing_.node.text() +
                      (online_ ? " did not answer in the time given"
                               : " disconnected and did not reconnect before the timeout") +
                      (online_ && !pending.wait_cause.empty() ? ": " + pending.wait_cause : "");
     ended.emplace_back(request.done, given_up(pending, why));
     remove(at);
     return;
+  }
+  if (std::exchange(pending.pauses, false)) {
+    if (online_) send(number, pending);
+    return set_due(number, pending, now + kRepeat + request.patience);
   }
   // A large answer may be on its way, over a slow link: asked again, the node would send it again.
   const bool comes = now - piece_at_ < kRepeat && pending.put_off++ < kPutOff;
@@ -276,7 +294,7 @@ void Connection::look_at(Steady::time_point now, std::uint64_t number, bool& sil
     // A lane that holds frames back needs no more of them.
     if (!adds_.has(number) && lane(pending.lane).empty()) send(number, pending);
   }
-  due_.emplace(std::min(request.deadline, now + kRepeat + request.patience), number);
+  set_due(number, pending, now + kRepeat + request.patience);
 }
 
 void Connection::end_sent(bool (*which)(const Request&), const std::string& why, Ended& ended) {
@@ -320,19 +338,21 @@ void Connection::finish(Ended& ended) {
 }
 
 void Connection::on_end() {
-  flush();
   Ended ended;
   {
     const std::lock_guard lock(mutex_);
     for (const auto& [number, pending] : pending_) {
+      end_wait_at_node(number, pending);
       auto error = given_up(pending, "the client was closed");
       if (error.code != Code::kOutcomeUnknown) error.code = Code::kClosed;
       ended.emplace_back(pending.request.done, std::move(error));
     }
     pending_.clear();
     adds_ = {};
+    drained_.notify_all();
     for (const auto& [number, subscribed] : subscriptions_) subscribed.queue->close();
   }
+  flush();
   finish(ended);
 }
 

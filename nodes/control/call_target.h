@@ -3,12 +3,34 @@
 #pragma once
 
 #include <atomic>
+#include <functional>
+#include <optional>
+#include <stop_token>
+#include <string_view>
 #include <utility>
 #include <variant>
+#include <vector>
 
 #include "core/call/calls.h"
 
 namespace headrace {
+
+class JobHandle;
+struct PublishOptions;
+struct Reply;
+
+// Receives the outcome of a call once, on a thread that runs the program's callbacks.
+template <typename T>
+using Then = std::function<void(Result<T>)>;
+
+// The arguments of a publish or a request. They need to live only until that function returns.
+struct OutgoingEvent {
+  std::string_view topic;
+  const ParamSet& params;
+  BytesView payload;
+  Millis timeout;
+  const PublishOptions& options;
+};
 
 class CallTarget {
  public:
@@ -16,6 +38,21 @@ class CallTarget {
   virtual ~CallTarget() = default;
   // The answer that belongs to the call, or why there is none. Any thread.
   virtual Result<Answer> ask(call::Any call, Millis timeout) = 0;
+  // Like ask(), but never blocks. Returns false if too many calls are in progress. `done` is called
+  // only if the function returns true.
+  virtual Result<bool> try_ask(call::Any call, Millis timeout, Then<Answer> done) = 0;
+
+  // These three implement Jobs::add_async(), JobHandle::wait() and JobHandle::wait_async().
+  virtual Result<void> add_async(NewJob job, Then<JobHandle> done) = 0;
+  virtual Result<JobInfo> wait(const JobId& id, std::optional<Millis> timeout) = 0;
+  virtual Result<void> wait_async(const JobId& id, Then<JobInfo> done, std::stop_token given_up) = 0;
+
+  // Returns exactly one reply, unless `all` is set.
+  virtual Result<std::vector<Reply>> request(const OutgoingEvent& event, bool all) = 0;
+  // Like request(), but returns as try_ask() does. A stop on `given_up` abandons the request.
+  virtual Result<bool> try_request(const OutgoingEvent& event, bool all,
+                                   Then<std::vector<Reply>> done, std::stop_token given_up) = 0;
+
   virtual bool is_node() const { return false; }  // of this program
   // Its own, or a new one. They count up, so that a node remembers them at little cost.
   EventId id_of(const DurableEvent& event) {

@@ -67,19 +67,15 @@ class Runtime final : public CallTarget, public std::enable_shared_from_this<Run
   Board& board() { return board_; }
   EventPlane& plane() { return *plane_; }
 
-  // At least one reply, unless all are wanted.
-  Result<std::vector<Reply>> request(std::string_view topic, const ParamSet& params,
-                                     BytesView payload, Millis timeout, bool all,
-                                     const PublishOptions& options);
-
   Result<Answer> ask(call::Any call, Millis timeout) override;
+  Result<bool> try_ask(call::Any call, Millis timeout, Then<Answer> done) override;
+  Result<void> add_async(NewJob job, Then<JobHandle> done) override;
+  Result<JobInfo> wait(const JobId& id, std::optional<Millis> timeout) override;
+  Result<void> wait_async(const JobId& id, Then<JobInfo> done, std::stop_token given_up) override;
+  Result<std::vector<Reply>> request(const OutgoingEvent& event, bool all) override;
+  Result<bool> try_request(const OutgoingEvent& event, bool all, Then<std::vector<Reply>> done,
+                           std::stop_token given_up) override;
   bool is_node() const override { return true; }
-  Result<void> add_async(NewJob job, std::function<void(Result<JobHandle>)> done);
-  // The job when it has ended. No timeout: for ever.
-  Result<JobInfo> wait(const JobId& id, std::optional<Millis> timeout);
-  // The same without a thread that waits.
-  Result<void> wait_async(const JobId& id, std::function<void(Result<JobInfo>)> done,
-                          std::stop_token given_up);
 
   Result<std::shared_ptr<ConsumerHandle>> consume(job::ConsumerConfig config, Handler handler,
                                                   bool one_thread);
@@ -115,6 +111,8 @@ class Runtime final : public CallTarget, public std::enable_shared_from_this<Run
   Result<Answer> ask_until(call::Any call, MonoTime deadline,
                            const std::shared_ptr<RunningJobState>& awaiting = {});
   Result<void> ask_async(call::Any call, std::function<void(Result<Answer>)> done);
+  // Returns the number of the request. `done` runs on any thread.
+  Result<std::uint64_t> begin_request(const OutgoingEvent& event, bool all, OpenRequests::Done done);
   void hear_plain(const std::string& name, const Event& event);
   Result<void> step_aside(Absence& absence, const JobId& id, bool first);
   struct OpenResult;

@@ -6,6 +6,7 @@
 
 #include "core/base/answer_time.h"
 #include "headrace/limits/node.h"
+#include "nodes/control/try_calls.h"
 #include "nodes/handlers/job_rounds.h"
 #include "nodes/runtime/runtime.h"
 #include "nodes/threads/interrupt.h"
@@ -69,6 +70,20 @@ Result<Answer> Runtime::ask_until(call::Any call, MonoTime deadline,
   return answer;
 }
 
+Result<bool> Runtime::try_ask(call::Any call, Millis timeout, Then<Answer> done) {
+  if (auto ours = usable(); !ours) return fail(ours.error());
+  const auto bytes = call::bytes_of(call);
+  const auto now = mono_now();
+  if (auto place = places_.take(bytes, now); !place) {
+    return place.error().code == Code::kTimeout ? Result<bool>(false) : fail(place.error());
+  }
+  Waiter waiter{std::move(done), true, bytes, call::changes(call)};
+  const auto deadline = deadline_after(now, time_to_answer(timeout));
+  if (loop_->call(std::move(waiter), begin(std::move(call), deadline))) return true;
+  places_.give_back(1, bytes);
+  return node_closed();
+}
+
 Result<void> Runtime::add_async(NewJob job, std::function<void(Result<JobHandle>)> done) {
   if (auto ours = usable(); !ours) return fail(ours.error());
   if (in_callback()) {
@@ -81,20 +96,14 @@ Result<void> Runtime::add_async(NewJob job, std::function<void(Result<JobHandle>
   // With a store of its own the node always knows in the end.
   const auto deadline = setup_.keeps() ? kNever : mono_now() + kAsyncTimeout;
   Waiter waiter;
-  waiter.callback = [weak = weak_from_this(), done = std::move(done)](Result<Answer> answer) {
-    if (!answer) return done(fail(answer.error()));
-    const auto& added = std::get<Added>(*answer);
-    done(JobHandle(weak.lock(), added.ids.front(), added.level, added.existed(0)));
-  };
+  waiter.callback = control::with_handle(weak_from_this(), std::move(done));
   waiter.on_worker = true;
   waiter.bytes = bytes;
   waiter.adds = true;
   if (setup_.keeps() && !job.id && !job.extras && job.level != Level::kMemory) {
     if (loop_->add(std::move(waiter), std::move(job))) return {};
   } else {
-    call::AddJobs add{job.id.has_value()};
-    add.jobs.push_back(std::move(job));
-    if (loop_->call(std::move(waiter), begin(std::move(add), deadline))) return {};
+    if (loop_->call(std::move(waiter), begin(control::add_of_one(std::move(job)), deadline))) return {};
   }
   places_.give_back(1, bytes);
   return node_closed();

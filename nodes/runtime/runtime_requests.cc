@@ -2,21 +2,49 @@
 #include <future>
 #include <utility>
 
+#include "nodes/control/on_stop.h"
 #include "nodes/control/reply.h"
 #include "nodes/runtime/runtime.h"
 #include "nodes/threads/interrupt.h"
 
 namespace headrace::runtime {
 
-Result<std::vector<Reply>> Runtime::request(std::string_view topic, const ParamSet& params,
-                                            BytesView payload, Millis timeout, bool all,
-                                            const PublishOptions& options) {
-  if (auto ours = usable(); !ours) return fail(ours.error());
-  if (options.local) return fail(Code::kInvalid, "a request can't be `local`");
-  const auto encoded = encode(params);
+Result<std::uint64_t> Runtime::begin_request(const OutgoingEvent& event, bool all,
+                                             OpenRequests::Done done) {
+  if (event.options.local) return fail(Code::kInvalid, "a request can't be `local`");
+  const auto encoded = encode(event.params);
   if (!encoded) return fail(encoded.error());
-  const auto headers = encode_headers(options.headers);
+  const auto headers = encode_headers(event.options.headers);
   if (!headers) return fail(headers.error());
+  return plane_->request(event.topic, *encoded, event.payload, event.timeout, all, std::move(done),
+                         {*headers}, plane_->verdicts(event.topic, *encoded, event.payload, {*headers}));
+}
+
+Result<bool> Runtime::try_request(const OutgoingEvent& event, bool all,
+                                  Then<std::vector<Reply>> done, std::stop_token given_up) {
+  if (auto ours = usable(); !ours) return fail(ours.error());
+  if (board_.closed()) return fail(Code::kClosed, "the node is closed");
+  const auto on_stop = std::make_shared<control::OnStop>();
+  // The replies pass through the DoneQueue, whose callbacks all run before the node has closed.
+  const auto number = begin_request(
+      event, all, [this, on_stop, done = std::move(done)](Result<std::vector<RawAnswer>> answers) {
+        auto replies = std::move(answers).map(to_replies);
+        std::vector<Done> one(1);
+        one.front().placed = false;
+        one.front().callback = [on_stop, done, replies = std::move(replies)](const Result<Answer>&) mutable {
+          done(std::move(replies));
+        };
+        done_.push(one);
+      });
+  if (!number) return fail(number.error());
+  on_stop->watch(given_up, [weak = weak_from_this(), request = *number] {
+    if (const auto self = weak.lock(); self && self->usable()) self->plane_->forget_request(request);
+  });
+  return true;
+}
+
+Result<std::vector<Reply>> Runtime::request(const OutgoingEvent& event, bool all) {
+  if (auto ours = usable(); !ours) return fail(ours.error());
   // A callback that waits keeps its thread, and the answer may need one: another takes its place.
   Workers::Reservation another;
   if (callbacks_.on_worker()) {
@@ -27,12 +55,11 @@ Result<std::vector<Reply>> Runtime::request(std::string_view topic, const ParamS
   using Answers = Result<std::vector<RawAnswer>>;
   const auto promise = std::make_shared<std::promise<Answers>>();
   auto answers = promise->get_future();
-  const auto number = plane_->request(
-      topic, *encoded, payload, timeout, all,
-      [promise](Answers told) { promise->set_value(std::move(told)); }, {*headers},
-      plane_->verdicts(topic, *encoded, payload, {*headers}));
+  const auto number =
+      begin_request(event, all, [promise](Answers told) { promise->set_value(std::move(told)); });
+  if (!number) return fail(number.error());
   if (!wait_for(answers)) {
-    plane_->forget_request(number);
+    plane_->forget_request(*number);
     return fail(Code::kTimeout, "the wait was interrupted");
   }
   auto told = answers.get();

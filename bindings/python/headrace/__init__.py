@@ -24,6 +24,7 @@ Parameters, results and settings can hold `None`, `bool`, 64-bit `int`, `float`,
 
 from . import _forks  # noqa: F401 - registers its hook
 from ._headrace import (
+    Client,
     Closed,
     Consumer,
     Error,
@@ -67,6 +68,7 @@ TYPE_CHECKING = False
 if TYPE_CHECKING:
     from . import outbox as outbox
     from ._app import App
+    from ._connect import connect
     from ._durable import (
         Committed,
         DestinationInfo,
@@ -104,6 +106,7 @@ if TYPE_CHECKING:
 
 _LAZY = {
     "_app": "App",
+    "_connect": "connect",
     "_durable": "Committed DestinationInfo Durable OutboxInfo OutboxRow Stored Transaction",
     "_evaluator": "Evaluator",
     "_job_context": "current_job",
@@ -144,6 +147,7 @@ if not TYPE_CHECKING:  # With __getattr__, a type checker would accept every mis
 __all__ = [
     "App",
     "Cancel",
+    "Client",
     "Closed",
     "Committed",
     "Consumer",
@@ -217,6 +221,7 @@ __all__ = [
     "Transaction",
     "Unreachable",
     "__version__",
+    "connect",
     "current_job",
     "register_type",
 ]

@@ -2,10 +2,13 @@
 
 from __future__ import annotations
 
-import os
+from ._headrace import Client, _open_client
 
-from . import _headrace
-from ._types import Seconds
+TYPE_CHECKING = False
+if TYPE_CHECKING:
+    import os
+
+    from ._types import Seconds
 
 
 def connect(
@@ -16,7 +19,7 @@ def connect(
     migrate: bool = False,
     insecure: bool = False,
     timeout: Seconds = 5.0,
-) -> _headrace.Client:
+) -> Client:
     """Returns a `Client` of a running node, such as a daemon or `headrace worker --data`.
 
     The client opens nothing until its first use, so you can create it at import time, also before
@@ -36,4 +39,4 @@ def connect(
     Raises:
         Invalid: The endpoint is malformed.
     """
-    return _headrace._open_client(node, cluster, credential, migrate, insecure, timeout)
+    return _open_client(node, cluster, credential, migrate, insecure, timeout)

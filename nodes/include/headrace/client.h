@@ -34,8 +34,16 @@
 
 namespace headrace {
 
+class Client;
+class ClientSubscription;
+struct ClientOptions;
+
+// These declarations are internal. The Python binding uses the functions.
 namespace client {
 class Connection;
+Result<Client> connect_on_demand(const ClientOptions& options);
+const std::shared_ptr<Connection>& connection_of(const Client& client);
+Subscription to_shared(ClientSubscription subscription);
 }  // namespace client
 
 // The endpoint on which `headrace node` listens by default.
@@ -84,6 +92,7 @@ class [[nodiscard]] ClientSubscription {
   std::uint64_t dropped() const { return queue_->dropped(); }
 
  private:
+  friend Subscription client::to_shared(ClientSubscription subscription);
   std::weak_ptr<client::Connection> connection_;
   std::uint64_t number_;
   std::shared_ptr<client::EventQueue> queue_;
@@ -193,6 +202,8 @@ class Client {
                                              Millis timeout = Millis{5000});
 
  private:
+  friend Result<Client> client::connect_on_demand(const ClientOptions& options);
+  friend const std::shared_ptr<client::Connection>& client::connection_of(const Client& client);
   explicit Client(std::shared_ptr<client::Connection> connection);
   Result<ClientSubscription> hear(Result<Wanted> wanted, const OnOptions& options,
                                   Millis timeout);

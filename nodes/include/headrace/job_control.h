@@ -55,6 +55,9 @@ class JobControl {
   Result<JobTally> remove_all(const JobFilter& filter, Millis timeout = Millis{30000});
   Result<JobTally> retry_all(const JobFilter& filter, Millis timeout = Millis{30000});
 
+ protected:
+  std::shared_ptr<CallTarget> lock_target() const { return target_.lock(); }
+
  private:
   std::weak_ptr<CallTarget> target_;
 };

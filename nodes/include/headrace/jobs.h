@@ -25,7 +25,6 @@
 namespace headrace {
 
 namespace runtime {
-class Runtime;  // the threads behind a Node
 struct ConsumerHandle;
 struct RunningJobState;
 }  // namespace runtime
@@ -167,8 +166,8 @@ class DeferredJob {
 // Refers to a job that was added. Destroying the handle does not affect the job.
 class [[nodiscard]] JobHandle {
  public:
-  JobHandle(std::shared_ptr<runtime::Runtime> runtime, JobId id, Level level, bool existed = false)
-      : runtime_(std::move(runtime)), id_(id), level_(level), existed_(existed) {}
+  JobHandle(std::shared_ptr<CallTarget> target, JobId id, Level level, bool existed = false)
+      : target_(std::move(target)), id_(id), level_(level), existed_(existed) {}
   JobId id() const { return id_; }
   Level level() const { return level_; }  // The durability level that the owner node confirmed.
   // True if no job was added, because this existing job holds the deduplication key.
@@ -202,7 +201,7 @@ class [[nodiscard]] JobHandle {
                           std::stop_token given_up = {}) const;
 
  private:
-  std::shared_ptr<runtime::Runtime> runtime_;
+  std::shared_ptr<CallTarget> target_;
   JobId id_;
   Level level_;
   bool existed_;
@@ -231,7 +230,7 @@ class [[nodiscard]] Consumer {
 // Adds and finds jobs. Get it from Node::jobs(). JobControl has the functions that change jobs.
 class Jobs : public JobControl {
  public:
-  explicit Jobs(std::weak_ptr<runtime::Runtime> runtime);
+  using JobControl::JobControl;
 
   // Adds (enqueues) a job. Blocks until the job is stored at `spec.level`.
   // - kFull: the queue is full or draining, or the disk is full.
@@ -261,9 +260,6 @@ class Jobs : public JobControl {
   // Returns the matching jobs in this node's store, or in its owner node's if it has no store,
   // oldest first by default. Unlike search(), it fails with kUnreachable if an owner is offline.
   Result<std::vector<JobInfo>> find(JobFilter filter, Millis timeout = Millis{5000}) const;
-
- private:
-  std::weak_ptr<runtime::Runtime> runtime_;
 };
 
 }  // namespace headrace

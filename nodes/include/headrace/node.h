@@ -58,6 +58,7 @@ struct Setup;
 const Setup& setup_of(const Node& node);
 Result<Node> open_node(NodeOptions options, InternalOptions internal);
 bool in_callback(const Node& node);
+std::shared_ptr<CallTarget> target_of(const Node& node);
 std::vector<std::string> abandoned_jobs(const Node& node);
 void count(const Node& node, const MetricList& increments);  // Adds to the node's metrics.
 }  // namespace runtime
@@ -297,6 +298,7 @@ class Node {
   friend Result<Node> runtime::open_node(NodeOptions options, runtime::InternalOptions internal);
   friend const runtime::Setup& runtime::setup_of(const Node& node);
   friend bool runtime::in_callback(const Node& node);
+  friend std::shared_ptr<CallTarget> runtime::target_of(const Node& node);
   friend runtime::EventAccess;
   friend std::vector<std::string> runtime::abandoned_jobs(const Node& node);
   friend void runtime::count(const Node& node, const MetricList& increments);

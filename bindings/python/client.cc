@@ -1,0 +1,127 @@
+#include "bindings/python/client.h"
+
+#include <algorithm>
+#include <cstdlib>
+#include <string>
+#include <utility>
+
+#include "bindings/python/convert.h"
+#include "bindings/python/errors.h"
+#include "bindings/python/host_methods.h"
+#include "bindings/python/jobs.h"
+#include "bindings/python/node.h"
+#include "bindings/python/schedules.h"
+#include "bindings/python/settings.h"
+#include "transport/endpoint.h"
+
+namespace headrace::python {
+
+namespace {
+
+Result<std::string> checked_endpoint(const std::string& text) {
+  if (std::ranges::all_of(text, [](char c) { return c >= '0' && c <= '9'; })) {
+    return fail(Code::kInvalid, "endpoint \"" + text + "\" has no host: write it as " +
+                                    std::string(kDefaultEndpoint));
+  }
+  const bool has_scheme = text.find("://") != std::string::npos;
+  const auto endpoint = transport::Endpoint::parse(has_scheme ? text : "tcp://" + text);
+  if (!endpoint) return fail(endpoint.error());
+  if (auto good = check_dialable(*endpoint); !good) return fail(good.error());
+  return endpoint->text();
+}
+
+std::string to_endpoint(const py::object& node) {
+  std::string text = text_or_empty(node, "node");
+  const bool given = !text.empty();
+  // NOLINTNEXTLINE(concurrency-mt-unsafe): Python changes the environment only under the GIL.
+  if (const char* named = std::getenv("HEADRACE_NODE"); !given && named != nullptr) text = named;
+  if (text.empty()) return std::string(kDefaultEndpoint);
+  auto endpoint = checked_endpoint(text);
+  if (!endpoint) raise_invalid((given ? "node: " : "$HEADRACE_NODE: ") + endpoint.error().message);
+  return std::move(*endpoint);
+}
+
+std::shared_ptr<OpenClient> open_client(const py::object& node, const py::object& cluster,
+                                        const py::object& credential, bool migrate, bool insecure,
+                                        const py::object& timeout) {
+  return std::make_shared<OpenClient>(ClientOptions{.endpoint = to_endpoint(node),
+                                                    .cluster = text_or_empty(cluster, "cluster"),
+                                                    .timeout = to_millis(timeout, "timeout"),
+                                                    .credential = to_credential(credential),
+                                                    .migrate = migrate,
+                                                    .insecure = insecure});
+}
+
+py::dict keywords_to_join(const py::object& node, const py::kwargs& given) {
+  const auto option = [&](const char* name) { return given.attr("get")(name); };
+  const auto is_set = [&](const char* name) { return static_cast<bool>(py::bool_(option(name))); };
+  NodeOptions options;
+  options.listen = text_or_empty(option("listen"), "listen");
+  options.credential = to_credential(option("credential"));
+  if (is_set("join")) options.join = one_or_many(option("join"), "join");
+  if (is_set("allow_users"))
+    options.allow_users = one_or_many(option("allow_users"), "allow_users");
+  options.lan = is_set("lan");
+  options.insecure = is_set("insecure");
+  options.migrate = is_set("migrate");
+  options.is_private = is_set("private");
+  const auto endpoint = to_endpoint(node);
+  const auto joining = waiting([&] { return options_to_join(endpoint, options); });
+
+  py::dict keywords = given.attr("copy")();
+  keywords["cluster"] = from_text(joining.cluster);
+  keywords["join"] = from_value(Value::Array(joining.join.begin(), joining.join.end()));
+  keywords["allow_users"] =
+      from_value(Value::Array(joining.allow_users.begin(), joining.allow_users.end()));
+  keywords["lan"] = joining.lan;
+  keywords["insecure"] = joining.insecure;
+  keywords["migrate"] = joining.migrate;
+  keywords["private"] = joining.is_private;
+  if (!joining.listen.empty()) keywords["listen"] = from_text(joining.listen);
+  if (joining.credential != options.credential) {
+    keywords["credential"] =
+        py::module_::import("os").attr("fsdecode")(from_bytes(joining.credential));
+  }
+  return keywords;
+}
+
+void close_client(OpenClient& self, const py::object& drain) {
+  self.close(drain.is_none() ? OpenClient::kDrain : to_millis(drain, "drain"));
+  if (PyErr_Occurred() != nullptr) throw py::error_already_set();
+}
+
+py::list members_of(OpenClient& self, const py::object& timeout) {
+  const auto client = self.get();
+  const auto wait = to_millis(timeout, "timeout");
+  py::list list;
+  for (auto& member : waiting([&] { return client->members(wait); })) {
+    list.append(py::cast(std::move(member)));
+  }
+  return list;
+}
+
+}  // namespace
+
+void bind_client(py::module_& module) {
+  ClientClass client(module, "Client");
+  client.def("close", close_client, py::arg("drain") = 5.0)
+      .def("__enter__", [](const py::object& self) { return self; })
+      .def("__exit__", [](OpenClient& self, const py::args&) { close_client(self, py::none()); })
+      .def_property_readonly("endpoint",
+                             [](OpenClient& self) { return from_text(self.endpoint()); })
+      .def_property_readonly("jobs",
+                             [](OpenClient& self) { return JobsObject{self.shared_from_this()}; })
+      .def_property_readonly(
+          "settings", [](OpenClient& self) { return SettingsObject{self.shared_from_this()}; })
+      .def_property_readonly(
+          "schedules", [](OpenClient& self) { return make_schedules(self.shared_from_this()); })
+      .def("members", members_of, py::arg("timeout") = 5.0)
+      .def("__repr__",
+           [](OpenClient& self) { return from_text("<headrace.Client " + self.endpoint() + ">"); });
+  bind_host_methods(client);
+  bind_client_publish(client);
+  bind_client_subscribe(client);
+  module.def("_open_client", open_client).def("_options_to_join", keywords_to_join);
+}
+
+}  // namespace headrace::python

@@ -1,0 +1,74 @@
+#include "bindings/python/open_client.h"
+
+#include <vector>
+
+#include "bindings/python/errors.h"
+#include "nodes/client/connection.h"
+#include "nodes/threads/clock.h"
+#include "nodes/threads/thread.h"
+
+namespace headrace::python {
+
+namespace {
+
+// How long close() waits for the done callbacks of futures, which may never return.
+constexpr Millis kCallbackPatience{2'000};
+
+// Guarded by the GIL. Never destroyed, because threads may outlive main().
+std::vector<std::weak_ptr<OpenClient>>& used_clients() {
+  static auto* const clients = new std::vector<std::weak_ptr<OpenClient>>;
+  return *clients;
+}
+
+}  // namespace
+
+OpenClient::~OpenClient() {
+  forget_parents_client();
+  if (!client_) return;
+  auto* const last = new std::shared_ptr<Client>(std::move(client_));
+  if (exiting()) return;  // The system frees the client.
+  if (auto thread = runtime::start_thread("hr-python", [last] { delete last; })) thread->detach();
+}
+
+void OpenClient::forget_parents_client() {
+  if (client_ && forks_ != forks()) new std::shared_ptr<Client>(std::move(client_));
+}
+
+std::shared_ptr<Client> OpenClient::get() {
+  if (closed_) raise({Code::kClosed, "the client is closed"});
+  if (exiting()) raise({Code::kClosed, "the client is closed, because the interpreter is exiting"});
+  forget_parents_client();
+  if (client_) return client_;
+  client_ = std::make_shared<Client>(take(client::connect_on_demand(options_)));
+  forks_ = forks();
+  std::erase_if(used_clients(), [](const auto& one) { return one.expired(); });
+  used_clients().push_back(weak_from_this());
+  return client_;
+}
+
+std::shared_ptr<CallTarget> OpenClient::target() { return client::connection_of(*get()); }
+
+void OpenClient::close(Millis drain) {
+  closed_ = true;
+  forget_parents_client();
+  auto closing = std::move(client_);
+  if (!closing) return;
+  {
+    const GilRelease release;
+    client::Connection& connection = *client::connection_of(*closing);
+    connection.drain(runtime::deadline_after(runtime::mono_now(), drain));
+    connection.close(runtime::mono_now() + kCallbackPatience);
+    closing.reset();
+  }
+  if (PyErr_Occurred() == nullptr) drop_kept();
+}
+
+void OpenClient::close_all() {
+  const auto deadline = runtime::mono_now() + kDrain;
+  for (const auto& one : std::exchange(used_clients(), {})) {
+    const auto open = one.lock();
+    if (open) open->close(std::chrono::ceil<Millis>(deadline - runtime::mono_now()));
+  }
+}
+
+}  // namespace headrace::python

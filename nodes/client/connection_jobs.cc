@@ -1,0 +1,96 @@
+// Adding jobs and waiting for them over a Connection.
+#include <algorithm>
+#include <thread>
+#include <utility>
+
+#include "headrace/limits/clients.h"
+#include "nodes/client/connection.h"
+#include "nodes/control/try_calls.h"
+#include "nodes/handlers/job_rounds.h"
+#include "nodes/threads/interrupt.h"
+
+namespace headrace::client {
+namespace {
+
+constexpr Millis kWaitRound{1000};  // After this time the node reports an unfinished job.
+constexpr Millis kAskAgain{100};    // The pause while the job's owner is offline.
+constexpr Millis kAddTimeout{30'000};
+// A node counts a client's waits among its calls, so the waits must leave room for other calls.
+constexpr std::size_t kMostWaits = limits::kClientCalls / 4 * 3;
+
+}  // namespace
+
+Result<void> Connection::add_async(NewJob job, Then<JobHandle> done) {
+  const auto deadline = end_of(kAddTimeout);
+  const auto begun = start({control::add_of_one(std::move(job)), deadline},
+                           control::with_handle(weak_from_this(), std::move(done)), deadline, {});
+  if (!begun) return fail(begun.error());
+  return *begun ? Result<void>() : fail(no_room());
+}
+
+Result<JobInfo> Connection::wait(const JobId& id, std::optional<Millis> timeout) {
+  const auto end = timeout ? end_of(*timeout) : Steady::time_point::max();
+  for (bool first = true;; first = false) {
+    const auto left = std::chrono::ceil<Millis>(std::max(end - Steady::now(), Steady::duration{0}));
+    const auto patience = std::min(kWaitRound, left);
+    // The deadline outlasts the round, because a large result takes time on a slow link.
+    auto info = runtime::to_info(
+        ask(Request{call::WaitJob{id, patience}, timeout ? end + kAnswerTime : end, patience}));
+    if (info && is_terminal(info->state)) return info;
+    const bool unreachable = !info && info.error().code == Code::kUnreachable;
+    if (!info && !unreachable && info.error().code != Code::kTimeout) return info;
+    if (unreachable && first && dialing_.on_demand && !is_online()) return info;
+    if (runtime::interrupted()) return fail(Code::kTimeout, "the wait was interrupted");
+    if (unreachable && Steady::now() + kAskAgain < end) std::this_thread::sleep_for(kAskAgain);
+    if (Steady::now() < end) continue;
+    if (!info) return info;
+    return fail(Code::kTimeout, "job " + id.hex() + " did not finish in time and is still " +
+                                    std::string(to_string(info->state)) +
+                                    (info->why.empty() ? "" : "; " + info->why));
+  }
+}
+
+Result<void> Connection::wait_async(const JobId& id, Then<JobInfo> done, std::stop_token given_up) {
+  const auto full = [] {
+    return fail(Code::kFull, "this client cannot wait for another result: the limit is " +
+                                 std::to_string(kMostWaits) + " futures and " +
+                                 std::to_string(limits::kClientCalls) +
+                                 " calls in total; wait for some of them first");
+  };
+  if (waits_ >= kMostWaits) return full();
+  const auto begun = start(
+      {.call = call::WaitJob{id, runtime::kRound}, .patience = runtime::kRound, .in_rounds = true},
+      [done = std::move(done)](Result<Answer> answer) {
+        done(runtime::to_info(std::move(answer)));
+      },
+      {}, given_up);
+  if (!begun) return fail(begun.error());
+  return *begun ? Result<void>() : full();
+}
+
+// Returns false if `answer` ends the wait.
+bool Connection::begin_next_round(std::uint64_t number, Pending& pending,
+                                  const Result<Answer>& answer) {
+  std::optional<Millis> pause = Millis{0};
+  if (!answer) {
+    // kFull: the node has not yet dropped the waits that were cancelled just before.
+    pause =
+        answer.error().code == Code::kFull ? kAskAgain : runtime::next_round(fail(answer.error()));
+  } else if (is_terminal(std::get<JobInfo>(*answer).state)) {
+    pause.reset();
+  }
+  if (!pause) return false;
+  pending.pauses = true;
+  set_due(number, pending, Steady::now() + *pause);
+  return true;
+}
+
+// A repeated wait replaces the deadline at the node, so a wait without patience ends there at once.
+void Connection::end_wait_at_node(std::uint64_t number, const Pending& pending) {
+  const auto* wait = std::get_if<call::WaitJob>(&pending.request.call);
+  if (wait == nullptr || !pending.sent || !online_) return;
+  call::Any last(call::WaitJob{wait->id, Millis{0}});
+  send(number, last, true);
+}
+
+}  // namespace headrace::client

@@ -1,0 +1,28 @@
+// Calls that never block, for event loops, on a node or a client. Each function returns as
+// CallTarget::try_ask() does, and passes to `done` what its blocking form would return.
+#pragma once
+
+#include <memory>
+#include <vector>
+
+#include "headrace/jobs.h"
+#include "nodes/control/call_target.h"
+
+namespace headrace::control {
+
+Result<bool> try_add(const std::shared_ptr<CallTarget>& target, JobSpec spec, Millis timeout,
+                     Then<JobHandle> done);
+// `specs` must not be empty.
+Result<bool> try_add_many(const std::shared_ptr<CallTarget>& target, std::vector<JobSpec> specs,
+                          Millis timeout, Then<std::vector<JobHandle>> done);
+Result<bool> try_get(CallTarget& target, JobId id, Millis timeout, Then<JobInfo> done);
+Result<bool> try_publish_durable(CallTarget& target, const DurableEvent& event, Millis timeout,
+                                 Then<Stored> done);
+
+// The call that adds one job, and a callback that turns its answer into the job's handle.
+call::AddJobs add_of_one(NewJob job);
+Then<Answer> with_handle(std::weak_ptr<CallTarget> target, Then<JobHandle> done);
+// The handles of all jobs of an answer.
+std::vector<JobHandle> to_handles(const std::shared_ptr<CallTarget>& target, const Added& added);
+
+}  // namespace headrace::control
