@@ -54,7 +54,7 @@ async def settled(future: Future[T]) -> T:
 
 
 def _settle(future: Future[T], call: Callable[[], T]) -> None:
-    if not future.set_running_or_notify_cancel():
+    if not future.running() and not future.set_running_or_notify_cancel():
         return
     try:
         future.set_result(call())
@@ -102,6 +102,7 @@ async def blocking(function: Callable[P, T], /, *args: P.args, **kwargs: P.kwarg
 def start_thread(function: Callable[P, T], /, *args: P.args, **kwargs: P.kwargs) -> Future[T]:
     """Starts a long blocking call, which would hold up the pool, on a thread of its own."""
     future: Future[T] = Future()
+    future.set_running_or_notify_cancel()  # A cancelled wait must not prevent a close.
     call = partial(function, *args, **kwargs)
     threading.Thread(target=_settle, args=(future, call), name="hr-aio-call", daemon=True).start()
     return future

@@ -7,7 +7,6 @@ import os
 from collections.abc import Callable, Generator, Iterable
 from concurrent.futures import Future
 from contextlib import suppress
-from functools import cached_property
 from types import SimpleNamespace
 from typing import TYPE_CHECKING, Any, Literal, TypedDict, TypeVar
 
@@ -65,9 +64,11 @@ class Node(Common, NodeEvents):
     loop that opened it, which runs its `async def` handlers. See docs/guides/asyncio.md.
     """
 
+    _sync: _headrace.Node
+
     def __init__(self, **options: Unpack[NodeOptions]) -> None:
         self._options = options
-        self._opened: _headrace.Node | None = None
+        self._opened = False
         self._opening = False
         self._closing: asyncio.Task[None] | None = None
         self._on_threads: list[Consumer] = []
@@ -75,14 +76,14 @@ class Node(Common, NodeEvents):
         self._runs: set[asyncio.Future[None]] = set()
 
     def __repr__(self) -> str:
-        opened = "(not open)" if self._opened is None else f"{self.name} {self.endpoint}"
+        opened = f"{self.name} {self.endpoint}" if self._opened else "(not open)"
         return f"<headrace.aio.Node {opened}>"
 
     def __await__(self) -> Generator[Any, None, Self]:
         return self.__aenter__().__await__()
 
     async def __aenter__(self) -> Self:
-        if self._opened is not None:
+        if self._opened:
             return self
         if self._opening:
             raise Invalid("another task is already opening this node; open it in one place")
@@ -97,20 +98,22 @@ class Node(Common, NodeEvents):
             self._opening = False
         self._loop = asyncio.get_running_loop()
         self._consumers = AsyncConsumers(node, self._loop)
-        self._opened = node
+        self._sync = node
+        self._opened = True
         return self
 
     async def __aexit__(self, *_: object) -> None:
         await self.close()
 
-    @cached_property
-    def _sync(self) -> _headrace.Node:
-        if self._opened is None:
+    if not TYPE_CHECKING:  # With __getattr__, a type checker would accept every misspelled name.
+
+        def __getattr__(self, name):
+            if name != "_sync":
+                raise AttributeError(f"'Node' object has no attribute {name!r}")
             raise Closed(
                 "the node is not open yet; use `async with headrace.aio.Node(...) as node`, or "
                 "`node = await headrace.aio.Node(...)`"
             )
-        return self._opened
 
     @property
     def id(self) -> str:
@@ -130,7 +133,7 @@ class Node(Common, NodeEvents):
         Handlers that still run after `drain` are cancelled and get 3 s to clean up. Their jobs are
         requeued without counting an attempt. If you cancel this call, the node still closes.
         """
-        if self._opened is None:
+        if not self._opened:
             return
         if self._consumers.is_calling():
             raise Invalid(
@@ -197,7 +200,7 @@ class Node(Common, NodeEvents):
 
         A signal for which the program has installed a handler does not end the wait.
         """
-        if self._closing is not None or self._opened is None:
+        if self._closing is not None or not self._opened:
             raise Closed("cannot run the node, because it is not open")
         waiter = asyncio.get_running_loop().create_future()
         self._runs.add(waiter)
@@ -305,5 +308,5 @@ class Node(Common, NodeEvents):
 
 
 def _close_unwanted(opening: Future[_headrace.Node]) -> None:
-    if not opening.cancelled() and opening.exception() is None:
+    if opening.exception() is None:
         start_thread(opening.result().close)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import AsyncIterator
 from contextlib import suppress
+from typing import Any
 
 from .. import _headrace
 from .._headrace import Timeout
@@ -26,7 +27,10 @@ class Queue:
     def name(self) -> str:
         return self._sync.name
 
-    set = pooled(_headrace.Queue.set)
+    async def set(self, **options: Any) -> dict[str, Any]:
+        """Creates the queue or changes its options, like `headrace.Queue.set()`."""
+        return await blocking(self._sync.set, **options)
+
     info = pooled(_headrace.Queue.info)
     suspend = pooled(_headrace.Queue.suspend)
     resume = pooled(_headrace.Queue.resume)
