@@ -17,6 +17,7 @@ SUBJECTS = {
     "Tasks": """App TaskOptions Task TaskHandle TaskInfo current_job register_type AppTester
         QueuedJob""",
     "Node": "Node Member Metric",
+    "Client": "connect Client",
     "Events": """Node.publish Node.try_publish Node.subscribe Node.register Node.on Node.request
         Node.request_all Node.wait_listener Node.match_count Node.registrations
         Node.offer_evaluator Node.evaluator Event Published Reply Subscription Registration

@@ -177,7 +177,7 @@ class JobHandle:
     def _info_later(self, timeout: Seconds = 5.0) -> Future[JobInfo] | None: ...
 
 class Jobs:
-    """Adds, finds and changes jobs, available as `node.jobs`.
+    """Adds, finds and changes jobs, available as `node.jobs` and `client.jobs`.
 
     An ID finds a job on any node. A filter (see `JobFilter`) searches this node's store or, if it
     has none, its owner node's.
@@ -218,7 +218,10 @@ class Jobs:
     def add_many(
         self, jobs: Iterable[JobSpec | Mapping[str, Any]], timeout: Seconds = 30.0
     ) -> list[JobHandle]:
-        """Adds up to 100,000 jobs in one commit, either all or none."""
+        """Adds up to 100,000 jobs in one commit, either all or none.
+
+        Through a client, the jobs must fit into 2 MiB, apart from eight payloads above 256 KiB.
+        """
 
     def _add_later(
         self,
