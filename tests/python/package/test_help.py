@@ -30,7 +30,7 @@ PYBIND11_METHODS = {
     for name, cls in CLASSES.items()
     for member, value in vars(cls).items()
     if type(value).__name__ == "instancemethod" and member not in NOT_COMPARED
-    if not member.startswith("_pybind11")
+    if member.startswith("__") or not member.startswith("_")
 }
 
 
@@ -38,7 +38,7 @@ def stub_docstrings():
     """Yields the name and the docstring of each class and member that has one in the stubs."""
     for file in pathlib.Path(headrace.__file__).parent.glob("*.pyi"):
         for cls in ast.parse(file.read_text()).body:
-            if isinstance(cls, ast.ClassDef):
+            if isinstance(cls, ast.ClassDef) and not cls.name.startswith("_"):
                 yield cls.name, ast.get_docstring(cls)
                 for item in cls.body:
                     if isinstance(item, ast.FunctionDef) and ast.get_docstring(item):

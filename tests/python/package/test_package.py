@@ -30,7 +30,7 @@ def test_the_package_offers_all_that_its_stubs_name() -> None:
     stubs = pathlib.Path(headrace.__file__).parent.glob("*.pyi")
     items = [item for file in stubs for item in ast.parse(file.read_text()).body]
     classes = {item.name for item in items if isinstance(item, ast.ClassDef)}
-    assert classes <= set(headrace.__all__)
+    assert {name for name in classes if not name.startswith("_")} <= set(headrace.__all__)
     assert all(hasattr(headrace, name) for name in headrace.__all__)
 
 
