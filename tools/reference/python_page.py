@@ -14,8 +14,8 @@ FIRST_LINE = (
 
 # The sections of each subject, in order. A method that is named here is left out of its class.
 SUBJECTS = {
-    "Tasks": """App TaskOptions Task TaskHandle TaskInfo current_job register_type AppTester
-        QueuedJob""",
+    "Tasks": """App TaskOptions Task AsyncTask TaskHandle TaskInfo current_job register_type
+        AppTester QueuedJob""",
     "Node": "Node Member Metric",
     "Client": "connect Client",
     "Events": """Node.publish Node.try_publish Node.subscribe Node.register Node.on Node.request
@@ -38,7 +38,7 @@ SUBJECTS = {
 }
 # The remaining names that signatures mention. They share one table at the end of the page.
 ALIASES = """Seconds Params Payload Level MemberState Overflow Criteria When Whens Made
-    CatchUp Overlap Source Engine Calls _JobHook _WorkerHook _OnEvent _OnJob _Evaluates"""
+    CatchUp Overlap Source Engine Calls _JobHook _WorkerHook _TaskDecorator _OnEvent _OnJob _Evaluates"""
 # The classes that users construct. The page leaves out all other constructors.
 CONSTRUCTED = "App Node Evaluator Retry HandBack GiveUp Cancel Durable Relay Ext"
 

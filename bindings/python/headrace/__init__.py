@@ -97,7 +97,7 @@ if TYPE_CHECKING:
     from ._schedule_info import Declarer, Firing, ScheduleCounts, ScheduleInfo, ScheduleOutcome
     from ._schedule_spec import ScheduleOptions
     from ._schedules import Schedule, Schedules
-    from ._task import Task
+    from ._task import AsyncTask, Task
     from ._task_handle import TaskHandle
     from ._task_info import TaskInfo
     from ._task_options import TaskOptions
@@ -118,7 +118,7 @@ _LAZY = {
     "_schedule_info": "Declarer Firing ScheduleCounts ScheduleInfo ScheduleOutcome",
     "_schedule_spec": "ScheduleOptions",
     "_schedules": "Schedule Schedules",
-    "_task": "Task",
+    "_task": "AsyncTask Task",
     "_task_handle": "TaskHandle",
     "_task_info": "TaskInfo",
     "_task_options": "TaskOptions",
@@ -146,6 +146,7 @@ if not TYPE_CHECKING:  # With __getattr__, a type checker would accept every mis
 
 __all__ = [
     "App",
+    "AsyncTask",
     "Cancel",
     "Client",
     "Closed",

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import os
-from collections.abc import AsyncIterator, Callable, Iterator, Mapping
+from collections.abc import AsyncIterator, Callable, Coroutine, Iterator, Mapping
 from contextlib import AsyncExitStack, ExitStack, asynccontextmanager, contextmanager
 from types import MappingProxyType
 from typing import TYPE_CHECKING, Any, ClassVar, ParamSpec, Protocol, TypeVar, overload
@@ -13,12 +13,13 @@ from ._connect import connect
 from ._headrace import Invalid, Node, RunningJob
 from ._hooks import Hook
 from ._job_context import running
-from ._task import Task
+from ._task import AsyncTask, Task
 from ._task_handle import TaskHandle
 from ._task_jobs import JobRef, StoredJob
 from ._task_options import SCHEDULE_KEYWORDS, TASK_KEYWORDS, TaskOptions, check_keywords
 from ._task_routes import DirectRoute, FollowUpRoute, Route
 from ._types import Seconds
+from ._values import Signature
 
 if TYPE_CHECKING:
     from uuid import UUID
@@ -43,6 +44,15 @@ class Interceptor(Protocol):
     def route(self, app: App, db: object, parent: RunningJob | None) -> Route: ...
     def find(self, id: str) -> JobRef: ...
     def node(self) -> Node: ...
+
+
+class _TaskDecorator(Protocol):
+    """A decorator that makes a function a `Task`."""
+
+    @overload
+    def __call__(self, function: Callable[P, Coroutine[Any, Any, R]], /) -> AsyncTask[P, R]: ...
+    @overload
+    def __call__(self, function: Callable[P, R], /) -> Task[P, R]: ...
 
 
 class App:
@@ -112,14 +122,18 @@ class App:
         return f"<headrace.App {self.name}>"
 
     @overload
-    def task(self, function: Callable[P, R], /, **options: Unpack[TaskOptions]) -> Task[P, R]:
+    def task(
+        self, function: Callable[P, Coroutine[Any, Any, R]], /, **options: Unpack[TaskOptions]
+    ) -> AsyncTask[P, R]:
         """Makes a function a `Task`, as `@app.task` or as `@app.task(...)` with `TaskOptions`.
 
         The annotations of the function decide how its arguments and its result are stored.
         """
 
     @overload
-    def task(self, /, **options: Unpack[TaskOptions]) -> Callable[[Callable[P, R]], Task[P, R]]: ...
+    def task(self, function: Callable[P, R], /, **options: Unpack[TaskOptions]) -> Task[P, R]: ...
+    @overload
+    def task(self, /, **options: Unpack[TaskOptions]) -> _TaskDecorator: ...
     def task(self, function: Any = None, /, **options: Any) -> Any:
         check_keywords("task", options, TASK_KEYWORDS)
         if function is None:
@@ -245,7 +259,9 @@ class App:
 
         timing = {key: options.pop(key, None) for key in SCHEDULE_KEYWORDS}
         timing = {key: value for key, value in timing.items() if value is not None}
-        task = Task(self, function, topic, options)
+        signature = Signature(function)
+        kind = AsyncTask if signature.is_async else Task
+        task: Task[..., Any] = kind(self, signature, topic, options)
         if timing:
             from ._task_schedules import definition  # noqa: PLC0415 - few tasks have a schedule
 

@@ -7,7 +7,7 @@ from collections.abc import Callable, Coroutine, Iterable, Mapping
 from contextlib import AsyncExitStack, ExitStack
 from contextvars import Context
 from types import CoroutineType, MappingProxyType
-from typing import TYPE_CHECKING, Any, Generic, ParamSpec, TypeVar, overload
+from typing import TYPE_CHECKING, Any, Generic, ParamSpec, TypeVar
 
 from ._headrace import Invalid, RunningJob
 from ._job_context import running
@@ -24,22 +24,21 @@ if TYPE_CHECKING:
     from ._task_routes import Route
 
 P = ParamSpec("P")
-R = TypeVar("R")
-T = TypeVar("T")
+R_co = TypeVar("R_co", covariant=True)
 
 Calls = Iterable[tuple[Any, ...] | Mapping[str, Any]]
 """The arguments of several jobs: a tuple of positional or a dict of keyword arguments for each."""
 
 
-class Task(Generic[P, R]):
+class Task(Generic[P, R_co]):
     """A function that `App.task()` has decorated. Calling the task calls the function directly.
 
-    The type parameters are the function's parameters and its return type. See docs/guides/tasks.md.
+    The type parameters are the function's parameters and its result. See docs/guides/tasks.md.
     """
 
     app: App
     """The app that the task belongs to."""
-    function: Callable[P, R]
+    function: Callable[P, Any]
     """The undecorated function."""
     topic: str
     """The topic of the task's jobs."""
@@ -49,23 +48,24 @@ class Task(Generic[P, R]):
     """The `JobOptions` of the task's jobs."""
 
     def __init__(
-        self, app: App, function: Callable[P, R], topic: str, options: Mapping[str, Any]
+        self, app: App, signature: Signature, topic: str, options: Mapping[str, Any]
     ) -> None:
-        functools.update_wrapper(self, function, updated=())
+        functools.update_wrapper(self, signature.function, updated=())
         self.app = app
-        self.function = function
+        self.function = signature.function
         self.topic = topic
         self.options = MappingProxyType(merge_job_options({}, options))
-        self._signature = Signature(function)
-        self.is_async = self._signature.is_async
+        self.is_async = signature.is_async
+        self._signature = signature
         self._db: object = None
         self._now = False
 
     def __repr__(self) -> str:
         return f"<headrace.Task {self.topic}>"
 
-    def __call__(self, /, *args: P.args, **kwargs: P.kwargs) -> R:
-        return self.function(*args, **kwargs)
+    def __call__(self, /, *args: P.args, **kwargs: P.kwargs) -> R_co:
+        result: R_co = self.function(*args, **kwargs)
+        return result
 
     def using(
         self, *, db: object = None, now: bool | None = None, **options: Unpack[JobOptions]
@@ -93,10 +93,7 @@ class Task(Generic[P, R]):
             )
         return copy
 
-    @overload
-    def enqueue(
-        self: Task[P, Coroutine[Any, Any, T]], /, *args: P.args, **kwargs: P.kwargs
-    ) -> TaskHandle[T]:
+    def enqueue(self, /, *args: P.args, **kwargs: P.kwargs) -> TaskHandle[R_co]:
         """Adds a job that calls the function with these arguments, and returns its handle.
 
         The call returns when the job is stored. In a running task, the job is stored only if that
@@ -107,48 +104,25 @@ class Task(Generic[P, R]):
             Invalid: A value does not match its annotation, or cannot be stored.
             Unreachable: No node listens at the app's endpoint.
         """
-
-    @overload
-    def enqueue(self, /, *args: P.args, **kwargs: P.kwargs) -> TaskHandle[R]: ...
-    def enqueue(self, /, *args: Any, **kwargs: Any) -> TaskHandle[Any]:
         params = self._signature.encode_arguments(args, kwargs)
         return TaskHandle(self.app, self._route().add(self.topic, params, self.options), self)
 
-    @overload
-    async def aenqueue(
-        self: Task[P, Coroutine[Any, Any, T]], /, *args: P.args, **kwargs: P.kwargs
-    ) -> TaskHandle[T]:
+    async def aenqueue(self, /, *args: P.args, **kwargs: P.kwargs) -> TaskHandle[R_co]:
         """The async form of `enqueue()`. If you cancel the call, the job may still be stored."""
-
-    @overload
-    async def aenqueue(self, /, *args: P.args, **kwargs: P.kwargs) -> TaskHandle[R]: ...
-    async def aenqueue(self, /, *args: Any, **kwargs: Any) -> TaskHandle[Any]:
         params = self._signature.encode_arguments(args, kwargs)
         job = await self._route().aadd(self.topic, params, self.options)
         return TaskHandle(self.app, job, self)
 
-    @overload
-    def enqueue_many(self: Task[P, Coroutine[Any, Any, T]], calls: Calls) -> list[TaskHandle[T]]:
+    def enqueue_many(self, calls: Calls) -> list[TaskHandle[R_co]]:
         """Adds up to 100,000 jobs in one commit, either all or none.
 
         Each item of `calls` is a tuple of positional arguments or a dict of keyword arguments.
         """
-
-    @overload
-    def enqueue_many(self, calls: Calls) -> list[TaskHandle[R]]: ...
-    def enqueue_many(self, calls: Calls) -> list[TaskHandle[Any]]:
         jobs = self._route().add_many(self.topic, self._encode_calls(calls), self.options)
         return [TaskHandle(self.app, job, self) for job in jobs]
 
-    @overload
-    async def aenqueue_many(
-        self: Task[P, Coroutine[Any, Any, T]], calls: Calls
-    ) -> list[TaskHandle[T]]:
+    async def aenqueue_many(self, calls: Calls) -> list[TaskHandle[R_co]]:
         """The async form of `enqueue_many()`."""
-
-    @overload
-    async def aenqueue_many(self, calls: Calls) -> list[TaskHandle[R]]: ...
-    async def aenqueue_many(self, calls: Calls) -> list[TaskHandle[Any]]:
         jobs = await self._route().aadd_many(self.topic, self._encode_calls(calls), self.options)
         return [TaskHandle(self.app, job, self) for job in jobs]
 
@@ -208,8 +182,7 @@ class Task(Generic[P, R]):
             args, kwargs = self._signature.decode_arguments(job.params)
         except Invalid as error:
             raise self._cancel(job, str(error)) from error.__cause__
-        awaitable: Any = self.function(*args, **kwargs)
-        result = await awaitable
+        result = await self.function(*args, **kwargs)
         try:
             return self._signature.encode_result(result)
         except Invalid as error:
@@ -248,3 +221,13 @@ class Task(Generic[P, R]):
             "task.invalid_value", "job %s at %s fails without a retry: %s", job.id, self.topic, why
         )
         return Cancel(why)
+
+
+class AsyncTask(Task[P, R_co]):
+    """The `Task` of an `async def` function. Calling the task returns a coroutine."""
+
+    def __call__(  # type: ignore[override]
+        self, /, *args: P.args, **kwargs: P.kwargs
+    ) -> Coroutine[Any, Any, R_co]:
+        coroutine: Coroutine[Any, Any, R_co] = self.function(*args, **kwargs)
+        return coroutine

@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from ._app import App
     from ._task import Task
 
-_CHECK_EVERY = 2.0
+_CHECK_EVERY = 1.0
 _READY_WITHIN = 30.0
 
 
@@ -66,7 +66,8 @@ def _remove_outdated(app: App, node: Node) -> bool:
         is_ours = info.job is not None and _tag(app) in info.job.get("tags", ())
         if not is_ours or info.name in app._schedules or info.state == "removed":
             continue
-        if not info.orphan:
+        # For some seconds after a start, the node still counts as the source of its old schedules.
+        if not info.orphan and info.declarer.node != node.id:
             remain = True
             continue
         with suppress(NotFound):  # Another worker was faster.

@@ -27,7 +27,7 @@ class Signature:
     """
 
     def __init__(self, function: Callable[..., Any]) -> None:
-        self._function = function
+        self.function = function
         self.name: str = getattr(function, "__name__", type(function).__name__)
         flags = _code_flags(function)
         if flags & _ANY_GENERATOR:
@@ -42,7 +42,7 @@ class Signature:
             from .parameters import Parameters  # noqa: PLC0415 - inspect is slow to import
 
             try:
-                self._parameters = Parameters(self._function, self._local_names)
+                self._parameters = Parameters(self.function, self._local_names)
             except Unsupported as error:
                 raise Invalid(f"{self.name}(): {error}") from None
         return self._parameters
@@ -53,7 +53,7 @@ class Signature:
 
         from .parameters import required_names  # noqa: PLC0415
 
-        return required_names(inspect.signature(self._function))
+        return required_names(inspect.signature(self.function))
 
     def encode_arguments(self, args: Sequence[Any], kwargs: Mapping[str, Any]) -> dict[str, Any]:
         """Returns the parameters of a job. Raises TypeError if the arguments do not bind."""

@@ -45,7 +45,7 @@ class OneOf(Converter):
         if (member := self._plain.get(type(value))) is not None:
             return member.encode(value)
         mismatches = []
-        for tag, member in sorted(self._members.items(), key=lambda m: m[1].cls is not type(value)):
+        for tag, member in sorted(self._members.items(), key=lambda each: _rank(each[1], value)):
             try:
                 plain = member.encode(value)
             except Mismatch as mismatch:
@@ -81,6 +81,15 @@ class OneOf(Converter):
         """Prefers the error of the only member that came close."""
         close = [error for member, error in mismatches if error.path or member.cls is type(value)]
         return close[0] if len(close) == 1 else self.wrong_type(value)
+
+
+def _rank(member: Converter, value: object) -> int:
+    """Puts the members that would change the value's type last, such as float for an int."""
+    if member.cls is type(value):
+        return 0
+    if member.cls is None:
+        return 1
+    return 2 if isinstance(value, member.cls) else 3
 
 
 def _is_tagged(plain: object) -> bool:

@@ -1,0 +1,84 @@
+"""Schedules on tasks, which only workers declare."""
+
+import queue
+from contextlib import closing
+
+import headrace
+import pytest
+from conftest import wait_for
+from headrace import _task_schedules
+from task_support import working
+
+
+def version(*names, app_name="shop", **options):
+    """Returns one version of an app, with a nightly task for each name."""
+    app = headrace.App(app_name, **options)
+    for name in names:
+        app.task(lambda: None, name=f"{app_name}.{name}", schedule="0 3 * * *")
+    return app
+
+
+def joined(node):
+    return headrace.Node(join=node.endpoint)
+
+
+def active(node):
+    return [info.name for info in node.schedules.list() if info.state == "active"]
+
+
+def test_a_scheduled_task_runs_with_its_options_and_defaults(node):
+    app, runs = headrace.App("shop"), queue.SimpleQueue()
+
+    @app.task(schedule="every 1s", tz="Europe/Berlin", priority=8, tags="report", level="os")
+    def report(kind: str = "full") -> None:
+        runs.put((kind, headrace.current_job().id))
+
+    with working(app, node):
+        app.declare_schedules(node)
+        kind, id = runs.get(timeout=30)
+    job = node.jobs.get(id)
+    assert (kind, job.priority, "report" in job.tags) == ("full", 8, True)
+    assert node.schedules["shop.report"].info().tz == "Europe/Berlin"
+
+
+def test_a_producer_declares_no_schedule(node):
+    with closing(version("nightly", node=node.endpoint)) as app:
+        app.tasks["shop.nightly"].enqueue()
+    assert node.schedules.list() == []
+
+
+def test_an_invalid_schedule_names_its_task(node):
+    app = headrace.App("shop")
+    app.task(lambda: None, name="shop.nightly", schedule="0 25 * * *")
+    with pytest.raises(headrace.Invalid, match="the schedule of the task shop.nightly is invalid"):
+        app.declare_schedules(node)
+
+
+def test_a_schedule_ends_when_it_leaves_the_code_and_returns_after_a_rollback(tmp_path):
+    for names in ("a", "b"), ("a",), (), ("a", "b"):
+        with headrace.Node(data=tmp_path) as node:
+            version(*names).declare_schedules(node)
+            assert active(node) == [f"shop.{name}" for name in names]
+
+
+def test_the_schedules_of_others_and_a_suspension_stay(tmp_path):
+    with headrace.Node(data=tmp_path) as node:
+        version("a", app_name="mail").declare_schedules(node)
+        version("a").declare_schedules(node)
+        node.schedules["shop.a"].suspend()
+        node.schedules.set("shop.by_hand", "0 3 * * *", job="shop.by_hand")
+    with headrace.Node(data=tmp_path) as node:
+        version("a").declare_schedules(node)
+        assert active(node) == ["mail.a", "shop.by_hand"]
+        assert node.schedules["shop.a"].info().state == "suspended"
+
+
+def test_in_a_rolling_deploy_a_schedule_ends_with_the_last_old_worker(node, monkeypatch):
+    monkeypatch.setattr(_task_schedules, "_CHECK_EVERY", 0.05)
+    with joined(node) as old, joined(node) as new:
+        version("a", "b").declare_schedules(old)
+        wait_for(lambda: not node.schedules["shop.b"].info().orphan)
+        version("a").declare_schedules(new)
+        assert active(node) == ["shop.a", "shop.b"]
+        old.close()
+        wait_for(lambda: active(node) == ["shop.a"])

@@ -1,0 +1,129 @@
+"""Type checkers, coverage.py and profilers understand tasks and handlers."""
+
+import json
+import re
+import shutil
+import subprocess
+import sys
+import threading
+
+import headrace
+import pytest
+
+TYPED = """\
+from decimal import Decimal
+from typing import Any, Iterator
+
+from typing_extensions import assert_type
+
+import headrace
+from headrace import TaskHandle
+
+app = headrace.App("shop")
+
+@app.task
+def total(order: int, extra: dict[str, Any] | None = None) -> Decimal:
+    headrace.current_job().progress(1, of=2)
+    return Decimal(order)
+
+@app.task(max_attempts=5, schedule="0 3 * * *", tz="Europe/Berlin")
+async def count(extra: dict[str, Any] | None = None, *, deep: bool = False) -> int:
+    return 1
+
+@app.task
+def loose(order: int) -> Any: ...
+
+@app.around_job
+def hook(job: headrace.RunningJob) -> Iterator[None]:
+    yield
+
+async def use(anything: Any) -> None:
+    assert_type(total(1), Decimal)
+    assert_type(await count(), int)
+    assert_type(total.enqueue(1), TaskHandle[Decimal])
+    assert_type(total.using(delay="10m", db=anything).enqueue(order=1).result(), Decimal)
+    assert_type(count.enqueue(deep=True), TaskHandle[int])
+    assert_type(count.enqueue({"a": anything}), TaskHandle[int])
+    assert_type(await (await total.aenqueue(1)), Decimal)
+    assert_type(await (await count.using(now=True).aenqueue()), int)
+    assert_type(total.enqueue_many((n,) for n in range(3)), list[TaskHandle[Decimal]])
+    assert_type(await count.aenqueue_many([{"deep": True}]), list[TaskHandle[int]])
+    loose.enqueue(1).result().anything()
+    loose.enqueue("1")  # wrong
+    total("1")  # wrong
+    total.enqueue("1")  # wrong
+    total.enqueue()  # wrong
+    total.using(delay=5).enqueue(1, countdown=5)  # wrong
+    total.using(countdown=5)  # wrong
+    count.enqueue(deep="yes")  # wrong
+    await total.aenqueue(1.5)  # wrong
+    await count.aenqueue(None, True)  # wrong
+    total.enqueue(1).result().upper()  # wrong
+    app.task(max_retries=3)  # wrong
+"""
+
+
+def run(*arguments, cwd):
+    command = [sys.executable, "-m", *arguments]
+    return subprocess.run(command, cwd=cwd, capture_output=True, text=True, check=False)
+
+
+@pytest.mark.parametrize(
+    "checker",
+    [("mypy", "--strict"), ("pyright", "--pythonpath", sys.executable)],
+    ids=lambda c: c[0],
+)
+def test_a_type_checker_accepts_right_calls_and_refuses_wrong_ones(tmp_path, monkeypatch, checker):
+    if checker[0] == "pyright" and shutil.which("node") is None:
+        pytest.skip("pyright needs Node.js")
+    monkeypatch.setenv("PYRIGHT_PYTHON_IGNORE_WARNINGS", "1")  # It would look for a newer version.
+    (tmp_path / "typed.py").write_text(TYPED)
+    done = run(*checker, "typed.py", cwd=tmp_path)
+    refused = {int(line) for line in re.findall(r"typed\.py:(\d+):.*error", done.stdout)}
+    wrong = {number for number, line in enumerate(TYPED.splitlines(), 1) if "# wrong" in line}
+    assert refused == wrong, done.stdout + done.stderr
+
+
+COVERED = """\
+import headrace
+
+def handler(job):
+    if job.params:
+        return "never"
+    return "job"
+
+def callback(event):
+    event.reply()
+
+with headrace.Node(data="data") as node:
+    node.consume("job", handler)
+    node.register("event", callback)
+    node.jobs.add("job").result(30)
+    node.request("event", timeout=30)
+"""
+
+
+def test_coverage_sees_handlers_and_callbacks(tmp_path):
+    (tmp_path / "program.py").write_text(COVERED)
+    done = run("coverage", "run", "--include=program.py", "program.py", cwd=tmp_path)
+    assert (done.returncode, done.stderr) == (0, "")
+    report = json.loads(run("coverage", "json", "-q", "-o", "-", cwd=tmp_path).stdout)
+    assert report["files"]["program.py"]["missing_lines"] == [5]
+
+
+@pytest.mark.parametrize("kind", ["trace", "profile"])
+def test_the_hooks_of_threading_reach_a_handler(tmp_path, kind):
+    called, install = set(), getattr(threading, f"set{kind}")
+    before = getattr(threading, f"get{kind}")()
+
+    def handler(job):
+        return None
+
+    install(lambda frame, event, argument: called.add(frame.f_code))
+    try:
+        with headrace.Node(data=tmp_path) as node:
+            node.consume("job", handler)
+            node.jobs.add("job").result(30)
+    finally:
+        install(before)
+    assert handler.__code__ in called

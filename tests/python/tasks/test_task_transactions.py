@@ -1,0 +1,109 @@
+"""Tasks that are enqueued with db=."""
+
+import asyncio
+from contextlib import closing
+from decimal import Decimal
+
+import headrace
+import pytest
+import sqlalchemy.orm
+from conftest import closed_port
+from databases import only
+from sqlalchemy.ext.asyncio import AsyncSession, create_async_engine
+from task_support import working
+
+
+def double(price: Decimal) -> Decimal:
+    return 2 * price
+
+
+@pytest.fixture
+def app(node):
+    with closing(headrace.App("shop", node=node.endpoint)) as made:
+        yield made
+
+
+def test_a_job_commits_with_the_transaction_and_needs_no_node(db):
+    app = headrace.App("shop", node=f"tcp://127.0.0.1:{closed_port()}")
+    task = app.task(double).using(db=db.own)
+    task.enqueue(Decimal(1))
+    db.own.rollback()
+    jobs = task.enqueue_many([(Decimal(2),), (Decimal(3),)])
+    assert db.states() == ["PENDING"] * 2
+    for job in jobs[0], app.job(jobs[1].id, db=db.own):
+        assert job.info().to_dict()["state"] == "PENDING"
+    assert not app._clients
+
+
+@only("sqlite3")
+def test_a_handle_waits_for_the_relay(app, node, db):
+    engine = sqlalchemy.create_engine(db.url.replace("sqlite:", "sqlite:///"))
+    with sqlalchemy.orm.Session(engine) as session:
+        job = app.task(double, priority=8).using(db=session).enqueue(Decimal(2))
+        session.commit()
+        with pytest.raises(headrace.Timeout, match="run a relay"):
+            job.result(0.01)
+        with working(app, node), node.relay(db.url):
+            assert job.result(30) == Decimal(4)
+        assert app.job(job.id, db=session).info().state == "SUCCEEDED"
+    assert node.jobs.get(job.id).priority == 8
+    engine.dispose()
+
+
+@only("sqlite3")
+def test_an_async_session_enqueues_and_looks_up(app, node, db):
+    task = app.task(double)
+
+    async def main():
+        engine = create_async_engine(db.url.replace("sqlite:", "sqlite+aiosqlite:///"))
+        async with AsyncSession(engine) as session:
+            with pytest.raises(headrace.Invalid, match=r"use `await aenqueue\(\)`"):
+                task.using(db=session).enqueue(Decimal(1))
+            with pytest.raises(headrace.Invalid, match="would block the loop"):
+                await task.using(db=db.own).aenqueue(Decimal(1))
+            job = await task.using(db=session).aenqueue(Decimal(2))
+            await session.commit()
+            assert (await app.job(job.id, db=session).ainfo()).state == "PENDING"
+            with working(app, node), node.relay(db.url):
+                assert await job.aresult(30) == Decimal(4)
+        await engine.dispose()
+
+    asyncio.run(main())
+
+
+@only("sqlite3")
+def test_a_wait_ends_if_the_job_can_never_arrive(app, db):
+    task = app.task(double).using(db=db.own)
+    rolled_back = task.enqueue(Decimal(1))
+    db.own.rollback()
+    dead = task.enqueue(Decimal(1))
+    db.sql("UPDATE headrace_outbox SET state = 'DEAD', error = 'no such queue'")
+    with pytest.raises(headrace.NotFound):
+        rolled_back.result(30)
+    with pytest.raises(headrace.JobFailed, match="no such queue"):
+        dead.result(30)
+    assert (dead.info().state, dead.info().error, dead.info().done) == (
+        "DEAD",
+        "no such queue",
+        True,
+    )
+
+
+@only("sqlite3")
+def test_the_handle_of_a_duplicate_follows_the_earlier_job(app, node, db):
+    task = app.task(double).using(unique="17", unique_for="1h")
+    first = task.enqueue(Decimal(1))
+    second = task.using(db=db.own).enqueue(Decimal(5))
+    db.own.commit()
+    with working(app, node), node.relay(db.url):
+        assert second.result(30) == Decimal(2)
+    assert second.info().id == first.id
+
+
+@only("sqlite3")
+def test_an_app_can_name_its_table(db):
+    headrace.outbox.create(db.own, table="shop_outbox")
+    app = headrace.App("shop", table="shop_outbox")
+    job = app.task(double).using(db=db.own).enqueue(Decimal(1))
+    assert db.sql("SELECT topic FROM shop_outbox") == [("shop.double",)]
+    assert job.info().state == "PENDING"
