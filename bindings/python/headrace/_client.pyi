@@ -4,17 +4,17 @@ from concurrent.futures import Future
 from types import TracebackType
 from typing import Any, Literal, overload
 
-from typing_extensions import Buffer, Self
+from typing_extensions import Self
 
 from ._durable import Stored, Transaction
 from ._events import Reply, Subscription
-from ._headrace import Settings
 from ._jobs import Jobs, Queues
 from ._outbox import Outbox
 from ._records import Member, Published
 from ._reports import Metric
 from ._schedules import Schedules
-from ._types import Overflow, Params, Seconds
+from ._settings import Settings
+from ._types import Overflow, Params, Payload, Seconds
 
 class Client:
     """A connection to a running node, which `connect()` returns.
@@ -77,7 +77,7 @@ class Client:
         self,
         topic: str,
         params: Params | None = None,
-        payload: Buffer = b"",
+        payload: Payload = b"",
         timeout: Seconds | None = 1.0,
         headers: dict[str, str] | None = None,
         retain: bool = False,
@@ -97,7 +97,7 @@ class Client:
         self,
         topic: str,
         params: Params | None = None,
-        payload: Buffer = b"",
+        payload: Payload = b"",
         timeout: Seconds | None = ...,
         headers: dict[str, str] | None = None,
         retain: bool = False,
@@ -115,7 +115,7 @@ class Client:
         self,
         topic: str,
         params: Params | None = None,
-        payload: Buffer = b"",
+        payload: Payload = b"",
         timeout: Seconds = 5.0,
         headers: dict[str, str] | None = None,
     ) -> Reply:
@@ -125,7 +125,7 @@ class Client:
         self,
         topic: str,
         params: Params | None = None,
-        payload: Buffer = b"",
+        payload: Payload = b"",
         timeout: Seconds = 5.0,
         headers: dict[str, str] | None = None,
     ) -> list[Reply]:
@@ -159,7 +159,7 @@ class Client:
         self,
         topic: str,
         params: Params | None = None,
-        payload: Buffer = b"",
+        payload: Payload = b"",
         timeout: Seconds | None = 1.0,
         headers: dict[str, str] | None = None,
         retain: bool = False,
@@ -168,7 +168,7 @@ class Client:
         self,
         topic: str,
         params: Params | None = None,
-        payload: Buffer = b"",
+        payload: Payload = b"",
         timeout: Seconds | None = 30.0,
         **options: Any,
     ) -> Future[Stored] | None: ...
@@ -176,7 +176,7 @@ class Client:
         self,
         topic: str,
         params: Params | None = None,
-        payload: Buffer = b"",
+        payload: Payload = b"",
         timeout: Seconds = 5.0,
         headers: dict[str, str] | None = None,
     ) -> Future[Reply] | None: ...
@@ -184,7 +184,7 @@ class Client:
         self,
         topic: str,
         params: Params | None = None,
-        payload: Buffer = b"",
+        payload: Payload = b"",
         timeout: Seconds = 5.0,
         headers: dict[str, str] | None = None,
     ) -> Future[list[Reply]] | None: ...

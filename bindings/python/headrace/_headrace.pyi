@@ -1,7 +1,7 @@
 """The extension module, whose public classes you import from `headrace`."""
 
 import os
-from collections.abc import Callable, Iterable, Iterator, KeysView, Mapping, ValuesView
+from collections.abc import Callable, Iterable
 from concurrent.futures import Future
 from types import TracebackType
 from typing import Any, Literal, TypeVar, overload
@@ -34,12 +34,15 @@ from ._events import _Wakeups as _Wakeups
 from ._events import Registration as Registration
 from ._events import Reply as Reply
 from ._events import Subscription as Subscription
+from ._jobs import Consumer as Consumer
 from ._jobs import JobHandle as JobHandle
 from ._jobs import Jobs as Jobs
 from ._jobs import Queue as Queue
 from ._jobs import Queues as Queues
 from ._jobs import RunningJob as RunningJob
+from ._jobs import _JobInbox as _JobInbox
 from ._outbox import Outbox as Outbox
+from ._records import Ext as Ext
 from ._records import JobInfo as JobInfo
 from ._records import Member as Member
 from ._records import Published as Published
@@ -47,6 +50,7 @@ from ._records import RegistrationInfo as RegistrationInfo
 from ._reports import Metric
 from ._schedule_spec import HandlerOptions, Whens
 from ._schedules import Schedules
+from ._settings import Settings as Settings
 from ._sources import Source
 from ._types import Overflow, Params, Payload, Seconds
 from .outbox import Relay
@@ -62,7 +66,7 @@ _OnJob = TypeVar("_OnJob", bound=Callable[[RunningJob], object])
 """A job handler, which the decorator returns unchanged."""
 
 def _open_client(
-    node: object, cluster: object, credential: object, migrate: bool, insecure: bool, timeout: object, /
+    node: Any, cluster: Any, credential: Any, migrate: bool, insecure: bool, timeout: Seconds, /
 ) -> Client: ...
 def _options_to_join(endpoint: str | None, /, **node_keywords: Any) -> dict[str, Any]:
     """Completes the keywords of a `Node` that joins the node at `endpoint` as a worker.
@@ -77,78 +81,6 @@ def _parse_duration(text: str, /) -> float: ...
 def _open_supervised(
     keywords: dict[str, Any], socket: int, key: bytes, drain: Seconds, cancellable: list[str], /
 ) -> Node: ...
-
-class Ext:
-    """An immutable MessagePack extension value, which Headrace passes on unchanged."""
-
-    def __init__(self, type: int, data: Payload) -> None: ...
-    @property
-    def type(self) -> int:
-        """The type code, from -128 to 127 except -1, which is the timestamp type."""
-
-    @property
-    def data(self) -> bytes:
-        """The value's bytes."""
-
-    def __eq__(self, other: object, /) -> bool: ...
-    def __hash__(self) -> int: ...
-
-class Consumer:
-    """A job handler, active until you stop it or its node closes."""
-
-    def stop(self) -> None:
-        """Stops taking jobs, requeues prefetched jobs and lets running handlers finish."""
-
-    # Like stop(), but also sets the stop reason "closing" in the running jobs.
-    def _interrupt(self) -> None: ...
-
-# Carries jobs to an asyncio loop. See job_inbox.cc.
-class _JobInbox:
-    def __init__(self) -> None: ...
-    def fileno(self) -> int: ...
-    def take(self) -> tuple[list[tuple[int, int, RunningJob]], list[int]]: ...
-    def succeed(self, ticket: int, result: object, /) -> None: ...
-    def fail(self, ticket: int, exception: BaseException | None, /) -> None: ...
-    def wait_for(self, ticket: int, awaited: str | None, /) -> None: ...
-    def blocks(self, ticket: int, job: JobInfo, /) -> bool: ...
-    def news(self, ticket: int, /) -> tuple[int, int, bool, tuple[str, Error] | None]: ...
-    def close(self) -> None: ...
-
-class Settings(Mapping[str, Any]):
-    """The cluster settings, available as `node.settings`.
-
-    It is a `Mapping` that also supports assignment and `del`, and it is true even when empty. A
-    name has 1 to 255 bytes and no white space. A value has up to 64 KiB. After `OutcomeUnknown`, it
-    is safe to repeat a change. See docs/reference/settings.md.
-    """
-
-    def get(self, name: str, default: Any = None, timeout: Seconds = 5.0) -> Any:
-        """Returns the value of a setting, or `default` if it does not exist."""
-
-    def set(self, name: str, value: Any, timeout: Seconds = 30.0) -> None:
-        """Sets a value, and returns when it is on disk."""
-
-    def remove(self, name: str, timeout: Seconds = 30.0) -> None:
-        """Removes a setting, or raises `NotFound`."""
-
-    def items(  # type: ignore[override]
-        self, prefix: str = "", timeout: Seconds = 5.0
-    ) -> list[tuple[str, Any]]:
-        """Returns `(name, value)` for each name that starts with `prefix`, sorted by name."""
-
-    def keys(self) -> KeysView[str]:
-        """Returns the current names, sorted."""
-
-    def values(self) -> ValuesView[Any]:
-        """Returns the current values, sorted by name."""
-
-    def __len__(self) -> int: ...
-    def __bool__(self) -> bool: ...
-    def __iter__(self) -> Iterator[str]: ...
-    def __getitem__(self, name: str) -> Any: ...
-    def __setitem__(self, name: str, value: Any) -> None: ...
-    def __delitem__(self, name: str) -> None: ...
-    def __contains__(self, name: str) -> bool: ...  # type: ignore[override]
 
 class Node:
     """A member of a cluster, through which a program uses events and jobs.
@@ -629,7 +561,7 @@ class Node:
         self,
         topic: str,
         params: Params | None = None,
-        payload: Buffer = b"",
+        payload: Payload = b"",
         timeout: Seconds | None = 30.0,
         **options: Any,
     ) -> Future[Stored] | None: ...
@@ -637,7 +569,7 @@ class Node:
         self,
         topic: str,
         params: Params | None = None,
-        payload: Buffer = b"",
+        payload: Payload = b"",
         timeout: Seconds = 5.0,
         headers: dict[str, str] | None = None,
     ) -> Future[Reply] | None: ...
@@ -645,7 +577,7 @@ class Node:
         self,
         topic: str,
         params: Params | None = None,
-        payload: Buffer = b"",
+        payload: Payload = b"",
         timeout: Seconds = 5.0,
         headers: dict[str, str] | None = None,
     ) -> Future[list[Reply]] | None: ...

@@ -8,6 +8,7 @@ from typing import Any, overload
 from typing_extensions import Unpack
 
 from ._durable import EventOptions
+from ._errors import Error
 from ._records import JobInfo
 from ._reports import JobList, OwnerInfo, QueueInfo, QueueReport, Tally
 from ._types import (
@@ -70,7 +71,6 @@ class RunningJob:
     # Calls `callback(reason)` on a thread of the node each time that `stop_reason` changes, and
     # once if it is already set. The last call can come after the handler has returned.
     def _on_stop(self, callback: Callable[[StopReason], object]) -> None: ...
-
     @property
     def added(self) -> datetime:
         """When the job was added."""
@@ -170,7 +170,7 @@ class JobHandle:
         A node runs done callbacks one at a time, so do not wait for another future in one. In a
         handler, use `result()`, because waiting for a future does not free the slot.
 
-        Raises `Full` at 65,536 open futures.
+        Raises `Full` at 65,536 open futures of a node, or 12,288 of a client.
         """
 
     # See Client for the contract of the methods named `_..._later`.
@@ -227,7 +227,7 @@ class Jobs:
         self,
         topic: str,
         params: Params | None = None,
-        payload: Buffer = b"",
+        payload: Payload = b"",
         *,
         timeout: Seconds = 30.0,
         **options: Unpack[JobOptions],
@@ -380,3 +380,24 @@ class Queues:
 
     def resume_node(self, node: str, timeout: Seconds = 30.0) -> None:
         """Undoes `suspend_node()`."""
+
+class Consumer:
+    """A job handler, active until you stop it or its node closes."""
+
+    def stop(self) -> None:
+        """Stops taking jobs, requeues prefetched jobs and lets running handlers finish."""
+
+    # Like stop(), but also sets the stop reason "closing" in the running jobs.
+    def _interrupt(self) -> None: ...
+
+# Carries jobs to an asyncio loop. See job_inbox.cc.
+class _JobInbox:
+    def __init__(self) -> None: ...
+    def fileno(self) -> int: ...
+    def take(self) -> tuple[list[tuple[int, int, RunningJob]], list[int]]: ...
+    def succeed(self, ticket: int, result: object, /) -> None: ...
+    def fail(self, ticket: int, exception: BaseException | None, /) -> None: ...
+    def wait_for(self, ticket: int, awaited: str | None, /) -> None: ...
+    def blocks(self, ticket: int, job: JobInfo, /) -> bool: ...
+    def news(self, ticket: int, /) -> tuple[int, int, bool, tuple[str, Error] | None]: ...
+    def close(self) -> None: ...

@@ -4,7 +4,7 @@ from datetime import datetime
 from typing import Any, final
 
 from ._reports import Progress
-from ._types import JobState, Level, MemberState, Overflow
+from ._types import JobState, Level, MemberState, Overflow, Payload
 
 @final
 class Published:
@@ -294,3 +294,18 @@ class RegistrationInfo:
     @property
     def left(self) -> int | None:
         """What remains of `count`, if one was set."""
+
+class Ext:
+    """An immutable MessagePack extension value, which Headrace passes on unchanged."""
+
+    def __init__(self, type: int, data: Payload) -> None: ...
+    @property
+    def type(self) -> int:
+        """The type code, from -128 to 127 except -1, which is the timestamp type."""
+
+    @property
+    def data(self) -> bytes:
+        """The value's bytes."""
+
+    def __eq__(self, other: object, /) -> bool: ...
+    def __hash__(self) -> int: ...

@@ -86,9 +86,9 @@ def test_each_call_fails_at_once_if_nobody_listens():
 
 
 def test_a_host_that_does_not_answer_fails_after_the_timeout(site):
-    with headrace.connect(site.endpoint, timeout=1) as client, site.frozen():
-        with pytest.raises(headrace.Unreachable, match=site.endpoint):
-            client.jobs.add("a", timeout=NEVER)
+    client = headrace.connect(site.endpoint, timeout=1)
+    with client, site.frozen(), pytest.raises(headrace.Unreachable, match=site.endpoint):
+        client.jobs.add("a", timeout=NEVER)
 
 
 def wait_until_offline(client):
@@ -166,5 +166,6 @@ def test_a_second_owner_of_a_store_is_told_the_rule(tmp_path):
         headrace.Node(data=tmp_path / "own")
     assert "stop" not in str(raised.value).replace(str(tmp_path), "")
     with Daemon("--data", str(tmp_path / "other")) as daemon:
-        with pytest.raises(headrace.InUse, match=f"process {daemon.process.pid} .*{rule}"):
+        holder = f"process {daemon.process.pid}"
+        with pytest.raises(headrace.InUse, match=f"{holder} .*{rule}"):
             headrace.Node(data=tmp_path / "other")

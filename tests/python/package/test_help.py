@@ -143,7 +143,7 @@ def test_a_signature_is_what_pybind11_accepts(name):
 def test_only_these_methods_are_written_without_pybind11():
     by_hand = {name for name, value in FUNCTIONS.items() if type(value) is type(str.join)}
     of_event = {"Event.json", "Event.reply", "Event.reply_later"}
-    assert by_hand == {"Node.publish", "Node.try_publish", *of_event}
+    assert by_hand == {"Client.publish", "Node.publish", "Node.try_publish", *of_event}
 
 
 @pytest.mark.parametrize("name", ["publish", "try_publish"])
