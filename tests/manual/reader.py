@@ -18,6 +18,12 @@ CODE = {"python", "cpp", "sh", "bash", "shell", "console", ""}
 STEP = re.compile(r"^(?:\$ ((?:.*\\\n)*.*)|(\^C|\^\\))\n", re.MULTILINE)
 
 
+def is_run_by(name, text):
+    """Whether a block names a file, or gives its module to a program as MODULE:APP."""
+    path = Path(name)
+    return path.name in text or (path.suffix == ".py" and f"{path.stem}:app" in text)
+
+
 class Reader:
     def __init__(self, machines, folder, environment):
         self.machines = machines
@@ -46,7 +52,7 @@ class Reader:
         if "not run" in directives:
             assert directives["not run"], "say why the block is not run"
             return
-        self.unused_files -= {name for name in self.unused_files if Path(name).name in block.text}
+        self.unused_files -= {name for name in self.unused_files if is_run_by(name, block.text)}
         if "await" in directives:
             self.wait_for_success(directives["await"], directives.get("machine", "1"))
         if block.file_name:

@@ -5,7 +5,6 @@ from __future__ import annotations
 import importlib
 import os
 import sys
-from functools import reduce
 
 from .._app import App
 from .errors import UsageError, WorkerError
@@ -34,7 +33,9 @@ def load_app(target: str) -> App:
             f"{sys.executable}; run the worker in your project's folder, or set PYTHONPATH"
         ) from None
 
-    app = reduce(lambda parent, name: getattr(parent, name, None), attribute.split("."), module)
+    app: object = module
+    for name in attribute.split("."):
+        app = getattr(app, name, None)
     if not isinstance(app, App):
         problem = "does not exist" if app is None else f"is a {type(app).__name__}"
         apps = [name for name, value in vars(module).items() if isinstance(value, App)]

@@ -48,6 +48,8 @@ def _join(options: Options, endpoint: str, cluster: str | None) -> tuple[Node, d
             f"the node at {endpoint} cannot reach this worker at {node.endpoint}; check the "
             "firewall, or choose another address with --listen or --lan"
         ) from None
+    # Through the parent, a new child finds the cluster even if the first seed has gone.
+    keywords["join"] = [*keywords["join"], node.endpoint]
     if keywords.get("listen"):
         keywords["listen"] = re.sub(r":\d+$", ":*", keywords["listen"])
     return node, keywords
@@ -56,10 +58,10 @@ def _join(options: Options, endpoint: str, cluster: str | None) -> tuple[Node, d
 def _check_release(options: Options, endpoint: str) -> None:
     """Refuses a node of release 0.1 or 0.2, which would dispatch the jobs of only one task."""
     with connect(endpoint, **_link_keywords(options)) as client:
+        client.members()  # This connects, and the client then knows what the node supports.
         try:
             client.metrics()
         except Unreachable:
-            client.members()  # This raises if the node has just stopped.
             raise WorkerError(
                 f"the node at {endpoint} runs release 0.1 or 0.2, which cannot serve this worker; "
                 "upgrade that node first"

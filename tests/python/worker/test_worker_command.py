@@ -1,0 +1,127 @@
+"""The command line of `headrace worker`, and its messages for mistakes."""
+
+import os
+import shutil
+import sys
+from pathlib import Path
+
+import pytest
+from conftest import closed_port
+from sandbox import needs_program
+from worker_site import LOOPBACK, site  # noqa: F401 - fixture
+
+# ruff: noqa: F811 - the fixture `site` is an argument
+
+OWN_STORE = ("--data=data", *LOOPBACK, "--processes=2")
+APP = "import headrace\napp = headrace.App('shop')\n"
+TASK = "@app.task\ndef add(a: int, b: int) -> int:\n    return a + b\n"
+
+
+def complaint(done, code):
+    assert (done.returncode, done.stdout) == (code, "")
+    (line,) = done.stderr.splitlines()
+    return line
+
+
+@pytest.mark.parametrize(
+    ("arguments", "words"),
+    [
+        ([], "MODULE:APP is missing"),
+        (["shop/tasks.py"], "as in shop.tasks:app"),
+        (["a:app", "--processes=0"], "'0' is not a number between 1 and 1024"),
+        (["a:app", "--drain=soon"], "--drain: invalid duration 'soon'"),
+        (["a:app", "--pasword=secret"], "unknown option or argument '--pasword';"),
+        (["a:app", "--data=d", "--node=tcp://127.0.0.1:1"], "leave out one of them"),
+        (["a:app", "--credential=hrc1_secret"], "give the path of a file"),
+        (["a:app", "--database=sqlite:a", "--database-password-file=f"], "needs a PostgreSQL URL"),
+        (["worker_app", "--data=d", "--lan", *LOOPBACK], "leave out --lan"),
+    ],
+)
+def test_a_wrong_command_line_gets_one_message(site, arguments, words):
+    line = complaint(site.run(*arguments), 2)
+    assert words in line
+    assert "secret" not in line
+
+
+@pytest.mark.parametrize(
+    ("target", "words"),
+    [
+        ("nowhere.tasks:app", "cannot find the module 'nowhere.tasks' in "),
+        ("shop:application", "shop:application does not exist; use shop:app"),
+        ("shop:headrace", "shop:headrace is a module; use shop:app"),
+        ("shop:app", "shop:app has no tasks"),
+    ],
+)
+def test_a_wrong_app_gets_one_message(site, target, words):
+    (site.folder / "shop.py").write_text(APP)
+    assert words in complaint(site.run(target, *OWN_STORE), 1)
+
+
+def test_a_failing_import_shows_its_traceback_once(site):
+    (site.folder / "shop.py").write_text("import missing_library\n")
+    done = site.run("shop:app", *OWN_STORE)
+    assert done.returncode == 1
+    assert done.stderr.count("No module named 'missing_library'") == 1
+    assert "cannot import shop:app" in done.stderr
+
+
+def test_a_worker_whose_processes_cannot_start_exits(site):
+    (site.folder / "hook_fails").touch()
+    done = site.run("worker_app:app", *OWN_STORE)
+    assert done.returncode == 1
+    assert "the hook is broken" in done.stderr
+    assert "cannot start a process for worker_app:app" in done.stderr
+
+
+def test_without_a_daemon_the_message_offers_data(site):
+    endpoint = f"tcp://127.0.0.1:{closed_port()}"
+    line = complaint(site.run("worker_app:app", env={"HEADRACE_NODE": endpoint}), 1)
+    assert f"no node answers at {endpoint}; pass --data DIR" in line
+
+
+def test_the_help_fits_a_screen(site):
+    lines = site.run("--help", env={"COLUMNS": "40"}).stdout.splitlines()
+    assert lines[0] == "usage: headrace worker MODULE:APP [OPTION...]"
+    assert len(lines) <= 45
+    assert max(map(len, lines)) <= 100
+
+
+@needs_program
+class TestProgram:
+    @pytest.fixture
+    def program(self, tmp_path):
+        """The program in a folder without Python."""
+        (tmp_path / "bin").mkdir()
+        return Path(shutil.copy(Path(os.environ["HEADRACE_BIN"], "headrace"), tmp_path / "bin"))
+
+    @staticmethod
+    def fake_python(folder, has_package=True):
+        folder.mkdir(parents=True, exist_ok=True)
+        probe = f'[ "$1" = -c ] && exit {int(not has_package)}'
+        (folder / "python").write_text(f'#!/bin/sh\n{probe}\necho "$0" "$@"\n')
+        (folder / "python").chmod(0o755)
+        return folder / "python"
+
+    def test_it_executes_the_first_interpreter_that_has_the_package(self, site, program):
+        folders = [program.parent, site.folder / "venv/bin", site.folder / "path"]
+        env = {"VIRTUAL_ENV": str(site.folder / "venv"), "PATH": str(site.folder / "path")}
+        for python in [self.fake_python(folder) for folder in folders]:
+            done = site.run("a:app", "--lan", command=[program, "worker"], env=env)
+            assert done.stdout == f"{python} -m headrace worker a:app --lan\n"
+            self.fake_python(python.parent, has_package=False)
+        line = complaint(site.run("a:app", command=[program, "worker"], env=env), 1)
+        assert f"the package is not installed for {program.parent / 'python'}, " in line
+
+    def test_it_says_that_there_is_no_interpreter(self, site, program):
+        env = {"VIRTUAL_ENV": "", "PATH": str(program.parent)}
+        done = site.run("a:app", command=[program, "worker"], env=env)
+        assert "no Python interpreter was found" in complaint(done, 1)
+
+    def test_it_runs_an_app_in_the_current_folder(self, site, program):
+        (site.folder / "shop.py").write_text(APP + TASK)
+        worker, client = site.back_end(
+            app="shop", command=[program, "worker"], env={"VIRTUAL_ENV": sys.prefix}
+        )
+        assert client.jobs.add("shop.add", {"a": 1, "b": 2}).result(60) == 3
+        worker.process.terminate()
+        assert worker.exit_code() == 0

@@ -1,0 +1,163 @@
+"""Which jobs a worker takes, how many at once, where it stores them, and what it logs."""
+
+import contextlib
+import sqlite3
+import textwrap
+from collections import Counter
+
+import headrace
+import pytest
+from conftest import wait_for
+from worker_site import DEADLINE, LOOPBACK, site  # noqa: F401 - fixture
+
+# ruff: noqa: F811 - the fixture `site` is an argument
+
+
+def write_app(site, code):
+    header = "import headrace, logging.config\napp = headrace.App('shop')\n"
+    (site.folder / "shop.py").write_text(header + textwrap.dedent(code))
+    return "shop:app"
+
+
+def test_threads_limit_the_jobs_of_a_process_over_all_tasks(site):
+    _, client = site.back_end("--processes=2", "--threads=2")
+    topics = ["site.hold", "site.hold_too"] * 3
+    jobs = [client.jobs.add(topic, {"name": "held"}) for topic in topics]
+    site.started("held", 4)
+    # These jobs have slots of their own, so they pass through the busy processes.
+    for _ in range(4):
+        client.jobs.add("site.async_pid").result(DEADLINE)
+    assert sorted(Counter(site.marks("held")).values()) == [2, 2]
+    site.release("held")
+    assert len({job.result(DEADLINE) for job in jobs}) == 2
+
+
+def test_the_number_of_threads_does_not_grow_with_the_tasks(site):
+    _, client = site.back_end("--threads=4", "--async-jobs=500")
+    names = client.jobs.add("site.thread_names").result(DEADLINE)
+    assert 4 <= sum(name.startswith("hr-work") for name in names) < 12
+
+
+def test_priorities_hold_between_tasks(site, node):
+    low = node.jobs.add("site.pid", {"name": "low"}, priority=1)
+    node.jobs.add("site.hold", {"name": "high"}, priority=9)
+    site.start("--node", node.endpoint)
+    site.started("high")
+    assert site.marks("low") == []
+    site.release("high")
+    low.result(DEADLINE)
+
+
+def test_async_jobs_share_one_loop_up_to_their_limit(site):
+    _, client = site.back_end("--async-jobs=3")
+    jobs = [client.jobs.add("site.async_hold", {"name": "held"}) for _ in range(5)]
+    site.started("held", 3)
+    client.jobs.add("site.pid").result(DEADLINE)
+    assert len(site.marks("held")) == 3
+    site.release("held")
+    assert len({job.result(DEADLINE) for job in jobs}) == 1
+
+
+def test_a_worker_takes_only_its_tasks_from_its_queues(site, node):
+    site.start("--queues", "mail,reports", env={"HEADRACE_NODE": node.endpoint})
+    unknown = node.jobs.add("site.unknown", queue="mail")
+    elsewhere = node.jobs.add("site.pid")
+    for queue in "mail", "reports":
+        node.jobs.add("site.pid", queue=queue).result(DEADLINE)
+    assert unknown.info().why == "no node consumes site.unknown"
+    assert elsewhere.info().state == "QUEUED"
+    assert "serve only other queues" in elsewhere.info().why
+
+
+def test_a_joining_worker_follows_its_node(site, tmp_path):
+    with headrace.Node(data=tmp_path / "owner", cluster="blue") as owner:
+        owner.queues["gpu"].set(nodes="gpu = 'a100'")
+        site.start("--node", owner.endpoint, "--name=w", "--tag=gpu=a100", *LOOPBACK)
+        job = owner.jobs.add("site.pid", queue="gpu")
+        job.result(DEADLINE)
+        assert {member.id: member.name for member in owner.members()}[job.info().consumer] == "w-1"
+        done = site.run("worker_app:app", "--node", owner.endpoint, "--cluster=red")
+        assert "belongs to the cluster 'blue', not 'red'" in done.stderr
+
+
+def test_a_worker_with_a_store_listens_where_its_clients_look(site):
+    worker = site.start("--data=data", env={"HEADRACE_NODE": "tcp://127.0.0.2:0"})
+    assert worker.ready["listen"].startswith("tcp://127.0.0.2:")
+    second = site.run("worker_app:app", "--data=data", *LOOPBACK)
+    assert second.returncode == 1
+    assert "leave out --data" in second.stderr
+
+
+def test_a_worker_with_a_store_is_private(site):
+    worker, _ = site.back_end()
+    assert headrace._headrace._options_to_join(worker.ready["listen"])["private"]
+
+
+def test_the_relay_creates_its_tables_and_delivers_jobs(site):
+    with contextlib.closing(sqlite3.connect(site.folder / "shop.db", timeout=DEADLINE)) as db:
+        db.execute("CREATE TABLE orders (id)")
+        worker, _ = site.back_end("--database=sqlite:shop.db")
+        worker.wait_for_log("created")
+        with db:
+            headrace.outbox.add(db, "site.pid", {"name": "relayed"})
+        site.started("relayed")
+
+
+def test_a_schedule_outlives_the_processes(site):
+    app = write_app(site, "@app.task(schedule='0 3 * * *')\ndef nightly(): return 7")
+    _, client = site.back_end("--max-jobs=1", app=app)
+    (name,) = client.schedules
+    for _ in range(2):
+        assert client.schedules[name].run().result(DEADLINE) == 7
+    assert client.schedules[name].info().state == "active"
+
+
+def test_a_forked_process_of_a_task_obeys_sigterm(site):
+    worker, client = site.back_end()
+    assert client.jobs.add("site.terminate_fork").result(DEADLINE) == -15
+    assert [client.jobs.add("site.pid").result(DEADLINE)] == site.marks("hook.entered")
+    assert worker.process.poll() is None
+
+
+def test_the_log_has_the_start_and_each_job(site):
+    worker, client = site.back_end("--threads=3")
+    good = client.jobs.add("site.async_pid")
+    bad = client.jobs.add("site.fail", max_attempts=1)
+    good.result(DEADLINE)
+    with pytest.raises(headrace.JobFailed):
+        bad.result(DEADLINE)
+    log = worker.log()
+    assert f"listens on {worker.ready['listen']} (processes: 1, threads: 3, async jobs: 100)" in log
+    assert ", ".join(worker.ready["tasks"]) in log
+    assert f"job {good.id} at site.async_pid started, attempt 1" in log
+    assert f"job {good.id} at site.async_pid returned after " in log
+    assert f"job {bad.id} at site.fail raised ValueError after " in log
+
+
+def test_the_log_level_turns_the_job_lines_off(site):
+    worker, client = site.back_end("--log-level=warning")
+    client.jobs.add("site.pid").result(DEADLINE)
+    client.jobs.add("site.async_pid").result(DEADLINE)
+    assert worker.log() == ""
+
+
+def test_the_logging_of_the_application_is_kept(site):
+    app = write_app(
+        site,
+        """
+        logging.config.dictConfig({
+            "version": 1,
+            "formatters": {"own": {"format": "own %(headrace_code)s"}},
+            "handlers": {"own": {"class": "logging.StreamHandler", "formatter": "own"}},
+            "root": {"level": "INFO", "handlers": ["own"]},
+        })
+        @app.task
+        def nothing(): pass
+        """,
+    )
+    worker, client = site.back_end(app=app)
+    client.jobs.add("shop.nothing").result(DEADLINE)
+    wait_for(lambda: worker.log().endswith("\n"))
+    lines = worker.log().splitlines()
+    assert {"own worker.ready", "own worker.job_started", "own worker.job_ended"} <= set(lines)
+    assert all(line.startswith("own ") for line in lines)

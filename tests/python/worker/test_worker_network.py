@@ -1,0 +1,46 @@
+"""A worker with other nodes: credentials, other machines, and an owner that restarts."""
+
+import os
+import signal
+import sys
+from pathlib import Path
+
+import credentials
+import headrace
+from sandbox import lan, machine, needs_program  # noqa: F401 - fixtures
+from worker_site import DEADLINE, LOOPBACK, site  # noqa: F401 - fixture
+
+# ruff: noqa: F811 - the fixtures are arguments
+
+
+@needs_program
+def test_the_processes_use_the_credential_of_their_worker(site):
+    home = site.folder / "home"
+    owner, worker = credentials.keygen(home, "owner"), credentials.keygen(home, "worker")
+    first = site.start("--data=data", *LOOPBACK, "--credential", owner, "--queues=unused")
+    endpoint = first.ready["listen"]
+    site.start("--node", endpoint, env={"HEADRACE_CREDENTIAL": worker.read_text()})
+    with headrace.connect(endpoint, credential=owner) as client:
+        client.jobs.add("site.pid").result(DEADLINE)
+        assert [member.security for member in client.members()] == ["secure"] * 4
+
+
+@needs_program
+def test_a_worker_on_another_machine_joins_a_worker_with_a_store(lan):
+    here, there = lan
+    here.pair()
+    env = {"VIRTUAL_ENV": sys.prefix, "PYTHONPATH": Path(__file__).parent}
+    command = "worker", "worker_app:app", "--processes=1"
+    store = here.start("store", *command, "--data=data", "--lan", "--queues=unused", env=env)
+    store.wait_for_log("listens on tcp://10.93.0.1:7420")
+    there.start("other", *command, "--node=tcp://10.93.0.1:7420", env=env).wait_for_log("ready")
+    here.runs_a_job("site.pid")
+
+
+def test_a_process_is_replaced_while_the_owner_is_offline(site):
+    with headrace.Node(data=site.folder / "owner") as owner:
+        site.start("--node", owner.endpoint)
+    os.kill(site.started("hook.entered"), signal.SIGKILL)
+    replacement = site.started("hook.entered", 2)
+    with headrace.Node(data=site.folder / "owner") as owner:
+        assert owner.jobs.add("site.pid").result(DEADLINE) == replacement
