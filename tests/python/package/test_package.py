@@ -41,10 +41,10 @@ def run_tool(*arguments: str, cwd: pathlib.Path) -> None:
     assert done.returncode == 0, done.stdout + done.stderr
 
 
-# _errors, _events, _records, _jobs and _outbox are for type checkers alone. The rest is pybind11's own way: its metaclass, an __init__ that always raises. And
+# The modules of the first line are for type checkers alone. The rest is pybind11's own way: its metaclass, an __init__ that always raises. And
 # stubtest takes a Literal for a Union, and wants a mark on subclasses of int that Python 3.10 lacks.
 PYBIND11 = r"""
-headrace\._(errors|events|records|jobs|outbox)
+headrace\._(client|settings|errors|events|records|jobs|outbox)
 headrace\._headrace\.\w+
 headrace\._headrace\.(?!Node|Ext)\w+\.__init__
 headrace\._reports\.Tally
