@@ -6,14 +6,13 @@ namespace headrace::job {
 namespace {
 
 // A consumer with several patterns has one advert for each pattern.
-std::optional<TopicSet> advertised_topics(const std::vector<ConsumerAdvert>& adverts,
-                                          ConsumerNumber consumer) {
+// At least one of them must be valid.
+TopicSet advertised_topics(const std::vector<ConsumerAdvert>& adverts, ConsumerNumber consumer) {
   std::vector<TopicPattern> patterns;
   for (const auto& advert : adverts) {
     if (advert.number != consumer) continue;
     if (auto pattern = TopicPattern::parse(advert.topics)) patterns.push_back(std::move(*pattern));
   }
-  if (patterns.empty()) return std::nullopt;
   return TopicSet(std::move(patterns));
 }
 
@@ -49,8 +48,7 @@ void JobOwner::open_windows(Turn& turn, const NodeId& id, const ConsumingNode& n
     const auto& name = window_names_.emplace(queue.spec.name + suffix, queue.number).first->first;
     for (const auto& advert : node.consumers) {
       if (dispatcher_.find({id, advert.number, queue.number}) != nullptr) continue;
-      const auto topics = advertised_topics(node.consumers, advert.number);
-      if (!topics) continue;
+      if (!TopicPattern::parse(advert.topics)) continue;
       dispatcher_.open({.key = {id, advert.number, queue.number},
                         .id = {advert.number, name},
                         .life = node.life,
@@ -59,7 +57,7 @@ void JobOwner::open_windows(Turn& turn, const NodeId& id, const ConsumingNode& n
                         .slots = std::max(advert.parallel, 1U),
                         .takes_orders = node.facts.cores > 0,
                         .heard = turn.mono},
-                       *topics);
+                       advertised_topics(node.consumers, advert.number));
     }
     dispatcher_.limit(turn, id, queue,
                       rests ? 0 : queue.spec.places_at(node.facts.tags, node.facts.cores));
