@@ -37,8 +37,8 @@ SUBJECTS = {
     "Types": "Ext JobState __version__",
 }
 # The remaining names that signatures mention. They share one table at the end of the page.
-ALIASES = """Seconds Params Payload Level MemberState Overflow Criteria When Whens Made
-    CatchUp Overlap Source Engine Calls _JobHook _WorkerHook _TaskDecorator _OnEvent _OnJob _Evaluates"""
+ALIASES = """Seconds Params Payload Level MemberState Overflow Criteria When Whens Made CatchUp
+    Overlap Source Engine Calls _JobHook _WorkerHook _TaskDecorator _OnEvent _OnJob _Evaluates"""
 # The classes that users construct. The page leaves out all other constructors.
 CONSTRUCTED = "App Node Evaluator Retry HandBack GiveUp Cancel Durable Relay Ext"
 
