@@ -7,7 +7,7 @@ from collections import Counter
 
 import headrace
 import pytest
-from conftest import wait_for
+from conftest import closed_port, wait_for
 from worker_site import DEADLINE, LOOPBACK, site  # noqa: F401 - fixture
 
 # ruff: noqa: F811 - the fixture `site` is an argument
@@ -88,9 +88,43 @@ def test_a_worker_with_a_store_listens_where_its_clients_look(site):
     assert "leave out --data" in second.stderr
 
 
-def test_a_worker_with_a_store_is_private(site):
-    worker, _ = site.back_end()
-    assert headrace._headrace._options_to_join(worker.ready["listen"])["private"]
+@pytest.mark.parametrize("users", [[], ["4321"]])
+def test_a_worker_with_a_store_and_its_processes_are_private(site, users):
+    _, client = site.back_end(*(f"--allow-user={user}" for user in users))
+    wait_for(lambda: len(client.members()) == 2)
+    for member in client.members():
+        followed = headrace._headrace._options_to_join(member.endpoint)
+        assert (followed["private"], list(followed["allow_users"])) == (True, users)
+
+
+def test_a_password_on_the_command_line_gets_a_warning(site):
+    pytest.importorskip("psycopg")
+    worker, _ = site.back_end(f"--database=postgresql://shop:hunter2@127.0.0.1:{closed_port()}/db")
+    assert "pass --database-password-file" in worker.log()
+    assert "hunter2" not in worker.log()
+
+
+def test_async_hooks_run_on_the_loop_of_the_tasks(site):
+    app = write_app(
+        site,
+        """
+        import asyncio
+        loops = []
+        @app.around_worker
+        async def life():
+            loops.append(asyncio.get_running_loop())
+            yield
+            logging.warning("the hook has ended")
+        @app.task
+        async def same_loop() -> bool:
+            return loops == [asyncio.get_running_loop()]
+        """,
+    )
+    worker, client = site.back_end(app=app)
+    assert client.jobs.add("shop.same_loop").result(DEADLINE)
+    worker.process.terminate()
+    assert worker.exit_code() == 0
+    assert "the hook has ended" in worker.log()
 
 
 def test_the_relay_creates_its_tables_and_delivers_jobs(site):
