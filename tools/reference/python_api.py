@@ -52,10 +52,12 @@ def definitions(body: list[ast.stmt]) -> dict[str, Definition]:
                     members=definitions(item.body),
                 )
             case ast.FunctionDef(name) | ast.AsyncFunctionDef(name):
-                function = found.setdefault(name, Definition(name, ast.get_docstring(item) or ""))
-                if "property" in map(code, item.decorator_list):
+                function = found.setdefault(name, Definition(name))
+                function.doc = function.doc or ast.get_docstring(item) or ""
+                decorators = list(map(code, item.decorator_list))
+                if "property" in decorators:
                     function.type = code(item.returns)
-                else:
+                elif "overload" in decorators or not function.overloads:
                     function.overloads.append(item)
             case ast.AnnAssign(ast.Name(name), annotation, value):
                 doc = attribute_doc(following)

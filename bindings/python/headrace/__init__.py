@@ -67,6 +67,7 @@ from ._headrace import (
 TYPE_CHECKING = False
 if TYPE_CHECKING:
     from . import outbox as outbox
+    from . import testing as testing
     from ._app import App
     from ._connect import connect
     from ._durable import (
@@ -125,7 +126,7 @@ _LAZY = {
     "_types": "JobFilter JobOptions JobSpec JobState",
     "_values": "register_type",
 }
-_SUBMODULES = ("aio", "outbox")
+_SUBMODULES = ("aio", "outbox", "testing")
 
 if not TYPE_CHECKING:  # With __getattr__, a type checker would accept every misspelled name.
 

@@ -124,17 +124,16 @@ class App:
     @overload
     def task(
         self, function: Callable[P, Coroutine[Any, Any, R]], /, **options: Unpack[TaskOptions]
-    ) -> AsyncTask[P, R]:
-        """Makes a function a `Task`, as `@app.task` or as `@app.task(...)` with `TaskOptions`.
-
-        The annotations of the function decide how its arguments and its result are stored.
-        """
-
+    ) -> AsyncTask[P, R]: ...
     @overload
     def task(self, function: Callable[P, R], /, **options: Unpack[TaskOptions]) -> Task[P, R]: ...
     @overload
     def task(self, /, **options: Unpack[TaskOptions]) -> _TaskDecorator: ...
     def task(self, function: Any = None, /, **options: Any) -> Any:
+        """Makes a function a `Task`, as `@app.task` or as `@app.task(...)` with `TaskOptions`.
+
+        The annotations of the function decide how its arguments and its result are stored.
+        """
         check_keywords("task", options, TASK_KEYWORDS)
         if function is None:
             return lambda function: self._define(function, dict(options))

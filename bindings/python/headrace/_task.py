@@ -63,6 +63,10 @@ class Task(Generic[P, R_co]):
     def __repr__(self) -> str:
         return f"<headrace.Task {self.topic}>"
 
+    def __reduce__(self) -> str:
+        """Pickles the task by name, as a function is, so that `multiprocessing` accepts it."""
+        return self.function.__qualname__
+
     def __call__(self, /, *args: P.args, **kwargs: P.kwargs) -> R_co:
         result: R_co = self.function(*args, **kwargs)
         return result

@@ -65,7 +65,7 @@ def test_every_class_function_and_property_has_a_docstring():
 @pytest.mark.parametrize("name", FUNCTIONS)
 def test_a_function_has_a_signature_and_a_method_takes_self(name):
     parameters = list(inspect.signature(FUNCTIONS[name]).parameters)
-    assert (parameters[0] == "self") == ("." in name)
+    assert (parameters[:1] == ["self"]) == ("." in name)
 
 
 def test_a_bound_method_has_the_same_signature_without_self(node):

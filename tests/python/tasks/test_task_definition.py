@@ -3,6 +3,7 @@
 import asyncio
 import functools
 import inspect
+import pickle
 import re
 
 import headrace
@@ -26,6 +27,14 @@ def test_a_task_is_still_its_function(app):
     assert inspect.signature(task) == inspect.signature(add)
     assert (task.topic, task.is_async, task.options) == ("shop.add", False, {})
     assert app.tasks == {"shop.add": task}
+
+
+@headrace.App("shop").task
+def decorated() -> None: ...
+
+
+def test_a_task_is_pickled_by_name_like_a_function():
+    assert pickle.loads(pickle.dumps(decorated)) is decorated
 
 
 def test_an_async_task_is_recognized_in_each_form(app):

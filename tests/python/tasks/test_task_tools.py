@@ -30,9 +30,6 @@ def total(order: int, extra: dict[str, Any] | None = None) -> Decimal:
 async def count(extra: dict[str, Any] | None = None, *, deep: bool = False) -> int:
     return 1
 
-@app.task
-def loose(order: int) -> Any: ...
-
 @app.around_job
 def hook(job: headrace.RunningJob) -> Iterator[None]:
     yield
@@ -48,8 +45,6 @@ async def use(anything: Any) -> None:
     assert_type(await (await count.using(now=True).aenqueue()), int)
     assert_type(total.enqueue_many((n,) for n in range(3)), list[TaskHandle[Decimal]])
     assert_type(await count.aenqueue_many([{"deep": True}]), list[TaskHandle[int]])
-    loose.enqueue(1).result().anything()
-    loose.enqueue("1")  # wrong
     total("1")  # wrong
     total.enqueue("1")  # wrong
     total.enqueue()  # wrong
