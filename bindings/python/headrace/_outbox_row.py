@@ -8,7 +8,7 @@ import math
 import os
 from collections.abc import Mapping
 from datetime import datetime, timedelta, timezone
-from typing import Any, NamedTuple
+from typing import Any, NamedTuple, cast
 from uuid import UUID
 
 from . import _headrace
@@ -52,7 +52,7 @@ def make_row(
     except (TypeError, ValueError) as error:
         raise Invalid(f"options {', '.join(given)}: {error}") from None
     _native._check_row(id, kind, topic, params_json, options_json, payload)
-    return Row(id, kind, topic, params_json, options_json, bytes(payload) or None)
+    return Row(id, kind, topic, params_json, options_json, bytes(cast(Any, payload)) or None)
 
 
 def _typed(value: object) -> object:
