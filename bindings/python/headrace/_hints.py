@@ -30,7 +30,7 @@ _SYNONYMS = {
 }
 
 # Options that need more than another name. Each entry applies to the functions that add or define
-# jobs, which are those that accept `max_attempts` and `priority`.
+# jobs, which are those that accept `max_attempts` and `time_limit`.
 _JOB_ADVICE = {
     "max_retries": "use max_attempts, which also counts the first attempt",
     "retries": "use max_attempts, which also counts the first attempt",
@@ -48,7 +48,7 @@ def hint(keyword: str, known: Iterable[str]) -> str:
     from difflib import get_close_matches  # noqa: PLC0415 - only a wrong call needs it
 
     names = list(known)
-    if {"max_attempts", "priority"} <= set(names) and keyword in _JOB_ADVICE:
+    if {"max_attempts", "time_limit"} <= set(names) and keyword in _JOB_ADVICE:
         return _JOB_ADVICE[keyword]
     synonyms = [
         name
