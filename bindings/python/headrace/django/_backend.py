@@ -1,0 +1,141 @@
+# mypy: allow-subclassing-any, disable-error-code="import-untyped"
+"""The backend, which writes jobs to the outbox table and looks up their results."""
+
+from __future__ import annotations
+
+import json
+import re
+import uuid
+from collections.abc import Iterator
+from contextlib import suppress
+from datetime import datetime, timezone
+from functools import cache
+from importlib import import_module
+from typing import Any
+
+from django.db import DEFAULT_DB_ALIAS, connections
+
+from .. import outbox
+from .._app import App
+from .._headrace import Error, JobInfo, NotFound
+from . import _calls, _checks, _results
+from ._declarations import declaration, declared_tasks, options_of, without_schedule
+from ._framework import BaseTaskBackend, exceptions, signals
+
+# A row that waits is a second try, and says more than the row that failed.
+_FIND_ROW = f"""
+    SELECT state, error, topic, params FROM {outbox.TABLE}
+    WHERE state IN ('PENDING', 'DEAD', 'DUPLICATE') AND kind = 'job' AND id = %s
+    ORDER BY state <> 'PENDING'
+"""
+
+
+class Backend(BaseTaskBackend):
+    """Enqueues a task by writing to the outbox table, so that the job commits with your data.
+
+    Enqueueing needs no running node. docs/guides/django.md describes the `OPTIONS`.
+    """
+
+    supports_defer = True
+    supports_async_task = True
+    supports_get_result = True
+    supports_priority = True
+
+    def __init__(self, alias: str, params: dict[str, Any]) -> None:
+        super().__init__(alias, params)
+        self.database: str = self.options.get("DATABASE", DEFAULT_DB_ALIAS)
+        self.prefix: str = self.options.get(
+            "PREFIX", "django" if alias == "default" else f"django-{alias}"
+        )
+
+    @property
+    def app(self) -> App:
+        """The app that holds the connection to the node."""
+        return _shared_app(self.prefix, self.options.get("NODE"), self.options.get("CREDENTIAL"))
+
+    def topic(self, task: Any) -> str:
+        """Returns the topic of a task's jobs."""
+        return f"{self.prefix}.{task.module_path}"
+
+    def task_options(self, task: Any) -> dict[str, Any]:
+        """Returns the options of a task, from the settings and from the task's decorators."""
+        given = {name: value for name, value in options_of(task).items() if value is not None}
+        attempts = {"max_attempts": self.options.get("MAX_ATTEMPTS") or 1}
+        return attempts | given | _calls.job_options(task)
+
+    def enqueue(self, task: Any, args: Any, kwargs: Any) -> Any:
+        """Writes the job in the current transaction, if there is one, and returns its result."""
+        self.validate_task(task)
+        call = {"args": args, "kwargs": kwargs}
+        result = _calls.new_result(task, self.alias, uuid.uuid4().hex, call, _now())
+        options = without_schedule(self.task_options(task))
+        outbox.add(
+            connections[self.database],
+            self.topic(task),
+            _calls.job_params(result),
+            id=result.id,
+            **options,
+        )
+        signals.task_enqueued.send(type(self), task_result=result)
+        return result
+
+    def get_result(self, result_id: str) -> Any:
+        """Returns the state of a job, whether or not the relay has moved its row.
+
+        Raises `headrace.Unreachable` if the job has left the table and no node answers.
+        """
+        id = str(result_id).replace("-", "").lower()
+        if not re.fullmatch("[0-9a-f]{32}", id):
+            raise exceptions.TaskResultDoesNotExist(result_id)
+        # The table comes first, because a relay stores the job before it deletes the row.
+        with connections[self.database].cursor() as cursor:
+            cursor.execute(_FIND_ROW, [id])
+            row = cursor.fetchone()
+        try:
+            return self._from_job(id, id) if row is None else self._from_row(id, *row)
+        except NotFound:
+            raise exceptions.TaskResultDoesNotExist(result_id) from None
+
+    def check(self, **kwargs: Any) -> Iterator[Any]:
+        """Yields the messages of Django's system checks."""
+        return _checks.check(self)
+
+    def _from_row(self, id: str, state: str, error: str, topic: str, params: str | None) -> Any:
+        if state == "DUPLICATE":  # The error is the ID of the job that held the `unique` key.
+            return self._from_job(id, error)
+        with suppress(Error):  # A relayed row can stay visible for a while.
+            return self._from_job(id, id)
+        result = self._new_result(id, topic, json.loads(params or "{}"), _now())
+        if state == "DEAD":
+            result.errors.append(_results.failure_without_exception(error))
+            _results.update(result, status=_results.Status.FAILED)
+        return result
+
+    def _from_job(self, result_id: str, job_id: str) -> Any:
+        info: JobInfo = self.app.client.jobs.get(job_id)
+        result = self._new_result(result_id, info.topic, info.params or {}, info.added)
+        _results.apply_info(result, info)
+        return result
+
+    def _new_result(self, id: str, topic: str, params: dict[str, Any], added: datetime) -> Any:
+        path = topic.removeprefix(f"{self.prefix}.")
+        task = _find_task(path) if path != topic else None
+        if task is None:
+            raise exceptions.TaskResultDoesNotExist(f"job {id} at {topic} belongs to no known task")
+        return _calls.new_result(task, self.alias, id, params, added)
+
+
+@cache
+def _shared_app(name: str, node: str | None, credential: str | None) -> App:
+    """Django creates a backend for each thread, but a process needs only one connection."""
+    return App(name, node=node, credential=credential)
+
+
+def _find_task(path: str) -> Any:
+    with suppress(ImportError, ValueError):
+        import_module(path.rpartition(".")[0])
+    return declaration(path) or declared_tasks().get(path)
+
+
+def _now() -> datetime:
+    return datetime.now(timezone.utc)

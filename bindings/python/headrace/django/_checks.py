@@ -1,0 +1,77 @@
+# mypy: disable-error-code="import-untyped"
+"""Django's system checks for the settings of a backend."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import TYPE_CHECKING, Any
+
+from django.apps import apps
+from django.core import checks
+from django.db import connections, router
+
+from .._app import App
+from .._headrace import Invalid
+from .._hints import hint
+from .._task_options import merge_job_options
+
+if TYPE_CHECKING:
+    from ._backend import Backend
+
+_OPTIONS = ("DATABASE", "NODE", "CREDENTIAL", "MAX_ATTEMPTS", "IMPORTS", "PREFIX")
+
+
+def check(backend: Backend) -> Iterator[Any]:
+    if not apps.is_installed("headrace.django"):
+        yield checks.Error(
+            "The app headrace.django is not installed, so its migration and worker are missing.",
+            hint='Add "headrace.django" to INSTALLED_APPS.',
+            id="headrace.E001",
+        )
+    where = f'TASKS["{backend.alias}"]'
+    yield from _check_options(backend, where)
+    yield from _check_database(backend.database, where)
+
+
+def _check_options(backend: Backend, where: str) -> Iterator[Any]:
+    for name in backend.options:
+        if name not in _OPTIONS:
+            advice = hint(name.lower(), map(str.lower, _OPTIONS))
+            for known in _OPTIONS:
+                advice = advice.replace(known.lower(), known)
+            yield checks.Error(
+                f"{where} has the unknown option {name!r}.", hint=advice, id="headrace.E002"
+            )
+    try:
+        App(backend.prefix)
+        merge_job_options({}, {"max_attempts": backend.options.get("MAX_ATTEMPTS")})
+        if isinstance(backend.options.get("IMPORTS"), str):
+            raise Invalid("IMPORTS: expected a list of module names, found a string")
+    except Invalid as error:
+        yield checks.Error(f"{where} has an invalid option: {error}.", id="headrace.E003")
+
+
+def _check_database(alias: str, where: str) -> Iterator[Any]:
+    if alias not in connections or connections[alias].vendor not in ("sqlite", "postgresql"):
+        yield checks.Error(
+            f"{where} keeps its outbox in the database {alias!r}, which is not a SQLite or "
+            "PostgreSQL database in DATABASES.",
+            hint="Name such a database in the option DATABASE.",
+            id="headrace.E004",
+        )
+        return
+    if not router.allow_migrate(alias, "headrace"):
+        yield checks.Warning(
+            f"A database router keeps the outbox tables out of the database {alias!r}.",
+            hint='Let allow_migrate() accept the app label "headrace" for this database.',
+            id="headrace.W001",
+        )
+    database = connections[alias]
+    mode = database.settings_dict["OPTIONS"].get("transaction_mode") or "DEFERRED"
+    if database.vendor == "sqlite" and mode.upper() == "DEFERRED":
+        yield checks.Warning(
+            f'A transaction in the database {alias!r} can fail with "database is locked", because '
+            "the relay of the outbox also writes to this file.",
+            hint='Add "OPTIONS": {"transaction_mode": "IMMEDIATE"} to the database\'s settings.',
+            id="headrace.W002",
+        )

@@ -1,0 +1,75 @@
+"""Finds the functions that a project has declared as tasks, and holds their job options."""
+
+from __future__ import annotations
+
+import sys
+from collections.abc import Callable, Mapping
+from types import ModuleType
+from typing import TYPE_CHECKING, Any, TypeVar
+
+from .._task_options import SCHEDULE_KEYWORDS, TASK_KEYWORDS, check_keywords, merge_job_options
+from ._framework import base
+
+if TYPE_CHECKING:
+    from typing_extensions import Unpack
+
+    from .._task_options import TaskOptions
+
+_Decorated = TypeVar("_Decorated")
+
+# Django's own decorator has the priority and the queue, and an outbox has one durability level.
+_KEYWORDS = [name for name in TASK_KEYWORDS if name not in ("name", "priority", "queue", "level")]
+_ATTRIBUTE = "_headrace_options"
+
+
+def task_options(**options: Unpack[TaskOptions]) -> Callable[[_Decorated], _Decorated]:
+    """Returns a decorator that gives a Django task a schedule, retries or other `TaskOptions`.
+
+    Put it above or below Django's `@task`. Other backends ignore the options. The time zone of a
+    schedule is `TIME_ZONE` unless you pass `tz`.
+    """
+    for name, ours in ("priority", "priority"), ("queue", "queue_name"):
+        if name in options:
+            raise TypeError(f"task_options() does not take {name}; use @task({ours}=...)")
+    check_keywords("task_options", options, _KEYWORDS)
+    merge_job_options({}, without_schedule(options))
+
+    def decorate(task: _Decorated) -> _Decorated:
+        # The options belong to the function, because Task.using() makes copies of the task.
+        function = getattr(task, "func", task)
+        setattr(function, _ATTRIBUTE, {**getattr(function, _ATTRIBUTE, {}), **options})
+        return task
+
+    return decorate
+
+
+def options_of(task: Any) -> dict[str, Any]:
+    """Returns the keywords that `task_options()` received for a task."""
+    return dict(getattr(task.func, _ATTRIBUTE, {}))
+
+
+def without_schedule(options: Mapping[str, Any]) -> dict[str, Any]:
+    return {name: value for name, value in options.items() if name not in SCHEDULE_KEYWORDS}
+
+
+def instances(kind: type, module: object) -> list[Any]:
+    """Returns the variables of a module that hold an instance of `kind`."""
+    # isinstance() would evaluate lazy objects, and vars() would load a lazy module.
+    if not issubclass(type(module), ModuleType):
+        return []
+    values = list(object.__getattribute__(module, "__dict__").values())
+    return [value for value in values if issubclass(type(value), kind)]
+
+
+def declared_tasks() -> dict[str, Any]:
+    """Returns the Django tasks of all imported modules, by their dotted paths."""
+    tasks = [task for module in list(sys.modules.values()) for task in instances(base.Task, module)]
+    # A variable elsewhere may hold a copy from using(), and the declaration takes precedence.
+    return {task.module_path: declaration(task.module_path) or task for task in tasks}
+
+
+def declaration(path: str) -> Any:
+    """Returns the task that an imported module has under the dotted path, or None."""
+    module, _, name = path.rpartition(".")
+    found = getattr(sys.modules.get(module), name, None)
+    return found if isinstance(found, base.Task) and found.module_path == path else None

@@ -1,0 +1,134 @@
+# mypy: disable-error-code="import-untyped"
+"""Presents all tasks of a Django project to the worker as one app.
+
+Each process of the worker imports `headrace.django._project:ALIAS`, for the alias of a backend.
+"""
+
+from __future__ import annotations
+
+from collections.abc import AsyncIterator, Iterator
+from contextlib import AsyncExitStack, ExitStack, asynccontextmanager, contextmanager
+from functools import cache
+from importlib import import_module
+from types import ModuleType
+from typing import Any
+
+import django
+from asgiref.sync import sync_to_async
+from django.apps import apps
+from django.conf import settings
+from django.db import close_old_connections
+from django.urls import get_resolver
+from django.utils.module_loading import module_has_submodule
+
+from .._app import App
+from .._headrace import Invalid, Node, RunningJob
+from .._task import Task
+from . import _database, _running
+from ._backend import Backend
+from ._declarations import declared_tasks, instances
+from ._framework import backends
+
+
+class _ManagedTask:
+    """Runs the jobs of a task with healthy database connections."""
+
+    def __init__(self, task: Task[..., Any], database: str) -> None:
+        self._task = task
+        self._database = database
+
+    def __getattr__(self, name: str) -> Any:
+        return getattr(self._task, name)
+
+    def run_job(self, job: RunningJob) -> Any:
+        _database.prepare_for_job(self._database)
+        try:
+            return self._task.run_job(job)
+        finally:
+            close_old_connections()
+
+    async def arun_job(self, job: RunningJob) -> Any:
+        # The async jobs of a process share one thread's connections, so no job may close them.
+        await sync_to_async(_database.prepare_for_job)(self._database)
+        return await self._task.arun_job(job)
+
+
+class Project(App):
+    """The Django tasks of one backend, together with the project's own apps."""
+
+    def __init__(self, backend: Backend) -> None:
+        super().__init__(backend.prefix, node=backend.app.endpoint, **backend.app.connect_options)
+        self._backend = backend
+        modules = _import_tasks(backend)
+        for task in declared_tasks().values():
+            _running.define(backend, task)
+        found = (app for module in modules for app in instances(App, module))
+        self._apps: list[App] = list(dict.fromkeys([backend.app, *found]))
+        tasks: dict[str, Any] = {}
+        for app in self._apps:
+            for topic, task in app.tasks.items():
+                if topic in tasks:
+                    raise Invalid(f"two apps have a task with the topic {topic!r}; rename one")
+                tasks[topic] = _ManagedTask(task, backend.database)
+        self.tasks = tasks
+
+    def prepare(self, node: Node) -> None:
+        """Creates the backend's queues and starts the relay, on the node of the parent process."""
+        backend = self._backend
+        source = _database.relay_source(backend.database)
+        if named := backend.queues - {"default"}:
+            for name in sorted(named - set(node.queues)):
+                node.queues[name].set()
+        _database.retry_dead_rows(backend.database, f"{backend.prefix}.")
+        node.relay(source)
+
+    def declare_schedules(self, node: Node) -> None:
+        for app in self._apps:
+            app.declare_schedules(node)
+
+    @property
+    def needs_loop(self) -> bool:
+        return any(app.needs_loop for app in self._apps)
+
+    @contextmanager
+    def running_on(self, node: Node) -> Iterator[None]:
+        with ExitStack() as stack:
+            for app in self._apps:
+                stack.enter_context(app.running_on(node))
+            yield
+
+    @asynccontextmanager
+    async def running_on_loop(self) -> AsyncIterator[None]:
+        async with AsyncExitStack() as stack:
+            for app in self._apps:
+                await stack.enter_async_context(app.running_on_loop())
+            yield
+
+
+def _import_tasks(backend: Backend) -> list[ModuleType]:
+    """Imports the modules that may declare tasks, and returns those that may also hold an App."""
+    names = [
+        f"{config.name}.tasks"
+        for config in apps.get_app_configs()
+        if module_has_submodule(config.module, "tasks")
+    ]
+    modules = [import_module(name) for name in [*names, *backend.options.get("IMPORTS", ())]]
+    if getattr(settings, "ROOT_URLCONF", None):
+        _ = get_resolver().url_patterns  # Imports the views.
+    return modules
+
+
+@cache
+def load(alias: str) -> Project:
+    if not apps.ready:
+        django.setup()
+    return Project(backends[alias])
+
+
+def __getattr__(alias: str) -> Project:
+    if alias.startswith("_") or alias not in settings.TASKS:
+        raise AttributeError(alias)
+    try:
+        return load(alias)
+    except AttributeError as error:  # The caller would take the error for a missing attribute.
+        raise ImportError("cannot import the project's tasks") from error

@@ -1,0 +1,123 @@
+# mypy: disable-error-code="import-untyped"
+"""Runs the jobs of Django tasks in a worker, and sends Django's signals."""
+
+from __future__ import annotations
+
+import inspect
+import json
+from asyncio import CancelledError
+from collections.abc import Callable
+from contextlib import suppress
+from datetime import datetime, timezone
+from typing import Any
+
+from asgiref.sync import sync_to_async
+from django.conf import settings
+
+from .._headrace import Error, Invalid
+from .._job_context import current_job
+from .._outcome import Cancel, GiveUp, HandBack
+from . import _calls, _results
+from ._backend import Backend
+from ._framework import base, signals
+from ._results import Status
+
+
+class _Attempt:
+    """One attempt at the job of a task. All methods except the constructor may block."""
+
+    def __init__(self, backend: Backend, task: Any) -> None:
+        self._backend = backend
+        self._job = job = current_job()
+        self._worker = getattr(backend.app.client, "id", "")
+        self._started = datetime.now(timezone.utc)
+        self._result = _calls.new_result(task, backend.alias, job.id, job.params, job.added)
+        _results.apply_attempt(self._result, job, self._worker, self._started)
+        context = [base.TaskContext(task_result=self._result)] if task.takes_context else []
+        self.args = [*context, *self._result.args]
+        self.kwargs = self._result.kwargs
+
+    def start(self) -> None:
+        self._send(signals.task_started)
+
+    def succeed(self, value: object) -> None:
+        self._finish(Status.SUCCESSFUL, _return_value=value)
+
+    def fail(self, exception: BaseException) -> None:
+        """Call this while `exception` is being handled, because Django's receiver logs it."""
+        is_interrupted = self._job.stop_reason in ("closing", "lost")
+        if isinstance(exception, HandBack) or (
+            is_interrupted and isinstance(exception, CancelledError)
+        ):
+            self._finish(Status.READY)
+            return
+        error = _results.task_error(exception)
+        self._result.errors.append(error)
+        with suppress(Error):  # The attempt no longer counts, or the checkpoints are full.
+            _results.save_failure(self._job, error, self._worker, self._started)
+        # An unlimited number of attempts is no int.
+        most = str(self._backend.task_options(self._result.task)["max_attempts"])
+        is_last = most.isdecimal() and self._job.attempt >= int(most)
+        is_final = is_last or isinstance(exception, Cancel | GiveUp)
+        self._finish(Status.FAILED if is_final else Status.READY)
+
+    def _finish(self, status: Any, **fields: object) -> None:
+        finished = None if status == Status.READY else datetime.now(timezone.utc)
+        _results.update(self._result, status=status, finished_at=_calls.local(finished), **fields)
+        self._send(signals.task_finished)
+
+    def _send(self, signal: Any) -> None:
+        # A failing receiver is logged, and does not change the outcome of the job.
+        signal.send_robust(type(self._backend), task_result=self._result)
+
+
+def define(backend: Backend, task: Any) -> None:
+    """Adds a task to the backend's app that runs the jobs of a Django task."""
+    # A task of another backend can arrive through using(), but only that backend schedules it.
+    options = backend.task_options(task) if task.backend == backend.alias else {}
+    options.pop("not_before", None)
+    if "schedule" in options:
+        options.setdefault("tz", settings.TIME_ZONE)
+        try:
+            inspect.signature(task.func).bind(*["context"] * task.takes_context)
+        except TypeError as error:
+            raise Invalid(
+                f"the task {task.module_path} has a schedule, so it runs without arguments, but it "
+                f"is {error}; give the parameter a default"
+            ) from None
+    make = _async_runner if inspect.iscoroutinefunction(task.func) else _runner
+    backend.app.task(make(backend, task), name=backend.topic(task), **options)
+
+
+def _runner(backend: Backend, task: Any) -> Callable[..., Any]:
+    def run(**params: Any) -> Any:
+        attempt = _Attempt(backend, task)
+        attempt.start()
+        try:
+            value = _to_json(task.func(*attempt.args, **attempt.kwargs))
+        except BaseException as exception:
+            attempt.fail(exception)
+            raise
+        attempt.succeed(value)
+        return value
+
+    return run
+
+
+def _async_runner(backend: Backend, task: Any) -> Callable[..., Any]:
+    async def run(**params: Any) -> Any:
+        attempt = _Attempt(backend, task)
+        await sync_to_async(attempt.start)()
+        try:
+            value = _to_json(await task.func(*attempt.args, **attempt.kwargs))
+        except BaseException as exception:
+            await sync_to_async(attempt.fail)(exception)
+            raise
+        await sync_to_async(attempt.succeed)(value)
+        return value
+
+    return run
+
+
+def _to_json(value: object) -> Any:
+    return json.loads(json.dumps(base.normalize_json(value)))

@@ -1,0 +1,8 @@
+from .compat import task
+
+urlpatterns = []
+
+
+@task
+def beside_the_views():
+    return "found"

@@ -1,0 +1,146 @@
+"""`manage.py headrace_worker` runs the tasks, and their results say what happened."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import postgres
+import pytest
+from conftest import wait_for
+from django_site import Site, postgresql
+
+
+@pytest.fixture(scope="module")
+def site(tmp_path_factory):
+    site = Site(tmp_path_factory.mktemp("site"))
+    # An older worker could not store this job, because the job's queue did not exist yet.
+    site.early_id = site.run("""
+        call_command("migrate", verbosity=0)
+        early = echo.using(queue_name="emails").enqueue()
+        with connection.cursor() as cursor:
+            cursor.execute("UPDATE headrace_outbox SET state = 'DEAD', error = 'no queue'")
+        early.refresh()
+        assert (early.status, early.errors[0].traceback) == ("FAILED", "no queue")
+        print(early.id)
+    """)
+    with site.worker("--threads", "2"):
+        yield site
+
+
+def test_a_task_returns_its_value_and_sends_the_signals(site):
+    site.run("""
+        import asyncio
+        from shop.urls import beside_the_views
+
+        result = finished(echo.using(priority=100, queue_name="emails").enqueue(1, b=(2,)))
+        assert result.return_value == {"args": [1], "kwargs": {"b": [2]}, "keys": {"1": 2}}
+        assert (result.attempts, result.errors) == (1, [])
+        assert result.enqueued_at and result.started_at == result.last_attempted_at
+        assert result.started_at <= result.finished_at
+        assert sorted(sent(result)) == [
+            "task_enqueued Backend READY",
+            "task_finished Backend SUCCESSFUL",
+            "task_started Backend RUNNING",
+        ]
+        info = app.client.jobs.get(result.id)
+        assert (info.queue, info.priority) == ("emails", 9)
+
+        result = finished(asyncio.run(aquery.aenqueue()))
+        assert asyncio.run(aquery.aget_result(result.id)).return_value == 7
+        assert finished(beside_the_views.enqueue()).return_value == "found"
+        raises(exceptions.TaskResultDoesNotExist, echo.get_result, "1" * 32)
+    """)
+
+
+def test_a_failure_has_the_class_and_the_traceback_of_its_exception(site):
+    site.run("""
+        for result in decline.enqueue(), aquery.enqueue(fail=True):
+            (error,) = finished(result).errors
+            assert (result.status, result.attempts) == ("FAILED", 1)
+            assert error.exception_class is Declined
+            assert 'raise Declined("no credit")' in error.traceback
+            assert "task_finished Backend FAILED" in sent(result)
+        assert finished(unserializable.enqueue()).errors[0].exception_class is TypeError
+
+        result = finished(cancel.enqueue())
+        assert [error.exception_class for error in result.errors] == [headrace.Cancel]
+        assert (result.status, result.attempts) == ("FAILED", 1)
+    """)
+
+
+def test_a_task_with_retries_keeps_the_error_of_each_attempt(site):
+    site.run("""
+        app.client.queues["default"].set(backoff="1ms")
+        result = finished(third_time_lucky.enqueue())
+        assert [error.exception_class for error in result.errors] == [headrace.Retry, ValueError]
+        assert result.return_value == [error.exception_class_path for error in result.errors]
+        assert result.attempts == 3
+        assert result.started_at <= result.last_attempted_at
+        ends = [line.split()[2] for line in sent(result) if "finished" in line]
+        assert ends == ["READY", "READY", "SUCCESSFUL"]
+    """)
+
+
+def test_the_status_follows_the_job(site):
+    site.run("""
+        tomorrow = datetime.now(timezone.utc) + timedelta(days=1)
+        later = echo.using(run_after=tomorrow).enqueue()
+        assert app.client.jobs.handle(later.id, 60).info().state == "DELAYED"
+        later.refresh()
+        assert (later.status, later.attempts, later.started_at) == ("READY", 0, None)
+
+        running = until(wait_for_stop.enqueue(), lambda result: result.status == "RUNNING")
+        assert running.attempts == 1
+        duplicate = until(wait_for_stop.enqueue(), lambda result: result.status == "RUNNING")
+        assert duplicate.started_at == running.started_at
+        for result in later, running:
+            app.client.jobs.stop(result.id)
+            assert finished(result).status == "FAILED"
+            assert result.errors[-1].exception_class is headrace.JobFailed
+    """)
+
+
+def test_schedules_and_the_tasks_of_an_app_run_in_the_same_worker(site):
+    site.run("""
+        schedule = app.client.schedules["django.shop.tasks.yearly"]
+        assert str(schedule.next[0].tzinfo) == "Europe/Berlin"
+        job = schedule.run()
+        assert job.result(60) == yearly.get_result(job.id).return_value == job.id
+
+        assert "shop.typed" in app.client.schedules
+        with transaction.atomic():
+            job = typed.using(db=connection).enqueue(Decimal("1.5"))
+        assert job.result(60) == Decimal("10.5")
+    """)
+
+
+def test_only_declared_tasks_run_and_a_job_survives_a_missing_queue(site):
+    site.run(f"""
+        job = app.client.jobs.add("django.shop.tasks.undeclared")
+        assert "no node consumes" in job.info().why
+        raises(exceptions.TaskResultDoesNotExist, task_backends["default"].get_result, job.id)
+        assert finished(echo.get_result("{site.early_id}")).status == "SUCCESSFUL"
+    """)
+
+
+@pytest.mark.skipif(postgres.PROGRAMS is None, reason=postgres.MISSING)
+def test_a_worker_recovers_when_postgresql_restarts(tmp_path):
+    every_kind = """
+        results = query.enqueue(), aquery.enqueue()
+        assert [finished(result).return_value for result in results] == [7, 7]
+        assert typed.using(db=connection).enqueue().result(60) == 7
+    """
+    with postgres.Server("fsync=off") as server:
+        site = Site(tmp_path, postgresql(server, CONN_MAX_AGE=None))
+        site.manage("migrate")
+        with site.worker() as worker:
+            site.run(every_kind)
+            assert postgres.PASSWORD not in Path(f"/proc/{worker.pid}/cmdline").read_text()
+
+            server.stop()
+            waiting = site.run("print(typed.using(max_attempts=1).enqueue().id)")
+            wait_for(lambda: "the database default is unreachable" in site.log.read_text(), 60)
+            server.start()
+
+            site.run(every_kind + f"    assert app.job('{waiting}').result(60) == 7")
+    assert postgres.PASSWORD not in site.log.read_text()
