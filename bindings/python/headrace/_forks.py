@@ -6,14 +6,13 @@ when the child ends, and `multiprocessing` reports exit code 1 although the chil
 """
 
 import os
-import threading
-from typing import Any
+import sys
 
 
 def _replace_dummy_main_thread() -> None:
-    internals: Any = threading
-    if isinstance(threading.main_thread(), internals._DummyThread):
-        internals._main_thread = internals._MainThread()
+    threading = sys.modules.get("threading")
+    if threading and isinstance(threading.main_thread(), threading._DummyThread):
+        vars(threading)["_main_thread"] = threading._MainThread()
 
 
 os.register_at_fork(after_in_child=_replace_dummy_main_thread)

@@ -50,11 +50,13 @@ headrace\._headrace\.(?!Node|Ext)\w+\.__init__
 headrace\._reports\.Tally
 headrace\._types\.\w+
 """
+# These modules have no stubs, and stubtest cannot inspect them without Django's settings.
+DJANGO = r"headrace\.django\..*"
 
 
 def test_the_stubs_are_what_the_module_is(tmp_path: pathlib.Path) -> None:
     allowed = tmp_path / "allowed"
-    allowed.write_text(PYBIND11)
+    allowed.write_text(PYBIND11 + DJANGO)
     run_tool("mypy.stubtest", "headrace", "--concise", "--allowlist", str(allowed), cwd=tmp_path)
 
 
