@@ -115,6 +115,7 @@ def test_the_status_suits_a_web_endpoint(app, node):
     @app.task
     def measure() -> dict[str, bytes | float]:
         headrace.current_job().progress(3, of=10)
+        wait_for(lambda: app.job(headrace.current_job().id).info().progress)
         return {"raw": b"\xff", "mean": float("nan")}
 
     with working(app, node):

@@ -45,7 +45,7 @@ class Items(Converter):
 
     def __init__(self, name: str, accepted: tuple[type, ...], cls: type, item: Converter) -> None:
         self.name = f"{name}[{item.name}]"
-        self.cls: type = cls
+        self.cls = cls
         self._accepted = accepted
         self._item = item
 
@@ -98,7 +98,7 @@ class Entries(Converter):
 
     def __init__(self, name: str, cls: type, key: Converter, value: Converter) -> None:
         self.name = f"{name}[{key.name}, {value.name}]"
-        self.cls: type = cls
+        self.cls = cls
         self._key = _TEXT_KEY if isinstance(key, Untyped) else key
         self._value = value
         # A stored map is sorted by key.

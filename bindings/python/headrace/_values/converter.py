@@ -31,8 +31,8 @@ class Converter(ABC):
 
     name: str
     """The annotation, for messages and for the tags of unions."""
-    cls: type | None = None
-    """The class of the decoded values, if they have only one."""
+    cls: Any = None
+    """The class of the decoded values, or None if they can have several."""
     is_plain = False
     """Whether decoding returns an instance of exactly `cls` unchanged."""
     is_text = False

@@ -44,7 +44,7 @@ class Number(Converter):
     """A scalar that a bool, an int or a float represents exactly."""
 
     def __init__(self, numpy: Any, cls: type) -> None:
-        self.cls: type = cls
+        self.cls = cls
         self.name = cls.__name__
         kind = numpy.dtype(cls).kind
         self._plain = Bool(bool) if kind == "b" else Float(float) if kind == "f" else Int(int)
@@ -109,7 +109,7 @@ class Scalar(Converter):
     """Any other scalar, stored as an array without dimensions."""
 
     def __init__(self, numpy: Any, cls: type) -> None:
-        self.cls: type = cls
+        self.cls = cls
         self.name = cls.__name__
         self._numpy = numpy
         self._array = Array(numpy, cls)

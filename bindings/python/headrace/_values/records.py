@@ -68,7 +68,7 @@ class Registered(Converter):
     def __init__(
         self, cls: type, encode: Callable[[Any], Any], decode: Callable[[Any], Any]
     ) -> None:
-        self.cls: type = cls
+        self.cls = cls
         self.name = cls.__name__
         self._encode = encode
         self._decode = decode

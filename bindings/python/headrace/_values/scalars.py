@@ -83,7 +83,7 @@ class Binary(Converter):
     """bytes, bytearray or memoryview."""
 
     def __init__(self, cls: type) -> None:
-        self.cls: type = cls
+        self.cls = cls
         self.name = cls.__name__
         self.is_plain = cls is bytes
 
@@ -122,7 +122,7 @@ class Text(Converter):
     is_text = True
 
     def __init__(self, cls: type, parse: Callable[[str], Any] | None = None) -> None:
-        self.cls: type = cls
+        self.cls = cls
         self.name = cls.__name__
         self._parse = parse or cls
 
