@@ -22,22 +22,7 @@ namespace {
 
 namespace fs = std::filesystem;
 using Catch::Contains;
-
-// Sets an environment variable, and restores its value at the end of the scope.
-class Variable final {
- public:
-  Variable(const char* name, const std::string& value) : name_(name) {
-    if (const char* before = std::getenv(name)) before_ = before;
-    ::setenv(name, value.c_str(), 1);
-  }
-  ~Variable() { before_ ? ::setenv(name_, before_->c_str(), 1) : ::unsetenv(name_); }
-  Variable(const Variable&) = delete;
-  Variable& operator=(const Variable&) = delete;
-
- private:
-  const char* name_;
-  std::optional<std::string> before_;
-};
+using headrace::test::Variable;
 
 trust::Key key_number(unsigned char number) {
   trust::Key key{};
