@@ -2,11 +2,13 @@
 
 import re
 
+PAIRING_CODE = r"\b[0-9A-Z]{4}(?:-[0-9A-Z]{4}){3}\b"
 # Values that differ from run to run. A page shows one example, which stands for any of its kind.
 VARYING = [
     r"\b[0-9a-f]{32}\b",  # an id
     r"\b\d{4}-\d\d-\d\d[T ]\d\d:\d\d(?::\d\d(?:\.\d+)?)?(?:Z|[+-]\d\d:\d\d)?",  # a time
     r"(?<=:)[3-6]\d{4}\b",  # a port that the kernel chose
+    PAIRING_CODE,
 ]
 SPECIAL = re.compile("|".join(f"({kind})" for kind in [*VARYING, r"\.\.\."]))
 

@@ -62,7 +62,8 @@ class Reader:
     def terminal(self, name, machine="1", program=BASH):
         if (machine, name) not in self.terminals:
             prefix = self.machines.prefix(machine, str(self.folder))
-            self.terminals[machine, name] = Terminal(prefix, program, self.environment)
+            own = {"XDG_CONFIG_HOME": str(self.folder.parent / f"config{machine}")}
+            self.terminals[machine, name] = Terminal(prefix, program, self.environment | own)
         return self.terminals[machine, name]
 
     def save(self, block):
@@ -100,6 +101,7 @@ class Reader:
                 terminal.finish()
                 compare(shown, terminal.take())
                 continue
+            command = re.sub(output.PAIRING_CODE, lambda _: self.pairing_code(), command)
             if terminal.busy:
                 assert terminal.finish() == 0, f"the earlier command failed:\n{terminal.unread}"
             skip_output(terminal)
@@ -111,6 +113,11 @@ class Reader:
                 assert status == 0 or "fails" in directives, f"{command}: exit code {status}"
                 failures += status != 0
         assert failures or "fails" not in directives, "no command failed"
+
+    def pairing_code(self):
+        """The code that the page's `headrace pair` has printed."""
+        printed = "".join(terminal.transcript for terminal in self.terminals.values())
+        return re.findall(output.PAIRING_CODE, printed)[0]
 
     def close(self):
         self.machines.close()

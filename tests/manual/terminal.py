@@ -33,6 +33,7 @@ class Terminal:
         os.close(inner)
         self.unfinished_line = b""
         self.unread = ""
+        self.transcript = ""
         self.busy = True
         self.finish()
 
@@ -51,7 +52,9 @@ class Terminal:
             except OSError:
                 return False
             lines, _, self.unfinished_line = received.rpartition(b"\n")
-            self.unread += output.tidy(lines.decode(errors="replace"))
+            text = output.tidy(lines.decode(errors="replace"))
+            self.unread += text
+            self.transcript += text
         return True
 
     def wait_until(self, holds, wanted):
