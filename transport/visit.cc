@@ -33,7 +33,9 @@ Result<Listener> Visit::meet_plain() const {
   if (security_->mode == trust::Mode::kSecure) {
     return fail(
         refusal("listens in plain text, so it cannot prove that it belongs to the cluster; "
-                "if the cluster is being upgraded, pass --migrate (Python: migrate=True)"));
+                "if the cluster is being upgraded, pass --migrate (Python: migrate=True); a client "
+                "also accepts "
+                "such a node with --insecure"));
   }
   const auto peer = socket_end(fd(), ::getpeername);
   if (peer.host.empty()) return fail(no_answer());

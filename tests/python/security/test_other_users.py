@@ -105,7 +105,8 @@ def test_without_the_flags_each_other_user_gets_in_with_one_warning(machine):
 def test_another_user_never_gets_what_allow_exec_grants(machine):
     _, node = start(machine, "--allow-exec")
     for action in ["exec", "command=true"], ["log", f"file={machine.home(OWNER)}/events.log"]:
-        machine.run("register", "add", "theirs", *action, *node, user=STRANGER, code=1)
+        refused = machine.run("register", "add", "theirs", *action, *node, user=STRANGER, code=None)
+        assert refused.returncode != 0 and "another user" in refused.stderr
         machine.run("register", "add", "own", *action, *node, user=OWNER)
     listed = machine.run("register", "list", *node, user=OWNER).stdout
     assert "own" in listed and "theirs" not in listed
