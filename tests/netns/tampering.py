@@ -166,9 +166,21 @@ def altered(site, chance):
     pair.check_outcomes(site)
 
 
+def announce_a_long_frame(chunk, _earlier):
+    return b"\x02" + (2_000_000).to_bytes(8, "big") + chunk, True
+
+
+def stalled(site):
+    """A false frame length makes the receiver wait for more bytes, while TCP reports no error."""
+    pair = Pair(site, secure=True)
+    alter_messages(pair, announce_a_long_frame)
+    pair.check_outcomes(site)
+
+
 CHECKS = {
     "plain_recording": on_machines(plain_recording, ForwardedNetwork),
     "secure_recording": on_machines(secure_recording, ForwardedNetwork),
+    "stalled": on_machines(stalled, ForwardedNetwork),
     "altered": on_machines(lambda site: altered(site, seeded()), ForwardedNetwork),
 }
 
