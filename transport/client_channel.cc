@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <array>
 #include <chrono>
+#include <limits>
 #include <string>
 #include <utility>
 
@@ -36,6 +37,9 @@ constexpr Millis kLinger{200};
 constexpr Millis kSilent{2'000};
 constexpr Millis kTurn{1'000};
 constexpr Millis kLookForDoor{500};
+// Without any redial, libzmq discards the unread frames of a connection that ends, which may be the
+// last answers of a node that stops. With this pause, the DEALER is replaced long before it redials.
+constexpr int kRedialPutOffMs = std::numeric_limits<int>::max();
 
 // What is left until `end`, in whole milliseconds, never too short.
 long left_ms(SteadyClock::time_point end) {
@@ -133,6 +137,7 @@ Result<void> ClientChannel::Impl::open_control() {
   close_control();
   close_socket(dealer_of(Lane::kData).socket, Millis{0});
   data_at_.reset();
+  listener_.reset();
   if (!at_) return {};
   security_.mode = at_->is_loopback() ? trust::Mode::kSecureMigrating : given_mode_;
   const auto is_revoked = [this](const trust::Key& key) {
@@ -154,10 +159,11 @@ void ClientChannel::Impl::close_control() {
 Result<void> ClientChannel::Impl::dial_control(const std::optional<Endpoint>& to) {
   auto dealer = make_dealer(context_, Lane::kControl, self_, Threads::kShared);
   if (!dealer) return fail(dealer.error());
-  if (listener_) prepare_after_visit(*dealer, *security_.credential, listener_->key);
-  // Without a redial, only CLOSED reports a failed connect.
-  auto monitor = make_monitor(context_, *dealer, std::to_string(++monitors_made_),
-                              kWatched | (listener_ ? ZMQ_EVENT_CLOSED : 0));
+  if (listener_) {
+    prepare_after_visit(*dealer, *security_.credential, listener_->key);
+    dealer->set(zmq::sockopt::reconnect_ivl, kRedialPutOffMs);
+  }
+  auto monitor = make_monitor(context_, *dealer, std::to_string(++monitors_made_), kWatched);
   if (!monitor) return fail(monitor.error());
   close_control();
   monitor_ = std::move(*monitor);
@@ -260,7 +266,8 @@ void ClientChannel::Impl::watch() {
     const bool stood = state_ == State::kConnected;
     state_ = number == ZMQ_EVENT_HANDSHAKE_SUCCEEDED ? State::kConnected : State::kFailed;
     if (stood && state_ == State::kFailed) broke_ = true;
-    const bool goes_on = state_ == State::kConnected || number == ZMQ_EVENT_CONNECT_RETRIED;
+    const bool redials = number == ZMQ_EVENT_CONNECT_RETRIED && !listener_;
+    const bool goes_on = state_ == State::kConnected || redials;
     ended_at_ = goes_on ? std::nullopt : std::optional(SteadyClock::now());
   }
 }
@@ -302,6 +309,8 @@ Result<void> ClientChannel::Impl::connect(Millis timeout) {
 
 Result<void> ClientChannel::Impl::set_data_endpoint(const Endpoint& data) {
   if (auto good = check_dialable(data); !good) return good;
+  if (security_.credential && !listener_)
+    return fail(Code::kUnreachable, "the node at " + node_.text() + " is not connected");
   auto at = data;
   // Of a link-local address the node names the interface that it has there.
   if (data.is_link_local() && node_.is_link_local()) at.host = node_.host;
@@ -314,6 +323,9 @@ Result<void> ClientChannel::Impl::set_data_endpoint(const Endpoint& data) {
 Result<void> ClientChannel::Impl::send(Lane lane, Bytes& frame, Millis timeout) {
   auto& dealer = dealer_of(lane);
   if (!dealer.socket) return fail(Code::kInvalid, "the lane is not connected yet");
+  // The frame would be lost with the DEALERs, which the next visit replaces.
+  if (listener_ && ended_at_)
+    return fail(Code::kUnreachable, "the connection to " + node_.text() + " broke");
   const auto end = end_of(timeout);
   if (dealer.watch.never_connected(SteadyClock::now() - dealer.opened)) renew_if_given_up(lane);
   while (!dealer.socket || dealer.watch.put(dealer.socket, frame) != Put::kDone) {
@@ -340,7 +352,9 @@ Result<std::optional<Frame>> ClientChannel::Impl::recv(Millis timeout) {
       continue;
     }
     const bool visiting = visit_.has_value();
+    const bool stood = state_ == State::kConnected;
     watch();
+    if (stood && state_ != State::kConnected) continue;  // The last frames go before the error.
     if (visiting && !visit_) return std::optional<Frame>{};  // The caller may have frames to send.
     const bool connected = state_ == State::kConnected;
     if (!connected) {
