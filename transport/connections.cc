@@ -15,10 +15,11 @@ namespace headrace::transport {
 namespace {
 
 // Before ZAP has answered, a ROUTER sends only ZMTP's greeting and, with CURVE, the WELCOME command.
-// The READY command that follows is longer than the slack.
+// The READY command that follows is longer than the slack. The ERROR command of a refusal is shorter,
+// so a refused connection still counts as a handshake.
 constexpr std::uint64_t kGreetingBytes = 64;
 constexpr std::uint64_t kWelcomeBytes = 170;
-constexpr std::uint64_t kSlackBytes = 8;
+constexpr std::uint64_t kSlackBytes = 16;
 // When the whole process is short of descriptors, only so many silent connections stay.
 constexpr std::size_t kSilentInShortage = 16;
 
@@ -37,7 +38,7 @@ void Connections::accepted(wire::Lane lane, int fd, std::uint16_t port, MonoTime
   if (!secure_) connection.dialler = dialler_of(fd);
   if (!secure_ && connection.dialler.kind == Dialler::Kind::kGone) shut(connection);
   const MutexLock lock(mutex_);
-  connection.used = ++uses_;
+  connection.number = connection.used = ++uses_;
   table(lane).insert_or_assign(fd, connection);
   newest_fd_ = static_cast<std::size_t>(fd);
 }
@@ -104,12 +105,23 @@ std::vector<std::pair<int, Dialler>> Connections::unanswered(wire::Lane lane) {
   return waiting;
 }
 
-bool Connections::heard(wire::Lane lane, int fd, const RoutingId& from,
+std::uint64_t Connections::ticket() {
+  const MutexLock lock(mutex_);
+  return uses_;
+}
+
+Connections::Connection* Connections::find(const Source& source) {
+  const auto found = table(source.lane).find(source.fd);
+  const bool same = found != table(source.lane).end() && found->second.number <= source.ticket;
+  return same ? &found->second : nullptr;
+}
+
+bool Connections::heard(const Source& source, const RoutingId& from,
                         const trust::Certificate* certificate) {
   const MutexLock lock(mutex_);
-  const auto found = table(lane).find(fd);
-  if (found == table(lane).end()) return false;
-  Connection& connection = found->second;
+  auto* const found = find(source);
+  if (found == nullptr) return false;
+  Connection& connection = *found;
   connection.used = ++uses_;
   connection.certificate = certificate;
   const bool first = !connection.from;
@@ -117,9 +129,9 @@ bool Connections::heard(wire::Lane lane, int fd, const RoutingId& from,
   return first;
 }
 
-void Connections::close(wire::Lane lane, int fd) {
+void Connections::close(const Source& source) {
   const MutexLock lock(mutex_);
-  if (const auto found = table(lane).find(fd); found != table(lane).end()) shut(found->second);
+  if (auto* const connection = find(source)) shut(*connection);
 }
 
 std::vector<RoutingId> Connections::close_keys(const std::vector<trust::Key>& keys) {

@@ -39,9 +39,18 @@ class Connections final {
   // The descriptors of a plain lane that may still wait for ZAP's answer, with their diallers.
   std::vector<std::pair<int, Dialler>> unanswered(wire::Lane lane);
 
-  // A frame has come over `fd`. Returns whether it is the connection's first.
-  bool heard(wire::Lane lane, int fd, const RoutingId& from, const trust::Certificate* certificate);
-  void close(wire::Lane lane, int fd);
+  // The connection over which a frame came. A frame can be read after its connection has ended and
+  // another has taken the descriptor. So each ZAP answer carries the current ticket(), which is
+  // lower than the number of every later connection.
+  struct Source {
+    wire::Lane lane = wire::Lane::kControl;
+    int fd = -1;
+    std::uint64_t ticket = 0;
+  };
+  std::uint64_t ticket();
+  // A frame has come. Returns whether it is the connection's first.
+  bool heard(const Source& source, const RoutingId& from, const trust::Certificate* certificate);
+  void close(const Source& source);
   // Closes the connections of these keys, and returns the clients among them.
   std::vector<RoutingId> close_keys(const std::vector<trust::Key>& keys);
 
@@ -53,8 +62,9 @@ class Connections final {
     ino_t socket = 0;
     MonoTime accepted{};
     Dialler dialler{};
-    std::uint64_t used = 0;  // The value of uses_ at the accept or at the latest frame.
-    bool answered = false;   // By ZAP.
+    std::uint64_t number = 0;  // The value of uses_ at the accept.
+    std::uint64_t used = 0;    // The value of uses_ at the accept or at the latest frame.
+    bool answered = false;     // By ZAP.
     bool closing = false;
     std::optional<RoutingId> from{};  // Known from the first frame on.
     const trust::Certificate* certificate = nullptr;
@@ -64,6 +74,7 @@ class Connections final {
   Table& table(wire::Lane lane) HEADRACE_REQUIRES(mutex_) {
     return tables_.at(static_cast<std::size_t>(lane));
   }
+  Connection* find(const Source& source) HEADRACE_REQUIRES(mutex_);
   bool is_answered(Connection& connection) const;
   static void shut(Connection& connection);
 

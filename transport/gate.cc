@@ -102,20 +102,25 @@ std::optional<Gate::Checked> Gate::check(wire::Lane lane, const RoutingId& from,
                                          zmq::message_t& frame) {
   // ZMQ_SRCFD reads the same property.
   const auto descriptor = property_of(frame, "__fd");
-  int fd = -1;
-  std::from_chars(descriptor.data(), descriptor.data() + descriptor.size(), fd);
-  const auto origin = admission_.origin_of(property_of(frame, "User-Id"), descriptor);
+  Connections::Source source{lane};
+  std::from_chars(descriptor.data(), descriptor.data() + descriptor.size(), source.fd);
+  // The User-Id is the ticket in decimal, followed by Admission's id, which begins with no digit.
+  const auto user_id = property_of(frame, "User-Id");
+  const char* const end = user_id.data() + user_id.size();
+  const char* const rest = std::from_chars(user_id.data(), end, source.ticket).ptr;
+  const auto origin = admission_.origin_of({rest, end}, descriptor);
   if (!origin) {
     ++frames_refused_;
-    connections_.close(lane, fd);
+    connections_.close(source);
     return std::nullopt;
   }
   const auto* certificate = origin->certificate;
   const bool may_be_node =
       origin->admitted && (certificate == nullptr || certificate->role == trust::Role::kNode);
   if (from.is_client() || may_be_node)
-    return Checked{*origin, connections_.heard(lane, fd, from, certificate)};
+    return Checked{*origin, connections_.heard(source, from, certificate)};
   ++frames_refused_;
+  if (!from.node()) return std::nullopt;  // The rest of a client's replaced connection.
   news_.note_once(LogCode::warning("security.node_refused"),
                   certificate != nullptr
                       ? "ignoring a node with the credential " + certificate->name +
@@ -212,7 +217,7 @@ bool Gate::answer_zap() {
           : admission_.user_id(lane, request.size() > kZapKey ? request[kZapKey] : "");
   if (!user_id) ++handshakes_refused_;
   put_parts(zap_, {request.front(), "", "1.0", request[kZapRequestId], user_id ? "200" : "400", "",
-                   user_id.value_or(""), ""});
+                   user_id ? std::to_string(connections_.ticket()) + *user_id : "", ""});
   return true;
 }
 
