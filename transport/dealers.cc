@@ -104,12 +104,14 @@ void Dealers::drop_dealer(std::optional<Dealer>& dealer, Lane lane, Millis linge
   --stats_.dealers;
 }
 
-// False if none is open.
+// False if there is none. A DEALER stays until it has taken a frame. Otherwise two lanes could end each
+// other's visits for ever, and neither would send.
 bool Dealers::evict_oldest(Lane lane) {
   std::optional<Dealer>* oldest = nullptr;
   for (auto& [id, link] : links_) {
     auto& dealer = link.dealers[index(lane)];
-    if (dealer && (!oldest || dealer->used < (*oldest)->used)) oldest = &dealer;
+    if (!dealer || !dealer->watch.has_put()) continue;
+    if (!oldest || dealer->used < (*oldest)->used) oldest = &dealer;
   }
   if (!oldest) return false;
   drop_dealer(*oldest, lane, kEvictLinger);
@@ -117,10 +119,10 @@ bool Dealers::evict_oldest(Lane lane) {
   return true;
 }
 
-void Dealers::make_room(Lane lane) {
+void Dealers::keep_limit(Lane lane, std::size_t to_open) {
   const auto most = lane == Lane::kControl ? options_.max_control : options_.max_data;
-  while (open_[index(lane)] >= std::max<std::size_t>(most, 1)) evict_oldest(lane);
-  keep_reserve(lane);
+  while (open_[index(lane)] + to_open > std::max<std::size_t>(most, 1) && evict_oldest(lane))
+    continue;
 }
 
 // Whoever dials in takes descriptors, too: of those that are left some are kept for them.
@@ -144,7 +146,8 @@ Endpoint Dealers::address_for(const Link& link, Lane lane) const {
 }
 
 Dealers::Dealer* Dealers::open_dealer(Link& link, Lane lane) {
-  make_room(lane);
+  keep_limit(lane, 1);
+  keep_reserve(lane);
   Dealer dealer{address_for(link, lane), RedialWatch(lane), now_};
   if (options_.security.credential) {
     // now_ is old if another thread sends while the Transport's thread waits.
@@ -197,6 +200,7 @@ void Dealers::go_on_visiting(const LaneOf& lane, Dealer& dealer) {
     to.port = listener.key || !told ? listener.data_port : told->port;
   }
   dealer.key = listener.key;
+  keep_limit(lane.lane, 0);  // Visits may have exceeded the limit.
   static_cast<void>(connect(dealer, lane.lane, to));
 }
 

@@ -91,7 +91,7 @@ class Dealers final {
   void drop_dealer(std::optional<Dealer>& dealer, Lane lane, Millis linger);
   void close_spare();
   bool evict_oldest(Lane lane);
-  void make_room(Lane lane);
+  void keep_limit(Lane lane, std::size_t to_open);
   void keep_reserve(Lane lane);
 
   zmq::context_t& context_;

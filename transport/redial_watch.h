@@ -32,6 +32,8 @@ class RedialWatch final {
   // As put_frame(). Every frame of the DEALER must be sent through this call.
   Put put(zmq::socket_t& dealer, Bytes& frame, const std::shared_ptr<SpareFrames>& spare = nullptr);
 
+  bool has_put() const { return used_; }
+
   // Each is true if the DEALER, which was dialled `age` ago, is to be replaced. The first is cheap
   // enough for every send. The second includes the first, and is for a DEALER that seems full.
   bool never_connected(Nanos age) const { return age >= patience_ && !first_.expired(); }
