@@ -265,19 +265,19 @@ void Links::flush(Link& link, wire::Lane lane) {
   waiting_bytes_ -= before - way.frames.bytes();
 }
 
+// Each turn closes its frame. An open frame would collect the greetings of hours.
 void Links::flush_dial(Dial& dial) {
-  while (!dial.frames.empty()) {
-    auto frame = dial.frames.take();
-    const auto sent = transport_.send(dial.id, wire::Lane::kControl, frame);
-    if (sent == transport::Sent::kFull && dial.frames.frames() < kDialFrames)
-      return dial.frames.put_back(std::move(frame));
+  while (!dial.frames.empty()) dial.waiting.push_back(dial.frames.take());
+  for (; !dial.waiting.empty(); dial.waiting.erase(dial.waiting.begin())) {
+    const auto sent = transport_.send(dial.id, wire::Lane::kControl, dial.waiting.front());
+    if (sent == transport::Sent::kFull && dial.waiting.size() <= kDialFrames) return;
     if (sent != transport::Sent::kQueued) ++dropped_frames_;
   }
 }
 
 bool Links::idle() const {
   return waiting_bytes_ == 0 &&
-         std::ranges::all_of(dials_, [](const auto& dial) { return dial.second.frames.empty(); });
+         std::ranges::all_of(dials_, [](const auto& dial) { return dial.second.waiting.empty(); });
 }
 
 std::optional<NodeId> Links::on_room(transport::LinkId link, wire::Lane lane) {

@@ -99,6 +99,7 @@ class Links final {
     wire::FrameBuilder frames;
     MonoTime used{};
     MonoTime look_at = kNever;  // for a door, if the dial is still in use then
+    std::vector<Bytes> waiting{};  // Frames that wait for the visit at the door, the oldest first.
   };
 
   wire::FrameHead head(const NodeId& to, Incarnation incarnation) const;

@@ -11,6 +11,7 @@
 #include "nodes/threads/clock.h"
 #include "tests/unit/metric.h"
 #include "tests/unit/nodes/support.h"
+#include "tests/unit/trust/trust_vectors.h"
 
 using namespace headrace;
 using headrace::runtime::Links;
@@ -35,8 +36,10 @@ struct Received {
 };
 
 struct End : transport::TransportEvents {
-  explicit End(std::uint64_t number, const char* host = "127.0.0.1")
-      : transport(*Transport::open({.node = node(number), .listen = {host, 0}})),
+  explicit End(std::uint64_t number, const char* host = "127.0.0.1",
+               const transport::Security& security = {})
+      : transport(
+            *Transport::open({.node = node(number), .listen = {host, 0}, .security = security})),
         links(transport, {.cluster = 9, .node = node(number), .incarnation = 100 + number}) {}
 
   void on_frame(Lane lane, const transport::RoutingId&, transport::Frame frame,
@@ -47,6 +50,7 @@ struct End : transport::TransportEvents {
     received.push_back(std::move(got));
   }
   void on_room(transport::LinkId link, Lane lane) override { links.on_room(link, lane); }
+  void on_note(Note&& note) override { notes.push_back(std::move(note)); }
 
   Reach reach(std::uint64_t number, Incarnation incarnation) const {
     return {node(number), incarnation, transport.control_endpoint().text(),
@@ -66,7 +70,14 @@ struct End : transport::TransportEvents {
   Transport transport;
   Links links;
   std::vector<Received> received;
+  std::vector<Note> notes;
 };
+
+End secure_end(unsigned char number) {
+  const auto credential = test::kAuthority.issue(test::filled_key(number), "end").value();
+  return End(number, "127.0.0.1",
+             {trust::Mode::kSecure, std::make_shared<const trust::Credential>(credential)});
+}
 
 bool localhost_has_ipv6() {
   addrinfo wanted{};
@@ -264,4 +275,48 @@ TEST_CASE("who tells an address in a network of ours is dialled there, wherever 
   a.links.heard(node(2), "127.0.0.2");
   REQUIRE(a.links.reach(b.reach(2, 102)));
   CHECK(*a.links.endpoint_of(node(2)) == b.transport.control_endpoint());
+}
+
+TEST_CASE("a node's first and last messages survive the visit at a door") {
+  auto a = secure_end(1);
+  auto b = secure_end(2);
+  if (GENERATE(false, true)) {
+    a.links.append_endpoint(b.transport.control_endpoint().text(), message(1), runtime::mono_now());
+  } else {
+    REQUIRE(a.links.reach(b.reach(2, 102)));
+    a.links.append(node(2), GENERATE(Lane::kControl, Lane::kData), message(1));
+  }
+  std::vector<Bytes> gone;
+  a.links.flush(gone);
+  CHECK_FALSE(a.links.idle());
+  REQUIRE(turn_until(a, a, [&] { return a.links.idle(); }));
+  a.transport.close(test::kPatience);
+  REQUIRE(turn_until(b, b, [&] { return !b.received.empty(); }));
+  CHECK(b.received.front().messages == std::vector<Bytes>{message(1)});
+  CHECK(test::metric(a.links, "link_frames_dropped_total") == 0);
+}
+
+TEST_CASE("a dial that waits at a door keeps its newest eight frames") {
+  auto a = secure_end(1);
+  auto b = secure_end(2);
+  std::vector<Bytes> gone;
+  for (char fill = '0'; fill <= '9'; ++fill) {
+    a.links.append_endpoint(b.transport.control_endpoint().text(), message(1, fill),
+                            runtime::mono_now());
+    a.links.flush(gone);
+  }
+  CHECK(test::metric(a.links, "link_frames_dropped_total") == 2);
+  REQUIRE(turn_until(a, b, [&] { return b.messages() == 8; }));
+  CHECK(b.received.front().messages == std::vector<Bytes>{message(1, '2')});
+}
+
+TEST_CASE("a plain node whose dial stays unanswered logs that the seed is secure") {
+  End a(1);
+  auto b = secure_end(2);
+  const auto now = runtime::mono_now();
+  for (const auto at : {now, now + Millis{400}})
+    a.links.append_endpoint(b.transport.control_endpoint().text(), message(1), at);
+  REQUIRE(turn_until(a, b, [&] { return !a.notes.empty(); }));
+  CHECK_THAT(a.notes.front().text, Catch::Contains("is secure") && Catch::Contains("headrace pair"));
+  CHECK(b.received.empty());
 }
