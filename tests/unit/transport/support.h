@@ -19,21 +19,23 @@ struct Mail {
   Lane lane;
   RoutingId from;
   Frame frame;
+  Origin origin;
 };
 
 class Inbox final : public TransportEvents {
  public:
-  void on_frame(Lane lane, const RoutingId& from, Frame frame,
-                const transport::Origin&) override {
-    mail.push_back({lane, from, std::move(frame)});
+  void on_frame(Lane lane, const RoutingId& from, Frame frame, const Origin& origin) override {
+    mail.push_back({lane, from, std::move(frame), origin});
   }
   void on_room(LinkId link, Lane lane) override { room.emplace_back(link, lane); }
   void on_ended(const NodeId& node) override { ended.push_back(node); }
+  void on_note(Note&& note) override { notes.push_back(std::move(note)); }
   void on_readable(int fd) override { readable.push_back(fd); }
 
   std::vector<Mail> mail;
   std::vector<std::pair<LinkId, Lane>> room;
   std::vector<NodeId> ended;
+  std::vector<Note> notes;
   std::vector<int> readable;
 };
 

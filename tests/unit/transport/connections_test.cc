@@ -1,0 +1,143 @@
+// The limits on incoming connections, and descriptors that are reused.
+#include "transport/connections.h"
+
+#include <fcntl.h>
+#include <sys/resource.h>
+#include <unistd.h>
+
+#include <deque>
+
+#include "headrace/limits/security.h"
+#include "tests/unit/transport/secure_support.h"
+
+namespace headrace::transport::test {
+namespace {
+
+constexpr MonoTime kAccepted{std::chrono::hours(1)};
+
+struct Incoming {
+  struct Ends {
+    Descriptor dialler;
+    Descriptor accepted;
+    Connections::Source source;
+  };
+
+  // The diallers get high descriptors, so that only the accepted ends count against a low limit.
+  Ends& accept() {
+    Descriptor dialler(::fcntl(connect_to(listener.at).get(), F_DUPFD_CLOEXEC, 512));
+    auto accepted = listener.accept();
+    const int fd = accepted.get();
+    connections.accepted(Lane::kControl, fd, listener.at.port, kAccepted);
+    return open.emplace_back(
+        Ends{std::move(dialler), std::move(accepted), {Lane::kControl, fd, connections.ticket()}});
+  }
+  bool hear(const Ends& ends, const trust::Certificate* certificate = nullptr) {
+    return connections.heard(ends.source, client, certificate);
+  }
+  // As libzmq would send them.
+  static void send_bytes(const Ends& ends, std::size_t count) {
+    REQUIRE(tcp_send(ends.accepted, Bytes(count, 'x')));
+    REQUIRE(turn_all({}, [&] { return bytes_acknowledged(ends.accepted.get()) >= count; }));
+  }
+  std::size_t enforce_with_file_limit(rlim_t files) {
+    rlimit before{};
+    ::getrlimit(RLIMIT_NOFILE, &before);
+    const rlimit lowered{files, before.rlim_max};
+    ::setrlimit(RLIMIT_NOFILE, &lowered);
+    const auto count = connections.enforce_limits(kAccepted);
+    ::setrlimit(RLIMIT_NOFILE, &before);
+    return count;
+  }
+  // The positions of the connections that have been shut down.
+  std::vector<std::size_t> closed() const {
+    std::vector<std::size_t> found;
+    for (std::size_t i = 0; i < open.size(); ++i) {
+      if (open[i].accepted && is_closed(open[i].accepted, Millis{0})) found.push_back(i);
+    }
+    return found;
+  }
+
+  RawListener listener;
+  Connections connections{true};
+  RoutingId client = RoutingId::new_client();
+  std::deque<Ends> open;
+};
+
+using Positions = std::vector<std::size_t>;
+
+TEST_CASE_METHOD(Incoming, "beyond the limit of handshakes the oldest unfinished one is closed") {
+  // The sizes are those of the greeting, of WELCOME, and of READY or ERROR in ZeroMQ RFC 26.
+  send_bytes(accept(), 64 + 170 + 32);
+  send_bytes(accept(), 64 + 170 + 12);
+  while (open.size() < 1 + limits::kHandshakes) accept();
+  CHECK(connections.enforce_limits(kAccepted) == 0);
+  accept();
+  CHECK(connections.enforce_limits(kAccepted) == 1);
+  CHECK(closed() == Positions{1});
+  CHECK(connections.enforce_limits(kAccepted) == 0);
+}
+
+TEST_CASE_METHOD(Incoming, "beyond half of the open files the least used connection is closed") {
+  while (open.size() < 100) hear(accept());
+  hear(open[0]);
+  CHECK(enforce_with_file_limit(200) == 0);
+  accept();
+  CHECK(enforce_with_file_limit(200) == 1);
+  CHECK(closed() == Positions{1});
+}
+
+TEST_CASE_METHOD(Incoming, "silent connections are closed before those that have sent a frame") {
+  while (open.size() < 50) hear(accept());
+  while (open.size() < 102) accept();
+  CHECK(enforce_with_file_limit(200) == 2);
+  CHECK(closed() == Positions{50, 51});
+}
+
+TEST_CASE_METHOD(Incoming, "revoking a key closes its connections, and names their clients") {
+  const trust::Certificate revoked{public_key(2), "n2"};
+  const trust::Certificate other{public_key(3), "n3"};
+  CHECK(hear(accept(), &other));
+  CHECK(hear(accept(), &revoked));
+  CHECK_FALSE(hear(open[1], &revoked));
+  CHECK(connections.close_keys({revoked.key}) == std::vector{client});
+  CHECK(closed() == Positions{1});
+}
+
+TEST_CASE_METHOD(Incoming, "a late frame does not touch the connection that has its descriptor") {
+  auto& first = accept();
+  first.accepted = Descriptor();
+  connections.ended(Lane::kControl, first.source.fd);
+  const auto& second = accept();
+  REQUIRE(second.source.fd == first.source.fd);
+  CHECK_FALSE(hear(first));
+  connections.close(first.source);
+  CHECK(closed().empty());
+  CHECK(hear(second));
+  connections.close(second.source);
+  CHECK(closed() == Positions{1});
+}
+
+TEST_CASE_METHOD(Incoming, "a descriptor that means another socket by now is not shut down") {
+  const auto& ends = accept();
+  const auto unrelated = connect_to(listener.at);
+  REQUIRE(::dup2(unrelated.get(), ends.source.fd) == ends.source.fd);
+  connections.close(ends.source);
+  CHECK_FALSE(is_closed(unrelated, Millis{0}));
+}
+
+TEST_CASE("a flood of idle connections is cut back, and members still get through") {
+  const bool secure = GENERATE(false, true);
+  Station node(1, secure ? secured(1) : Security{});
+  Station member(2, secure ? secured(2) : Security{});
+  std::deque<Descriptor> flood;
+  REQUIRE(turn_all({&node}, [&] {
+    for (int i = 0; i < 16; ++i) flood.push_back(connect_to(node.transport.data_endpoint()));
+    while (flood.size() > limits::kHandshakes + 64) flood.pop_front();
+    return node.has_logged("network.connection_limit", "too many");
+  }));
+  CHECK(metric(node.transport, "connections_evicted_total") > 0);
+  CHECK(gets_through(member, member.link_to(node), node, "hello"));
+}
+
+}  // namespace
+}  // namespace headrace::transport::test
