@@ -145,8 +145,8 @@ def alter_connecting(pair, places, alteration):
     pair.wait_traffic()
 
 
-def alter_messages(pair, alteration):
-    pair.forwarder.alter(MESSAGES, alteration)
+def alter_messages(pair, places, alteration):
+    pair.forwarder.alter(places, alteration)
     pending = pair.forwarder.pending
     wait_for(lambda: f"no traffic at {pending()}", lambda: not pending(), PATIENCE)
     pair.wait_traffic()
@@ -161,7 +161,7 @@ def altered(site, chance):
         say(f"{kind.__name__} while the nodes connect")
         alter_connecting(pair, VISITS + HANDSHAKES, alteration)
         say(f"{kind.__name__} in messages")
-        alter_messages(pair, alteration)
+        alter_messages(pair, MESSAGES, alteration)
         say(f"healed after {now() - began:.1f} s")
     pair.check_outcomes(site)
 
@@ -173,7 +173,8 @@ def announce_a_long_frame(chunk, _earlier):
 def stalled(site):
     """A false frame length makes the receiver wait for more bytes, while TCP reports no error."""
     pair = Pair(site, secure=True)
-    alter_messages(pair, announce_a_long_frame)
+    for place in MESSAGES:
+        alter_messages(pair, [place], announce_a_long_frame)
     pair.check_outcomes(site)
 
 
