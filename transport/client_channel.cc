@@ -11,6 +11,7 @@
 #include <utility>
 
 #include "transport/forks.h"
+#include "transport/interfaces.h"
 #include "transport/redial_watch.h"
 #include "transport/sockets.h"
 #include "transport/standard_streams.h"
@@ -40,6 +41,11 @@ constexpr Millis kLookForDoor{500};
 // Without any redial, libzmq discards the unread frames of a connection that ends, which may be the
 // last answers of a node that stops. With this pause, the DEALER is replaced long before it redials.
 constexpr int kRedialPutOffMs = std::numeric_limits<int>::max();
+
+bool is_this_machine(const Endpoint& at) {
+  return at.is_loopback() ||
+         std::ranges::any_of(interfaces(), [&](const Interface& own) { return own.host == at.host; });
+}
 
 // What is left until `end`, in whole milliseconds, never too short.
 long left_ms(SteadyClock::time_point end) {
@@ -139,7 +145,7 @@ Result<void> ClientChannel::Impl::open_control() {
   data_at_.reset();
   listener_.reset();
   if (!at_) return {};
-  security_.mode = at_->is_loopback() ? trust::Mode::kSecureMigrating : given_mode_;
+  security_.mode = is_this_machine(*at_) ? trust::Mode::kSecureMigrating : given_mode_;
   const auto is_revoked = [this](const trust::Key& key) {
     return std::ranges::find(security_.revoked, key) != security_.revoked.end();
   };

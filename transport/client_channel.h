@@ -10,7 +10,7 @@
 // while none answers.
 //
 // With a credential, each connection begins with a Visit at the node's address. Such a channel
-// accepts a plain node only on loopback, or if its Security says so. It queues nothing while it has
+// accepts a plain node only on this machine, or if its Security says so. It queues nothing while it has
 // no connection, only connect() and recv() make a new connection, and each new connection needs
 // set_data_endpoint() again.
 #pragma once

@@ -23,6 +23,17 @@ constexpr std::uint64_t kSlackBytes = 16;
 // When the whole process is short of descriptors, only so many silent connections stay.
 constexpr std::size_t kSilentInShortage = 16;
 
+constexpr Millis kBetweenLooks{4'000};
+
+// Whether the bytes between two looks can be a part of one large frame. Such a frame comes steadily,
+// at 50 kbit/s or more, and in full segments.
+bool is_bulk_transfer(const TcpCounts& before, const TcpCounts& after) {
+  constexpr std::uint64_t kLeastBytes = std::uint64_t{32} << 10;
+  constexpr std::uint64_t kLeastSegmentBytes = 500;
+  const auto bytes = after.received - before.received;
+  return bytes >= kLeastBytes && bytes >= kLeastSegmentBytes * (after.segments - before.segments);
+}
+
 ino_t socket_behind(int fd) {
   struct stat status {};
   return ::fstat(fd, &status) == 0 ? status.st_ino : 0;
@@ -53,7 +64,8 @@ std::optional<NodeId> Connections::ended(wire::Lane lane, int fd) {
 
 bool Connections::is_answered(Connection& connection) const {
   const auto before_answer = kGreetingBytes + (secure_ ? kWelcomeBytes : 0) + kSlackBytes;
-  if (!connection.answered) connection.answered = bytes_acknowledged(connection.fd) > before_answer;
+  if (!connection.answered)
+    connection.answered = tcp_counts(connection.fd).acknowledged > before_answer;
   return connection.answered;
 }
 
@@ -92,6 +104,27 @@ std::size_t Connections::enforce_limits(MonoTime now) {
   const auto silent_share = std::max(most - std::min(most, heard), most / 4);
   keep_only(shortage ? std::min(silent_share, kSilentInShortage) : silent_share, is_silent);
   keep_only(most, [](const Connection*) { return true; });
+  return closed;
+}
+
+std::size_t Connections::close_stalled(MonoTime now) {
+  const MutexLock lock(mutex_);
+  if (!secure_ || now < looked_at_ + kBetweenLooks) return 0;
+  looked_at_ = now;
+  std::size_t closed = 0;
+  for (auto& lane : tables_) {
+    for (auto& [fd, connection] : lane) {
+      if (connection.closing || !is_answered(connection)) continue;
+      const auto last = connection.look;
+      const auto counts = tcp_counts(fd);
+      const bool no_frame = last.used == connection.used;
+      connection.look = {connection.used, counts,
+                         no_frame && (last.unfinished || counts.received > last.counts.received)};
+      if (!no_frame || !last.unfinished || is_bulk_transfer(last.counts, counts)) continue;
+      shut(connection);
+      ++closed;
+    }
+  }
   return closed;
 }
 

@@ -23,6 +23,7 @@
 #include "transport/local_users.h"
 #include "transport/mutex.h"
 #include "transport/routing_id.h"
+#include "transport/tcp.h"
 
 namespace headrace::transport {
 
@@ -35,6 +36,12 @@ class Connections final {
   std::optional<NodeId> ended(wire::Lane lane, int fd);
   // Closes the connections beyond the limits, and returns their number.
   std::size_t enforce_limits(MonoTime now);
+
+  // CURVE does not protect the length of a frame. After an altered length, libzmq waits for bytes that
+  // never come and swallows the later frames. This closes the secure connections whose bytes have
+  // long given no frame, and returns their number. Call it every few seconds, on the thread that
+  // reads the frames.
+  std::size_t close_stalled(MonoTime now);
 
   // The descriptors of a plain lane that may still wait for ZAP's answer, with their diallers.
   std::vector<std::pair<int, Dialler>> unanswered(wire::Lane lane);
@@ -57,6 +64,11 @@ class Connections final {
   std::size_t size();
 
  private:
+  struct Look {  // A connection as close_stalled() saw it last.
+    std::uint64_t used = 0;
+    TcpCounts counts{};
+    bool unfinished = false;  // Bytes had come, but no frame.
+  };
   struct Connection {
     int fd = -1;
     ino_t socket = 0;
@@ -68,6 +80,7 @@ class Connections final {
     bool closing = false;
     std::optional<RoutingId> from{};  // Known from the first frame on.
     const trust::Certificate* certificate = nullptr;
+    Look look{};
   };
   using Table = std::unordered_map<int, Connection>;
 
@@ -82,6 +95,7 @@ class Connections final {
   Mutex mutex_;
   std::array<Table, 2> tables_ HEADRACE_GUARDED_BY(mutex_);
   std::uint64_t uses_ HEADRACE_GUARDED_BY(mutex_) = 0;
+  MonoTime looked_at_ HEADRACE_GUARDED_BY(mutex_){};
   std::size_t newest_fd_ HEADRACE_GUARDED_BY(mutex_) = 0;
 };
 

@@ -249,9 +249,9 @@ Sent Dealers::send(LinkId id, Lane lane, Bytes& frame) {
 void Dealers::give_up(std::optional<Dealer>& dealer, Lane lane) {
   if (dealer && dealer->key && dealer->watch.never_connected(now_ - dealer->opened)) {
     news_.note_once(LogCode::warning("network.port_blocked"),
-                    "the node at " + dealer->at.text() + " answers, but its port " +
+                    "the node at " + dealer->at.text() + " answers, but connecting to its port " +
                         std::to_string(dealer->connected_to.port) +
-                        " does not; a secure node needs three open TCP ports");
+                        " has failed; check that all three TCP ports of a secure node are open");
   }
   drop_dealer(dealer, lane, Millis{0});
 }

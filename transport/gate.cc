@@ -135,6 +135,13 @@ std::vector<RoutingId> Gate::cut_off(const std::vector<trust::Key>& keys) {
   return connections_.close_keys(keys);
 }
 
+void Gate::close_stalled() {
+  if (connections_.close_stalled(steady_now()) == 0) return;
+  news_.note_once(LogCode::warning("network.connection_stalled"),
+                  "closed an incoming connection whose bytes gave no message for several seconds; "
+                  "its traffic was altered or interrupted, and the peer will connect again");
+}
+
 void Gate::metrics(MetricList& out) {
   out.gauge("headrace_connections_incoming", connections_.size(),
             "Open connections from other nodes and from clients.");

@@ -51,6 +51,9 @@ class Gate final {
   // Closes the connections of revoked keys, and returns the clients among them.
   std::vector<RoutingId> cut_off(const std::vector<trust::Key>& keys);
 
+  // See Connections::close_stalled().
+  void close_stalled();
+
   void metrics(MetricList& out);
 
  private:

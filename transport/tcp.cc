@@ -113,11 +113,11 @@ bool tcp_send(const Descriptor& socket, BytesView bytes) {
   return std::cmp_equal(sent, bytes.size());
 }
 
-std::uint64_t bytes_acknowledged(int connection) {
+TcpCounts tcp_counts(int connection) {
   tcp_info info{};
   socklen_t size = sizeof info;
   ::getsockopt(connection, IPPROTO_TCP, TCP_INFO, &info, &size);
-  return info.tcpi_bytes_acked;
+  return {info.tcpi_bytes_acked, info.tcpi_bytes_received, info.tcpi_data_segs_in};
 }
 
 }  // namespace headrace::transport

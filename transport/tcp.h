@@ -52,7 +52,12 @@ bool tcp_receive(const Descriptor& socket, Bytes& buffer, std::size_t most);
 // Sends a few kilobytes, for which a new connection always has room. False if that fails.
 bool tcp_send(const Descriptor& socket, BytesView bytes);
 
-// How many bytes the other end of a connection has acknowledged. 0 if the kernel does not say.
-std::uint64_t bytes_acknowledged(int connection);
+// The bytes that a connection has carried. Zeros if the kernel does not say.
+struct TcpCounts {
+  std::uint64_t acknowledged = 0;  // By the other end.
+  std::uint64_t received = 0;
+  std::uint32_t segments = 0;  // In which the received bytes came. The count wraps around.
+};
+TcpCounts tcp_counts(int connection);
 
 }  // namespace headrace::transport

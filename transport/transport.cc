@@ -60,6 +60,7 @@ class Transport::Impl {
   Sent send(LinkId id, Lane lane, Bytes& frame);
   Sent reply(const RoutingId& client, Bytes& frame);
   std::vector<RoutingId> revoke(const std::vector<trust::Key>& keys);
+  void close_idle(Nanos idle);
   Turn poll(Nanos at_most, TransportEvents& events);
   void watch(std::span<const int> fds) { watched_.assign(fds.begin(), fds.end()); }
   void close(Millis flush);
@@ -126,6 +127,11 @@ std::vector<RoutingId> Transport::Impl::revoke(const std::vector<trust::Key>& ke
   keys_.revoke(keys);
   dealers_.close_revoked();
   return gate_->cut_off(keys);
+}
+
+void Transport::Impl::close_idle(Nanos idle) {
+  dealers_.close_idle(idle);
+  if (open_) gate_->close_stalled();
 }
 
 void Transport::Impl::count_sent(std::size_t bytes) {
@@ -252,7 +258,7 @@ Result<void> Transport::set_data_endpoint(LinkId link, const Endpoint& data) {
 }
 Endpoint Transport::dialled(const Endpoint& told) const { return impl_->dealers().dialled(told); }
 void Transport::close_link(LinkId link) { impl_->dealers().close_link(link); }
-void Transport::close_idle(Nanos idle) { impl_->dealers().close_idle(idle); }
+void Transport::close_idle(Nanos idle) { impl_->close_idle(idle); }
 void Transport::lost_addresses(const std::vector<std::string>& hosts) {
   impl_->dealers().lost_addresses(hosts);
 }

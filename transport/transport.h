@@ -138,7 +138,8 @@ class Transport final {
   // What is queued is lost. A link that is not there is fine.
   void close_link(LinkId link);
   // Closes the DEALERs that nothing was sent over for `idle` and that hold nothing back, and those
-  // of control beyond what is kept; their links stay.
+  // of control beyond what is kept; their links stay. Also closes incoming connections that have
+  // stalled, so call it every few seconds.
   void close_idle(Nanos idle);
   // The machine has these numeric addresses no longer: what was dialled from them is dialled anew.
   void lost_addresses(const std::vector<std::string>& hosts);

@@ -173,8 +173,7 @@ def announce_a_long_frame(chunk, _earlier):
 def stalled(site):
     """A false frame length makes the receiver wait for more bytes, while TCP reports no error."""
     pair = Pair(site, secure=True)
-    for place in MESSAGES:
-        alter_messages(pair, [place], announce_a_long_frame)
+    alter_messages(pair, MESSAGES, announce_a_long_frame)
     pair.check_outcomes(site)
 
 

@@ -48,8 +48,8 @@ struct ClientOptions {
   // The path or the text of a credential. Empty: $HEADRACE_CREDENTIAL, or else the credential that
   // `headrace pair` has stored, if there is one. See docs/operations/security.md.
   std::string credential{};
-  // A client with a credential accepts a node that listens in plain text only on loopback, or with
-  // one of these two options. $HEADRACE_MIGRATE=1 sets `migrate`.
+  // A client with a credential accepts a node that listens in plain text only on its own machine, or
+  // with one of these two options. $HEADRACE_MIGRATE=1 sets `migrate`.
   bool migrate = false;
   bool insecure = false;
 };

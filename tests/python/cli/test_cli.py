@@ -194,7 +194,7 @@ USAGE: List[Tuple[Sequence[str], str, str]] = [
     (("job", "show", "12"), "'12'", "headrace job show --help"),
     (("register", "add", "a"), "ACTION", "headrace register add --help"),
     (("register", "add", "a", "fly"), "'fly'", "headrace register add --help"),
-    (("register", "add", "a", "log", "x"), "'x'", "headrace register add --help"),
+    (("register", "add", "a", "log", "x"), "setting 1", "headrace register add --help"),
     (("register", "add", "a", "log", "k=1", "k=2"), "'k'", "headrace register add --help"),
     (("register", "remove", "x"), "'x'", "headrace register remove --help"),
     (("node", "--config", "/nowhere/file"), "/nowhere/file", "headrace node --help"),

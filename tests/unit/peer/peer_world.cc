@@ -203,7 +203,7 @@ Result<void> PeerWorld::restart(TestPeer& one) const {
   one.peer = std::make_unique<Peer>(config, one.events);
   one.reached.clear();
   one.reads.clear();  // they lead into the Peer that has ended
-  return one.peer->open(now_at(one), one.store.snapshot().value().get());
+  return one.peer->open(now_at(one), config.has_store ? one.store.snapshot().value().get() : nullptr);
 }
 
 void PeerWorld::hand_over(TestPeer& from, bool retire) {

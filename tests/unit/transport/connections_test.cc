@@ -37,7 +37,7 @@ struct Incoming {
   // As libzmq would send them.
   static void send_bytes(const Ends& ends, std::size_t count) {
     REQUIRE(tcp_send(ends.accepted, Bytes(count, 'x')));
-    REQUIRE(turn_all({}, [&] { return bytes_acknowledged(ends.accepted.get()) >= count; }));
+    REQUIRE(turn_all({}, [&] { return tcp_counts(ends.accepted.get()).acknowledged >= count; }));
   }
   std::size_t enforce_with_file_limit(rlim_t files) {
     rlimit before{};

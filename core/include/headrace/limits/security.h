@@ -9,9 +9,9 @@ namespace headrace::limits {
 inline constexpr std::size_t kCertificateBytes = 4'000;  // With its signature. It must fit into one item of the door.
 inline constexpr std::size_t kRevocations = 512;         // Of one authority. Every new credential carries all of them.
 inline constexpr std::size_t kAllowedUsers = 64;         // That a private node admits.
-inline constexpr std::size_t kCredentialFileBytes = std::size_t{1} << 20;  // The largest credential in UTF-16 has 150 KB.
-inline constexpr std::size_t kRevokedFileBytes = std::size_t{4} << 20;     // The full sets of 60 authorities.
-inline constexpr std::size_t kIssuedFileBytes = std::size_t{16} << 20;     // About 80,000 credentials without topics.
+inline constexpr std::size_t kCredentialFileBytes = 1 << 20;  // The largest credential in UTF-16 has 150 KB.
+inline constexpr std::size_t kRevokedFileBytes = 4 << 20;     // The full sets of 60 authorities.
+inline constexpr std::size_t kIssuedFileBytes = 16 << 20;     // About 80,000 credentials without topics.
 
 // Beyond each of these limits, a node closes the oldest or the least used connection.
 inline constexpr std::size_t kDoorVisits = 256;          // Or an eighth of the limit of open files, if that is less.
