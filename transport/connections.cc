@@ -15,12 +15,24 @@ namespace headrace::transport {
 namespace {
 
 // Before ZAP has answered, a ROUTER sends only ZMTP's greeting and, with CURVE, the WELCOME command.
-// The READY command that follows is longer than the slack.
+// The READY command that follows is longer than the slack. The ERROR command of a refusal is shorter,
+// so a refused connection still counts as a handshake.
 constexpr std::uint64_t kGreetingBytes = 64;
 constexpr std::uint64_t kWelcomeBytes = 170;
-constexpr std::uint64_t kSlackBytes = 8;
+constexpr std::uint64_t kSlackBytes = 16;
 // When the whole process is short of descriptors, only so many silent connections stay.
 constexpr std::size_t kSilentInShortage = 16;
+
+constexpr Millis kBetweenLooks{4'000};
+
+// Whether the bytes between two looks can be a part of one large frame. Such a frame comes steadily,
+// at 50 kbit/s or more, and in full segments.
+bool is_bulk_transfer(const TcpCounts& before, const TcpCounts& after) {
+  constexpr std::uint64_t kLeastBytes = std::uint64_t{32} << 10;
+  constexpr std::uint64_t kLeastSegmentBytes = 500;
+  const auto bytes = after.received - before.received;
+  return bytes >= kLeastBytes && bytes >= kLeastSegmentBytes * (after.segments - before.segments);
+}
 
 ino_t socket_behind(int fd) {
   struct stat status {};
@@ -37,7 +49,7 @@ void Connections::accepted(wire::Lane lane, int fd, std::uint16_t port, MonoTime
   if (!secure_) connection.dialler = dialler_of(fd);
   if (!secure_ && connection.dialler.kind == Dialler::Kind::kGone) shut(connection);
   const MutexLock lock(mutex_);
-  connection.used = ++uses_;
+  connection.number = connection.used = ++uses_;
   table(lane).insert_or_assign(fd, connection);
   newest_fd_ = static_cast<std::size_t>(fd);
 }
@@ -52,7 +64,8 @@ std::optional<NodeId> Connections::ended(wire::Lane lane, int fd) {
 
 bool Connections::is_answered(Connection& connection) const {
   const auto before_answer = kGreetingBytes + (secure_ ? kWelcomeBytes : 0) + kSlackBytes;
-  if (!connection.answered) connection.answered = bytes_acknowledged(connection.fd) > before_answer;
+  if (!connection.answered)
+    connection.answered = tcp_counts(connection.fd).acknowledged > before_answer;
   return connection.answered;
 }
 
@@ -94,6 +107,27 @@ std::size_t Connections::enforce_limits(MonoTime now) {
   return closed;
 }
 
+std::size_t Connections::close_stalled(MonoTime now) {
+  const MutexLock lock(mutex_);
+  if (!secure_ || now < looked_at_ + kBetweenLooks) return 0;
+  looked_at_ = now;
+  std::size_t closed = 0;
+  for (auto& lane : tables_) {
+    for (auto& [fd, connection] : lane) {
+      if (connection.closing || !is_answered(connection)) continue;
+      const auto last = connection.look;
+      const auto counts = tcp_counts(fd);
+      const bool no_frame = last.used == connection.used;
+      connection.look = {connection.used, counts,
+                         no_frame && (last.unfinished || counts.received > last.counts.received)};
+      if (!no_frame || !last.unfinished || is_bulk_transfer(last.counts, counts)) continue;
+      shut(connection);
+      ++closed;
+    }
+  }
+  return closed;
+}
+
 std::vector<std::pair<int, Dialler>> Connections::unanswered(wire::Lane lane) {
   const MutexLock lock(mutex_);
   std::vector<std::pair<int, Dialler>> waiting;
@@ -104,12 +138,23 @@ std::vector<std::pair<int, Dialler>> Connections::unanswered(wire::Lane lane) {
   return waiting;
 }
 
-bool Connections::heard(wire::Lane lane, int fd, const RoutingId& from,
+std::uint64_t Connections::ticket() {
+  const MutexLock lock(mutex_);
+  return uses_;
+}
+
+Connections::Connection* Connections::find(const Source& source) {
+  const auto found = table(source.lane).find(source.fd);
+  const bool same = found != table(source.lane).end() && found->second.number <= source.ticket;
+  return same ? &found->second : nullptr;
+}
+
+bool Connections::heard(const Source& source, const RoutingId& from,
                         const trust::Certificate* certificate) {
   const MutexLock lock(mutex_);
-  const auto found = table(lane).find(fd);
-  if (found == table(lane).end()) return false;
-  Connection& connection = found->second;
+  auto* const found = find(source);
+  if (found == nullptr) return false;
+  Connection& connection = *found;
   connection.used = ++uses_;
   connection.certificate = certificate;
   const bool first = !connection.from;
@@ -117,9 +162,9 @@ bool Connections::heard(wire::Lane lane, int fd, const RoutingId& from,
   return first;
 }
 
-void Connections::close(wire::Lane lane, int fd) {
+void Connections::close(const Source& source) {
   const MutexLock lock(mutex_);
-  if (const auto found = table(lane).find(fd); found != table(lane).end()) shut(found->second);
+  if (auto* const connection = find(source)) shut(*connection);
 }
 
 std::vector<RoutingId> Connections::close_keys(const std::vector<trust::Key>& keys) {

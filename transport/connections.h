@@ -23,6 +23,7 @@
 #include "transport/local_users.h"
 #include "transport/mutex.h"
 #include "transport/routing_id.h"
+#include "transport/tcp.h"
 
 namespace headrace::transport {
 
@@ -36,34 +37,57 @@ class Connections final {
   // Closes the connections beyond the limits, and returns their number.
   std::size_t enforce_limits(MonoTime now);
 
+  // CURVE does not protect the length of a frame. After an altered length, libzmq waits for bytes that
+  // never come and swallows the later frames. This closes the secure connections whose bytes have
+  // long given no frame, and returns their number. Call it every few seconds, on the thread that
+  // reads the frames.
+  std::size_t close_stalled(MonoTime now);
+
   // The descriptors of a plain lane that may still wait for ZAP's answer, with their diallers.
   std::vector<std::pair<int, Dialler>> unanswered(wire::Lane lane);
 
-  // A frame has come over `fd`. Returns whether it is the connection's first.
-  bool heard(wire::Lane lane, int fd, const RoutingId& from, const trust::Certificate* certificate);
-  void close(wire::Lane lane, int fd);
+  // The connection over which a frame came. A frame can be read after its connection has ended and
+  // another has taken the descriptor. So each ZAP answer carries the current ticket(), which is
+  // lower than the number of every later connection.
+  struct Source {
+    wire::Lane lane = wire::Lane::kControl;
+    int fd = -1;
+    std::uint64_t ticket = 0;
+  };
+  std::uint64_t ticket();
+  // A frame has come. Returns whether it is the connection's first.
+  bool heard(const Source& source, const RoutingId& from, const trust::Certificate* certificate);
+  void close(const Source& source);
   // Closes the connections of these keys, and returns the clients among them.
   std::vector<RoutingId> close_keys(const std::vector<trust::Key>& keys);
 
   std::size_t size();
 
  private:
+  struct Look {  // A connection as close_stalled() saw it last.
+    std::uint64_t used = 0;
+    TcpCounts counts{};
+    bool unfinished = false;  // Bytes had come, but no frame.
+  };
   struct Connection {
     int fd = -1;
     ino_t socket = 0;
     MonoTime accepted{};
     Dialler dialler{};
-    std::uint64_t used = 0;  // The value of uses_ at the accept or at the latest frame.
-    bool answered = false;   // By ZAP.
+    std::uint64_t number = 0;  // The value of uses_ at the accept.
+    std::uint64_t used = 0;    // The value of uses_ at the accept or at the latest frame.
+    bool answered = false;     // By ZAP.
     bool closing = false;
     std::optional<RoutingId> from{};  // Known from the first frame on.
     const trust::Certificate* certificate = nullptr;
+    Look look{};
   };
   using Table = std::unordered_map<int, Connection>;
 
   Table& table(wire::Lane lane) HEADRACE_REQUIRES(mutex_) {
     return tables_.at(static_cast<std::size_t>(lane));
   }
+  Connection* find(const Source& source) HEADRACE_REQUIRES(mutex_);
   bool is_answered(Connection& connection) const;
   static void shut(Connection& connection);
 
@@ -71,6 +95,7 @@ class Connections final {
   Mutex mutex_;
   std::array<Table, 2> tables_ HEADRACE_GUARDED_BY(mutex_);
   std::uint64_t uses_ HEADRACE_GUARDED_BY(mutex_) = 0;
+  MonoTime looked_at_ HEADRACE_GUARDED_BY(mutex_){};
   std::size_t newest_fd_ HEADRACE_GUARDED_BY(mutex_) = 0;
 };
 
