@@ -35,6 +35,8 @@ Result<void> RevocationExchange::revoke(const std::vector<Bytes>& revocations) {
   const Merged merged = merge(revocations);
   if (merged.grew) {
     for (const NodeId& member : other_members()) need_list_.insert(member);
+  } else {
+    node_.turn.act(RevocationsChanged{});  // An earlier attempt to save the set may have failed.
   }
   return merged.outcome;
 }

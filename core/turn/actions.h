@@ -139,7 +139,7 @@ struct ClientUnsubscribe {
 
 struct MembersChanged {};          // Peer::members() has changed
 struct ReadyNow {};                // Peer::ready() has become true
-struct RevocationsChanged {};      // PeerConfig::revocations has grown: cut the keys off, and save the set
+struct RevocationsChanged {};      // PeerConfig::revocations may have grown: cut the keys off, and save the set
 struct IncarnationNeeded {         // open anew above it: a peer knows a higher one of this node, unless `why` says otherwise
   Incarnation above = 0;
   std::string why =

@@ -253,6 +253,7 @@ class Loop final : private transport::TransportEvents {
   std::uint64_t starved_ = 0;  // dials without descriptors that were noted
   ClientIdentities identities_;
   std::size_t revocations_applied_ = parts_.setup.protection.security.revoked.size();
+  std::size_t revocations_saved_ = revocations_applied_;
   Runs runs_;
   Calls calls_;
   std::shared_ptr<schedule::Declared::Own> declared_ = std::make_shared<schedule::Declared::Own>();

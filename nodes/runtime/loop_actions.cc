@@ -130,19 +130,24 @@ void Loop::apply_revocations() {
   const auto& protection = parts_.setup.protection;
   if (!protection.revocations) return;
   const auto& revocations = *protection.revocations;
-  if (std::exchange(revocations_applied_, revocations.size()) == revocations.size()) return;
-  for (const auto& client : parts_.transport.revoke(revocations.keys()))
-    gone_clients_.emplace_back(client.raw());
-  const auto& own = protection.security.credential->certificate;
-  parts_.note(LogCode::warning("security.revoked"),
-              revocations.contains(own.key)
-                  ? "this node's credential " + shown(own.name) +
-                        " has been revoked; get a new one with `headrace pair`, and restart the node"
-                  : "a credential has been revoked, and this node now refuses it (" +
-                        std::to_string(revocations.size()) + " in all)");
-  if (const auto saved = save_revocations(revocations, parts_.setup.options.data); !saved) {
+  if (std::exchange(revocations_applied_, revocations.size()) != revocations.size()) {
+    for (const auto& client : parts_.transport.revoke(revocations.keys()))
+      gone_clients_.emplace_back(client.raw());
+    const auto& own = protection.security.credential->certificate;
+    parts_.note(LogCode::warning("security.revoked"),
+                revocations.contains(own.key)
+                    ? "this node's credential " + shown(own.name) +
+                          " has been revoked; get a new one with `headrace pair`, and restart the node"
+                    : "a credential has been revoked, and this node now refuses it (" +
+                          std::to_string(revocations.size()) + " in all)");
+  }
+  if (revocations_saved_ == revocations.size()) return;
+  if (const auto saved = save_revocations(revocations, parts_.setup.options.data)) {
+    revocations_saved_ = revocations.size();
+  } else {
     parts_.note(LogCode::warning("security.revocations_not_saved"),
-                saved.error().message + "; after a restart, this node must learn of the revocation again");
+                saved.error().message + "; a restart could make this node forget a revocation, so remove the "
+                                        "cause, and repeat `headrace revoke` with this node as --node");
   }
 }
 

@@ -70,7 +70,7 @@ std::string security_seen(const PeerWorld& w, const TestPeer& by, const TestPeer
 
 }  // namespace
 
-TEST_CASE("A revocation reaches all members at once, and a repeat has no effect") {
+TEST_CASE("A revocation reaches all members at once, and a repeat only saves again") {
   SecureWorld w;
   for (std::uint64_t number = 1; number <= 4; ++number) w.add_secure(number);
   w.meet();
@@ -80,7 +80,7 @@ TEST_CASE("A revocation reaches all members at once, and a repeat has no effect"
     CHECK(w.lists() == 3);
     for (const auto& node : w.peers) {
       CHECK(revoked_at(*node) == two);
-      CHECK(node->revocation_changes == 1);
+      CHECK(node->revocation_changes == (round == 1 && node == w.peers[2] ? 2U : 1U));
     }
   }
 }
