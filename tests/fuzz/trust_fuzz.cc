@@ -1,11 +1,11 @@
-// The parsers of the door, certificates, revocations, credentials and pairing. The first byte of the
-// input selects the parser. Accepted input must read back the same, and no error may quote the
+// The parsers of the door, certificates, revocations, credentials, the authority's files and pairing. The first byte of the input selects the parser. Accepted input must read back the same, and no error may quote the
 // secret key.
 //
 // A fuzzer cannot forge a signature, so this program also signs fuzzed contents with a fixed
 // authority. The signed seeds in corpus/trust depend on kAuthoritySeed and kSecret.
 #include <sodium.h>
 
+#include <algorithm>
 #include <array>
 #include <cstdint>
 #include <cstdlib>
@@ -17,6 +17,7 @@
 #include "core/trust/authority.h"
 #include "nodes/trust/credential_files.h"
 #include "nodes/trust/revocation_file.h"
+#include "tools/cli/authority_text.h"
 #include "tools/cli/pairing_code.h"
 #include "tools/cli/pairing_message.h"
 #include "transport/door_protocol.h"
@@ -206,6 +207,27 @@ void fuzz_revoked_file(BytesView contents) {
   HEADRACE_CHECK(again && again->all() == set->all());
 }
 
+void fuzz_authority_file(std::string_view text) {
+  if (const auto seed = cli::parse_authority(text))
+    HEADRACE_CHECK(cli::parse_authority(cli::authority_text(*seed)) == seed);
+}
+
+// A further line adds one entry to an intact file, and does not hide the damage in another file.
+void fuzz_issued_file(std::string_view text) {
+  const Key& signer = authority().public_key();
+  const Certificate added{.key = public_key_of(kSecret), .name = "added"};
+  const auto line = cli::issued_line(WallTime{}, authority().certify(added).value());
+  const auto before = cli::parse_issued(text, signer);
+  const auto after = cli::parse_issued(std::string(text) + '\n' + line, signer);
+  if (before) {
+    HEADRACE_CHECK(after && after->size() == before->size() + 1);
+    HEADRACE_CHECK(after->back().certificate == added);
+    return;
+  }
+  const auto lines = static_cast<std::size_t>(std::ranges::count(text, '\n')) + 1;
+  HEADRACE_CHECK(!after && after.error() == before.error() && before.error() <= lines);
+}
+
 void fuzz_pairing_code(std::string_view text) {
   const auto code = cli::PairingCode::parse(text);
   if (!code) return check_no_secret(code.error());
@@ -237,6 +259,8 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     case 'b': fuzz_credential(std::string(kCredentialPrefix) + to_base64(input)); break;
     case 'f': fuzz_credential_file(input); break;
     case 'v': fuzz_revoked_file(input); break;
+    case 'a': fuzz_authority_file(input); break;
+    case 'i': fuzz_issued_file(input); break;
     case 'p': fuzz_pairing_code(input); break;
     case 'm': fuzz_pairing_message(input); break;
     default: break;

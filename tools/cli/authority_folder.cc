@@ -2,7 +2,6 @@
 
 #include <fcntl.h>
 
-#include <algorithm>
 #include <iostream>
 #include <utility>
 
@@ -15,8 +14,6 @@
 
 namespace headrace::cli {
 namespace {
-
-constexpr std::string_view kAuthorityPrefix = "hra1_";
 
 Result<runtime::PrivateFile> lock_folder(const std::filesystem::path& folder) {
   auto lock = runtime::PrivateFile::open(folder, O_RDONLY | O_DIRECTORY);
@@ -32,35 +29,6 @@ Result<std::string> read_private_text(const std::filesystem::path& path, std::si
   const auto text = file->read(most);
   if (!text) return fail(text.error());
   return runtime::ascii_of(*text);
-}
-
-// The public key follows the seed, so that damage cannot pass for another authority.
-std::string authority_text(const trust::Key& seed) {
-  const trust::Authority authority(seed);
-  const auto both = Bytes(trust::bytes_of(seed)).append(trust::bytes_of(authority.public_key()));
-  return std::string(kAuthorityPrefix) + trust::to_base64(both) + '\n';
-}
-
-std::optional<trust::Key> parse_authority(std::string_view text) {
-  if (!text.starts_with(kAuthorityPrefix)) return std::nullopt;
-  const auto bytes = trust::from_base64(text.substr(kAuthorityPrefix.size()));
-  if (!bytes) return std::nullopt;
-  const BytesView both = *bytes;
-  const auto seed = trust::key_from(both.substr(0, sizeof(trust::Key)));
-  if (!seed) return std::nullopt;
-  const auto public_key = trust::key_from(both.substr(sizeof(trust::Key)));
-  return public_key == trust::Authority(*seed).public_key() ? seed : std::nullopt;
-}
-
-// A line holds the time, a space and the signed certificate.
-std::optional<IssuedCertificate> parse_issued(std::string_view text, const trust::Key& authority) {
-  const auto space = std::min(text.find(' '), text.size());
-  const auto time = parse_rfc3339(text.substr(0, space));
-  const auto bytes = trust::from_base64(text.substr(space));
-  if (!time || !bytes) return std::nullopt;
-  auto certificate = trust::open_certificate(*bytes, authority);
-  if (!certificate) return std::nullopt;
-  return IssuedCertificate{std::move(*certificate), *time};
 }
 
 // A second authority would split the cluster in two.
@@ -155,21 +123,15 @@ Result<void> AuthorityFolder::read_issued() {
   if (!text) return fail(text.error());
   issued_text_ = std::move(*text);
   if (!issued_text_.empty() && !issued_text_.ends_with('\n')) issued_text_ += '\n';
-  std::string_view rest = issued_text_;
-  for (std::size_t number = 1; !rest.empty(); ++number) {
-    const auto entry = rest.substr(0, rest.find('\n'));
-    rest.remove_prefix(entry.size() + 1);
-    if (entry.find_first_not_of(' ') == std::string_view::npos) continue;
-    auto parsed = parse_issued(entry, public_key());
-    if (!parsed) {
-      return fail(Code::kStore, "line " + std::to_string(number) + " of " +
-                                    printable(path.native()) +
-                                    " is damaged or from another authority; restore the file from "
-                                    "a backup, or delete the line, whose credential you then "
-                                    "cannot revoke");
-    }
-    issued_.push_back(std::move(*parsed));
+  auto issued = parse_issued(issued_text_, public_key());
+  if (!issued) {
+    return fail(Code::kStore, "line " + std::to_string(issued.error()) + " of " +
+                                  printable(path.native()) +
+                                  " is damaged or from another authority; restore the file from "
+                                  "a backup, or delete the line, whose credential you then "
+                                  "cannot revoke");
   }
+  issued_ = std::move(*issued);
   return {};
 }
 
@@ -208,8 +170,7 @@ Result<Bytes> AuthorityFolder::certify(const trust::Certificate& certificate) {
   if (!signed_certificate) return signed_certificate;
   const WallTime time = std::chrono::floor<std::chrono::seconds>(runtime::wall_now());
   const auto path = folder_ / "issued";
-  auto text =
-      issued_text_ + format_rfc3339(time) + ' ' + trust::to_base64(*signed_certificate) + '\n';
+  auto text = issued_text_ + issued_line(time, *signed_certificate);
   if (text.size() > limits::kIssuedFileBytes) {
     return fail(Code::kFull, printable(path.native()) + " has reached its limit of " +
                                  std::to_string(limits::kIssuedFileBytes) +

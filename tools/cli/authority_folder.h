@@ -8,15 +8,10 @@
 #include <vector>
 
 #include "core/trust/authority.h"
-#include "headrace/time.h"
 #include "nodes/trust/private_file.h"
+#include "tools/cli/authority_text.h"
 
 namespace headrace::cli {
-
-struct IssuedCertificate {
-  trust::Certificate certificate{};
-  WallTime time{};
-};
 
 class AuthorityFolder final {
  public:
