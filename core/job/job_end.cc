@@ -19,6 +19,7 @@ void JobOwner::on_done(Turn& turn, const NodeId& from, Incarnation, const wire::
     active->job->consumer = from;
     return accept(turn, end_dispatch(done.job_number, Next::kElsewhere), done);
   }
+  on_repeated_result(from);
   // Only the last one that was accepted gets its answer again.
   if (const auto job = unstored_.find(done.job_number)) return answer(from, done.token, job->answered == done.token, {});
   if (lookups_.waiting() >= limits::kPendingCalls) return;  // it comes again; so it does if the read fails

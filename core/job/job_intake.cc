@@ -18,6 +18,7 @@ namespace {
 constexpr Millis kFirstRepeat{500};
 constexpr unsigned kLastRepeat = 10;  // times the first
 constexpr std::size_t kControlResult = 4096;  // larger results travel on the data lane
+constexpr unsigned kRepeatsUntilBlocked = 4;  // 7.5 s, and more for a result of several megabytes
 // A large result that is repeated while it is under way pushes itself out of a slow link.
 constexpr std::size_t kSlowLink = 4 << 20;  // a second
 // Periods for which a stopped consumer that holds nothing still tells owners so. They may have forgotten it, and never
@@ -118,6 +119,7 @@ std::vector<QueueConsumer> JobIntake::loads() const {
 
 JobIntake::Owner& JobIntake::hear(const NodeId& from, Incarnation life) {
   Owner& owner = owners_[from];
+  ++owner.messages;
   if (owner.life < life) {
     if (owner.life != 0) on_incarnation(from, life);
     owner.life = life;
@@ -217,6 +219,7 @@ void JobIntake::answered(Turn& turn, const wire::Token& token) {
   }
   const bool large = completion.blob != 0;
   const NodeId owner = completion.job->from.node;
+  if (completion.lane() == wire::Lane::kData && owners_.contains(owner)) owners_.at(owner).data_blocked = false;
   completions_.erase(at);
   if (large) send_next_large(turn, owner);
 }
@@ -321,10 +324,13 @@ void JobIntake::complete(Turn& turn, RunId run, const Running& running, JobEnd e
   completions_.emplace(running.job->token, std::move(completion));
 }
 
+wire::Lane JobIntake::Completion::lane() const {
+  return blob != 0 || message.size() > kControlResult ? wire::Lane::kData : wire::Lane::kControl;
+}
+
 void JobIntake::send(Turn& turn, Completion& completion) {
   const auto& owner = completion.job->from.node;
-  const bool large = completion.blob != 0 || completion.message.size() > kControlResult;
-  const auto lane = large ? wire::Lane::kData : wire::Lane::kControl;
+  const auto lane = completion.lane();
   wire::cut_blob(completion.blob, completion.result, limits::kChunkBytes,
                  [&](Bytes piece) { turn.send(owner, lane, std::move(piece)); });
   turn.send(owner, lane, completion.message);
@@ -497,10 +503,28 @@ void JobIntake::repeat_completions(Turn& turn) {
     else next_repeat_ = std::min(next_repeat_, completion.repeat);
   }
   std::sort(due.begin(), due.end(), [](auto* a, auto* b) { return a->job->token < b->job->token; });
-  for (Completion* completion : due) send(turn, *completion);
+  for (Completion* completion : due) {
+    if (completion->lane() == wire::Lane::kData) check_data_lane(turn, *completion);
+    send(turn, *completion);
+  }
   for (const auto& [node, owner] : owners_) {
     if (owner.claims_due) next_repeat_ = std::min(next_repeat_, std::max(owner.claims_at, turn.mono));
   }
+}
+
+// An owner that is offline or paused sends nothing, so its data port is not blamed.
+void JobIntake::check_data_lane(Turn& turn, Completion& completion) {
+  const auto at = owners_.find(completion.job->from.node);
+  if (at == owners_.end()) return;
+  Owner& owner = at->second;
+  const bool spoke = std::exchange(completion.owner_messages, owner.messages) != owner.messages;
+  completion.ignored = spoke ? completion.ignored + 1 : 0;
+  if (completion.ignored < kRepeatsUntilBlocked || std::exchange(owner.data_blocked, true)) return;
+  const Contact contact = find_contact_ ? find_contact_(at->first) : Contact{at->first.hex()};
+  turn.note(LogCode::warning("job.result_undelivered"),
+            "node " + contact.name + " answers, but has not acknowledged the result of job " +
+                completion.job->id.hex() + ", which was sent to its data port at " + contact.data_endpoint +
+                "; open this port in the firewall, or check whether the network or that node's disk is overloaded");
 }
 
 void JobIntake::held_up() {

@@ -24,6 +24,7 @@
 #include "core/base/random.h"
 #include "core/flow/auto_marks.h"
 #include "core/flow/window_receiver.h"
+#include "core/job/contact.h"
 #include "core/job/messages.h"
 #include "core/job/prefetch.h"
 #include "core/job/supervision.h"
@@ -82,6 +83,8 @@ class JobIntake final {
   // `parallel`: of all consumers together; 0: no limit.
   explicit JobIntake(Incarnation self, unsigned parallel = 0, std::optional<Supervision> supervision = {})
       : self_(self), parallel_(parallel), supervision_(std::move(supervision)) {}
+
+  void find_contacts_by(FindContact find) { find_contact_ = std::move(find); }
 
   ConsumerNumber add_consumer(ConsumerConfig config);
   // Takes in nothing more and hands back what has not started; what runs goes on, and is answered for.
@@ -209,6 +212,10 @@ class JobIntake final {
     MonoTime repeat{};             // kNever: another large result is on its way to that owner
     Nanos pause{};                 // after the next time that it is sent
     bool overdue = false;          // its handler runs on
+    std::uint64_t owner_messages = 0;  // Owner::messages at the last repeat
+    unsigned ignored = 0;              // repeats before which the owner spoke, but did not acknowledge it
+
+    wire::Lane lane() const;
   };
   struct TokenHash {
     std::size_t operator()(const wire::Token& token) const {
@@ -219,6 +226,8 @@ class JobIntake final {
     Incarnation life = 0;
     bool claims_due = false;
     MonoTime claims_at{};
+    std::uint64_t messages = 0;  // received from this owner
+    bool data_blocked = false;   // logged, and no large result has been acknowledged since
   };
 
   Owner& hear(const NodeId& from, Incarnation life);
@@ -234,6 +243,7 @@ class JobIntake final {
   bool sends_large(const NodeId& to) const;
   void send_next_large(Turn& turn, const NodeId& to);
   void repeat_completions(Turn& turn);
+  void check_data_lane(Turn& turn, Completion& completion);
 
   // intake_start.cc
   using Meant = std::function<bool(const HeldJob&)>;
@@ -274,6 +284,7 @@ class JobIntake final {
   Incarnation self_;
   unsigned parallel_;
   std::optional<Supervision> supervision_;
+  FindContact find_contact_;
   std::optional<Overrun> overrun_;
   MonoTime next_supervision_ = kNever;
   ConsumerNumber last_number_ = 0;

@@ -353,6 +353,7 @@ class JobOwner final {
   Contact contact(const NodeId& node) const;
   void check_reachability(Turn& turn);
   void check_reachability(Turn& turn, Window& window);
+  void on_repeated_result(const NodeId& from);
   void lose_undelivered(Turn& turn, const Window& window);
   std::string why_unreached(const Window& window) const;
   std::string why_undelivered(std::uint64_t number) const;

@@ -61,6 +61,13 @@ void JobOwner::check_reachability(Turn& turn, Window& window) {
   }
 }
 
+// The owner no longer knows which window the job belonged to, but all windows share one lane.
+void JobOwner::on_repeated_result(const NodeId& from) {
+  for (auto& [key, window] : dispatcher_.all()) {
+    if (key.node == from) window.reach.on_repeated_result();
+  }
+}
+
 // The consumer's own messages still arrive and renew the lease, so these jobs would never lapse.
 void JobOwner::lose_undelivered(Turn& turn, const Window& window) {
   std::set<std::uint64_t> numbers;

@@ -15,6 +15,9 @@ constexpr Millis kAnswersWithin{500};
 // The slowest link that a large job is given time for: 64,000 bytes a second.
 constexpr std::size_t kSlowestBytesPerPeriod = 6'400;
 constexpr unsigned kMostDoublings = 10;
+constexpr unsigned kPeriodsUntilAcksLate = 20;
+// A consumer repeats an unacknowledged result at least every five seconds.
+constexpr unsigned kPeriodsBetweenRepeats = 60;
 
 std::string loopback_advice(const Contact& owner, const Contact& consumer) {
   if (owner.loopback == consumer.loopback) return {};
@@ -24,6 +27,11 @@ std::string loopback_advice(const Contact& owner, const Contact& consumer) {
 }
 
 }  // namespace
+
+void Reachability::on_repeated_result() {
+  repeating_ += since_repeat_.value_or(0);
+  since_repeat_ = 0;
+}
 
 Reachability::Step Reachability::on_period(WindowSender& sender, const Facts& facts) {
   if (sender.away()) return Step::kNone;
@@ -36,6 +44,10 @@ Reachability::Step Reachability::on_period(WindowSender& sender, const Facts& fa
     undelivered_ = 0;
   } else if (answers) {
     ++undelivered_;
+  }
+  if (since_repeat_ && (passed != passed_ || ++*since_repeat_ > kPeriodsBetweenRepeats)) {
+    since_repeat_.reset();
+    repeating_ = 0;
   }
   passed_ = passed;
   if (undelivered_ >= patience(facts.bytes)) blocked_ = true;
@@ -72,6 +84,7 @@ Reachability::Status Reachability::status() const {
   if (unanswered_ >= kPeriodsUntilUnreachable) return Status::kUnreachable;
   if (blocked_) return Status::kDataBlocked;
   if (unanswered_ >= kPeriodsUntilLate) return Status::kAnswerLate;
+  if (repeating_ >= kPeriodsUntilAcksLate) return Status::kAcksLate;
   return undelivered_ >= kPeriodsUntilLate ? Status::kJobsLate : Status::kGood;
 }
 
@@ -86,6 +99,11 @@ std::string explain(Reachability::Status status, const Contact& owner, const Con
     case Status::kGood: break;
     case Status::kJobsLate:
       return subject + " is waiting for jobs to arrive at " + at(consumer.data_endpoint);
+    case Status::kAcksLate:
+      return subject + " is waiting for its acknowledgements to arrive at " +
+             at(consumer.endpoint) +
+             "; open that node's ports in the firewall, or check whether the disk of " + subject +
+             " is stalled";
     case Status::kAnswerLate:
       return subject + " is waiting for an answer from " + at(consumer.endpoint) + advice;
     case Status::kDataBlocked:

@@ -2,7 +2,8 @@
 //
 // Membership cannot tell, because a node stays alive as long as any member reaches its control
 // port. A busy consumer still answers every query, so unanswered queries reveal a broken control
-// lane. A consumer that answers, but confirms no job, reveals a blocked data lane.
+// lane. A consumer that answers, but confirms no job, reveals a blocked data lane. A consumer that
+// waits for acknowledgements speaks unasked, so only its repeated results reveal a broken control lane.
 //
 // While the data lane is blocked, the window gets no jobs. The owner first writes off the jobs that
 // have not arrived, with a mark on the control lane. The consumer then hands those jobs back, and
@@ -15,6 +16,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 
 #include "core/flow/window_sender.h"
@@ -29,6 +31,7 @@ class Reachability final {
   enum class Status : std::uint8_t {
     kGood,
     kJobsLate,    // The consumer answers, but a job is slow to arrive.
+    kAcksLate,    // The consumer keeps repeating results that the owner has acknowledged.
     kAnswerLate,  // The consumer may be new, paused or unreachable.
     kDataBlocked,
     kUnreachable,
@@ -47,6 +50,7 @@ class Reachability final {
   };
 
   void on_heard() { unanswered_ = 0; }
+  void on_repeated_result();
   // Takes the probe from `sender` when a probe is due.
   Step on_period(WindowSender& sender, const Facts& facts);
 
@@ -61,6 +65,8 @@ class Reachability final {
   unsigned unanswered_ = 0;        // Periods in which the owner waited for an answer.
   std::uint64_t undelivered_ = 0;  // Periods in which the consumer answered and no item passed.
   unsigned writing_off_ = 0;       // Periods in which the consumer answered but missed the marks.
+  std::optional<std::uint64_t> since_repeat_{};  // Periods since the last repeated result.
+  std::uint64_t repeating_ = 0;  // Periods from the first repeated result to the last one.
   unsigned recoveries_ = 0;
   bool blocked_ = false;
   wire::ItemId passed_{};  // At the last period.

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "core/base/check.h"
+#include "core/context/contacts.h"
 #include "core/engine/store_engine.h"
 #include "core/store/meta.h"
 
@@ -10,7 +11,9 @@ namespace headrace {
 
 Peer::Peer(PeerConfig config, EventPort& events)
     : node_(std::move(config), events),
-      intake_(node_.config.incarnation, node_.config.parallel, node_.config.supervision) {}
+      intake_(node_.config.incarnation, node_.config.parallel, node_.config.supervision) {
+  intake_.find_contacts_by([this](const NodeId& node) { return contact_of(node_.membership, node); });
+}
 
 Peer::~Peer() = default;
 

@@ -15,6 +15,12 @@ std::ptrdiff_t logged_with(const TestPeer& node, std::string_view words) {
       node.notes, [&](const std::string& note) { return note.find(words) != std::string::npos; });
 }
 
+JobEnd end_with_large_result() {
+  JobEnd end{};
+  wire::Writer(end.result).bin(Bytes(5'000, 'x'));
+  return end;
+}
+
 // The worker is node-3. Node-2 reaches both other nodes, so membership suspects neither.
 struct FirewallWorld : JobWorld {
   explicit FirewallWorld(const std::string& host = "10.0.0.3", unsigned slots = 1)
@@ -230,6 +236,55 @@ TEST_CASE("A job that never arrives lapses although its consumer keeps renewing 
   CHECK(reachable.started.front().job->id == lost);
   CHECK(w.info(running).state == JobState::kActive);
   CHECK(w.info(running).consumer == w.hidden.id());
+}
+
+TEST_CASE("A control port that is blocked after the work has begun is named") {
+  FirewallWorld w;
+  const auto ids = w.add_jobs(6);
+  w.advance(1s);
+  w.block(w.owner, w.hidden, wire::Lane::kControl);
+  std::size_t finished = 0;
+  for (; finished < w.hidden.started.size(); ++finished) {
+    w.finish(w.hidden, finished);
+    w.advance(1s);
+  }
+  REQUIRE(finished < ids.size() - 1);
+  w.advance(20s);
+  CHECK_THAT(w.info(ids.back()).why,
+             Contains("is waiting for its acknowledgements to arrive at the consumer on node "
+                      "node-3 at tcp://10.0.0.3:7500"));
+
+  w.blocks = {};
+  REQUIRE(w.until([&] { return w.hidden.started.size() > finished; }));
+  w.advance(1s);
+  CHECK(w.info(ids.back()).why == "the consumers of work are busy");
+}
+
+TEST_CASE("A worker logs once that its large result does not reach the owner's data port") {
+  FirewallWorld w;
+  const auto id = w.add_jobs(1).at(0);
+  w.advance(1s);
+  w.block(w.hidden, w.owner, wire::Lane::kData);
+  w.finish(w.hidden, 0, end_with_large_result());
+  w.advance(5s);
+  CHECK(logged_with(w.hidden, "data port") == 0);
+  w.advance(55s);
+  CHECK(logged_with(w.hidden, "node node-1 answers, but has not acknowledged the result of job " +
+                                  id.hex()) == 1);
+
+  w.blocks = {};
+  w.advance(6s);
+  CHECK(w.info(id).state == JobState::kSucceeded);
+}
+
+TEST_CASE("A worker does not blame the data port of an owner that is offline") {
+  FirewallWorld w;
+  w.add_jobs(1);
+  w.advance(1s);
+  w.owner.cut = true;
+  w.finish(w.hidden, 0, end_with_large_result());
+  w.advance(60s);
+  CHECK(logged_with(w.hidden, "data port") == 0);
 }
 
 TEST_CASE("A node on loopback warns once if its cluster spans several machines") {
