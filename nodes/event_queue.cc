@@ -100,7 +100,6 @@ void EventQueue::close(Error why) {
 Result<std::optional<ReceivedEvent>> EventQueue::next(Millis timeout) {
   if (forks_ != transport::forks()) return of_parent_process();
   std::unique_lock lock(mutex_);
-  if (backpressure_ == Backpressure::kOnceRead) backpressure_ = Backpressure::kAlways;
   runtime::wait_until(changed_, lock, runtime::deadline_after(runtime::mono_now(), timeout),
                       [this] { return closed_ || !events_.empty(); });
   return take(lock);

@@ -34,11 +34,9 @@ class RegistrationFeeder final : public Feeder {
 
 // Makes the buffer, and leaves in `options` the limits of the registration in front of it.
 std::shared_ptr<EventQueue> make_buffer(OnOptions& options, EventAccess::Reader reader) {
-  using Backpressure = EventQueue::Backpressure;
   if (!options.durable.empty()) return std::make_shared<EventQueue>();
-  const bool by_thread = reader == EventAccess::Reader::kThread;
   const auto most = options.queue.value_or(0);
-  if (options.overflow != Overflow::kDropNewest || (by_thread && options.queue)) {
+  if (options.overflow != Overflow::kDropNewest || reader == EventAccess::Reader::kThread) {
     options.queue.reset();
     return std::make_shared<EventQueue>(std::exchange(options.overflow, Overflow::kDropNewest),
                                         most);
@@ -46,7 +44,7 @@ std::shared_ptr<EventQueue> make_buffer(OnOptions& options, EventAccess::Reader 
   // Each of the two gets half of the limit, and has room for at least one event.
   if (most > 0) options.queue = std::max<std::uint64_t>(most / 2, 1);
   return std::make_shared<EventQueue>(Overflow::kDropNewest, most - (most / 2),
-                                      by_thread ? Backpressure::kOnceRead : Backpressure::kAlways);
+                                      EventQueue::Backpressure::kAlways);
 }
 
 EventPlane::Callback filling(const std::shared_ptr<EventQueue>& buffer, const OnOptions& options) {

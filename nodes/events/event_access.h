@@ -15,7 +15,7 @@ struct EventAccess {
   // Who reads the buffer of a subscription.
   enum class Reader : std::uint8_t {
     kThread,   // Node::subscribe() without a callback.
-    kLoop,     // The same, but with the backpressure of a callback in all cases.
+    kLoop,     // The same, but with the backpressure of a callback.
     kHandler,  // As kLoop. The reader also finishes each ReceivedEvent::handling.
   };
 

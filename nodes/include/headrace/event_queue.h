@@ -2,8 +2,9 @@
 //
 // The buffer holds up to 16 MiB (limits::kClientEventBytes) and up to OnOptions::queue events.
 // OnOptions::overflow decides which events a full buffer drops. Dropped events are counted. An
-// empty buffer accepts one event of any size. With backpressure, a full buffer pauses the
-// registration that fills it instead, so that publishers wait as they do for a slow callback.
+// empty buffer accepts one event of any size. Publishers never wait for the buffer of a
+// Subscription that Node or Client has made. Only Python's asyncio subscriptions use backpressure,
+// with which a full buffer pauses the registration that fills it.
 #pragma once
 
 #include <atomic>
@@ -55,7 +56,7 @@ using ClientEvent = ReceivedEvent;
 
 class EventQueue final {
  public:
-  enum class Backpressure : std::uint8_t { kNone, kOnceRead, kAlways };
+  enum class Backpressure : std::uint8_t { kNone, kAlways };
 
   // `most` is the most events that may wait. 0: only the byte limit applies.
   explicit EventQueue(Overflow overflow = Overflow::kDropNewest, std::uint64_t most = 0,
@@ -121,7 +122,7 @@ class EventQueue final {
   std::shared_ptr<runtime::Feeder> feeder_;
   std::function<void()> ready_;
   // The event plane uses these under its own lock, where it must not take `mutex_`.
-  std::atomic<Backpressure> backpressure_;
+  const Backpressure backpressure_;
   std::atomic<bool> must_pause_{false};
   std::atomic<std::uint64_t> taken_{0};
   std::atomic<std::uint64_t> feeder_drops_{0};

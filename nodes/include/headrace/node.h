@@ -208,9 +208,7 @@ class Node {
 
   // Subscribes without a callback: you read the events with Subscription::next(). The buffer holds
   // up to 16 MiB (limits::kClientEventBytes) and up to OnOptions::queue events. OnOptions::overflow
-  // decides which events a full buffer drops. If you set neither option, a full buffer slows
-  // publishers down as a callback does, from your first call of next() on. OnOptions::durable is
-  // not allowed.
+  // decides which events a full buffer drops. OnOptions::durable is not allowed.
   Result<Subscription> subscribe(std::string topic, OnOptions options = {});
 
   // Offers a filter function that registrations on any node can name in OnOptions::evaluator.
