@@ -103,6 +103,12 @@ class JobIntake final {
     return running_.empty() && std::ranges::all_of(completions_, [&](const auto& one) { return gone.contains(one.second.job->from.node); });
   }
   bool told() const { return completions_.empty(); }  // every completion is answered
+  // Whether a consumer that takes jobs has several topics or patterns.
+  bool has_topic_list() const {
+    return std::ranges::any_of(consumers_, [](const auto& one) {
+      return !one.second.stopped && one.second.config.topics.patterns().size() > 1;
+    });
+  }
   std::size_t running() const { return running_.size(); }
   // Set only on a supervised node, which then starts no further job.
   const std::optional<Overrun>& overrun() const { return overrun_; }

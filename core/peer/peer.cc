@@ -173,10 +173,12 @@ TurnOutput Peer::end_turn(const Now& now) {
   at(now);
   resume();
   follow_listening();
-  if (now.mono >= node_.advert_at) publish_advert();
+  const bool advert_due = now.mono >= node_.advert_at;
+  if (advert_due) publish_advert();
   follow_membership();
   revocations_.end_turn();
   router_.end_turn(node_.members_changed || was_ready_ != node_.membership.ready());
+  if ((advert_due || node_.members_changed) && intake_.has_topic_list()) topic_list_warning_.ask_new_owners();
   declarations_.end_turn(!node_.closing && !(engine_ && store()->retired));
   intake_.end_turn(turn_);
   if (engine_) engine_->end_turn(gate_.is_open());

@@ -25,6 +25,7 @@
 #include "core/peer/ping_figures.h"
 #include "core/peer/revocation_exchange.h"
 #include "core/peer/schedule_declarations.h"
+#include "core/peer/topic_list_warning.h"
 #include "core/router/call_router.h"
 
 namespace headrace {
@@ -162,6 +163,7 @@ class Peer final : private NodePort {
   ScheduleDeclarations declarations_{node_, router_};
   RevocationExchange revocations_{node_};
   MemberSecurity member_security_{node_};
+  TopicListWarning topic_list_warning_{node_, router_};
   CommitGate gate_;
 
   AfterQueue<Continuation> later_;

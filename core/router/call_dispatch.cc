@@ -158,16 +158,21 @@ void CallRouter::pass_on(Ticket ticket, call::HandOver&, const NodeId&) {
   close_call(ticket, call::to_bytes(Headway{}));  // There is nothing to hand over.
 }
 
+void CallRouter::greet(const NodeId& member, std::function<void(const Greeting&)> then) {
+  const Ticket hello = desk_.open({}, turn_.mono + kHelloWait);
+  desk_.at(hello).then = [then = std::move(then)](const Answer& answer) {
+    then(std::get<Greeting>(answer));
+  };
+  forward(hello, call::Hello{}, member);
+}
+
 // A node of an earlier release would ignore the call. Every release answers a Hello, so a Hello goes
 // along, and its answer ends the call if no other answer will come.
 template <>
 void CallRouter::pass_on(Ticket ticket, call::ReadMetrics& call, const NodeId& to) {
-  const Ticket hello = desk_.open({}, turn_.mono + kHelloWait);
-  desk_.at(hello).then = [this, ticket](const Answer& answer) {
-    const auto& greeting = std::get<Greeting>(answer);
+  greet(to, [this, ticket](const Greeting& greeting) {
     if (!greeting.has_metrics) close_call(ticket, fail(call::has_no_metrics(greeting.name)));
-  };
-  forward(hello, call::Hello{}, to);
+  });
   forward(ticket, call, to);
 }
 

@@ -36,6 +36,8 @@ class CallRouter final {
   void ask(CallNumber number, call::Any call, MonoTime deadline);
   // A call that the node makes for its own sake. `then` is not called if the call fails.
   void ask_own(call::Any call, std::function<void(const Answer&)> then);
+  // Asks a member what it supports. `then` is not called if the member does not answer.
+  void greet(const NodeId& member, std::function<void(const Greeting&)> then);
   // These two take a call, an answer or a piece of a payload. They return false if `kind` is none
   // of those, and fail `in` if the message is malformed.
   bool receive_from_node(const NodeId& from, Incarnation life, wire::Kind kind, wire::Reader& in);
