@@ -44,7 +44,7 @@ struct PeerConfig {
   bool daemon = false;    // somebody answers ServeCall
   job::OwnerOptions jobs{};
   unsigned cores = 1;
-  unsigned parallel = 0;           // of all its consumers together; 0: no limit
+  unsigned parallel = 0;  // of all its consumers together; 0: no limit
   std::optional<job::Supervision> supervision{};
   std::uint64_t disk_bytes = 0;    // of the file system under its store; 0: not known
   Bytes place{};                   // of the store: at another than before it may be a copy

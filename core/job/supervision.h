@@ -4,6 +4,7 @@
 // See intake_supervision.cc.
 #pragma once
 
+#include <functional>
 #include <set>
 #include <string>
 

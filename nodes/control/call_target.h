@@ -45,7 +45,8 @@ class CallTarget {
   // These three implement Jobs::add_async(), JobHandle::wait() and JobHandle::wait_async().
   virtual Result<void> add_async(NewJob job, Then<JobHandle> done) = 0;
   virtual Result<JobInfo> wait(const JobId& id, std::optional<Millis> timeout) = 0;
-  virtual Result<void> wait_async(const JobId& id, Then<JobInfo> done, std::stop_token given_up) = 0;
+  virtual Result<void> wait_async(const JobId& id, Then<JobInfo> done,
+                                  std::stop_token given_up) = 0;
 
   // Returns exactly one reply, unless `all` is set.
   virtual Result<std::vector<Reply>> request(const OutgoingEvent& event, bool all) = 0;

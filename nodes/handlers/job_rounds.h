@@ -4,7 +4,7 @@
 
 #include <optional>
 
-#include "core/turn/actions.h"
+#include "core/call/answers.h"
 #include "headrace/error.h"
 #include "headrace/job.h"
 #include "headrace/time.h"

@@ -86,6 +86,15 @@ TEST_CASE("Messages of membership have the bytes of the specification") {
   check_member("advert_edits", AdvertEdits{kTwo, 2000, 6, 0x0123456789abcdef, {{5, steps}}});
 }
 
+TEST_CASE("An advert has one entry for each pattern of a consumer") {
+  job::JobIntake intake(1000);
+  const job::TopicSet topics({*TopicPattern::parse("b"), *TopicPattern::parse("a.*")});
+  intake.add_consumer({topics, 2, {}});
+  const auto& bytes = golden("advert_topic_list_body");
+  CHECK(to_hex(encode_advert({intake.adverts(), {}})) == to_hex(bytes));
+  CHECK(decode_advert(bytes).value().consumers.size() == 2);
+}
+
 TEST_CASE("An advert has the bytes of the specification") {
   Bytes registrations;
   Writer out(registrations);

@@ -1,0 +1,207 @@
+// Hard time limits on a supervised node: when its process is killed, and what the owner counts.
+#include <optional>
+
+#include "core/flow/period.h"
+#include "core/flow/window_sender.h"
+#include "core/job/job_intake.h"
+#include "tests/unit/job/owner_world.h"
+
+namespace headrace::job {
+namespace {
+
+using namespace std::chrono_literals;
+
+// An intake with two slots, and an owner that acknowledges every outcome.
+class SupervisedIntake {
+ public:
+  explicit SupervisedIntake(std::optional<Supervision> rules) : intake_(7, 0, std::move(rules)) {
+    number_ = intake_.add_consumer({*TopicPattern::parse("*"), 2, Marks{4, 2}});
+    sender_.set_want(100);
+    settle();
+  }
+
+  void dispatch(const Terms& terms) {
+    const Bytes bytes = call::to_bytes(terms);
+    wire::JobItem item;
+    item.window = {number_, "default"};
+    item.head = sender_.take_item(++last_);
+    item.token = {kLife, last_};
+    item.job_number = last_;
+    item.topic = "work";
+    item.added = now_.wall;
+    item.terms = bytes;
+    intake_.on_item(now_, owner_, kLife, item, {});
+    settle();
+  }
+
+  void end(std::size_t run) {
+    intake_.ended(now_, log_.started.at(run).first, {}, 1s);
+    settle();
+  }
+
+  void advance(Nanos time) {
+    for (const auto until = now_.mono + time; now_.mono < until;) {
+      now_.mono += kWindowPeriod;
+      now_.wall += kWindowPeriod;
+      if (intake_.next_timer() <= now_.mono) intake_.tick(now_);
+      sender_.on_period();
+      settle();
+    }
+  }
+
+  std::size_t started() const { return log_.started.size(); }
+  bool has_overrun() const { return intake_.overrun().has_value(); }
+  bool is_killed() const { return has_overrun() && intake_.overrun()->kill_now; }
+
+  bool answers_reports = true;
+  std::map<std::uint64_t, Report> reports;  // The latest of each job, by its number.
+  std::size_t outcomes = 0;
+
+ private:
+  static constexpr Incarnation kLife = 500;
+
+  void settle() {
+    for (int round = 0; round < 10; ++round) {
+      intake_.end_turn(now_);
+      const wire::WindowId window{number_, "default"};
+      const auto outgoing = sender_.collect();
+      if (outgoing.announce) intake_.on_announce(now_, owner_, kLife, window, *outgoing.announce);
+      if (outgoing.mark) intake_.on_mark(now_, owner_, kLife, window, *outgoing.mark);
+      log_.take(now_);
+      for (const auto& sent : std::exchange(log_.sent, {})) receive(sent.message);
+    }
+  }
+
+  void receive(BytesView message) {
+    wire::Reader in(message);
+    in.array(64);
+    const auto kind = static_cast<wire::Kind>(in.u64());
+    if (kind == wire::Kind::kWindowState) {
+      wire::WindowId window;
+      wire::WindowState state;
+      decode(in, window);
+      decode(in, state);
+      std::vector<std::uint64_t> handed_back;
+      sender_.on_state(state, handed_back);
+    } else if (kind == wire::Kind::kJobReport) {
+      Report report;
+      REQUIRE(read_message(in, report));
+      reports[report.number] = report;
+      const Order order{.number = report.number, .token = report.token, .sent = report.sent};
+      if (answers_reports) intake_.on_order(now_, owner_, kLife, order);
+    } else if (kind == wire::Kind::kJobDone) {
+      wire::JobDone done;
+      REQUIRE(decode(in, done));
+      ++outcomes;
+      wire::JobDoneAck ack;
+      ack.life = kLife;
+      ack.accepted.push_back(done.token.number);
+      intake_.on_done_ack(now_, owner_, kLife, ack);
+      sender_.end_flight({sender_.session(), done.token.number});
+    }
+  }
+
+  const NodeId owner_ = node_id(1);
+  Turn now_{{MonoTime{1h}, WallTime{24h * 365 * 50}}};
+  JobIntake intake_;
+  WindowSender sender_{kLife};
+  ConsumerNumber number_ = 0;
+  std::uint64_t last_ = 0;
+  TurnLog log_;
+};
+
+// Reports that the consumer's process will be killed, and then replaces that process.
+void kill_consumer(OwnerWorld& w, TestConsumer& consumer, std::uint64_t exceeded_limit) {
+  const wire::JobItem& item = consumer.job().item;
+  w.owner->on_report(w.now, consumer.node,
+                     {.number = item.job_number,
+                      .token = item.token,
+                      .will_be_killed = true,
+                      .exceeded_limit = exceeded_limit});
+  w.settle();
+  consumer.deaf = true;
+  w.owner->on_restarted(w.now, consumer.node, consumer.life + 1);
+  w.settle();
+}
+
+}  // namespace
+
+TEST_CASE("A node without supervision fails a late job and goes on") {
+  SupervisedIntake node(std::nullopt);
+  node.dispatch({.time_limit = 1s});
+  node.advance(5s);
+  CHECK(node.outcomes == 1);
+  CHECK_FALSE(node.has_overrun());
+}
+
+TEST_CASE("A supervised node starts no job after a time limit, and lets its other jobs finish") {
+  SupervisedIntake node(Supervision{.drain = 20s});
+  node.dispatch({.time_limit = 1s});
+  node.dispatch({});
+  node.advance(3s);
+  REQUIRE(node.has_overrun());
+  CHECK(node.outcomes == 1);
+  CHECK(node.reports.at(2).will_be_killed);
+  CHECK(node.reports.at(2).exceeded_limit == 0);
+  CHECK_FALSE(node.is_killed());
+
+  node.dispatch({});
+  node.end(1);
+  node.advance(1s);
+  CHECK(node.started() == 2);
+  CHECK(node.is_killed());
+}
+
+TEST_CASE("A supervised node is killed at the end of the drain, although a job still runs") {
+  SupervisedIntake node(Supervision{.drain = 5s});
+  node.dispatch({.time_limit = 1s});
+  node.dispatch({});
+  node.advance(5s);
+  CHECK_FALSE(node.is_killed());
+  node.advance(2s);
+  CHECK(node.is_killed());
+}
+
+TEST_CASE("A late ordered job keeps its place until the kill, which waits briefly for the owner") {
+  SupervisedIntake node(Supervision{.drain = 0s});
+  node.answers_reports = false;
+  node.dispatch({.in_order = true, .time_limit = 1s});
+  node.advance(2s);
+  CHECK(node.reports.at(1).exceeded_limit == 1000);
+  CHECK_FALSE(node.is_killed());
+  node.advance(2s);
+  CHECK(node.is_killed());
+  CHECK(node.outcomes == 0);
+}
+
+TEST_CASE("A cancelled coroutine has three seconds to end before its process is killed") {
+  SupervisedIntake node(Supervision{.drain = 0s, .cancellable = {"work"}});
+  node.dispatch({.time_limit = 1s});
+  node.advance(3s);
+  CHECK_FALSE(node.has_overrun());
+  const bool ends = GENERATE(true, false);
+  if (ends) node.end(0);
+  node.advance(2s);
+  CHECK(node.is_killed() == !ends);
+}
+
+TEST_CASE("The kill of a process does not count against the jobs that ran beside the late job") {
+  OwnerWorld w;
+  auto& consumer = w.consumer(2);
+  const auto id = w.add(spec());
+  kill_consumer(w, consumer, 0);
+  CHECK(w.state(id) == JobState::kQueued);
+  CHECK(w.info(id)->deliveries == 0);
+  CHECK(w.info(id)->error.empty());
+}
+
+TEST_CASE("The kill of a process fails the attempt of the late job") {
+  OwnerWorld w;
+  auto& consumer = w.consumer(2);
+  const auto id = w.add(spec());
+  kill_consumer(w, consumer, 1000);
+  CHECK(w.state(id) != JobState::kActive);
+  CHECK(w.info(id)->error == time_limit_error(1s));
+}
+
+}  // namespace headrace::job
