@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstdlib>
+#include <optional>
 #include <string>
 #include <utility>
 
@@ -12,6 +13,7 @@
 #include "bindings/python/node.h"
 #include "bindings/python/schedules.h"
 #include "bindings/python/settings.h"
+#include "nodes/client/default_node.h"
 #include "transport/endpoint.h"
 
 namespace headrace::python {
@@ -30,12 +32,13 @@ Result<std::string> checked_endpoint(const std::string& text) {
   return endpoint->text();
 }
 
-std::string to_endpoint(const py::object& node) {
+// Returns nothing if neither the argument nor the environment names a node.
+std::optional<std::string> named_endpoint(const py::object& node) {
   std::string text = text_or_empty(node, "node");
   const bool given = !text.empty();
   // NOLINTNEXTLINE(concurrency-mt-unsafe): Python changes the environment only under the GIL.
   if (const char* named = std::getenv("HEADRACE_NODE"); !given && named != nullptr) text = named;
-  if (text.empty()) return std::string(kDefaultEndpoint);
+  if (text.empty()) return std::nullopt;
   auto endpoint = checked_endpoint(text);
   if (!endpoint) raise_invalid((given ? "node: " : "$HEADRACE_NODE: ") + endpoint.error().message);
   return std::move(*endpoint);
@@ -44,12 +47,14 @@ std::string to_endpoint(const py::object& node) {
 std::shared_ptr<OpenClient> open_client(const py::object& node, const py::object& cluster,
                                         const py::object& credential, bool migrate, bool insecure,
                                         const py::object& timeout) {
-  return std::make_shared<OpenClient>(ClientOptions{.endpoint = to_endpoint(node),
-                                                    .cluster = text_or_empty(cluster, "cluster"),
-                                                    .timeout = to_millis(timeout, "timeout"),
-                                                    .credential = to_credential(credential),
-                                                    .migrate = migrate,
-                                                    .insecure = insecure});
+  const auto named = named_endpoint(node);
+  ClientOptions options{.endpoint = named.value_or(std::string(kDefaultEndpoint)),
+                        .cluster = text_or_empty(cluster, "cluster"),
+                        .timeout = to_millis(timeout, "timeout"),
+                        .credential = to_credential(credential),
+                        .migrate = migrate,
+                        .insecure = insecure};
+  return std::make_shared<OpenClient>(std::move(options), !named);
 }
 
 py::dict keywords_to_join(const py::object& node, const py::kwargs& given) {
@@ -65,7 +70,10 @@ py::dict keywords_to_join(const py::object& node, const py::kwargs& given) {
   options.insecure = is_set("insecure");
   options.migrate = is_set("migrate");
   options.is_private = is_set("private");
-  const auto endpoint = to_endpoint(node);
+  const auto named = named_endpoint(node);
+  const auto endpoint = named.value_or(std::string(kDefaultEndpoint));
+  if (!named)
+    client::warn_of_another_users_node(take(transport::Endpoint::parse(endpoint)), "--node");
   const auto joining = waiting([&] { return options_to_join(endpoint, options); });
 
   py::dict keywords = given.attr("copy")();

@@ -39,7 +39,7 @@ std::shared_ptr<Client> OpenClient::get() {
   if (exiting()) raise({Code::kClosed, "the client is closed, because the interpreter is exiting"});
   forget_parents_client();
   if (client_) return client_;
-  client_ = std::make_shared<Client>(take(client::connect_on_demand(options_)));
+  client_ = std::make_shared<Client>(take(client::connect_on_demand(options_, is_default_)));
   forks_ = forks();
   std::erase_if(used_clients(), [](const auto& one) { return one.expired(); });
   used_clients().push_back(weak_from_this());

@@ -17,7 +17,9 @@ class OpenClient final : public Host, public std::enable_shared_from_this<OpenCl
  public:
   static constexpr Millis kDrain{5'000};
 
-  explicit OpenClient(ClientOptions options) : options_(std::move(options)) {}
+  // `is_default` says that the program has named no node.
+  OpenClient(ClientOptions options, bool is_default)
+      : options_(std::move(options)), is_default_(is_default) {}
   ~OpenClient() override;
 
   // Does not wait for the node. Raises Closed after close(), or the error of a credential.
@@ -36,6 +38,7 @@ class OpenClient final : public Host, public std::enable_shared_from_this<OpenCl
   void forget_parents_client();
 
   const ClientOptions options_;
+  const bool is_default_;
   std::shared_ptr<Client> client_;
   unsigned forks_ = 0;  // As it was when client_ was created.
   bool closed_ = false;

@@ -21,7 +21,8 @@ namespace {
 using client::answered_by;
 using client::malformed_answer;
 
-Result<std::shared_ptr<client::Connection>> open_connection(const ClientOptions& options, bool on_demand) {
+Result<std::shared_ptr<client::Connection>> open_connection(const ClientOptions& options, bool on_demand,
+                                                            bool is_default = false) {
   const auto endpoint = transport::Endpoint::parse(options.endpoint);
   if (!endpoint) return fail(endpoint.error());
   if (auto good = check_dialable(*endpoint); !good) return fail(good.error());
@@ -29,8 +30,9 @@ Result<std::shared_ptr<client::Connection>> open_connection(const ClientOptions&
   if (!protection) return fail(protection.error());
   for (const auto& warning : protection->warnings)  // A client has no log.
     std::fputs(("headrace: warning: " + warning.text + '\n').c_str(), stderr);
-  return client::Connection::open({*endpoint, options.cluster, time_to_answer(options.timeout), on_demand},
-                                  std::move(protection->security));
+  return client::Connection::open(
+      {*endpoint, options.cluster, time_to_answer(options.timeout), on_demand, is_default},
+      std::move(protection->security));
 }
 
 }  // namespace
@@ -57,8 +59,8 @@ Result<Client> Client::connect(ClientOptions options) {
   return Client(std::move(*connection));
 }
 
-Result<Client> client::connect_on_demand(const ClientOptions& options) {
-  auto connection = open_connection(options, true);
+Result<Client> client::connect_on_demand(const ClientOptions& options, bool is_default) {
+  auto connection = open_connection(options, true, is_default);
   if (!connection) return fail(connection.error());
   return Client(std::move(*connection));
 }

@@ -47,6 +47,7 @@ struct Dialing {
   // open() does not wait for the node. Instead, a call that finds the client offline makes it dial,
   // and fails as soon as the dial does. Otherwise such a call waits for the node until its deadline.
   bool on_demand = false;
+  bool is_default = false;  // The program has named no node. See default_node.h.
 };
 
 class Connection final : public CallTarget, public std::enable_shared_from_this<Connection> {

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "nodes/client/connection.h"
+#include "nodes/client/default_node.h"
 #include "nodes/threads/interrupt.h"
 #include "transport/thread.h"
 
@@ -57,7 +58,8 @@ Result<void> Connection::greet() {
     if (now >= deadline || runtime::interrupted()) return fail(nobody_there());
     if (now - hello_at_ >= kRepeat) say_hello(now);
     flush();
-    auto frame = channel_.recv(runtime::kInterruptLook);
+    const auto left = std::chrono::ceil<Millis>(deadline - now);
+    auto frame = channel_.recv(std::min(left, runtime::kInterruptLook));
     if (!frame) return fail(nobody_there());
     if (*frame) take(**frame);
   }
@@ -88,6 +90,7 @@ void Connection::dial_on_demand() {
     channel_.wake();  // A call that came during this dial gets a dial of its own.
     return end_unsent(there.error(), calls_before);
   }
+  if (dialing_.is_default) warn_of_another_users_node(dialing_.node, "node=");
   hello_deadline_ = end_of(dialing_.timeout);
   const std::lock_guard lock(mutex_);
   say_hello(dialled_at_);

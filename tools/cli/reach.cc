@@ -1,25 +1,14 @@
 #include "tools/cli/reach.h"
 
-#include <unistd.h>
-
-#include <iostream>
-
-#include "nodes/trust/user_names.h"
+#include "nodes/client/default_node.h"
 #include "tools/cli/security_options.h"
-#include "transport/local_users.h"
 
 namespace headrace::cli {
 
 std::string node_to_reach(const Options& options) {
-  // Lower IDs belong to root and to services, whose daemons are meant for the whole machine.
-  constexpr uid_t kFirstOrdinaryUser = 1000;
   auto endpoint = options.text("node");
-  if (options.names_node()) return endpoint;
-  const auto owner = transport::listener_at(transport::Endpoint::parse(endpoint).value());
-  if (owner && *owner >= kFirstOrdinaryUser && *owner != ::geteuid()) {
-    std::cerr << "headrace: warning: the node at " + endpoint + " belongs to user " +
-                     runtime::name_of_user(*owner) +
-                     "; name the node that you mean with --node or $HEADRACE_NODE\n";
+  if (!options.names_node()) {
+    client::warn_of_another_users_node(transport::Endpoint::parse(endpoint).value(), "--node");
   }
   return endpoint;
 }

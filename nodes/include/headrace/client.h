@@ -41,7 +41,7 @@ struct ClientOptions;
 // These declarations are internal. The Python binding uses the functions.
 namespace client {
 class Connection;
-Result<Client> connect_on_demand(const ClientOptions& options);
+Result<Client> connect_on_demand(const ClientOptions& options, bool is_default);
 const std::shared_ptr<Connection>& connection_of(const Client& client);
 Subscription to_shared(ClientSubscription subscription);
 }  // namespace client
@@ -202,7 +202,7 @@ class Client {
                                              Millis timeout = Millis{5000});
 
  private:
-  friend Result<Client> client::connect_on_demand(const ClientOptions& options);
+  friend Result<Client> client::connect_on_demand(const ClientOptions& options, bool is_default);
   friend const std::shared_ptr<client::Connection>& client::connection_of(const Client& client);
   explicit Client(std::shared_ptr<client::Connection> connection);
   Result<ClientSubscription> hear(Result<Wanted> wanted, const OnOptions& options,
