@@ -7,7 +7,7 @@ list(FILTER command_sources INCLUDE REGEX "/bench_[a-z]+\\.cc$")
 list(REMOVE_ITEM sources ${command_sources})
 
 # The programs of `--python` are part of the binary, as C++ strings.
-foreach(name events_python jobs_python)
+foreach(name events_python jobs_python tasks_python)
   file(READ ${name}.py program)
   file(CONFIGURE OUTPUT generated/tools/bench/${name}_program.h @ONLY CONTENT
        "namespace @name@ {\ninline constexpr const char* kProgram = R\"python(@program@)python\";\n}\n")

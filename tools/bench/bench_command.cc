@@ -23,6 +23,7 @@
 #include "tools/bench/schedules.h"
 #include "tools/bench/security.h"
 #include "tools/bench/stall.h"
+#include "tools/bench/tasks_python.h"
 #include "tools/bench/travel.h"
 #include "tools/bench/turns.h"
 #include "tools/cli/options.h"
@@ -267,6 +268,24 @@ int run_jobs(const cli::Arguments& arguments) {
   return finish(options, reader, checked(PythonJobsOptions{given, options.text("python")}), measure_python_jobs);
 }
 
+int run_tasks(const cli::Arguments& arguments) {
+  Options options("bench tasks", "[OPTION...]",
+                  "Measure how fast Python tasks are enqueued, and how fast a worker runs them.");
+  TasksOptions given;
+  add_number(options, "count", given.count, "Jobs in the queue when a worker starts.");
+  add_number(options, "processes", given.processes, "Processes that run jobs.");
+  options.add()("python", cli::text_value("PROGRAM"),
+                "The interpreter. Default: that of build/venv, or else python3.");
+  add_directory(options);
+  if (const auto code = options.parse(arguments)) return *code;
+  Reader reader(options);
+  reader.number("count", given.count);
+  reader.number("processes", given.processes);
+  given.interpreter = options.text_or_empty("python");
+  given.directory = options.text("dir");
+  return finish(options, reader, checked(given), measure_tasks);
+}
+
 int run_backlog(const cli::Arguments& arguments) {
   Options options("bench backlog", "[OPTION...]",
                   "How soon a store with many waiting jobs is open, and how they are worked off.");
@@ -472,6 +491,7 @@ const std::vector<cli::Command>& benches() {
       {"events", "events a second", run_events},
       {"latency", "an event there and back", run_latency},
       {"jobs", "durable jobs a second, and the time to their start", run_jobs},
+      {"tasks", "Python tasks a second: enqueued, and run by a worker", run_tasks},
       {"backlog", "what many waiting jobs cost", run_backlog},
       {"travel", "jobs that change their owner", run_travel},
       {"schedules", "what many schedules cost, and how late they fire", run_schedules},

@@ -1,4 +1,4 @@
-"""`headrace bench events|jobs --python` at a tiny size: that it measures, not how fast."""
+"""`headrace bench events|jobs --python` and `bench tasks` at a tiny size: that it measures, not how fast."""
 
 from __future__ import annotations
 
@@ -57,3 +57,17 @@ def test_a_python_worker_runs_jobs() -> None:
     figures = json.loads(done.stdout)
     assert figures["runs_per_s"] > 0 and figures["repeated"] == 0
     assert "does not go with" in bench("--python", "--client", what="jobs").stderr
+
+
+def test_tasks_are_enqueued_and_run_by_a_worker() -> None:
+    done = bench(f"--python={sys.executable}", "--count", "100", "--json", what="tasks")
+    assert done.returncode == 0, done.stderr
+    figures = json.loads(done.stdout)
+    assert [figures.pop(key) for key in ("count", "processes", "python")] == [100, 1, sys.executable]
+    assert set(figures) == {
+        "bare_runs_per_s", "task_runs_per_s", "task_runs_logged_per_s", "async_runs_per_s",
+        "async_runs_logged_per_s", "enqueue_per_s", "aenqueue_per_s", "enqueue_many_per_s",
+        "first_enqueue_ms",
+    }  # fmt: skip
+    assert min(figures.values()) > 0
+    assert "processes 0" in bench("--processes", "0", what="tasks").stderr

@@ -1,0 +1,27 @@
+// Measures Python tasks: how fast a client enqueues them, and how fast `headrace worker` empties a
+// full queue. The measurement is tasks_python.py, which runs as described in python_pair.h.
+#pragma once
+
+#include <cstdint>
+#include <filesystem>
+#include <nlohmann/json_fwd.hpp>
+#include <string>
+
+#include "headrace/error.h"
+#include "tools/bench/process.h"
+
+namespace headrace::bench {
+
+struct TasksOptions {
+  std::uint32_t count = 100'000;  // The jobs in the queue when a worker starts.
+  std::uint32_t processes = 1;
+  std::filesystem::path directory;
+  std::string interpreter;  // If empty, usual_interpreter() is used.
+};
+
+Result<TasksOptions> checked(TasksOptions options);
+// Returns the figures by their names.
+Result<nlohmann::json> measure_tasks(const TasksOptions& options, const Progress& progress);
+nlohmann::json to_json(const TasksOptions& options, nlohmann::json figures);
+
+}  // namespace headrace::bench

@@ -1,0 +1,169 @@
+"""The processes of `headrace bench tasks`, which embeds this program (see python_pair.h).
+
+The owner stores the jobs. The producer enqueues them as a client, and starts the workers.
+"""
+
+import asyncio
+import importlib
+import json
+import os
+import statistics
+import subprocess
+import sys
+import time
+from collections.abc import Iterator
+from contextlib import ExitStack, contextmanager
+from pathlib import Path
+from typing import Any
+
+try:
+    import headrace
+except ImportError as error:
+    sys.exit(
+        f"{sys.executable} cannot import headrace ({error}); install it with `pip install .`, or "
+        "name the interpreter that has it: --python=PROGRAM"
+    )
+
+APP = """
+import headrace
+
+app = headrace.App("bench")
+
+@app.task
+def plain(number: int, text: str) -> None: ...
+
+@app.task
+async def coroutine(number: int, text: str) -> None: ...
+"""
+# A handler without an App, which reads the same parameters.
+BARE_WORKER = """
+import os, headrace
+
+def handle(job):
+    job.params
+
+with headrace.Node(join=[os.environ["HEADRACE_NODE"]]) as node:
+    node.consume("bench.plain", handle)
+    node.wait_ready()
+    print("ready", flush=True)
+    node.run()
+"""
+SCRIPT = """
+import time
+
+began = time.monotonic()
+from bench_tasks import plain
+
+plain.enqueue(1, "x")
+print(time.monotonic() - began)
+"""
+ARGUMENTS = (1, "x" * 100)
+BATCH = 1000
+SCRIPT_RUNS = 3
+
+
+def own(folder: Path) -> None:
+    with headrace.Node(data=folder / "data") as node:
+        finished = node.subscribe("bench.finished")
+        print(node.endpoint, flush=True)
+        finished.next()
+
+
+@contextmanager
+def running(commands: list[list[str]], log: Path) -> Iterator[None]:
+    """Starts workers, and waits until each has printed a line."""
+    with ExitStack() as stack:
+        errors = stack.enter_context(log.open("wb"))
+        for command in commands:
+            worker = stack.enter_context(
+                subprocess.Popen(
+                    command, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=errors
+                )
+            )
+            stack.callback(worker.terminate)
+            if worker.stdout is None or not worker.stdout.readline():
+                sys.exit(f"a worker did not start: {' '.join(log.read_text().splitlines()[-1:])}")
+        yield
+
+
+def fill(task: headrace.Task[..., Any], count: int) -> float:
+    """Returns the jobs per second of `enqueue_many()`."""
+    began = time.monotonic()
+    for first in range(0, count, BATCH):
+        task.enqueue_many([ARGUMENTS] * min(BATCH, count - first))
+    return count / (time.monotonic() - began)
+
+
+def drain(client: headrace.Client, commands: list[list[str]], log: Path) -> float:
+    """Returns the jobs per second, from resuming the queue until the owner has every outcome."""
+    queue = client.queues["default"]
+    before = queue.info()
+    with running(commands, log):
+        began = time.monotonic()
+        queue.resume()
+        while (now := queue.info()).queued + now.active:
+            time.sleep(0.005)
+        seconds = time.monotonic() - began
+    if now.succeeded - before.succeeded != before.queued:
+        sys.exit(f"only {now.succeeded - before.succeeded} of {before.queued} jobs succeeded")
+    return before.queued / seconds
+
+
+def enqueue_singly(task: headrace.Task[..., Any], count: int) -> dict[str, float]:
+    """Measures calls that each wait until their job is on disk."""
+
+    async def with_asyncio() -> None:
+        for _ in range(count):
+            await task.aenqueue(*ARGUMENTS)
+
+    began = time.monotonic()
+    for _ in range(count):
+        task.enqueue(*ARGUMENTS)
+    middle = time.monotonic()
+    asyncio.run(with_asyncio())
+    return {
+        "enqueue_per_s": count / (middle - began),
+        "aenqueue_per_s": count / (time.monotonic() - middle),
+    }
+
+
+def produce(count: int, processes: int, folder: Path) -> None:
+    os.environ["HEADRACE_NODE"] = sys.stdin.readline().strip()
+    # The workers and the script import the app from the folder.
+    os.environ["PYTHONPATH"] = os.pathsep.join([str(folder), *map(os.path.abspath, sys.path)])
+    sys.path.insert(0, str(folder))
+    (folder / "bench_tasks.py").write_text(APP)
+    tasks = importlib.import_module("bench_tasks")
+    client = tasks.app.client
+
+    logged = [sys.executable, "-m", "headrace", "worker", "bench_tasks:app", "--json"]
+    logged += ["--processes", str(processes)]
+    quiet = [*logged, "--log-level", "warning"]
+    cases = {
+        "bare_runs_per_s": (tasks.plain, [[sys.executable, "-c", BARE_WORKER]] * processes),
+        "task_runs_per_s": (tasks.plain, [quiet]),
+        "task_runs_logged_per_s": (tasks.plain, [logged]),
+        "async_runs_per_s": (tasks.coroutine, [quiet]),
+        "async_runs_logged_per_s": (tasks.coroutine, [logged]),
+    }
+    figures: dict[str, float] = {}
+    fills = []
+    for name, (task, commands) in cases.items():
+        client.queues["default"].suspend()
+        fills.append(fill(task, count))
+        figures[name] = drain(client, commands, folder / "log")
+        print(len(figures) / (len(cases) + 1), flush=True)
+    figures["enqueue_many_per_s"] = statistics.median(fills)
+    figures |= enqueue_singly(tasks.plain, max(1, count // 50))
+    runs = [subprocess.check_output([sys.executable, "-c", SCRIPT]) for _ in range(SCRIPT_RUNS)]
+    figures["first_enqueue_ms"] = statistics.median(map(float, runs)) * 1000
+    print(json.dumps(figures), flush=True)
+    client.publish("bench.finished")
+    tasks.app.close()
+
+
+role, count, processes, folder = sys.argv[1:]
+if role == "owner":
+    own(Path(folder))
+else:
+    produce(int(count), int(processes), Path(folder))
