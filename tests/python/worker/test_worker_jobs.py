@@ -1,6 +1,7 @@
 """Which jobs a worker takes, how many at once, where it stores them, and what it logs."""
 
 import contextlib
+import re
 import sqlite3
 import textwrap
 from collections import Counter
@@ -168,11 +169,33 @@ def test_the_log_has_the_start_and_each_job(site):
     assert f"job {bad.id} at site.fail raised ValueError after " in log
 
 
+def test_job_lines_have_the_common_format_and_reach_a_handler_that_a_task_adds(site):
+    app = write_app(
+        site,
+        """
+        @app.task
+        def nothing(): pass
+        @app.task
+        def add_handler():
+            handler = logging.StreamHandler()
+            handler.setFormatter(logging.Formatter("added %(headrace_code)s"))
+            logging.getLogger("headrace").addHandler(handler)
+        """,
+    )
+    worker, client = site.back_end(app=app)
+    client.jobs.add("shop.nothing").result(DEADLINE)
+    client.jobs.add("shop.add_handler").result(DEADLINE)
+    lines = worker.log().splitlines()
+    assert "added worker.job_ended" in lines
+    prefix = r"\d{4}-\d\d-\d\d \d\d:\d\d:\d\d,\d{3} INFO \[\d+\] job "
+    assert len([line for line in lines if re.match(prefix, line)]) == 4
+
+
 def test_the_log_level_turns_the_job_lines_off(site):
     worker, client = site.back_end("--log-level=warning")
     client.jobs.add("site.pid").result(DEADLINE)
     client.jobs.add("site.async_pid").result(DEADLINE)
-    assert worker.log() == ""
+    assert " INFO " not in worker.log()
 
 
 def test_the_logging_of_the_application_is_kept(site):
@@ -195,3 +218,36 @@ def test_the_logging_of_the_application_is_kept(site):
     lines = worker.log().splitlines()
     assert {"own worker.ready", "own worker.job_started", "own worker.job_ended"} <= set(lines)
     assert all(line.startswith("own ") for line in lines)
+
+
+def test_the_relay_reads_the_table_of_the_app(site):
+    (site.folder / "shop.py").write_text(
+        "import headrace\napp = headrace.App('shop', table='mine')\n@app.task\ndef one(): return 1"
+    )
+    with contextlib.closing(sqlite3.connect(site.folder / "shop.db", timeout=DEADLINE)) as db:
+        with db:
+            headrace.outbox.create(db, table="mine")
+            id = headrace.outbox.add(db, "shop.one", table="mine")
+        _, client = site.back_end("--database=sqlite:shop.db", app="shop:app")
+        assert client.jobs.handle(id, DEADLINE).result(DEADLINE) == 1
+
+
+def test_a_fork_and_another_app_enqueue_at_the_node_of_the_worker(site):
+    app = write_app(
+        site,
+        """
+        import multiprocessing
+        @headrace.App("mail").task
+        def send(): ...
+        @app.task(max_attempts=1)
+        def start() -> int:
+            send.using(now=True).enqueue()
+            fork = multiprocessing.get_context("fork").Process(target=send.enqueue)
+            fork.start()
+            fork.join()
+            return fork.exitcode
+        """,
+    )
+    _, client = site.back_end(app=app, env={"HEADRACE_NODE": f"tcp://127.0.0.1:{closed_port()}"})
+    assert client.jobs.add("shop.start").result(DEADLINE) == 0
+    assert client.jobs.count(topic="mail.send") == 2

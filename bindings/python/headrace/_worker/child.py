@@ -63,8 +63,7 @@ class Child:
                 from .event_loop import EventLoop  # noqa: PLC0415 - asyncio is slow to import
 
                 self._loop = EventLoop(self._app, node, on_end=self._signals.wake)
-            logs.configure(given.log_level)
-            self._consume(node)
+            self._consume(node, logs.configure(given.log_level))
             self._tell(channel.READY)
             finished = self._serve(node)
             self._tell(channel.STOPPING)  # The parent now limits the time for the hooks.
@@ -74,14 +73,14 @@ class Child:
                 self._loop.close(None if finished else _RETURN_WITHIN)
         return finished
 
-    def _consume(self, node: Node) -> None:
+    def _consume(self, node: Node, log: logs.JobLogger | None) -> None:
         given = self._assignment
         budget = JobBudget(given.max_jobs, self._retire) if given.max_jobs else None
         if self._plain_tasks:
-            plain = thread_handler(self._plain_tasks.values(), budget)
+            plain = thread_handler(self._plain_tasks.values(), budget, log)
             self._consumers.append(node.consume(list(self._plain_tasks), plain, given.threads))
         if self._async_tasks and self._loop is not None:
-            handler = async_handler(self._async_tasks.values(), budget)
+            handler = async_handler(self._async_tasks.values(), budget, log)
             topics = list(self._async_tasks)
             self._consumers.append(self._loop.consume(topics, handler, given.async_jobs))
 

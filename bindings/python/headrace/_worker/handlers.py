@@ -6,15 +6,14 @@ Logging and counting are separate layers, so that a job pays only for those in u
 from __future__ import annotations
 
 import itertools
-import logging
 import time
 from collections.abc import Awaitable, Callable, Iterable
 from typing import Any
 
-from .. import _log
 from .._headrace import RunningJob
 from .._outcome import HandBack
 from .._task import Task
+from .logs import JobLogger
 
 Handler = Callable[[RunningJob], object]
 AsyncHandler = Callable[[RunningJob], Awaitable[object]]
@@ -36,31 +35,38 @@ class JobBudget:
             raise HandBack("its process has reached --max-jobs, so another process runs the job")
 
 
-def thread_handler(tasks: Iterable[Task[Any, Any]], budget: JobBudget | None) -> Handler:
+def thread_handler(
+    tasks: Iterable[Task[Any, Any]], budget: JobBudget | None, log: JobLogger | None
+) -> Handler:
     runners = {task.topic: task.run_job for task in tasks}
 
     def run(job: RunningJob) -> object:
         return runners[job.topic](job)
 
-    def run_logged(job: RunningJob) -> object:
-        with _JobLog(job):
-            return run(job)
-
-    handler = run_logged if _logs_jobs() else run
+    handler = run if log is None else _logged(run, log)
     return handler if budget is None else _counted(handler, budget)
 
 
-def async_handler(tasks: Iterable[Task[Any, Any]], budget: JobBudget | None) -> AsyncHandler:
+def async_handler(
+    tasks: Iterable[Task[Any, Any]], budget: JobBudget | None, log: JobLogger | None
+) -> AsyncHandler:
     runners = {task.topic: task.arun_job for task in tasks}
-    logs_jobs = _logs_jobs()
 
     async def run(job: RunningJob) -> object:
         if budget is not None:
             budget.spend()
-        if not logs_jobs:
+        if log is None:
             return await runners[job.topic](job)
-        with _JobLog(job):
+        with _JobLog(job, log):
             return await runners[job.topic](job)
+
+    return run
+
+
+def _logged(handler: Handler, log: JobLogger) -> Handler:
+    def run(job: RunningJob) -> object:
+        with _JobLog(job, log):
+            return handler(job)
 
     return run
 
@@ -73,29 +79,19 @@ def _counted(handler: Handler, budget: JobBudget) -> Handler:
     return run
 
 
-def _logs_jobs() -> bool:
-    return logging.getLogger("headrace").isEnabledFor(logging.INFO)
-
-
 class _JobLog:
     """Logs the start and the end of an attempt. The node logs the traceback of a failure."""
 
-    def __init__(self, job: RunningJob) -> None:
-        self._job = job
+    def __init__(self, job: RunningJob, log: JobLogger) -> None:
+        self._name = f"job {job.id} at {job.topic}"
+        self._attempt = job.attempt
+        self._log = log
         self._started = time.monotonic()
 
     def __enter__(self) -> None:
-        job = self._job
-        _log.info(
-            "worker.job_started", "job %s at %s started, attempt %d", job.id, job.topic, job.attempt
-        )
+        self._log("worker.job_started", f"{self._name} started, attempt {self._attempt}")
 
     def __exit__(self, error: type[BaseException] | None, *_: object) -> None:
-        _log.info(
-            "worker.job_ended",
-            "job %s at %s %s after %.3fs",
-            self._job.id,
-            self._job.topic,
-            "returned" if error is None else f"raised {error.__name__}",
-            time.monotonic() - self._started,
-        )
+        outcome = "returned" if error is None else f"raised {error.__name__}"
+        seconds = time.monotonic() - self._started
+        self._log("worker.job_ended", f"{self._name} {outcome} after {seconds:.3f}s")

@@ -1,22 +1,64 @@
-"""Sets up logging, unless the application has done so."""
+"""Sets up logging, unless the application has done so, and logs the start and the end of jobs."""
 
 from __future__ import annotations
 
 import logging
+import os
+import threading
+import time
+from collections.abc import Callable
+
+from .. import _log
 
 _FORMAT = "%(asctime)s %(levelname)s [%(process)d] %(message)s"
+_logger = logging.getLogger("headrace")
+
+JobLogger = Callable[[str, str], None]
+"""Takes the code and the text of a message of the level INFO."""
 
 
-def configure(level: str | None) -> None:
-    """Call this after the application's code has had its chance to configure logging."""
-    logger = logging.getLogger("headrace")
+def configure(level: str | None) -> JobLogger | None:
+    """Call this after the application's code has had its chance to configure logging.
+
+    Returns the function that logs the start and the end of a job, unless the level hides them.
+    """
     # By default, logging.config disables the loggers that exist before the application's import.
-    logger.disabled = False
+    _logger.disabled = False
     if level is not None:
-        logger.setLevel(level)
-    if logger.hasHandlers():
-        return
-    handler = logging.StreamHandler()
-    # The worker's processes would each report that they have met all the others.
-    handler.addFilter(lambda record: getattr(record, "headrace_code", None) != "member.met")
-    logging.basicConfig(level=level or logging.INFO, format=_FORMAT, handlers=[handler])
+        _logger.setLevel(level)
+    log: JobLogger = _log.info
+    if not _logger.hasHandlers():
+        console = _Console()
+        logging.basicConfig(level=level or logging.INFO, format=_FORMAT, handlers=[console])
+        log = console.info
+    return log if _logger.isEnabledFor(logging.INFO) else None
+
+
+class _Console(logging.StreamHandler):  # type: ignore[type-arg] # Not generic in Python 3.10.
+    """The worker's own handler, which writes to the standard error."""
+
+    lock: threading.RLock  # It is never None.
+
+    def __init__(self) -> None:
+        super().__init__()
+        # The worker's processes would each report that they have met all the others.
+        self.addFilter(lambda record: getattr(record, "headrace_code", None) != "member.met")
+        self._prefix = (0, "")  # A time in milliseconds, and the beginning of its lines.
+
+    def info(self, code: str, text: str) -> None:
+        """Writes a line in `_FORMAT`. Two `LogRecord`s would cost more than a quick job does."""
+        if _logger.handlers or logging.root.handlers != [self]:  # A task has set up logging.
+            _log.info(code, text)
+            return
+        if not _logger.isEnabledFor(logging.INFO):
+            return
+        now = time.time_ns() // 1_000_000
+        with self.lock:
+            if self._prefix[0] != now:
+                date = time.strftime("%Y-%m-%d %H:%M:%S", time.localtime(now // 1000))
+                self._prefix = (now, f"{date},{now % 1000:03d} INFO [{os.getpid()}] ")
+            try:
+                self.stream.write(f"{self._prefix[1]}{text}\n")
+                self.stream.flush()
+            except (OSError, ValueError):
+                return  # A full disk or a closed stream must not fail the job.
