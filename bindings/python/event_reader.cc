@@ -12,6 +12,7 @@
 #include "bindings/python/convert.h"
 #include "bindings/python/errors.h"
 #include "bindings/python/event.h"
+#include "bindings/python/instances.h"
 #include "nodes/events/event_access.h"
 #include "nodes/events/reading.h"
 #include "nodes/threads/clock.h"
@@ -59,6 +60,16 @@ class WakeupList final {
 struct WakeupsObject {
   std::shared_ptr<WakeupList> list = std::make_shared<WakeupList>();
 };
+
+}  // namespace
+}  // namespace headrace::python
+
+template <>
+class pybind11::detail::type_caster<headrace::python::WakeupsObject>
+    : public headrace::python::CheckedCaster<headrace::python::WakeupsObject> {};
+
+namespace headrace::python {
+namespace {
 
 py::list take_wakeups(const WakeupsObject& self) {
   py::list numbers;

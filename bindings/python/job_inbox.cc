@@ -15,6 +15,7 @@
 #include "bindings/python/callbacks.h"
 #include "bindings/python/convert.h"
 #include "bindings/python/errors.h"
+#include "bindings/python/instances.h"
 #include "bindings/python/jobs.h"
 #include "bindings/python/running_job.h"
 #include "nodes/handlers/deferred_run.h"
@@ -173,6 +174,13 @@ class JobInbox final {
 };
 
 }  // namespace
+}  // namespace headrace::python
+
+template <>
+class pybind11::detail::type_caster<headrace::python::JobInbox>
+    : public headrace::python::CheckedCaster<headrace::python::JobInbox> {};
+
+namespace headrace::python {
 
 std::function<JobOutcome(RunningJob&)> inbox_handler(py::handle inbox, int tag) {
   return [arrivals = inbox.cast<JobInbox&>().arrivals(), tag](RunningJob& job) {
