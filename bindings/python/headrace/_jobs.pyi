@@ -284,7 +284,9 @@ class Jobs:
         """
 
     @overload
-    def stop(self, *, timeout: Seconds = 30.0, **filter: Unpack[JobFilter]) -> Tally: ...
+    def stop(
+        self, id: None = None, *, timeout: Seconds = 30.0, **filter: Unpack[JobFilter]
+    ) -> Tally: ...
     @overload
     def remove(self, id: str, timeout: Seconds = 30.0) -> None:
         """Removes one job by its ID, or all jobs that match a `JobFilter`.
@@ -293,7 +295,9 @@ class Jobs:
         """
 
     @overload
-    def remove(self, *, timeout: Seconds = 30.0, **filter: Unpack[JobFilter]) -> Tally: ...
+    def remove(
+        self, id: None = None, *, timeout: Seconds = 30.0, **filter: Unpack[JobFilter]
+    ) -> Tally: ...
     @overload
     def retry(self, id: str, timeout: Seconds = 30.0) -> JobHandle:
         """Adds a new copy of one finished job, or of all jobs that match a `JobFilter`.
@@ -303,7 +307,9 @@ class Jobs:
         """
 
     @overload
-    def retry(self, *, timeout: Seconds = 30.0, **filter: Unpack[JobFilter]) -> Tally: ...
+    def retry(
+        self, id: None = None, *, timeout: Seconds = 30.0, **filter: Unpack[JobFilter]
+    ) -> Tally: ...
 
 class Queue:
     """A job queue, available as `node.queues[name]`.

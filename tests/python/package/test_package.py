@@ -41,23 +41,34 @@ def run_tool(*arguments: str, cwd: pathlib.Path) -> None:
     assert done.returncode == 0, done.stdout + done.stderr
 
 
-# The modules of the first line are for type checkers alone. The rest is pybind11's own way: its metaclass, an __init__ that always raises. And
-# stubtest takes a Literal for a Union, and wants a mark on subclasses of int that Python 3.10 lacks.
-PYBIND11 = r"""
-headrace\._(client|settings|errors|events|records|jobs|outbox)
-headrace\._headrace\.\w+
-headrace\._headrace\.(?!Node|Ext)\w+\.__init__
+# The stubs of the extension module are split into modules that exist only for type checkers.
+# stubtest checks a class in the module that defines it, so each of these names gets an alias.
+PARTS = "client|errors|events|jobs|outbox|records|settings"
+STUBTEST = f"""
+import sys
+from headrace import _headrace
+from mypy import stubtest
+sys.modules.update((f"headrace._{{part}}", _headrace) for part in "{PARTS}".split("|"))
+sys.exit(stubtest.main())
+"""
+# Each part lacks the names of the other parts. pybind11 has its own metaclass, and an __init__ that
+# always raises. Only Python 3.12 and later show __buffer__. stubtest takes a Literal for a Union,
+# and wants a mark on subclasses of int that Python 3.10 lacks. It cannot inspect headrace.django,
+# which has no stubs, without Django's settings.
+ALLOWED = rf"""
+headrace\._(headrace|{PARTS})\.\w+
+headrace\._({PARTS})\.(?!Ext|_JobInbox|_Wakeups)\w+\.__init__
+(headrace\._jobs\.RunningJob\.__buffer__)?
 headrace\._reports\.Tally
 headrace\._types\.\w+
+headrace\.django\..*
 """
-# These modules have no stubs, and stubtest cannot inspect them without Django's settings.
-DJANGO = r"headrace\.django\..*"
 
 
 def test_the_stubs_are_what_the_module_is(tmp_path: pathlib.Path) -> None:
-    allowed = tmp_path / "allowed"
-    allowed.write_text(PYBIND11 + DJANGO)
-    run_tool("mypy.stubtest", "headrace", "--concise", "--allowlist", str(allowed), cwd=tmp_path)
+    (tmp_path / "allowed").write_text(ALLOWED)
+    (tmp_path / "run_stubtest.py").write_text(STUBTEST)
+    run_tool("run_stubtest", "headrace", "--concise", "--allowlist", "allowed", cwd=tmp_path)
 
 
 def test_the_package_passes_a_strict_type_check(tmp_path: pathlib.Path) -> None:
