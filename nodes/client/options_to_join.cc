@@ -9,6 +9,7 @@
 #include "headrace/client.h"
 #include "nodes/client/follow_node.h"
 #include "nodes/trust/credential_files.h"
+#include "nodes/trust/protection.h"
 #include "transport/interfaces.h"
 
 namespace headrace {
@@ -75,6 +76,15 @@ Result<client::FollowedNode> describe_node(Client& client, const ClientOptions& 
   return node;
 }
 
+// Without this check, a secure node would refuse to list its members, and advise the role viewer.
+Result<void> check_worker_role(Client& client, const ClientOptions& via) {
+  if (!client.listening().security.starts_with("secure")) return {};
+  const auto found = runtime::find_credential(via.credential);
+  if (!found) return fail(found.error());
+  if (!found->credential) return {};
+  return runtime::check_node_role(found->credential->certificate);
+}
+
 }  // namespace
 
 Result<NodeOptions> options_to_join(std::string endpoint, NodeOptions options) {
@@ -84,6 +94,7 @@ Result<NodeOptions> options_to_join(std::string endpoint, NodeOptions options) {
                           .insecure = options.insecure};
   auto client = Client::connect(via);
   if (!client) return fail(client.error());
+  if (const auto good = check_worker_role(*client, via); !good) return fail(good.error());
   auto node = describe_node(*client, via, !options.lan && options.listen.empty());
   if (!node) return fail(node.error());
 

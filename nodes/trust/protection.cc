@@ -63,11 +63,7 @@ Error lacks_credential(Mode mode, const NodeOptions& options, const transport::E
 
 Result<void> check_may_be_node(const Protection& protection) {
   const auto& own = protection.security.credential->certificate;
-  if (own.role != trust::Role::kNode) {
-    return fail(Code::kForbidden, "the credential " + shown(own.name) + " has the role " +
-                                      std::string(role_name(own.role)) +
-                                      ", but a node or a worker needs the role node");
-  }
+  if (auto good = check_node_role(own); !good) return good;
   if (!protection.revocations->contains(own.key)) return {};
   return fail(Code::kForbidden, "the credential " + shown(own.name) +
                                     " has been revoked; get a new one with `headrace pair`");
@@ -104,6 +100,13 @@ void warn_of_mode(Protection& protection, const transport::Endpoint& listen) {
 }
 
 }  // namespace
+
+Result<void> check_node_role(const trust::Certificate& certificate) {
+  if (certificate.role == trust::Role::kNode) return {};
+  return fail(Code::kForbidden, "the credential " + shown(certificate.name) + " has the role " +
+                                    std::string(role_name(certificate.role)) +
+                                    ", but a node or a worker needs the role node");
+}
 
 Result<Protection> protect_node(const NodeOptions& options, const transport::Endpoint& listen) {
   const auto mode = mode_of(options, listen);

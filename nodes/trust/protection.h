@@ -21,6 +21,9 @@ struct Protection {
   std::vector<Note> warnings{};                       // To log when the node starts.
 };
 
+// kForbidden: the role of the certificate may not run a node.
+Result<void> check_node_role(const trust::Certificate& certificate);
+
 // For a node that listens at `listen`. kInvalid, kNotFound, kForbidden.
 Result<Protection> protect_node(const NodeOptions& options, const transport::Endpoint& listen);
 Result<Protection> protect_client(const ClientOptions& options);

@@ -67,3 +67,12 @@ def test_a_worker_that_its_daemon_could_not_reach_is_refused_with_the_reason(mac
         node = "--node", machine.daemon(name, *LOOPBACK, *of_daemon).endpoint
         refusal = machine.run("job", "run", "work", *node, *of_worker, "--", "true", code=2).stderr
         assert f"leave out {of_worker[0]}" in refusal
+
+
+@pytest.mark.parametrize("role", ["client", "viewer"])
+def test_a_worker_with_a_limited_role_is_told_the_role_that_it_needs(machine, role):
+    machine.pair()
+    machine.run("keygen", "limited", "--role", role)
+    node = "--node", machine.daemon("a", *LOOPBACK, "--credential", "spare.cred").endpoint
+    worker = "job", "run", "work", *node, "--credential", "limited.cred", "--", "true"
+    assert "a worker needs the role node" in machine.run(*worker, code=1).stderr
