@@ -141,6 +141,20 @@ def test_a_readable_or_damaged_file_of_the_authority_is_refused(tmp_path, name):
     assert f"{file} is damaged" in complaint("keygen", "b", code=1, **inside(tmp_path))
 
 
+def test_the_list_of_issued_credentials_has_a_limit(tmp_path):
+    limit = 16 << 20  # kIssuedFileBytes
+    keygen(tmp_path, "a")
+    file = config_folder(tmp_path) / "issued"
+    full = file.read_text().ljust(limit - 1) + "\n"
+    file.write_text(full)
+    refusal = complaint("keygen", "b", code=1, **inside(tmp_path))
+    assert f"has reached its limit of {limit} bytes" in refusal
+    assert file.stat().st_size == limit
+    assert not (tmp_path / "b.cred").exists()
+    file.write_text(full + "\n")
+    assert f"the limit is {limit} bytes" in complaint("keys", code=1, **inside(tmp_path))
+
+
 def test_a_lost_authority_is_not_replaced(tmp_path):
     keygen(tmp_path, "a")
     (config_folder(tmp_path) / "authority").unlink()

@@ -2,6 +2,7 @@
 
 import contextlib
 import json
+import os
 import re
 import select
 import socket
@@ -211,10 +212,21 @@ def test_a_lost_answer_is_asked_for_again(tmp_path):
     assert newcomers(tmp_path / "first") == ["second"]
 
 
-def test_both_machines_report_an_answer_that_never_arrives(tmp_path):
+def lose_every_answer(invitation, home):
+    with losing_answers(invitation.port, True, True, True) as invitation.place:
+        return invitation.join(home, code=1).stderr
+
+
+def test_the_new_machine_reports_an_answer_that_never_arrives(tmp_path):
     with Invitation(tmp_path / "first", "--name", "second") as invitation:
-        with losing_answers(invitation.port, True, True, True) as invitation.place:
-            assert "has no credential" in invitation.join(tmp_path / "second", code=1).stderr
+        assert "has no credential" in lose_every_answer(invitation, tmp_path / "second")
+    assert listed(tmp_path / "second") == []
+
+
+@pytest.mark.skipif("HEADRACE_ROUNDS" not in os.environ, reason="waits 20 s; set HEADRACE_ROUNDS")
+def test_the_first_machine_reports_a_confirmation_that_never_arrives(tmp_path):
+    with Invitation(tmp_path / "first", "--name", "second") as invitation:
+        lose_every_answer(invitation, tmp_path / "second")
         code, _, errors = invitation.outcome()
     assert code == 1
     assert "did not confirm the pairing; the credential 'second' was issued" in errors

@@ -167,6 +167,20 @@ def test_a_revoked_node_is_cut_off_from_all_members(machines: Machines) -> None:
     assert "news.secret" not in remaining_output(behind_stolen)
 
 
+def test_a_repeated_revocation_is_saved_after_a_failed_attempt(machines: Machines) -> None:
+    machines.issue("a", "stolen")
+    a = machines.start("a")
+    file = Path(a.data) / "revoked"
+    file.mkdir()
+    machines.command(a, "revoke", "stolen")
+    while "is a directory" not in a.error_line().lower():
+        pass
+    file.rmdir()
+    machines.command(a, "revoke", "stolen")
+    stop(a, signal.SIGKILL)
+    assert machines.refuses(machines.start("a"), "stolen")
+
+
 def test_a_node_that_was_offline_learns_and_keeps_a_revocation(machines: Machines) -> None:
     machines.issue("a", "away", "stolen", "honest")
     a = machines.start("a")
