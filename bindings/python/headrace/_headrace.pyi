@@ -332,7 +332,7 @@ class Node:
 
         With `fn`, it calls `fn(event)` and returns a `Registration`. Without `fn`, it returns a
         `Subscription`, which buffers up to 16 MiB. The options are those of `register()`, but
-        `durable` needs `fn`.
+        `durable` and backpressure need `fn`.
 
         Args:
             requests: Lets the reader of a `Subscription` answer requests. The requester then waits
