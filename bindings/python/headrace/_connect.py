@@ -27,7 +27,8 @@ def connect(
 
     Args:
         node: The node's endpoint, as `tcp://HOST:PORT` or `HOST:PORT`. By default,
-            `HEADRACE_NODE`, or else `tcp://127.0.0.1:7420`.
+            `HEADRACE_NODE`, or else `tcp://127.0.0.1:7420`. If that last address belongs to
+            another ordinary user, the client warns on standard error.
         cluster: The cluster that the node must belong to. By default, any cluster.
         credential: The path or the text of a credential. By default, `HEADRACE_CREDENTIAL`, or else
             the credential that `headrace pair` has stored.

@@ -1,8 +1,12 @@
 """What the other users of a machine can do with a node that listens in plain text."""
 
+import os
+import subprocess
+import sys
+
 import headrace
 import pytest
-from sandbox import LOOPBACK, lan, machine, needs_program, needs_root  # noqa: F401 - fixtures
+from sandbox import DEADLINE, LOOPBACK, lan, machine, needs_program, needs_root  # noqa: F401
 
 # ruff: noqa: F811 - the tests take the imported fixtures as arguments
 pytestmark = [needs_program, needs_root]
@@ -130,6 +134,41 @@ def test_a_command_warns_if_the_default_node_belongs_to_another_user(lan):
     assert here.run("members", user=OWNER).stderr == ""
     assert here.run("members", "--node", endpoint, user=GUEST).stderr == ""
     assert here.run("members", env={"HEADRACE_NODE": endpoint}, user=GUEST).stderr == ""
+
+
+TWO_CLIENTS = """
+import headrace
+headrace.connect({0}).members()
+headrace.App("shop", node={0}).client.members()
+"""
+# The worker goes on to exit, because the node belongs to another cluster.
+WORKER = "-m", "headrace", "worker", "shop:app", "--cluster", "other"
+
+
+def test_python_warns_once_if_the_default_node_belongs_to_another_user(lan):
+    here, _ = lan
+    endpoint = here.daemon("a", user=OWNER).endpoint
+    (here.home() / "shop.py").write_text(
+        "import headrace\napp = headrace.App('shop')\n@app.task\ndef work(): pass\n"
+    )
+
+    def warnings(*arguments, code=0):
+        done = subprocess.run(
+            [*here.enter, sys.executable, *arguments],
+            env={name: text for name, text in os.environ.items() if name != "HEADRACE_NODE"},
+            cwd=here.home(),
+            capture_output=True,
+            text=True,
+            timeout=DEADLINE,
+            check=False,
+        )
+        assert done.returncode == code, done.stderr
+        return done.stderr.count(f"belongs to user {OWNER}")
+
+    assert warnings("-c", TWO_CLIENTS.format(repr(endpoint))) == 0
+    assert warnings(*WORKER, "--node", endpoint, code=1) == 0
+    assert warnings(*WORKER, code=1) == 1
+    assert warnings("-c", TWO_CLIENTS.format(None)) == 1
 
 
 @pytest.mark.parametrize("user", [0, SERVICE])

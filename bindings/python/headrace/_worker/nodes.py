@@ -20,14 +20,17 @@ _JOIN_WITHIN = 30.0
 
 def open_node(options: Options, app: App) -> tuple[Node, dict[str, Any]]:
     """Returns the parent's node, and the keywords for the node of each child."""
-    endpoint = options.node or app.endpoint or os.environ.get("HEADRACE_NODE") or _DEFAULT_ENDPOINT
+    named = options.node or app.endpoint or os.environ.get("HEADRACE_NODE")
     cluster = options.cluster or app.connect_options.get("cluster")
-    return (_join if options.data is None else _open_store)(options, endpoint, cluster)
+    if options.data is None:
+        return _join(options, named, cluster)
+    return _open_store(options, named or _DEFAULT_ENDPOINT, cluster)
 
 
-def _join(options: Options, endpoint: str, cluster: str | None) -> tuple[Node, dict[str, Any]]:
+def _join(options: Options, named: str | None, cluster: str | None) -> tuple[Node, dict[str, Any]]:
+    endpoint = named or _DEFAULT_ENDPOINT
     try:
-        keywords = _options_to_join(endpoint, **_shared_keywords(options), **_own_keywords(options))
+        keywords = _options_to_join(named, **_shared_keywords(options), **_own_keywords(options))
     except (Unreachable, Timeout) as error:
         raise WorkerError(
             f"no node answers at {endpoint}; pass --data DIR to store the jobs in this worker, "
