@@ -88,7 +88,7 @@ py::object find_jobs(const JobsObject& self, const py::object& state, const py::
 
 template <auto kAll>
 py::object for_all(const JobsObject& self, const py::object& timeout, const py::kwargs& criteria) {
-  auto jobs = self.host->jobs();
+  JobControl jobs = self.host->jobs();
   const auto filter = to_filter(criteria);
   const auto wait = to_millis(timeout, "timeout");
   return to_tally(waiting([&] { return (jobs.*kAll)(filter, wait); }));
