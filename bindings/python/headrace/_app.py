@@ -12,7 +12,7 @@ from . import _headrace
 from ._connect import connect
 from ._headrace import Invalid, Node, RunningJob
 from ._hooks import Hook
-from ._job_context import running
+from ._job_context import has_failed, running
 from ._task import AsyncTask, Task
 from ._task_handle import TaskHandle
 from ._task_jobs import JobRef, StoredJob
@@ -276,7 +276,7 @@ class App:
         if db is None and not now and (current := running.get()) is not None:
             job, app = current
             # An app with an endpoint of its own may belong to another cluster.
-            if self.endpoint in (None, app.endpoint):
+            if self.endpoint in (None, app.endpoint) and not has_failed.get():
                 parent = job
         if App._interceptor is not None:
             return App._interceptor.route(self, db, parent)

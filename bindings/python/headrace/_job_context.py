@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 from contextvars import ContextVar
 from typing import TYPE_CHECKING
 
@@ -12,13 +13,18 @@ if TYPE_CHECKING:
 
 running: ContextVar[tuple[RunningJob, App] | None] = ContextVar("headrace_job", default=None)
 """The job that runs in this context, and the app of its task."""
+has_failed: ContextVar[bool] = ContextVar("headrace_job_failed", default=False)
+"""Whether an exception is passing through the hooks of the job."""
+
+# A process that a task forks is outside the job, as a thread is.
+os.register_at_fork(after_in_child=lambda: running.set(None))
 
 
 def current_job() -> RunningJob:
     """Returns the job that the calling task runs, for its ID, attempt, progress and checkpoints.
 
-    Raises `NotFound` if no job runs, as in a plain call of the task or in a thread that the task
-    has started.
+    Raises `NotFound` if no job runs, as in a plain call of the task or in a thread or process that
+    the task has started.
     """
     current = running.get()
     if current is None:

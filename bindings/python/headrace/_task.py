@@ -10,7 +10,7 @@ from types import CoroutineType, MappingProxyType
 from typing import TYPE_CHECKING, Any, Generic, ParamSpec, TypeVar
 
 from ._headrace import Invalid, RunningJob
-from ._job_context import running
+from ._job_context import has_failed, running
 from ._outcome import Cancel
 from ._task_handle import TaskHandle
 from ._task_options import USING_KEYWORDS, check_keywords, merge_job_options
@@ -198,6 +198,7 @@ class Task(Generic[P, R_co]):
             for hook in self.app._job_hooks:
                 if not hook.is_async:
                     hook.enter(stack, job)
+                    stack.push(_note_failure)
             return self._call(job)
 
     async def _acall_in_hooks(self, job: RunningJob) -> Any:
@@ -205,6 +206,7 @@ class Task(Generic[P, R_co]):
         async with AsyncExitStack() as stack:
             for hook in self.app._job_hooks:
                 await hook.aenter(stack, job)
+                stack.push(_note_failure)
             return await self._acall(job)
 
     def _cancel_for_result(self, job: RunningJob, result: object, error: Invalid) -> Cancel:
@@ -225,6 +227,11 @@ class Task(Generic[P, R_co]):
             "task.invalid_value", "job %s at %s fails without a retry: %s", job.id, self.topic, why
         )
         return Cancel(why)
+
+
+def _note_failure(kind: type[BaseException] | None, *_: object) -> None:
+    """Lets the enclosing hook enqueue at once, because a failed job discards its follow-up jobs."""
+    has_failed.set(kind is not None)
 
 
 class AsyncTask(Task[P, R_co]):

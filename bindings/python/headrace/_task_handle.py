@@ -2,9 +2,12 @@
 
 from __future__ import annotations
 
+import sys
 from collections.abc import Generator
 from typing import TYPE_CHECKING, Any, Generic, TypeVar
 
+from ._headrace import Invalid
+from ._job_context import running
 from ._types import Seconds
 
 if TYPE_CHECKING:
@@ -53,9 +56,14 @@ class TaskHandle(Generic[R_co]):
             JobFailed: The job did not succeed.
             Timeout: The job has not finished. It is not stopped.
             NotFound: The job is no longer retained, or its transaction was rolled back.
-            Invalid: The calling task has enqueued the job without `now=True`, or the result does
-                not match the task's return annotation.
+            Invalid: The calling task has enqueued the job without `now=True`, the calling task is
+                async, or the result does not match the task's return annotation.
         """
+        if _is_on_loop_of_tasks():
+            raise Invalid(
+                f"result() would block the loop of all async tasks, so job {self.id} might never "
+                "run; in an async task, use `await job` or `await job.aresult(timeout)`"
+            )
         plain = self._job.result(timeout)
         return self._decode(plain, self._task or self._app.tasks.get(self.info().topic or ""))
 
@@ -79,3 +87,12 @@ class TaskHandle(Generic[R_co]):
     def _decode(self, plain: Any, task: Task[..., Any] | None) -> R_co:
         result: R_co = plain if task is None else task._signature.decode_result(plain)
         return result
+
+
+def _is_on_loop_of_tasks() -> bool:
+    current, asyncio = running.get(), sys.modules.get("asyncio")
+    if current is None or asyncio is None or asyncio._get_running_loop() is None:
+        return False
+    job, app = current
+    task = app.tasks.get(job.topic)
+    return task is not None and task.is_async

@@ -6,7 +6,7 @@ from abc import ABC, abstractmethod
 from collections.abc import Callable, Mapping
 from typing import TYPE_CHECKING, Any
 
-from ._headrace import RunningJob
+from ._headrace import Closed, RunningJob
 from ._task_jobs import FollowUpJob, JobRef, StoredJob
 from ._types import Params
 
@@ -74,5 +74,11 @@ class FollowUpRoute(Route):
         self._find = find
 
     def add(self, topic: str, params: Params, options: Options) -> JobRef:
-        id = self._parent.add(topic, params, **options)
+        try:
+            id = self._parent.add(topic, params, **options)
+        except Closed as error:
+            raise Closed(
+                f"cannot enqueue {topic} to follow the running job: {error}; in a coroutine that "
+                "outlives its job, enqueue with using(now=True)"
+            ) from None
         return FollowUpJob(self._find(id)._job, self._parent)

@@ -4,6 +4,7 @@ import asyncio
 import contextvars
 import json
 import threading
+from concurrent.futures import Future
 from contextlib import asynccontextmanager, closing, contextmanager, nullcontext, suppress
 from datetime import date
 from decimal import Decimal
@@ -206,6 +207,57 @@ def test_waiting_for_a_follow_up_job_raises_and_names_the_remedy(app, node):
         for task in parent, aparent:
             with pytest.raises(headrace.JobFailed, match=r"using\(now=True\)"):
                 task.enqueue().result(30)
+
+
+def test_an_async_task_cannot_block_its_loop_with_a_wait(app, node):
+    child = app.task(amake_order).using(now=True)
+
+    @app.task(max_attempts=1)
+    async def parent() -> None:
+        child.enqueue(1, Decimal(1)).result(30)
+
+    with working(app, node), pytest.raises(headrace.JobFailed, match="use `await job`"):
+        parent.enqueue().result(60)
+
+
+def test_a_coroutine_that_outlives_its_job_is_told_how_to_enqueue(app, node):
+    child, finished, background = app.task(make_order), Future(), []
+
+    async def later():
+        await asyncio.wrap_future(finished)
+        await child.aenqueue(1, Decimal(1))
+
+    @app.task
+    async def parent() -> None:
+        background.append(asyncio.create_task(later()))
+
+    with working(app, node):
+        parent.enqueue().result(30)
+        finished.set_result(None)
+        wait_for(background[0].done)
+    with pytest.raises(headrace.Closed, match=r"using\(now=True\)"):
+        background[0].result()
+
+
+@pytest.mark.parametrize("function", [make_order, amake_order])
+def test_a_hook_can_enqueue_while_it_handles_the_failure(app, node, function):
+    task = app.task(function, max_attempts=1)
+
+    @app.task(delay="1h")
+    def note(when: str) -> None: ...
+
+    @app.around_job
+    def report(job):
+        note.enqueue("before")
+        try:
+            yield
+        except headrace.Cancel:
+            note.enqueue("failed")
+            raise
+
+    with working(app, node), pytest.raises(headrace.JobFailed):
+        node.jobs.add(task.topic).result(30)
+    assert [job.params["when"] for job in node.jobs.find(topic=note.topic)] == ["failed"]
 
 
 def test_a_task_that_waits_lends_its_only_slot(app, node):

@@ -151,7 +151,8 @@ def test_waiting_for_a_result_runs_the_job(app, headrace_app, function):
 
     @app.task
     async def aparent(now: bool) -> Decimal:
-        return await (await child.using(now=now).aenqueue(Decimal(1))) + parent(now)
+        job = await child.using(now=now).aenqueue(Decimal(1))
+        return await job + await asyncio.to_thread(parent, now)
 
     assert (parent.enqueue(True).result(), aparent.enqueue(True).result()) == (2, 4)
     for task in parent, aparent:
