@@ -34,7 +34,8 @@ def describe(exception: BaseException, most: int) -> tuple[str, str]:
 def log(exception: BaseException, job: str, topic: str, attempt: int) -> None:
     """What the handler asked for itself is no news; all else is a warning."""
     line = _clean(_line(exception, traceback.TracebackException.from_exception(exception)))
-    message = ("job %s at %s failed, attempt %d: %s", job, topic, attempt, line)
+    what = "was handed back" if isinstance(exception, HandBack) else "failed"
+    message = (f"job %s at %s {what}, attempt %d: %s", job, topic, attempt, line)
     if isinstance(exception, (Cancel, GiveUp, HandBack, Retry)):
         _log.info("job.handler_declined", *message)
     else:

@@ -7,6 +7,7 @@ from pathlib import Path
 
 import credentials
 import headrace
+from conftest import wait_for
 from sandbox import lan, machine, needs_program  # noqa: F401 - fixtures
 from worker_site import DEADLINE, LOOPBACK, site  # noqa: F401 - fixture
 
@@ -22,7 +23,7 @@ def test_the_processes_use_the_credential_of_their_worker(site):
     site.start("--node", endpoint, env={"HEADRACE_CREDENTIAL": worker.read_text()})
     with headrace.connect(endpoint, credential=owner) as client:
         client.jobs.add("site.pid").result(DEADLINE)
-        assert [member.security for member in client.members()] == ["secure"] * 4
+        wait_for(lambda: [one.security for one in client.members()] == ["secure"] * 4, DEADLINE)
 
 
 @needs_program

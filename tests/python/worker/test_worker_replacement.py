@@ -63,7 +63,7 @@ def test_max_jobs_neither_loses_nor_repeats_a_job(site):
     assert by_process == Counter(site.marks("runs"))
     assert max(by_process.values()) == 50
     assert {job.info().attempt for job in jobs} == {0}
-    assert len(client.members()) == 3
+    wait_for(lambda: len(client.members()) == 3, DEADLINE)
 
 
 def test_the_last_job_of_a_process_can_wait_for_another_job(site):

@@ -56,6 +56,7 @@ def test_interrupted_jobs_are_requeued(site, node, drain):
     assert worker.exit_code() == 0
     wait_for(lambda: all(map(is_requeued, jobs)))
     assert site.marks("held.cancelled") == site.marks("hook.left") == [pid]
+    assert f"job {jobs[0].id} at site.obey was handed back" in worker.log()
 
 
 def test_jobs_that_ignore_the_interruption_end_with_their_process(site, node):

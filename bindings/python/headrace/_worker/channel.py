@@ -22,13 +22,14 @@ WAITING = "waiting"  # The child takes no more jobs, and all its running jobs wa
 TIME_LIMIT = "time_limit"  # Followed by a job's ID and topic. The child's node sends this line.
 
 
-@dataclasses.dataclass(frozen=True)
+@dataclasses.dataclass(frozen=True, repr=False)
 class Assignment:
     """Everything that a child needs to know. It has secrets, so it is not on the command line."""
 
     app: str
     path: list[str]
     argv: list[str]
+    environment: dict[str, str]
     node_keywords: dict[str, Any]
     threads: int
     async_jobs: int

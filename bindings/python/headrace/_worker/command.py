@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import os
 import signal
 import sys
 import traceback
@@ -57,10 +58,12 @@ def _load(options: Options) -> App:
 
 def _run(options: Options, app: App, prepare: Callable[[Node], None]) -> None:
     node, child_keywords = open_node(options, app)
+    endpoint = node.endpoint if options.data is not None else child_keywords["join"][0]
     assignment = Assignment(
         app=options.app,
         path=[str(folder) for folder in sys.path],
         argv=sys.argv,
+        environment=_client_environment(options, app, endpoint),
         node_keywords=child_keywords,
         threads=options.threads,
         async_jobs=options.async_jobs,
@@ -72,11 +75,20 @@ def _run(options: Options, app: App, prepare: Callable[[Node], None]) -> None:
         _create_queues(options, app, node)
         prepare(node)
         app.declare_schedules(node)
-        _start_relays(options, node)
-        endpoint = node.endpoint if options.data is not None else child_keywords["join"][0]
+        _start_relays(options, app.table, node)
         supervisor = Supervisor(assignment, options.processes, node.name, signals)
         supervisor.run(on_ready=lambda: _announce(options, app, node, endpoint))
     _log.info("worker.stopped", "the worker has stopped")
+
+
+def _client_environment(options: Options, app: App, endpoint: str) -> dict[str, str]:
+    """Points the clients in a child, such as those of other apps and of forks, at the same node."""
+    environment = {}
+    if options.node is not None or (options.data is not None and app.endpoint is None):
+        environment["HEADRACE_NODE"] = endpoint
+    if options.credential is not None:
+        environment["HEADRACE_CREDENTIAL"] = os.path.abspath(options.credential)
+    return environment
 
 
 def _create_queues(options: Options, app: App, node: Node) -> None:
@@ -88,12 +100,12 @@ def _create_queues(options: Options, app: App, node: Node) -> None:
         _log.info("worker.queue_created", "created the queue %s with the default options", name)
 
 
-def _start_relays(options: Options, node: Node) -> None:
+def _start_relays(options: Options, table: str, node: Node) -> None:
     for url in options.database:
         if not is_postgresql(url):
-            node.relay(url)
+            node.relay(url, table=table)
             continue
-        node.relay(url, password_file=options.database_password_file)
+        node.relay(url, table=table, password_file=options.database_password_file)
         parts = urlsplit(url)
         if parts.password or "password" in parse_qs(parts.query):
             _log.warning(

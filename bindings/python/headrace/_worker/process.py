@@ -57,6 +57,7 @@ class Process:
             # terminal's Ctrl-C, and one signal can kill them all.
             self._process = subprocess.Popen(
                 [*command, *map(str, descriptors)],
+                env=os.environ | assignment.environment,
                 stdin=subprocess.DEVNULL,
                 pass_fds=descriptors,
                 start_new_session=True,
