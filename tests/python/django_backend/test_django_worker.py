@@ -119,6 +119,12 @@ def test_only_declared_tasks_run_and_a_job_survives_a_missing_queue(site):
         job = app.client.jobs.add("django.shop.tasks.undeclared")
         assert "no node consumes" in job.info().why
         raises(exceptions.TaskResultDoesNotExist, task_backends["default"].get_result, job.id)
+
+        import sys
+        job = app.client.jobs.add("django.colorsys.anything")
+        sys.modules.pop("colorsys", None)
+        raises(exceptions.TaskResultDoesNotExist, task_backends["default"].get_result, job.id)
+        assert "colorsys" not in sys.modules
         assert finished(echo.get_result("{site.early_id}")).status == "SUCCESSFUL"
     """)
 

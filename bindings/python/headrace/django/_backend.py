@@ -10,7 +10,6 @@ from collections.abc import Iterator
 from contextlib import suppress
 from datetime import datetime, timezone
 from functools import cache
-from importlib import import_module
 from typing import Any
 
 from django.db import DEFAULT_DB_ALIAS, connections
@@ -19,7 +18,7 @@ from .. import outbox
 from .._app import App
 from .._headrace import Error, JobInfo, NotFound
 from . import _calls, _checks, _results
-from ._declarations import declaration, declared_tasks, options_of, without_schedule
+from ._declarations import declaration, declared_tasks, import_tasks, options_of, without_schedule
 from ._framework import BaseTaskBackend, exceptions, signals
 
 # A row that waits is a second try, and says more than the row that failed.
@@ -119,22 +118,23 @@ class Backend(BaseTaskBackend):
 
     def _new_result(self, id: str, topic: str, params: dict[str, Any], added: datetime) -> Any:
         path = topic.removeprefix(f"{self.prefix}.")
-        task = _find_task(path) if path != topic else None
+        task = self._find_task(path) if path != topic else None
         if task is None:
             raise exceptions.TaskResultDoesNotExist(f"job {id} at {topic} belongs to no known task")
         return _calls.new_result(task, self.alias, id, params, added)
+
+    def _find_task(self, path: str) -> Any:
+        """Imports only what a worker imports, because anybody who adds a job chooses `path`."""
+        if task := declaration(path):
+            return task
+        import_tasks(self.options)
+        return declared_tasks().get(path)
 
 
 @cache
 def _shared_app(name: str, node: str | None, credential: str | None) -> App:
     """Django creates a backend for each thread, but a process needs only one connection."""
     return App(name, node=node, credential=credential)
-
-
-def _find_task(path: str) -> Any:
-    with suppress(ImportError, ValueError):
-        import_module(path.rpartition(".")[0])
-    return declaration(path) or declared_tasks().get(path)
 
 
 def _now() -> datetime:

@@ -1,11 +1,18 @@
+# mypy: disable-error-code="import-untyped"
 """Finds the functions that a project has declared as tasks, and holds their job options."""
 
 from __future__ import annotations
 
 import sys
 from collections.abc import Callable, Mapping
+from importlib import import_module
 from types import ModuleType
 from typing import TYPE_CHECKING, Any, TypeVar
+
+from django.apps import apps
+from django.conf import settings
+from django.urls import get_resolver
+from django.utils.module_loading import module_has_submodule
 
 from .._task_options import SCHEDULE_KEYWORDS, TASK_KEYWORDS, check_keywords, merge_job_options
 from ._framework import base
@@ -54,11 +61,26 @@ def without_schedule(options: Mapping[str, Any]) -> dict[str, Any]:
 
 def instances(kind: type, module: object) -> list[Any]:
     """Returns the variables of a module that hold an instance of `kind`."""
+    return [value for value in list(_variables(module).values()) if issubclass(type(value), kind)]
+
+
+def _variables(module: object) -> Mapping[str, Any]:
     # isinstance() would evaluate lazy objects, and vars() would load a lazy module.
-    if not issubclass(type(module), ModuleType):
-        return []
-    values = list(object.__getattribute__(module, "__dict__").values())
-    return [value for value in values if issubclass(type(value), kind)]
+    is_module = issubclass(type(module), ModuleType)
+    return object.__getattribute__(module, "__dict__") if is_module else {}
+
+
+def import_tasks(options: Mapping[str, Any]) -> list[ModuleType]:
+    """Imports the modules that may declare tasks, and returns those that may also hold an App."""
+    names = [
+        f"{config.name}.tasks"
+        for config in apps.get_app_configs()
+        if module_has_submodule(config.module, "tasks")
+    ]
+    modules = [import_module(name) for name in [*names, *options.get("IMPORTS", ())]]
+    if getattr(settings, "ROOT_URLCONF", None):
+        _ = get_resolver().url_patterns  # Imports the views.
+    return modules
 
 
 def declared_tasks() -> dict[str, Any]:
@@ -71,5 +93,6 @@ def declared_tasks() -> dict[str, Any]:
 def declaration(path: str) -> Any:
     """Returns the task that an imported module has under the dotted path, or None."""
     module, _, name = path.rpartition(".")
-    found = getattr(sys.modules.get(module), name, None)
-    return found if isinstance(found, base.Task) and found.module_path == path else None
+    # getattr() could call the module's __getattr__(), which may import anything.
+    found: Any = _variables(sys.modules.get(module)).get(name)
+    return found if issubclass(type(found), base.Task) and found.module_path == path else None

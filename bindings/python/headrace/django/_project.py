@@ -9,8 +9,6 @@ from __future__ import annotations
 from collections.abc import AsyncIterator, Iterator
 from contextlib import AsyncExitStack, ExitStack, asynccontextmanager, contextmanager
 from functools import cache
-from importlib import import_module
-from types import ModuleType
 from typing import Any
 
 import django
@@ -18,15 +16,13 @@ from asgiref.sync import sync_to_async
 from django.apps import apps
 from django.conf import settings
 from django.db import close_old_connections
-from django.urls import get_resolver
-from django.utils.module_loading import module_has_submodule
 
 from .._app import App
 from .._headrace import Invalid, Node, RunningJob
 from .._task import Task
 from . import _database, _running
 from ._backend import Backend
-from ._declarations import declared_tasks, instances
+from ._declarations import declared_tasks, import_tasks, instances
 from ._framework import backends
 
 
@@ -59,7 +55,7 @@ class Project(App):
     def __init__(self, backend: Backend) -> None:
         super().__init__(backend.prefix, node=backend.app.endpoint, **backend.app.connect_options)
         self._backend = backend
-        modules = _import_tasks(backend)
+        modules = import_tasks(backend.options)
         for task in declared_tasks().values():
             _running.define(backend, task)
         found = (app for module in modules for app in instances(App, module))
@@ -80,7 +76,8 @@ class Project(App):
             for name in sorted(named - set(node.queues)):
                 node.queues[name].set()
         _database.retry_dead_rows(backend.database, f"{backend.prefix}.")
-        node.relay(source)
+        for table in sorted({app.table for app in self._apps}):
+            node.relay(source, table=table)
 
     def declare_schedules(self, node: Node) -> None:
         for app in self._apps:
@@ -103,19 +100,6 @@ class Project(App):
             for app in self._apps:
                 await stack.enter_async_context(app.running_on_loop())
             yield
-
-
-def _import_tasks(backend: Backend) -> list[ModuleType]:
-    """Imports the modules that may declare tasks, and returns those that may also hold an App."""
-    names = [
-        f"{config.name}.tasks"
-        for config in apps.get_app_configs()
-        if module_has_submodule(config.module, "tasks")
-    ]
-    modules = [import_module(name) for name in [*names, *backend.options.get("IMPORTS", ())]]
-    if getattr(settings, "ROOT_URLCONF", None):
-        _ = get_resolver().url_patterns  # Imports the views.
-    return modules
 
 
 @cache
