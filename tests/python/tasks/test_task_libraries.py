@@ -112,6 +112,11 @@ def test_a_stored_array_that_does_not_fit_is_refused(dtype, shape, message):
         restored(np.ndarray, {"dtype": dtype, "shape": shape, "data": bytes(8)})
 
 
+def test_an_array_cannot_have_more_elements_than_bytes():
+    with pytest.raises(headrace.Invalid, match="has no size"):
+        restored(np.ndarray, {"dtype": "|V0", "shape": [10**15], "data": b""})
+
+
 def test_a_buffer_of_objects_is_refused_as_a_payload_and_as_a_parameter(node):
     with closing(sqlite3.connect(":memory:")) as db:
         outbox.create(db)

@@ -10,7 +10,7 @@ from decimal import Decimal
 from fractions import Fraction
 from ipaddress import IPv4Address
 from pathlib import Path
-from typing import Annotated, Any, Literal, Optional, TypeVar
+from typing import Annotated, Any, Literal, Optional, TypedDict, TypeVar
 from uuid import UUID
 from zoneinfo import ZoneInfo
 
@@ -321,3 +321,18 @@ def resize(file: str, width: int = 640): ...
 def test_arguments_that_do_not_bind_raise_a_type_error(function, args, kwargs, message):
     with pytest.raises(TypeError, match=re.escape(message)):
         Signature(function).encode_arguments(args, kwargs)
+
+
+class Plus(TypedDict):
+    operand: "Plus | Minus | int"
+    sign: Literal["+"]
+
+
+class Minus(TypedDict):
+    operand: "Plus | Minus | int"
+    sign: Literal["-"]
+
+
+def test_a_literal_picks_the_member_of_a_deep_union_without_trying_each_subtree():
+    tree = functools.reduce(lambda operand, _: {"operand": operand, "sign": "-"}, range(30), 1)
+    assert restored(Plus | Minus, stored(Plus | Minus, tree)) == tree

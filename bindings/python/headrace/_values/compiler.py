@@ -189,6 +189,8 @@ class Compiler:
                 record.fields[name] = self.compile(annotation, scope)
             except Unsupported as error:
                 raise Unsupported(f"{cls.__name__}.{name}: {error}") from None
+            if isinstance(record.fields[name], scalars.Choice):
+                record.literals.append(name)
             if _is_required(annotation, scope, default=required):
                 record.required.add(name)
 

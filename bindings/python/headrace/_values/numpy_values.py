@@ -96,6 +96,8 @@ class Array(Converter):
             raise self.rejected(error) from None
         if array.nbytes != len(data):
             raise Mismatch(f"expected {array.nbytes} bytes of data, found {len(data)}")
+        if array.size > len(data):  # A copy into another dtype could fill all memory.
+            raise Mismatch(f"the dtype {dtype} has no size")
         return array
 
     def _check(self, dtype: Any) -> None:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from typing import Any
 
 from .containers import UNTYPED
@@ -20,6 +20,7 @@ class Record(Converter):
         self.name = cls.__name__
         self.fields: dict[str, Converter] = {}
         self.required: set[str] = set()
+        self.literals: list[str] = []
 
     def encode(self, value: Any) -> Any:
         self.check_exact_class(value)
@@ -39,7 +40,12 @@ class Record(Converter):
             missing = ", ".join(map(repr, sorted(self.required - given.keys())))
             raise Mismatch(f"{self.name} lacks {missing}")
         converted = {}
-        for name, value in given.items():
+        items: Iterable[tuple[str, Any]] = given.items()
+        if self.literals:
+            # A union tries each member. If a wrong member first converted its nested values, the
+            # time for a tree would double with each level.
+            items = [*((name, given[name]) for name in self.literals if name in given), *items]
+        for name, value in items:
             field = self.fields.get(name)
             if field is None:
                 raise Mismatch(f"{self.name} has no field {name!r:.80}")
