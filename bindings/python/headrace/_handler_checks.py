@@ -96,11 +96,13 @@ def _only_forwards(wrapper: FunctionType, name: str) -> bool:
     """
     try:
         definition = ast.parse(textwrap.dedent(inspect.getsource(wrapper.__code__))).body[0]
-    except (OSError, SyntaxError):
+    except Exception:  # The source is missing, or has changed since the import.
         return False
     if not isinstance(definition, ast.FunctionDef):
         return False
     nodes = list(ast.walk(definition))
+    if any(isinstance(node, ast.FunctionDef | ast.AsyncFunctionDef) for node in nodes[1:]):
+        return False  # A `return` may belong to the inner function.
 
     def is_name(node: ast.AST | None, expected: str) -> bool:
         return isinstance(node, ast.Name) and node.id == expected

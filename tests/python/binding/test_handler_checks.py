@@ -78,6 +78,16 @@ def running_if_needed(function):
     return wrapper
 
 
+def running_through_a_helper(function):
+    def wrapper(job):
+        def start():
+            return function(job)
+
+        asyncio.run(start())
+
+    return wrapper
+
+
 def injecting(function):
     @functools.wraps(function)
     def wrapper(job):
@@ -160,3 +170,5 @@ def test_every_function_that_can_run_is_accepted(node):
     for number, function in enumerate(functions):
         node.consume(f"t.{number}", function)
         assert node.jobs.add(f"t.{number}").result(20) == 7
+    node.consume("helper", running_through_a_helper(coroutine))
+    assert node.jobs.add("helper").result(20) is None
