@@ -11,7 +11,7 @@ from contextlib import asynccontextmanager
 
 import headrace
 import pytest
-from aio_job_support import LONG, eventually, on_loop
+from aio_support import LONG, eventually, on_loop
 from conftest import closed_port
 from headrace import aio, outbox
 

@@ -8,12 +8,12 @@ from pathlib import Path
 
 import headrace
 import pytest
+from aio_support import count_threads, eventually, on_loop, record_loop_errors, two_nodes
 from conftest import run_script
-from event_support import on_a_loop, record_loop_errors, thread_count, two_nodes, until
 from headrace import aio
 
 
-@on_a_loop
+@on_loop
 async def test_a_handler_gets_one_event_at_a_time_in_order_on_the_loop() -> None:
     steps = []
     async with aio.Node() as node:
@@ -29,7 +29,7 @@ async def test_a_handler_gets_one_event_at_a_time_in_order_on_the_loop() -> None
     assert steps == [(step // 2, threading.current_thread()) for step in range(400)]
 
 
-@on_a_loop
+@on_loop
 async def test_register_claims_events_and_subscribe_does_not() -> None:
     seen = []
     async with aio.Node() as node:
@@ -42,7 +42,7 @@ async def test_register_claims_events_and_subscribe_does_not() -> None:
     assert sorted(seen) == expected
 
 
-@on_a_loop
+@on_loop
 async def test_waiting_handlers_and_requests_need_no_threads(tmp_path: Path) -> None:
     count = 100
     async with aio.Node(data=tmp_path) as node:
@@ -54,7 +54,7 @@ async def test_waiting_handlers_and_requests_need_no_threads(tmp_path: Path) -> 
             if event.is_request:
                 event.reply(event.params)
 
-        before = thread_count()
+        before = count_threads()
         for number in range(count):
             await node.register(f"ask.{number}", handle)
         await asyncio.gather(
@@ -64,13 +64,13 @@ async def test_waiting_handlers_and_requests_need_no_threads(tmp_path: Path) -> 
         asked = asyncio.gather(
             *(node.request(f"ask.{n}", {"n": n}, timeout=50) for n in range(count))
         )
-        await until(lambda: len(waiting) == 2 * count)
-        assert thread_count() - before < count / 2
+        await eventually(lambda: len(waiting) == 2 * count)
+        assert count_threads() - before < count / 2
         go.set()
         assert [reply.params["n"] for reply in await asked] == list(range(count))
 
 
-@on_a_loop
+@on_loop
 async def test_a_request_gets_the_reply_the_error_or_nothing() -> None:
     errors = record_loop_errors()
     async with two_nodes() as (client, server):
@@ -104,7 +104,7 @@ async def test_a_request_gets_the_reply_the_error_or_nothing() -> None:
         assert [reply.params for reply in await later] == [{"n": 1}]
 
 
-@on_a_loop
+@on_loop
 async def test_a_request_that_has_timed_out_in_the_buffer_is_not_handled() -> None:
     async with aio.Node() as node:
         go, handled = asyncio.Event(), []
@@ -117,13 +117,17 @@ async def test_a_request_that_has_timed_out_in_the_buffer_is_not_handled() -> No
         await node.publish("t.first")
         with pytest.raises(headrace.Timeout):
             await node.request("t.late", timeout=0.05)
+        # The handler's side counts the timeout from the request's arrival, which may be later.
+        await node.register("ping", lambda event: event.reply())
+        await node.request("ping", timeout=30)
+        await asyncio.sleep(0.05)
         await node.publish("t.last")
         go.set()
-        await until(lambda: "t.last" in handled)
+        await eventually(lambda: "t.last" in handled)
         assert (handled, registration.dropped) == (["t.first", "t.last"], 1)
 
 
-@on_a_loop
+@on_loop
 async def test_a_durable_event_is_retried_until_its_handler_returns(tmp_path: Path) -> None:
     errors = record_loop_errors()
     attempts = []
@@ -142,12 +146,12 @@ async def test_a_durable_event_is_retried_until_its_handler_returns(tmp_path: Pa
 
         for number in range(3):
             assert (await node.publish_durable("t", {"n": number})).destinations == 1
-        await until(lambda: (2, 1) in attempts)
+        await eventually(lambda: (2, 1) in attempts)
     assert attempts == [(0, 1), (1, 1), (1, 2), (1, 3), (2, 1)]
     assert [type(each["exception"]) for each in errors] == [ValueError, asyncio.CancelledError]
 
 
-@on_a_loop
+@on_loop
 async def test_a_durable_event_that_the_close_cancels_comes_again(tmp_path: Path) -> None:
     steps: asyncio.Queue[object] = asyncio.Queue()
 
@@ -175,7 +179,7 @@ async def test_a_durable_event_that_the_close_cancels_comes_again(tmp_path: Path
     assert again in ([1, 2], [0, 1, 2])  # Without a drain, the store may miss the first success.
 
 
-@on_a_loop
+@on_loop
 async def test_a_durable_handler_that_returns_within_the_drain_counts(tmp_path: Path) -> None:
     began, go = asyncio.Event(), asyncio.Event()
 
@@ -188,7 +192,7 @@ async def test_a_durable_handler_that_returns_within_the_drain_counts(tmp_path: 
         await node.publish_durable("t", {"n": 0})
         await began.wait()
         closing = asyncio.create_task(node.close(drain=30))
-        await until(lambda: node.registrations() == [])
+        await eventually(lambda: node.registrations() == [])
         go.set()
         await closing
     async with aio.Node(data=tmp_path) as node:
@@ -198,7 +202,7 @@ async def test_a_durable_handler_that_returns_within_the_drain_counts(tmp_path: 
         assert (await events.get()).params == {"n": 1}
 
 
-@on_a_loop
+@on_loop
 async def test_unregister_waits_for_the_running_handler_and_starts_no_other() -> None:
     async with aio.Node() as node:
         tasks = asyncio.all_tasks()
@@ -222,7 +226,7 @@ async def test_unregister_waits_for_the_running_handler_and_starts_no_other() ->
 
 
 @pytest.mark.parametrize("durable", [None, "books"])
-@on_a_loop
+@on_loop
 async def test_a_handler_can_unregister_itself(tmp_path: Path, durable: str | None) -> None:
     async with aio.Node(data=tmp_path) as node:
         results: asyncio.Queue[bool] = asyncio.Queue()
@@ -235,7 +239,7 @@ async def test_a_handler_can_unregister_itself(tmp_path: Path, durable: str | No
         assert await results.get()
 
 
-@on_a_loop
+@on_loop
 async def test_a_handler_can_close_its_node() -> None:
     async with aio.Node() as node:
         closed = asyncio.Event()
@@ -249,7 +253,7 @@ async def test_a_handler_can_close_its_node() -> None:
         await closed.wait()
 
 
-@on_a_loop
+@on_loop
 async def test_the_close_names_a_handler_that_ignores_its_cancellation() -> None:
     began, go = asyncio.Event(), asyncio.Event()
     async with aio.Node() as node:
@@ -269,7 +273,7 @@ async def test_the_close_names_a_handler_that_ignores_its_cancellation() -> None
         go.set()
 
 
-@on_a_loop
+@on_loop
 async def test_a_handler_that_cannot_run_is_refused() -> None:
     async def without_event() -> None: ...
 

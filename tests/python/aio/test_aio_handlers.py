@@ -8,7 +8,7 @@ import threading
 
 import headrace
 import pytest
-from aio_job_support import LONG, Hanging, count_threads, eventually, forever, on_loop
+from aio_support import LONG, Hanging, count_threads, eventually, forever, on_loop
 from headrace import aio
 from headrace.aio._consumers import AsyncConsumers
 

@@ -10,7 +10,7 @@ from concurrent.futures import Future
 
 import headrace
 import pytest
-from aio_job_support import LONG, Hanging, eventually, forever, on_loop
+from aio_support import LONG, Hanging, eventually, forever, on_loop
 from conftest import run_script, wait_for
 from headrace import aio
 from headrace.aio import _consumers

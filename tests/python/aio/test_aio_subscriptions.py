@@ -7,7 +7,7 @@ import gc
 
 import headrace
 import pytest
-from event_support import on_a_loop, two_nodes, until
+from aio_support import eventually, on_loop, two_nodes
 from headrace import aio
 
 
@@ -15,7 +15,7 @@ async def numbers(events: aio.Subscription, count: int) -> list[int]:
     return [(await anext(events)).params["n"] for _ in range(count)]
 
 
-@on_a_loop
+@on_loop
 async def test_events_arrive_in_order_with_their_fields() -> None:
     async with two_nodes() as (sender, receiver), receiver.subscribe("t", where="n > 0") as events:
         await sender.wait_listener("t.a", 20)
@@ -27,7 +27,7 @@ async def test_events_arrive_in_order_with_their_fields() -> None:
         assert await events.next(timeout=0.01) is None
 
 
-@on_a_loop
+@on_loop
 async def test_retained_and_local_events_and_evaluators_work() -> None:
     async with two_nodes() as (sender, receiver):
         await sender.publish("t", {"n": 1}, retain=True)
@@ -35,13 +35,14 @@ async def test_retained_and_local_events_and_evaluators_work() -> None:
         receiver.offer_evaluator("odd", lambda event: event.params["n"] % 2)
         events = receiver.subscribe("t", latest=True, evaluate="odd")
         assert await numbers(events, 1) == [1]
+        await sender.wait_listener("t", 20)
         assert (await sender.publish("t", {"n": 3}, local=True)).destinations == 0
         await sender.publish("t", {"n": 4})
         assert sender.try_publish("t", {"n": 5}).destinations == 1
         assert await numbers(events, 1) == [5]
 
 
-@on_a_loop
+@on_loop
 async def test_a_publisher_that_is_ahead_by_more_than_all_buffers_loses_nothing() -> None:
     count, payload = 400, bytes(200_000)
     async with two_nodes() as (sender, receiver), receiver.subscribe("t") as events:
@@ -57,7 +58,7 @@ async def test_a_publisher_that_is_ahead_by_more_than_all_buffers_loses_nothing(
         assert events.dropped == 0
 
 
-@on_a_loop
+@on_loop
 async def test_cancelling_a_waiting_publish_withdraws_only_its_event() -> None:
     async with aio.Node() as node, node.subscribe("t", queue=2) as events:
         publishes = [
@@ -71,7 +72,7 @@ async def test_cancelling_a_waiting_publish_withdraws_only_its_event() -> None:
         assert (await publishes[4]).dropped == 0
 
 
-@on_a_loop
+@on_loop
 async def test_a_publish_drops_its_event_after_the_timeout() -> None:
     async with aio.Node() as node, node.subscribe("t", queue=2):
         for _ in range(2):
@@ -79,7 +80,7 @@ async def test_a_publish_drops_its_event_after_the_timeout() -> None:
         assert (await node.publish("t", timeout=0.01)).dropped == 1
 
 
-@on_a_loop
+@on_loop
 async def test_closing_the_node_ends_a_waiting_publish_and_an_iteration() -> None:
     async with aio.Node() as node:
         full, empty = node.subscribe("full", queue=2), node.subscribe("empty")
@@ -94,7 +95,7 @@ async def test_closing_the_node_ends_a_waiting_publish_and_an_iteration() -> Non
         await node.publish("t")
 
 
-@on_a_loop
+@on_loop
 async def test_dropped_events_are_counted() -> None:
     async with aio.Node() as node:
         newest = node.subscribe("a", queue=2)
@@ -104,11 +105,11 @@ async def test_dropped_events_are_counted() -> None:
         oldest = node.subscribe("b", queue=2, overflow="oldest")
         for number in range(5):
             await node.publish("b", {"n": number})
-        await until(lambda: oldest.dropped == 3)
+        await eventually(lambda: oldest.dropped == 3)
         assert await numbers(oldest, 2) == [3, 4]
 
 
-@on_a_loop
+@on_loop
 async def test_cancelled_reads_lose_no_event() -> None:
     async with aio.Node() as node, node.subscribe("t") as events:
         received: list[int] = []
@@ -128,7 +129,7 @@ async def test_cancelled_reads_lose_no_event() -> None:
         assert received == list(range(300))
 
 
-@on_a_loop
+@on_loop
 async def test_tasks_that_share_a_subscription_get_each_event_once() -> None:
     async with aio.Node() as node:
         events = node.subscribe("t", count=100)
@@ -142,7 +143,7 @@ async def test_tasks_that_share_a_subscription_get_each_event_once() -> None:
         assert sorted(sum(await asyncio.gather(*readers), [])) == list(range(100))
 
 
-@on_a_loop
+@on_loop
 async def test_endless_publishing_and_reading_let_other_tasks_run() -> None:
     async with aio.Node() as node, node.subscribe("t") as events:
         ran = asyncio.Event()
@@ -162,7 +163,7 @@ async def test_endless_publishing_and_reading_let_other_tasks_run() -> None:
                 break
 
 
-@on_a_loop
+@on_loop
 async def test_a_subscription_ends_with_its_block_or_its_last_reference() -> None:
     async with aio.Node() as node:
         async with node.subscribe("t") as events:
@@ -175,7 +176,7 @@ async def test_a_subscription_ends_with_its_block_or_its_last_reference() -> Non
         assert node.registrations() == []
 
 
-@on_a_loop
+@on_loop
 async def test_a_reader_answers_requests_only_if_it_asks_for_them() -> None:
     async with two_nodes() as (client, server):
         monitor = server.subscribe("watched")
@@ -195,7 +196,7 @@ async def test_a_reader_answers_requests_only_if_it_asks_for_them() -> None:
             await asked[0]
 
 
-@on_a_loop
+@on_loop
 async def test_wrong_arguments_are_explained() -> None:
     async with aio.Node() as node:
         with pytest.raises(TypeError, match="did you mean 'group'"):
@@ -210,7 +211,7 @@ async def test_wrong_arguments_are_explained() -> None:
             await node.wait_listener("a b")
 
 
-@on_a_loop
+@on_loop
 async def test_a_client_publishes_requests_and_subscribes(node: headrace.Node) -> None:
     node.register("echo", lambda event: event.reply(event.params))
     async with aio.connect(node.endpoint) as client, client.subscribe("t") as events:

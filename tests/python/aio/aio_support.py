@@ -1,4 +1,4 @@
-"""Helpers for the tests of async jobs."""
+"""Helpers for the tests of headrace.aio."""
 
 from __future__ import annotations
 
@@ -7,7 +7,8 @@ import functools
 import inspect
 import os
 import time
-from collections.abc import Callable, Coroutine
+from collections.abc import AsyncIterator, Callable, Coroutine
+from contextlib import asynccontextmanager
 from typing import Any
 
 from headrace import aio
@@ -20,16 +21,20 @@ def on_loop(test: Callable[..., Coroutine[Any, Any, None]]) -> Callable[..., Non
 
     @functools.wraps(test)
     def run(*args: Any, **kwargs: Any) -> None:
-        errors: list[dict[str, Any]] = []
-
-        async def main() -> None:
-            asyncio.get_running_loop().set_exception_handler(lambda _, error: errors.append(error))
+        async def main() -> list[dict[str, Any]]:
+            errors = record_loop_errors()
             await asyncio.wait_for(test(*args, **kwargs), LONG)
+            return errors
 
-        asyncio.run(main())
-        assert not errors
+        assert not asyncio.run(main())
 
     return run
+
+
+def record_loop_errors() -> list[dict[str, Any]]:
+    errors: list[dict[str, Any]] = []
+    asyncio.get_running_loop().set_exception_handler(lambda _, error: errors.append(error))
+    return errors
 
 
 async def eventually(holds: Callable[[], Any]) -> None:
@@ -46,6 +51,13 @@ async def forever() -> None:
 
 def count_threads() -> int:
     return len(os.listdir("/proc/self/task"))
+
+
+@asynccontextmanager
+async def two_nodes() -> AsyncIterator[tuple[aio.Node, aio.Node]]:
+    async with aio.Node() as first, aio.Node(join=first.endpoint) as second:
+        await second.wait_ready(LONG)
+        yield first, second
 
 
 class Hanging:
