@@ -1,5 +1,5 @@
 cmake_minimum_required(VERSION 3.25)
-project(headrace VERSION 0.3.0 DESCRIPTION "Peer-to-peer messaging and durable jobs over ZeroMQ" LANGUAGES CXX)
+project(headrace VERSION 0.3.0 DESCRIPTION "Peer-to-peer messaging and durable jobs over ZeroMQ" LANGUAGES NONE)
 
 # `pip install .` makes the Python module and the program headrace, and nothing else.
 option(HEADRACE_PYTHON "Build the Python module instead of the tests" OFF)
@@ -17,6 +17,10 @@ option(HEADRACE_TESTS "Build the tests" ${whole})
 option(HEADRACE_TOOLS "Build the programs headrace and headrace-sim" ${tools})
 set(HEADRACE_SANITIZE "" CACHE STRING "Sanitizers for -fsanitize=, as address,undefined")
 
+list(APPEND CMAKE_MODULE_PATH ${PROJECT_SOURCE_DIR}/cmake)
+include(debian_packages)  # This check comes first, because the compiler may be missing too.
+enable_language(CXX)
+
 set(CMAKE_CXX_STANDARD 20)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
@@ -25,7 +29,6 @@ set(CMAKE_POSITION_INDEPENDENT_CODE ON)
 add_compile_options(-fno-semantic-interposition)
 set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/bin)
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
-list(APPEND CMAKE_MODULE_PATH ${PROJECT_SOURCE_DIR}/cmake)
 
 # Our own rules, never forced on those who link us, nor on those who build us as a part of theirs.
 add_library(headrace_warnings INTERFACE)
