@@ -23,6 +23,7 @@ if TYPE_CHECKING:
     from .._task_options import TaskOptions
 
 _Decorated = TypeVar("_Decorated")
+"""A function or a Django task, which the decorator returns unchanged."""
 
 # Django's own decorator has the priority and the queue, and an outbox has one durability level.
 _KEYWORDS = [name for name in TASK_KEYWORDS if name not in ("name", "priority", "queue", "level")]
