@@ -50,6 +50,12 @@ def to_connect(
     )
 
 
+def sqlite_file(url: str) -> str:
+    """Returns the absolute path that a SQLite URL names at this moment."""
+    _, target = _native._parse_url(url)
+    return str(os.path.abspath(_native._sqlite_file(target)))
+
+
 def _from_engine(engine: Any) -> Callable[[], Any]:
     dialect, url = engine.dialect, engine.url
     if dialect.name not in ("sqlite", "postgresql"):

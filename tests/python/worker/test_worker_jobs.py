@@ -251,3 +251,16 @@ def test_a_fork_and_another_app_enqueue_at_the_node_of_the_worker(site):
     _, client = site.back_end(app=app, env={"HEADRACE_NODE": f"tcp://127.0.0.1:{closed_port()}"})
     assert client.jobs.add("shop.start").result(DEADLINE) == 0
     assert client.jobs.count(topic="mail.send") == 2
+
+
+def test_a_worker_says_once_that_it_waits_for_its_sqlite_file(site):
+    worker, client = site.back_end("--database=sqlite:shop.db", "--database=sqlite:never.db")
+    file = site.folder / "shop.db"
+    assert not file.exists()
+    with contextlib.closing(sqlite3.connect(file, timeout=DEADLINE)) as db, db:
+        headrace.outbox.create(db)
+        id = headrace.outbox.add(db, "site.pid")
+    client.jobs.handle(id, timeout=DEADLINE).result(DEADLINE)
+    worker.process.terminate()
+    assert worker.exit_code() == 0
+    assert worker.log().count("shop.db") == worker.log().count(f"{file} does not exist yet") == 1

@@ -8,7 +8,6 @@ import signal
 import sys
 import traceback
 from collections.abc import Callable
-from urllib.parse import parse_qs, urlsplit
 
 from .. import _log
 from .._app import App
@@ -18,7 +17,8 @@ from .channel import Assignment
 from .errors import UsageError, WorkerError
 from .loading import load_app
 from .nodes import open_node
-from .options import Options, is_postgresql, parse
+from .options import Options, parse
+from .relays import relaying
 from .signals import Signals
 from .supervisor import Supervisor
 
@@ -75,9 +75,9 @@ def _run(options: Options, app: App, prepare: Callable[[Node], None]) -> None:
         _create_queues(options, app, node)
         prepare(node)
         app.declare_schedules(node)
-        _start_relays(options, app.table, node)
         supervisor = Supervisor(assignment, options.processes, node.name, signals)
-        supervisor.run(on_ready=lambda: _announce(options, app, node, endpoint))
+        with relaying(options, app.table, node):
+            supervisor.run(on_ready=lambda: _announce(options, app, node, endpoint))
     _log.info("worker.stopped", "the worker has stopped")
 
 
@@ -98,21 +98,6 @@ def _create_queues(options: Options, app: App, node: Node) -> None:
     for name in sorted(named - set(node.queues)) if named else ():
         node.queues[name].set()
         _log.info("worker.queue_created", "created the queue %s with the default options", name)
-
-
-def _start_relays(options: Options, table: str, node: Node) -> None:
-    for url in options.database:
-        if not is_postgresql(url):
-            node.relay(url, table=table)
-            continue
-        node.relay(url, table=table, password_file=options.database_password_file)
-        parts = urlsplit(url)
-        if parts.password or "password" in parse_qs(parts.query):
-            _log.warning(
-                "worker.password_in_arguments",
-                "a --database URL holds a password, which every user of this machine can see with "
-                "`ps`; remove the password from the URL, and pass --database-password-file FILE",
-            )
 
 
 def _announce(options: Options, app: App, node: Node, endpoint: str) -> None:

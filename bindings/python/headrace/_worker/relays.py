@@ -1,0 +1,67 @@
+"""Runs the relays of `--database` on the parent's node."""
+
+from __future__ import annotations
+
+import os
+import threading
+from collections.abc import Iterator
+from contextlib import ExitStack, contextmanager
+from urllib.parse import parse_qs, urlsplit
+
+from .. import _log
+from .._headrace import Node
+from .._sources import sqlite_file
+from .options import Options, is_postgresql
+
+_LOOK_EVERY = 0.1
+
+
+@contextmanager
+def relaying(options: Options, table: str, node: Node) -> Iterator[None]:
+    """Starts a relay for each database. The relays stop when the node closes."""
+    with ExitStack() as waits:
+        for url in options.database:
+            if is_postgresql(url):
+                _relay_postgresql(url, options, table, node)
+            elif os.path.exists(sqlite_file(url)):
+                node.relay(url, table=table)
+            else:
+                waits.enter_context(_relay_once_created(url, table, node))
+        yield
+
+
+def _relay_postgresql(url: str, options: Options, table: str, node: Node) -> None:
+    node.relay(url, table=table, password_file=options.database_password_file)
+    parts = urlsplit(url)
+    if parts.password or "password" in parse_qs(parts.query):
+        _log.warning(
+            "worker.password_in_arguments",
+            "a --database URL holds a password, which every user of this machine can see with "
+            "`ps`; remove the password from the URL, and pass --database-password-file FILE",
+        )
+
+
+@contextmanager
+def _relay_once_created(url: str, table: str, node: Node) -> Iterator[None]:
+    """Waits for the application to create the file. Creating it here would hide a wrong path."""
+    _log.warning(
+        "worker.database_missing",
+        "the database %s does not exist yet; the worker will relay its jobs as soon as your "
+        "application has created the file",
+        sqlite_file(url),
+    )
+    stop = threading.Event()
+
+    def wait() -> None:
+        while not stop.wait(_LOOK_EVERY):
+            if os.path.exists(sqlite_file(url)):
+                node.relay(url, table=table)
+                return
+
+    thread = threading.Thread(target=wait, name="hr-relay-wait")
+    thread.start()
+    try:
+        yield
+    finally:
+        stop.set()
+        thread.join()
