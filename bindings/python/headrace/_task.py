@@ -118,9 +118,11 @@ class Task(Generic[P, R_co]):
         return TaskHandle(self.app, job, self)
 
     def enqueue_many(self, calls: Calls) -> list[TaskHandle[R_co]]:
-        """Adds up to 100,000 jobs in one commit, either all or none.
+        """Adds several jobs in one commit, either all or none.
 
         Each item of `calls` is a tuple of positional arguments or a dict of keyword arguments.
+        Outside a worker and without `db=`, the jobs must fit into 2 MiB, which is about 20,000 jobs
+        with small arguments. A larger batch raises `Invalid`.
         """
         jobs = self._route().add_many(self.topic, self._encode_calls(calls), self.options)
         return [TaskHandle(self.app, job, self) for job in jobs]

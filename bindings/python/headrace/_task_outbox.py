@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import time
-from contextlib import suppress
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
 from datetime import timedelta
 from functools import partial
 from typing import TYPE_CHECKING, Any
@@ -39,6 +40,21 @@ def check_db(db: object, is_async: bool, method: str) -> None:
         )
 
 
+@contextmanager
+def _explaining_missing(table: str) -> Iterator[None]:
+    """Says how to create the outbox table. Each driver has its own exception for a missing one."""
+    try:
+        yield
+    except Exception as error:
+        words = str(error).partition("\n")[0]  # SQLAlchemy appends the statement and its values.
+        if not words.endswith((f"no such table: {table}", f'relation "{table}" does not exist')):
+            raise
+        raise Invalid(
+            f"db: the database has no outbox table {table}; create the table with "
+            "headrace.outbox.create(db), or in Django with `manage.py migrate`"
+        ) from error
+
+
 class OutboxRoute(Route):
     """Writes jobs to the outbox table, without connecting to a node."""
 
@@ -55,11 +71,14 @@ class OutboxRoute(Route):
     def add_many(self, topic: str, calls: list[Params], options: Options) -> list[JobRef]:
         check_db(self._db, False, "enqueue")
         inserts = self._inserts(topic, calls, options)
-        return [OutboxJob(self._app, run(self._db, insert), self._db) for insert in inserts]
+        with _explaining_missing(self._app.table):
+            return [OutboxJob(self._app, run(self._db, insert), self._db) for insert in inserts]
 
     async def aadd_many(self, topic: str, calls: list[Params], options: Options) -> list[JobRef]:
         check_db(self._db, True, "enqueue")
-        ids = [await run_async(self._db, insert) for insert in self._inserts(topic, calls, options)]
+        inserts = self._inserts(topic, calls, options)
+        with _explaining_missing(self._app.table):
+            ids = [await run_async(self._db, insert) for insert in inserts]
         return [OutboxJob(self._app, id, self._db) for id in ids]
 
     def _inserts(self, topic: str, calls: list[Params], options: Options) -> list[Any]:

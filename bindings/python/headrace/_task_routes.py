@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 from abc import ABC, abstractmethod
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterator, Mapping
+from contextlib import contextmanager
 from typing import TYPE_CHECKING, Any
 
-from ._headrace import Closed, RunningJob
+from ._headrace import Closed, Invalid, RunningJob
 from ._task_jobs import FollowUpJob, JobRef, StoredJob
 from ._types import Params
 
@@ -51,15 +52,32 @@ class DirectRoute(Route):
         return StoredJob(self._app, handle.id, handle)
 
     def add_many(self, topic: str, calls: list[Params], options: Options) -> list[JobRef]:
-        handles = self._app.client.jobs.add_many(_specs(topic, calls, options))
+        with _explaining_size(calls):
+            handles = self._app.client.jobs.add_many(_specs(topic, calls, options))
         return [StoredJob(self._app, handle.id, handle) for handle in handles]
 
     async def aadd_many(self, topic: str, calls: list[Params], options: Options) -> list[JobRef]:
         from .aio._calls import without_thread  # noqa: PLC0415 - asyncio is slow to import
 
         jobs, specs = self._app.client.jobs, _specs(topic, calls, options)
-        handles = await without_thread(jobs._add_many_later, jobs.add_many, specs)
+        with _explaining_size(calls):
+            handles = await without_thread(jobs._add_many_later, jobs.add_many, specs)
         return [StoredJob(self._app, handle.id, handle) for handle in handles]
+
+
+@contextmanager
+def _explaining_size(calls: list[Params]) -> Iterator[None]:
+    """Replaces the client's advice about payloads and nodes, which does not apply to tasks."""
+    try:
+        yield
+    except Invalid as error:
+        if "too large for a client" not in str(error):
+            raise
+        raise Invalid(
+            f"cannot enqueue these {len(calls)} jobs in one commit, because they exceed 2 MiB with "
+            "their arguments; none was enqueued; split them over several calls of enqueue_many(), "
+            "or call enqueue() for each job"
+        ) from None
 
 
 def _specs(topic: str, calls: list[Params], options: Options) -> list[Any]:

@@ -385,3 +385,18 @@ def test_worker_hooks_run_once_with_the_workers_node(app, node):
         asyncio.run(on_loop())
     assert calls == ["open pool True", "open session", "work", "close session", "close pool"]
     assert isinstance(app.client, headrace.Client)
+
+
+def test_a_batch_above_the_limit_of_a_client_is_refused_whole_with_advice(app, node):
+    @app.task
+    def store(text: str) -> None:
+        pass
+
+    calls = [("x" * 100_000,)] * 25
+    advice = "these 25 jobs .* none was enqueued; split them"
+    with pytest.raises(headrace.Invalid, match=advice):
+        store.enqueue_many(calls)
+    with pytest.raises(headrace.Invalid, match=advice):
+        asyncio.run(store.aenqueue_many(calls))
+    assert not node.jobs.find()
+    assert len(store.enqueue_many([("a small argument",)] * 20_000)) == 20_000

@@ -107,3 +107,9 @@ def test_an_app_can_name_its_table(db):
     job = app.task(double).using(db=db.own).enqueue(Decimal(1))
     assert db.sql("SELECT topic FROM shop_outbox") == [("shop.double",)]
     assert job.info().state == "PENDING"
+
+
+def test_a_missing_outbox_table_is_explained(db):
+    task = headrace.App("shop", table="not_created").task(double)
+    with pytest.raises(headrace.Invalid, match=r"no outbox table not_created; .*outbox\.create"):
+        task.using(db=db.own).enqueue(Decimal(1))
