@@ -10,14 +10,14 @@ import typing
 
 import headrace
 import pytest
-from headrace import outbox
+from headrace import aio, django, outbox, testing
 from page import ROOT
 
 PAGE = (ROOT / "docs/reference/python.md").read_text()
 SECTIONS = dict(re.findall(r"^#{3,4} `?([\w.]+)`?\n(.*?)(?=^#|\Z)", PAGE, re.M | re.S))
 PUBLIC = {
     f"{module.__name__}.{name}": getattr(module, name)
-    for module in (headrace, outbox)
+    for module in (headrace, outbox, testing)
     for name in module.__all__
 }
 CLASSES = {title: value for title, value in PUBLIC.items() if isinstance(value, type)}
@@ -32,7 +32,7 @@ def documented(title):
     section, prefix = SECTIONS[title], title.rpartition(".")[2] + "."
     names = rows(section) | {name.removeprefix(prefix) for name in SECTIONS}
     for line in re.findall(r"^Inherits from .*", section, re.M):
-        for base in re.findall(r"\[`(\w+)`\]", line):
+        for base in re.findall(r"\[`(\w+)[^`]*`\]\(", line):
             names |= documented(f"headrace.{base}")
     return names
 
@@ -51,7 +51,24 @@ def test_the_page_is_current():
 
 
 def test_every_public_name_has_a_section():
-    assert PUBLIC.keys() - SECTIONS.keys() == set()
+    more = {f"{module.__name__}.{name}" for module in (aio, django) for name in module.__all__}
+    assert (PUBLIC.keys() | more) - SECTIONS.keys() == set()
+
+
+@pytest.mark.parametrize("name", sorted({*aio.__all__} - {"NodeOptions", "connect", "current_job"}))
+def test_an_async_class_says_which_of_its_attributes_are_awaited(name):
+    cls, section = getattr(aio, name), SECTIONS[f"headrace.aio.{name}"]
+
+    def listed(start):
+        lists = re.findall(rf"^{start}: (.*?)\.$", section, re.M | re.S)
+        return set(re.findall(r"`(\w+)", "".join(lists)))
+
+    awaited = listed("Awaited") | set(re.findall(r"^- `await (\w+)\(", section, re.M))
+    others = listed("Not awaited") | set(re.findall(r"^- `(\w+)\(", section, re.M))
+    assert awaited | others == attributes(cls)
+    assert awaited == {
+        one for one in attributes(cls) if inspect.iscoroutinefunction(getattr(cls, one, None))
+    }
 
 
 @pytest.mark.parametrize("title", CLASSES)
@@ -72,6 +89,6 @@ def test_every_type_in_a_signature_or_table_is_explained():
     cells = re.findall(r"^\| `\w+` \| `(.*?)` \|", PAGE, re.M)
     source = re.sub(r'"[^"]*"', "", "\n".join(signatures + cells))
     standard = {*dir(builtins), *dir(typing), *dir(collections.abc)}
-    standard |= {"Buffer", "Future", "PathLike", "Self", "Unpack", "UUID", "ZoneInfo"}
+    standard |= {"Buffer", "Future", "PathLike", "R_co", "Self", "Unpack", "UUID", "ZoneInfo"}
     explained = {title.rpartition(".")[2] for title in SECTIONS} | rows(PAGE)
     assert set(re.findall(r"\b_?[A-Z]\w+", source)) - standard - explained == set()

@@ -98,13 +98,17 @@ def exported(file: str) -> list[str]:
     return list(ast.literal_eval(definitions(parse(file).body)["__all__"].value))
 
 
-def read_package() -> dict[str, Definition]:
-    """Returns the top-level definitions of all modules, by name.
-
-    The public module outbox.py sorts last, so its names replace those of private helpers.
-    """
+def read_modules(*patterns: str) -> dict[str, Definition]:
     found: dict[str, Definition] = {}
-    patterns = "*.py", "*.pyi", "_values/registry.py", "testing/*.py"
     for file in sorted(file for pattern in patterns for file in PACKAGE.glob(pattern)):
         found |= definitions(parse(file).body)
     return found
+
+
+def read_package() -> dict[str, Definition]:
+    """Returns the top-level definitions of all modules except those of headrace.aio, by name.
+
+    The public module outbox.py sorts last, so its names replace those of private helpers.
+    """
+    django = "django/_backend.py", "django/_declarations.py"
+    return read_modules("*.py", "*.pyi", "_values/registry.py", "testing/*.py", *django)

@@ -1,11 +1,20 @@
 """Prints docs/reference/python.md, from the stubs and the modules of the package headrace."""
 
+import ast
 import posixpath
 import re
 import textwrap
 from collections.abc import Iterable, Iterator
 
-from python_api import Definition, code, exported, module_doc, parameters, read_package
+from python_api import (
+    Definition,
+    code,
+    exported,
+    module_doc,
+    parameters,
+    read_modules,
+    read_package,
+)
 
 FIRST_LINE = (
     "<!-- Do not edit. Regenerate with: "
@@ -14,8 +23,9 @@ FIRST_LINE = (
 
 # The sections of each subject, in order. A method that is named here is left out of its class.
 SUBJECTS = {
-    "Tasks": """App TaskOptions Task AsyncTask TaskHandle TaskInfo current_job register_type
-        AppTester QueuedJob""",
+    "Tasks": """App TaskOptions Task AsyncTask TaskHandle TaskInfo current_job register_type""",
+    "Testing": "AppTester QueuedJob",
+    "Django": "Backend task_options",
     "Node": "Node Member Metric",
     "Client": "connect Client",
     "Events": """Node.publish Node.try_publish Node.subscribe Node.register Node.on Node.request
@@ -32,22 +42,34 @@ SUBJECTS = {
     "Database outbox": """schema create publish add lookup first_time purge acreate apublish aadd
         alookup afirst_time apurge JobStatus Node.relay Relay TABLE""",
     "Settings": "Settings",
+    "asyncio": """aio.Node aio.NodeOptions aio.connect aio.Client aio.Subscription aio.Registration
+        aio.Jobs aio.JobHandle aio.RunningJob aio.current_job aio.Queues aio.Queue aio.Schedules
+        aio.Schedule aio.Transaction aio.Outbox aio.Relay aio.Settings""",
     "Errors": """Error Closed Forbidden Full Internal InUse Invalid JobFailed NoStore NotFound
         OutcomeUnknown Protocol RequestFailed Store Timeout Unreachable""",
     "Types": "Ext JobState __version__",
 }
+# The subjects that begin with the docstring of their module.
+MODULES = {
+    "Testing": "testing/__init__.py",
+    "Django": "django/__init__.py",
+    "Database outbox": "outbox.py",
+    "asyncio": "aio/__init__.py",
+}
 # The remaining names that signatures mention. They share one table at the end of the page.
 ALIASES = """Seconds Params Payload Level MemberState Overflow Criteria When Whens Made CatchUp
-    Overlap Source Engine Calls _JobHook _WorkerHook _TaskDecorator _OnEvent _OnJob _Evaluates"""
+    Overlap StopReason Source Engine Calls _Array _JobHook _WorkerHook _TaskDecorator _Decorated
+    _OnEvent _OnJob _Evaluates"""
 # The classes that users construct. The page leaves out all other constructors.
 CONSTRUCTED = "App Node Evaluator Retry HandBack GiveUp Cancel Durable Relay Ext"
 
 API = read_package()
+AIO = read_modules("aio/*.py")
 SECTIONS = " ".join(SUBJECTS.values()).split()
-TITLES = {name: f"headrace.{name}" for name in exported("__init__.py")} | {
-    name: f"headrace.outbox.{name}" for name in exported("outbox.py")
-}
+TITLES = {name: f"headrace.{name}" for name in exported("__init__.py")}
+TITLES |= {name: f"headrace.outbox.{name}" for name in exported("outbox.py")}
 TITLES |= {name: f"headrace.testing.{name}" for name in exported("testing/__init__.py")}
+TITLES |= {name: f"headrace.django.{name}" for name in exported("django/__init__.py")}
 
 
 def anchor(heading: str) -> str:
@@ -56,8 +78,10 @@ def anchor(heading: str) -> str:
 
 def link_name(span: re.Match[str]) -> str:
     """Links a code span if it names a class or a method that has a heading."""
-    name = span[1].removeprefix("headrace.outbox.").removesuffix("()")
+    name = re.sub(r"^headrace\.(outbox\.)?|\(\)$|\[.*", "", span[1])
     owner, _, member = name.partition(".")
+    if owner == "aio" and (cls := f"aio.{member.partition('.')[0]}") in SECTIONS:
+        return f"[{span[0]}]({anchor(f'headrace.{cls}')})"
     if owner not in SECTIONS or owner.islower():
         return span[0]
     is_method = member in API[owner].members and API[owner].members[member].overloads
@@ -75,8 +99,12 @@ def inline(text: str) -> str:
 
 
 def wrap(text: str, indent: str = "") -> str:
-    """Wraps a paragraph, but not inside a code span."""
-    text = re.sub(r"`[^`]+`", lambda span: span[0].replace(" ", "\0"), inline(text))
+    """Wraps a paragraph, but not inside a code span that fits on a line."""
+
+    def protect(span: re.Match[str]) -> str:
+        return span[0].replace(" ", "\0") if len(span[0]) < 116 else span[0]
+
+    text = re.sub(r"`[^`]+`", protect, inline(text))
     wrapper = textwrap.TextWrapper(120, subsequent_indent=indent)
     wrapper.break_long_words = wrapper.break_on_hyphens = False
     return wrapper.fill(text).replace("\0", " ")
@@ -145,13 +173,15 @@ def constructor(cls: Definition) -> str:
     return signature(f"class {cls.name}", fields)
 
 
-def flatten(cls: Definition) -> tuple[list[str], dict[str, Definition]]:
+def flatten(
+    cls: Definition, api: dict[str, Definition] = API
+) -> tuple[list[str], dict[str, Definition]]:
     """Returns the bases and members of a class. A base without a section is merged into it."""
     bases: list[str] = []
     members: dict[str, Definition] = {}
     for base in cls.bases:
-        is_hidden = base in API and base not in SECTIONS
-        more_bases, more_members = flatten(API[base]) if is_hidden else ([base], {})
+        is_hidden = base in api and base not in SECTIONS
+        more_bases, more_members = flatten(api[base], api) if is_hidden else ([base], {})
         bases += [name for name in more_bases if name not in bases]
         members |= more_members
     return bases, members | cls.members
@@ -173,8 +203,67 @@ def class_blocks(cls: Definition) -> Iterator[str]:
             yield from function_blocks(method)
 
 
+def aio_doc(doc: str) -> str:
+    """In a docstring of headrace.aio, a bare class name means the class of that package."""
+    classes = "|".join(name for name in exported("aio/__init__.py") if name[0].isupper())
+    return re.sub(rf"`({classes})(?=[.`])", r"`aio.\1", doc)
+
+
+def short_parameters(function: Definition) -> str:
+    """Returns the parameters of a function with their defaults, but without their types."""
+    named = parameters(function.overloads[0]) if function.overloads else ()
+    return ", ".join(
+        parameter.partition(":")[0] + (f"={default}" if default else "")
+        for parameter, default in named
+    )
+
+
+def is_awaited(member: Definition) -> bool:
+    is_async = any(isinstance(overload, ast.AsyncFunctionDef) for overload in member.overloads)
+    return is_async or member.value.startswith("pooled(")
+
+
+def differs(member: Definition, plain: Definition | None) -> bool:
+    """Whether an async method is new, has other parameters, or has more than a summary to say."""
+    if not member.overloads:
+        return False
+    has_details = re.search(r"\.\s+\S", member.doc) is not None
+    return plain is None or has_details or short_parameters(member) != short_parameters(plain)
+
+
+def aio_blocks(name: str) -> Iterator[str]:
+    """Describes a class or function of headrace.aio by its differences from the synchronous one."""
+    yield f"### headrace.aio.{name}"
+    yield from prose(aio_doc(AIO[name].doc))
+    if name not in API or AIO[name].overloads:
+        return
+    plain = flatten(API[name])[1]
+    awaited, unchanged, different = [], [], []
+    for member in flatten(AIO[name], AIO)[1].values():
+        if member.name.startswith("_"):
+            continue
+        same = plain.get(member.name)
+        if differs(member, same):
+            call = f"{'await ' * is_awaited(member)}{member.name}({short_parameters(member)})"
+            different.append(wrap(f"- `{call}`: {aio_doc(member.doc)}", "  "))
+        elif is_awaited(member):
+            awaited.append(f"`{member.name}()`")
+        else:
+            is_method = member.overloads or (same and same.overloads)
+            unchanged.append(f"`{member.name}()`" if is_method else f"`{member.name}`")
+    if awaited:
+        yield wrap(f"Awaited: {', '.join(awaited)}.")
+    if unchanged:
+        yield wrap(f"Not awaited: {', '.join(unchanged)}.")
+    if different:
+        yield "\n".join(different)
+
+
 def section_blocks(name: str) -> Iterator[str]:
     owner, _, member = name.partition(".")
+    if owner == "aio":
+        yield from aio_blocks(member)
+        return
     definition = API[owner].members[member] if member else API[owner]
     yield f"### `{TITLES[name]}`" if "__" in name else f"### {TITLES.get(name, name)}"
     if definition.overloads:
@@ -196,13 +285,15 @@ def page_blocks() -> Iterator[str]:
         yield f"## {subject}"
         if subject == "Database outbox":
             yield python_block("from headrace import outbox")
-            yield from prose(module_doc("outbox.py"))
+        if subject in MODULES:
+            yield from prose(module_doc(MODULES[subject]))
         for name in names.split():
             yield from section_blocks(name)
     yield "### Names in signatures"
     yield wrap(
         "These names, `EventOptions` and `HandlerOptions` only describe arguments and results. "
-        "You cannot import them from `headrace`."
+        "You cannot import them from `headrace`. `P` stands for the parameters of a task's "
+        "function, and `R` and `R_co` for its result."
     )
     aliases = [API[name] for name in ALIASES.split()]
     rows = [(each.name, each.value or f"typing.{each.bases[0]}", each.doc) for each in aliases]
