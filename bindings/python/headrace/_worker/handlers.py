@@ -85,13 +85,13 @@ class _JobLog:
     def __init__(self, job: RunningJob, log: JobLogger) -> None:
         self._name = f"job {job.id} at {job.topic}"
         self._attempt = job.attempt
-        self._log = log
+        self._log_info = log
         self._started = time.monotonic()
 
     def __enter__(self) -> None:
-        self._log("worker.job_started", f"{self._name} started, attempt {self._attempt}")
+        self._log_info("worker.job_started", f"{self._name} started, attempt {self._attempt}")
 
     def __exit__(self, error: type[BaseException] | None, *_: object) -> None:
         outcome = "returned" if error is None else f"raised {error.__name__}"
         seconds = time.monotonic() - self._started
-        self._log("worker.job_ended", f"{self._name} {outcome} after {seconds:.3f}s")
+        self._log_info("worker.job_ended", f"{self._name} {outcome} after {seconds:.3f}s")
