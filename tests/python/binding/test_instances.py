@@ -38,7 +38,7 @@ def test_an_object_without_its_constructor_is_refused_whatever_is_done_with_it()
                 print(name, member, flush=True)
                 value = [refused(lambda: getattr(one, member))]
                 if value == [None] and callable(getattr(one, member)):
-                    value = [refused(lambda: getattr(one, member)(*["t"] * n)) for n in range(3)]
+                    value = [refused(lambda: getattr(one, member)(*["t"] * n)) for n in range(8)]
                     value.append(refused(lambda: getattr(one, member)("t", print)))
                 assert complaint in value or member in ("__enter__", "on", "consumer"), value
         print("over")
