@@ -164,6 +164,7 @@ int run_events(const cli::Arguments& arguments) {
   options.add()("python",
                 po::value<std::string>()->implicit_value("", "python3")->value_name("PROGRAM"),
                 "between two Python programs; in a build after tools/setup =build/venv/bin/python");
+  options.add()("asyncio", "With --python: use headrace.aio, and receive with `async for`.");
   add_number(options, "subscribers", 1, "each a process");
   add_number(options, "topics", 1, "that the events go to in turn");
   add_number(options, "registrations", 0, "of each subscriber, over all topics; 0: one at each");
@@ -181,6 +182,7 @@ int run_events(const cli::Arguments& arguments) {
   options.add()("wait", "publish with publish() instead of try_publish(), which waits for nobody");
   if (const auto code = options.parse(arguments)) return *code;
   if (const auto wrong = unused(options); !wrong.empty()) return options.wrong(wrong);
+  if (options.has("asyncio") && !options.has("python")) return options.wrong("--asyncio needs --python");
   Reader reader(options);
   if (options.has("stall")) return run_stall(options, reader);
   EventsOptions given;
@@ -194,8 +196,8 @@ int run_events(const cli::Arguments& arguments) {
   given.pin = options.has("pin");
   given.secure = options.has("secure");
   if (options.has("python")) {
-    return finish(options, reader, checked(PythonEventsOptions{given, options.text("python")}),
-                  measure_python_events);
+    const PythonEventsOptions python{given, options.text("python"), options.has("asyncio")};
+    return finish(options, reader, checked(python), measure_python_events);
   }
   return finish(options, reader, checked(given), measure_events);
 }

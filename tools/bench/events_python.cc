@@ -8,14 +8,14 @@
 namespace headrace::bench {
 
 Result<PythonEventsOptions> checked(PythonEventsOptions options) {
-  const auto& [events, interpreter] = options;
+  const auto& [events, interpreter, asyncio] = options;
   if (events.subscribers != 1 || events.topics != 1 || events.registrations != 0 ||
       events.params || !events.where.empty() || events.secure) {
     return fail(Code::kInvalid, "with --python there are --size, --count and --pin only");
   }
   auto good = checked(events);
   if (!good) return fail(good.error());
-  return PythonEventsOptions{*good, interpreter.empty() ? usual_interpreter() : interpreter};
+  return PythonEventsOptions{*good, interpreter.empty() ? usual_interpreter() : interpreter, asyncio};
 }
 
 Result<PythonEventsResult> measure_python_events(const PythonEventsOptions& given,
@@ -24,7 +24,8 @@ Result<PythonEventsResult> measure_python_events(const PythonEventsOptions& give
   if (!options) return fail(options.error());
   const auto& events = options->events;
   const PythonPair pair{options->interpreter, events_python::kProgram, {"publisher", "subscriber"},
-                        {std::to_string(events.size), std::to_string(events.count)},
+                        {std::to_string(events.size), std::to_string(events.count),
+                         options->asyncio ? "asyncio" : "threads"},
                         events.pin, "events", events.count};
   return run_pair(pair, progress).map([](const nlohmann::json& report) {
     return PythonEventsResult{report.at("delivered_per_s"), report.at("dropped"), report.at("lost"),
@@ -37,6 +38,7 @@ nlohmann::json to_json(const PythonEventsOptions& options, const PythonEventsRes
           {"count", options.events.count},
           {"pin", options.events.pin},
           {"python", options.interpreter},
+          {"asyncio", options.asyncio},
           {"delivered_per_s", result.delivered_per_s},
           {"dropped", result.dropped},
           {"lost", result.lost},

@@ -18,6 +18,7 @@ struct PythonEventsOptions {
   // A path, or a name in $PATH. Empty: that of build/venv, which tools/setup makes, if this program
   // lies in that build, else python3.
   std::string interpreter{};
+  bool asyncio = false;  // Both programs use headrace.aio, and the subscriber uses `async for`.
 };
 
 struct PythonEventsResult {

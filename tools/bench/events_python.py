@@ -1,12 +1,15 @@
 """The processes of `headrace bench events --python`, which has this program in it:
 
-    python -c PROGRAM publisher SIZE COUNT | python -c PROGRAM subscriber SIZE COUNT
+    python -c PROGRAM publisher SIZE COUNT STYLE | python -c PROGRAM subscriber SIZE COUNT STYLE
+
+STYLE is `threads` or `asyncio`.
 
 Events are published, heard and counted as any program does it. The publisher says where it listens,
 and at the end what it saw. The subscriber writes lines of JSON: how many events have come so far,
 and last an object with the figures of both.
 """
 
+import asyncio
 import json
 import sys
 import threading
@@ -14,6 +17,7 @@ import time
 
 try:
     import headrace
+    from headrace import aio
 except ImportError as error:
     sys.exit(
         f"{sys.executable} cannot import headrace ({error}); install it with `pip install .`, or "
@@ -66,10 +70,61 @@ def subscribe(size: int, count: int) -> None:
                 print(seen, flush=True)
         if not last:
             last = int(changed * 1e9)
+    report(count, seen, first, last)
+
+
+async def publish_on_loop(size: int, count: int) -> None:
+    payload = b"x" * size
+    dropped = 0
+    async with aio.Node() as node:
+        print(node.endpoint, flush=True)
+        while not node.match_count(TOPIC):
+            await asyncio.sleep(0.001)
+        began = time.process_time()
+        for _ in range(count):
+            if (await node.publish(TOPIC, payload=payload)).dropped:
+                dropped += 1
+        spent = time.process_time() - began
+        print(json.dumps({"dropped": dropped, "publisher_ns": spent * 1e9 / count}), flush=True)
+        while node.match_count(TOPIC):
+            await asyncio.sleep(0.001)
+
+
+async def subscribe_on_loop(size: int, count: int) -> None:
+    seen = first = 0
+
+    async def take(events: aio.Subscription) -> int:
+        nonlocal seen, first
+        async for event in events:
+            if len(event.payload) == size:
+                seen += 1
+                if seen == 1:
+                    first = time.monotonic_ns()
+                if seen == count:
+                    break
+        return time.monotonic_ns()
+
+    async with aio.Node(join=[sys.stdin.readline().strip()]) as node:
+        taking = asyncio.create_task(take(node.subscribe(TOPIC)))
+        before, changed = 0, time.monotonic()
+        while not taking.done() and (not seen or time.monotonic() - changed < SILENCE):
+            await asyncio.wait([taking], timeout=0.1)
+            if seen != before:
+                before, changed = seen, time.monotonic()
+                print(seen, flush=True)
+        last = taking.result() if taking.done() else int(changed * 1e9)
+    report(count, seen, first, last)
+
+
+def report(count: int, seen: int, first: int, last: int) -> None:
     figures = json.loads(sys.stdin.readline())
     figures["lost"] = count - seen
     figures["delivered_per_s"] = (seen - 1) * 1e9 / (last - first) if last > first else 0
     print(json.dumps(figures), flush=True)
 
 
-{"publisher": publish, "subscriber": subscribe}[sys.argv[1]](int(sys.argv[2]), int(sys.argv[3]))
+role, style, numbers = sys.argv[1], sys.argv[4], map(int, sys.argv[2:4])
+if style == "asyncio":
+    asyncio.run((publish_on_loop if role == "publisher" else subscribe_on_loop)(*numbers))
+else:
+    (publish if role == "publisher" else subscribe)(*numbers)

@@ -21,11 +21,13 @@ def bench(*arguments: str, what: str = "events", **environment: str) -> subproce
     )  # fmt: skip
 
 
-def test_events_cross_between_two_python_programs() -> None:
-    done = bench(f"--python={sys.executable}", "--size", "50", "--count", "2000", "--pin", "--json")
+@pytest.mark.parametrize("style", [[], ["--asyncio"]])
+def test_events_cross_between_two_python_programs(style: list[str]) -> None:
+    done = bench(f"--python={sys.executable}", "--size", "50", "--count", "2000", "--pin", "--json", *style)
     assert (done.returncode, done.stderr) == (0, "")
     report = json.loads(done.stdout)
     assert report.pop("delivered_per_s") > 0 and report.pop("publisher_ns") > 0
+    assert report.pop("asyncio") is bool(style)
     assert report == {
         "size": 50, "count": 2000, "pin": True, "python": sys.executable, "dropped": 0, "lost": 0
     }  # fmt: skip
@@ -49,6 +51,7 @@ def test_an_interpreter_that_is_none_is_named() -> None:
 def test_options_that_mean_nothing_there_are_refused() -> None:
     done = bench("--python", "--topics", "2")
     assert done.returncode == 2 and "--size, --count and --pin only" in done.stderr
+    assert "--asyncio needs --python" in bench("--asyncio").stderr
 
 
 def test_a_python_worker_runs_jobs() -> None:
