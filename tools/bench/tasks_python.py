@@ -95,13 +95,15 @@ def fill(task: headrace.Task[..., Any], count: int) -> float:
 
 
 def drain(client: headrace.Client, commands: list[list[str]], log: Path) -> float:
-    """Returns the jobs per second, from resuming the queue until the owner has every outcome."""
+    """Returns the jobs per second, from the first dispatch until the owner has every outcome."""
     queue = client.queues["default"]
     before = queue.info()
     with running(commands, log):
         began = time.monotonic()
         queue.resume()
         while (now := queue.info()).queued + now.active:
+            if now.queued == before.queued:  # The owner has not heard of the consumers yet.
+                began = time.monotonic()
             time.sleep(0.005)
         seconds = time.monotonic() - began
     if now.succeeded - before.succeeded != before.queued:
@@ -116,6 +118,7 @@ def enqueue_singly(task: headrace.Task[..., Any], count: int) -> dict[str, float
         for _ in range(count):
             await task.aenqueue(*ARGUMENTS)
 
+    asyncio.run(task.aenqueue(*ARGUMENTS))  # The first call imports headrace.aio.
     began = time.monotonic()
     for _ in range(count):
         task.enqueue(*ARGUMENTS)
