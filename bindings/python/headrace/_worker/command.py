@@ -75,7 +75,9 @@ def _run(options: Options, app: App, prepare: Callable[[Node], None]) -> None:
         _create_queues(options, app, node)
         prepare(node)
         app.declare_schedules(node)
-        supervisor = Supervisor(assignment, options.processes, node.name, signals)
+        # Generated names coincide by chance, and the processes of two workers must differ in name.
+        name = options.name or f"{node.name}-{node.id[:4]}"
+        supervisor = Supervisor(assignment, options.processes, name, signals)
         with relaying(options, app.table, node):
             supervisor.run(on_ready=lambda: _announce(options, app, node, endpoint))
     _log.info("worker.stopped", "the worker has stopped")
