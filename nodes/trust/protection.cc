@@ -94,8 +94,8 @@ void warn_of_mode(Protection& protection, const transport::Endpoint& listen) {
   } else if (!trust::listens_securely(mode) && !listen.is_loopback()) {
     protection.warnings.push_back(
         {LogCode::warning("security.insecure"),
-         "listening without encryption or authentication: anyone who can reach this node can read "
-         "and change all data; `headrace pair` sets up a secure cluster"});
+         "--insecure is set, so anyone who can reach this node can read "
+         "and change all data; `headrace pair` sets up encryption and authentication"});
   }
 }
 

@@ -36,7 +36,8 @@ TEST_CASE("A recall names the topics that two consumers share, in rotation") {
 
 TEST_CASE("An owner dispatches each job of a topic list once, also if the patterns overlap") {
   OwnerWorld w;
-  auto& consumer = w.consumer(2, "a");
+  auto& consumer =
+      *w.consumers.emplace_back(std::make_unique<TestConsumer>(node_id(2), 1000, 1, Marks{4, 1}));
   w.owner->set_consumers(w.now, consumer.node, consumer.life,
                          {{1, "b.*", 4}, {1, "a", 4}, {1, "b.c", 4}});
   for (const char* topic : {"a", "b.c", "b.d"}) {
