@@ -1,14 +1,11 @@
 #include "transport/key_table.h"
 
-#include <utility>
-
 namespace headrace::transport {
 
-bool KeyTable::admit(trust::Certificate certificate) {
+bool KeyTable::admit(const trust::Certificate& certificate) {
   const MutexLock lock(mutex_);
-  const auto key = certificate.key;
-  if (revoked_.contains(key)) return false;
-  admitted_.try_emplace(key, std::move(certificate));
+  if (revoked_.contains(certificate.key)) return false;
+  admitted_.try_emplace(certificate.key, certificate);
   return true;
 }
 

@@ -16,7 +16,7 @@ namespace headrace::transport {
 class KeyTable final {
  public:
   // False if the key is revoked.
-  bool admit(trust::Certificate certificate);
+  bool admit(const trust::Certificate& certificate);
   void revoke(const std::vector<trust::Key>& keys);
 
   // Null unless the key has been admitted and is not revoked. The certificate lives as long as the

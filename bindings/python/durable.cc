@@ -52,8 +52,7 @@ struct OutboxObject {
 
 template <auto kMethod, typename... Arguments>
 auto of_outbox(const OutboxObject& self, const Arguments&... arguments) {
-  return waiting(
-      [&, outbox = self.host->outbox()] { return (outbox.*kMethod)(arguments...); });
+  return waiting([&, outbox = self.host->outbox()] { return (outbox.*kMethod)(arguments...); });
 }
 
 template <auto kMethod>
@@ -150,7 +149,8 @@ void set_durable(OnOptions& options, const py::object& durable) {
 py::object begin_transaction(std::shared_ptr<Host> host) {
   auto items = take(Transaction::begin(host->target()));
   items.detach();  // tasks share a thread
-  return durable_types().attr("Transaction")(py::cast(ItemsObject{std::move(host), std::move(items)}));
+  return durable_types().attr("Transaction")(
+      py::cast(ItemsObject{std::move(host), std::move(items)}));
 }
 
 py::object to_outbox(std::shared_ptr<Host> host) { return py::cast(OutboxObject{std::move(host)}); }

@@ -31,7 +31,8 @@ bool begins_once(py::handle future, const Begun& begun) {
 }  // namespace
 
 struct Promise::State {
-  State(PyObject* target, std::shared_ptr<Host> kept_open) : future(target), host(std::move(kept_open)) {}
+  State(PyObject* target, std::shared_ptr<Host> kept_open)
+      : future(target), host(std::move(kept_open)) {}
 
   Kept future;
   std::shared_ptr<Host> host;

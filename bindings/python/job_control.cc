@@ -120,14 +120,15 @@ py::object remove_job(Host& host, JobId id, Millis wait) {
 
 py::object retry_job(Host& host, JobId id, Millis wait) {
   auto jobs = host.jobs();
-  return to_job_handle(host, waiting([&] {
-    return jobs.retry(id, wait).and_then([&](JobId again) { return jobs.handle(again, wait); });
-  }));
+  return to_job_handle(
+      host, waiting([&] {
+        return jobs.retry(id, wait).and_then([&](JobId again) { return jobs.handle(again, wait); });
+      }));
 }
 
 py::object handle_of_job(const JobsObject& self, const py::object& id, const py::object& timeout) {
   return to_job_handle(*self.host, waiting([jobs = self.host->jobs(), job = to_job_id(id),
-                                wait = to_millis_or_none(timeout, "timeout")] {
+                                            wait = to_millis_or_none(timeout, "timeout")] {
     return wait ? jobs.handle(job, *wait) : jobs.handle(job);
   }));
 }

@@ -1,5 +1,6 @@
 #include "bindings/python/open_client.h"
 
+#include <new>
 #include <vector>
 
 #include "bindings/python/errors.h"
@@ -25,7 +26,7 @@ std::vector<std::weak_ptr<OpenClient>>& used_clients() {
 OpenClient::~OpenClient() {
   forget_parents_client();
   if (!client_) return;
-  auto* const last = new std::shared_ptr<Client>(std::move(client_));
+  auto* const last = new (std::nothrow) std::shared_ptr<Client>(std::move(client_));
   if (exiting()) return;  // The system frees the client.
   if (auto thread = runtime::start_thread("hr-python", [last] { delete last; })) thread->detach();
 }

@@ -71,8 +71,9 @@ py::object show_queue(const QueueObject& self, const py::object& timeout) {
 }
 
 py::object list_queues(const QueuesObject& self, const py::object& timeout) {
-  return to_report(waiting([queues = self.host->queues(),
-                            wait = to_millis(timeout, "timeout")] { return queues.list(wait); }));
+  return to_report(waiting([queues = self.host->queues(), wait = to_millis(timeout, "timeout")] {
+    return queues.list(wait);
+  }));
 }
 
 }  // namespace

@@ -157,8 +157,8 @@ py::list registrations(const NodeObject& self) {
 py::object subscribe(const NodeObject& self, const py::object& topic, const py::object& function,
                      const py::object& where, const py::object& every, const py::object& evaluate,
                      bool phase, const py::object& count, const py::object& group, bool latest,
-                     const py::object& overflow, const py::object& queue,
-                     const py::object& durable, bool requests) {
+                     const py::object& overflow, const py::object& queue, const py::object& durable,
+                     bool requests) {
   auto& node = self.node->get();
   std::string text(to_text(topic, "topic"));
   auto options = to_options(
@@ -177,15 +177,16 @@ py::object subscribe(const NodeObject& self, const py::object& topic, const py::
 }
 
 // The subscription behind a subscription or a handler of headrace.aio.
-SubscriptionObject listen_on_loop(const NodeObject& self, const py::object& topic, bool handles, bool claims,
-                                  const py::dict& given) {
+SubscriptionObject listen_on_loop(const NodeObject& self, const py::object& topic, bool handles,
+                                  bool claims, const py::dict& given) {
   using Access = runtime::EventAccess;
   auto& node = self.node->get();
   std::string text(to_text(topic, "topic"));
   const auto is_set = [&](const char* name) { return static_cast<bool>(py::bool_(given[name])); };
-  auto options = to_options(self, {is_set("sink"), given["where"], given["every"], given["evaluate"], is_set("phase"),
-                                   given["count"], given["group"], is_set("latest"), given["overflow"],
-                                   given["queue"], given["durable"]});
+  auto options =
+      to_options(self, {is_set("sink"), given["where"], given["every"], given["evaluate"],
+                        is_set("phase"), given["count"], given["group"], is_set("latest"),
+                        given["overflow"], given["queue"], given["durable"]});
   options.requests = is_set("requests");
   const auto reader = handles ? Access::Reader::kHandler : Access::Reader::kLoop;
   return {self.node, waiting<GilUntilWait>([&] {
@@ -193,20 +194,24 @@ SubscriptionObject listen_on_loop(const NodeObject& self, const py::object& topi
           })};
 }
 
-SubscriptionObject subscribe_client(OpenClient& self, const py::object& topic, const py::object& function,
-                                    const py::object& where, const py::object& every, bool phase,
-                                    const py::object& group, bool latest, const py::object& overflow,
+SubscriptionObject subscribe_client(OpenClient& self, const py::object& topic,
+                                    const py::object& function, const py::object& where,
+                                    const py::object& every, bool phase, const py::object& group,
+                                    bool latest, const py::object& overflow,
                                     const py::object& queue) {
   if (!function.is_none()) {
-    raise_invalid("fn: a client runs no callbacks; iterate over subscribe(topic), or open a headrace.Node");
+    raise_invalid(
+        "fn: a client runs no callbacks; iterate over subscribe(topic), or open a headrace.Node");
   }
   const auto open = self.get();
   std::string text(to_text(topic, "topic"));
   const py::none none;
   // Only `evaluate` needs a node.
-  auto options = to_options({}, {false, where, every, none, phase, none, group, latest, overflow, queue, none});
-  return {self.shared_from_this(),
-          client::to_shared(waiting([&] { return open->subscribe(std::move(text), std::move(options)); }))};
+  auto options = to_options(
+      {}, {false, where, every, none, phase, none, group, latest, overflow, queue, none});
+  return {self.shared_from_this(), client::to_shared(waiting([&] {
+            return open->subscribe(std::move(text), std::move(options));
+          }))};
 }
 
 constexpr Millis kEver = std::chrono::hours(24 * 365);
@@ -277,7 +282,8 @@ void bind_classes(py::module_& module) {
       .def_property_readonly("dropped",
                              [](const SubscriptionObject& self) { return self.events.dropped(); })
       .def("close", end)
-      .def("_reader", [](const SubscriptionObject& self) { return to_reader(self.events.buffer()); })
+      .def("_reader",
+           [](const SubscriptionObject& self) { return to_reader(self.events.buffer()); })
       .def("__enter__", [](const py::object& self) { return self; })
       .def("__exit__", [](SubscriptionObject& self, const py::args&) { end(self); });
 }
@@ -285,10 +291,10 @@ void bind_classes(py::module_& module) {
 }  // namespace
 
 void bind_client_subscribe(ClientClass& client) {
-  client.def("subscribe", subscribe_client, py::arg("topic"), py::arg("fn") = py::none(), py::kw_only(),
-             py::arg("where") = py::none(), py::arg("every") = 0, py::arg("phase") = true,
-             py::arg("group") = py::none(), py::arg("latest") = false, py::arg("overflow") = "newest",
-             py::arg("queue") = py::none());
+  client.def("subscribe", subscribe_client, py::arg("topic"), py::arg("fn") = py::none(),
+             py::kw_only(), py::arg("where") = py::none(), py::arg("every") = 0,
+             py::arg("phase") = true, py::arg("group") = py::none(), py::arg("latest") = false,
+             py::arg("overflow") = "newest", py::arg("queue") = py::none());
 }
 
 void bind_registrations(py::module_& module, NodeClass& node) {

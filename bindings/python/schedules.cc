@@ -85,7 +85,8 @@ py::object run_now(const ScheduleCalls& self, py::handle name, py::handle timeou
   const auto run = waiting([&] { return asked.schedules.run(asked.name, asked.wait); });
   if (run.event) return from_text(run.id.hex());
   auto jobs = self.host->jobs();
-  return to_job_handle(*self.host, waiting([&] { return jobs.handle(run.id, asked.wait); }), run.skipped);
+  return to_job_handle(*self.host, waiting([&] { return jobs.handle(run.id, asked.wait); }),
+                       run.skipped);
 }
 
 py::object remove_one(const ScheduleCalls& self, py::handle name, py::handle timeout) {

@@ -54,7 +54,8 @@ struct Greeting {
     f.later(has_metrics, false).later(has_security, false);
     if (!has_security) return;
     f.text(listen_host, limits::kEndpointBytes).flag(lan).text(security, limits::kNameBytes);
-    f.numbers(admitted_users, limits::kAllowedUsers + 2, UINT32_MAX);  // With its own user and root.
+    f.numbers(admitted_users, limits::kAllowedUsers + 2,
+              UINT32_MAX);  // With its own user and root.
   }
 };
 

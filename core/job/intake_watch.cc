@@ -116,7 +116,8 @@ void JobIntake::obey(Turn& turn, RunId run, const Order& order) {
 
 void JobIntake::begin_asked(Turn& turn, RunId run) {
   const Running& running = running_.at(run);
-  if (overrun_ || running.recalled || running.job->expired(turn.mono)) return tell_to_stop(turn, run);
+  if (overrun_ || running.recalled || running.job->expired(turn.mono))
+    return tell_to_stop(turn, run);
   Watch& watched = watched_.at(run);
   watched.asking = false;
   watched.begin_at = kNever;
@@ -159,7 +160,8 @@ void JobIntake::report(Turn& turn, const Running& running, Watch& watched) const
   report.awaited = watched.awaited;
   report.asks_start = watched.asking && watched.begin_at == kNever;
   report.will_be_killed = overrun_.has_value();
-  if (overrun_ && running.late) report.exceeded_limit = static_cast<std::uint64_t>(job.terms->time_limit.count());
+  if (overrun_ && running.late)
+    report.exceeded_limit = static_cast<std::uint64_t>(job.terms->time_limit.count());
   turn.send(job.from.node, wire::Lane::kControl, to_message(std::move(report)));
 }
 

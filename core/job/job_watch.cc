@@ -34,7 +34,8 @@ void JobOwner::on_report(Turn& turn, const NodeId& from, Report report) {
   active->purged_until = {};
   active->will_be_killed |= report.will_be_killed;
   if (report.exceeded_limit != 0)
-    active->exceeded_limit = Millis{std::min<std::uint64_t>(report.exceeded_limit, Millis{kLongestDuration}.count())};
+    active->exceeded_limit =
+        Millis{std::min<std::uint64_t>(report.exceeded_limit, Millis{kLongestDuration}.count())};
   const bool news = report.notes && report.serial > active->notes_serial;
   if (news) {
     active->notes_serial = report.serial;

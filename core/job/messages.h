@@ -64,10 +64,11 @@ struct Report {
   std::uint64_t sent = 0;    // by the consumer's clock; not 0
   std::uint64_t serial = 0;  // of the notes
   std::optional<Notes> notes{};
-  JobId awaited{};          // the job whose end its handler waits for; zero: none
-  bool asks_start = false;  // the run has a slot, and begins when this report is answered
-  bool will_be_killed = false;       // The process is about to be killed on purpose.
-  std::uint64_t exceeded_limit = 0;  // With that flag: the time limit that this run has passed, in ms.
+  JobId awaited{};              // the job whose end its handler waits for; zero: none
+  bool asks_start = false;      // the run has a slot, and begins when this report is answered
+  bool will_be_killed = false;  // The process is about to be killed on purpose.
+  std::uint64_t exceeded_limit =
+      0;  // With that flag: the time limit that this run has passed, in ms.
 
   template <typename Fields>
   void fields(Fields& f) {

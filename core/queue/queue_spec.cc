@@ -147,7 +147,8 @@ std::uint64_t QueueSpec::places_at(const std::map<std::string, std::string>& tag
                                    unsigned cores) const {
   if (!nodes.selects_all() && !selects_tags(nodes, tags)) return 0;
   const auto served = tags.find(std::string(kQueuesTag));
-  if (served != tags.end() && (',' + served->second + ',').find(',' + name + ',') == std::string::npos)
+  if (served != tags.end() &&
+      (',' + served->second + ',').find(',' + name + ',') == std::string::npos)
     return 0;
   return core_share == 0
              ? parallel

@@ -27,7 +27,8 @@ class WayBack final {
   void close();  // waits for answers that are on it; they must end by then
 
   // kInvalid: nothing was sent, and another answer may be.
-  Result<void> answer(Asked& asked, BytesView params, BytesView payload, bool failed, bool may_block);
+  Result<void> answer(Asked& asked, BytesView params, BytesView payload, bool failed,
+                      bool may_block);
   // Nobody here answers any more.
   void let_go(std::shared_ptr<Asked> asked);
 

@@ -15,8 +15,8 @@ namespace {
 constexpr Millis kDurableTurn{10};
 
 // Why it failed.
-std::optional<std::string> call_with(const std::function<void(const Event&)>& callback, BytesView bytes,
-                                     std::uint64_t failed) {
+std::optional<std::string> call_with(const std::function<void(const Event&)>& callback,
+                                     BytesView bytes, std::uint64_t failed) {
   const auto row = EventRow::read(bytes);
   if (!row) return "the stored event cannot be read";
   const auto params = decode_params(row->params);
@@ -38,10 +38,14 @@ std::optional<std::string> call_with(const std::function<void(const Event&)>& ca
 
 // Passes rows to the reader of a buffer, each when the one before it is finished. The run ends
 // with the last reference to this object.
-class DurableCallbacks::BufferedRun final : public Handling, public std::enable_shared_from_this<BufferedRun> {
+class DurableCallbacks::BufferedRun final : public Handling,
+                                            public std::enable_shared_from_this<BufferedRun> {
  public:
   BufferedRun(DurableCallbacks& callbacks, std::shared_ptr<Entry> entry, HandleRows rows, Done done)
-      : callbacks_(callbacks), entry_(std::move(entry)), rows_(std::move(rows)), done_(std::move(done)) {}
+      : callbacks_(callbacks),
+        entry_(std::move(entry)),
+        rows_(std::move(rows)),
+        done_(std::move(done)) {}
   BufferedRun(const BufferedRun&) = delete;
   BufferedRun& operator=(const BufferedRun&) = delete;
   ~BufferedRun() override {
@@ -154,13 +158,14 @@ void DurableCallbacks::run(const HandleRows& rows, Done done) {
   }
   lock.unlock();
   if (!entry) return done({});
-  if (entry->buffered) return std::make_shared<BufferedRun>(*this, entry, rows, std::move(done))->pass_next();
+  if (entry->buffered)
+    return std::make_shared<BufferedRun>(*this, entry, rows, std::move(done))->pass_next();
   Outcome outcome;
   const Running here(entry.get());
   const auto until = mono_now() + kDurableTurn;
   for (wire::Reader in(rows.rows); !in.at_end() && !entry->removed;) {
-    outcome.error =
-        call_with(entry->callback, in.bin(rows.rows.size()), outcome.handled == 0 ? rows.failed : 0);
+    outcome.error = call_with(entry->callback, in.bin(rows.rows.size()),
+                              outcome.handled == 0 ? rows.failed : 0);
     if (outcome.error) break;
     ++outcome.handled;
     if (mono_now() >= until) break;

@@ -21,7 +21,8 @@ class DurableCallbacks final {
     // If `buffered`, the reader of this queue handles the events, and `callback` is not called.
     const bool buffered = false;
     const std::weak_ptr<EventQueue> buffer{};
-    const std::weak_ptr<const void> owner{};  // of the DurableCallbacks, which the reader may outlive
+    const std::weak_ptr<const void>
+        owner{};                          // of the DurableCallbacks, which the reader may outlive
     std::atomic<std::uint64_t> plain{0};  // the registration by which it hears plain events
     std::atomic<bool> ended{false};       // its registration has: another may take its name
     std::atomic<bool> removed{false};

@@ -170,8 +170,9 @@ Result<Published> EventPlane::publish(std::string_view topic, BytesView params, 
   return dropped;
 }
 
-Result<Published> EventPlane::start_publish(std::string_view topic, BytesView params, BytesView payload,
-                                            Millis patience, std::shared_ptr<WaitingPublish>& waiting,
+Result<Published> EventPlane::start_publish(std::string_view topic, BytesView params,
+                                            BytesView payload, Millis patience,
+                                            std::shared_ptr<WaitingPublish>& waiting,
                                             const EventOptions& options, BytesView verdicts) {
   const auto [extras, copy] = prepare(topic, payload, options, verdicts);
   wire::EventMessage event{0, {}, topic, 0, params, payload, 0, extras};
@@ -186,8 +187,9 @@ Result<Published> EventPlane::start_publish(std::string_view topic, BytesView pa
     result.dropped = parcel->dropped;
     if (parcel->waiting > 0) {
       waiting = std::make_shared<WaitingPublish>(parcel);
-      machine_.wait({std::move(parcel), deadline_after(now, patience), result,
-                     [waiting](const Result<Published>& published) { waiting->settle(published); }});
+      machine_.wait(
+          {std::move(parcel), deadline_after(now, patience), result,
+           [waiting](const Result<Published>& published) { waiting->settle(published); }});
       machine_.wake_sender();
     }
   }

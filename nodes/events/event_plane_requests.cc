@@ -25,7 +25,8 @@ void WayBack::close() {
   plane_ = nullptr;
 }
 
-Result<void> WayBack::answer(Asked& asked, BytesView params, BytesView payload, bool failed, bool may_block) {
+Result<void> WayBack::answer(Asked& asked, BytesView params, BytesView payload, bool failed,
+                             bool may_block) {
   if (!leads_home())
     return fail(Code::kClosed, "cannot reply after a fork: the node belongs to the parent process");
   const transport::ReadLock lock(mutex_);
@@ -120,7 +121,8 @@ void EventPlane::let_go_of(std::shared_ptr<Asked> asked) {
   leave(lock);
 }
 
-Result<void> EventPlane::answer(Asked& asked, BytesView params, BytesView payload, bool failed, bool may_block) {
+Result<void> EventPlane::answer(Asked& asked, BytesView params, BytesView payload, bool failed,
+                                bool may_block) {
   if (payload.size() > limits::kEventPayloadBytes) {
     return fail(Code::kInvalid, "the answer's payload of " + std::to_string(payload.size()) +
                                     " bytes is larger than the limit of " +
@@ -138,8 +140,8 @@ Result<void> EventPlane::answer(Asked& asked, BytesView params, BytesView payloa
   }
   if (!may_block) {
     const auto now = hooks_.mono();
-    machine_.wait({machine_.place(event, **offered, copy, kAnswerPatience, now), now + kAnswerPatience,
-                   Published{}, [](const Result<Published>&) {}});
+    machine_.wait({machine_.place(event, **offered, copy, kAnswerPatience, now),
+                   now + kAnswerPatience, Published{}, [](const Result<Published>&) {}});
     machine_.wake_sender();
     leave(lock);
     return {};

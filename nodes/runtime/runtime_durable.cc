@@ -30,13 +30,12 @@ Result<void> Runtime::publish_async(const DurableEvent& event,
   });
 }
 
-Result<std::shared_ptr<RegistrationHandle>> Runtime::add_durable(const std::string& name,
-                                                                 DurableRecord record,
-                                                                 EventPlane::Callback callback,
-                                                                 const std::shared_ptr<EventQueue>& buffer) {
+Result<std::shared_ptr<RegistrationHandle>> Runtime::add_durable(
+    const std::string& name, DurableRecord record, EventPlane::Callback callback,
+    const std::shared_ptr<EventQueue>& buffer) {
   if (auto valid = to_registration(record.wanted); !valid) return fail(valid.error());
-  const std::shared_ptr<DurableCallbacks::Entry> entry(
-      new DurableCallbacks::Entry{name, std::move(callback), buffer != nullptr, buffer, weak_from_this()});
+  const std::shared_ptr<DurableCallbacks::Entry> entry(new DurableCallbacks::Entry{
+      name, std::move(callback), buffer != nullptr, buffer, weak_from_this()});
   if (auto added = durables_.add(entry); !added) return fail(added.error());
   const auto plain = plain_half(record.wanted);
   // The record first: who sees the advert has it.

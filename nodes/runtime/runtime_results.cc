@@ -47,7 +47,8 @@ Result<void> Runtime::wait_async(const JobId& id, std::function<void(Result<JobI
       std::make_shared<OpenResult>(open_results_, id, std::move(done), std::move(given_up));
   // A stop between two rounds takes effect at the end of the next round.
   open->on_stop.watch(open->given_up, [this, call = open->call] {
-    if (usable() && *call != kAnswered) loop_->post([call](Loop& loop) { loop.cancel_call(*call); });
+    if (usable() && *call != kAnswered)
+      loop_->post([call](Loop& loop) { loop.cancel_call(*call); });
   });
   if (wait_round(open, {})) return {};
   return fail(Code::kClosed, "the node is closed");
@@ -71,10 +72,11 @@ bool Runtime::wait_round(std::shared_ptr<const OpenResult> open, MonoTime begin)
     *open->call = kAnswered;
     open->done(std::move(info));
   };
-  return loop_->call(std::move(waiter), [id, until, current](Peer& peer, const Now& now, CallNumber number) {
-    *current = number;
-    peer.ask(now, number, call::WaitJob{id}, until);
-  });
+  return loop_->call(std::move(waiter),
+                     [id, until, current](Peer& peer, const Now& now, CallNumber number) {
+                       *current = number;
+                       peer.ask(now, number, call::WaitJob{id}, until);
+                     });
 }
 
 }  // namespace headrace::runtime

@@ -27,10 +27,11 @@ TEST_CASE("Messages about runs have the bytes of the specification") {
   check_of_run("job_recall", job::Recall{1, "q", "a.b", 100, 4});
   check_of_run("job_report_asking",
                job::Report{.number = 30, .token = {8, 9}, .sent = 77, .asks_start = true});
-  check_of_run(
-      "job_report_before_kill",
-      job::Report{
-          .number = 30, .token = {8, 9}, .sent = 77, .will_be_killed = true, .exceeded_limit = 1000});
+  check_of_run("job_report_before_kill", job::Report{.number = 30,
+                                                     .token = {8, 9},
+                                                     .sent = 77,
+                                                     .will_be_killed = true,
+                                                     .exceeded_limit = 1000});
   check_of_run("job_order_wait",
                job::Order{.number = 30, .token = {8, 9}, .sent = 77, .wait = 5000});
   check_of_run("job_recall_urgent",

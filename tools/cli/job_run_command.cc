@@ -25,7 +25,8 @@ void declare_run(Options& options) {
   declare_worker(options);
   add("lan", "Listen on all interfaces, and discover nodes on the LAN.");
   add("listen", text_value("ENDPOINT"),
-      "The address or interface to listen on. Without --listen and --lan, the worker listens as its --node does.");
+      "The address or interface to listen on. Without --listen and --lan, the worker listens as "
+      "its --node does.");
   declare_local_users(options);
   options.reaches_node();
 }
@@ -47,8 +48,8 @@ void tell_outcome(const RunningJob& job, const JobEnd& end, bool json) {
 // Tells the user that the worker is open to the network, although no flag has asked for that.
 void tell_followed_address(const Node& node, const NodeOptions& chosen) {
   const bool everywhere = transport::Endpoint::parse(chosen.listen).value().is_wildcard();
-  std::cerr << "headrace: like the node at " + chosen.join.front() + ", " + node.name() + " listens " +
-                   (chosen.insecure ? "in plain text" : "securely") + " on " +
+  std::cerr << "headrace: like the node at " + chosen.join.front() + ", " + node.name() +
+                   " listens " + (chosen.insecure ? "in plain text" : "securely") + " on " +
                    (everywhere ? "all interfaces" : "the network") + ", at " + node.endpoint() +
                    "; --listen chooses another address\n";
 }
@@ -65,7 +66,8 @@ Result<Node> join_as_worker(const Options& options, NodeOptions given) {
   if (chosen->listen != given.listen) tell_followed_address(*node, *chosen);
   if (node->wait_ready(Millis{10'000})) return node;
   return fail(Code::kUnreachable,
-              "the node at " + options.text("node") + " cannot reach this worker at " + node->endpoint() +
+              "the node at " + options.text("node") + " cannot reach this worker at " +
+                  node->endpoint() +
                   "; check the firewall, or choose another address with --listen or --lan");
 }
 

@@ -233,9 +233,10 @@ TEST_CASE_METHOD(Home, "a torn line and the lines of another authority do no har
 }
 
 TEST_CASE_METHOD(Home, "concurrent writers lose no revocation") {
-  std::array<bool, 8> saved{};
+  constexpr unsigned char kWriters = 8;
+  std::array<bool, kWriters> saved{};
   std::vector<std::thread> writers;
-  for (unsigned char i = 0; i < saved.size(); ++i)
+  for (unsigned char i = 0; i < kWriters; ++i)
     writers.emplace_back([&, i] { saved.at(i) = save_revocations(revoked({i}), {}).has_value(); });
   for (auto& writer : writers) writer.join();
   for (const bool one : saved) CHECK(one);

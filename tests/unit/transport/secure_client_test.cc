@@ -102,7 +102,8 @@ TEST_CASE("a client that is revoked while it is connected is cut off, and learns
   CHECK_THAT(client.refusal()->message, Catch::Contains("has been revoked"));
 }
 
-TEST_CASE("a client with a credential accepts a plain node only on its machine or while migrating") {
+TEST_CASE(
+    "a client with a credential accepts a plain node only on its machine or while migrating") {
   Station node(1, Security{});
   auto local = channel_to(node.address(), secured(2));
   greet(local, node);

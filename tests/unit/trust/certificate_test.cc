@@ -94,7 +94,7 @@ TEST_CASE("A certificate may reach each limit, but not pass it") {
   const std::size_t more = GENERATE(0U, 1U);
   // The signature, the tag and the other fields take 118 bytes. Each topic has a head of 2 bytes.
   std::vector<std::string> long_topics(15, std::string(250, 't'));
-  long_topics.emplace_back(limits::kCertificateBytes - 118 - 15 * 252 - 2 + more, 't');
+  long_topics.emplace_back(limits::kCertificateBytes - 118 - std::size_t{15} * 252 - 2 + more, 't');
   const std::vector<Certificate> certificates{
       {kPublicKey, std::string(limits::kNameBytes + more, 'n')},
       hall(std::vector<std::string>(limits::kIdentityTopics + more, "t")),
