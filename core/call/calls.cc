@@ -164,9 +164,18 @@ Error has_no_queues(const std::string& node, const Any& call) {
           runs + "has no queues, cannot change jobs, and needs complete job ids"};
 }
 
-Error has_no_metrics(const std::string& node) {
+const char* released_lack(const Any& call) {
+  const auto lack = [](const auto& which) -> const char* {
+    if constexpr (requires { which.released_lack(); }) return which.released_lack();
+    if constexpr (requires { which.kReleasedLack; }) return which.kReleasedLack;
+    return nullptr;
+  };
+  return std::visit(lack, call);
+}
+
+Error needs_upgrade(const std::string& node, const char* lack) {
   return {Code::kUnreachable,
-          "node " + node + " runs release 0.1 or 0.2, which reports no metrics; upgrade that node"};
+          "node " + node + " runs release 0.1 or 0.2, which " + lack + "; upgrade that node"};
 }
 
 }  // namespace headrace::call

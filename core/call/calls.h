@@ -42,8 +42,11 @@ using Any =
 // A node of release 0.1 would leave it without an answer; and what its caller is told instead.
 bool needs_queues(const Any& call);
 Error has_no_queues(const std::string& node, const Any& call);
-// The error for a ReadMetrics call to a node of release 0.1 or 0.2.
-Error has_no_metrics(const std::string& node);
+// What nodes of releases 0.1 and 0.2 lack to serve the call, or null if they serve it. A call type
+// declares this text as `kReleasedLack`, or as a function `released_lack()` if its fields decide.
+// The text continues "node X runs release 0.1 or 0.2, which", for example "reports no metrics".
+const char* released_lack(const Any& call);
+Error needs_upgrade(const std::string& node, const char* lack);
 
 // kInvalid names the job.
 Result<AddJobs> add_of(std::vector<JobSpec> specs);

@@ -80,11 +80,11 @@ struct ReadSettings {
   }
 };
 
-// Releases 0.1 and 0.2 ignore this call, so a caller also checks Greeting::has_metrics.
 struct ReadMetrics {
   static constexpr Kind kKind{119};
   static constexpr Server kServer = Server::kNode;
   static constexpr Action kAction = Action::kRead;
+  static constexpr const char* kReleasedLack = "reports no metrics";
   using Answer = std::vector<Metric>;
   NodeId node{};  // zero: the node that receives the call
 

@@ -168,12 +168,10 @@ void CallRouter::greet(const NodeId& member, std::function<void(const Greeting&)
 
 // A node of an earlier release would ignore the call. Every release answers a Hello, so a Hello goes
 // along, and its answer ends the call if no other answer will come.
-template <>
-void CallRouter::pass_on(Ticket ticket, call::ReadMetrics& call, const NodeId& to) {
-  greet(to, [this, ticket](const Greeting& greeting) {
-    if (!greeting.has_metrics) close_call(ticket, fail(call::has_no_metrics(greeting.name)));
+void CallRouter::refuse_if_released(Ticket ticket, const NodeId& to, const char* lack) {
+  greet(to, [this, ticket, lack](const Greeting& greeting) {
+    if (!greeting.has_metrics) close_call(ticket, fail(call::needs_upgrade(greeting.name, lack)));
   });
-  forward(ticket, call, to);
 }
 
 void CallRouter::dispatch(Ticket ticket, call::Any& call) {
@@ -185,7 +183,9 @@ void CallRouter::dispatch(Ticket ticket, call::Any& call) {
     const bool here = to.is_zero() || to == node_.config.id;
     if (here && server == call::Server::kNode) return server_.serve(ticket, call);
     if (here && store_ != nullptr) return store_->serve(ticket, call);
-    pass_on(ticket, which, to.is_zero() && server == call::Server::kAnyStore ? any_owner() : to);
+    const NodeId next = to.is_zero() && server == call::Server::kAnyStore ? any_owner() : to;
+    if (const char* lack = call::released_lack(call)) refuse_if_released(ticket, next, lack);
+    pass_on(ticket, which, next);
   };
   std::visit(route, call);
 }

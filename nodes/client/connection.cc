@@ -124,8 +124,9 @@ Result<std::uint64_t> Connection::begin(Request request, Steady::time_point room
     if (online_ && !hello_.has_queues && call::needs_queues(request.call)) {
       return fail(call::has_no_queues(hello_.name, request.call));
     }
-    if (online_ && !hello_.has_metrics && std::holds_alternative<call::ReadMetrics>(request.call)) {
-      return fail(call::has_no_metrics(hello_.name));
+    if (online_ && !hello_.has_metrics) {
+      const char* lack = call::released_lack(request.call);
+      if (lack != nullptr) return fail(call::needs_upgrade(hello_.name, lack));
     }
     if (online_ && !hello_.has_security && std::holds_alternative<call::Revoke>(request.call)) {
       return fail(Code::kInvalid, "node " + hello_.name +
