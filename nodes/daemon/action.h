@@ -9,6 +9,7 @@
 #include <filesystem>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <stop_token>
 #include <string>
 
@@ -41,7 +42,8 @@ class Action {
 
 // Where an action finds itself.
 struct ActionPlace {
-  Node& node;
+  // Without a node, the settings are only checked. The action then creates no file and never runs.
+  std::optional<std::reference_wrapper<Node>> node;
   TopicPattern topic;                              // of the registration
   OnOptions options;                               // likewise
   bool trusted = false;                            // the operator allows it commands and any file

@@ -70,8 +70,12 @@ Result<void> Daemon::start(Node& node, const std::vector<Declared>& declared) {
   return {};
 }
 
-void Daemon::declare_anew(std::vector<Declared> declared) {
-  calls_.push([this, declared = std::move(declared)] { replace_declared(declared); });
+std::future<Result<RegistrationChanges>> Daemon::declare_anew(std::vector<Declared> declared) {
+  const auto changes = std::make_shared<std::promise<Result<RegistrationChanges>>>();
+  calls_.push([this, changes, declared = std::move(declared)] {
+    changes->set_value(replace_declared(declared));
+  });
+  return changes->get_future();
 }
 
 void Daemon::try_again() {

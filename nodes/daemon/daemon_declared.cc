@@ -24,7 +24,20 @@ bool may_follow(const wire::RegistrationText& newer, const wire::RegistrationTex
   return newer.topic == older.topic && newer.action == older.action;
 }
 
+std::string described(const wire::RegistrationText& text) {
+  auto all = text.topic + " " + text.action;
+  for (const auto& [key, value] : without_secrets(text).settings) all += " " + key + "=" + value;
+  return printable(all, 300);
+}
+
 }  // namespace
+
+Result<void> check_registration(const Declared& declared, const DaemonOptions& options) {
+  auto made = Daemon(options).prepare(declared);
+  if (!made) return fail(made.error());
+  if (made->prepared) return {};
+  return fail(made->prepared.error().code, declared.where + made->prepared.error().message);
+}
 
 bool Daemon::has_room(std::size_t registrations, const Declared& another) const {
   if (registrations < limits::kKeptRegistrations) return true;
@@ -61,7 +74,7 @@ Daemon::Entry Daemon::declare(Declaration made, Entry* before) {
   return std::move(entry);
 }
 
-void Daemon::replace_declared(const std::vector<Declared>& declared) {
+Result<RegistrationChanges> Daemon::replace_declared(const std::vector<Declared>& declared) {
   std::vector<Entry*> before;
   for (auto& entry : entries_) {
     if (entry.number == 0) before.push_back(&entry);
@@ -87,9 +100,10 @@ void Daemon::replace_declared(const std::vector<Declared>& declared) {
     if (!has_room(registrations, one)) continue;
     auto made = prepare(one);
     if (!made) {
-      return options_.note(LogCode::warning("daemon.registrations_unchanged"),
-                           printable(without_secrets(made.error().message)) +
-                               "; all registrations stay as they were");
+      const auto why = printable(without_secrets(made.error().message)) +
+                       "; all registrations stay as they were";
+      options_.note(LogCode::warning("daemon.registrations_unchanged"), why);
+      return fail(made.error().code, why);
     }
     fresh.push_back(std::move(*made));
     ++registrations;
@@ -104,20 +118,22 @@ void Daemon::replace_declared(const std::vector<Declared>& declared) {
     begun.push_back(declare(std::move(fresh[i]), other));
   }
   std::vector<Entry> all;
-  std::size_t ended = 0;
+  RegistrationChanges changes;
+  for (const auto& entry : begun) changes.started.push_back(described(entry.text));
   for (auto& entry : entries_) {
     if (entry.number != 0 || go_on.contains(&entry)) {
       all.push_back(std::move(entry));
     } else {
       close(entry);
-      ++ended;
+      changes.stopped.push_back(described(entry.text));
     }
   }
   std::move(begun.begin(), begun.end(), std::back_inserter(all));
   entries_ = std::move(all);
   options_.note(LogCode::info("daemon.reloaded"),
                 "the file was read again: " + std::to_string(begun.size()) +
-                    " registrations started, " + std::to_string(ended) + " stopped");
+                    " registrations started, " + std::to_string(changes.stopped.size()) + " stopped");
+  return changes;
 }
 
 }  // namespace headrace::daemon

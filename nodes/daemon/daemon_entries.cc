@@ -54,8 +54,9 @@ Result<Daemon::Prepared> Daemon::prepare(const Entry& entry, std::vector<KeyValu
   const auto count = take_count(left);
   take_name(left);
   const bool trusted = entry.number == 0 || (options_.allow_exec && !other_user);
+  const auto node = node_ != nullptr ? std::optional(std::ref(*node_)) : std::nullopt;
   auto action = (*kind)->make(
-      left, {*node_, std::move(*topic), options, trusted, options_.logs, options_.sendmail,
+      left, {node, std::move(*topic), options, trusted, options_.logs, options_.sendmail,
              [note](LogCode code, const std::string& text) { note(code, "prints: " + text); },
              other_user});
   if (!action) return fail(action.error());

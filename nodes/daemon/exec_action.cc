@@ -72,7 +72,8 @@ Result<std::unique_ptr<Action>> make_exec(KeyValues& settings, const ActionPlace
   const auto timeout = settings.seconds("timeout", kTimeout, Millis{1}, kLongest);
   if (auto good = settings.done(); !good) return fail(good.error());
   if (!place.trusted) return place.forbid("register commands");
-  return std::make_unique<ExecAction>(std::move(command), timeout, access_to(place.node),
+  if (!place.node) return nullptr;
+  return std::make_unique<ExecAction>(std::move(command), timeout, access_to(*place.node),
                                       place.output);
 }
 

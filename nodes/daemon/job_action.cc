@@ -85,7 +85,8 @@ Result<std::unique_ptr<Action>> make_job(KeyValues& settings, const ActionPlace&
                     " would loop forever, because jobs publish events there; register another "
                     "topic");
   }
-  return std::make_unique<JobAction>(place.node, std::move(spec), retry);
+  if (!place.node) return nullptr;
+  return std::make_unique<JobAction>(*place.node, std::move(spec), retry);
 }
 
 }  // namespace headrace::daemon

@@ -103,6 +103,7 @@ Result<std::unique_ptr<Action>> make_log(KeyValues& settings, const ActionPlace&
   const auto max_bytes = settings.number("max-bytes", kMaxBytes, 1, UINT64_MAX / 2);
   const auto keep = static_cast<unsigned>(settings.number("keep", 5, 0, 1000));
   if (auto good = settings.done(); !good) return fail(good.error());
+  if (!place.node) return nullptr;
   std::error_code error;
   std::filesystem::create_directories(place.logs, error);
   // An absolute one stands as it is.

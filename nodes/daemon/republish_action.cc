@@ -58,7 +58,8 @@ Result<std::unique_ptr<Action>> make_republish(KeyValues& settings, const Action
                     place.topic.text() + " and loop forever");
   }
   if (auto good = settings.done(); !good) return fail(good.error());
-  return std::make_unique<RepublishAction>(place.node, topic->text());
+  if (!place.node) return nullptr;
+  return std::make_unique<RepublishAction>(*place.node, topic->text());
 }
 
 }  // namespace headrace::daemon
