@@ -1,0 +1,32 @@
+// What `headrace node` is asked to run: its command line and its file, read and checked.
+#pragma once
+
+#include <filesystem>
+#include <string>
+#include <vector>
+
+#include "headrace/node.h"
+#include "nodes/daemon/node_file.h"
+#include "nodes/daemon/relays.h"
+#include "nodes/runtime/service.h"
+#include "tools/cli/options.h"
+
+namespace headrace::cli {
+
+struct NodePlan {
+  daemon::NodeFile file;
+  NodeOptions node;
+  std::filesystem::path data;  // The data directory, with `~` expanded.
+  Millis drain{};
+  daemon::Relays relays;                     // Not started.
+  std::vector<std::string> typed_databases;  // The URLs of the command line, without the file's.
+  bool any_port = false;                     // Neither the command line nor the file names a port.
+};
+
+// Reads the configuration file into `options`, which are parsed. Starts and creates nothing.
+Result<NodePlan> read_plan(Options& options);
+
+// Listens on the usual port, or on a free one if that is taken and nobody asked for it.
+Result<Node> open_planned(const NodePlan& plan, runtime::Service service);
+
+}  // namespace headrace::cli

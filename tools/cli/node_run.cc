@@ -1,0 +1,118 @@
+#include "tools/cli/node_run.h"
+
+#include <cstdlib>
+#include <future>
+#include <iostream>
+#include <thread>
+
+#include "nodes/daemon/daemon.h"
+#include "nodes/daemon/job_consumers.h"
+#include "tools/cli/daemon_signals.h"
+#include "tools/cli/database_options.h"
+#include "tools/cli/json.h"
+#include "tools/cli/node_declarations.h"
+#include "tools/cli/node_leaving.h"
+#include "tools/cli/node_options.h"
+#include "tools/cli/node_reload.h"
+#include "tools/cli/reach.h"
+#include "transport/endpoint.h"
+
+namespace headrace::cli {
+
+namespace {
+
+constexpr Millis kDrain{5000};
+constexpr Millis kStopWithin{1000};  // of actions that are told to stop after the drain
+constexpr Millis kLook{1000};        // for registrations that could not be made so far
+
+// Warns about a set-up that works, but probably not as the operator expects.
+void warn_at_start(const Options& options, const Node& node, const Log& log) {
+  const auto bound = transport::Endpoint::parse(node.endpoint());
+  if (!options.has("listen") && bound && bound->port != kDaemonPort) {
+    log(LogCode::warning("daemon.port_taken"), "port " + std::to_string(kDaemonPort) +
+                                                   " is taken, so commands reach this daemon "
+                                                   "only with --node " +
+                                                   node.endpoint() + " or $HEADRACE_NODE");
+  }
+  if (options.has("insecure") && options.has("allow-exec")) {
+    log(LogCode::warning("daemon.insecure_exec"),
+        "with --insecure and --allow-exec, anyone who can reach this daemon over the network "
+        "can run commands as its user; run `headrace pair`, and leave out --insecure");
+  }
+}
+
+void print_ready(const Node& node, const std::string& data, bool json) {
+  if (json) {
+    std::cout << line({{"name", node.name()},
+                       {"id", node.id().hex()},
+                       {"data", data},
+                       {"listen", node.endpoint()}})
+              << std::endl;
+  } else {
+    // Scripts take what is behind `listen=`, to the end of the line.
+    std::cout << "ready name=" << node.name() << " id=" << node.id().hex()
+              << " listen=" << node.endpoint() << "\ndata=" << data << std::endl;
+  }
+}
+
+// False if an action does not stop, as one that writes to a pipe which nobody reads.
+bool stop_in_time(daemon::Daemon& daemon) {
+  std::packaged_task<void()> stop([&daemon] { daemon.stop(kDrain); });
+  const auto stopped = stop.get_future();
+  std::thread(std::move(stop)).detach();
+  return stopped.wait_for(kDrain + kStopWithin) == std::future_status::ready;
+}
+
+}  // namespace
+
+int run_daemon(const Arguments& arguments, const Options& options, NodePlan plan,
+               LogWriter& writer) {
+  const Log log = writer.log();
+  DaemonSignals signals;
+  const daemon::DaemonOptions of_daemon{.logs = plan.data / "log",
+                                        .sendmail = options.text("sendmail"),
+                                        .allow_exec = options.has("allow-exec"),
+                                        .note = log};
+  const auto daemon = std::make_shared<daemon::Daemon>(of_daemon);
+  auto node = open_planned(plan, daemon->service());
+  if (!node) return failure(node.error());
+  warn_at_start(options, *node, log);
+  daemon::JobConsumers consumers(*node);
+  auto started = declare_queues(*node, plan.file, options.has("set"), log);
+  if (started) started = daemon->start(*node, plan.file.registrations);
+  for (const auto& consumer : plan.file.consumers) {
+    if (started) started = consumers.add(consumer, of_daemon);
+  }
+  if (started) started = declare_schedules(*node, options, plan.file, log);
+  if (started) started = plan.relays.start(*node, log);
+  if (!started) {
+    daemon->stop(Millis{0});
+    if (!plan.relays.stop(kDrain)) std::_Exit(ended(options, started.error()));
+    return ended(options, started.error());
+  }
+  warn_of_typed_passwords(plan.typed_databases, log);
+  print_ready(*node, plan.data.string(), options.json());
+  for (auto wish = signals.next(kLook); wish != DaemonSignals::Wish::kEnd;
+       wish = signals.next(kLook)) {
+    if (wish == DaemonSignals::Wish::kReadAgain)
+      read_again(arguments, plan.file, *daemon, *node, log);
+    daemon->try_again();
+  }
+  signals.end_at_the_next([daemon] { daemon->stop_now(kStopWithin); });
+  const bool relayed = plan.relays.stop(kDrain);
+  consumers.drain(plan.drain);
+  const bool stopped = stop_in_time(*daemon);  // its actions use the node
+  const int handed = options.has("hand-over") ? hand_over(*node, options, plan.drain) : kDone;
+  const auto closed = node->close(kDrain);
+  const int code = closed ? handed : failure(closed.error());
+  if (stopped && relayed && closed) return code;
+  if (!relayed)
+    log(LogCode::warning("daemon.relay_abandoned"),
+        "a relay is still waiting for its database; exiting without it");
+  if (!stopped)
+    log(LogCode::warning("daemon.action_abandoned"),
+        "an action did not stop in time; exiting without it");
+  std::_Exit(code);  // destructors would wait for what still runs
+}
+
+}  // namespace headrace::cli
