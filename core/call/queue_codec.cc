@@ -22,6 +22,7 @@ struct Row<JobFigures> {
     f.number(of.queued).number(of.delayed).number(of.active).number(of.unconsumed);
     f.span(of.oldest).span(of.oldest_unconsumed);
     f.number(of.succeeded).number(of.failed).number(of.cancelled).one(of.wait).one(of.run);
+    f.later(of.succeeded_last_hour, std::uint64_t{0});
   }
 };
 

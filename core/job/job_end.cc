@@ -155,6 +155,7 @@ void JobOwner::finish(Turn& turn, const JobPtr& ended, JobState state) {
   JobFigures& figures = Queues::figures_of(lane);
   ++(well ? figures.succeeded : figures.cancelled);
   ++(well ? counts_.succeeded : counts_.unsuccessful);
+  if (well) lane.queue->recent_successes.add(turn.mono);
   queues_.finish(lane);
   job.stored() ? journal_.end(turn, job) : unstored_.end(job, turn.mono);
   tell_seekers(ended);

@@ -135,6 +135,7 @@ void JobOwner::report(Turn& turn, const QueueCensus& census, Viewed done) {
     if (const Lane* first = sum.first ? queues_.find(sum.first->lane) : nullptr)
       info.why = why_waits(*first);
     tell(info.figures, sum);
+    info.figures.succeeded_last_hour = queue.recent_successes.last_hour(turn.mono);
     if (name != only) continue;
     const auto topics = census.topics_of(queue);
     info.topics.reserve(topics.size());

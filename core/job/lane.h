@@ -5,6 +5,7 @@
 #include <set>
 #include <vector>
 
+#include "core/job/hour_count.h"
 #include "core/job/place_list.h"
 #include "core/job/sorted_lanes.h"
 #include "core/job/topic_set.h"
@@ -83,6 +84,7 @@ struct Queue {
   MonoTime ages_at{};
   std::map<std::string, JobFigures, std::less<>> figures{};  // since the owner started, by topic
   std::map<Place, Lane*> oldest{};  // only with drop_oldest: the first head of each bundle
+  HourCount recent_successes{};
 
   std::uint64_t places_taken() const { return running - borrowers; }  // of its concurrency
   std::uint64_t length() const { return unfinished - running; }

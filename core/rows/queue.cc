@@ -118,6 +118,7 @@ void JobFigures::merge(const JobFigures& other) {
   succeeded += other.succeeded;
   failed += other.failed;
   cancelled += other.cancelled;
+  succeeded_last_hour += other.succeeded_last_hour;
   wait.merge(other.wait);
   run.merge(other.run);
 }

@@ -37,6 +37,8 @@ struct JobFigures {
   std::uint64_t failed = 0;     // Failed attempts that were to be retried.
   std::uint64_t cancelled = 0;  // Jobs that finished in any state but SUCCEEDED.
   Timing wait{}, run{};         // Per attempt: from due to start, and from start to end.
+  // Jobs that succeeded in the last hour, since each owner node started. It is 0 for a topic.
+  std::uint64_t succeeded_last_hour = 0;
 
   void merge(const JobFigures& other);
 };
