@@ -66,6 +66,7 @@ py::dict keywords_to_join(const py::object& node, const py::kwargs& given) {
   if (is_set("join")) options.join = one_or_many(option("join"), "join");
   if (is_set("allow_users"))
     options.allow_users = one_or_many(option("allow_users"), "allow_users");
+  options.tags = to_texts(option("tags"), "tags");
   options.lan = is_set("lan");
   options.insecure = is_set("insecure");
   options.migrate = is_set("migrate");
@@ -81,6 +82,7 @@ py::dict keywords_to_join(const py::object& node, const py::kwargs& given) {
   keywords["join"] = from_value(Value::Array(joining.join.begin(), joining.join.end()));
   keywords["allow_users"] =
       from_value(Value::Array(joining.allow_users.begin(), joining.allow_users.end()));
+  keywords["tags"] = from_texts(joining.tags);
   keywords["lan"] = joining.lan;
   keywords["insecure"] = joining.insecure;
   keywords["migrate"] = joining.migrate;

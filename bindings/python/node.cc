@@ -166,6 +166,11 @@ void bind_member(py::module_& module) {
       .def_property_readonly("endpoint",
                              [](const Member& member) { return from_text(member.endpoint); })
       .def_readonly("incarnation", &Member::incarnation)
+      .def_property_readonly("host", [](const Member& member) { return from_text(member.host); })
+      .def_property_readonly("version",
+                             [](const Member& member) { return from_text(member.version); })
+      .def_readonly("has_store", &Member::has_store)
+      .def_readonly("draining", &Member::draining)
       .def_property_readonly("tags",
                              [](const Member& member) { return from_texts(member.tags); })
       .def_property_readonly("data_endpoint",

@@ -6,6 +6,7 @@
 #include "core/call/fields.h"
 #include "core/call/info_codec.h"
 #include "core/call/wanted_fields.h"
+#include "core/rows/hosts.h"
 #include "headrace/limits/events.h"
 #include "headrace/limits/fields.h"
 #include "headrace/limits/messages.h"
@@ -30,6 +31,8 @@ struct MemberRow {
     f.span(member.round_trip);
     if (f.more()) f.span(member.clock_skew);
     f.later(member.security, Bytes("plain")).later(member.credential, Bytes());
+    f.later(member.version, Bytes()).later(member.has_store, false).later(member.draining, false);
+    member.host = host_of(member.name, member.tags);
   }
 };
 

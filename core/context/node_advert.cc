@@ -13,7 +13,7 @@ namespace headrace {
 Bytes encode_advert(const NodeAdvert& advert) {
   Bytes bytes;
   wire::Writer out(bytes);
-  const std::size_t parts = advert.cores == 0 ? 2 : !advert.credential.empty() ? 10 : !advert.durables.empty() ? 9 : !advert.declared_hashes.empty() ? 8 : !advert.declared.empty() ? 7 : advert.jobs_travel || !advert.succeeds.empty() ? 6 : 4;
+  const std::size_t parts = advert.cores == 0 ? 2 : !advert.version.empty() ? 11 : !advert.credential.empty() ? 10 : !advert.durables.empty() ? 9 : !advert.declared_hashes.empty() ? 8 : !advert.declared.empty() ? 7 : advert.jobs_travel || !advert.succeeds.empty() ? 6 : 4;
   out.array(parts).array(advert.consumers.size());
   for (const auto& consumer : advert.consumers) {
     out.array(3).u64(consumer.number).text(consumer.topics).u64(consumer.parallel);
@@ -27,6 +27,7 @@ Bytes encode_advert(const NodeAdvert& advert) {
   if (parts > 7) out.bin(advert.declared_hashes);
   if (parts > 8) out.bin(advert.durables);
   if (parts > 9) out.array(2).text(advert.credential).u64(static_cast<std::uint64_t>(advert.security));
+  if (parts > 10) out.text(advert.version);
   return bytes;
 }
 
@@ -62,6 +63,7 @@ Result<NodeAdvert> decode_advert(BytesView bytes) {
     // A mode of a newer release is a later step of the upgrade.
     advert.security = static_cast<trust::Mode>(std::min(in.u64(), static_cast<std::uint64_t>(trust::Mode::kSecure)));
   }
+  if (parts >= 11) advert.version = in.text(limits::kNameBytes);
   if (!in.ok()) return fail(Code::kProtocol, "the node metadata cannot be read");
   return advert;
 }

@@ -23,6 +23,7 @@ struct NodeAdvert {
   BytesView durables{};            // the records of its durable registrations: advertised_durables.h
   BytesView credential{};          // The name of its credential. If empty, `security` is not sent.
   trust::Mode security = trust::Mode::kPlain;
+  BytesView version{};  // The node's release. Releases 0.1 and 0.2 do not send it.
 };
 
 Bytes encode_advert(const NodeAdvert& advert);

@@ -64,6 +64,7 @@ struct PeerConfig {
   std::string listen_host{};  // "*" or a numeric address.
   bool lan = false;
   std::vector<std::uint32_t> admitted_users{};  // Its own user among them. Empty: not private.
+  std::string version{};                        // The release that the node reports to the others.
 };
 
 }  // namespace headrace

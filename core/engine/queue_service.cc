@@ -17,7 +17,8 @@ void each_record(const RecordFeed& records, std::string_view prefix, const Use& 
 }
 
 bool describes_queues(std::string_view name) {
-  return name.starts_with(job::kQueueRecords) || name.starts_with(job::kSuspendedRecords);
+  return name.starts_with(job::kQueueRecords) || name.starts_with(job::kSuspendedRecords) ||
+         name.starts_with(job::kDrainedRecords);
 }
 
 }  // namespace
@@ -38,13 +39,19 @@ job::QueueTablePtr QueueService::read_queues() {
   each_record(parts_.records, job::kSuspendedRecords, [&](const std::string&, const Value& node) {
     suspended.insert(fit_text(node.as_text().value_or(""), limits::kNameBytes));
   });
-  return std::make_shared<job::QueueTable>(std::move(queues), std::move(suspended));
+  std::set<std::string> drained;
+  each_record(parts_.records, job::kDrainedRecords, [&](const std::string&, const Value& host) {
+    drained.insert(fit_text(host.as_text().value_or(""), limits::kNameBytes));
+  });
+  return std::make_shared<job::QueueTable>(std::move(queues), std::move(suspended),
+                                           std::move(drained));
 }
 
 void QueueService::subscribe() {
   parts_.records.subscribe(describes_queues, [this] {
     parts_.owner->set_queues(turn_, read_queues());
     parts_.porter->on_queues_changed();
+    node_.members_changed = true;  // Member::draining may have changed.
   });
 }
 

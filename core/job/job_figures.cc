@@ -31,7 +31,8 @@ std::string JobOwner::why_waits(const Lane& lane) {
   if (takers == Dispatcher::Are::kNone) return "no node consumes " + lane.topic;
   if (takers == Dispatcher::Are::kBarred)
     return "the nodes that consume " + lane.topic +
-           " are suspended, serve only other queues, or are excluded by the `nodes` option of " +
+           " are suspended, are on a drained host, serve only other queues, or are excluded by the "
+           "`nodes` option of " +
            queue;
   if (const Group* group = lane.in ? lane.in->group : nullptr;
       group != nullptr && group->next != &lane) {

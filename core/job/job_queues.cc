@@ -1,5 +1,6 @@
 // What the queues' options, and the nodes that consume, mean for the windows.
 #include "core/job/job_owner.h"
+#include "core/rows/hosts.h"
 #include "headrace/limits/fields.h"
 
 namespace headrace::job {
@@ -42,7 +43,9 @@ void JobOwner::open_windows(Turn& turn, const NodeId& id, const ConsumingNode& n
   const StoreId& store = journal_.numbers().store();
   const auto suffix = store.raw() == config_.self.raw() ? "" : "@" + store.hex();
   const auto& suspended = queues_.table()->suspended_nodes();
-  const bool rests = suspended.contains(node.facts.name) || suspended.contains(id.hex());
+  const bool rests =
+      suspended.contains(node.facts.name) || suspended.contains(id.hex()) ||
+      queues_.table()->drained_hosts().contains(host_of(node.facts.name, node.facts.tags));
   for (Queue& queue : queues_.all()) {
     if (!queue.used) continue;
     const auto& name = window_names_.emplace(queue.spec.name + suffix, queue.number).first->first;

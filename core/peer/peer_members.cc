@@ -5,6 +5,7 @@
 #include "core/context/node_advert.h"
 #include "core/engine/store_engine.h"
 #include "core/peer/peer.h"
+#include "core/rows/hosts.h"
 
 namespace headrace {
 namespace {
@@ -92,6 +93,7 @@ void Peer::follow(const MemberChanged& change) {
     node_.events.remove_member(id);
   } else if (liveness == Liveness::kForgotten) {
     pings_.erase(id);
+    versions_.erase(id);
     member_security_.forget(id);
     router_.on_forgotten(id);
     intake_.forget(turn_, id);
@@ -128,6 +130,7 @@ void Peer::follow(const AdvertChanged& change) {
     return turn_.note(LogCode::warning("member.metadata_invalid"),
                       "ignoring an update from node " + change.id.hex() + ": " + advert.error().message);
   node_.declared.set(change.id, advert->declared, advert->declared_hashes);
+  versions_[change.id] = !advert->version.empty() ? advert->version : advert->cores == 0 ? "0.1" : "0.2";
   member_security_.on_advert(*member, *advert);
   router_.on_advert(change.id, *advert);
   if (engine_) engine_->on_advert(change.id, *advert);
@@ -140,7 +143,7 @@ void Peer::publish_advert() {
   const auto declared = node_.declared.advert(), hashes = node_.declared.advert_hashes();
   const auto durables = engine_ ? advertise_durables(store()->settings, config.id) : Bytes{};
   NodeAdvert advert{intake_.adverts(), registrations_, config.cores, node_.hears_jobs, node_.jobs_travel, {}, declared, hashes, durables,
-                    config.credential, config.security};
+                    config.credential, config.security, config.version};
   if (engine_) advert.succeeds = engine_->succeeds();
   node_.membership.set_advert(turn_.mono, encode_advert(advert));
   if (!engine_) return;
@@ -167,6 +170,11 @@ std::vector<Member> Peer::members(const Now& now) const {
       row.clock_skew = pings->second.clock_skew();
     }
     member_security_.describe(row);
+    row.host = host_of(about.name, about.tags);
+    if (const auto version = versions_.find(row.id); version != versions_.end()) row.version = version->second;
+    if (row.id == node_.config.id) row.version = node_.config.version;
+    row.has_store = about.has_store;
+    row.draining = owner() != nullptr && owner()->queues().drained_hosts().contains(row.host);
     rows.push_back(std::move(row));
   }
   return rows;

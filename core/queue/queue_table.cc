@@ -6,8 +6,9 @@
 
 namespace headrace::job {
 
-QueueTable::QueueTable(std::vector<QueueSpec> queues, std::set<std::string> suspended_nodes)
-    : suspended_nodes_(std::move(suspended_nodes)) {
+QueueTable::QueueTable(std::vector<QueueSpec> queues, std::set<std::string> suspended_nodes,
+                       std::set<std::string> drained_hosts)
+    : suspended_nodes_(std::move(suspended_nodes)), drained_hosts_(std::move(drained_hosts)) {
   queues.emplace_back();
   for (const auto& queue : queues) queues_.emplace(queue.name, queue);
   for (const auto& [name, queue] : queues_) {

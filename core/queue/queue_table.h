@@ -14,12 +14,15 @@ namespace headrace::job {
 inline constexpr std::string_view kQueueRecords = "$queue.";  // and its name: its options
 inline constexpr std::string_view kSuspendedRecords =
     "$suspended.";  // and a node's name or id, in hex: that
+// Followed by a host's name in hex. The value is the name. Releases 0.1 and 0.2 ignore these records.
+inline constexpr std::string_view kDrainedRecords = "$drained.";
 
 class QueueTable final {
  public:
   // The queue `default` is there in any case.
   explicit QueueTable(std::vector<QueueSpec> queues = {},
-                      std::set<std::string> suspended_nodes = {});
+                      std::set<std::string> suspended_nodes = {},
+                      std::set<std::string> drained_hosts = {});
   QueueTable(const QueueTable&) = delete;
   QueueTable& operator=(const QueueTable&) = delete;
 
@@ -31,10 +34,12 @@ class QueueTable final {
   // Whether any has a say in what is added: else adds need not ask.
   bool shapes_adds() const { return shapes_adds_; }
   const std::set<std::string>& suspended_nodes() const { return suspended_nodes_; }
+  const std::set<std::string>& drained_hosts() const { return drained_hosts_; }
 
  private:
   std::map<std::string, QueueSpec, std::less<>> queues_;
   std::set<std::string> suspended_nodes_;
+  std::set<std::string> drained_hosts_;
   std::vector<std::pair<const TopicPattern*, const QueueSpec*>> by_precedence_;
   bool shapes_adds_ = false;
 };

@@ -1,6 +1,8 @@
 #include "nodes/client/follow_node.h"
 
+#include "core/rows/hosts.h"
 #include "core/trust/mode.h"
+#include "headrace/limits/messages.h"
 #include "transport/endpoint.h"
 
 namespace headrace::client {
@@ -42,11 +44,28 @@ void follow_users(const FollowedNode& node, NodeOptions& worker) {
   }
 }
 
+// The worker's own tags take precedence, also when the limits leave no room for all tags. Tags
+// such as `headrace.queues` configure one node, so the worker does not take them.
+void follow_host(const FollowedNode& node, NodeOptions& worker) {
+  std::size_t bytes = 0;
+  for (const auto& [key, value] : worker.tags) bytes += key.size() + value.size();
+  const auto take = [&](const std::string& key, const std::string& value) {
+    const auto more = key.size() + value.size();
+    if (worker.tags.size() >= limits::kTags || bytes + more > limits::kTagsBytes) return;
+    if (worker.tags.emplace(key, value).second) bytes += more;
+  };
+  if (!node.host.empty()) take(std::string(kHostTag), node.host);
+  for (const auto& [key, value] : node.tags) {
+    if (!key.starts_with("headrace.")) take(key, value);
+  }
+}
+
 }  // namespace
 
 Result<NodeOptions> follow_node(const FollowedNode& node, NodeOptions worker) {
   if (auto good = check_can_meet(node, worker); !good) return fail(good.error());
   follow_users(node, worker);
+  follow_host(node, worker);
 
   const trust::Mode mode = mode_of(node.listening);
   const bool migrates =

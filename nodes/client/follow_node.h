@@ -4,6 +4,7 @@
 
 #include <sys/types.h>
 
+#include <map>
 #include <string>
 
 #include "headrace/client.h"
@@ -20,6 +21,10 @@ struct FollowedNode {
   bool credential_named = false;  // By the worker's options or by $HEADRACE_CREDENTIAL.
   // The path of the default credential. Empty if there is none, or if a credential is named.
   std::string default_credential{};
+  // The node's host and tags if the node runs on this machine. Otherwise the name of this machine,
+  // and no tags.
+  std::string host{};
+  std::map<std::string, std::string> tags{};
 };
 
 // Fills in the options that `worker` leaves open. kInvalid: the node could not connect to a worker

@@ -4,6 +4,8 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <array>
+#include <climits>
 #include <utility>
 
 #include "headrace/client.h"
@@ -43,12 +45,20 @@ Result<std::string> own_address_towards(const transport::Endpoint& to) {
                                       "; choose the worker's address with --listen or --lan");
 }
 
-// The endpoint that the node gives to the other members.
-Result<transport::Endpoint> announced_endpoint(Client& client, Millis timeout) {
+// The name of this machine, without its domain.
+std::string short_machine_name() {
+  std::array<char, HOST_NAME_MAX + 1> text{};
+  ::gethostname(text.data(), text.size() - 1);
+  const std::string name = text.data();
+  return name.substr(0, name.find_first_of(". "));
+}
+
+// What the node tells the other members about itself.
+Result<Member> own_member_row(Client& client, Millis timeout) {
   const auto members = client.members(timeout);
   if (!members) return fail(members.error());
   const auto row = std::ranges::find(*members, client.node(), &Member::id);
-  if (row != members->end()) return transport::Endpoint::parse(row->endpoint);
+  if (row != members->end()) return *row;
   return fail(Code::kProtocol, "node " + client.node_name() +
                                    " is missing from its own list of members; check that the node "
                                    "runs a compatible version of Headrace");
@@ -56,12 +66,16 @@ Result<transport::Endpoint> announced_endpoint(Client& client, Millis timeout) {
 
 Result<client::FollowedNode> describe_node(Client& client, const ClientOptions& via,
                                            bool needs_address) {
-  const auto announced = announced_endpoint(client, via.timeout);
+  const auto member = own_member_row(client, via.timeout);
+  if (!member) return fail(member.error());
+  const auto announced = transport::Endpoint::parse(member->endpoint);
   if (!announced) return fail(announced.error());
   client::FollowedNode node{.name = client.node_name(),
                             .listening = client.listening(),
                             .on_this_machine = is_own_address(announced->host),
                             .own_user = ::geteuid()};
+  node.host = node.on_this_machine ? member->host : short_machine_name();
+  if (node.on_this_machine) node.tags = member->tags;
   std::string& host = node.listening.host;
   // An older release may listen on more addresses, but only the announced one is certain.
   if (host.empty()) host = announced->host;

@@ -105,6 +105,7 @@ PeerConfig Loop::peer_config(Incarnation incarnation) const {
   if (security.credential) config.credential = security.credential->certificate.name;
   config.revocations = setup.protection.revocations;
   config.listen_host = setup.listen.host;
+  config.version = kLibraryVersion;
   config.lan = setup.options.lan;
   config.admitted_users = security.admitted_users;
   return config;

@@ -10,7 +10,9 @@
 #include <utility>
 
 #include "core/base/name.h"
+#include "core/rows/hosts.h"
 #include "headrace/limits/events.h"
+#include "headrace/limits/messages.h"
 #include "headrace/limits/node.h"
 #include "nodes/events/event_clock.h"
 #include "nodes/storage/incarnation.h"
@@ -84,7 +86,11 @@ Result<Incarnation> Runtime::make_identity_and_name(Storage* storage) {
                                      : make_identity();
   if (!identity) return fail(identity.error());
   setup_.identity = std::move(*identity);
-  if (setup_.options.name.empty()) setup_.options.name = name_of(setup_.identity.id);
+  if (setup_.options.name.empty()) {
+    const auto words = name_of(setup_.identity.id);
+    const auto name = display_name(host_of(words, setup_.options.tags), words);
+    setup_.options.name = name.size() <= limits::kNameBytes ? name : words;
+  }
   if (storage == nullptr) return begin_incarnation(wall_now());
   return begin_incarnation(storage->store(), wall_now());
 }

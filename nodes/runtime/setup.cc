@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "core/base/utf8.h"
+#include "core/rows/hosts.h"
 #include "core/wire/frame.h"
 #include "headrace/limits/membership.h"
 #include "headrace/limits/messages.h"
@@ -51,6 +52,9 @@ Result<void> check_tags(const std::map<std::string, std::string>& tags) {
   for (const auto& [key, value] : tags) {
     if (auto good = check_word("the tag", key); !good) return good;
     if (!is_utf8(value)) return invalid("the tag " + shown(key), "its value is not UTF-8");
+    if (key == kHostTag) {
+      if (auto good = check_word("the host", value); !good) return good;
+    }
     bytes += key.size() + value.size();
   }
   if (bytes > limits::kTagsBytes) {

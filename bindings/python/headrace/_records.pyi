@@ -244,6 +244,22 @@ class Member:
     def credential(self) -> str:
         """The name of the member's credential, or an empty string if the member has none."""
 
+    @property
+    def host(self) -> str:
+        """The name of the daemon that a worker follows. For any other node, its own name."""
+
+    @property
+    def version(self) -> str:
+        """The member's release, or an empty string if this node does not know the release."""
+
+    @property
+    def has_store(self) -> bool:
+        """Whether the member has a data directory."""
+
+    @property
+    def draining(self) -> bool:
+        """Whether the member's host is drained. Only a node with a store reports this."""
+
 class RegistrationInfo:
     """A registration's options, and its counters since it was made."""
 

@@ -31,6 +31,14 @@ struct Member {
   // docs/operations/security.md.
   std::string security = "plain";
   std::string credential = {};  // The name of the member's credential. Empty if it has none.
+  // For a worker that follows a daemon, the name of that daemon. For any other node, its own name.
+  // See docs/operations/hosts.md.
+  std::string host = {};
+  // The member's release, for example "0.3.0". Releases 0.1 and 0.2 appear as "0.1" and "0.2".
+  // Empty if the reporting node does not know the release.
+  std::string version = {};
+  bool has_store = false;  // The member has a data directory, so it can own jobs.
+  bool draining = false;   // Its host takes no new jobs. Only a node with a store reports this.
 };
 
 }  // namespace headrace

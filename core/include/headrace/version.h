@@ -9,6 +9,8 @@ extern const char headrace_0_3_0;
 
 namespace headrace {
 
+inline constexpr const char* kLibraryVersion = "0.3.0";
+
 [[gnu::used]] inline const char* const kLibraryOfThisVersion = &headrace_0_3_0;
 
 }  // namespace headrace

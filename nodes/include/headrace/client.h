@@ -217,6 +217,8 @@ class Client {
 // on all interfaces, and securely or in plain text. It migrates if the node does, and admits the
 // same users. Options that you have set take precedence. With your own `listen` or `lan`, the
 // worker listens on the network in plain text only if you also set `insecure`.
+// A worker on the node's machine takes the node's host and tags. On another machine, the worker's
+// host is that machine's name. See docs/operations/hosts.md.
 // kInvalid: the node could not connect to a worker with your `insecure` or `credential`.
 Result<NodeOptions> options_to_join(std::string endpoint, NodeOptions options = {});
 
