@@ -48,6 +48,36 @@ std::optional<double> micros_in(std::string_view text) {
   return sum;
 }
 
+// Counts the insertions, deletions, replacements and swaps of neighbours that turn `a` into `b`.
+std::size_t edit_distance(std::string_view a, std::string_view b) {
+  const auto columns = b.size() + 1;
+  std::vector<std::size_t> cost((a.size() + 1) * columns);
+  for (std::size_t i = 0; i <= a.size(); ++i) {
+    for (std::size_t j = 0; j <= b.size(); ++j) {
+      const auto at = i * columns + j;
+      if (i == 0 || j == 0) {
+        cost[at] = i + j;
+        continue;
+      }
+      const auto replaced = cost[at - columns - 1] + (a[i - 1] == b[j - 1] ? 0 : 1);
+      cost[at] = std::min({cost[at - columns] + 1, cost[at - 1] + 1, replaced});
+      if (i > 1 && j > 1 && a[i - 1] == b[j - 2] && a[i - 2] == b[j - 1]) {
+        cost[at] = std::min(cost[at], cost[at - 2 * columns - 2] + 1);
+      }
+    }
+  }
+  return cost.back();
+}
+
+// Returns the number of bytes in a unit such as "mb", or 0 if the unit is unknown.
+double bytes_in_unit(std::string_view unit) {
+  if (unit.empty() || unit == "b" || unit == "byte" || unit == "bytes") return 1;
+  const auto power = std::string_view("kmgt").find(unit.front());
+  const auto rest = unit.substr(1);
+  if (power == std::string_view::npos || !(rest.empty() || rest == "b" || rest == "ib")) return 0;
+  return std::pow(rest == "b" ? 1000.0 : 1024.0, static_cast<double>(power + 1));
+}
+
 }  // namespace
 
 std::string plain_name(std::string_view text) {
@@ -85,6 +115,89 @@ std::string format_duration(Micros duration) {
   const auto tenths = std::llround(micros / unit->micros * 10);
   const auto fraction = tenths < 100 && tenths % 10 != 0 ? "." + std::to_string(tenths % 10) : "";
   return std::to_string(tenths / 10) + fraction + std::string(unit->names[0]);
+}
+
+std::string format_age(Micros age) {
+  const auto seconds = std::max<std::int64_t>(age.count() / 1'000'000, 0);
+  if (seconds < 120) return std::to_string(seconds) + "s";
+  if (seconds < 7200) return std::to_string(seconds / 60) + "m";
+  if (seconds < 172'800) return std::to_string(seconds / 3600) + "h";
+  return std::to_string(seconds / 86'400) + "d";
+}
+
+Result<WallTime> parse_time(std::string_view text) {
+  constexpr std::size_t kDate = 10, kDateAndMinutes = 16;
+  std::string full(without_blanks(text));
+  if (full.ends_with(" UTC")) full.resize(full.size() - 4);
+  if (full.size() == kDate) full += "T00:00";
+  if (full.find(':') == kDate + 2) full.insert(kDate + 1, "0");
+  if (full.size() >= kDateAndMinutes && full[kDateAndMinutes] != ':') {
+    full.insert(kDateAndMinutes, ":00");
+  }
+  if (full.find_first_of("Zz+-", kDate) == std::string::npos) full += 'Z';
+  if (auto time = parse_rfc3339(full)) return time;
+  return fail(Code::kInvalid, "invalid time " + shown(text) +
+                                  ": write it as 2027-01-01 or 2027-01-01T09:00 for UTC, or with "
+                                  "an offset as 2027-01-01T09:00:00+01:00");
+}
+
+std::string format_time(WallTime time) {
+  auto text = format_rfc3339(time);
+  text[text.find('T')] = ' ';
+  return text.substr(0, text.find('.')) + " UTC";
+}
+
+Result<std::uint64_t> parse_size(std::string_view text) {
+  constexpr std::uint64_t kLargest = INT64_MAX;
+  auto rest = without_blanks(text);
+  // A plain number is read exactly, which a double could not do.
+  std::uint64_t whole = 0;
+  const auto [end, error] = std::from_chars(rest.data(), rest.data() + rest.size(), whole);
+  if (error == std::errc() && end == rest.data() + rest.size() && whole <= kLargest) return whole;
+  const auto number = take_number(rest);
+  const auto unit = bytes_in_unit(plain_name(rest));
+  if (!number || *number < 0 || unit == 0 || *number * unit >= static_cast<double>(kLargest)) {
+    return fail(Code::kInvalid, "invalid size " + shown(text) +
+                                    ": give bytes or a number with a unit, for example 512KiB, "
+                                    "10MB or 2GB");
+  }
+  return static_cast<std::uint64_t>(std::llround(*number * unit));
+}
+
+std::string format_size(std::uint64_t bytes) {
+  constexpr std::array<const char*, 7> kUnits{" B", " kB", " MB", " GB", " TB", " PB", " EB"};
+  auto size = static_cast<double>(bytes);
+  std::size_t unit = 0;
+  for (; size >= 999.5; ++unit) size /= 1000;
+  const auto tenths = std::llround(size * 10);
+  if (tenths >= 100 || tenths % 10 == 0) return std::to_string(std::llround(size)) + kUnits[unit];
+  return std::to_string(tenths / 10) + "." + std::to_string(tenths % 10) + kUnits[unit];
+}
+
+std::string closest_word(std::string_view word, const std::vector<std::string>& candidates) {
+  constexpr std::size_t kLongestWord = 256;  // The comparison takes quadratic time.
+  const auto typed = plain_name(word.substr(0, kLongestWord));
+  // Dashes in front of an option do not make a short word longer.
+  const auto letters = typed.size() - std::min(typed.find_first_not_of('_'), typed.size());
+  const std::size_t allowed = letters < 3 ? 0 : letters < 6 ? 1 : 2;
+  std::string closest;
+  auto least = allowed + 2;
+  for (const auto& candidate : candidates) {
+    const auto name = plain_name(std::string_view(candidate).substr(0, kLongestWord));
+    auto distance = edit_distance(typed, name);
+    if (distance > allowed) {
+      if (letters < 3 || !name.starts_with(typed)) continue;
+      distance = allowed + 1;
+    }
+    if (distance < least) closest = candidate;
+    least = std::min(least, distance);
+  }
+  return closest;
+}
+
+std::string did_you_mean(std::string_view word, const std::vector<std::string>& candidates) {
+  const auto closest = closest_word(word, candidates);
+  return closest.empty() ? "" : "; did you mean " + shown(closest) + "?";
 }
 
 std::string fit_text(std::string_view text, std::size_t most) {

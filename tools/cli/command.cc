@@ -1,62 +1,155 @@
 #include "tools/cli/command.h"
 
 #include <algorithm>
+#include <array>
 #include <iostream>
+#include <utility>
 
 #include "core/base/utf8.h"
+#include "core/base/words.h"
+#include "tools/cli/help_page.h"
+#include "tools/cli/json.h"
 
 namespace headrace::cli {
 namespace {
 
-std::string program(std::string_view path) {
-  return path.empty() ? "headrace" : "headrace " + std::string(path);
+bool errors_as_json = false;
+
+constexpr std::array<std::pair<std::string_view, std::string_view>, 5> kUsualAliases{
+    {{"ls", "list"}, {"rm", "remove"}, {"delete", "remove"}, {"get", "show"}, {"info", "show"}}};
+
+constexpr const char* kExitCodes =
+    "\n\nExit codes:\n"
+    "  0  Success.\n"
+    "  1  Failure: no node answers, the job does not exist or failed, and so on.\n"
+    "  2  The command line is wrong.\n"
+    "  3  The time ran out while waiting for a job or a reply.\n"
+    "With --json, an error is a JSON object on standard error, with a code that tells failures "
+    "apart. `headrace status` has exit codes of its own.";
+
+void print_json_error(Code code, std::string_view message) {
+  std::cerr << line({{"error", {{"code", code_name(code)}, {"message", message}}}}) << '\n';
 }
 
-void print_help(std::string_view path, std::string_view summary,
-                const std::vector<Command>& commands) {
-  std::cout << "usage: " << program(path) << " COMMAND [OPTION...]\n" << summary << "\n\n";
-  std::size_t width = 0;
-  for (const auto& command : commands) width = std::max(width, command.name.size());
+HelpPage list_of_commands(std::string_view path, std::string_view summary,
+                          const std::vector<Command>& commands,
+                          const std::vector<std::string>& examples) {
+  HelpPage page{.command = std::string(path),
+                .synopsis = "COMMAND [OPTION...]",
+                .description = std::string(summary),
+                .notes = "For the options of a command, run `" + full_command(path) +
+                         " COMMAND --help`." + (path.empty() ? kExitCodes : ""),
+                .examples = examples};
   for (const auto& command : commands) {
-    std::cout << "  " << command.name << std::string(width + 2 - command.name.size(), ' ')
-              << command.summary << '\n';
+    if (page.groups.empty() || !command.heading.empty()) {
+      page.groups.push_back({std::string(command.heading.empty() ? "Commands" : command.heading)});
+    }
+    page.groups.back().commands.push_back(
+        {std::string(command.name), std::string(command.summary), command.aliases});
   }
-  std::cout << "\nEach command takes --help, --version and --json.\n";
+  return page;
+}
+
+// Counts the arguments at the front that are options which the commands share, with their values.
+std::size_t leading_options(const Arguments& arguments) {
+  std::size_t count = 0;
+  while (count < arguments.size()) {
+    const auto& word = arguments[count];
+    if (word == "--node" || word == "--credential") {
+      count += 2;
+    } else if (word == "--json" || word == "--wide" || word == "--insecure" || word == "--migrate" ||
+               word.starts_with("--node=") || word.starts_with("--credential=")) {
+      count += 1;
+    } else {
+      break;
+    }
+  }
+  return std::min(count, arguments.size());
+}
+
+const Command* find_command(const std::vector<Command>& commands, std::string_view name) {
+  for (const auto& command : commands) {
+    if (command.name == name || std::ranges::count(command.aliases, name) > 0) return &command;
+  }
+  for (const auto& [alias, usual] : kUsualAliases) {
+    if (alias == name) return find_command(commands, usual);
+  }
+  return nullptr;
+}
+
+std::string unknown_command(const std::vector<Command>& commands, const std::string& name) {
+  if (name.starts_with('-')) {
+    return "unknown option " + shown(name.substr(0, name.find('='))) +
+           "; write the command first, and then its options";
+  }
+  std::vector<std::string> names;
+  for (const auto& command : commands) names.emplace_back(command.name);
+  for (const auto& command : commands) {
+    names.insert(names.end(), command.aliases.begin(), command.aliases.end());
+  }
+  return "unknown command " + shown(name) + did_you_mean(name, names);
 }
 
 }  // namespace
 
 int usage_error(std::string_view command, std::string_view message) {
-  std::cerr << program(command) << ": " << message << "; see: " << program(command) << " --help\n";
+  if (errors_as_json) {
+    print_json_error(Code::kInvalid, message);
+  } else {
+    std::cerr << full_command(command) << ": " << message << (message.ends_with('?') ? "" : ";")
+              << " see: " << full_command(command) << " --help\n";
+  }
   return kUsage;
 }
 
 int failure(const Error& error) {
-  std::cerr << "headrace: " << error.message << '\n';
+  if (errors_as_json) {
+    print_json_error(error.code, error.message);
+  } else {
+    std::cerr << "headrace: " << error.message << '\n';
+  }
   return kFailure;
 }
+
+void print_errors_as_json(bool json) { errors_as_json = json; }
+
+void print_warning(std::string_view message) {
+  std::cerr << "headrace: warning: " << message << '\n';
+}
+
+void print_hint(std::string_view message) { std::cerr << "headrace: hint: " << message << '\n'; }
 
 void print_version() { std::cout << "headrace " HEADRACE_VERSION "\n"; }
 
 int dispatch(std::string_view path, std::string_view summary, const std::vector<Command>& commands,
-             const Arguments& arguments) {
-  if (arguments.empty()) return usage_error(path, "which command?");
-  const auto& name = arguments.front();
-  if (name == "--help" || name == "-h") {
-    print_help(path, summary, commands);
+             const Arguments& arguments, const std::vector<std::string>& examples) {
+  // This is a guess for the errors that come before the command has parsed its options.
+  const auto dashes = std::ranges::find(arguments, "--");
+  print_errors_as_json(std::find(arguments.begin(), dashes, "--json") != dashes);
+
+  auto rest = arguments;
+  const auto at = leading_options(arguments);
+  if (at == arguments.size()) {
+    if (errors_as_json) return usage_error(path, "the command is missing");
+    std::cerr << help_text(list_of_commands(path, summary, commands, examples));
+    return kUsage;
+  }
+  const auto& name = arguments[at];
+  rest.erase(rest.begin() + static_cast<std::ptrdiff_t>(at));
+  if (name == "help" && at < rest.size()) {
+    rest.emplace_back("--help");
+    return dispatch(path, summary, commands, rest, examples);
+  }
+  if (name == "--help" || name == "-h" || name == "help") {
+    show_help(list_of_commands(path, summary, commands, examples));
     return kDone;
   }
-  if (name == "--version") {
+  if (name == "--version" || name == "version" || name == "-V" || name == "-v") {
     print_version();
     return kDone;
   }
-  const auto found = std::find_if(commands.begin(), commands.end(),
-                                  [&](const Command& command) { return command.name == name; });
-  if (found == commands.end()) {
-    const bool option = name.starts_with('-');
-    return usage_error(path, (option ? "unknown option " : "unknown command ") + shown(name));
-  }
-  return found->run({arguments.begin() + 1, arguments.end()});
+  const auto* found = find_command(commands, name);
+  return found != nullptr ? found->run(rest) : usage_error(path, unknown_command(commands, name));
 }
 
 }  // namespace headrace::cli

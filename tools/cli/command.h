@@ -24,16 +24,27 @@ struct Command {
   std::string_view name;
   std::string_view summary;                // one line of `headrace --help`
   std::function<int(const Arguments&)> run;  // what follows the name; the exit code
+  std::vector<std::string> aliases = {};     // Other names. See also dispatch().
+  std::string_view heading = {};  // In the help, starts a new group of commands with this title.
 };
 
 // One line on stderr. For usage it also names the help to look at: `command` is empty or the words
-// that lead to the command, as in "job add".
+// that lead to the command, as in "job add". With --json, the line is
+// {"error":{"code":"NotFound","message":"..."}}.
 int usage_error(std::string_view command, std::string_view message);
 int failure(const Error& error);
+void print_errors_as_json(bool json);
+
+// Print "headrace: warning: MESSAGE" and "headrace: hint: MESSAGE" on stderr.
+void print_warning(std::string_view message);
+void print_hint(std::string_view message);
 
 // Runs the command that the first argument names. `path`: the words before, empty or "job".
+// Unless a command has that name, `ls` means `list`, `rm` and `delete` mean `remove`, and `get` and
+// `info` mean `show`. Options such as --json and --node may stand before the command's name.
+// The help ends with `examples`.
 int dispatch(std::string_view path, std::string_view summary, const std::vector<Command>& commands,
-             const Arguments& arguments);
+             const Arguments& arguments, const std::vector<std::string>& examples = {});
 
 void print_version();
 

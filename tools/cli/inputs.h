@@ -8,10 +8,18 @@
 #include "headrace/error.h"
 #include "headrace/headers.h"
 #include "headrace/params.h"
+#include "tools/cli/options.h"
 
 namespace headrace::cli {
 
-// Each KEY=TEXT or KEY:=JSON. kInvalid names the argument and what is wrong; two of one key too.
+// Declares -p and --params in the group of options with this title.
+void declare_params(Options& options, const std::string& group);
+// Returns the values of -p and --params, followed by `words`, for parse_params().
+Arguments param_arguments(const Options& options, const Arguments& words = {});
+
+// Each argument is KEY=TEXT, KEY:=JSON, KEY@FILE (the file's text), KEY:=@FILE (the file's JSON),
+// or several parameters as a JSON object: {...} or @FILE. The file - is standard input.
+// kInvalid names the argument and what is wrong; two of one key too.
 Result<ParamSet> parse_params(const std::vector<std::string>& arguments);
 
 // Each KEY=TEXT. kInvalid likewise.

@@ -4,6 +4,8 @@
 
 #include <boost/program_options.hpp>
 #include <cstdint>
+#include <deque>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -11,6 +13,7 @@
 
 #include "headrace/time.h"
 #include "tools/cli/command.h"
+#include "tools/cli/help_page.h"
 
 namespace headrace::cli {
 
@@ -19,10 +22,21 @@ namespace po = boost::program_options;
 class Options final {
  public:
   // `command`: the words that lead to it; `synopsis`: what follows them, but for the options.
-  Options(std::string command, std::string synopsis, std::string summary);
+  // The help wraps `description`. A blank line separates paragraphs, and an indented line is kept
+  // as it is. A command declares all its options, and does nothing else, before it calls parse().
+  Options(std::string command, std::string synopsis, std::string description);
 
-  // To declare the command's own options with.
-  po::options_description_easy_init add() { return own_.add_options(); }
+  // To declare the command's own options with. The help adds "Default: X." to the text of an option
+  // that has a default value, unless the text has the word "default".
+  po::options_description_easy_init add() { return group("Options"); }
+  // Like add(), for the options under a title. The same title continues the group.
+  po::options_description_easy_init group(const std::string& title);
+  // Adds a command line to the end of the help, which wraps the line.
+  void example(std::string line) { examples_.push_back(std::move(line)); }
+  // Accepts --ALIAS for the option --NAME. The help does not list the alias.
+  void alias(const std::string& alias, const std::string& name) { aliases_[alias] = name; }
+  // Declares --wide, for a command that prints a Table.
+  void prints_table();
   // A value that stands without an option's name, in the order of declaration; must be there.
   void positional(const std::string& name);
   // Any number of values behind those.
@@ -48,23 +62,39 @@ class Options final {
   }
   std::string text(const std::string& name) const { return get<std::string>(name); }
   std::string text_or_empty(const std::string& name) const { return has(name) ? text(name) : ""; }
-  Result<Millis> duration(const std::string& name) const;  // 0 if it is not there; kInvalid
+  // 0 if it is not there, and kLongestDuration for "unlimited". kInvalid.
+  Result<Millis> duration(const std::string& name) const;
+  // Reads the option with parse_time(). Empty if the option is not there. kInvalid.
+  Result<std::optional<WallTime>> time(const std::string& name) const;
   // All values of an option that may be repeated.
   std::vector<std::string> all(const std::string& name) const;
   // kInvalid if it is not between the two, both included.
   Result<std::uint64_t> number(const std::string& name, std::uint64_t low,
                                std::uint64_t high) const;
   bool json() const { return has("json"); }
+  // Whether output keeps all columns and full IDs: with --wide, or if it goes to a pipe or a file.
+  bool wide() const;
 
   int wrong(std::string_view message) const { return usage_error(command_, message); }
 
  private:
-  void print_help() const;
+  struct Group {
+    std::string title;
+    po::options_description options;
+  };
+
+  po::options_description declared() const;
+  HelpPage help_page() const;
+  std::string message_of(const po::error& error) const;
+  void store(const Arguments& arguments);
 
   std::string command_;
   std::string synopsis_;
-  std::string summary_;
-  po::options_description own_{"options", 100};
+  std::string description_;
+  std::deque<Group> groups_;  // A deque, because group() hands out pointers into it.
+  std::vector<std::string> examples_;
+  std::map<std::string, std::string> aliases_;
+  std::map<std::string, std::string> bad_numbers_;  // By option. number() reports them.
   po::options_description hidden_;
   po::positional_options_description positions_;
   std::vector<std::string> required_;
@@ -75,8 +105,9 @@ po::typed_value<std::string>* text_value(const char* name);
 po::typed_value<std::vector<std::string>>* texts_value(const char* name);  // may be repeated
 // For an option that number() reads.
 po::typed_value<std::int64_t>* number_value(std::int64_t default_value);
+po::typed_value<std::int64_t>* number_value();
 
-// A number of seconds, fractions included, up to a hundred years: "1.5". kInvalid.
+// The same as parse_duration().
 Result<Millis> parse_seconds(std::string_view text);
 
 }  // namespace headrace::cli

@@ -6,6 +6,10 @@
 
 namespace headrace::cli {
 
+// Completes an address as people type it. "anvil", "anvil:7420" and "TCP://anvil/" all become
+// "tcp://anvil:7420". Text with another scheme is returned as it is, for the parser to refuse.
+std::string complete_endpoint(std::string_view typed);
+
 // The endpoint in --node. Warns on standard error if that is only the default, and the program that
 // listens there belongs to another ordinary user.
 std::string node_to_reach(const Options& options);

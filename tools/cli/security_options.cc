@@ -7,15 +7,15 @@
 
 namespace headrace::cli {
 
-void declare_link_security(Options& options) {
-  auto add = options.add();
+void declare_link_security(Options& options, const char* group) {
+  auto add = options.group(group);
   add("credential", text_value("FILE"), "Use this credential, not the one from `headrace pair`.");
   add("migrate", "Also connect to plain-text nodes, during an upgrade.");
   add("insecure", "Allow plain text on the network, with no authentication.");
 }
 
 void declare_local_users(Options& options) {
-  auto add = options.add();
+  auto add = options.group("Security");
   add("private", "Refuse the other users of this machine, except root.");
   add("allow-user", texts_value("NAME"), "Like --private, but admit this user. May be repeated.");
 }

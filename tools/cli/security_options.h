@@ -10,7 +10,7 @@
 namespace headrace::cli {
 
 // --credential, --migrate and --insecure, for every command that runs or reaches a node.
-void declare_link_security(Options& options);
+void declare_link_security(Options& options, const char* group = "Security");
 // --private and --allow-user, for the commands that run a node.
 void declare_local_users(Options& options);
 
