@@ -8,6 +8,7 @@
 // The text of a message may change. A released code keeps its name and its meaning.
 #pragma once
 
+#include <cstdint>
 #include <functional>
 #include <string>
 
@@ -15,19 +16,28 @@
 
 namespace headrace {
 
+// A program's log callback gets no debug messages, and gets errors as warnings. See NoteLevel.
+enum class LogLevel : std::uint8_t { kDebug, kInfo, kWarning, kError };
+
 class LogCode final {
  public:
   // `name` is a string literal of the form "subject.what_happened".
-  static constexpr LogCode info(const char* name) { return {NoteLevel::kInformation, name}; }
-  static constexpr LogCode warning(const char* name) { return {NoteLevel::kWarning, name}; }
+  static constexpr LogCode debug(const char* name) { return {LogLevel::kDebug, name}; }
+  static constexpr LogCode info(const char* name) { return {LogLevel::kInfo, name}; }
+  static constexpr LogCode warning(const char* name) { return {LogLevel::kWarning, name}; }
+  // Work is refused, lost or at a standstill until a person acts.
+  static constexpr LogCode error(const char* name) { return {LogLevel::kError, name}; }
 
-  constexpr NoteLevel level() const { return level_; }
+  constexpr LogLevel log_level() const { return level_; }
+  constexpr NoteLevel level() const {
+    return level_ < LogLevel::kWarning ? NoteLevel::kInformation : NoteLevel::kWarning;
+  }
   constexpr const char* name() const { return name_; }
 
  private:
-  constexpr LogCode(NoteLevel level, const char* name) : level_(level), name_(name) {}
+  constexpr LogCode(LogLevel level, const char* name) : level_(level), name_(name) {}
 
-  NoteLevel level_;
+  LogLevel level_;
   const char* name_;
 };
 
@@ -39,5 +49,11 @@ struct Note {
 
 // Receives the log messages of a part that is not a state machine.
 using Log = std::function<void(LogCode code, std::string text)>;
+
+// Receives all log messages of a node that belongs to the program `headrace`. Any thread may call.
+struct LogSink {
+  Log write{};
+  std::function<bool(LogLevel)> wants{};
+};
 
 }  // namespace headrace

@@ -1,13 +1,16 @@
 #include "core/member/joiner.h"
 
 #include <algorithm>
+#include <utility>
 
+#include "core/base/utf8.h"
 #include "headrace/limits/membership.h"
 
 namespace headrace {
 namespace {
 
 constexpr unsigned kRememberedTries = 8;  // then, once others are known, the address is given up
+constexpr unsigned kTriesUntilLogged = 5;  // about six seconds
 constexpr std::size_t kDialledLately = 1'024;
 
 }  // namespace
@@ -56,12 +59,32 @@ std::uint64_t Joiner::say_hello(const std::string& endpoint, const MemberRecord*
 
 void Joiner::dial(Contact& contact) {
   if (contact.attempts > 0) contact.tried = true;
+  if (contact.attempts == kTriesUntilLogged && contact.id.is_zero() && contact.failure.empty()) {
+    log_failure(contact, LogCode::warning("member.join_failed"),
+                "no node answers there; check the address and --cluster, that the node runs and "
+                "listens on this network, and that firewalls allow connections in both directions");
+  }
   const auto& profile = shared_.profile;
   const auto doubled = profile.hello_backoff * (1 << std::min(contact.attempts, 16u));
   contact.attempts += 1;
   contact.next_at =
       shared_.now + shared_.jittered(std::min<Nanos>(doubled, profile.hello_backoff_max));
   contact.round = say_hello(contact.endpoint, shared_.table.find(contact.id));
+}
+
+void Joiner::log_failure(Contact& contact, LogCode code, const std::string& why) {
+  if (!contact.given || std::exchange(contact.failure, why) == why) return;
+  const auto* rest = shared_.table.live() > 1 ? "; this node keeps trying"
+                                              : "; this node is alone, and keeps trying";
+  shared_.outputs.emplace_back(Note{code, "cannot join " + contact.endpoint + ": " + why + rest});
+}
+
+void Joiner::refused(std::uint64_t round, const std::string& reason) {
+  for (auto& contact : contacts_) {
+    if (contact.round != round) continue;
+    log_failure(contact, LogCode::warning("member.join_refused"),
+                "the node there refuses, because " + printable(reason));
+  }
 }
 
 void Joiner::tick() {
@@ -105,6 +128,8 @@ void Joiner::hello(const std::string& endpoint, const MemberRecord* expected) {
 void Joiner::answered(std::uint64_t round, NodeId from) {
   for (auto& contact : contacts_) {
     if (contact.round != round && contact.id != from) continue;
+    if (!std::exchange(contact.failure, {}).empty())
+      shared_.outputs.emplace_back(Note{LogCode::info("member.joined"), "joined " + contact.endpoint});
     contact.id = from;
     contact.attempts = 0;
     contact.next_at = kNever;

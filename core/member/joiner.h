@@ -27,6 +27,8 @@ class Joiner final {
   void answered(std::uint64_t round, NodeId from);
   // Hello number `round` reached ourselves: that address is our own.
   void was_self(std::uint64_t round);
+  // Hello number `round` was refused. Logs each reason once for each address that was given.
+  void refused(std::uint64_t round, const std::string& reason);
   void synced(NodeId with);
   void lost(NodeId member);
 
@@ -58,11 +60,13 @@ class Joiner final {
     unsigned attempts = 0;    // since it answered last
     bool tried = false;       // gave no answer in time once, or did answer and was synced
     bool synced = false;
+    std::string failure{};      // Why the join fails, as last logged.
     MonoTime next_at = kNever;  // kNever while it is a live member
   };
 
   std::uint64_t say_hello(const std::string& endpoint, const MemberRecord* expected);
   void dial(Contact& contact);
+  void log_failure(Contact& contact, LogCode code, const std::string& why);
   void reconnect();
 
   Shared& shared_;

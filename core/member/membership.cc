@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "core/base/check.h"
+#include "core/base/utf8.h"
 #include "headrace/limits/membership.h"
 
 namespace headrace {
@@ -40,6 +41,20 @@ Result<void> Membership::receive(MonoTime now, NodeId from, BytesView message) {
   if (const MemberRecord* sender = shared_.table.find(from)) warn_of_namesake(*sender);
   finish();
   return {};
+}
+
+void Membership::receive_foreign(MonoTime now, BytesView message, const std::string& cluster) {
+  const auto decoded = wire::decode_member(message);
+  if (!decoded || left_) return;
+  begin(now);
+  if (const auto* hello = std::get_if<wire::Hello>(&*decoded)) {
+    shared_.send(NodeId{}, hello->self.about->control_endpoint,
+                 wire::Reject{hello->round, wire::RejectReason::kForbidden,
+                              "it belongs to the cluster " + shown(cluster)});
+  } else if (const auto* reject = std::get_if<wire::Reject>(&*decoded)) {
+    joiner_.refused(reject->round, reject->text + ", and this node to " + shown(cluster));
+  }
+  finish();
 }
 
 void Membership::tick(MonoTime now) {

@@ -57,6 +57,9 @@ class Membership final {
 
   // A message of the membership group, from the node that the frame's head names.
   Result<void> receive(MonoTime now, NodeId from, BytesView message);
+  // A message from another cluster. Refuses a Hello with the name of this node's `cluster`, and logs
+  // such a refusal of this node's own Hello. Ignores all other messages.
+  void receive_foreign(MonoTime now, BytesView message, const std::string& cluster);
   void tick(MonoTime now);
   // When tick() has something to do; kNever if nothing is under way.
   MonoTime next_timer() const { return next_timer_; }

@@ -24,7 +24,7 @@ void Membership::on(NodeId from, const Hello& hello) {
   const auto& mine = shared_.self().about();
   const auto& theirs = *hello.self.about;
   if (theirs.protocol_max < mine.protocol_min || theirs.protocol_min > mine.protocol_max) {
-    const std::string text = "this node speaks protocol " + std::to_string(mine.protocol_min) +
+    const std::string text = "it speaks protocol " + std::to_string(mine.protocol_min) +
                              " to " + std::to_string(mine.protocol_max);
     return shared_.send(from, theirs.control_endpoint,
                         Reject{hello.round, RejectReason::kVersion, text});
@@ -34,7 +34,7 @@ void Membership::on(NodeId from, const Hello& hello) {
   const MemberRecord* member = shared_.table.find(from);
   if (member == nullptr) {
     return shared_.send(from, theirs.control_endpoint,
-                        Reject{hello.round, RejectReason::kFull, "too many members"});
+                        Reject{hello.round, RejectReason::kFull, "its cluster has too many members"});
   }
   HelloAck ack;
   ack.round = hello.round;
@@ -75,11 +75,8 @@ void Membership::on(NodeId from, const HelloAck& ack) {
   if (!joiner_.waits_for_sync(from) || syncer_.idle()) syncer_.begin(*member);
 }
 
-void Membership::on(NodeId from, const Reject& reject) {
-  if (reject.reason != RejectReason::kSuperseded) {
-    return note(LogCode::warning("member.join_refused"),
-                "node " + from.hex() + " refused to let this node join: " + reject.text);
-  }
+void Membership::on(NodeId, const Reject& reject) {
+  if (reject.reason != RejectReason::kSuperseded) return joiner_.refused(reject.round, reject.text);
   // It went to an address, where another node may live by now.
   if (reject.node == shared_.self_id && reject.generation > generations_.of(shared_.self_id)) {
     shared_.outputs.push_back(GenerationSeen{reject.generation});

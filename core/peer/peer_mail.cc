@@ -33,6 +33,9 @@ void Peer::on_frame(const Now& now, wire::Lane, BytesView client, BytesView fram
   const bool stood_down = is_superseded() && head.sender != node_.config.id;
   if ((!ours || stood_down) && client.empty()) {
     ++strange_mail_;
+    const bool greets = head.receiver.is_zero() && !stood_down;
+    if (const auto message = greets ? reader.next() : std::nullopt)
+      node_.membership.receive_foreign(now.mono, *message, node_.config.cluster);
     return;
   }
   if (client.empty() && head.sender != node_.config.id) node_.membership.peer_heard(now.mono, head.sender, head.sender_incarnation);

@@ -53,7 +53,7 @@ LevelDbStore::LevelDbStore(std::filesystem::path directory, LevelDbOptions optio
       database_(directory_ / "db"),
       options_(std::move(options)),
       hold_(std::move(hold)),
-      space_(directory_, options_.reserve, options_.ballast, options_.space),
+      space_(directory_, options_.reserve, options_.ballast, options_.space, options_.note),
       own_env_(options_.env == nullptr ? std::make_unique<PreadEnv>() : nullptr),
       compactions_(std::make_unique<CompactionEnv>(
           options_.env == nullptr ? own_env_.get() : options_.env,

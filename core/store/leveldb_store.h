@@ -53,7 +53,7 @@ struct LevelDbOptions {
   std::uint64_t ballast = 24 << 20;  // at least three write buffers
   SpaceProbe space = disk_space;
   leveldb::Env* env = nullptr;  // for tests; must outlive the store. nullptr: a PreadEnv of its own
-  // Hears what open() has mended; called by it.
+  // Hears what open() has mended, and on any thread how full the disk is.
   Log note{};
 };
 
@@ -69,6 +69,7 @@ class LevelDbStore final : public Store {
   Result<std::unique_ptr<Snapshot>> snapshot() override;
   Result<StoreStats> stats() override;
   bool room() const override { return space_.room(); }
+  void look_at_disk() { static_cast<void>(space_.look()); }  // Cheaper than stats().
   const DirectoryHold& hold() const { return hold_; }
   void metrics(MetricList& out) const;  // never waits
 

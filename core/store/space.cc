@@ -21,12 +21,18 @@ Result<DiskSpace> disk_space(const std::filesystem::path& path) {
   return DiskSpace{about.f_blocks * about.f_frsize, about.f_bavail * about.f_frsize};
 }
 
+std::uint64_t nearly_full_below(std::uint64_t total) {
+  constexpr std::uint64_t kLeast = 256 << 20, kMost = std::uint64_t{5} << 30;
+  return std::clamp(total / 20, std::min(total / 5, kLeast), kMost);
+}
+
 SpaceGuard::SpaceGuard(std::filesystem::path directory, std::uint64_t reserve,
-                       std::uint64_t ballast, SpaceProbe probe)
+                       std::uint64_t ballast, SpaceProbe probe, Log note)
     : directory_(std::move(directory)),
       ballast_file_(directory_ / "ballast"),
       reserve_(reserve),
       probe_(std::move(probe)),
+      note_(std::move(note)),
       ballast_(ballast) {
   std::error_code missing;
   const auto size = std::filesystem::file_size(ballast_file_, missing);
@@ -46,13 +52,38 @@ Result<DiskSpace> SpaceGuard::look() {
   if (ballast_laid_ && space->free < reserve / 2) {
     drop_ballast();
     room_ = false;
+    log_change(*space, reserve + reserve / 4 + ballast_);
     return probe_(directory_);
   }
   const auto owed = ballast_laid_ ? 0 : ballast_;
   const auto free = space->free - std::min(space->free, owed);
   room_ = free >= reserve + (room_ ? 0 : reserve / 4);
   if (room_ && owed > 0) lay_ballast();
+  log_change(*space, reserve + reserve / 4 + owed);
   return space;
+}
+
+// `needed`: the free space at which a full store has room again.
+void SpaceGuard::log_change(const DiskSpace& space, std::uint64_t needed) {
+  auto low = nearly_full_below(space.total);
+  if (logged_ != Fill::kFine) low += low / 4;  // Space that hovers at the limit is logged once.
+  const auto fill = !room_ ? Fill::kFull : space.free < low ? Fill::kNearlyFull : Fill::kFine;
+  const auto before = std::exchange(logged_, fill);
+  if (fill == before || !note_) return;
+  const auto megabytes = [](std::uint64_t bytes) { return std::to_string(bytes >> 20) + " MiB"; };
+  const auto disk = "the disk of " + directory_.string();
+  const auto free = " (" + megabytes(space.free) + " of " + megabytes(space.total) + " free)";
+  if (fill == Fill::kFull) {
+    return note_(LogCode::error("store.disk_full"),
+                 disk + " is full" + free + "; new jobs and durable events are refused and " +
+                     "schedules wait until " + megabytes(needed + (1 << 20)) + " are free");
+  }
+  if (before == Fill::kFull || fill == Fill::kFine) {
+    note_(LogCode::info("store.disk_recovered"),
+          disk + " has room again" + free + (before == Fill::kFull ? "; new work is accepted" : ""));
+  }
+  if (fill == Fill::kNearlyFull)
+    note_(LogCode::warning("store.disk_nearly_full"), disk + " is nearly full" + free);
 }
 
 void SpaceGuard::lay_ballast() {

@@ -5,7 +5,7 @@
 // space falls below half the reserve, or below the reserve at open, so that a store on a full disk
 // can still open, acknowledge and delete; its space never counts as room, and it is laid down again
 // as soon as there is room. On a small file system the reserve is a tenth of it. look() may block
-// on the disk; any thread.
+// on the disk; any thread. look() logs when the disk becomes nearly full or full, and when it recovers.
 #pragma once
 
 #include <atomic>
@@ -14,6 +14,7 @@
 #include <functional>
 #include <mutex>
 
+#include "core/base/log.h"
 #include "core/base/metric_list.h"
 #include "headrace/error.h"
 
@@ -23,6 +24,8 @@ struct DiskSpace {
   std::uint64_t total = 0;
   std::uint64_t free = 0;  // for us: without what is kept for the superuser
 };
+// A disk of this size is nearly full when less than the result is free.
+std::uint64_t nearly_full_below(std::uint64_t total);
 using SpaceProbe = std::function<Result<DiskSpace>(const std::filesystem::path&)>;
 
 Result<DiskSpace> disk_space(const std::filesystem::path& path);  // the SpaceProbe of real disks
@@ -31,13 +34,16 @@ class SpaceGuard final {
  public:
   // Gives the ballast up where the store could not open otherwise. 0 bytes: no reserve, no ballast.
   SpaceGuard(std::filesystem::path directory, std::uint64_t reserve, std::uint64_t ballast,
-             SpaceProbe probe);
+             SpaceProbe probe, Log note = {});
 
   Result<DiskSpace> look();  // kStore if the file system does not answer; room() stays as it was
   bool room() const { return room_.load(std::memory_order_relaxed); }
   void metrics(MetricList& out) const;  // as of the last look()
 
  private:
+  enum class Fill : std::uint8_t { kFine, kNearlyFull, kFull };
+
+  void log_change(const DiskSpace& space, std::uint64_t needed);
   void lay_ballast();
   void drop_ballast();
 
@@ -45,7 +51,9 @@ class SpaceGuard final {
   const std::filesystem::path ballast_file_;
   const std::uint64_t reserve_;
   const SpaceProbe probe_;
+  const Log note_;
   std::mutex mutex_;
+  Fill logged_ = Fill::kFine;  // guarded by mutex_
   std::uint64_t ballast_;      // guarded by mutex_; 0 where the file system cannot preallocate
   bool ballast_laid_ = false;  // guarded by mutex_
   std::atomic<bool> room_{true};

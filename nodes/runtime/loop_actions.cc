@@ -178,7 +178,7 @@ void Loop::show_members() {
   for (const auto& event : member_news_.changes(members)) {
     parts_.plane.publish_system(event.topic, event.params);
   }
-  for (const auto& met : member_news_.take_met()) parts_.note(LogCode::info("member.met"), met);
+  for (auto& note : member_news_.take_notes()) act(note);
   parts_.board.set_members(std::move(members));
 }
 

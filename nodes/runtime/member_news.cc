@@ -1,5 +1,7 @@
 #include "nodes/runtime/member_news.h"
 
+#include <optional>
+
 #include "core/base/utf8.h"
 #include "core/value/value_codec.h"
 
@@ -14,6 +16,26 @@ MemberNews::Item item(const char* what, const Member& member) {
   return {std::string("$sys.member.") + what, encode(params).value_or(Bytes{})};
 }
 
+bool is_live_state(const std::string& state) { return state == "alive" || state == "suspect"; }
+
+// `before` is the member's earlier state, and is empty for a new member.
+std::optional<Note> member_note(const Member& member, const std::string& before, bool restarted) {
+  const auto who = member.name + " (" + member.id.hex() + ") at " + member.endpoint;
+  if (!is_live_state(member.state)) {
+    // A node that joins learns of old deaths, which are no news.
+    if (before.empty() || (!is_live_state(before) && !restarted)) return std::nullopt;
+    if (member.state == "left") return Note{LogCode::info("member.left"), who + " has left"};
+    return Note{LogCode::warning("member.dead"),
+                who + " is dead: it has crashed, or cannot be reached; `headrace status` shows " +
+                    "what waits for it"};
+  }
+  if (before.empty()) return Note{LogCode::info("member.met"), "met " + who};
+  if (restarted || !is_live_state(before))
+    return Note{LogCode::info("member.back"), who + (restarted ? " has restarted" : " is back")};
+  return Note{LogCode::debug("member.suspect"),
+              who + (member.state == "suspect" ? " has missed a ping" : " answers pings again")};
+}
+
 }  // namespace
 
 std::vector<MemberNews::Item> MemberNews::changes(const std::vector<Member>& members) {
@@ -25,12 +47,11 @@ std::vector<MemberNews::Item> MemberNews::changes(const std::vector<Member>& mem
     Known& known = at->second;
     const bool moved =
         met || known.state != member.state || known.incarnation != member.incarnation;
-    if (met && meetings_ < kMet) {
-      const auto* rest = ++meetings_ < kMet ? "" : "; further nodes are not logged";
-      met_.push_back("met " + member.name + " (" + member.id.hex() + ") at " + member.endpoint +
-                     rest);
+    if (moved) {
+      items.push_back(item(member.state.c_str(), member));
+      if (auto note = member_note(member, known.state, known.incarnation != member.incarnation))
+        notes_.push_back(std::move(*note));
     }
-    if (moved) items.push_back(item(member.state.c_str(), member));
     // Version 0: nothing was said yet.
     if (known.advert_version != member.advert_version && member.advert_version > 0) {
       items.push_back(item("advert", member));

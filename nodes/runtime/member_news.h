@@ -15,6 +15,7 @@
 #include <utility>
 #include <vector>
 
+#include "core/base/log.h"
 #include "headrace/bytes.h"
 #include "headrace/node.h"
 
@@ -28,9 +29,8 @@ class MemberNews final {
   };
   // `members`: the node itself first.
   std::vector<Item> changes(const std::vector<Member>& members);
-  // For the log: whom it has met since the last call, up to kMet in all.
-  static constexpr unsigned kMet = 16;
-  std::vector<std::string> take_met() { return std::exchange(met_, {}); }
+  // The log messages about the changes since the last call.
+  std::vector<Note> take_notes() { return std::exchange(notes_, {}); }
 
  private:
   struct Known {
@@ -41,8 +41,7 @@ class MemberNews final {
   };
   std::unordered_map<NodeId, Known> known_;
   std::uint64_t look_ = 0;
-  std::vector<std::string> met_;
-  unsigned meetings_ = 0;
+  std::vector<Note> notes_;
 };
 
 }  // namespace headrace::runtime

@@ -5,6 +5,7 @@
 // thread that closes the node, before it closes the workers.
 //
 // No more than kMost wait, and no more are taken in a second, as a callback may fail a million times.
+// Routine messages may use only half of that room, so that a flood of them hides no warning.
 // How many were left out stands before the next one, or at the end.
 #pragma once
 
@@ -26,7 +27,8 @@ class Notes final {
   static constexpr std::size_t kMost = 256;
 
   // `options`: the function, and the node's name as it is when a note comes.
-  Notes(Workers& workers, const NodeOptions& options) : workers_(workers), options_(options) {}
+  Notes(Workers& workers, const NodeOptions& options, LogSink sink = {})
+      : workers_(workers), options_(options), sink_(std::move(sink)) {}
 
   void add(LogCode code, std::string text, MonoTime now);
   // Until all were taken, or until that time. What is left then goes to standard error, and so does all
@@ -36,16 +38,24 @@ class Notes final {
  private:
   enum class Taken { kDone, kToRun, kTooLate };  // kToRun: and a worker has to run()
 
-  Taken take(NodeNote& note, MonoTime now);
-  NodeNote left_out() HEADRACE_REQUIRES(mutex_);
+  struct Message {
+    LogCode code;
+    NodeNote note;
+  };
+
+  Message message_of(LogCode code, std::string text) const;
+  Taken take(Message& message, MonoTime now);
+  Message left_out() HEADRACE_REQUIRES(mutex_);
   void run();
-  void tell(const NodeNote& note) const;
+  void tell(const Message& note) const;
+  void print(const Message& message) const;
 
   Workers& workers_;
   const NodeOptions& options_;
+  const LogSink sink_;
   transport::Mutex mutex_;
   std::condition_variable_any idle_;
-  std::deque<NodeNote> waiting_ HEADRACE_GUARDED_BY(mutex_);
+  std::deque<Message> waiting_ HEADRACE_GUARDED_BY(mutex_);
   bool running_ HEADRACE_GUARDED_BY(mutex_) = false;  // a worker has it, or is asked to
   bool closed_ HEADRACE_GUARDED_BY(mutex_) = false;
   MonoTime second_ HEADRACE_GUARDED_BY(mutex_){};  // when the present one began

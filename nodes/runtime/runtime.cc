@@ -37,7 +37,7 @@ Runtime::Runtime(Setup setup)
       places_(limits::kPendingCalls, limits::kPendingCallBytes),
       callbacks_(1, limits::kStandIns, setup_.internal.signals, &own_loop_),
       jobs_(1 + setup_.internal.callback_threads, 0, setup_.internal.signals, &own_loop_),
-      notes_(callbacks_, setup_.options),
+      notes_(callbacks_, setup_.options, setup_.internal.log),
       done_(callbacks_, places_, log()) {}
 
 Result<std::shared_ptr<Runtime>> Runtime::open(NodeOptions options, InternalOptions internal) {

@@ -29,6 +29,7 @@ struct InternalOptions {
   std::shared_ptr<transport::Traffic> traffic{};  // counts there, if set
   Service service{};                              // of a daemon
   SignalMask signals{};  // of callbacks: that of the thread which makes this
+  LogSink log{};         // If set, replaces NodeOptions::note.
   std::optional<Supervisor> supervisor{};  // of a child process of `headrace worker`
 };
 

@@ -48,6 +48,10 @@ void CommitThread::run() {
     taken.clear();
     const bool sync_due = done_.synced < done_.written && (ending || mono_now() >= sync_at_);
     if (sync_due) put(WriteBatch{}, true, done_.written, done_.written);
+    if (mono_now() >= look_at_) {
+      look_at_disk_();
+      look_at_ = mono_now() + kIdleLook;
+    }
     // Looks at the disk again, so that freed space is seen though nothing is written.
     if (!store_.room() && !done_.failed) static_cast<void>(store_.stats());
     // Only a write hears of a compaction that has failed, and keeps its space.
@@ -58,7 +62,7 @@ void CommitThread::run() {
 // Until there is work, or it is time for what is done without any.
 void CommitThread::wait(std::unique_lock<std::mutex>& lock) {
   const auto ready = [this] { return ending_ || !pending_.empty(); };
-  auto until = sync_at_;
+  auto until = std::min(sync_at_, look_at_);
   if (!store_.room() && !done_.failed) until = std::min(until, mono_now() + kLookAgain);
   if (until == kNever) {
     wake_.wait(lock, ready);

@@ -36,8 +36,11 @@ class CommitThread final {
 
   static constexpr std::chrono::seconds kSyncWithin{1};  // how long kOs may stay unsynced
   static constexpr std::chrono::seconds kLookAgain{1};   // at a full disk
+  static constexpr std::chrono::seconds kIdleLook{5};
 
-  CommitThread(Store& store, Report report) : store_(store), report_(std::move(report)) {}
+  // `look_at_disk` is called regularly, because other programs may fill the disk of an idle store.
+  CommitThread(Store& store, Report report, std::function<void()> look_at_disk = {})
+      : store_(store), report_(std::move(report)), look_at_disk_(std::move(look_at_disk)) {}
   ~CommitThread();
   CommitThread(const CommitThread&) = delete;
   CommitThread& operator=(const CommitThread&) = delete;
@@ -53,6 +56,7 @@ class CommitThread final {
 
   Store& store_;
   const Report report_;
+  const std::function<void()> look_at_disk_;
   std::thread thread_;
 
   std::mutex mutex_;
@@ -63,6 +67,7 @@ class CommitThread final {
   // hr-commit's own.
   CommitReport done_;
   MonoTime sync_at_ = kNever;
+  MonoTime look_at_ = look_at_disk_ ? MonoTime{} : kNever;
 };
 
 }  // namespace headrace::runtime
