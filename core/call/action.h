@@ -20,7 +20,7 @@ enum class Action : std::uint8_t {
   kPublish,       // Publishes a best-effort event or a request through the node.
   kSubscribe,
   kManage,            // Changes jobs, queues, schedules, settings or durable events.
-  kManageDaemon,      // Lists or changes the registrations that a daemon stores.
+  kManageDaemon,      // Lists or changes a daemon's registrations, or reloads its file.
   kDeclareSchedules,  // Prunes schedules, or sets one from a daemon's file.
   kRegisterDurable,
   kHandOver,

@@ -110,4 +110,29 @@ struct Revoke {
   }
 };
 
+// Makes a daemon apply its configuration file. A repeat finds nothing left to change.
+struct Reload {
+  static constexpr Kind kKind{143};
+  static constexpr Server kServer = Server::kNode;
+  static constexpr Action kAction = Action::kManageDaemon;
+  static constexpr bool kChanges = true;
+  static constexpr const char* kReleasedLack = "reloads only on SIGHUP";
+  using Answer = Bytes;  // A ReloadReport: nodes/daemon/reload_report.h.
+
+  template <typename Fields>
+  void fields(Fields&) {}
+};
+
+// Asks what Reload would answer, and changes nothing.
+struct PreviewReload {
+  static constexpr Kind kKind{144};
+  static constexpr Server kServer = Server::kNode;
+  static constexpr Action kAction = Action::kManageDaemon;
+  static constexpr const char* kReleasedLack = "cannot preview a reload";
+  using Answer = Bytes;
+
+  template <typename Fields>
+  void fields(Fields&) {}
+};
+
 }  // namespace headrace::call

@@ -33,8 +33,8 @@ Result<void> check_kind(Caller::Kind caller, call::Action action, const PeerConf
       if (client && node.daemon) break;
       return fail(Code::kForbidden,
                   "node " + node.name +
-                      " does not store registrations for other programs: connect to a daemon "
-                      "(headrace node) as a client");
+                      " does not store registrations for other programs, and has no file to "
+                      "reload: connect to a daemon (headrace node) as a client");
     case kDeclareSchedules:  // Nobody would know when a client no longer declares them.
       if (!client) break;
       return fail(Code::kForbidden,
@@ -71,7 +71,7 @@ RoleRule rule_of(call::Action action) {
     case kPublish: return {.client = true, .deed = "publish events or send requests"};
     case kPublishLocal: return {.deed = "publish local events"};
     case kManage: return {.deed = "change what the cluster holds"};
-    case kManageDaemon: return {.deed = "list or change the registrations of a daemon"};
+    case kManageDaemon: return {.deed = "list or change the registrations of a daemon, or reload one"};
     case kDeclareSchedules: return {.deed = "change schedules"};
     case kRegisterDurable: return {.deed = "create durable registrations"};
     case kHandOver: return {.deed = "start a hand-over"};

@@ -119,6 +119,8 @@ TEST_CASE("Calls about kept registrations have the bytes of the specification") 
   const auto add = check_call("call_add_registration", call::KeepRegistration{request, text});
   CHECK((add.request == request && add.text == text));
   check_call("call_list_registrations", call::ListKept{});
+  check_call("call_reload", call::Reload{});
+  check_call("call_preview_reload", call::PreviewReload{});
   const auto remove = check_call("call_remove_registration", call::RemoveKept{true, 3});
   CHECK((remove.repeat && remove.number == 3));
 

@@ -197,6 +197,8 @@ EXPECTED = {
     "call_revoke": [[126, 5, [b"r", b"s"]]],
     "call_add_registration": [[140, 5, b"\x66" * 16, ["a.b", "log", {"file": "x"}]]],
     "call_list_registrations": [[141, 5]],
+    "call_reload": [[143, 5]],
+    "call_preview_reload": [[144, 5]],
     "call_remove_registration": [[142, 5, True, 3]],
     "registration_number_body": [[3]],
     "kept_registrations_body": [[[3, ["a.b", "log", {"file": "x"}], 7, 4, 2, 1, "nope"]]],

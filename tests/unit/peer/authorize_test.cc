@@ -212,6 +212,8 @@ TEST_CASE("Each call is allowed to exactly the roles in this table") {
       {call::KeepRegistration{}, "na"},
       {call::ListKept{}, "na"},
       {call::RemoveKept{}, "na"},
+      {call::Reload{}, "na"},
+      {call::PreviewReload{}, "na"},
       {call::Declare{}, ""},
       {call::HandOver{}, ""},
   };
