@@ -27,6 +27,12 @@ std::string to_criterion(py::handle value, const char* what) {
   return std::string(text);
 }
 
+bool to_switch(py::handle value, const char* what) {
+  if (!PyBool_Check(value.ptr()))
+    throw py::type_error(std::string(what) + " must be True or False");
+  return value.ptr() == Py_True;
+}
+
 struct Criterion {
   std::string_view name;
   void (*set)(JobFilter&, py::handle);
@@ -48,6 +54,10 @@ constexpr auto kCriteria = std::to_array<Criterion>({
      [](auto& f, auto v) {
        f.max_attempts = static_cast<unsigned>(to_int(v, "max_attempts", 0, INT_MAX));
      }},
+    {"failed", [](auto& f, auto v) { f.failed = to_switch(v, "failed"); }},
+    {"retried", [](auto& f, auto v) { f.retried = to_switch(v, "retried"); }},
+    {"worker", [](auto& f, auto v) { f.worker = to_criterion(v, "worker"); }},
+    {"cluster_queues", [](auto& f, auto v) { f.cluster_queues = to_switch(v, "cluster_queues"); }},
     {"everywhere",
      [](auto& f, auto v) { f.everywhere = py::bool_(py::reinterpret_borrow<py::object>(v)); }},
 });
@@ -98,7 +108,9 @@ template <auto kOne, auto kAll>
 py::object change_jobs(const JobsObject& self, const py::object& id, const py::object& timeout,
                        const py::kwargs& criteria) {
   const auto narrows = [](const auto& one) {
-    return !one.second.is_none() && std::string(py::str(one.first)) != "everywhere";
+    const std::string name = py::str(one.first);
+    if (name == "failed") return one.second.ptr() == Py_True;
+    return !one.second.is_none() && name != "everywhere" && name != "cluster_queues";
   };
   if (id.is_none() != std::any_of(criteria.begin(), criteria.end(), narrows)) {
     raise_invalid("pass exactly one of a job id and a filter; topic='*' matches all jobs");
@@ -144,8 +156,10 @@ py::object payload_of_job(const JobsObject& self, const py::object& id, const py
 py::module_ reports() { return py::module_::import("headrace._reports"); }
 
 py::object to_tally(const JobTally& tally) {
+  py::list ids;
+  for (const auto& id : tally.ids) ids.append(id.hex());
   return reports().attr("tally")(tally.count, tally.refused, from_text(tally.why),
-                                 from_value(headrace::to_value(tally.away)));
+                                 from_value(headrace::to_value(tally.away)), ids);
 }
 
 void bind_job_control(py::class_<JobsObject>& jobs) {

@@ -111,7 +111,9 @@ struct Encoder {
   }
   Result<Bytes> operator()(const FoundJobs& found) const {
     return encode_infos(found.jobs) +
-           (found.end == 0 ? "" : to_bytes(FoundJobs{{}, found.end, found.count, found.cut}));
+           (found.end == 0
+                ? ""
+                : to_bytes(FoundJobs{{}, found.end, found.count, found.cut, found.refined}));
   }
   Result<Bytes> operator()(const ChangedJobs& answer) const { return to_bytes(answer); }
   Result<Bytes> operator()(const QueueView& answer) const { return to_body(answer); }

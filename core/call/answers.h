@@ -95,11 +95,12 @@ struct FoundJobs {
   std::uint64_t end =
       0;  // above the numbers of all of the owner's jobs; 0: JobQuery::Detail::kAsReleased
   std::uint64_t count = 0;
-  bool cut = false;  // before the limit, as they are large: there may be more
+  bool cut = false;      // before the limit, as they are large: there may be more
+  bool refined = false;  // The owner has applied the conditions of is_refined().
 
   template <typename Fields>
   void fields(Fields& f) {  // behind the jobs
-    f.number(end).number(count).flag(cut);
+    f.number(end).number(count).flag(cut).later(refined, false);
   }
 };
 

@@ -63,7 +63,8 @@ struct InfoCourse {
         .number(of.crashes)
         .flag(of.stopping)
         .id(of.retried_as)
-        .text(of.why, limits::kErrorBytes);
+        .text(of.why, limits::kErrorBytes)
+        .later(of.worker, Bytes{});
   }
 };
 

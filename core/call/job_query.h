@@ -1,6 +1,9 @@
 // What a search asks of one owner beyond its JobFilter, and the filter's fields since release 0.1.
 #pragma once
 
+#include <algorithm>
+
+#include "core/rows/hosts.h"
 #include "headrace/job.h"
 #include "headrace/limits/fields.h"
 #include "headrace/limits/messages.h"
@@ -16,7 +19,30 @@ struct JobQuery {
   } detail = Detail::kAsReleased;
   NodeId owner{};  // zero: the store of the node that is asked, or its owner's
   std::uint64_t above = 0, below = UINT64_MAX;  // numbers of jobs
+  std::vector<NodeId> workers{};                // The members that JobFilter::worker names.
+  // Unless `queues` is empty, a job must be in one of them, or with `other_queues` in none of them.
+  std::vector<std::string> queues{};
+  bool other_queues = false;
+
+  bool takes_queue(std::string_view queue) const {
+    return queues.empty() || (std::ranges::find(queues, queue) == queues.end()) == other_queues;
+  }
 };
+
+// Whether the search has conditions that a node of release 0.2 would ignore. FoundJobs::refined
+// tells the caller that the owner has applied them.
+inline bool is_refined(const JobFilter& filter, const JobQuery& query) {
+  return filter.retried || !filter.worker.empty() || !query.queues.empty();
+}
+
+// Whether a job matches JobFilter::worker. `name` and `host` are empty unless they were stored.
+inline bool takes_worker(const JobFilter& filter, const JobQuery& query,
+                         const std::optional<NodeId>& node, const std::string& name,
+                         const std::string& host) {
+  return filter.worker.empty() || filter.worker == name || filter.worker == host ||
+         (!name.empty() && filter.worker == display_name(host, name)) ||
+         (node && std::ranges::find(query.workers, *node) != query.workers.end());
+}
 
 // Whether an owner of release 0.1 would pass over some of it.
 bool is_beyond_release(const JobFilter& filter);
@@ -36,6 +62,14 @@ struct QueryFields {
         .text(filter.tag, limits::kNameBytes)
         .text(filter.id_part, 2 * sizeof(JobId));
     f.time(filter.since).time(filter.until).number(filter.min_attempts).number(filter.max_attempts);
+    bool refined = is_refined(filter, query);
+    f.later(refined, false);
+    if (!refined) return;
+    unsigned retried = filter.retried ? 1U + unsigned{*filter.retried} : 0U;
+    f.number(retried, 2).text(filter.worker, limits::kNameBytes);
+    if (retried != 0) filter.retried = retried == 2;
+    f.ids(query.workers, limits::kMembers + 1);
+    f.texts(query.queues, limits::kSettings, limits::kQueueNameBytes).flag(query.other_queues);
   }
 };
 

@@ -81,6 +81,7 @@ constexpr JobField kFieldsAfterOptions[] = {
     {"retry_of", member_value<&JobInfo::retry_of>},
     {"retried_as", member_value<&JobInfo::retried_as>},
     {"why", member_value<&JobInfo::why>},
+    {"worker", member_value<&JobInfo::worker>},
 };
 
 std::vector<JobField> collect_job_fields() {

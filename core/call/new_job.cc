@@ -130,6 +130,16 @@ Result<void> check_filter(const JobFilter& filter) {
   }
   if (filter.states.size() > limits::kFilterStates)
     return fail(Code::kInvalid, "too many states in the filter: name each state once");
+  if (filter.worker.size() > limits::kNameBytes || !is_utf8(filter.worker))
+    return fail(Code::kInvalid, "invalid worker " + shown(filter.worker) +
+                                    ": give the name or ID of a node, or the name of a host");
+  if (filter.failed &&
+      (filter.retried == true || !is_failure(filter.state.value_or(JobState::kError)) ||
+       !std::ranges::all_of(filter.states, is_failure)))
+    return fail(
+        Code::kInvalid,
+        "`failed` selects jobs that are GIVEN_UP, ERROR or EXPIRED and have not been retried; "
+        "do not combine it with another state or with `retried`");
   if (filter.limit <= limits::kFindLimit) return {};
   return fail(Code::kInvalid, "limit " + std::to_string(filter.limit) +
                                   " is too high: one call returns at most " +
@@ -139,7 +149,8 @@ Result<void> check_filter(const JobFilter& filter) {
 bool is_beyond_release(const JobFilter& of) {
   return !of.states.empty() ||
          !(of.queue + of.where + of.key + of.tag + of.id_part + of.after).empty() || of.since ||
-         of.until || of.min_attempts > 0 || of.max_attempts != kUnlimited || of.everywhere;
+         of.until || of.min_attempts > 0 || of.max_attempts != kUnlimited || of.everywhere ||
+         of.failed || of.retried || !of.worker.empty();
 }
 
 }  // namespace headrace

@@ -23,6 +23,8 @@ struct Row<JobFigures> {
     f.span(of.oldest).span(of.oldest_unconsumed);
     f.number(of.succeeded).number(of.failed).number(of.cancelled).one(of.wait).one(of.run);
     f.later(of.succeeded_last_hour, std::uint64_t{0});
+    f.later(of.failed_jobs, std::uint64_t{0}).later(of.stopped, std::uint64_t{0});
+    f.later(of.unhandled, std::uint64_t{0});
   }
 };
 

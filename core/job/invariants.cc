@@ -223,6 +223,8 @@ void JobOwner::invariants() const {
   dispatcher_.invariants();
   at_hand_.invariants();
   waits_.invariants();
+  unstored_.invariants();
+  journal_.chapters().history().invariants();
   for (const DelayedSet* set : {&by_wall_, &by_store_clock_, &expiring_}) set->invariants();
   for (const auto& [number, active] : active_) dispatch_invariants(number, active);
   stage_invariants();

@@ -150,7 +150,7 @@ void JobOwner::end_waiting(Turn& turn, const JobPtr& job, JobState state, std::s
 
 void JobOwner::erase(Turn& turn, const JobPtr& job) {
   if (!job->extras->unique.empty()) unique_.release(*job);
-  job->stored() ? journal_.remove(turn, *job) : Unstored::remove(*job);
+  job->stored() ? journal_.remove(turn, *job) : unstored_.remove(*job);
   tell_seekers(job);
   notify(turn, News::kRemoved, *job);
 }
@@ -176,6 +176,7 @@ Result<void> JobOwner::retry(Turn& turn, const JobPtr& job, Adder by) {
     again.front().extras.edit().queue.clear();
   const auto added = check_new(again).and_then([&] { return admit(turn, {std::move(again), by}); });
   if (!added) return fail(added.error());
+  job->stored() ? journal_.chapters().retried(*job) : unstored_.handle(*job);
   job->course.edit().retried_as = added->ids.front();
   record(turn, *job);
   tell_seekers(job);

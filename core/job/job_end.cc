@@ -2,6 +2,7 @@
 #include "core/base/words.h"
 #include "core/call/event_row.h"
 #include "core/job/job_owner.h"
+#include "core/rows/hosts.h"
 #include "headrace/limits/jobs.h"
 #include "headrace/limits/messages.h"
 #include "headrace/limits/node.h"
@@ -154,6 +155,13 @@ void JobOwner::finish(Turn& turn, const JobPtr& ended, JobState state) {
   const bool well = state == JobState::kSucceeded;
   JobFigures& figures = Queues::figures_of(lane);
   ++(well ? figures.succeeded : figures.cancelled);
+  if (!well) ++(is_failure(state) ? figures.failed_jobs : figures.stopped);
+  if (const auto node = is_failure(state) && job.consumer ? nodes_.find(*job.consumer) : nodes_.end();
+      node != nodes_.end()) {
+    const NodeFacts& facts = node->second.facts;
+    job.course.edit().worker = facts.name;
+    job.course.edit().host = host_of(facts.name, facts.tags);
+  }
   ++(well ? counts_.succeeded : counts_.unsuccessful);
   if (well) lane.queue->recent_successes.add(turn.mono);
   queues_.finish(lane);

@@ -71,6 +71,12 @@ std::vector<QueueConsumer> JobOwner::consumers_of(const Queue& queue) {
   return rows;
 }
 
+std::uint64_t JobOwner::unhandled(const Now& now, const std::string& queue) {
+  const std::string ended_in = queue == kDefaultQueue ? "" : queue;
+  journal_.chapters().horizon(journal_.time(now));  // Drops the jobs that are past their retention.
+  return journal_.chapters().history().unhandled(ended_in) + unstored_.unhandled(ended_in);
+}
+
 struct JobOwner::Viewing {
   QueueView view;
   Viewed done;
@@ -137,6 +143,7 @@ void JobOwner::report(Turn& turn, const QueueCensus& census, Viewed done) {
       info.why = why_waits(*first);
     tell(info.figures, sum);
     info.figures.succeeded_last_hour = queue.recent_successes.last_hour(turn.mono);
+    info.figures.unhandled = unhandled(turn, name);
     if (name != only) continue;
     const auto topics = census.topics_of(queue);
     info.topics.reserve(topics.size());

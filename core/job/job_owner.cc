@@ -196,6 +196,7 @@ void JobOwner::find(Turn& turn, Search search) {
     if (found) {
       merge_found(*found, unstored_.list(filter, viewpoint(later)), filter);
       found->end = end;
+      found->refined = is_refined(filter.given(), filter.query());
       if (filter.query().detail == JobQuery::Detail::kAll) tell_why(found->jobs);
     }
     done(later, std::move(found));

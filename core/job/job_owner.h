@@ -169,6 +169,8 @@ class JobOwner final {
   bool made(const JobId& id) const { return journal_.numbers().number_in(id) != 0; }
   // All queues, or `only` one in full. kNotFound.
   void view(Turn& turn, const std::string& only, Viewed done);
+  // The retained jobs of a queue that failed for good and were not retried. Reads no job.
+  std::uint64_t unhandled(const Now& now, const std::string& queue);
   void find(Turn& turn, Search search);
   // True only if it runs; false may be wrong.
   bool surely_runs(const JobId& id) const;

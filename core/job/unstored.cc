@@ -1,5 +1,6 @@
 #include "core/job/unstored.h"
 
+#include "core/base/invariant.h"
 #include "core/job_store/retention.h"
 #include "headrace/limits/jobs.h"
 #include "headrace/limits/node.h"
@@ -38,12 +39,38 @@ void Unstored::end(Job& job, MonoTime now) {
   bytes_ -= job.payload_bytes + job.params.size();
   ended_.push_back(job.number);
   ended_bytes_ += kept_bytes(job);
+  if (job.unhandled()) ++unhandled_[job.course->ended_in];
   for (; ended_.size() > kEndedKept || ended_bytes_ > limits::kUnstoredResults;
        ended_.pop_front()) {
     const JobPtr oldest = std::move(jobs_.extract(ended_.front()).mapped());
     ended_bytes_ -= kept_bytes(*oldest);
+    handle(*oldest);
     if (oldest->foreign_id) gone_.emplace_back(now, oldest->id);
   }
+}
+
+void Unstored::remove(Job& ended) {
+  handle(ended);
+  ended.course.edit().removed = true;
+}
+
+void Unstored::handle(const Job& ended) {
+  if (ended.unhandled() && --unhandled_.at(ended.course->ended_in) == 0)
+    unhandled_.erase(ended.course->ended_in);
+}
+
+std::uint64_t Unstored::unhandled(const std::string& queue) const {
+  const auto at = unhandled_.find(queue);
+  return at == unhandled_.end() ? 0 : at->second;
+}
+
+void Unstored::invariants() const {
+  std::map<std::string, std::uint64_t> counted;
+  for (const auto& [number, job] : jobs_) {
+    if (job->unhandled()) ++counted[job->course->ended_in];
+  }
+  HEADRACE_INVARIANT(counted == unhandled_,
+                     "The counts of unhandled jobs of level memory agree with the jobs.");
 }
 
 void Unstored::forget_ids(MonoTime now) {

@@ -17,7 +17,12 @@ class Unstored final {
   Result<void> has_room(std::size_t jobs, std::size_t bytes) const;
   void add(const JobPtr& job);
   void end(Job& job, MonoTime now);
-  static void remove(Job& ended) { ended.course.edit().removed = true; }
+  void remove(Job& ended);
+  // Call this before a finished job is marked as retried.
+  void handle(const Job& ended);
+  // The retained jobs that are Standing::unhandled(). `queue` is as in Course::ended_in.
+  std::uint64_t unhandled(const std::string& queue) const;
+  void invariants() const;  // See core/base/invariant.h.
   void forget_ids(MonoTime now);
 
   JobPtr find(std::uint64_t number) const;
@@ -34,6 +39,7 @@ class Unstored final {
   std::size_t bytes_ = 0;  // of the unfinished ones
   std::deque<std::uint64_t> ended_;
   std::size_t ended_bytes_ = 0;
+  std::map<std::string, std::uint64_t> unhandled_;  // By queue. No count is 0.
   std::unordered_map<JobId, std::uint64_t> ids_;
   std::deque<std::pair<MonoTime, JobId>> gone_;
 };

@@ -32,6 +32,8 @@ class ChapterIndex final {
   StoreTime next_stamp(StoreTime now) const { return std::max(now, last_stamp_ + Micros{1}); }
   void ended(const Standing& job);
   void remove(const Standing& ended);
+  void retried(const Standing& ended) { history_.retried(ended); }
+  const History& history() const { return history_; }
   // From another owner. It may have been here before.
   void arrived(const JobId& id) {
     if (folding_) arrived_.push_back(id);

@@ -35,6 +35,11 @@ bool Filter::takes_ended(Kept kind) const {
 
 bool Filter::takes_standing(const Standing& job, const Viewpoint& from) const {
   const auto attempt = job.attempts + (job.dispatch ? 1 : 0);
+  if (given_.retried && *given_.retried != job.course->retried_as.has_value()) return false;
+  if (!given_.worker.empty() &&
+      !takes_worker(given_, query_, job.dispatch ? job.dispatch->consumer : job.consumer,
+                    job.course->worker, job.course->host))
+    return false;
   return job.number > query_.above && job.number < query_.below &&
          (states_ & bit_of(state_of(job, from))) != 0 && attempt >= given_.min_attempts &&
          attempt <= given_.max_attempts;
@@ -43,7 +48,7 @@ bool Filter::takes_standing(const Standing& job, const Viewpoint& from) const {
 bool Filter::asks_for_contents() const {
   return !counts() || topics_ || !where_.selects_all() || given_.since || given_.until ||
          !given_.queue.empty() || !given_.key.empty() || !given_.tag.empty() ||
-         !given_.id_part.empty();
+         !given_.id_part.empty() || !query_.queues.empty();
 }
 
 bool Filter::takes_contents(const Job& job, const Viewpoint& from) const {
@@ -52,6 +57,7 @@ bool Filter::takes_contents(const Job& job, const Viewpoint& from) const {
       job.added >= given_.until.value_or(WallTime::max()))
     return false;
   if (!given_.queue.empty() && queue_of(job, from) != given_.queue) return false;
+  if (!query_.queues.empty() && !query_.takes_queue(queue_of(job, from))) return false;
   if (!given_.key.empty() && job.extras->key != given_.key) return false;
   if (!given_.tag.empty() && std::find(tags.begin(), tags.end(), given_.tag) == tags.end())
     return false;

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "core/base/check.h"
+#include "core/base/invariant.h"
 #include "core/base/words.h"
 
 namespace headrace::job {
@@ -37,7 +38,8 @@ void History::add(const Standing& job) {
     horizon_.gone[at->first].fill(Horizon::kNothing);
   }
   Shelf& shelf = at->second[kept_as(job.state)];
-  shelf.entries.push_back({job.stamp, job.number & INT64_MAX, false});
+  shelf.entries.push_back({job.stamp, job.number & (UINT64_MAX >> 2), false, job.unhandled()});
+  shelf.unhandled += job.unhandled() ? 1U : 0U;
   next_trim_ =
       ++shelf.kept > shelf.most ? StoreTime::min() : std::min(next_trim_, job.stamp + shelf.age);
 }
@@ -51,15 +53,39 @@ void History::opened() {
   }
 }
 
-void History::remove(const Standing& job) {
-  Shelf& shelf = shelves_.at(job.course->ended_in)[kept_as(job.state)];
+History::Entry& History::handle(Shelf& shelf, const Standing& job) {
   const Horizon::Ending ending{job.stamp, job.number};
   const auto at = std::partition_point(shelf.entries.begin(), shelf.entries.end(),
                                        [&](const Entry& one) { return one.ending() < ending; });
   HEADRACE_CHECK(at != shelf.entries.end() && at->ending() == ending && !at->removed);
-  at->removed = true;
+  shelf.unhandled -= at->unhandled ? 1U : 0U;
+  at->unhandled = false;
+  return *at;
+}
+
+void History::remove(const Standing& job) {
+  Shelf& shelf = shelves_.at(job.course->ended_in)[kept_as(job.state)];
+  handle(shelf, job).removed = true;
   --shelf.kept;
   next_trim_ = StoreTime::min();
+}
+
+void History::retried(const Standing& job) {
+  if (horizon_.shows(job)) handle(shelves_.at(job.course->ended_in)[kept_as(job.state)], job);
+}
+
+std::uint64_t History::unhandled(const std::string& queue) const {
+  const auto at = shelves_.find(queue);
+  return at == shelves_.end() ? 0 : at->second[kFailed].unhandled;
+}
+
+void History::invariants() const {
+  for (const auto& [name, shelves] : shelves_) {
+    std::uint64_t counted = 0;
+    for (const Entry& entry : shelves[kFailed].entries) counted += entry.unhandled ? 1U : 0U;
+    HEADRACE_INVARIANT(counted == shelves[kFailed].unhandled,
+                       "A queue's count of unhandled jobs agrees with its history.");
+  }
 }
 
 void History::trim(StoreTime now, const std::function<void(std::uint64_t, Kept)>& gone) {
@@ -68,12 +94,13 @@ void History::trim(StoreTime now, const std::function<void(std::uint64_t, Kept)>
   next_trim_ = StoreTime::max();
   for (auto& [name, shelves] : shelves_) {
     for (const Kept kind : {kSucceeded, kFailed}) {
-      auto& [entries, kept, most, age] = shelves[kind];
+      auto& [entries, kept, most, unhandled, age] = shelves[kind];
       for (auto& last = horizon_.gone[name][kind]; !entries.empty(); entries.pop_front()) {
         const Entry& first = entries.front();
         if (first.removed) continue;
         if (kept <= most && first.stamp + age > now) break;
         --kept;
+        unhandled -= first.unhandled ? 1U : 0U;
         last = first.ending();
         gone(first.job, kind);
       }

@@ -39,6 +39,11 @@ class History final {
   void add(const Standing& ended);
   void opened();
   void remove(const Standing& ended);
+  // The job has been retried, so it no longer counts as unhandled.
+  void retried(const Standing& ended);
+  // The retained jobs that are Standing::unhandled(). `queue` is as in Course::ended_in.
+  std::uint64_t unhandled(const std::string& queue) const;
+  void invariants() const;  // See core/base/invariant.h.
 
   void trim(StoreTime now, const std::function<void(std::uint64_t job, Kept)>& gone);
   StoreTime next_trim() const { return next_trim_; }
@@ -47,19 +52,22 @@ class History final {
  private:
   struct Entry {
     StoreTime stamp;
-    std::uint64_t job : 63;
+    std::uint64_t job : 62;
     bool removed : 1;
+    bool unhandled : 1;
 
     Horizon::Ending ending() const { return {stamp, std::uint64_t{job}}; }
   };
   struct Shelf {
     std::deque<Entry> entries;
-    std::uint64_t kept = 0, most = 0;
+    std::uint64_t kept = 0, most = 0, unhandled = 0;
     Millis age{};
   };
   using Shelves = std::array<Shelf, 2>;  // by Kept
 
   void set_limits(const std::string& queue, Shelves& shelves) const;
+  // Returns the entry of a retained job, which then no longer counts as unhandled.
+  static Entry& handle(Shelf& shelf, const Standing& job);
 
   Retention usual_;
   QueueTablePtr queues_;

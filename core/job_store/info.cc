@@ -17,6 +17,7 @@ void tell_course(JobInfo& info, const Job& job, const Viewpoint& from) {
   info.stopping = job.course->ends_as.has_value();
   info.retry_of = job.extras->retry_of;
   info.retried_as = job.course->retried_as;
+  if (!job.course->worker.empty()) info.worker = display_name(job.course->host, job.course->worker);
 }
 
 void tell_params(JobInfo& info, const Job& job) {

@@ -86,6 +86,7 @@ struct Course {
   Dispatch lapsed{};
   std::uint32_t hand_backs = 0;  // by its handlers, since its last attempt
   Travel travel{};
+  std::string worker{}, host{};  // Of a job that failed: the names of its last node and its host.
 
   bool asks() const { return fenced || alone; }
   bool on_probation() const { return silent_ends >= 2; }
@@ -105,7 +106,7 @@ struct Course {
     f.later(lapsed.token.life, std::uint64_t{0}).later(lapsed.token.number, std::uint64_t{0});
     f.later(lapsed.consumer, NodeId{}).later(lapsed.consumer_incarnation, Incarnation{0});
     f.later(travel.rank, 0U).later(travel.went_to, NodeId{}).later(travel.fingerprint, 0U);
-    f.later(hand_backs, std::uint32_t{0});
+    f.later(hand_backs, std::uint32_t{0}).later(worker, Bytes{}).later(host, Bytes{});
   }
 };
 
@@ -140,6 +141,8 @@ struct Standing {
   bool expired(WallTime wall) const {
     return course && course->expires.value_or(WallTime::max()) <= wall;
   }
+  // Whether the job has failed for good, and nobody has retried or removed it.
+  bool unhandled() const { return is_failure(state) && !course->retried_as && !course->removed; }
   // Whether a delay of this job lies between two runs, so that the job keeps its place in an order.
   bool pauses() const { return attempts > 0 || course->hand_backs > 0; }
   // Whether its time is still to come.

@@ -38,7 +38,8 @@ ParamSet value_of(const JobFigures& of) {
           {"oldest", seconds(of.oldest)}, {"oldest_unconsumed", seconds(of.oldest_unconsumed)},
           {"succeeded", of.succeeded},    {"failed", of.failed},
           {"cancelled", of.cancelled},    {"wait", value_of(of.wait)},
-          {"run", value_of(of.run)}};
+          {"run", value_of(of.run)},      {"failed_jobs", of.failed_jobs},
+          {"stopped", of.stopped},        {"unhandled", of.unhandled}};
 }
 
 Value value_of(const QueuePart& part) { return value_of(part.figures).set("name", part.name); }
@@ -119,6 +120,9 @@ void JobFigures::merge(const JobFigures& other) {
   failed += other.failed;
   cancelled += other.cancelled;
   succeeded_last_hour += other.succeeded_last_hour;
+  failed_jobs += other.failed_jobs;
+  stopped += other.stopped;
+  unhandled += other.unhandled;
   wait.merge(other.wait);
   run.merge(other.run);
 }

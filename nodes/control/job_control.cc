@@ -35,8 +35,9 @@ Result<Positions> read_cursor(std::string_view cursor) {
 void merge_pages(std::map<std::uint64_t, std::deque<JobInfo>> pages, const JobFilter& filter,
                  Positions positions, JobPage& page) {
   const auto before = [&](const auto& a, const auto& b) {
-    return filter.newest ? a.second.front().added > b.second.front().added
-                         : a.second.front().added < b.second.front().added;
+    const std::pair first{a.second.front().added, a.second.front().number};
+    const std::pair second{b.second.front().added, b.second.front().number};
+    return filter.newest ? first > second : first < second;
   };
   while (!pages.empty() && page.jobs.size() < filter.limit) {
     const auto next = std::min_element(pages.begin(), pages.end(), before);
@@ -45,6 +46,7 @@ void merge_pages(std::map<std::uint64_t, std::deque<JobInfo>> pages, const JobFi
     if (next->second.empty()) pages.erase(next);
   }
   if (page.jobs.size() < filter.limit) return;
+  if (!filter.everywhere) positions.try_emplace(0, filter.newest ? UINT64_MAX : 0);
   for (const auto& [owner, number] : positions)
     page.cursor += JobId::from_halves(owner, number).hex();
 }
@@ -75,7 +77,7 @@ Result<ChangedJobs> change_one(const Line& ask, const JobId& id,
 }
 
 JobFilter with_usual_states(JobFilter filter, std::vector<JobState> states) {
-  if (!filter.state && filter.states.empty()) filter.states = std::move(states);
+  if (!filter.state && filter.states.empty() && !filter.failed) filter.states = std::move(states);
   return filter;
 }
 
@@ -100,18 +102,18 @@ Result<JobPage> JobControl::search(const JobFilter& filter, Millis timeout) cons
   }
   const Line ask{target_, timeout};
   std::map<std::uint64_t, std::deque<JobInfo>> pages;
-  auto away = control::each_owner(ask, filter.everywhere, [&](const OwnerInfo& owner) {
-    JobQuery query{JobQuery::Detail::kAll, owner.id};
-    if (const auto at = positions->find(owner.id.high()); at != positions->end())
+  auto uncovered = control::each_query(ask, filter, [&](JobQuery query) {
+    query.detail = JobQuery::Detail::kAll;
+    if (const auto at = positions->find(query.owner.high()); at != positions->end())
       (filter.newest ? query.below : query.above) = at->second;
     return control::find_at(ask, filter, query).map([&](FoundJobs found) {
-      for (auto& job : found.jobs) pages[owner.id.high()].push_back(std::move(job));
+      for (auto& job : found.jobs) pages[query.owner.high()].push_back(std::move(job));
     });
   });
-  if (!away) return fail(away.error());
+  if (!uncovered) return fail(uncovered.error());
   if (auto there = control::check_queue(ask, filter, !pages.empty()); !there)
     return fail(there.error());
-  JobPage page{.away = std::move(*away)};
+  JobPage page{.away = std::move(uncovered->away), .partial = uncovered->partial};
   merge_pages(std::move(pages), filter, *positions, page);
   return page;
 }
@@ -122,15 +124,16 @@ Result<JobTally> JobControl::count(const JobFilter& filter, Millis timeout) cons
     return fail(Code::kInvalid, "a cursor (`after`) is allowed only when listing jobs");
   const Line ask{target_, timeout};
   std::uint64_t count = 0;
-  auto away = control::each_owner(ask, filter.everywhere, [&](const OwnerInfo& owner) {
-    JobQuery query{JobQuery::Detail::kCount, owner.id};
+  auto uncovered = control::each_query(ask, filter, [&](JobQuery query) {
+    query.detail = JobQuery::Detail::kCount;
     return control::find_at(ask, filter, query).map([&](const FoundJobs& found) {
       count += found.count;
     });
   });
-  if (!away) return fail(away.error());
+  if (!uncovered) return fail(uncovered.error());
   if (auto there = control::check_queue(ask, filter, count > 0); !there) return fail(there.error());
-  return JobTally{.count = count, .away = std::move(*away)};
+  return JobTally{
+      .count = count, .away = std::move(uncovered->away), .partial = uncovered->partial};
 }
 
 Result<bool> JobControl::stop(JobId id, Millis timeout) {

@@ -1,7 +1,9 @@
 #include "nodes/control/owners.h"
 
 #include <map>
+#include <set>
 
+#include "core/queue/queue_spec.h"
 #include "headrace/limits/fields.h"
 #include "nodes/threads/interrupt.h"
 
@@ -18,13 +20,120 @@ Result<void> change_page(const Line& ask, const std::vector<JobInfo>& jobs, Choo
     const auto changed = ask(call::ChangeJobs{jobs.front().owner, how, std::move(those)});
     if (!changed) return fail(changed.error());
     tally.count += changed->count;
+    tally.ids.insert(tally.ids.end(), changed->ids.begin(), changed->ids.end());
     tally.refused += changed->refused;
     if (tally.why.empty()) tally.why = changed->why.message;
   }
   return {};
 }
 
+bool is_unanswered(const Error& error) {
+  return (error.code == Code::kUnreachable || error.code == Code::kTimeout) &&
+         !runtime::interrupted();
+}
+
+Result<std::vector<NodeId>> workers_named(const Line& ask, const std::string& name) {
+  if (name.empty()) return {};
+  const auto members = ask(call::ListMembers{});
+  if (!members) return fail(members.error());
+  std::vector<NodeId> nodes;
+  if (const auto id = NodeId::parse(name)) nodes.push_back(*id);
+  for (const auto& member : *members) {
+    if (member.name == name || member.host == name || display_name(member) == name)
+      nodes.push_back(member.id);
+  }
+  return nodes;
+}
+
+// Searches the node's own owner for its local queues, and all owners for the cluster queues. A job
+// of a cluster queue may be on its way to the home node, or may have finished at an earlier home.
+Result<Uncovered> with_cluster_queues(const Line& ask, const JobFilter& filter, JobQuery query,
+                                      const std::function<Result<void>(JobQuery)>& use) {
+  // Release 0.1 has no cluster queues, and would not answer a call about queues.
+  const auto probe = ask(call::FindJobs{{.limit = 0}, {JobQuery::Detail::kBrief}});
+  if (!probe) return fail(probe.error());
+  const auto known = probe->end == 0 ? QueueView{} : ask(call::ViewQueues{});
+  if (!known) return fail(known.error());
+  const auto& owners = known->owners;
+  if (owners.size() <= 1) return use(query).map([] { return Uncovered{}; });
+  const auto view = ask(call::ViewQueues{call::ViewQueues::Part::kQueues});
+  if (!view) return fail(view.error());
+  std::set<std::string> homes;
+  for (const auto& queue : view->queues) {
+    if (queue.home.empty() || (!filter.queue.empty() && filter.queue != queue.name)) continue;
+    query.queues.push_back(queue.name);
+    homes.insert(queue.home);
+  }
+  Uncovered uncovered{.partial = filter.queue.empty() || homes.empty()};
+  query.other_queues = true;
+  if (auto used = uncovered.partial ? use(query) : Result<void>{}; !used) return fail(used.error());
+  if (homes.empty()) return uncovered;
+  query.other_queues = false;
+  if (!filter.queue.empty()) query.queues.clear();
+  for (OwnerInfo owner : owners) {
+    query.owner = owner.id;
+    if (const auto used = owner.away ? Result<void>{} : use(query); !used) {
+      if (!is_unanswered(used.error())) return fail(used.error());
+      owner.away = true;
+    }
+    if (owner.away && homes.contains(owner.name)) uncovered.away.push_back(owner);
+  }
+  return uncovered;
+}
+
+// JobFilter::failed is not sent. It stands for the conditions that this function sets.
+void spell_out_failed(JobFilter& filter) {
+  if (!std::exchange(filter.failed, false)) return;
+  filter.retried = false;
+  if (!filter.state && filter.states.empty())
+    filter.states.assign(std::begin(kFailedStates), std::end(kFailedStates));
+}
+
+// An owner of release 0.2 ignores the conditions of is_refined(), and a node of that release drops
+// them when it forwards the call. The caller then reads all candidates and applies the conditions.
+Result<FoundJobs> find_and_refine(const Line& ask, const JobFilter& filter, JobQuery& query) {
+  const bool counts = query.detail == JobQuery::Detail::kCount;
+  JobFilter candidates = filter;
+  candidates.limit = limits::kChangedJobs;
+  candidates.retried.reset();
+  candidates.worker.clear();
+  JobQuery next{counts ? JobQuery::Detail::kBrief : query.detail, query.owner, query.above,
+                query.below};
+  for (FoundJobs all; !runtime::interrupted();) {
+    auto page = find_at(ask, candidates, next);
+    if (!page) return page;
+    if (all.end == 0) all.end = page->end;
+    next.below = std::min(next.below, all.end);
+    for (auto& job : page->jobs) {
+      if (!counts && all.count >= filter.limit) return all;
+      (filter.newest ? query.below : query.above) = job.number;
+      if ((filter.retried && *filter.retried != job.retried_as.has_value()) ||
+          !takes_worker(filter, query, job.consumer, {}, {}) || !query.takes_queue(job.queue))
+        continue;
+      ++all.count;
+      if (!counts) all.jobs.push_back(std::move(job));
+    }
+    if (page->jobs.size() < candidates.limit) return all;
+  }
+  return fail(Code::kTimeout, "the wait was interrupted");
+}
+
 }  // namespace
+
+Result<Uncovered> each_query(const Line& ask, const JobFilter& filter,
+                             const std::function<Result<void>(JobQuery)>& use) {
+  auto workers = workers_named(ask, filter.worker);
+  if (!workers) return fail(workers.error());
+  JobQuery query{.workers = std::move(*workers)};
+  if (filter.cluster_queues && !filter.everywhere)
+    return with_cluster_queues(ask, filter, std::move(query), use);
+  auto away = each_owner(ask, filter.everywhere, [&](const OwnerInfo& owner) {
+    query.owner = owner.id;
+    return use(query);
+  });
+  if (!away) return fail(away.error());
+  return Uncovered{std::move(*away)};
+}
 
 Result<std::vector<OwnerInfo>> each_owner(
     const Line& ask, bool everywhere, const std::function<Result<void>(const OwnerInfo&)>& use) {
@@ -35,9 +144,7 @@ Result<std::vector<OwnerInfo>> each_owner(
   for (auto& owner : view->owners) {
     if (const auto used = owner.away ? Result<void>{} : use(owner); !used) {
       last = used.error();
-      if ((last.code != Code::kUnreachable && last.code != Code::kTimeout) ||
-          runtime::interrupted())
-        return fail(last);
+      if (!is_unanswered(last)) return fail(last);
       owner.away = true;
     }
     if (owner.away) away.push_back(owner);
@@ -47,13 +154,22 @@ Result<std::vector<OwnerInfo>> each_owner(
 }
 
 Result<FoundJobs> find_at(const Line& ask, JobFilter filter, JobQuery& query) {
+  spell_out_failed(filter);
   for (FoundJobs all;;) {
     auto page = ask(call::FindJobs{filter, query});
     if (!page) return page;
-    if (page->end == 0 && (is_beyond_release(filter) || query.detail != JobQuery::Detail::kAll)) {
+    if (page->end == 0 && (is_beyond_release(filter) || query.detail != JobQuery::Detail::kAll ||
+                           !query.takes_queue(job::kDefaultQueue))) {
       return fail(Code::kUnreachable,
                   "the node runs release 0.1, which can only list jobs by one state and one topic; "
                   "upgrade that node");
+    }
+    if (page->end != 0 && !page->refined && is_refined(filter, query)) {
+      auto rest = find_and_refine(ask, filter, query);
+      if (!rest) return rest;
+      rest->jobs.insert(rest->jobs.begin(), all.jobs.begin(), all.jobs.end());
+      rest->count += all.count;
+      return rest;
     }
     if (all.end == 0) all.end = page->end;
     all.count += page->count;
@@ -72,8 +188,8 @@ Result<JobTally> change_all(const Line& ask, JobFilter filter, Choose choose) {
   if (!filter.after.empty())
     return fail(Code::kInvalid, "a cursor (`after`) is allowed only when listing jobs");
   JobTally tally;
-  auto away = each_owner(ask, filter.everywhere, [&](const OwnerInfo& owner) -> Result<void> {
-    for (JobQuery query{JobQuery::Detail::kBrief, owner.id}; !runtime::interrupted();) {
+  auto uncovered = each_query(ask, filter, [&](JobQuery query) -> Result<void> {
+    for (query.detail = JobQuery::Detail::kBrief; !runtime::interrupted();) {
       const auto page = find_at(ask, filter, query);
       if (!page) return fail(page.error());
       query.below =
@@ -84,13 +200,14 @@ Result<JobTally> change_all(const Line& ask, JobFilter filter, Choose choose) {
     }
     return fail(Code::kTimeout, "the wait was interrupted");
   });
-  if (!away && tally.count == 0) return fail(away.error());
-  if (!away)
+  if (!uncovered && tally.count == 0) return fail(uncovered.error());
+  if (!uncovered)
     return fail(Code::kOutcomeUnknown, "failed after changing " + std::to_string(tally.count) +
-                                           " jobs: " + away.error().message);
+                                           " jobs: " + uncovered.error().message);
   if (auto there = check_queue(ask, filter, tally.count + tally.refused > 0); !there)
     return fail(there.error());
-  tally.away = std::move(*away);
+  tally.away = std::move(uncovered->away);
+  tally.partial = uncovered->partial;
   return tally;
 }
 

@@ -25,6 +25,15 @@ struct Line {
 Result<std::vector<OwnerInfo>> each_owner(const Line& ask, bool everywhere,
                                           const std::function<Result<void>(const OwnerInfo&)>& use);
 
+// Which owner nodes a search has not covered. See JobPage.
+struct Uncovered {
+  std::vector<OwnerInfo> away{};
+  bool partial = false;
+};
+// Calls `use` with a query for each owner node that the filter covers. The query has no `detail` yet.
+Result<Uncovered> each_query(const Line& ask, const JobFilter& filter,
+                             const std::function<Result<void>(JobQuery)>& use);
+
 // Up to the filter's limit, in as many calls as that takes. `query` is left behind the last of them.
 Result<FoundJobs> find_at(const Line& ask, JobFilter filter, JobQuery& query);
 

@@ -181,6 +181,10 @@ class JobInfo:
     def correlation_id(self) -> str | None:
         """The string that ties the job to the request that caused it."""
 
+    @property
+    def worker(self) -> str | None:
+        """For a job that has failed for good, the name of the node that ran it last."""
+
     def to_dict(self) -> dict[str, Any]:
         """Returns all attributes as a dict, in the form of `headrace job show --json`.
 

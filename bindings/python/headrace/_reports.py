@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from datetime import datetime
 from typing import Any, Literal
 
@@ -67,6 +67,8 @@ class Tally(int):
     """The reason for the first refusal."""
     away: list[OwnerInfo]
     """The offline owner nodes, whose jobs are not included."""
+    ids: list[str]
+    """The IDs of the new jobs that `Jobs.retry()` added."""
 
 
 @dataclass(frozen=True)
@@ -106,6 +108,15 @@ class JobFigures:
     """How long attempts waited to start after they were due."""
     run: Timing
     """How long attempts ran."""
+    failed_jobs: int = field(default=0, kw_only=True)
+    """The part of `cancelled` that failed for good: `GIVEN_UP`, `ERROR` or `EXPIRED`."""
+    stopped: int = field(default=0, kw_only=True)
+    """The part of `cancelled` that finished as `STOPPED` or `DROPPED`."""
+    unhandled: int = field(default=0, kw_only=True)
+    """The number of retained jobs that failed for good and have not been retried.
+
+    This count survives a restart. It is 0 for a topic.
+    """
 
 
 @dataclass(frozen=True)
@@ -185,9 +196,9 @@ def job_list(jobs: list[JobInfo], cursor: str, away: list[Row]) -> JobList:
     return page
 
 
-def tally(count: int, refused: int, why: str, away: list[Row]) -> Tally:
+def tally(count: int, refused: int, why: str, away: list[Row], ids: list[str]) -> Tally:
     made = Tally(count)
-    made.refused, made.why, made.away = refused, why, owners(away)
+    made.refused, made.why, made.away, made.ids = refused, why, owners(away), ids
     return made
 
 

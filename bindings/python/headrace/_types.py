@@ -119,8 +119,16 @@ class Criteria(TypedDict, total=False):
     """The lowest `JobInfo.attempt` to match."""
     max_attempts: int | None
     """The highest `JobInfo.attempt` to match."""
+    failed: bool
+    """Matches jobs that are `GIVEN_UP`, `ERROR` or `EXPIRED` and have not been retried."""
+    retried: bool | None
+    """Whether `Jobs.retry()` has made a copy of the job."""
+    worker: str | None
+    """The name or ID of the node that runs the job or ran it last, or the name of its host."""
     everywhere: bool
     """Searches all owner nodes of the cluster."""
+    cluster_queues: bool
+    """Also searches the other owner nodes, but only for jobs of cluster queues."""
 
 
 class JobFilter(Criteria, total=False):

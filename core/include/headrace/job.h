@@ -36,6 +36,15 @@ enum class JobState : std::uint8_t {
 inline constexpr JobState kLastJobState = JobState::kExpired;
 
 constexpr bool is_terminal(JobState state) { return state >= JobState::kSucceeded; }
+// The final states in which a job has failed for good. STOPPED and DROPPED are not failures.
+inline constexpr JobState kFailedStates[] = {JobState::kGivenUp, JobState::kError,
+                                             JobState::kExpired};
+constexpr bool is_failure(JobState state) {
+  for (const JobState failed : kFailedStates) {
+    if (state == failed) return true;
+  }
+  return false;
+}
 std::string_view to_string(JobState state);               // "QUEUED", "GIVEN_UP" and so on.
 Result<JobState> parse_job_state(std::string_view text);  // kInvalid for an unknown name.
 
@@ -161,6 +170,10 @@ struct JobInfo {
   std::string why{};  // Why a QUEUED job is waiting, or an ACTIVE job has not reached its worker.
   // Ties the job to the request that caused it. Empty if the option was not set.
   std::string correlation_id{};
+  // For a job that has failed for good, the name of the node in `consumer`, as HOST/NAME for a
+  // worker that follows a daemon. The name is stored with the job, so it outlasts the worker. Empty
+  // for other jobs, and at an owner of an older release.
+  std::string worker{};
 };
 
 // Selects jobs. A job must match every field that you set.
@@ -178,6 +191,13 @@ struct JobFilter {
   unsigned min_attempts = 0, max_attempts = kUnlimited;  // Bounds for JobInfo::attempt.
   bool everywhere = false;  // Search all owner nodes of the cluster, not only this node's owner.
   std::string after{};      // JobPage::cursor of the previous page.
+  // The job has failed for good (see is_failure()) and has not been retried.
+  bool failed = false;
+  std::optional<bool> retried{};  // Whether JobControl::retry() has made a copy of the job.
+  // The name or ID of the node that runs the job or ran it last. A host's name selects its workers.
+  std::string worker{};
+  // Without `everywhere`, also search the other owner nodes, but only for jobs of cluster queues.
+  bool cluster_queues = false;
 };
 
 // An owner node, which is any node with a store.
@@ -195,6 +215,9 @@ struct JobPage {
   std::vector<JobInfo> jobs{};
   std::string cursor{};           // Pass this as JobFilter::after. Empty: there are no more pages.
   std::vector<OwnerInfo> away{};  // Offline owners, whose jobs are missing from `jobs`.
+  // With JobFilter::cluster_queues: the cluster has other owner nodes, and only
+  // JobFilter::everywhere would search their local queues.
+  bool partial = false;
 };
 
 // The result of counting or changing the jobs that match a filter.
@@ -203,6 +226,8 @@ struct JobTally {
   std::uint64_t refused = 0;      // Jobs that could not be changed.
   std::string why{};              // The reason for the first refusal.
   std::vector<OwnerInfo> away{};  // Offline owners, whose jobs are not included.
+  std::vector<JobId> ids{};       // From JobControl::retry_all(): the IDs of the new jobs.
+  bool partial = false;           // See JobPage::partial.
 };
 
 // How one run of a handler ended. Handlers do not fill this in: they return a JobOutcome.

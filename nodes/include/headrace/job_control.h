@@ -50,7 +50,8 @@ class JobControl {
   Result<JobId> retry(JobId id, Millis timeout = Millis{30000});
 
   // These apply stop(), remove() or retry() to all matching jobs that exist when the call starts,
-  // regardless of JobFilter::limit. If the filter has no state, retry_all() selects GIVEN_UP jobs.
+  // regardless of JobFilter::limit. If the filter has no state, retry_all() selects GIVEN_UP jobs,
+  // or with JobFilter::failed all jobs that failed. It skips the jobs that were already retried.
   Result<JobTally> stop_all(const JobFilter& filter, Millis timeout = Millis{30000});
   Result<JobTally> remove_all(const JobFilter& filter, Millis timeout = Millis{30000});
   Result<JobTally> retry_all(const JobFilter& filter, Millis timeout = Millis{30000});
