@@ -24,9 +24,12 @@ struct Hello {
   static constexpr Server kServer = Server::kNode;
   static constexpr Action kAction = Action::kConnect;
   using Answer = Greeting;
+  std::string user{};  // Who runs the client, for the log. The node does not verify this.
 
   template <typename Fields>
-  void fields(Fields&) {}
+  void fields(Fields& f) {
+    f.later(user, std::string{});
+  }
 };
 
 struct ListMembers {

@@ -136,6 +136,7 @@ void CallRouter::begin(Caller caller, call::Any call, MonoTime deadline) {
   const auto ticket = desk_.open(std::move(caller), deadline);
   auto& open = desk_.at(ticket);
   open.changes = call::changes(call);
+  changes_.begin(ticket, open.caller, call);
   const auto is_reserved = [this](const JobId& job) {
     return std::ranges::any_of(node_.membership.members(),
                                [&](const auto& member) { return has_made(member.id(), job); });
@@ -159,6 +160,7 @@ void CallRouter::close_call(Ticket ticket, Result<Answer> answer, const After& a
     ++calls_refused_;
     answer = fail(allowed.error());
   }
+  changes_.end(ticket, answer, after);
   if (call->then) {
     if (answer)
       turn_.when(after, [then = call->then, told = std::move(*answer)](Turn&) { then(told); });

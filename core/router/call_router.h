@@ -14,6 +14,7 @@
 #include "core/context/new_durables.h"
 #include "core/context/node_context.h"
 #include "core/router/call_actions.h"
+#include "core/router/change_log.h"
 #include "core/router/client_subscriptions.h"
 #include "core/router/desk.h"
 #include "core/router/large_payloads.h"
@@ -126,6 +127,7 @@ class CallRouter final {
   StorePort* store_ = nullptr;
 
   Desk desk_;
+  ChangeLog changes_{node_};
   LargePayloads payloads_;
   ClientSubscriptions subscriptions_{turn_, payloads_};
   OwnerChoice owner_choice_;

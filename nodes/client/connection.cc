@@ -1,8 +1,11 @@
 #include "nodes/client/connection.h"
 
 #include <sys/random.h>
+#include <unistd.h>
 
 #include <algorithm>
+#include <array>
+#include <cstdlib>
 #include <future>
 
 #include "core/base/check.h"
@@ -26,6 +29,17 @@ std::uint64_t random_number() {
   return number;
 }
 
+// "alice@birch". The environment names the user, because a lookup might wait for a directory server.
+std::string user_at_host() {
+  std::string user = "uid" + std::to_string(::getuid());
+  for (const char* variable : {"LOGNAME", "USER", "SUDO_USER"}) {
+    if (const char* name = std::getenv(variable); name != nullptr && *name != '\0') user = name;
+  }
+  std::array<char, 256> host{};
+  ::gethostname(host.data(), host.size() - 1);
+  return user + '@' + host.data();
+}
+
 Error parents() {
   return {Code::kClosed,
           "this client belongs to the parent process; connect again in a forked child"};
@@ -36,6 +50,7 @@ Error parents() {
 Connection::Connection(transport::ClientChannel channel, Dialing dialing)
     : channel_(std::move(channel)),
       dialing_(std::move(dialing)),
+      user_(user_at_host()),
       id_half_(random_number()),
       blobs_(kBlobs, kBlobBytes),
       lanes_{wire::FrameBuilder({}), wire::FrameBuilder({})},
@@ -278,7 +293,7 @@ void Connection::say_hello(Steady::time_point now) {
   auto& control = lane(wire::Lane::kControl);
   const auto head = control.head();
   control.set_head({});  // to whoever is there
-  call::Any hello(call::Hello{});
+  call::Any hello(call::Hello{user_});
   send(hello_call_, hello);
   control.set_head(head);
 }

@@ -175,6 +175,7 @@ class Connection final : public CallTarget, public std::enable_shared_from_this<
 
   transport::ClientChannel channel_;
   const Dialing dialing_;
+  const std::string user_;
   Greeting first_;
   const std::uint64_t id_half_;  // of the ids of this client's jobs
   const unsigned forks_ = transport::forks();

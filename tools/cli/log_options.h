@@ -1,18 +1,34 @@
-// The log of a daemon, on standard error.
+// The log of a daemon or a worker, on standard error, with its options --log-level and --log-format.
 #pragma once
 
+#include <memory>
+#include <string>
+
 #include "core/base/log.h"
-#include "headrace/node.h"
+#include "tools/cli/options.h"
 
 namespace headrace::cli {
+
+void declare_log_options(Options& options, const char* default_level);
 
 // Any thread may use the functions that a LogWriter returns, also after the writer's end.
 class LogWriter final {
  public:
+  LogWriter();
+
+  // Takes over the level and the format. kInvalid leaves both as they were.
+  Result<void> apply(const Options& options);
+  // The node's name, for the JSON format.
+  void set_node(std::string name);
+
   // For the parts of the daemon.
   Log log() const;
-  // For NodeOptions::note.
-  std::function<void(const NodeNote&)> notes() const;
+  // For runtime::InternalOptions::log.
+  LogSink sink() const;
+
+ private:
+  struct State;
+  std::shared_ptr<State> state_;
 };
 
 }  // namespace headrace::cli

@@ -18,7 +18,9 @@ int run_node(const Arguments& arguments) {
   auto plan = read_plan(options);
   if (!plan) return options.wrong(plan.error().message);
   LogWriter writer;
-  plan->node.note = writer.notes();
+  if (const auto set = writer.apply(options); !set) return options.wrong(set.error().message);
+  writer.set_node(plan->node.name);
+  plan->log = writer.sink();
   transport::raise_file_limit();  // for its peers and clients
   if (options.has("retire")) return retire(*plan, options);
   return run_daemon(arguments, options, std::move(*plan), writer);

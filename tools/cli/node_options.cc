@@ -4,6 +4,7 @@
 
 #include "core/base/utf8.h"
 #include "tools/cli/data_option.h"
+#include "tools/cli/log_options.h"
 #include "tools/cli/security_options.h"
 #include "tools/cli/worker_options.h"
 #include "transport/endpoint.h"
@@ -62,6 +63,7 @@ void declare_node(Options& options) {
   add("retire", "Transfer the jobs now, and remove this node permanently.");
   add("heir", text_value("NODE"),
       "The node that receives the jobs. Default: the longest-running node with a data directory.");
+  declare_log_options(options, "info");
 }
 
 Result<daemon::NodeFile> read_config(Options& options) {

@@ -32,7 +32,7 @@ Result<NodePlan> read_plan(Options& options) {
 }
 
 Result<Node> open_planned(const NodePlan& plan, runtime::Service service) {
-  const runtime::InternalOptions internal{.service = std::move(service)};
+  const runtime::InternalOptions internal{.service = std::move(service), .log = plan.log};
   auto node = plan.node;
   auto opened = runtime::open_node(node, internal);
   if (opened || !plan.any_port || opened.error().code != Code::kInUse) return opened;

@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "core/base/log.h"
 #include "headrace/node.h"
 #include "nodes/daemon/node_file.h"
 #include "nodes/daemon/relays.h"
@@ -21,6 +22,7 @@ struct NodePlan {
   daemon::Relays relays;                     // Not started.
   std::vector<std::string> typed_databases;  // The URLs of the command line, without the file's.
   bool any_port = false;                     // Neither the command line nor the file names a port.
+  LogSink log{};
 };
 
 // Reads the configuration file into `options`, which are parsed. Starts and creates nothing.

@@ -76,6 +76,7 @@ int run_daemon(const Arguments& arguments, const Options& options, NodePlan plan
   const auto daemon = std::make_shared<daemon::Daemon>(of_daemon);
   auto node = open_planned(plan, daemon->service());
   if (!node) return failure(node.error());
+  writer.set_node(node->name());
   warn_at_start(options, *node, log);
   daemon::JobConsumers consumers(*node);
   auto started = declare_queues(*node, plan.file, options.has("set"), log);
