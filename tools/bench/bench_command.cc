@@ -2,10 +2,8 @@
 
 #include <stdlib.h>
 
-#include <algorithm>
 #include <nlohmann/json.hpp>
 
-#include "core/base/utf8.h"
 #include "tools/bench/backlog.h"
 #include "tools/bench/bench_report.h"
 #include "tools/bench/compare.h"
@@ -42,16 +40,16 @@ void add_number(Options& options, const char* name, Number value, const char* he
 }
 
 void add_seconds(Options& options, const char* name, const char* value, const char* help) {
-  options.add()(name, po::value<std::string>()->default_value(value)->value_name("SECONDS"), help);
+  options.add()(name, po::value<std::string>()->default_value(value)->value_name("DURATION"), help);
 }
 
 void add_directory(Options& options) {
   options.add()("dir", po::value<std::string>()->default_value("/var/tmp")->value_name("DIR"),
-                "a folder on the disk to measure; what is made there is removed");
+                "A folder on the disk to measure. Temporary files there are removed.");
 }
 
 void add_pin(Options& options) {
-  options.add()("pin", "a CPU for each process, where there are two");
+  options.add()("pin", "Pin each process to its own CPU, if there are at least two.");
 }
 
 void add_secure(Options& options,
@@ -75,11 +73,11 @@ class Reader final {
   }
 
   void seconds(const std::string& name, Millis& to) {
-    auto value = cli::parse_seconds(options_.text(name));
+    auto value = options_.duration(name);
     if (value) {
       to = *value;
     } else if (wrong_.empty()) {
-      wrong_ = "option --" + name + ": " + value.error().message;
+      wrong_ = value.error().message;
     }
   }
 
@@ -104,14 +102,15 @@ int finish(const Options& options, const Reader& reader, const Result<Given>& gi
 
 int run_limits(const cli::Arguments& arguments) {
   Options options("bench limits", "[OPTION...]",
-                  "What the parts could do: libzmq, LevelDB and the disk by themselves.");
-  add_number(options, "size", 100, "bytes of a message");
-  add_number(options, "count", 0, "messages of a measurement; 0: some seconds' worth");
-  add_number(options, "round-trips", 20'000, "for the time there and back");
-  add_seconds(options, "disk-seconds", "2", "for each figure of the disk");
+                  "Measure libzmq, LevelDB and the disk alone. They set the upper limits for Headrace.");
+  add_number(options, "size", 100, "Bytes in each message.");
+  add_number(options, "count", 0, "Messages in each measurement. 0 means enough for a few seconds.");
+  add_number(options, "round-trips", 20'000, "Round trips for the latency.");
+  add_seconds(options, "disk-seconds", "2", "Length of each measurement of the disk.");
   add_directory(options);
   add_pin(options);
   add_secure(options, "Measure libzmq with CURVE encryption.");
+  options.example("headrace bench limits --size 1000");
   if (const auto code = options.parse(arguments)) return *code;
   LimitsOptions given;
   Reader reader(options);
@@ -158,28 +157,29 @@ std::string unused(const Options& options) {
 int run_events(const cli::Arguments& arguments) {
   Options options(
       "bench events", "[OPTION...]",
-      "Events a second from a publisher to its subscribers, counted where they arrive.");
-  add_number(options, "size", 100, "bytes of a payload");
-  add_number(options, "count", 0, "events to publish; 0: some seconds' worth");
+      "Measure how many events per second arrive from one publisher at its subscribers.");
+  add_number(options, "size", 100, "Bytes in each payload.");
+  add_number(options, "count", 0, "Events to publish. 0 means enough for a few seconds.");
   options.add()("python",
                 po::value<std::string>()->implicit_value("", "python3")->value_name("PROGRAM"),
-                "between two Python programs; in a build after tools/setup =build/venv/bin/python");
+                "Measure between two Python programs, run by this interpreter. Default: python3.");
   options.add()("asyncio", "With --python: use headrace.aio, and receive with `async for`.");
-  add_number(options, "subscribers", 1, "each a process");
-  add_number(options, "topics", 1, "that the events go to in turn");
-  add_number(options, "registrations", 0, "of each subscriber, over all topics; 0: one at each");
-  options.add()("params", "each event has two parameters, a = 4 and b = 'x'");
+  add_number(options, "subscribers", 1, "Subscribers, each in its own process.");
+  add_number(options, "topics", 1, "Topics that receive the events in turn.");
+  add_number(options, "registrations", 0, "Registrations of each subscriber. 0 means one for each topic.");
+  options.add()("params", "Give each event two parameters, a = 4 and b = 'x'.");
   options.add()("where", po::value<std::string>()->default_value("", "")->value_name("SELECTOR"),
-                "registered for; must select those parameters, which the events then have");
+                "Subscribe with this selector, which must match a = 4 and b = 'x'. Implies --params.");
   add_pin(options);
   add_secure(options);
   const StallOptions stall;
   options.add()("stall",
-                "instead: what one of two subscribers notices when the other is stopped; takes "
-                "only --size, --pin and these");
-  add_number(options, "rate", stall.rate, "events a second");
-  add_seconds(options, "seconds", "30", "without a stop, and as long with one");
-  options.add()("wait", "publish with publish() instead of try_publish(), which waits for nobody");
+                "Instead, measure how a stopped subscriber affects a second one. This goes only "
+                "with --size, --pin, --rate, --seconds and --wait.");
+  add_number(options, "rate", stall.rate, "With --stall: events per second.");
+  add_seconds(options, "seconds", "30", "With --stall: length of each of the two phases.");
+  options.add()("wait", "With --stall: use publish(), which waits, instead of try_publish().");
+  options.example("headrace bench events --subscribers 4");
   if (const auto code = options.parse(arguments)) return *code;
   if (const auto wrong = unused(options); !wrong.empty()) return options.wrong(wrong);
   if (options.has("asyncio") && !options.has("python")) return options.wrong("--asyncio needs --python");
@@ -204,11 +204,12 @@ int run_events(const cli::Arguments& arguments) {
 
 int run_latency(const cli::Arguments& arguments) {
   Options options("bench latency", "[OPTION...]",
-                  "How long an event there and one back take, one at a time.");
-  add_number(options, "size", 100, "bytes of a payload");
-  add_number(options, "count", 20'000, "round trips");
+                  "Measure the round-trip time of events between two nodes, one event at a time.");
+  add_number(options, "size", 100, "Bytes in each payload.");
+  add_number(options, "count", 20'000, "Round trips to measure.");
   add_pin(options);
   add_secure(options);
+  options.example("headrace bench latency --secure");
   if (const auto code = options.parse(arguments)) return *code;
   LatencyOptions given;
   Reader reader(options);
@@ -221,20 +222,20 @@ int run_latency(const cli::Arguments& arguments) {
 
 void add_jobs_options(Options& options) {
   const JobsOptions usual;
-  add_number(options, "size", 100, "bytes of a payload");
-  add_number(options, "count", static_cast<Number>(usual.count), "jobs of a phase");
-  add_number(options, "workers", usual.workers, "each a process");
-  add_number(options, "parallel", usual.parallel, "handlers at once in each worker");
+  add_number(options, "size", 100, "Bytes in each payload.");
+  add_number(options, "count", static_cast<Number>(usual.count), "Jobs in each phase.");
+  add_number(options, "workers", usual.workers, "Workers, each in its own process.");
+  add_number(options, "parallel", usual.parallel, "Jobs that each worker runs at once.");
   options.add()("level", po::value<std::string>()->default_value("disk")->value_name("LEVEL"),
-                "at which an add is acknowledged: disk, os or memory");
-  add_number(options, "window", usual.window, "adds under way at a time");
-  add_number(options, "starts", usual.starts, "jobs added one at a time, for the time to start");
-  add_number(options, "standing", 0, "unless 0, only: first lay this many, then add and run");
-  add_seconds(options, "standing-seconds", "10", "for how long then");
-  options.add()("client", "add through a client in a process of its own");
+                "Durability level of the jobs: disk, os or memory.");
+  add_number(options, "window", usual.window, "Adds that may be in progress at once.");
+  add_number(options, "starts", usual.starts, "Jobs that are added one at a time, for the start latency.");
+  add_number(options, "standing", 0, "Measure only adding and running beside a backlog of N jobs.");
+  add_seconds(options, "standing-seconds", "10", "Length of the measurement with --standing.");
+  options.add()("client", "Add the jobs through a client in a separate process.");
   options.add()("python",
                 po::value<std::string>()->implicit_value("", "python3")->value_name("PROGRAM"),
-                "only: runs of a handler that does nothing, in one Python process");
+                "Measure only an empty Python handler, run by this interpreter. Default: python3.");
   add_directory(options);
   add_pin(options);
   add_secure(options);
@@ -242,8 +243,9 @@ void add_jobs_options(Options& options) {
 
 int run_jobs(const cli::Arguments& arguments) {
   Options options("bench jobs", "[OPTION...]",
-                  "Durable jobs added and run a second, and the time from add to start.");
+                  "Measure how many jobs per second are added and run, and how soon a job starts.");
   add_jobs_options(options);
+  options.example("headrace bench jobs --workers 2 --level os");
   if (const auto code = options.parse(arguments)) return *code;
   JobsOptions given;
   Reader reader(options);
@@ -279,6 +281,7 @@ int run_tasks(const cli::Arguments& arguments) {
   options.add()("python", cli::text_value("PROGRAM"),
                 "The interpreter. Default: that of build/venv, or else python3.");
   add_directory(options);
+  options.example("headrace bench tasks --processes 2");
   if (const auto code = options.parse(arguments)) return *code;
   Reader reader(options);
   reader.number("count", given.count);
@@ -290,13 +293,14 @@ int run_tasks(const cli::Arguments& arguments) {
 
 int run_backlog(const cli::Arguments& arguments) {
   Options options("bench backlog", "[OPTION...]",
-                  "How soon a store with many waiting jobs is open, and how they are worked off.");
+                  "Measure how soon a store with many waiting jobs opens, and how fast they run.");
   BacklogOptions given;
-  add_number(options, "size", 100, "bytes of a payload");
-  add_number(options, "count", static_cast<Number>(given.count), "jobs that wait");
-  add_number(options, "topics", given.topics, "that they have, by chance");
-  options.add()("find", "look through all of them again and again, with pauses");
+  add_number(options, "size", 100, "Bytes in each payload.");
+  add_number(options, "count", static_cast<Number>(given.count), "Waiting jobs.");
+  add_number(options, "topics", given.topics, "Topics over which the jobs are spread at random.");
+  options.add()("find", "Search all jobs repeatedly meanwhile, with pauses.");
   add_directory(options);
+  options.example("headrace bench backlog --count 100000");
   if (const auto code = options.parse(arguments)) return *code;
   Reader reader(options);
   reader.number("size", given.size);
@@ -309,12 +313,14 @@ int run_backlog(const cli::Arguments& arguments) {
 
 int run_outbox(const cli::Arguments& arguments) {
   Options options("bench outbox", "[OPTION...]",
-                  "Durable events: published while they must wait, sent after a restart, then all at once.");
+                  "Measure durable events in three phases: publishing while the subscribers are offline, "
+                  "delivery after a restart, and publishing and delivery together.");
   OutboxOptions given;
-  add_number(options, "size", 100, "bytes of a payload");
-  add_number(options, "count", static_cast<Number>(given.count), "events of a phase");
-  add_number(options, "destinations", given.destinations, "each a process with a store");
+  add_number(options, "size", 100, "Bytes in each payload.");
+  add_number(options, "count", static_cast<Number>(given.count), "Events in each phase.");
+  add_number(options, "destinations", given.destinations, "Subscribers, each a process with a store.");
   add_directory(options);
+  options.example("headrace bench outbox --destinations 2");
   if (const auto code = options.parse(arguments)) return *code;
   Reader reader(options);
   reader.number("size", given.size);
@@ -334,18 +340,19 @@ constexpr std::string_view kHowToReadRelay =
 
 int run_relay(const cli::Arguments& arguments) {
   Options options("bench relay", "[OPTION...]",
-                  "Rows relayed from SQLite and PostgreSQL, beside the same ones published directly.");
+                  "Compare rows relayed from SQLite and PostgreSQL with events published directly.");
   RelayOptions given;
-  add_number(options, "size", 100, "bytes of a payload");
-  add_number(options, "count", static_cast<Number>(given.count), "rows of each way and round");
-  add_number(options, "batch", static_cast<Number>(given.batch), "rows at a time");
-  add_number(options, "rounds", given.rounds, "of all ways in turn");
-  add_number(options, "singles", given.singles, "commits of one row, for the time they take");
-  add_seconds(options, "idle", "1", "for which the relay is idle before those commits");
-  add_number(options, "writers", given.writers, "connections that commit one row at a time; 0: none");
-  add_seconds(options, "write-seconds", "1", "for which they write to each table in each round");
-  options.add()("postgresql", cli::text_value("URL"), "a database in which tables are made and dropped");
+  add_number(options, "size", 100, "Bytes in each payload.");
+  add_number(options, "count", static_cast<Number>(given.count), "Rows for each method and round.");
+  add_number(options, "batch", static_cast<Number>(given.batch), "Rows in each batch.");
+  add_number(options, "rounds", given.rounds, "Rounds, in which all methods take turns.");
+  add_number(options, "singles", given.singles, "Commits of a single row, for the latency.");
+  add_seconds(options, "idle", "1", "How long the relay is idle before the single-row commits.");
+  add_number(options, "writers", given.writers, "Connections that commit one row at a time. 0 skips this part.");
+  add_seconds(options, "write-seconds", "1", "How long the writers write to each table in each round.");
+  options.add()("postgresql", cli::text_value("URL"), "A database in which to create and drop tables.");
   add_directory(options);
+  options.example("headrace bench relay --batch 100");
   if (const auto code = options.parse(arguments)) return *code;
   Reader reader(options);
   reader.number("size", given.size);
@@ -362,12 +369,13 @@ int run_relay(const cli::Arguments& arguments) {
 }
 
 int run_turns(const cli::Arguments& arguments) {
-  Options options("bench turns", "[OPTION...]", "What many topics and consumers cost an owner of jobs.");
+  Options options("bench turns", "[OPTION...]", "Measure how many topics and consumers slow down an owner node.");
   TurnsOptions given;
-  add_number(options, "topics", given.topics, "each with a job that waits for tomorrow");
-  add_number(options, "patterns", given.patterns, "that share the topics out");
-  add_number(options, "consumers", given.consumers, "that share the patterns out");
+  add_number(options, "topics", given.topics, "Topics, each with a job that is due tomorrow.");
+  add_number(options, "patterns", given.patterns, "Patterns among which the topics are divided.");
+  add_number(options, "consumers", given.consumers, "Consumers among which the patterns are divided.");
   add_directory(options);
+  options.example("headrace bench turns --topics 1000");
   if (const auto code = options.parse(arguments)) return *code;
   Reader reader(options);
   reader.number("topics", given.topics);
@@ -379,9 +387,10 @@ int run_turns(const cli::Arguments& arguments) {
 
 int run_idle(const cli::Arguments& arguments) {
   Options options("bench idle", "[OPTION...]",
-                  "What a node with a store, one peer and nothing to do takes of the machine.");
-  add_seconds(options, "seconds", "60", "to look at it");
+                  "Measure the memory and CPU use of an idle node with a store and one peer.");
+  add_seconds(options, "seconds", "60", "Length of the measurement.");
   add_directory(options);
+  options.example("headrace bench idle --seconds 10s");
   if (const auto code = options.parse(arguments)) return *code;
   IdleOptions given;
   Reader reader(options);
@@ -397,14 +406,15 @@ constexpr std::string_view kHowToReadRestart =
 
 int run_mesh(const cli::Arguments& arguments) {
   Options options("bench mesh", "[OPTION...]",
-                  "How soon nodes know each other and what one of them registers, and what each\n"
-                  "takes while nothing happens.");
-  add_number(options, "nodes", 10, "each a process, joined through the first");
-  add_seconds(options, "seconds", "10", "to look at them when they do");
-  options.add()("beacon", "let them also say by beacon where they are");
-  options.add()("restart", "before, kill the first and start it again, while jobs run");
-  add_seconds(options, "away", "3", "from its end to its new start");
+                  "Measure how soon many nodes learn of each other and of a new registration, and "
+                  "how much memory and CPU each idle node uses.");
+  add_number(options, "nodes", 10, "Nodes, each a process that joins through the first node.");
+  add_seconds(options, "seconds", "10", "How long to measure the idle nodes.");
+  options.add()("beacon", "Let the nodes send discovery beacons too.");
+  options.add()("restart", "First kill and restart the first node while jobs run.");
+  add_seconds(options, "away", "3", "With --restart: how long the first node is down.");
   add_directory(options);
+  options.example("headrace bench mesh --nodes 20");
   if (const auto code = options.parse(arguments)) return *code;
   MeshOptions given;
   Reader reader(options);
@@ -424,6 +434,7 @@ int run_joining(const cli::Arguments& arguments) {
   JoiningOptions given;
   add_number(options, "count", given.count, "Number of joins, each with two new nodes.");
   add_secure(options);
+  options.example("headrace bench join --secure");
   if (const auto code = options.parse(arguments)) return *code;
   Reader reader(options);
   reader.number("count", given.count);
@@ -433,11 +444,13 @@ int run_joining(const cli::Arguments& arguments) {
 
 int run_travel(const cli::Arguments& arguments) {
   Options options("bench travel", "[OPTION...]",
-                  "Jobs that change their owner: a queue of the cluster, its move, a node that retires.");
+                  "Measure how fast jobs move between owner nodes: to the home of a cluster queue, "
+                  "when that queue moves, and when a node retires.");
   TravelOptions given;
-  add_number(options, "size", 100, "bytes of a payload");
-  add_number(options, "count", static_cast<Number>(given.count), "jobs of a phase");
+  add_number(options, "size", 100, "Bytes in each payload.");
+  add_number(options, "count", static_cast<Number>(given.count), "Jobs in each phase.");
   add_directory(options);
+  options.example("headrace bench travel --count 10000");
   if (const auto code = options.parse(arguments)) return *code;
   Reader reader(options);
   reader.number("size", given.size);
@@ -448,11 +461,13 @@ int run_travel(const cli::Arguments& arguments) {
 
 int run_schedules(const cli::Arguments& arguments) {
   Options options("bench schedules", "[OPTION...]",
-                  "Many schedules at two nodes: their memory, all due at once, and how late one fires.");
+                  "Measure many schedules on two nodes: their memory use, the time to fire all at "
+                  "once, and how late a schedule fires.");
   SchedulesOptions given;
-  add_number(options, "count", static_cast<Number>(given.count), "schedules");
-  add_number(options, "firings", static_cast<Number>(given.firings), "of one more, 20 ms apart");
+  add_number(options, "count", static_cast<Number>(given.count), "Number of schedules.");
+  add_number(options, "firings", static_cast<Number>(given.firings), "Firings to time, 20 ms apart.");
   add_directory(options);
+  options.example("headrace bench schedules --count 1000");
   if (const auto code = options.parse(arguments)) return *code;
   Reader reader(options);
   reader.number("count", given.count);
@@ -467,13 +482,15 @@ constexpr std::string_view kHowToReadSecure =
 
 int run_compare(const cli::Arguments& arguments) {
   Options options("bench compare", "WHAT [OPTION...]",
-                  "Measures events, fanout, latency, jobs or outbox, and what the parts could do, in turn.");
+                  "Measure Headrace in turn with libzmq, LevelDB or the disk alone. WHAT is events, "
+                  "fanout, latency, jobs or outbox.");
   options.positional("what");
-  add_number(options, "rounds", 5, "of both; the figures are medians");
-  add_number(options, "size", 100, "bytes of a payload");
-  add_number(options, "count", 0, "events, round trips or jobs of a round; 0: as each bench does");
+  add_number(options, "rounds", 5, "Rounds of both measurements. The results are medians.");
+  add_number(options, "size", 100, "Bytes in each payload.");
+  add_number(options, "count", 0, "Events, round trips or jobs in each round. 0 lets the benchmark choose.");
   add_directory(options);
   add_secure(options, "Compare secure links with plain links, and with libzmq using CURVE.");
+  options.example("headrace bench compare jobs --rounds 3");
   if (const auto code = options.parse(arguments)) return *code;
   CompareOptions given;
   Reader reader(options);
@@ -489,21 +506,21 @@ int run_compare(const cli::Arguments& arguments) {
 
 const std::vector<cli::Command>& benches() {
   static const std::vector<cli::Command> kBenches{
-      {"limits", "what libzmq, LevelDB and the disk could do", run_limits},
-      {"events", "events a second", run_events},
-      {"latency", "an event there and back", run_latency},
-      {"jobs", "durable jobs a second, and the time to their start", run_jobs},
-      {"tasks", "Python tasks a second: enqueued, and run by a worker", run_tasks},
-      {"backlog", "what many waiting jobs cost", run_backlog},
-      {"travel", "jobs that change their owner", run_travel},
-      {"schedules", "what many schedules cost, and how late they fire", run_schedules},
-      {"turns", "what many topics and consumers of jobs cost", run_turns},
-      {"outbox", "durable events a second: published, stored, handled", run_outbox},
-      {"relay", "rows a second out of SQLite and PostgreSQL, and their time", run_relay},
-      {"idle", "memory and CPU of a node with nothing to do", run_idle},
-      {"mesh", "what it costs that many nodes know each other", run_mesh},
+      {"limits", "libzmq, LevelDB and the disk alone", run_limits},
+      {"events", "events per second", run_events},
+      {"latency", "the round-trip time of an event", run_latency},
+      {"jobs", "jobs per second, and how soon a job starts", run_jobs},
+      {"tasks", "Python tasks per second", run_tasks},
+      {"backlog", "the cost of many waiting jobs", run_backlog},
+      {"travel", "jobs that move between owner nodes", run_travel},
+      {"schedules", "the cost of many schedules, and how late they fire", run_schedules},
+      {"turns", "the cost of many job topics and consumers", run_turns},
+      {"outbox", "durable events per second", run_outbox},
+      {"relay", "rows per second from SQLite and PostgreSQL", run_relay},
+      {"idle", "the memory and CPU use of an idle node", run_idle},
+      {"mesh", "the cost of a cluster with many nodes", run_mesh},
       {"join", "how long a node needs to join a cluster", run_joining},
-      {"compare", "Headrace beside what the parts could do", run_compare}};
+      {"compare", "Headrace beside libzmq, LevelDB and the disk alone", run_compare}};
   return kBenches;
 }
 
@@ -513,18 +530,10 @@ int run_bench(const cli::Arguments& arguments) {
   // Roles meet by address; nobody else's nodes take part in a measurement.
   ::setenv("HEADRACE_BEACON", "off", 1);
   hide_user_credentials();
-  const auto is_known = [&](const cli::Command& bench) { return bench.name == arguments.front(); };
-  const bool known = arguments.empty() || arguments.front().starts_with('-') ||
-                     std::any_of(benches().begin(), benches().end(), is_known);
-  if (!known) {
-    std::string names;
-    for (const auto& bench : benches())
-      names += (names.empty() ? "" : ", ") + std::string(bench.name);
-    return cli::usage_error("bench",
-                            "unknown bench " + shown(arguments.front()) + "; there are " + names);
-  }
-  return cli::dispatch("bench", "Measures Headrace on this machine, and what the machine could do.",
-                       benches(), arguments);
+  return cli::dispatch("bench",
+                       "Measure Headrace on this machine. Each benchmark starts its own nodes, and "
+                       "does not touch a running cluster.",
+                       benches(), arguments, {"headrace bench jobs"});
 }
 
 }  // namespace headrace::bench

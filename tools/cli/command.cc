@@ -50,23 +50,6 @@ HelpPage list_of_commands(std::string_view path, std::string_view summary,
   return page;
 }
 
-// Counts the arguments at the front that are options which the commands share, with their values.
-std::size_t leading_options(const Arguments& arguments) {
-  std::size_t count = 0;
-  while (count < arguments.size()) {
-    const auto& word = arguments[count];
-    if (word == "--node" || word == "--credential") {
-      count += 2;
-    } else if (word == "--json" || word == "--wide" || word == "--insecure" || word == "--migrate" ||
-               word.starts_with("--node=") || word.starts_with("--credential=")) {
-      count += 1;
-    } else {
-      break;
-    }
-  }
-  return std::min(count, arguments.size());
-}
-
 const Command* find_command(const std::vector<Command>& commands, std::string_view name) {
   for (const auto& command : commands) {
     if (command.name == name || std::ranges::count(command.aliases, name) > 0) return &command;
@@ -120,6 +103,22 @@ void print_warning(std::string_view message) {
 void print_hint(std::string_view message) { std::cerr << "headrace: hint: " << message << '\n'; }
 
 void print_version() { std::cout << "headrace " HEADRACE_VERSION "\n"; }
+
+std::size_t leading_options(const Arguments& arguments) {
+  std::size_t count = 0;
+  while (count < arguments.size()) {
+    const auto& word = arguments[count];
+    if (word == "--node" || word == "--credential") {
+      count += 2;
+    } else if (word == "--json" || word == "--wide" || word == "--insecure" || word == "--migrate" ||
+               word.starts_with("--node=") || word.starts_with("--credential=")) {
+      count += 1;
+    } else {
+      break;
+    }
+  }
+  return std::min(count, arguments.size());
+}
 
 int dispatch(std::string_view path, std::string_view summary, const std::vector<Command>& commands,
              const Arguments& arguments, const std::vector<std::string>& examples) {

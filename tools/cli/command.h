@@ -39,6 +39,9 @@ void print_errors_as_json(bool json);
 void print_warning(std::string_view message);
 void print_hint(std::string_view message);
 
+// Counts the shared options and their values, such as --node X, that stand before a command's name.
+std::size_t leading_options(const Arguments& arguments);
+
 // Runs the command that the first argument names. `path`: the words before, empty or "job".
 // Unless a command has that name, `ls` means `list`, `rm` and `delete` mean `remove`, and `get` and
 // `info` mean `show`. Options such as --json and --node may stand before the command's name.

@@ -13,7 +13,7 @@ struct EventArguments {
   Headers headers;
 };
 
-// --param, --header and --payload, beside the positional `topic`.
+// Declares TOPIC, the words after it, and the options for parameters, headers and the payload.
 void declare_event(Options& options);
 // All but the payload. kInvalid names what is wrong, the topic included.
 Result<EventArguments> read_event(const Options& options);

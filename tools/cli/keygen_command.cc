@@ -43,16 +43,14 @@ int keygen_to_file(const Options& options, const trust::Certificate& certificate
 
 int run_keygen(const Arguments& arguments) {
   Options options("keygen", "NAME [OPTION...]",
-                  "Issue a credential named NAME, and write it to the file NAME.cred. Several\n"
-                  "machines or containers may share one credential. The first use also creates\n"
-                  "the cluster's authority (its signing key) and this machine's credential.\n\n"
-                  "Example:\n"
-                  "  headrace keygen hall --role client --topic sensor");
+                  "Issue a credential named NAME, and write it to the file NAME.cred. Several "
+                  "machines or containers may share one credential. The first use also creates "
+                  "the cluster's authority (its signing key) and this machine's credential.");
   options.positional("name");
   declare_rights(options);
   options.add()("output", text_value("FILE"),
-                "Write to FILE, which must not exist yet.\n"
-                "With -, write to standard output.");
+                "Write to FILE, which must not exist yet. - is standard output.");
+  options.example("headrace keygen hall --role client --topic sensor");
   if (const auto code = options.parse(arguments)) return *code;
   const auto certificate = requested_certificate(options, options.text("name"));
   if (!certificate) return options.wrong(certificate.error().message);

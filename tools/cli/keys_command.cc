@@ -3,6 +3,7 @@
 #include <iostream>
 #include <optional>
 
+#include "core/base/words.h"
 #include "nodes/trust/credential_files.h"
 #include "nodes/trust/revocation_file.h"
 #include "tools/cli/authority_folder.h"
@@ -66,29 +67,28 @@ std::string keys_as_json(const std::vector<ListedKey>& keys) {
   return line(rows) + '\n';
 }
 
-std::string keys_as_table(const std::vector<ListedKey>& keys) {
+std::string keys_as_table(const std::vector<ListedKey>& keys, bool wide) {
   if (keys.empty()) return "This machine has no credential. To get one, run \"headrace pair\".\n";
-  std::vector<std::vector<std::string>> rows{{"NAME", "ROLE", "TOPICS", "ISSUED", "STATE"}};
+  Table rows({{"NAME"}, {"ROLE"}, {"TOPICS", Fit::kShrink}, {"ISSUED", Fit::kDrop}, {"STATE"}});
   for (const auto& key : keys) {
     const auto& certificate = key.certificate;
-    rows.push_back(
-        {certificate.name, std::string(trust::role_name(certificate.role)),
-         certificate.topics.empty() ? "all" : topic_list(certificate),
-         key.issued ? format_rfc3339(*key.issued) : "-",
-         std::string(key.revoked ? "revoked" : "valid") + (key.own ? " (this machine)" : "")});
+    rows.add({certificate.name, std::string(trust::role_name(certificate.role)),
+              certificate.topics.empty() ? "all" : topic_list(certificate),
+              key.issued ? format_time(*key.issued) : "-",
+              std::string(key.revoked ? "revoked" : "valid") + (key.own ? " (this machine)" : "")});
   }
-  return table(rows);
+  return rows.text(wide);
 }
 
 }  // namespace
 
 int run_keys(const Arguments& arguments) {
   Options options("keys", "[OPTION...]",
-                  "List the credentials that this machine's authority has issued, and show which\n"
-                  "are revoked. On a machine without the authority, show only the machine's own\n"
-                  "credential. The command prints no secret and contacts no node.\n\n"
-                  "Example:\n"
-                  "  headrace keys --json");
+                  "List the credentials that this machine's authority has issued, and show which "
+                  "are revoked. On a machine without the authority, show only the machine's own "
+                  "credential. The command prints no secret and contacts no node.");
+  options.prints_table();
+  options.example("headrace keys --json");
   if (const auto code = options.parse(arguments)) return *code;
   std::vector<ListedKey> keys;
   if (const auto folder = AuthorityFolder::open()) {
@@ -101,7 +101,7 @@ int run_keys(const Arguments& arguments) {
     if (!has_issued) return failure(added.error());
     std::cerr << "warning: " << added.error().message << '\n';
   }
-  std::cout << (options.json() ? keys_as_json(keys) : keys_as_table(keys));
+  std::cout << (options.json() ? keys_as_json(keys) : keys_as_table(keys, options.wide()));
   if (!has_issued && !keys.empty() && !options.json())
     std::cout << "The machine with the authority has the full list and the current state.\n";
   return kDone;

@@ -3,34 +3,68 @@
 
 #include "tools/bench/bench_command.h"
 #include "tools/cli/commands.h"
+#include "tools/cli/describing_commands.h"
 #include "transport/standard_streams.h"
+
+namespace headrace::cli {
+namespace {
+
+// `ls` and `rm` act on jobs. A plural such as `queues` lists them, unless a subcommand follows.
+Arguments without_shortcut(Arguments words) {
+  const auto at = words.begin() + static_cast<std::ptrdiff_t>(leading_options(words));
+  if (at == words.end()) return words;
+  const auto next = std::next(at);
+  if (*at == "ls" || *at == "rm") {
+    words.insert(at, "job");
+  } else if (*at == "jobs" || *at == "queues" || *at == "schedules") {
+    const bool alone = next == words.end() || (next->starts_with('-') && *next != "--help");
+    if (alone) words.insert(next, "list");
+  }
+  return words;
+}
+
+int run_program(const Arguments& arguments) {
+  const auto completion = [](const Arguments& rest) { return run_completion(rest, run_program); };
+  const auto manual = [](const Arguments& rest) { return run_manual(rest, run_program); };
+  return dispatch(
+      "", "Publish events and run durable jobs on a LAN, with no broker.",
+      {{"node", "run a daemon, which stores jobs and acts on events", run_node, {"daemon"}, "Cluster"},
+       {"members", "list the nodes of the cluster", run_members},
+       {"metrics", "print the counters and gauges of a node", run_metrics},
+       {"settings", "read and change the settings that all nodes share", run_settings},
+       {"store", "back up, restore, check or repair a data directory", run_store},
+
+       {"job", "add, run, find and retry jobs", run_job, {"jobs"}, "Jobs"},
+       {"queue", "configure and inspect job queues", run_queue, {"queues"}},
+       {"schedule", "add jobs or events at given times", run_schedule, {"schedules"}},
+       {"worker", "run the tasks of a Python application", run_worker},
+
+       {"pub", "publish an event", run_pub, {"publish"}, "Events"},
+       {"sub", "print events as they arrive", run_sub, {"subscribe"}},
+       {"request", "publish an event and wait for replies", run_request},
+       {"topics", "list the subscriptions of a node", run_topics},
+       {"register", "let a daemon act on events", run_register},
+       {"outbox", "inspect and manage undelivered durable events", run_outbox},
+
+       {"pair", "add a machine to a secure cluster with a one-time code", run_pair, {}, "Security"},
+       {"keygen", "issue a credential as a file", run_keygen},
+       {"keys", "list the issued credentials", run_keys},
+       {"revoke", "revoke a credential permanently", run_revoke},
+
+       {"bench", "measure Headrace on this machine", bench::run_bench, {}, "Tools"},
+       {"completion", "print a completion script for bash or zsh", completion},
+       {"manual", "write the man pages into a folder", manual}},
+      without_shortcut(arguments),
+      {"headrace node", "headrace job add greet name=Ada", "headrace job run greet -- cat"});
+}
+
+}  // namespace
+}  // namespace headrace::cli
 
 int main(int argc, char** argv) {
   using namespace headrace::cli;
   headrace::transport::fill_standard_streams();
-  const int code = dispatch(
-      "", "Events and durable jobs between programs on a LAN, with no broker to run.",
-      {{"node", "run a node until interrupted", run_node},
-       {"worker", "run the tasks of a Python application", run_worker},
-       {"pub", "publish an event", run_pub},
-       {"sub", "print events as they come", run_sub},
-       {"request", "publish an event and wait for answers", run_request},
-       {"members", "list the nodes of the cluster", run_members},
-       {"metrics", "print the counters and gauges of a node", run_metrics},
-       {"topics", "list what a node holds registered", run_topics},
-       {"job", "add durable jobs, run them, and look after them", run_job},
-       {"queue", "say how jobs run, and see how they stand", run_queue},
-       {"schedule", "make jobs and events at times by the clock", run_schedule},
-       {"outbox", "see and steer the durable events that a node keeps", run_outbox},
-       {"register", "let a daemon act on events", run_register},
-       {"settings", "read and change what all nodes share", run_settings},
-       {"store", "back up, check or repair what a node keeps", run_store},
-       {"pair", "add a machine to a secure cluster with a one-time code", run_pair},
-       {"keygen", "issue a credential as a file", run_keygen},
-       {"keys", "list the issued credentials", run_keys},
-       {"revoke", "revoke a credential permanently", run_revoke},
-       {"bench", "measure this machine", headrace::bench::run_bench}},
-      {argv + 1, argv + argc});
+  const int code = run_program({argv + 1, argv + argc});
   if (std::cout.flush() || code != kDone) return code;
   return failure({headrace::Code::kInternal, "cannot write the output"});
 }

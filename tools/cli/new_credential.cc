@@ -23,14 +23,13 @@ bool fits_machine_name(char c) { return is_letter_or_digit(c) || c == '-' || c =
 }  // namespace
 
 void declare_rights(Options& options) {
-  options.add()("role", text_value("ROLE"),
-                "What the credential allows. Default: node.\n"
-                "node: everything, including running a node.\n"
-                "client: publish, subscribe and add jobs.\n"
-                "viewer: only read.");
-  options.add()("topic", texts_value("TOPIC"),
-                "Limit a client to TOPIC and the topics below it.\n"
-                "Repeat the option for more topics.");
+  auto add = options.group("Rights");
+  add("role", text_value("ROLE"),
+      "What the credential allows. The role node allows everything, including running a node. The "
+      "role client may publish, subscribe and add jobs. The role viewer may only read. Default: "
+      "node.");
+  add("topic", texts_value("TOPIC"),
+      "Limit a client to TOPIC and the topics below it. May be repeated.");
 }
 
 Result<trust::Certificate> requested_certificate(const Options& options, std::string name) {

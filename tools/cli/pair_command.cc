@@ -3,6 +3,7 @@
 #include <iostream>
 
 #include "core/base/utf8.h"
+#include "core/base/words.h"
 #include "nodes/trust/credential_files.h"
 #include "tools/cli/authority_folder.h"
 #include "tools/cli/commands.h"
@@ -78,12 +79,14 @@ Result<PairingMessage> grant_certificate(const Options& options, const PairingMe
 }
 
 Result<PairingOffer> pairing_offer(const Options& options, std::uint64_t port) {
-  const auto seconds = options.number("timeout", 1, kCodeLifetime.count());
-  if (!seconds) return fail(seconds.error());
+  const auto timeout = options.duration("timeout");
+  if (!timeout) return fail(timeout.error());
+  if (*timeout < std::chrono::seconds{1} || *timeout > kCodeLifetime)
+    return fail(Code::kInvalid, "option --timeout: give a duration between 1s and 10m");
   const auto at = pairing_endpoint(options.has("address") ? options.text("address") : "*", port);
   if (!at || !(at->is_numeric() || at->is_wildcard()))
     return fail(Code::kInvalid, "option --address: give an IP address of this machine");
-  return PairingOffer{*at, std::chrono::seconds(*seconds)};
+  return PairingOffer{*at, std::chrono::floor<std::chrono::seconds>(*timeout)};
 }
 
 Result<void> prepare_authority(const std::string& name) {
@@ -194,26 +197,27 @@ int join_cluster(const Options& options, const std::vector<std::string>& words,
 }  // namespace
 
 int run_pair(const Arguments& arguments) {
-  Options options("pair", "[HOST[:PORT] CODE] [OPTION...]",
-                  "Add a machine to a secure cluster. Without HOST and CODE, show a code and wait\n"
-                  "for the new machine. The first use also creates the cluster's authority (its\n"
-                  "signing key) and this machine's credential. With HOST and CODE, get a\n"
-                  "credential from HOST. A code works once, for 10 minutes.\n\n"
-                  "Example:\n"
-                  "  first machine:  headrace pair\n"
-                  "  new machine:    headrace pair 10.0.0.5 K7QM-2XHD-9RTB-4WPA");
+  Options options(
+      "pair", "[HOST[:PORT] CODE] [OPTION...]",
+      "Add a machine to a secure cluster. First run the command without arguments on "
+      "a machine of the cluster. It shows a code and waits. Then run the command on "
+      "the new machine, with the first machine as HOST and with that CODE. A code works "
+      "once, for 10 minutes.\n\n"
+      "The first use also creates the cluster's authority (its signing key) and this "
+      "machine's credential.");
   options.rest("word");
-  options.add()("name", text_value("NAME"),
-                "Name of the new credential. The machine that shows\n"
-                "the code has the last word.\n"
-                "Default: the host name of the new machine.");
+  auto add = options.add();
+  add("name", text_value("NAME"),
+      "Name of the new credential. If both machines give a name, the machine that shows the code "
+      "decides. Default: the host name of the new machine.");
+  add("port", number_value(kPairingPort), "TCP port for pairing. 0 takes a free port.");
+  add("address", text_value("IP"),
+      "Listen only on this address of this machine. Default: all addresses.");
+  add("timeout", text_value("DURATION")->default_value(format_duration(kCodeLifetime)),
+      "Let the code expire after this time, at most 10m.");
   declare_rights(options);
-  options.add()("port", number_value(kPairingPort), "TCP port for pairing. 0 takes a free port.");
-  options.add()("address", text_value("IP"),
-                "Listen only on this address of this machine.\n"
-                "Default: all addresses.");
-  options.add()("timeout", number_value(kCodeLifetime.count()),
-                "Let the code expire after N seconds, at most 600.");
+  options.example("headrace pair");
+  options.example("headrace pair 10.0.0.5 K7QM-2XHD-9RTB-4WPA");
   if (const auto code = options.parse(arguments)) return *code;
   const auto port = options.number("port", 0, UINT16_MAX);
   if (!port) return options.wrong(port.error().message);

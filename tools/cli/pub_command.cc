@@ -48,15 +48,24 @@ int pub_durable(const Options& options, DurableEvent event) {
 }  // namespace
 
 int run_pub(const Arguments& arguments) {
-  Options options("pub", "TOPIC [OPTION...]",
-                  "Publishes an event to all who registered for its topic.");
-  options.positional("topic");
+  Options options("pub", "TOPIC [PAYLOAD] [KEY=TEXT...] [OPTION...]",
+                  "Publish an event to the subscribers of TOPIC. After TOPIC, each KEY=TEXT or "
+                  "KEY:=JSON is a parameter, and one other word is the payload. Without --durable, "
+                  "subscribers that are offline miss the event.");
   declare_event(options);
-  options.add()("retain", "the node keeps it for who subscribes with --latest; an empty one ends that");
-  options.add()("durable", "the node stores it for durable registrations, there or not");
-  options.add()("require", number_value(0), "... and refuses it if there are fewer");
-  options.add()("id", text_value("ID"), "... once, however often it comes with these 32 hex digits");
+  auto add = options.group("Delivery");
+  add("retain",
+      "Keep the event as the topic's last value, for `headrace sub --latest`. An empty event "
+      "deletes the last value.");
+  add("durable", "Store the event on disk until each durable registration has received it.");
+  add("require", number_value(0),
+      "With --durable: fail if fewer than N durable registrations want the event.");
+  add("id", text_value("ID"),
+      "With --durable: the event's ID, as 32 hex digits. Repeating the command with the same ID "
+      "stores the event only once.");
   options.reaches_node();
+  options.example("headrace pub sensor.hall room=hall celsius:=21.5");
+  options.example("headrace pub chat 'Hello, world'");
   if (const auto code = options.parse(arguments)) return *code;
 
   auto event = read_event(options);

@@ -1,6 +1,7 @@
 // `headrace request`: publishes an event and prints what is answered.
 #include <iostream>
 
+#include "core/rows/hosts.h"
 #include "tools/cli/commands.h"
 #include "tools/cli/event_options.h"
 #include "tools/cli/json.h"
@@ -10,12 +11,20 @@
 namespace headrace::cli {
 namespace {
 
-void print(const Reply& reply, bool json) {
+// Falls back to the ID for a node that has no name or is no longer a member.
+std::string replier_name(const Reply& reply, const std::vector<Member>& members) {
+  for (const auto& member : members) {
+    if (member.id == reply.node && !member.name.empty()) return cell(display_name(member));
+  }
+  return reply.node.hex();
+}
+
+void print(const Reply& reply, const std::vector<Member>& members, bool json) {
   if (json) {
     std::cout << line(to_json(reply)) << '\n';
     return;
   }
-  std::cout << reply.node.hex();
+  std::cout << replier_name(reply, members);
   if (!reply.error.empty()) std::cout << " failed: " << cell(reply.error);
   if (!reply.params.empty()) std::cout << ' ' << line(to_json(reply.params));
   if (!reply.payload.empty()) std::cout << ' ' << cell(reply.payload);
@@ -34,20 +43,23 @@ Result<std::vector<Reply>> ask(Client& client, const Options& options, const Par
 }  // namespace
 
 int run_request(const Arguments& arguments) {
-  Options options("request", "TOPIC [OPTION...]",
-                  "Publishes an event and prints the first answer to it, or all, one a line.");
-  options.positional("topic");
+  Options options("request", "TOPIC [PAYLOAD] [KEY=TEXT...] [OPTION...]",
+                  "Publish an event and print the first reply, after the name of the node that "
+                  "replied. After TOPIC, each KEY=TEXT or KEY:=JSON is a parameter, and one other "
+                  "word is the payload. The exit code is 3 if no reply arrives in time.\n\n"
+                  "With --json, a payload that is not UTF-8 is under the key payload_base64.");
   declare_event(options);
-  options.add()("timeout", po::value<std::string>()->default_value("5")->value_name("SECONDS"),
-                "how long to wait for answers")(
-      "all", "wait for everybody who is registered, not only for the first");
+  auto add = options.group("Replies");
+  add("timeout", text_value("DURATION")->default_value("5s"), "How long to wait for replies.");
+  add("all", "Wait for all subscribers, and print one line for each reply.");
   options.reaches_node();
+  options.example("headrace request price.lookup item=apple --timeout 2s");
   if (const auto code = options.parse(arguments)) return *code;
 
   auto event = read_event(options);
   if (!event) return options.wrong(event.error().message);
-  const auto timeout = parse_seconds(options.text("timeout"));
-  if (!timeout) return options.wrong("option --timeout: " + timeout.error().message);
+  const auto timeout = options.duration("timeout");
+  if (!timeout) return options.wrong(timeout.error().message);
   const auto payload = event_payload(options);
   if (!payload) return failure(payload.error());
 
@@ -60,7 +72,9 @@ int run_request(const Arguments& arguments) {
     return kNotInTime;
   }
   if (!replies) return ended(options, replies.error());
-  for (const auto& reply : *replies) print(reply, options.json());
+  std::vector<Member> members;
+  if (!options.json()) members = client->members().value_or(std::vector<Member>());
+  for (const auto& reply : *replies) print(reply, members, options.json());
   return replies->empty() ? kNotInTime : kDone;
 }
 

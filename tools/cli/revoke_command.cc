@@ -54,15 +54,14 @@ Result<void> send_revocations(const Options& options, const std::vector<Bytes>& 
 
 int run_revoke(const Arguments& arguments) {
   Options options("revoke", "NAME [OPTION...]",
-                  "Revoke the credential NAME permanently. Run this command on the machine with\n"
-                  "the authority. The command records the revocation there and sends it to one\n"
-                  "node, which passes it on to the cluster. It is safe to repeat the command.\n\n"
-                  "Example:\n"
-                  "  headrace revoke workers --node tcp://10.0.0.5:7420");
+                  "Revoke the credential NAME permanently. Run this command on the machine with "
+                  "the authority. The command records the revocation there and sends it to one "
+                  "node, which passes it on to the cluster. It is safe to repeat the command.");
+  options.example("headrace revoke workers --node 10.0.0.5:7420");
   options.positional("name");
   options.reaches_node();
   if (const auto code = options.parse(arguments)) return *code;
-  const auto node = options.text("node");
+  const auto node = complete_endpoint(options.text("node"));
   if (const auto endpoint = transport::Endpoint::parse(node); !endpoint)
     return options.wrong(endpoint.error().message);
   const auto recorded = record_revocation(options);
@@ -89,8 +88,7 @@ int run_revoke(const Arguments& arguments) {
   if (recorded->certificate.role == trust::Role::kNode) {
     std::cerr << "If a node with a data directory used this credential, its jobs now wait.\n"
                  "Retire that node with a new credential: headrace node --retire\n"
-                 "If the machine is lost, write off its store, with the ID from headrace members:\n"
-                 "  headrace settings set '$store.ID:=false'\n";
+                 "If the machine is lost, give up its jobs: headrace host forget NAME\n";
   }
   return kDone;
 }

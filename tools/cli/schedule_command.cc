@@ -16,29 +16,36 @@ namespace {
 // What a command does with the schedule of a name. The exit code.
 using WithSchedule = int (*)(const Options&, Schedules&, const std::string& name);
 
-Command schedule_command(const char* word, const char* summary, const char* help,
-                         WithSchedule use) {
-  return {word, summary, [=](const Arguments& arguments) {
+Command schedule_command(const char* word, const char* summary, const char* help, WithSchedule use,
+                         std::vector<std::string> aliases = {}) {
+  return {word, summary,
+          [=](const Arguments& arguments) {
             Options options(std::string("schedule ") + word, "NAME [OPTION...]", help);
             options.positional("name");
             options.reaches_node();
+            options.example(std::string("headrace schedule ") + word + " nightly");
             if (const auto code = options.parse(arguments)) return *code;
             auto client = reach(options);
             if (!client) return ended(options, client.error());
             auto schedules = client->schedules();
             return use(options, schedules, options.text("name"));
-          }};
+          },
+          std::move(aliases)};
 }
 
 int run_schedule_list(const Arguments& arguments) {
-  Options options("schedule list", "[OPTION...]",
-                  "Lists the schedules, with their next and last times in their own zones.");
+  Options options(
+      "schedule list", "[OPTION...]",
+      "List the schedules of the cluster. NEXT and LAST are in each schedule's time zone. "
+      "OUTCOME is the state of the last job that the schedule added.");
+  options.prints_table();
+  options.example("headrace schedule list --wide");
   options.reaches_node();
   if (const auto code = options.parse(arguments)) return *code;
   const auto all = reach(options).and_then([](Client client) { return client.schedules().list(); });
   if (!all) return ended(options, all.error());
   if (!options.json()) {
-    std::cout << schedules_text(*all);
+    std::cout << schedules_text(*all, options.wide());
     return kDone;
   }
   auto rows = Json::array();
@@ -48,15 +55,15 @@ int run_schedule_list(const Arguments& arguments) {
 }
 
 int show_schedule(const Options& options, Schedules& schedules, const std::string& name) {
-  return tell_schedule(options, schedules.show(name));
+  return tell_schedule(options, schedules.show(name), schedule_text);
 }
 
 int suspend_schedule(const Options& options, Schedules& schedules, const std::string& name) {
-  return tell_schedule(options, schedules.suspend(name));
+  return tell_schedule(options, schedules.suspend(name), schedule_line);
 }
 
 int resume_schedule(const Options& options, Schedules& schedules, const std::string& name) {
-  return tell_schedule(options, schedules.resume(name));
+  return tell_schedule(options, schedules.resume(name), schedule_line);
 }
 
 int fire_schedule(const Options& options, Schedules& schedules, const std::string& name) {
@@ -77,38 +84,40 @@ int remove_schedule(const Options& options, Schedules& schedules, const std::str
 
 }  // namespace
 
-int tell_schedule(const Options& options, const Result<ScheduleInfo>& info) {
+int tell_schedule(const Options& options, const Result<ScheduleInfo>& info,
+                  std::string (*as_text)(const ScheduleInfo&)) {
   if (!info) return ended(options, info.error());
-  std::cout << (options.json() ? line(cli::to_json(schedule_value(*info))) + '\n'
-                               : schedule_text(*info));
+  std::cout << (options.json() ? line(cli::to_json(schedule_value(*info))) + '\n' : as_text(*info));
   return kDone;
 }
 
 int run_schedule(const Arguments& arguments) {
   return dispatch(
-      "schedule", "Schedules: jobs and events at times by the clock.",
-      {{"list", "list them, and how they stand", run_schedule_list},
-       schedule_command("show", "show one, with its next twelve times",
-                        "Shows a schedule; `job list --tag schedule:NAME` shows its jobs.",
+      "schedule", "A schedule adds a job or publishes a durable event at given times, like cron.",
+      {{"list", "list the schedules with their next times", run_schedule_list},
+       schedule_command("show", "show a schedule with its next twelve times",
+                        "Show a schedule with its next twelve times. To see its jobs, run "
+                        "`headrace job list --tag schedule:NAME`.",
                         show_schedule),
-       {"set", "make one, or replace it",
-        [](const Arguments& rest) { return run_schedule_set("schedule set", rest); }},
-       {"add", "the same",
-        [](const Arguments& rest) { return run_schedule_set("schedule add", rest); }},
-       schedule_command("suspend", "let its times pass",
-                        "Fires no more until it is resumed; what passes is never caught up.",
-                        suspend_schedule),
-       schedule_command("resume", "let it fire again",
-                        "Ends `schedule suspend`, or brings back one whose removal is remembered.",
+       {"set", "create or replace a schedule", run_schedule_set, {"add"}},
+       schedule_command("suspend", "stop a schedule from firing",
+                        "Stop a schedule from firing until you resume it. The times that pass "
+                        "meanwhile are never caught up.",
+                        suspend_schedule, {"pause"}),
+       schedule_command("resume", "let a schedule fire again",
+                        "Let a suspended schedule fire again. This also restores a removed "
+                        "schedule, while the cluster still remembers the removal.",
                         resume_schedule),
-       schedule_command("run", "fire it now",
-                        "Fires now, by its overlap rule, and prints the id of the job or event.",
+       schedule_command("run", "fire a schedule now",
+                        "Fire a schedule now, and print the ID of its job or event. The schedule's "
+                        "overlap rule applies.",
                         fire_schedule),
-       schedule_command("remove", "remove one; its jobs stay",
-                        "Removes a schedule; a program or file that declares the same again does "
-                        "not bring it back.",
-                        remove_schedule)},
-      arguments);
+       schedule_command(
+           "remove", "remove a schedule, and keep its jobs",
+           "Remove a schedule. The jobs that it has added remain. A program or a "
+           "daemon's file that defines the same schedule again does not bring it back.",
+           remove_schedule)},
+      arguments, {"headrace schedule set nightly 'daily 03:00' --job report.make"});
 }
 
 }  // namespace headrace::cli

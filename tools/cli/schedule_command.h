@@ -6,10 +6,10 @@
 
 namespace headrace::cli {
 
-// `command`: the words by which it was called.
-int run_schedule_set(const char* command, const Arguments& arguments);
+int run_schedule_set(const Arguments& arguments);
 
-// Prints all of it, or the error. The exit code.
-int tell_schedule(const Options& options, const Result<ScheduleInfo>& info);
+// Prints the schedule as JSON or with `as_text`, or else the error. Returns the exit code.
+int tell_schedule(const Options& options, const Result<ScheduleInfo>& info,
+                  std::string (*as_text)(const ScheduleInfo&));
 
 }  // namespace headrace::cli

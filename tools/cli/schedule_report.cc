@@ -81,22 +81,36 @@ std::string made_text(ParamSet made) {
 
 }  // namespace
 
-std::string schedules_text(const std::vector<ScheduleInfo>& all) {
-  std::vector<std::vector<std::string>> rows{
-      {"SCHEDULE", "STATE", "WHEN", "NEXT", "LAST", "OUTCOME", "COUNTS"}};
+std::string schedule_line(const ScheduleInfo& info) {
+  auto text = "schedule " + printable(info.name) + " is " + state_text(info);
+  if (!info.next.empty() && info.state != ScheduleState::kSuspended) {
+    const auto next = info.next.front();
+    text += "; next: " + in_zone(next, info.spec.tz) + ' ' + weekday_in_zone(next, info.spec.tz);
+  }
+  return text + '\n';
+}
+
+std::string schedules_text(const std::vector<ScheduleInfo>& all, bool wide) {
+  Table rows({{"SCHEDULE", Fit::kShrink},
+              {"STATE"},
+              {"WHEN", Fit::kShrink},
+              {"NEXT"},
+              {"LAST", Fit::kDrop},
+              {"OUTCOME"},
+              {"COUNTS", Fit::kDrop}});
   std::string below;
   for (const auto& one : all) {
     const auto& tz = one.spec.tz;
-    rows.push_back({printable(one.name), state_text(one), when_text(one.spec),
-                    one.next.empty() ? "-" : in_zone(one.next.front(), tz),
-                    one.last ? in_zone(one.last->due, tz) : "-", last_outcome_text(one),
-                    counts_text(one.counts)});
+    rows.add({printable(one.name), state_text(one), when_text(one.spec),
+              one.next.empty() ? "-" : in_zone(one.next.front(), tz),
+              one.last ? in_zone(one.last->due, tz) : "-", last_outcome_text(one),
+              counts_text(one.counts)});
     if (one.orphan) {
       below += printable(one.name) + ": an orphan of " + declarer_text(one.declarer) + '\n';
     }
     if (!one.remark.empty()) below += printable(one.name + ": " + one.remark) + '\n';
   }
-  return table(rows) + (below.empty() ? "" : '\n' + below);
+  return rows.text(wide) + (below.empty() ? "" : '\n' + below);
 }
 
 std::string schedule_text(const ScheduleInfo& info) {

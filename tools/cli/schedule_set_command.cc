@@ -1,5 +1,7 @@
 // `headrace schedule set`: makes a schedule, or replaces the one of that name.
-#include <iostream>
+#include <cctype>
+#include <iterator>
+#include <sstream>
 
 #include "core/base/utf8.h"
 #include "headrace/limits/messages.h"
@@ -8,42 +10,79 @@
 #include "tools/cli/job_options.h"
 #include "tools/cli/reach.h"
 #include "tools/cli/schedule_command.h"
+#include "tools/cli/schedule_report.h"
 
 namespace headrace::cli {
 namespace {
 
 constexpr const char* kSetHelp =
-    "Makes a schedule for the whole cluster, or replaces the one of that name.\n"
-    "  headrace schedule set nightly '0 3 * * *' --tz Europe/Berlin --job report.make kind=full\n"
-    "Quote each WHEN. It is in UTC unless --tz is given: 'every 5m', 'hourly :15', 'daily 03:00',\n"
-    "'weekly mon 03:00', 'monthly 15 03:00', 'yearly 03-01 03:00', '@daily', "
-    "'at 2027-01-01 09:00', or\n"
-    "cron: '[second] minute hour day month weekday'. With both a day and a weekday, it fires on "
-    "either.";
+    "Create a schedule for the whole cluster, or replace the schedule with this name. Put each "
+    "WHEN "
+    "in quotes. Times are in UTC unless you give --tz. WHEN has one of these forms:\n\n"
+    "  'every 5m'            'hourly :15'          'daily 03:00'\n"
+    "  'weekly mon 03:00'    'monthly 15 03:00'    'yearly 03-01 03:00'\n"
+    "  '@daily'              'at 2027-01-01 09:00'\n"
+    "  '[SECOND] MINUTE HOUR DAY MONTH WEEKDAY'\n\n"
+    "The last form is a cron expression. With both a day and a weekday, it fires on either.";
 
 void declare_schedule(Options& options) {
   options.positional("name");
   options.rest("word");
-  auto add = options.add();
-  add("job", text_value("TOPIC"), "each time makes a job");
-  add("event", text_value("TOPIC"), "or a durable event");
-  add("param,p", texts_value("KEY=TEXT"),
-      "a parameter, also without -p; KEY:=JSON for other types");
-  add("payload", text_value("FILE"), "the payload; - is standard input");
-  add("tz", text_value("ZONE"), "as Europe/Berlin; local: this machine's");
-  add("catch-up", text_value("RULE"), "of times that were missed: none, one (default), all");
-  add("overlap", text_value("RULE"), "with the job before: skip (default), queue, allow, cancel");
-  add("jitter", text_value("DURATION"), "each time fires up to so much later");
-  add("first", text_value("TIME"), "none before, as 2027-01-01 09:00; intervals count from it");
-  add("last", text_value("TIME"), "none behind; a date counts to its end");
-  add("suspended", "until `schedule resume`");
-  add("no-failover", "no other node fires while its home is away");
+  auto made = options.group("What the schedule makes");
+  made("job", text_value("TOPIC"), "Add a job with this topic each time.");
+  made("event", text_value("TOPIC"), "Publish a durable event with this topic each time.");
+  declare_params(options, "What the schedule makes");
+  made("payload", text_value("FILE"), "Read the payload from FILE. - is standard input.");
+  auto times = options.group("When the schedule fires");
+  times("tz", text_value("ZONE"),
+        "A time zone such as Europe/Berlin, or local for this machine's zone. Default: UTC.");
+  options.alias("timezone", "tz");
+  times("catch-up", text_value("RULE"),
+        "How many missed times fire after an outage: none, one or all. Default: one.");
+  times("overlap", text_value("RULE"),
+        "What to do if the previous job has not finished: skip, queue, allow or cancel. Default: "
+        "skip.");
+  times("jitter", text_value("DURATION"), "Delay each firing by a random time up to DURATION.");
+  times("first", text_value("TIME"),
+        "Do not fire before TIME, for example '2027-01-01 09:00'. Intervals count from TIME.");
+  times("last", text_value("TIME"), "Do not fire after TIME. A date includes the whole day.");
+  times("suspended", "Do not fire until `headrace schedule resume`.");
+  times("no-failover", "Do not let another node fire while the schedule's home node is offline.");
+  auto event = options.group("With --event");
+  event("header,H", texts_value("KEY=TEXT"), "A header of the event. May be repeated.");
+  event("retain", "Keep the event as the topic's last value, for `headrace sub --latest`.");
+  event("require", number_value(0),
+        "Refuse the event if fewer than N durable registrations want it.");
   declare_job_flags(options, JobFlags::kOfSchedule);
-  add("header,H", texts_value("KEY=TEXT"),
-      "of the event, as for `pub --durable`; so are the next two");
-  add("retain", "keep it for who subscribes with --latest");
-  add("require", number_value(0), "refuse it if there are fewer durable registrations");
   options.reaches_node();
+  options.example(
+      "headrace schedule set nightly '0 3 * * *' --tz Europe/Berlin --job report.make kind=full");
+}
+
+// Takes "CRON_TZ=ZONE " off the front of a WHEN, as a crontab has it.
+Result<void> take_cron_zone(const Options& options, std::string& when, ScheduleSpec& spec) {
+  constexpr std::string_view kPrefix = "CRON_TZ=";
+  const auto space = when.find(' ');
+  if (!when.starts_with(kPrefix) || space == std::string::npos) return {};
+  const auto zone = when.substr(kPrefix.size(), space - kPrefix.size());
+  when.erase(0, space + 1);
+  const auto other = options.has("tz") ? options.text("tz") : spec.tz;
+  if (!other.empty() && other != zone) {
+    return fail(Code::kInvalid, "a schedule has one time zone, but " + shown(zone) + " and " +
+                                    shown(other) + " are given");
+  }
+  return daemon::set_schedule_key(spec, "tz", zone);
+}
+
+// Whether a word is a line of a crontab, which has a command after its five fields.
+bool has_crontab_command(const std::string& word) {
+  std::istringstream text(word);
+  const Arguments fields{std::istream_iterator<std::string>(text), {}};
+  if (fields.size() < 6) return false;
+  const auto first = static_cast<unsigned char>(fields[0].front());
+  if (first != '*' && std::isdigit(first) == 0) return false;
+  const bool is_path = fields[5].find_first_of("/.~") == 0;
+  return is_path || (fields.size() > 6 && fields[6].find_first_of("0123456789*") != 0);
 }
 
 Result<void> refuse_given(const Options& options, const std::vector<std::string>& names,
@@ -87,8 +126,16 @@ Result<void> read_made(const Options& options, const Arguments& parameters, Sche
 
 Result<ScheduleSpec> schedule_of(const Options& options) {
   ScheduleSpec spec;
-  auto parameters = options.all("param");
-  for (const auto& word : options.all("word")) {
+  auto parameters = param_arguments(options);
+  for (auto word : options.all("word")) {
+    if (const auto taken = take_cron_zone(options, word, spec); !taken) return fail(taken.error());
+    if (has_crontab_command(word)) {
+      return fail(Code::kInvalid,
+                  shown(word) +
+                      " ends with a command, but a schedule makes a job; give only the "
+                      "times and --job TOPIC, and run the command with `headrace job run TOPIC -- "
+                      "COMMAND`");
+    }
     (word.find('=') == std::string::npos ? spec.when : parameters).push_back(word);
   }
   if (spec.when.empty()) return fail(Code::kInvalid, "WHEN is missing");
@@ -110,9 +157,9 @@ Result<ScheduleSpec> schedule_of(const Options& options) {
 
 }  // namespace
 
-int run_schedule_set(const char* command, const Arguments& arguments) {
-  Options options(command, "NAME WHEN... --job TOPIC | --event TOPIC [KEY=TEXT...] [OPTION...]",
-                  kSetHelp);
+int run_schedule_set(const Arguments& arguments) {
+  Options options("schedule set",
+                  "NAME WHEN... (--job TOPIC | --event TOPIC) [KEY=TEXT...] [OPTION...]", kSetHelp);
   declare_schedule(options);
   if (const auto code = options.parse(arguments)) return *code;
   auto spec = schedule_of(options);
@@ -125,9 +172,8 @@ int run_schedule_set(const char* command, const Arguments& arguments) {
   auto client = reach(options);
   if (!client) return ended(options, client.error());
   const auto info = client->schedules().set(options.text("name"), std::move(*spec));
-  if (info && !info->remark.empty())
-    std::cerr << "headrace: warning: " << printable(info->remark) << '\n';
-  return tell_schedule(options, info);
+  if (info && !info->remark.empty()) print_warning(printable(info->remark));
+  return tell_schedule(options, info, schedule_line);
 }
 
 }  // namespace headrace::cli

@@ -25,10 +25,12 @@ std::string shown_value(const Value& value) {
 }
 
 int run_list(const Arguments& arguments) {
-  Options options("settings list", "[OPTION...]", "Lists the settings that all nodes share.");
+  Options options("settings list", "[OPTION...]", "List the settings that all nodes share.");
   options.add()("prefix", po::value<std::string>()->default_value("")->value_name("TEXT"),
-                "only those whose names begin so; Headrace's own begin with $");
+                "List only the names that begin with TEXT. Headrace's own settings begin with $.");
+  options.prints_table();
   options.reaches_node();
+  options.example("headrace settings list --prefix render.");
   if (const auto code = options.parse(arguments)) return *code;
   auto client = reach(options);
   if (!client) return ended(options, client.error());
@@ -40,16 +42,17 @@ int run_list(const Arguments& arguments) {
     std::cout << line(rows) << '\n';
     return kDone;
   }
-  std::vector<std::vector<std::string>> rows{{"NAME", "VERSION", "VALUE"}};
+  Table rows({{"NAME"}, {"VERSION", Fit::kDrop}, {"VALUE", Fit::kShrink}});
   for (const auto& setting : *settings) {
-    rows.push_back({setting.name, std::to_string(setting.version), shown_value(setting.value)});
+    rows.add({setting.name, std::to_string(setting.version), shown_value(setting.value)});
   }
-  std::cout << table(rows);
+  std::cout << rows.text(options.wide());
   return kDone;
 }
 
 int run_get(const Arguments& arguments) {
-  Options options("settings get", "NAME [OPTION...]", "Prints the value of a setting.");
+  Options options("settings get", "NAME [OPTION...]", "Print the value of a setting.");
+  options.example("headrace settings get render.samples");
   options.positional("name");
   options.reaches_node();
   if (const auto code = options.parse(arguments)) return *code;
@@ -65,12 +68,25 @@ int run_get(const Arguments& arguments) {
 
 int run_set(const Arguments& arguments) {
   Options options("settings set", "NAME=TEXT|NAME:=JSON [OPTION...]",
-                  "Sets a setting for all nodes: to a text, or with := to any other value.");
+                  "Change a setting on all nodes. NAME=TEXT stores a string, and so does NAME TEXT "
+                  "as two words. NAME:=JSON stores a number or any other JSON value. NAME@FILE and "
+                  "NAME:=@FILE read the value from a file.");
+  options.example("headrace settings set render.samples:=128");
+  options.example("headrace settings set render.engine cycles");
   options.positional("name=text");
+  options.rest("word");
   options.reaches_node();
   if (const auto code = options.parse(arguments)) return *code;
-  const auto given = parse_params({options.text("name=text")});
+  auto assignment = options.text("name=text");
+  if (const auto words = options.all("word"); !words.empty()) {
+    if (words.size() > 1 || assignment.find('=') != std::string::npos) {
+      return options.wrong("give one setting, and put a text with spaces in quotes");
+    }
+    assignment += "=" + words.front();
+  }
+  const auto given = parse_params({assignment});
   if (!given) return options.wrong(given.error().message);
+  if (given->size() != 1) return options.wrong("give one setting, as NAME=TEXT or NAME:=JSON");
   const auto& [name, value] = *given->begin();
   if (const auto good = check_setting_name(name); !good) return options.wrong(good.error().message);
   auto client = reach(options);
@@ -85,7 +101,8 @@ int run_set(const Arguments& arguments) {
 }
 
 int run_remove(const Arguments& arguments) {
-  Options options("settings remove", "NAME [OPTION...]", "Removes a setting for all nodes.");
+  Options options("settings remove", "NAME [OPTION...]", "Remove a setting from all nodes.");
+  options.example("headrace settings remove render.samples");
   options.positional("name");
   options.reaches_node();
   if (const auto code = options.parse(arguments)) return *code;
@@ -101,12 +118,12 @@ int run_remove(const Arguments& arguments) {
 }  // namespace
 
 int run_settings(const Arguments& arguments) {
-  return dispatch("settings", "Settings that all nodes share.",
-                  {{"list", "list them", run_list},
-                   {"get", "print one", run_get},
-                   {"set", "set one", run_set},
-                   {"remove", "remove one", run_remove}},
-                  arguments);
+  return dispatch("settings", "Read and change the settings that all nodes of the cluster share.",
+                  {{"list", "list the settings", run_list},
+                   {"get", "print the value of a setting", run_get, {"show"}},
+                   {"set", "create or change a setting", run_set},
+                   {"remove", "remove a setting", run_remove, {"unset"}}},
+                  arguments, {"headrace settings set render.samples:=128"});
 }
 
 }  // namespace headrace::cli

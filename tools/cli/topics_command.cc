@@ -24,25 +24,30 @@ std::string options_of(const RegistrationInfo& registration) {
   return text;
 }
 
-void print_table(const std::vector<RegistrationInfo>& registrations) {
-  std::vector<std::vector<std::string>> rows{
-      {"ID", "TOPIC", "OFFERED", "ACTED", "FAILED", "DROPPED", "LEFT", "OPTIONS"}};
+void print_table(const std::vector<RegistrationInfo>& registrations, bool wide) {
+  Table rows({{"ID"}, {"TOPIC", Fit::kShrink}, {"OFFERED"}, {"ACTED", Fit::kDrop}, {"FAILED"},
+              {"DROPPED"}, {"LEFT", Fit::kDrop}, {"OPTIONS", Fit::kShrink}});
   for (const auto& one : registrations) {
-    rows.push_back({std::to_string(one.id), cell(one.topic), std::to_string(one.offered),
+    rows.add({std::to_string(one.id), cell(one.topic), std::to_string(one.offered),
                     std::to_string(one.acted), std::to_string(one.failed),
                     std::to_string(one.dropped), one.left ? std::to_string(*one.left) : "-",
                     cell(options_of(one))});
   }
-  std::cout << table(rows);
+  std::cout << rows.text(wide);
 }
 
 }  // namespace
 
 int run_topics(const Arguments& arguments) {
   Options options("topics", "[OPTION...]",
-                  "Lists what a node holds registered: its program's topics and those of its clients,\n"
-                  "with the events offered to each, and those dropped because it was too slow.");
+                  "List the subscriptions and other registrations of one node and its clients.\n\n"
+                  "OFFERED counts the events that reached a registration. ACTED and FAILED count "
+                  "the results of its callback or action. DROPPED counts the events that were lost "
+                  "because the subscriber was too slow. LEFT is the number of events after which a "
+                  "registration with a count ends.");
+  options.prints_table();
   options.reaches_node();
+  options.example("headrace topics --node anvil:7420");
   if (const auto code = options.parse(arguments)) return *code;
   auto client = reach(options);
   if (!client) return ended(options, client.error());
@@ -53,7 +58,7 @@ int run_topics(const Arguments& arguments) {
     for (const auto& one : *registrations) rows.push_back(to_json(one));
     std::cout << line(rows) << '\n';
   } else {
-    print_table(*registrations);
+    print_table(*registrations, options.wide());
   }
   return kDone;
 }

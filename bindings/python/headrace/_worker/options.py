@@ -15,8 +15,9 @@ from .errors import UsageError
 
 _MOST_AT_ONCE = 1024  # The limit for the slots of a consumer.
 _SUMMARY = """\
-Run the tasks of a Python application until SIGINT or SIGTERM. MODULE:APP names a headrace.App,
-such as shop.tasks:app. With --data, the worker stores the jobs. Otherwise it joins a running node.
+Run the tasks of a Python application until SIGINT or SIGTERM. MODULE:APP names
+a headrace.App, such as shop.tasks:app. With --data, the worker stores the jobs.
+Otherwise it joins a running node.
 """
 
 
@@ -89,30 +90,34 @@ def _parser() -> _Parser:
         prog="headrace worker",
         usage="%(prog)s MODULE:APP [OPTION...]",
         description=_SUMMARY,
-        formatter_class=partial(argparse.RawDescriptionHelpFormatter, width=100),
+        formatter_class=partial(
+            argparse.RawDescriptionHelpFormatter, width=80, max_help_position=26
+        ),
+        epilog="Example:\n  headrace worker shop.tasks:app --processes 4",
         add_help=False,
         allow_abbrev=False,
     )
     parser.add_argument("app", nargs="?", help=argparse.SUPPRESS)
-    add_options(parser)
-    add = parser.add_argument
-    add("--help", action="help", help="Print this text.")
+    add = add_options(parser)
+    add("--help", action="help", help="Print this help.")
     add("-h", action="help", help=argparse.SUPPRESS)
     add("--version", action="version", version=f"headrace {__version__}", help="Print the version.")
     return parser
 
 
-def add_options(parser: argparse.ArgumentParser) -> None:
-    """Adds the options that `manage.py headrace_worker` has too."""
-    _add_job_options(parser)
-    _add_node_options(parser)
-    parser.add_argument(
-        "--json", action="store_true", help="When ready, print the node and its tasks as JSON."
-    )
+def add_options(parser: argparse.ArgumentParser) -> Callable[..., object]:
+    """Adds the options that `manage.py headrace_worker` has too.
+
+    Returns the function that adds to the last group, the general options.
+    """
+    _add_job_options(parser.add_argument_group("Running jobs").add_argument)
+    _add_node_options(parser.add_argument_group("Storage and network").add_argument)
+    add = parser.add_argument_group("General options").add_argument
+    add("--json", action="store_true", help="When ready, print the node and its tasks as JSON.")
+    return add
 
 
-def _add_job_options(parser: argparse.ArgumentParser) -> None:
-    add = parser.add_argument
+def _add_job_options(add: Callable[..., object]) -> None:
     add(
         "--processes",
         type=_count(_MOST_AT_ONCE),
@@ -166,8 +171,7 @@ def _add_job_options(parser: argparse.ArgumentParser) -> None:
     )
 
 
-def _add_node_options(parser: argparse.ArgumentParser) -> None:
-    add = parser.add_argument
+def _add_node_options(add: Callable[..., object]) -> None:
     flag = partial(add, action="store_true")
     repeated = partial(add, action="append", default=[])
     add(
