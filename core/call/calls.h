@@ -37,7 +37,8 @@ using Any =
                  ViewQueues, ListMembers, ListRegistrations, Publish, Subscribe, Unsubscribe,
                  ChangeSetting, ReadSettings, KeepRegistration, ListKept, RemoveKept, Transact,
                  Declare, ViewOutbox, ChangeOutbox, MoveQueue, HandOver, ChangeSchedule,
-                 ViewSchedules, FindIds, ReadMetrics, Revoke, Reload, PreviewReload>;
+                 ViewSchedules, FindIds, ReadMetrics, ReadQueueMetrics, Revoke, Reload,
+                 PreviewReload>;
 
 // A node of release 0.1 would leave it without an answer; and what its caller is told instead.
 bool needs_queues(const Any& call);

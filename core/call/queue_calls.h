@@ -59,6 +59,18 @@ struct ViewQueues {
   }
 };
 
+struct ReadQueueMetrics {
+  static constexpr Kind kKind{149};
+  static constexpr Server kServer = Server::kAnyStore;
+  static constexpr Action kAction = Action::kRead;
+  static constexpr const char* kReleasedLack = "reports no metrics";
+  using Answer = Bytes;  // A QueueMetrics (queue_metrics.h).
+  NodeId node{};         // Zero means any node with a store.
+
+  NodeId addressee() const { return node; }
+  void fields(auto& f) { f.id(node); }
+};
+
 // These two begin or go on with something that takes time, and are asked again until it is done.
 struct MoveQueue {
   static constexpr Kind kKind{114};

@@ -98,6 +98,12 @@ void QueueService::make_change(Ticket ticket, const call::ChangeQueue& call) {
   router_.close_call(ticket, std::move(*bytes), settings_.stored(turn_));
 }
 
+void QueueService::serve(Ticket ticket, call::ReadQueueMetrics& /*call*/) {
+  parts_.owner->measure_queues(turn_, [this, ticket](call::QueueMetrics metrics) {
+    router_.close_call(ticket, call::to_bytes(std::move(metrics)));
+  });
+}
+
 void QueueService::serve(Ticket ticket, call::ViewQueues& call) {
   if (call.part == call::ViewQueues::Part::kOwners)
     return router_.close_call(ticket, QueueView{.owners = router_.owners()});

@@ -253,6 +253,10 @@ void StoreEngine::leave() {
 }
 
 void StoreEngine::metrics(MetricList& out) const {
+  const bool held = parts_.settings.catches_up(turn_.mono) || parts_.generation.is_asking() ||
+                    parts_.generation.is_held();
+  out.gauge("headrace_store_held", held ? 1 : 0,
+            "1 while the node starts no jobs because it is catching up or is a copy, otherwise 0.");
   parts_.settings.metrics(out);
   parts_.owner->metrics(out);
   parts_.relay->metrics(out);

@@ -52,9 +52,13 @@ void JobOwner::measure(const Now& now, const Active& active, const wire::JobDone
     return;
   }
   const auto took = done.took.value_or(now.wall - active.job->dispatch->started);
-  JobFigures& figures = Queues::figures_of(queues_.lane(active.job->lane));
-  figures.wait.add(now.wall - took - active.ready);
+  const auto waited = now.wall - took - active.ready;
+  Lane& lane = queues_.lane(active.job->lane);
+  JobFigures& figures = Queues::figures_of(lane);
+  figures.wait.add(waited);
   figures.run.add(took);
+  lane.queue->totals.wait.add(waited);
+  lane.queue->totals.run.add(took);
   if (active.window == nullptr) return;
   Window& window = *active.window;
   window.runs.add(took);
@@ -124,6 +128,7 @@ void JobOwner::failed(Turn& turn, const JobPtr& job, std::optional<Millis> retry
   delay(turn, *job, job->stored());
   ++Queues::figures_of(lane).failed;
   ++counts_.retried;
+  ++lane.queue->totals.retried;
   notify(turn, News::kFailed, *job);
 }
 
@@ -163,6 +168,8 @@ void JobOwner::finish(Turn& turn, const JobPtr& ended, JobState state) {
     job.course.edit().host = host_of(facts.name, facts.tags);
   }
   ++(well ? counts_.succeeded : counts_.unsuccessful);
+  call::QueueTotals& totals = lane.queue->totals;
+  ++(well ? totals.succeeded : is_failure(state) ? totals.failed : totals.stopped);
   if (well) lane.queue->recent_successes.add(turn.mono);
   queues_.finish(lane);
   job.stored() ? journal_.end(turn, job) : unstored_.end(job, turn.mono);

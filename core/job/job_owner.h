@@ -187,6 +187,9 @@ class JobOwner final {
   };
   Counts counts() const;
   void metrics(MetricList& out) const;
+  // Calls `done` once, now or in a later turn. Reads at most one job of each queue.
+  using QueuesMeasured = std::function<void(call::QueueMetrics metrics)>;
+  void measure_queues(Turn& turn, QueuesMeasured done);
   // The unfinished jobs whose topics other live nodes consume. A look at all lanes.
   std::uint64_t unfinished_for_others();
 
@@ -240,6 +243,7 @@ class JobOwner final {
   };
   struct Adding;
   struct Screening;
+  struct Scrape;
   struct Viewing;
 
   // job_owner.cc
@@ -408,6 +412,10 @@ class JobOwner final {
   void continue_census(Turn& turn);
   void report(Turn& turn, const QueueCensus& census, Viewed done);
 
+  // job_metrics.cc
+  void measure_oldest(Turn& turn, const std::shared_ptr<Scrape>& scrape, Queue& queue, std::uint64_t number);
+  void end_scrape_step(const Now& now, Scrape& scrape);
+
   // invariants.cc
   void dispatch_invariants(std::uint64_t number, const Active& active) const;
   void stage_invariants() const;
@@ -430,6 +438,7 @@ class JobOwner final {
   DelayedSet by_wall_, by_store_clock_, expiring_;
   std::map<std::uint64_t, DelayedSet::Entry> aside_;  // timers of which their jobs' records know nothing
   std::deque<std::pair<QueueCensus, std::vector<Viewed>>> censuses_;  // each with its callers
+  QueueCensus scrape_census_{""};
   ByNumber<Sought> sought_;
   ByNumber<bool> sent_;  // to other owners, who have not answered; true: it has left its lane
   std::map<LaneNumber, std::uint64_t> sent_by_lane_;  // how many of them

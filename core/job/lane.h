@@ -5,6 +5,7 @@
 #include <set>
 #include <vector>
 
+#include "core/call/queue_metrics.h"
 #include "core/job/hour_count.h"
 #include "core/job/place_list.h"
 #include "core/job/sorted_lanes.h"
@@ -85,6 +86,10 @@ struct Queue {
   std::map<std::string, JobFigures, std::less<>> figures{};  // since the owner started, by topic
   std::map<Place, Lane*> oldest{};  // only with drop_oldest: the first head of each bundle
   HourCount recent_successes{};
+  call::QueueTotals totals{};
+  // As of the last census for the metrics (job_metrics.cc).
+  std::uint64_t unconsumed = 0;
+  Micros oldest_wait{};
 
   std::uint64_t places_taken() const { return running - borrowers; }  // of its concurrency
   std::uint64_t length() const { return unfinished - running; }

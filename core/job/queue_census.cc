@@ -31,11 +31,12 @@ QueueCensus::Sum& sum_of_topic(TopicSums& sums, const std::string& topic) {
 
 }  // namespace
 
-bool QueueCensus::count_some(const Queues& queues, const Dispatcher& dispatcher) {
+bool QueueCensus::count_some(const Queues& queues, const Dispatcher& dispatcher,
+                             std::size_t slice) {
   using Are = Dispatcher::Are;
   const auto& bundles = queues.bundles();
   auto at = bundles.lower_bound(next_.value_or(BundleName{}));
-  for (auto left = Queues::kSlice; left > 0 && at != bundles.end(); --left, ++at) {
+  for (auto left = slice; left > 0 && at != bundles.end(); --left, ++at) {
     const Bundle& bundle = at->second;
     if (bundle.unfinished == 0) continue;
     const bool consumed =
@@ -48,9 +49,14 @@ bool QueueCensus::count_some(const Queues& queues, const Dispatcher& dispatcher)
   return at == bundles.end();
 }
 
-QueueCensus::Sum QueueCensus::of(const Queue& queue) const {
+const QueueCensus::Sum* QueueCensus::counted(const Queue& queue) const {
   const auto at = queues_.find(queue.number);
-  Sum sum = at == queues_.end() ? Sum{} : at->second;
+  return at == queues_.end() ? nullptr : &at->second;
+}
+
+QueueCensus::Sum QueueCensus::of(const Queue& queue) const {
+  const Sum* bundles = counted(queue);
+  Sum sum = bundles == nullptr ? Sum{} : *bundles;
   // The totals are those of this moment, because a drain relies on them.
   sum.figures.queued = queue.waiting;
   sum.figures.active = queue.running;

@@ -29,11 +29,14 @@ class QueueCensus final {
   explicit QueueCensus(std::string detailed) : detailed_(std::move(detailed)) {}
 
   // Counts the next slice of bundles. Returns true when all are counted.
-  bool count_some(const Queues& queues, const Dispatcher& dispatcher);
+  bool count_some(const Queues& queues, const Dispatcher& dispatcher,
+                  std::size_t slice = Queues::kSlice);
   bool begun() const { return next_.has_value(); }
 
   const std::string& detailed() const { return detailed_; }
   Sum of(const Queue& queue) const;
+  // Only the sum of the bundles, without the totals. Null if the queue had no unfinished job.
+  const Sum* counted(const Queue& queue) const;
   std::map<std::string, Sum, std::less<>> topics_of(const Queue& detailed) const;
 
  private:

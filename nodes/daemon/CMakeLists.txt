@@ -3,11 +3,13 @@
 find_package(nlohmann_json REQUIRED)
 find_path(HEADRACE_TOML toml++/toml.h REQUIRED)  # headers only
 pkg_check_modules(libcurl REQUIRED IMPORTED_TARGET libcurl>=7.85)
+pkg_check_modules(httplib REQUIRED IMPORTED_TARGET cpp-httplib>=0.11)
 
 file(GLOB sources CONFIGURE_DEPENDS *.cc)
 add_library(headrace_daemon STATIC ${sources})
-headrace_groups(headrace_daemon KIND cold)
+# httplib.h brings the macros of OpenSSL and of the resolver, which other sources must not see.
+headrace_groups(headrace_daemon KIND cold ALONE http_server.cc)
 target_include_directories(headrace_daemon PUBLIC ${PROJECT_SOURCE_DIR})
 target_link_libraries(headrace_daemon
   PUBLIC headrace::node headrace::client headrace_database_drivers nlohmann_json::nlohmann_json
-  PRIVATE PkgConfig::libcurl headrace_warnings)
+  PRIVATE PkgConfig::httplib PkgConfig::libcurl headrace_warnings)

@@ -1,5 +1,6 @@
 // The bytes of calls and replies.
 #include "core/call/calls.h"
+#include "core/call/queue_metrics.h"
 #include "core/wire/call.h"
 #include "headrace/headers.h"
 #include "headrace/limits/fields.h"
@@ -95,6 +96,18 @@ TEST_CASE("Calls about shared records have the bytes of the specification") {
   CHECK((set.change == change && set.name == "b" && set.value == "\x2a"));
   const auto read = check_call("call_read_settings", call::ReadSettings{"b", true, "b1"});
   CHECK((read.name == "b" && read.prefix && read.after == "b1"));
+}
+
+TEST_CASE("The call for the metrics of queues and its answer have the bytes of the specification") {
+  CHECK(check_call("call_read_queue_metrics", call::ReadQueueMetrics{kTwo}).node == kTwo);
+  call::QueueMetricsRow row{"q", true, 1, 2, 3, 4, 5, 6, {7, 8, 9, 10}};
+  row.totals.wait.add(Micros{1000});
+  row.totals.run.add(Micros{1001});
+  const Bytes body = golden("queue_metrics_body");
+  CHECK(to_hex(call::to_bytes(call::QueueMetrics{{row}})) == to_hex(body));
+  call::QueueMetrics read;
+  REQUIRE(call::from_bytes(body, read));
+  CHECK(call::to_bytes(read) == body);
 }
 
 TEST_CASE("The call for metrics and its answer have the bytes of the specification") {

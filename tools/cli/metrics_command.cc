@@ -1,6 +1,9 @@
 // `headrace metrics`: the counters and gauges of a node.
 #include <iostream>
 
+#include "core/rows/hosts.h"
+#include "nodes/client/connection.h"
+#include "nodes/daemon/scrape.h"
 #include "tools/cli/commands.h"
 #include "tools/cli/json.h"
 #include "tools/cli/reach.h"
@@ -31,23 +34,46 @@ std::string metrics_as_table(const std::vector<Metric>& metrics) {
   return table(rows);
 }
 
+// An empty `name` means the node that the client is connected to.
+Result<std::string> metrics_for_prometheus(Client& client, const std::string& name) {
+  constexpr Millis kTimeout{5000};
+  CallTarget& target = *client::connection_of(client);
+  const auto members = client.members();
+  if (!members) return fail(members.error());
+  const auto greeting = ask(target, call::Hello{}, kTimeout);
+  if (!greeting) return fail(greeting.error());
+  const auto member = find_member(*members, name.empty() ? greeting->id.hex() : name);
+  if (!member) return fail(member.error());
+  return daemon::read_scrape(target, *member, kTimeout).map(daemon::prometheus_text);
+}
+
 }  // namespace
 
 int run_metrics(const Arguments& arguments) {
   Options options("metrics", "[NODE] [OPTION...]",
-                  "Prints the counters and gauges of the member with the name or ID NODE.\n"
-                  "Without NODE, prints those of the node that --node names.\n"
-                  "With --json, each metric comes with a sentence that explains it.");
+                  "Print the counters and gauges of the member with the name or ID NODE. Without "
+                  "NODE, print those of the node that the command connects to. With --json, each "
+                  "metric comes with a sentence that explains it.");
   options.rest("member");
+  options.group("Format")("prometheus",
+                          "Print the text that a daemon with --http serves at /metrics. It also "
+                          "has the series and histograms of each queue.");
   options.reaches_node();
+  options.example("headrace metrics birch --prometheus");
   if (const auto code = options.parse(arguments)) return *code;
   const auto members = options.all("member");
   if (members.size() > 1) return options.wrong("give at most one NODE");
+  if (options.has("prometheus") && options.json())
+    return options.wrong("give either --prometheus or --json");
+  const std::string member = members.empty() ? "" : members.front();
   auto client = reach(options);
   if (!client) return ended(options, client.error());
-  const auto metrics = client->metrics(members.empty() ? "" : members.front());
-  if (!metrics) return ended(options, metrics.error());
-  std::cout << (options.json() ? metrics_as_json(*metrics) : metrics_as_table(*metrics));
+  const auto text =
+      options.has("prometheus")
+          ? metrics_for_prometheus(*client, member)
+          : client->metrics(member).map(options.json() ? metrics_as_json : metrics_as_table);
+  if (!text) return ended(options, text.error());
+  std::cout << *text;
   return kDone;
 }
 

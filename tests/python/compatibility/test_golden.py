@@ -186,6 +186,10 @@ EXPECTED = {
     "call_hello": [[101, 5]],
     "call_read_metrics": [[119, 5, TWO]],
     "metrics_body": [[["a_total", 0, 300, "A."], ["b", 1, 7, "B."]]],
+    "call_read_queue_metrics": [[149, 5, TWO]],
+    "queue_metrics_body": [
+        [[["q", True, 1, 2, 3, 4, 5, 6, [7, 8, 9, 10, [1000, 1, *[0] * 13], [1001, 0, 1, *[0] * 12]]]]]
+    ],
     "hello_with_metrics_body": [[ONE, 1000, "one", "default", "d:2", True, True, True]],
     "hello_with_security_body": [
         [ONE, 1000, "one", "default", "d:2", True, True, True, True, "*", True, "secure", [1000]]

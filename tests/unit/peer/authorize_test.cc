@@ -198,6 +198,7 @@ TEST_CASE("Each call is allowed to exactly the roles in this table") {
       {call::ListMembers{}, "nva"},
       {call::ListRegistrations{}, "nva"},
       {call::ReadMetrics{}, "nva"},
+      {call::ReadQueueMetrics{}, "nva"},
       {call::ReadSettings{}, "nva"},
       {call::ViewOutbox{}, "nva"},
       {call::ViewQueues{}, "nva"},

@@ -1,0 +1,56 @@
+// HttpServer: a small HTTP/1.1 server for GET and HEAD, with one request for each connection.
+//
+// The server has limits::kHttpThreads threads. Each serves one connection at a time, and further
+// connections wait in the kernel. A client loses its connection if its request is larger than
+// limits::kHttpRequestBytes, or if the client is slower than kHttpRequestTime or kHttpAnswerTime.
+// The server has no TLS and no authentication.
+//
+// One owner. The destructor closes all connections, and waits for the handlers that still run.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <string>
+#include <string_view>
+
+#include "headrace/error.h"
+#include "transport/endpoint.h"
+
+namespace headrace::daemon {
+
+// Accepts PORT, HOST:PORT and http://HOST:PORT. A port alone means loopback, and the host `*` means
+// all interfaces. kInvalid.
+Result<transport::Endpoint> parse_http_address(std::string_view text);
+
+struct HttpRequest {
+  std::string path;  // Decoded, and without the query.
+};
+
+struct HttpResponse {
+  int status = 200;
+  std::string body{};
+  std::string content_type = "text/plain; charset=utf-8";
+};
+
+class HttpServer final {
+ public:
+  // Runs on several threads at once. It may block for a few seconds.
+  using Handler = std::function<HttpResponse(const HttpRequest& request)>;
+
+  // `address` comes from parse_http_address(). kInUse, kForbidden, kInvalid, kFull.
+  static Result<std::unique_ptr<HttpServer>> start(transport::Endpoint address, Handler handler);
+  ~HttpServer();
+  HttpServer(const HttpServer&) = delete;
+  HttpServer& operator=(const HttpServer&) = delete;
+
+  // For example "http://127.0.0.1:9420", with the port that was taken.
+  std::string url() const;
+
+ private:
+  struct Parts;
+  explicit HttpServer(std::unique_ptr<Parts> parts);
+
+  std::unique_ptr<Parts> parts_;
+};
+
+}  // namespace headrace::daemon

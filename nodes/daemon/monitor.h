@@ -1,0 +1,46 @@
+// Monitor: the HTTP endpoints of a daemon, which are /metrics, /healthz and /readyz.
+//
+// The monitor starts before the node, because a large store takes long to open. The endpoints only
+// read, and reveal no topic, parameter or payload. docs/operations/monitoring.md describes them.
+//
+// Owned by the daemon's main thread. Requests run on the threads of the HttpServer.
+#pragma once
+
+#include <memory>
+#include <string>
+
+#include "headrace/node.h"
+#include "nodes/daemon/http_server.h"
+#include "transport/mutex.h"
+
+namespace headrace::daemon {
+
+class Monitor final {
+ public:
+  // Starts to serve. Fails as HttpServer::start() does.
+  Result<void> listen(const transport::Endpoint& address);
+  std::string url() const { return server_ ? server_->url() : ""; }  // Empty without listen().
+
+  // The daemon has started. The endpoints report on `node` from now on.
+  void set_running(const Node& node);
+  // The daemon has begun to shut down, so it is no longer ready.
+  void set_stopping();
+
+ private:
+  struct State {
+    std::weak_ptr<CallTarget> target{};
+    Member self{};
+    enum class Phase : std::uint8_t { kStarting, kRunning, kStopping } phase = Phase::kStarting;
+  };
+
+  HttpResponse respond(const HttpRequest& request);
+  static HttpResponse metrics(const State& state);
+  static HttpResponse health(const State& state);
+  static HttpResponse readiness(const State& state);
+
+  transport::Mutex mutex_;
+  State state_ HEADRACE_GUARDED_BY(mutex_);
+  std::unique_ptr<HttpServer> server_;  // The last member, so that its threads end first.
+};
+
+}  // namespace headrace::daemon

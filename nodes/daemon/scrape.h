@@ -1,0 +1,35 @@
+// A scrape: all metrics of one node, and their text in the format of Prometheus.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "core/call/queue_metrics.h"
+#include "headrace/member.h"
+#include "headrace/metric.h"
+#include "nodes/control/call_target.h"
+
+namespace headrace::daemon {
+
+struct Scrape {
+  NodeId id{};
+  std::string name{};
+  std::string version{};
+  std::vector<Metric> metrics{};
+  // Nothing if the node did not answer in time. These metrics need the disk, and the others are
+  // most valuable when the disk is in trouble.
+  std::optional<call::QueueMetrics> queues{};
+};
+
+// Like CallTarget::ask(), but also returns kTimeout if the event loop of the target is stuck.
+Result<Answer> ask_without_hanging(CallTarget& target, call::Any call, Millis timeout);
+
+// Asks `member` through `target`. Of the member, only id, name, version and has_store are used.
+// Blocks for two calls, each for up to `timeout`. Any thread.
+Result<Scrape> read_scrape(CallTarget& target, const Member& member, Millis timeout);
+
+// Version 0.0.4 of the text format.
+std::string prometheus_text(const Scrape& scrape);
+
+}  // namespace headrace::daemon
