@@ -19,6 +19,7 @@ std::string complete_endpoint(std::string_view typed) {
   const std::string_view usual = kDefaultEndpoint;
   const std::string port(usual.substr(usual.rfind(':')));
   const std::string rest(address);
+  if (rest.find_first_not_of("0123456789") == std::string::npos) return "tcp://127.0.0.1:" + rest;
   const auto colons = std::ranges::count(rest, ':');
   if (colons == 0 || rest.ends_with(']')) return "tcp://" + rest + port;
   return (rest.starts_with(':') && colons == 1 ? "tcp://127.0.0.1" : "tcp://") + rest;

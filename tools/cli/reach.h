@@ -7,7 +7,8 @@
 namespace headrace::cli {
 
 // Completes an address as people type it. "anvil", "anvil:7420" and "TCP://anvil/" all become
-// "tcp://anvil:7420". Text with another scheme is returned as it is, for the parser to refuse.
+// "tcp://anvil:7420". A port alone is on this machine. Text with another scheme is returned as it is,
+// for the parser to refuse.
 std::string complete_endpoint(std::string_view typed);
 
 // The endpoint in --node. Warns on standard error if that is only the default, and the program that

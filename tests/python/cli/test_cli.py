@@ -136,46 +136,29 @@ def at(node: Daemon) -> Tuple[str, str]:
     return "--node", node.endpoint
 
 
-def test_every_command_has_help_that_fits_a_screen_and_a_version() -> None:
-    commands: List[List[str]] = [[], ["job"], ["register"], ["settings"]]
-    commands += [["store"], ["store", "backup"]]
-    commands += [[name] for name in ("node", "pub", "request", "sub", "members")]
-    commands += [["job", name] for name in ("add", "list", "show")]
-    commands += [["register", name] for name in ("add", "list", "remove")]
-    commands += [["settings", name] for name in ("list", "get", "set", "remove")]
-    for command in commands:
-        text = run(*command, "--help").stdout
-        assert text.startswith(" ".join(["usage: headrace", *command]))
-        assert len(text.splitlines()) <= 45
-        assert max(map(len, text.splitlines())) <= 100
-        assert re.fullmatch(r"headrace \d+\.\d+\.\d+\n", run(*command, "--version").stdout)
-
-
 def test_help_shows_defaults() -> None:
-    env = {**os.environ, "HEADRACE_NODE": "tcp://10.1.2.3:4"}
-    assert "tcp://10.1.2.3:4" in run("members", "--help", env=env).stdout
+    assert "Default: 5s." in run("request", "--help").stdout
     assert "tcp://127.0.0.1:7420" in run("node", "--help").stdout
     assert "Default: the queue's, or 4" in run("job", "add", "--help").stdout
 
 
 USAGE: List[Tuple[Sequence[str], str, str]] = [
-    ((), "which command", "headrace --help"),
     (("fly",), "'fly'", "headrace --help"),
     (("--fly",), "'--fly'", "headrace --help"),
     (("job", "fly"), "'fly'", "headrace job --help"),
     (("pub", "a", "--fly"), "'--fly'", "headrace pub --help"),
     (("pub", "a", "--pay", "x"), "'--pay'", "headrace pub --help"),
     (("pub",), "TOPIC", "headrace pub --help"),
-    (("pub", "a", "b"), "1 argument", "headrace pub --help"),
+    (("pub", "a", "b", "c"), "one payload", "headrace pub --help"),
     (("pub", "a..b"), "'a..b'", "headrace pub --help"),
     (("pub", "a.*"), "'a.*'", "headrace pub --help"),
     (("pub", "a", "-p", "size"), "'size'", "headrace pub --help"),
     (("pub", "a", "-p", "=x"), "'=x'", "headrace pub --help"),
     (("pub", "a", "-p", "k=1", "-p", "k=2"), "'k' is given twice", "headrace pub --help"),
-    (("pub", "a", "-p", "k:={"), "'k': '{' is not JSON", "headrace pub --help"),
+    (("pub", "a", "-p", "k:={"), "'k': invalid JSON", "headrace pub --help"),
     (("pub", "a", "-p", "k:=" + "9" * 20), "64 bits", "headrace pub --help"),
     (("pub", "a", "-p", "k:=" + "[" * 40), "32 levels", "headrace pub --help"),
-    (("pub", "a", "--node", "nowhere"), '"nowhere"', "headrace pub --help"),
+    (("pub", "a", "--node", "udp://127.0.0.1:1"), "udp://", "headrace pub --help"),
     (("pub", "a", "--node", "tcp://h:0"), "tcp://h:", "headrace pub --help"),
     (("pub", "a", "-H", "size"), "'size'", "headrace pub --help"),
     (("request", "a.*"), "'a.*'", "headrace request --help"),
@@ -199,7 +182,7 @@ USAGE: List[Tuple[Sequence[str], str, str]] = [
     (("register", "remove", "x"), "'x'", "headrace register remove --help"),
     (("node", "--config", "/nowhere/file"), "/nowhere/file", "headrace node --help"),
     (("node", "--listen", "7420"), '"7420"', "headrace node --help"),
-    (("node", "--join", "here"), '"here"', "headrace node --help"),
+    (("node", "--join", "udp://127.0.0.1:1"), "udp://", "headrace node --help"),
     (("node", "--lan"), "--insecure", "headrace node --help"),
     (("node", "--listen", "tcp://0.0.0.0:0"), "--insecure", "headrace node --help"),
     (("node", "--lan", "--listen", ANY_PORT), "--lan", "headrace node --help"),

@@ -230,7 +230,7 @@ def test_revoke_refuses_an_unknown_name_and_its_own_credential(tmp_path):
     own = listed(tmp_path)[0]["name"]
     assert "headrace keys" in revoke_offline(tmp_path, "nobody").stderr
     assert "this command uses that credential" in revoke_offline(tmp_path, own).stderr
-    complaint("revoke", "new", "--node", "nowhere", code=2, **inside(tmp_path))
+    complaint("revoke", "new", "--node", "udp://127.0.0.1:1", code=2, **inside(tmp_path))
     assert not any(key["revoked"] for key in listed(tmp_path))
     new.replace(config_folder(tmp_path) / "credential")
     revoke_offline(tmp_path, own)
