@@ -16,6 +16,7 @@ namespace headrace::runtime {
 namespace {
 
 constexpr const char* kCredentialVariable = "HEADRACE_CREDENTIAL";
+constexpr const char* kServiceCredential = "headrace.credential";
 
 std::string_view environment_text(const char* name) {
   const char* value = std::getenv(name);
@@ -94,6 +95,9 @@ Result<FoundCredential> credential_from_file(const std::filesystem::path& path) 
   if (!found) return found;
   // Another process could not read the credential from the path of a pipe.
   if (!is_pipe) found->path = path;
+  // systemd grants access with an ACL, whose mask looks like a permission for the file's group.
+  const auto secrets = service_secrets_folder();
+  if (!secrets.empty() && path == secrets / path.filename()) return found;
   if (const auto hidden = file->check_private(); !hidden) found->warning = hidden.error().message;
   return found;
 }
@@ -135,6 +139,10 @@ Result<FoundCredential> find_credential(std::string_view option) {
   if (names_credential(option)) {
     return named_credential(environment_text(kCredentialVariable),
                             std::string("$") + kCredentialVariable);
+  }
+  if (const auto secrets = service_secrets_folder();
+      !secrets.empty() && is_visible(secrets / kServiceCredential)) {
+    return credential_from_file(secrets / kServiceCredential);
   }
   const auto folder = config_folder();
   if (folder.empty() || !is_visible(folder / "credential")) return FoundCredential{};

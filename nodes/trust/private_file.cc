@@ -120,8 +120,20 @@ bool is_visible(const std::filesystem::path& path) {
          errno != EPERM;
 }
 
+std::filesystem::path service_secrets_folder() {
+  const char* folder = std::getenv("CREDENTIALS_DIRECTORY");
+  return folder != nullptr && *folder == '/' ? folder : "";
+}
+
+std::string expand_service_secret(std::string path) {
+  constexpr std::string_view kVariable = "$CREDENTIALS_DIRECTORY/";
+  const auto folder = service_secrets_folder();
+  if (folder.empty() || !path.starts_with(kVariable)) return path;
+  return path.replace(0, kVariable.size(), (folder / "").native());
+}
+
 std::filesystem::path expand_path(const std::filesystem::path& path) {
-  std::string text = path;
+  std::string text = expand_service_secret(path);
   if (text == "~" || text.starts_with("~/")) {
     if (const auto base = home_directory(); !base.empty()) text.replace(0, 1, base.native());
   }

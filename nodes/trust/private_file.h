@@ -46,7 +46,13 @@ class PrivateFile final {
 // False also if this user cannot enter a folder on the way to `path`.
 bool is_visible(const std::filesystem::path& path);
 
-// Replaces a leading `~` by the home directory, and makes the path absolute.
+// The folder in which systemd gives a service its secrets: $CREDENTIALS_DIRECTORY. Empty if unset.
+std::filesystem::path service_secrets_folder();
+// Replaces a leading `$CREDENTIALS_DIRECTORY/`, if that variable is set.
+std::string expand_service_secret(std::string path);
+
+// Like expand_service_secret(). Also replaces a leading `~` by the home directory, and makes the
+// path absolute.
 std::filesystem::path expand_path(const std::filesystem::path& path);
 
 // Creates the folder and its missing parents with the mode 0700.

@@ -6,6 +6,7 @@
 namespace headrace::cli {
 
 int run_node(const Arguments& arguments);
+int run_reload(const Arguments& arguments);
 int run_pub(const Arguments& arguments);
 int run_request(const Arguments& arguments);
 int run_sub(const Arguments& arguments);

@@ -16,6 +16,7 @@ namespace {
 using Steady = std::chrono::steady_clock;
 
 constexpr Millis kAtOnce{500};
+constexpr int kWakeSignal = SIGURG;  // Harmless to a thread that does not block it.
 
 bool is_ignored(int signum) {
   struct sigaction now {};
@@ -46,6 +47,7 @@ DaemonSignals::DaemonSignals() : terminal_(!is_ignored(SIGHUP) && has_terminal()
   std::signal(SIGPIPE, SIG_IGN);  // the reader of the log may end before the daemon does
   sigemptyset(&taken_);
   sigaddset(&taken_, SIGHUP);
+  sigaddset(&taken_, kWakeSignal);
   for (const int signum : std::array{SIGINT, SIGTERM}) {
     if (!is_ignored(signum)) sigaddset(&taken_, signum);
   }
@@ -61,9 +63,12 @@ DaemonSignals::Wish DaemonSignals::next(Millis patience) {
   return signum == SIGHUP ? Wish::kReadAgain : Wish::kNone;
 }
 
+void DaemonSignals::wake() const { ::pthread_kill(main_thread_, kWakeSignal); }
+
 void DaemonSignals::end_at_the_next(std::function<void()> at_last) const {
   sigset_t ending = taken_;
   sigdelset(&ending, SIGHUP);
+  sigdelset(&ending, kWakeSignal);
   std::thread([ending, at_last = std::move(at_last)] {
     const auto later = Steady::now() + kAtOnce;
     // Those that are there already count as one with the first, however late this thread is.

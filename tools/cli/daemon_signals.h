@@ -6,6 +6,8 @@
 // waited for whatever it inherited, so SIGCHLD is never ignored.
 #pragma once
 
+#include <pthread.h>
+
 #include <csignal>
 #include <functional>
 
@@ -22,12 +24,16 @@ class DaemonSignals final {
   // The next one; kNone when the time is over.
   Wish next(Millis patience);
 
+  // Makes the current or the next call of next() return kNone at once. Any thread.
+  void wake() const;
+
   // The daemon ends. Whoever ends a program often says so twice at once: a terminal and a script, a
   // supervisor and a wrapper. A signal that comes later than that ends the program on the spot, after
   // `at_last`, which runs on a thread of its own.
   void end_at_the_next(std::function<void()> at_last) const;
 
  private:
+  const pthread_t main_thread_ = ::pthread_self();
   sigset_t taken_{};
   bool terminal_ = false;  // has one, and ends with it
   bool hung_up_ = false;   // a moment ago

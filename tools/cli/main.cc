@@ -37,6 +37,7 @@ int run_program(const Arguments& arguments) {
        {"job", "add, run, find and retry jobs", run_job, {"jobs"}, "Jobs"},
        {"queue", "configure and inspect job queues", run_queue, {"queues"}},
        {"schedule", "add jobs or events at given times", run_schedule, {"schedules"}},
+       {"reload", "make a daemon apply its configuration file", run_reload},
        {"worker", "run the tasks of a Python application", run_worker},
 
        {"pub", "publish an event", run_pub, {"publish"}, "Events"},

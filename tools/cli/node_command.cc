@@ -1,6 +1,7 @@
 // `headrace node`: a daemon.
 #include "tools/cli/commands.h"
 #include "tools/cli/log_options.h"
+#include "tools/cli/node_check.h"
 #include "tools/cli/node_leaving.h"
 #include "tools/cli/node_options.h"
 #include "tools/cli/node_plan.h"
@@ -11,12 +12,16 @@ namespace headrace::cli {
 
 int run_node(const Arguments& arguments) {
   Options options("node", "[OPTION...]",
-                  "Runs a node until SIGINT or SIGTERM; prints a line when it is ready, and where its data is.\n"
-                  "SIGHUP has it read the registrations, queues and schedules of its file again.");
+                  "Run a daemon: a node that stores jobs and durable events in a data directory. The daemon prints "
+                  "a line when it is ready, logs to standard error, and stops on SIGINT or SIGTERM.\n\n"
+                  "To apply changes in the file, run \"headrace reload\" or send SIGHUP.");
   declare_node(options);
+  options.example("headrace node --name anvil --data /var/lib/headrace --lan");
+  options.example("headrace node --config /etc/headrace/node.toml --check");
   if (const auto code = options.parse(arguments)) return *code;
   auto plan = read_plan(options);
   if (!plan) return options.wrong(plan.error().message);
+  if (options.has("check")) return check_node(*plan, options);
   LogWriter writer;
   if (const auto set = writer.apply(options); !set) return options.wrong(set.error().message);
   writer.set_node(plan->node.name);

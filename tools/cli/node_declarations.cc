@@ -1,37 +1,68 @@
 #include "tools/cli/node_declarations.h"
 
-#include <filesystem>
-
+#include "core/queue/queue_spec.h"
+#include "core/queue/queue_table.h"
 #include "tools/cli/queue_report.h"
 
 namespace headrace::cli {
+namespace {
+
+// Each option with a space before it. The state of the queue is left out.
+std::string configured_options(ParamSet options) {
+  for (const auto* state : {"suspended", "draining"}) options.erase(state);
+  return options_text(options);
+}
+
+std::string why_queue_is_kept(const std::string& name, const std::string& has,
+                              const std::string& wanted) {
+  return "queue " + name +
+         " keeps the cluster's options (pass --set, or write set = true, to apply the file's); "
+         "the cluster has:" +
+         has + "; the file says:" + wanted;
+}
+
+}  // namespace
 
 Result<void> declare_queues(const Node& node, const daemon::NodeFile& file, bool replace,
                             const Log& log) {
-  for (auto [name, wanted] : file.queues) {
-    auto has = node.queues().declare(name, wanted, replace);
+  for (const auto& [name, options] : file.queues) {
+    const auto has = node.queues().declare(name, options, replace).map(configured_options);
     if (!has) return fail(has.error());
-    for (const auto* state : {"suspended", "draining"}) has->erase(state), wanted.erase(state);
-    if (options_text(*has) == options_text(wanted)) continue;
-    log(LogCode::warning("daemon.queue_options_differ"),
-        "queue " + name +
-            " keeps the cluster's options (pass --set to apply the file's); the cluster has:" +
-            options_text(*has) + "; the file says:" + options_text(wanted));
+    if (const auto wanted = configured_options(options); *has != wanted)
+      log(LogCode::warning("daemon.queue_options_differ"), why_queue_is_kept(name, *has, wanted));
   }
   return {};
 }
 
-Result<void> declare_schedules(const Node& node, const Options& options,
-                               const daemon::NodeFile& file, const Log& log) {
-  if (!options.has("config")) return {};
-  // Links are not followed: one may lead to each new version of the file.
-  std::error_code unknown;
-  const auto path = std::filesystem::absolute(options.text("config"), unknown).lexically_normal();
-  if (unknown) return fail(Code::kInvalid, "option --config: " + unknown.message());
-  const auto declared = node.schedules().declare_file(path.string(), file.schedules);
+Result<std::vector<daemon::ReloadChange>> changed_queues(Node& node, const daemon::NodeFile& file,
+                                                         bool replace) {
+  using Change = daemon::ReloadChange;
+  std::vector<Change> changes;
+  for (const auto& [name, options] : file.queues) {
+    const auto wanted = job::change_options(name, {}, options).map(configured_options);
+    if (!wanted) return fail(wanted.error());
+    const auto detail = wanted->empty() ? "default options" : wanted->substr(1);
+    const auto stored = node.settings().get(std::string(job::kQueueRecords) + name);
+    if (!stored) {
+      if (stored.error().code != Code::kNotFound) return fail(stored.error());
+      changes.push_back({Change::kAdded, "queue", name, detail});
+      continue;
+    }
+    const auto* before = stored->get_if<ParamSet>();
+    const auto has = configured_options(before != nullptr ? *before : ParamSet());
+    if (has == *wanted) continue;
+    changes.push_back({replace ? Change::kChanged : Change::kKept, "queue", name,
+                       replace ? detail : why_queue_is_kept(name, has, *wanted)});
+  }
+  return changes;
+}
+
+Result<void> declare_schedules(const Node& node, const NodePlan& plan, const Log& log) {
+  if (plan.config.empty()) return {};
+  const auto declared = node.schedules().declare_file(plan.config.string(), plan.file.schedules);
   if (declared) return {};
-  const auto why = "the schedules of " + path.string() + ": " + declared.error().message;
-  if (!file.schedules.empty()) return fail(declared.error().code, why);
+  const auto why = "the schedules of " + plan.config.string() + ": " + declared.error().message;
+  if (!plan.file.schedules.empty()) return fail(declared.error().code, why);
   log(LogCode::warning("daemon.schedules_not_removed"), why);
   return {};
 }

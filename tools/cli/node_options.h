@@ -14,6 +14,9 @@ inline constexpr std::uint16_t kDaemonPort = 7420;
 
 void declare_node(Options& options);
 
+// Sets one option, unless the command line has set that option. kInvalid names the line.
+Result<void> set_from_file(Options& options, const daemon::FileOption& option);
+
 // Reads the file that --config names, and sets each option that the command line has not set.
 Result<daemon::NodeFile> read_config(Options& options);
 

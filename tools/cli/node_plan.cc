@@ -2,33 +2,97 @@
 
 #include <utility>
 
+#include "nodes/daemon/job_consumers.h"
+#include "nodes/daemon/retry.h"
+#include "nodes/daemon/secrets.h"
 #include "nodes/runtime/setup.h"
 #include "tools/cli/database_options.h"
+#include "tools/cli/log_options.h"
 #include "tools/cli/node_options.h"
 #include "tools/cli/worker_options.h"
 #include "transport/endpoint.h"
 
 namespace headrace::cli {
 
-Result<NodePlan> read_plan(Options& options) {
-  auto typed_databases = options.all("database");  // before the file adds its own
-  auto file = read_config(options);
-  if (!file) return fail(file.error());
+namespace {
+
+Result<NodePlan> plan_of(const Options& options, const daemon::NodeFile& file) {
+  NodePlan plan{.file = file, .any_port = !options.has("listen")};
   auto chosen = node_options(options);
   if (!chosen) return fail(chosen.error());
-  const auto drain = read_worker(options, *chosen);
+  plan.node = std::move(*chosen);
+  const auto drain = read_worker(options, plan.node);
   if (!drain) return fail(drain.error());
-  auto relays = relays_of(options, *file);
+  plan.drain = *drain;
+  if (const auto valid = LogWriter().apply(options); !valid) return fail(valid.error());
+  auto relays = relays_of(options, file);
   if (!relays) return fail(relays.error());
-  const auto checked = runtime::make_setup(*chosen, {});
+  plan.relays = std::move(*relays);
+  const auto checked = runtime::make_setup(plan.node, {});
   if (!checked) return fail(checked.error());
-  return NodePlan{.file = std::move(*file),
-                  .node = std::move(*chosen),
-                  .data = checked->options.data,
-                  .drain = *drain,
-                  .relays = std::move(*relays),
-                  .typed_databases = std::move(typed_databases),
-                  .any_port = !options.has("listen")};
+  plan.data = checked->options.data;
+  plan.listen = checked->listen;
+  for (const auto& note : checked->protection.warnings) plan.warnings.push_back(note.text);
+  plan.daemon = {.logs = plan.data / "log",
+                 .sendmail = options.text("sendmail"),
+                 .allow_exec = options.has("allow-exec"),
+                 .note = [](LogCode /*code*/, const std::string& /*text*/) {}};
+  return plan;
+}
+
+// Whether a file with only these keys fails with `error`.
+bool keys_cause(const std::vector<daemon::FileOption>& keys, const Error& error) {
+  Options options("node", "", "");
+  declare_node(options);
+  options.parse({"--data", "."});  // Nothing is opened, but the default may be missing.
+  for (const auto& key : keys) {
+    if (!set_from_file(options, key)) return false;
+  }
+  const auto plan = plan_of(options, {});
+  return !plan && plan.error().message == error.message;
+}
+
+// Adds the file and the line to an error that one top-level key causes by itself.
+Error with_line_of_key(Error error, const daemon::NodeFile& file) {
+  if (file.options.empty() || keys_cause({}, error)) return error;
+  for (const auto& key : file.options) {
+    if (!keys_cause({key}, error)) continue;
+    constexpr std::string_view kAsOption = "option --";
+    if (error.message.starts_with(kAsOption)) error.message.erase(0, kAsOption.size());
+    error.message.insert(0, key.where);
+    break;
+  }
+  return error;
+}
+
+}  // namespace
+
+Result<NodePlan> read_plan(Options& options) {
+  auto typed_databases = options.all("database");  // before the file adds its own
+  const auto file = read_config(options);
+  if (!file) return fail(file.error());
+  auto plan = plan_of(options, *file);
+  if (!plan) return fail(with_line_of_key(plan.error(), *file));
+  plan->typed_databases = std::move(typed_databases);
+  if (!options.has("config")) return plan;
+  // Links are not followed: one may lead to each new version of the file.
+  std::error_code unknown;
+  plan->config = std::filesystem::absolute(options.text("config"), unknown).lexically_normal();
+  if (unknown) return fail(Code::kInvalid, "option --config: " + unknown.message());
+  return plan;
+}
+
+Result<std::vector<std::string>> check_actions(const daemon::NodeFile& file,
+                                               const daemon::DaemonOptions& options) {
+  std::vector<std::string> warnings;
+  for (const auto& registration : file.registrations) {
+    const auto checked = daemon::check_registration(registration, options);
+    if (checked) continue;
+    auto why = daemon::without_secrets(checked.error().message);
+    if (!daemon::may_pass(checked.error().code)) return fail(checked.error().code, std::move(why));
+    warnings.push_back(why + "; the registration receives no events until this is corrected");
+  }
+  return warnings;
 }
 
 Result<Node> open_planned(const NodePlan& plan, runtime::Service service) {

@@ -11,22 +11,32 @@
 #include "nodes/daemon/relays.h"
 #include "nodes/runtime/service.h"
 #include "tools/cli/options.h"
+#include "transport/endpoint.h"
 
 namespace headrace::cli {
 
 struct NodePlan {
-  daemon::NodeFile file;
-  NodeOptions node;
-  std::filesystem::path data;  // The data directory, with `~` expanded.
+  std::filesystem::path config{};  // The absolute path of the file. Empty if there is none.
+  daemon::NodeFile file{};
+  NodeOptions node{};
+  transport::Endpoint listen{};         // With the address of a named interface.
+  daemon::DaemonOptions daemon{};       // Its log discards all messages.
+  std::vector<std::string> warnings{};  // What the node logs about its security when it starts.
+  std::filesystem::path data{};         // The data directory, with `~` expanded.
   Millis drain{};
-  daemon::Relays relays;                     // Not started.
-  std::vector<std::string> typed_databases;  // The URLs of the command line, without the file's.
-  bool any_port = false;                     // Neither the command line nor the file names a port.
+  daemon::Relays relays{};                     // Not started.
+  std::vector<std::string> typed_databases{};  // The URLs of the command line, without the file's.
+  bool any_port = false;  // Neither the command line nor the file names a port.
   LogSink log{};
 };
 
 // Reads the configuration file into `options`, which are parsed. Starts and creates nothing.
 Result<NodePlan> read_plan(Options& options);
+
+// Checks the registrations and consumers of a file without a node. Returns a warning for each
+// registration that cannot start yet, which does not keep a daemon from starting.
+Result<std::vector<std::string>> check_actions(const daemon::NodeFile& file,
+                                               const daemon::DaemonOptions& options);
 
 // Listens on the usual port, or on a free one if that is taken and nobody asked for it.
 Result<Node> open_planned(const NodePlan& plan, runtime::Service service);

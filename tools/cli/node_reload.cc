@@ -1,73 +1,150 @@
 #include "tools/cli/node_reload.h"
 
 #include <algorithm>
+#include <array>
+#include <future>
+#include <utility>
 
+#include "core/base/utf8.h"
+#include "nodes/daemon/file_changes.h"
+#include "nodes/daemon/secrets.h"
 #include "tools/cli/node_declarations.h"
 #include "tools/cli/node_options.h"
 
 namespace headrace::cli {
-
 namespace {
 
-// What is new, has another value, or stands there no more.
-std::vector<daemon::FileOption> changed(const std::vector<daemon::FileOption>& before,
-                                        const std::vector<daemon::FileOption>& after) {
-  std::vector<daemon::FileOption> found;
-  const auto add_others = [&found](const auto& of, const auto& than, bool by_value) {
-    for (const auto& option : of) {
-      const bool same = std::any_of(than.begin(), than.end(), [&](const auto& other) {
-        return other.name == option.name && (!by_value || other.values == option.values);
-      });
-      if (!same) found.push_back(option);
-    }
-  };
-  add_others(after, before, true);
-  add_others(before, after, false);
-  return found;
+using daemon::ReloadChange;
+
+// The top-level keys that a reload applies. None of them holds a secret.
+constexpr std::array<std::string_view, 4> kReloadedKeys{"log-level", "log-format", "drain", "set"};
+constexpr Millis kRegistrationsWithin{10'000};
+
+bool is_reloaded_key(const daemon::FileOption& option) {
+  return std::ranges::find(kReloadedKeys, option.name) != kReloadedKeys.end();
 }
 
-bool are_alike(const std::vector<daemon::Declared>& some,
-               const std::vector<daemon::Declared>& others) {
-  const auto same_setting = [](const auto& a, const auto& b) {
-    return a.key == b.key && a.text == b.text;
-  };
-  return std::ranges::equal(some, others, [&](const auto& a, const auto& b) {
-    return a.topic == b.topic && a.action == b.action &&
-           std::ranges::equal(a.settings, b.settings, same_setting);
-  });
+ReloadChange change_for_restart(const char* part, const std::string& name,
+                                const std::string& what) {
+  return {ReloadChange::kNeedsRestart, part, name,
+          what + " has changed; restart the daemon to apply the change"};
+}
+
+Result<void> replace_registrations(daemon::Daemon& daemon, std::vector<daemon::Declared> declared) {
+  auto done = daemon.declare_anew(std::move(declared));
+  if (done.wait_for(kRegistrationsWithin) != std::future_status::ready) {
+    return fail(Code::kTimeout,
+                "an action has not stopped yet, and the change follows when that action does; see "
+                "`headrace register list`");
+  }
+  const auto result = done.get();
+  return result ? Result<void>() : fail(result.error());
 }
 
 }  // namespace
 
-void read_again(const Arguments& arguments, const daemon::NodeFile& first, daemon::Daemon& daemon,
-                const Node& node, const Log& log) {
+Reloader::Reloader(Arguments arguments, const NodePlan& plan, Parts parts)
+    : arguments_(std::move(arguments)),
+      first_(plan),
+      parts_(parts),
+      log_(parts.writer.log()),
+      applied_(plan.file),
+      drain_(plan.drain) {}
+
+daemon::ReloadReport Reloader::reload(bool preview) {
+  daemon::ReloadReport report{.file = first_.config.string()};
+  if (first_.config.empty()) {
+    report.error = "the daemon has no file to read again; start the daemon with --config FILE";
+  } else if (auto changes = try_reload(preview)) {
+    report.changes = std::move(*changes);
+  } else {
+    report.error = printable(daemon::without_secrets(changes.error().message), 1500) +
+                   "; the configuration is unchanged";
+  }
+  if (!preview) log_report(report);
+  return report;
+}
+
+Result<Reloader::Changes> Reloader::try_reload(bool preview) {
+  Options typed("node", "", "");
   Options options("node", "", "");
-  declare_node(options);
-  if (options.parse(arguments)) return;  // it was taken before
-  if (!options.has("config")) {
-    return log(LogCode::warning("daemon.no_config_file"),
-               "SIGHUP: there is no file to read again; the option --config names one");
+  for (Options* one : {&typed, &options}) {
+    declare_node(*one);
+    if (one->parse(arguments_)) return fail(Code::kInternal, "the command line is no longer valid");
   }
-  auto file = read_config(options);
-  if (!file) {
-    return log(LogCode::warning("daemon.config_invalid"),
-               file.error().message + "; the configuration is unchanged");
+  const auto plan = read_plan(options);
+  if (!plan) return fail(plan.error());
+  const auto& file = plan->file;
+  if (const auto good = check_actions(file, first_.daemon); !good) return fail(good.error());
+  auto queues = changed_queues(parts_.node, file, options.has("set"));
+  if (!queues) return fail(queues.error());
+
+  Changes all;
+  // Applies one part of the file, and reports either its changes or its failure.
+  const auto update = [&](const char* part, Changes changes, auto member, const auto& apply) {
+    if (!preview) {
+      if (const auto done = apply(); done) {
+        applied_.*member = file.*member;
+      } else {
+        changes = {{ReloadChange::kFailed, part, "",
+                    std::string("cannot reload the ") + part +
+                        "s: " + printable(daemon::without_secrets(done.error().message))}};
+      }
+    }
+    all.insert(all.end(), changes.begin(), changes.end());
+  };
+  using File = daemon::NodeFile;
+  update("option", option_changes(file, typed), &File::options, [&] {
+    drain_ = plan->drain;
+    return parts_.writer.apply(options);
+  });
+  if (!daemon::changed_tables("relay", first_.file.relays, file.relays).empty())
+    all.push_back(change_for_restart("relay", "", "[[relay]]"));
+  update("queue", std::move(*queues), &File::queues,
+         [&] { return declare_queues(parts_.node, file, options.has("set"), log_); });
+  if (!daemon::changed_tables("consumer", applied_.consumers, file.consumers).empty())
+    all.push_back(change_for_restart("consumer", "", "[[consume]]"));
+  update("schedule", daemon::changed_schedules(applied_.schedules, file.schedules),
+         &File::schedules, [&] { return declare_schedules(parts_.node, *plan, log_); });
+  update("registration",
+         daemon::changed_tables("registration", applied_.registrations, file.registrations),
+         &File::registrations,
+         [&] { return replace_registrations(parts_.daemon, file.registrations); });
+  return all;
+}
+
+// A key has no effect if the command line has the same option.
+Reloader::Changes Reloader::option_changes(const daemon::NodeFile& file,
+                                           const Options& typed) const {
+  Changes changes;
+  for (const auto& option : daemon::changed_options(applied_.options, file.options)) {
+    if (!is_reloaded_key(option) || typed.given(option.name)) continue;
+    changes.push_back({ReloadChange::kChanged, "option", option.name,
+                       option.values.empty() ? "the default" : option.values.front()});
   }
-  for (const auto& option : changed(first.options, file->options)) {
-    log(LogCode::warning("daemon.restart_needed"),
-        option.where + option.name + " has changed; restart the daemon to apply the change");
+  for (const auto& option : daemon::changed_options(first_.file.options, file.options)) {
+    if (is_reloaded_key(option) || typed.given(option.name)) continue;
+    changes.push_back(change_for_restart("option", option.name, option.where + option.name));
   }
-  if (!are_alike(first.consumers, file->consumers))
-    log(LogCode::warning("daemon.restart_needed"),
-        "[[consume]] has changed; restart the daemon to apply the change");
-  if (!are_alike(first.relays, file->relays))
-    log(LogCode::warning("daemon.restart_needed"),
-        "[[relay]] has changed; restart the daemon to apply the change");
-  if (const auto declared = declare_queues(node, *file, options.has("set"), log); !declared)
-    log(LogCode::warning("daemon.config_not_applied"), declared.error().message);
-  if (const auto declared = declare_schedules(node, options, *file, log); !declared)
-    log(LogCode::warning("daemon.config_not_applied"), declared.error().message);
-  daemon.declare_anew(std::move(file->registrations));
+  return changes;
+}
+
+void Reloader::log_report(const daemon::ReloadReport& report) const {
+  if (report.file.empty()) {
+    log_(LogCode::warning("daemon.no_config_file"), "SIGHUP or `headrace reload`: " + report.error);
+  } else if (!report.error.empty()) {
+    log_(LogCode::warning("daemon.config_invalid"), report.error);
+  }
+  for (const auto& change : report.changes) {
+    const auto text = printable(change.text());
+    if (change.is_applied()) {
+      log_(LogCode::info("daemon.config_changed"), text);
+    } else if (change.effect == ReloadChange::kNeedsRestart) {
+      log_(LogCode::warning("daemon.restart_needed"), text);
+    } else if (change.effect == ReloadChange::kFailed) {
+      log_(LogCode::warning("daemon.config_not_applied"), text);
+    }  // declare_queues() has logged the queues that keep their options.
+  }
 }
 
 }  // namespace headrace::cli

@@ -15,6 +15,8 @@
 #include "tools/cli/node_options.h"
 #include "tools/cli/node_reload.h"
 #include "tools/cli/reach.h"
+#include "tools/cli/reload_calls.h"
+#include "tools/cli/service_manager.h"
 #include "transport/endpoint.h"
 
 namespace headrace::cli {
@@ -55,6 +57,15 @@ void print_ready(const Node& node, const std::string& data, bool json) {
   }
 }
 
+// Ends the line of `systemctl status`, so that a file which is not in effect does not go unnoticed.
+std::string remark_on_reload(const daemon::ReloadReport& report) {
+  if (!report.error.empty()) return "; the last reload failed: " + report.error;
+  for (const auto& change : report.changes) {
+    if (!change.is_applied()) return "; " + change.text();
+  }
+  return "";
+}
+
 // False if an action does not stop, as one that writes to a pipe which nobody reads.
 bool stop_in_time(daemon::Daemon& daemon) {
   std::packaged_task<void()> stop([&daemon] { daemon.stop(kDrain); });
@@ -69,22 +80,23 @@ int run_daemon(const Arguments& arguments, const Options& options, NodePlan plan
                LogWriter& writer) {
   const Log log = writer.log();
   DaemonSignals signals;
-  const daemon::DaemonOptions of_daemon{.logs = plan.data / "log",
-                                        .sendmail = options.text("sendmail"),
-                                        .allow_exec = options.has("allow-exec"),
-                                        .note = log};
-  const auto daemon = std::make_shared<daemon::Daemon>(of_daemon);
-  auto node = open_planned(plan, daemon->service());
+  ServiceManager manager;
+  ReloadCalls reload_calls;
+  plan.daemon.note = log;
+  const auto daemon = std::make_shared<daemon::Daemon>(plan.daemon);
+  auto node =
+      open_planned(plan, reload_calls.intercept(daemon->service(), [&] { signals.wake(); }));
   if (!node) return failure(node.error());
   writer.set_node(node->name());
+  auto watcher = manager.watch(*node);
   warn_at_start(options, *node, log);
   daemon::JobConsumers consumers(*node);
   auto started = declare_queues(*node, plan.file, options.has("set"), log);
   if (started) started = daemon->start(*node, plan.file.registrations);
   for (const auto& consumer : plan.file.consumers) {
-    if (started) started = consumers.add(consumer, of_daemon);
+    if (started) started = consumers.add(consumer, plan.daemon);
   }
-  if (started) started = declare_schedules(*node, options, plan.file, log);
+  if (started) started = declare_schedules(*node, plan, log);
   if (started) started = plan.relays.start(*node, log);
   if (!started) {
     daemon->stop(Millis{0});
@@ -93,17 +105,30 @@ int run_daemon(const Arguments& arguments, const Options& options, NodePlan plan
   }
   warn_of_typed_passwords(plan.typed_databases, log);
   print_ready(*node, plan.data.string(), options.json());
+  Reloader reloader(arguments, plan, {*node, *daemon, consumers, writer});
+  const auto status = node->name() + " listens on " + node->endpoint();
+  const auto reload = [&](bool preview) {
+    if (preview) return reloader.reload(true);
+    manager.reloading();
+    auto report = reloader.reload(false);
+    manager.ready(status + remark_on_reload(report));
+    return report;
+  };
+  manager.ready(status);
   for (auto wish = signals.next(kLook); wish != DaemonSignals::Wish::kEnd;
        wish = signals.next(kLook)) {
-    if (wish == DaemonSignals::Wish::kReadAgain)
-      read_again(arguments, plan.file, *daemon, *node, log);
+    if (wish == DaemonSignals::Wish::kReadAgain) reload(false);
+    reload_calls.answer(reload);
     daemon->try_again();
   }
+  manager.stopping("Waiting for running jobs and actions");
+  reload_calls.close();
   signals.end_at_the_next([daemon] { daemon->stop_now(kStopWithin); });
   const bool relayed = plan.relays.stop(kDrain);
-  consumers.drain(plan.drain);
+  consumers.drain(reloader.drain());
   const bool stopped = stop_in_time(*daemon);  // its actions use the node
-  const int handed = options.has("hand-over") ? hand_over(*node, options, plan.drain) : kDone;
+  const int handed = options.has("hand-over") ? hand_over(*node, options, reloader.drain()) : kDone;
+  watcher = {};
   const auto closed = node->close(kDrain);
   const int code = closed ? handed : failure(closed.error());
   if (stopped && relayed && closed) return code;

@@ -4,6 +4,7 @@
 
 #include "core/trust/credential.h"
 #include "nodes/storage/data_directory.h"
+#include "nodes/trust/private_file.h"
 
 namespace headrace::cli {
 
@@ -33,7 +34,8 @@ Result<std::string> credential_path(const Options& options) {
                 "option --credential: give the path of a file, not the credential's text, because "
                 "other users can read a command line; $HEADRACE_CREDENTIAL accepts the text");
   }
-  return runtime::data_directory(path).string();  // Expands a leading `~`, as --data does.
+  // Expands a leading `~`, as --data does.
+  return runtime::data_directory(runtime::expand_service_secret(path)).string();
 }
 
 Result<void> read_security(const Options& options, NodeOptions& node) {

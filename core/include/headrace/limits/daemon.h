@@ -15,5 +15,10 @@ inline constexpr std::size_t kActionQueueBytes = 8 << 20;   // events that wait 
 // A file that holds a password or a webhook's URL. The longest access tokens have a few KiB.
 inline constexpr std::size_t kSecretFileBytes = 32 << 10;
 
+// Reloads of the configuration file.
+inline constexpr std::size_t kReloadChanges = 1'000;   // listed in one answer; the others are counted
+inline constexpr std::size_t kReloadPathBytes = 4'096; // the path of the file, as PATH_MAX
+inline constexpr std::size_t kWaitingReloads = 16;     // calls that wait for the reload in progress
+
 // clang-format on
 }  // namespace headrace::limits

@@ -1,0 +1,48 @@
+// ServiceManager: tells systemd about the state of a daemon, as sd_notify(3) describes. Without
+// $NOTIFY_SOCKET, no function has an effect.
+//
+// The main thread makes it before any other thread exists, and calls all functions. A function
+// waits at most a second for the service manager.
+#pragma once
+
+#include <sys/socket.h>
+#include <sys/un.h>
+
+#include <atomic>
+#include <string>
+#include <string_view>
+#include <thread>
+
+#include "headrace/node.h"
+
+namespace headrace::cli {
+
+class ServiceManager final {
+ public:
+  // Removes the protocol's variables from the environment, so that commands do not inherit them.
+  ServiceManager();
+  ~ServiceManager();
+  ServiceManager(const ServiceManager&) = delete;
+  ServiceManager& operator=(const ServiceManager&) = delete;
+
+  // `status` is the line that `systemctl status` shows.
+  void ready(std::string_view status);
+  void reloading() const;
+  void stopping(std::string_view status);
+
+  // Until the result is destroyed, a thread asks the node's loop for a sign of life at intervals.
+  // Each answer feeds the watchdog, and extends the time limit of a start or a stop. A long drain
+  // is therefore not cut short, but a daemon that hangs is killed.
+  [[nodiscard]] std::jthread watch(const Node& node) const;
+
+ private:
+  void send(const std::string& message) const;
+
+  int socket_ = -1;
+  sockaddr_un address_{};
+  socklen_t address_size_ = 0;
+  Micros watchdog_{};                 // Zero if there is no watchdog.
+  std::atomic<bool> running_{false};  // Between ready() and stopping().
+};
+
+}  // namespace headrace::cli
