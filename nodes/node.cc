@@ -41,7 +41,8 @@ Result<job::ConsumerConfig> consumer_config(const std::string& topics,
     return fail(Code::kInvalid, "parallel " + std::to_string(options.parallel) + ": give 1 to " +
                                     std::to_string(limits::kParallel));
   }
-  job::ConsumerConfig config{job::TopicSet(std::move(patterns)), options.parallel, {}};
+  job::ConsumerConfig config{job::TopicSet(std::move(patterns)), options.parallel, {},
+                             options.pause_when_failing};
   if (!options.hwm && !options.lwm) return config;
   if (!options.hwm) return fail(Code::kInvalid, "lwm was given without hwm; give both or none");
   auto marks = make_marks(*options.hwm, options.lwm, options.parallel);

@@ -112,6 +112,27 @@ struct HandOver {  // only a node's own program asks for it
   void fields(auto&) {}
 };
 
+// Ends the pauses that one owner has imposed on the consumers of one node.
+struct ResumeWorkers {
+  static constexpr Kind kKind{135};
+  static constexpr Server kServer = Server::kOwner;
+  static constexpr Action kAction = Action::kManage;
+  static constexpr bool kChanges = true;
+  static constexpr const char* kReleasedLack = "pauses no workers";
+  using Answer = Bytes;  // a Resumed
+  struct Resumed {
+    std::uint64_t count = 0;  // of pauses
+
+    void fields(auto& f) { f.number(count); }
+  };
+  NodeId at{};  // who answers
+  NodeId worker{};
+
+  NodeId addressee() const { return at; }
+  std::string change_text() const { return "resume the paused workers of node " + worker.hex(); }
+  void fields(auto& f) { f.id(at).id(worker); }
+};
+
 // Which of the jobs that came to an owner from elsewhere it still remembers.
 struct FindIds {
   static constexpr Kind kKind{118};

@@ -46,6 +46,11 @@ struct Row<QueueConsumer> {
         .text(of.topics, limits::kTopicBytes);
     f.number(of.slots).flag(of.barred).one(of.run);
     f.number(of.hwm).number(of.lwm).number(of.held).number(of.running);
+    bool has_run = of.succeeded + of.failed > 0;
+    f.later(has_run, false);
+    if (!has_run) return;
+    f.number(of.succeeded).number(of.failed).number(of.failures_in_a_row);
+    f.bin(of.last_error, limits::kErrorBytes).time(of.paused_until);
   }
 };
 
@@ -59,6 +64,9 @@ struct Row<QueueInfo> {
     bool homed = !of.home.empty();
     f.later(homed, false);
     if (homed) f.text(of.home, limits::kNameBytes);
+    bool some_fail = !of.failing.empty();
+    f.later(some_fail, false);
+    if (some_fail) f.list(of.failing, limits::kValueElements);
   }
 };
 

@@ -104,6 +104,11 @@ void QueueService::serve(Ticket ticket, call::ReadQueueMetrics& /*call*/) {
   });
 }
 
+void QueueService::serve(Ticket ticket, call::ResumeWorkers& call) {
+  const auto count = parts_.owner->resume_workers(turn_, call.worker);
+  router_.close_call(ticket, call::to_bytes(call::ResumeWorkers::Resumed{count}));
+}
+
 void QueueService::serve(Ticket ticket, call::ViewQueues& call) {
   if (call.part == call::ViewQueues::Part::kOwners)
     return router_.close_call(ticket, QueueView{.owners = router_.owners()});

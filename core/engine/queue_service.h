@@ -14,6 +14,7 @@ class QueueService final : public Service {
   void subscribe();
 
   void serve(Ticket ticket, call::ViewQueues& call);
+  void serve(Ticket ticket, call::ResumeWorkers& call);
   void serve(Ticket ticket, call::ReadQueueMetrics& call);
   void make_change(Ticket ticket, const call::ChangeQueue& call);
 };

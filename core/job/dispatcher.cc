@@ -20,9 +20,9 @@ constexpr Millis kGoneAfter{10'000};
 
 std::uint64_t Window::room() const {
   // What waited there would begin all at once, whatever the rate.
-  const auto most =
-      std::min<std::uint64_t>(queue->spec.hwm, queue->spec.interval == Nanos{} ? kNoLimit : slots);
-  if (full || held() >= most || share->held >= share->most) return 0;
+  const bool prefetches = queue->spec.interval == Nanos{} && !health.on_trial();
+  const auto most = std::min<std::uint64_t>(queue->spec.hwm, prefetches ? kNoLimit : slots);
+  if (full || health.paused() || held() >= most || share->held >= share->most) return 0;
   return std::min(most - held(), share->most - share->held);
 }
 
@@ -173,6 +173,19 @@ void Dispatcher::ask(Window& window) {
   changed(window);
 }
 
+void Dispatcher::seek(Window& window, bool sought) {
+  if (std::exchange(window.sought, sought) != sought) changed(window);
+}
+
+std::set<QueueNumber> Dispatcher::list_changed() {
+  std::set<QueueNumber> queues;
+  for (const auto& key : changed_) {
+    if (Window* window = find(key)) list(*window);
+    queues.insert(key.queue);
+  }
+  return queues;
+}
+
 Window* Dispatcher::best(const Lane& lane) {
   Window* best = nullptr;
   for (const Feed* feed : lane.bundle.feeds) {
@@ -260,7 +273,8 @@ void Dispatcher::speak(Turn& turn, Window& window) {
       window.leaving == window.recorded.size() || turn.mono - window.left < kLeavesWithin;
   const bool passed_over =
       std::exchange(window.passed_over, false) && window.credit() == 0 && window.room() > 0;
-  const bool borrows = std::exchange(window.borrows, false);
+  const bool borrows = std::exchange(window.borrows, false) ||
+                       (window.sought && window.feed != nullptr && window.room() > 0);
   window.sender.set_want(std::max<std::uint64_t>(
       (moves ? offered(window) : 0) + window.recorded.size(), (passed_over || borrows) && moves));
   // Credit that this owner cannot use would be missing for other owners.

@@ -16,6 +16,7 @@
 #include "core/flow/window_sender.h"
 #include "core/job/queues.h"
 #include "core/job/reachability.h"
+#include "core/job/worker_health.h"
 #include "core/turn/turn.h"
 
 namespace headrace::job {
@@ -61,6 +62,8 @@ struct Window {
   std::uint64_t newest = 0;  // number in a token that was sent
   Timing runs{};
   Nanos mean_run{};  // of the last ones
+  WorkerHealth health{};
+  MonoTime no_recalls_until{};  // for this consumer, which cannot run some of the jobs
 
   // The Dispatcher's own.
   struct Order {
@@ -70,6 +73,7 @@ struct Window {
   } order{};
   bool free = false, changed = false, passed_over = false;
   bool borrows = false;  // is asked for credit in this turn, whatever its room: for an awaited job
+  bool sought = false;   // is asked for credit, for a job that other consumers cannot run
   bool full = false;     // by the queue's marks
   MonoTime crowded_until{};    // it has handed jobs back, so others are served first
   MonoTime recall_at{};        // not before
@@ -81,6 +85,11 @@ struct Window {
 
   bool present() const { return feed != nullptr && !silent && !sender.away(); }
   bool open() const { return present() && !reach.data_blocked(); }
+  // Whether the consumer will receive jobs when it has room.
+  bool in_service() const {
+    return open() && share->most > 0 && !health.paused() &&
+           reach.status() != Reachability::Status::kUnreachable;
+  }
   std::uint64_t held() const { return sender.flights() + leaving; }
   std::uint64_t room() const;  // by the options of its queue
   std::uint64_t credit() const;
@@ -104,6 +113,9 @@ class Dispatcher final {
   void changed(Window& window);
   // Its consumer may be there again: if jobs wait, it is asked how it stands.
   void ask(Window& window);
+  void seek(Window& window, bool sought);
+  // Brings the credit of the changed windows up to date, and returns their queues.
+  std::set<QueueNumber> list_changed();
 
   // Lasts while it has windows or holds jobs.
   Share& share(const NodeId& node, const Queue& queue) { return shares_[{node, queue.number}]; }

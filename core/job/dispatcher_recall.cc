@@ -22,7 +22,7 @@ int next_priority(const Feed& feed) {
 
 bool is_idle(const Window& window, MonoTime now) {
   return window.open() && window.feed->offered == 0 && window.held() < window.slots &&
-         window.room() > 0 && window.crowded_until <= now;
+         window.room() > 0 && window.crowded_until <= now && window.no_recalls_until <= now;
 }
 
 bool may_have_waiting(const Window& window, MonoTime now) {

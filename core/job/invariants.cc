@@ -230,6 +230,7 @@ void JobOwner::invariants() const {
   stage_invariants();
   place_invariants();
   unfinished_invariants();
+  worker_invariants();
 }
 
 void JobOwner::dispatch_invariants(std::uint64_t number, const Active& active) const {
@@ -325,18 +326,51 @@ void JobOwner::place_invariants() const {
   HEADRACE_INVARIANT(running == 0, "A share lasts as long as its dispatches.");
 }
 
+// No job waits for a worker that will never be asked, and no pause lasts for ever.
+void JobOwner::worker_invariants() const {
+  for (const auto& [queue, jobs] : rerouted_) {
+    HEADRACE_INVARIANT(
+        jobs.size() <= limits::kReroutedJobs &&
+            (jobs.empty() || queues_.all()[queue].halted.empty()),
+        "A queue has a limited number of rerouted jobs, and none while it is halted.");
+    for (const auto& [number, job] : jobs) {
+      HEADRACE_INVARIANT(
+          !active_.contains(number) && !aside_.contains(number) && !job.tried.empty(),
+          "A rerouted job was tried, and is neither active nor set aside.");
+    }
+    if (jobs.empty() || reviews_due_.contains(queue)) continue;
+    const Tried& tried = jobs.begin()->second.tried;
+    const auto will_be_asked = [&, number = queue](const auto& one) {
+      const Window& window = one.second;
+      return one.first.queue == number &&
+             (window.changed || (window.sought && !has_tried(tried, window)));
+    };
+    HEADRACE_INVARIANT(std::ranges::any_of(dispatcher_.all(), will_be_asked),
+                       "A worker that has not tried a rerouted job is asked for credit.");
+  }
+  for (const auto& [key, window] : dispatcher_.all()) {
+    if (!window.health.paused()) continue;
+    HEADRACE_INVARIANT(next_resume_ <= window.health.paused_until(),
+                       "The pause timer fires by the end of each pause.");
+    HEADRACE_INVARIANT(window.health.failures_in_a_row() >= limits::kFailuresBeforePause,
+                       "A paused worker has failed many jobs in a row.");
+  }
+}
+
 // Each unfinished job is in exactly one of the owner's tables.
 void JobOwner::unfinished_invariants() const {
   std::uint64_t found =
       queues_.waiting() + active_.size() + by_wall_.size() + by_store_clock_.size();
+  for (const auto& [queue, jobs] : rerouted_) found += jobs.size();
   for (const auto& [number, left_lane] : sent_) {
     HEADRACE_INVARIANT(!active_.contains(number), "A job that is being transferred is not active.");
     found += left_lane ? 1 : 0;
   }
   std::uint64_t unfinished = 0, sent = 0;
   for (const Queue& queue : queues_.all()) unfinished += queue.unfinished;
-  HEADRACE_INVARIANT(unfinished == found,
-                     "Each unfinished job is waiting, active, delayed or being transferred.");
+  HEADRACE_INVARIANT(
+      unfinished == found,
+      "Each unfinished job is waiting, active, delayed, rerouted or being transferred.");
   for (const auto& [lane, jobs] : sent_by_lane_) sent += jobs;
   HEADRACE_INVARIANT(sent == sent_.size(), "Each transferred job is counted for its lane.");
   for (const auto& [number, timer] : aside_) {

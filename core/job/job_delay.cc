@@ -64,6 +64,7 @@ const DelayedSet* JobOwner::most_overdue(const Now& now) const {
 
 // False if it waits in its lane.
 bool JobOwner::undelay(const Standing& job) {
+  return_to_lane(job.number);
   const auto aside = aside_.extract(job.number);
   if (aside) {
     by_store_clock_.remove(job.number, aside.mapped().due);

@@ -53,6 +53,7 @@ Window* JobOwner::dispatch(Turn& turn, Feed& feed, Lane& lane, Window& best) {
     sent_[number] = true;
     return &best;
   }
+  if (!rerouted_.empty() && blocks_lane(turn, lane, best)) return nullptr;
   auto at_hand = at_hand_.take(feed, number);
   if (!at_hand) return nullptr;
   JobPtr& job = *at_hand;
@@ -63,6 +64,13 @@ Window* JobOwner::dispatch(Turn& turn, Feed& feed, Lane& lane, Window& best) {
     end_waiting(turn, job, JobState::kExpired, why_ended(JobState::kExpired));
   } else if (!job->extras || !end_if_outranked(turn, job)) {
     Window* near = lane.queue->spec.prefer_adder ? dispatcher_.idle_at(adder_of(*job, viewpoint(turn)), lane) : nullptr;
+    if (const Tried& tried = job->course->tried; !tried.empty()) {
+      near = window_for_rerouted(turn, lane, tried, best);
+      if (near == nullptr) {
+        await_untried(*job, lane);
+        return &best;
+      }
+    }
     Window& window = near != nullptr ? *near : best;
     const auto urgency = feed.ready.begin()->second->priority;
     give(turn, std::move(job), queues_.start(lane), lane, window, urgency);

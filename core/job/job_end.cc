@@ -18,7 +18,12 @@ void JobOwner::on_done(Turn& turn, const NodeId& from, Incarnation, const wire::
     active->job->deliveries = active->job->dispatch->deliveries;
     active->job->started = active->job->dispatch->started;
     active->job->consumer = from;
-    return accept(turn, end_dispatch(done.job_number, Next::kElsewhere), done);
+    if (done.cannot_run) mark_tried(*active->job);
+    Window* window = active->job->course->ends_as ? nullptr : active->window;  // a stop is not the worker's fault
+    const JobPtr job = end_dispatch(done.job_number, Next::kElsewhere);
+    accept(turn, job, done);
+    if (window != nullptr) count_outcome(turn, *window, *job, done);
+    return;
   }
   on_repeated_result(from);
   // Only the last one that was accepted gets its answer again.
@@ -72,6 +77,7 @@ void JobOwner::accept(Turn& turn, const JobPtr& job, const wire::JobDone& done) 
   if (Notes notes; !done.notes.empty() && call::from_bytes(done.notes, notes)) take_notes(turn, *job, std::move(notes));
   const auto kind = static_cast<JobEnd::Kind>(done.end);
   if (kind == JobEnd::Kind::kHandBack) return handed_back(turn, job, done.retry_after);
+  if (done.cannot_run && kind != JobEnd::Kind::kOk && reroute(turn, job, done.error)) return;
   if (job->course) {
     Course& course = job->course.edit();
     course.silent_ends = course.crashes = course.hand_backs = 0;
@@ -85,8 +91,7 @@ void JobOwner::accept(Turn& turn, const JobPtr& job, const wire::JobDone& done) 
                                 limits::kErrorBytes);
   job->traceback = done.traceback;
   if (kind == JobEnd::Kind::kCancel) return finish(turn, job, JobState::kError);
-  job->errors.push_back(job->error);
-  if (job->errors.size() > limits::kErrorsKept) job->errors.erase(job->errors.begin());
+  job->remember_error();
   kind == JobEnd::Kind::kGiveUp ? finish(turn, job, JobState::kGivenUp) : failed(turn, job, done.retry_after);
 }
 

@@ -34,6 +34,7 @@ std::string JobOwner::why_waits(const Lane& lane) {
            " are suspended, are on a drained host, serve only other queues, or are excluded by the "
            "`nodes` option of " +
            queue;
+  if (auto paused = why_all_paused(lane.bundle); !paused.empty()) return paused;
   if (const Group* group = lane.in ? lane.in->group : nullptr;
       group != nullptr && group->next != &lane) {
     const std::string behind =
@@ -42,7 +43,11 @@ std::string JobOwner::why_waits(const Lane& lane) {
         " in order, and ";
     if (group->next != nullptr) return behind + why_waits(*group->next);
     const bool pauses = lane.pausing > 0 || lane.queue->running == 0;
-    if (pauses) return behind + "the job ahead waits for its next attempt";
+    if (pauses) {
+      return behind + "the job ahead waits for its next attempt" +
+             (rerouted_.contains(lane.queue->number) ? ", or for a worker that has not tried it"
+                                                     : "");
+    }
     if (detached_.empty()) return behind + "the job ahead has not finished";
     return behind +
            "the job ahead has not finished; if its worker was lost, it is requeued after " +
@@ -60,13 +65,23 @@ std::string JobOwner::why_waits(const Lane& lane) {
   return "the consumers of " + lane.topic + " are busy";
 }
 
-std::vector<QueueConsumer> JobOwner::consumers_of(const Queue& queue) {
+std::vector<QueueConsumer> JobOwner::consumers_of(const Now& now, const Queue& queue,
+                                                  bool only_failing) {
   std::vector<QueueConsumer> rows;
   for (const auto& [key, window] : dispatcher_.all()) {
     if (window.queue != &queue || !takes_part(window)) continue;
+    const WorkerHealth& health = window.health;
+    if (only_failing && health.failures_in_a_row() == 0) continue;
     rows.push_back({key.node, nodes_.at(key.node).facts.name, key.consumer,
                     window.feed->topics.text(), window.slots, window.share->most == 0,
                     window.runs});
+    QueueConsumer& row = rows.back();
+    row.succeeded = health.succeeded();
+    row.failed = health.failed();
+    row.failures_in_a_row = health.failures_in_a_row();
+    row.last_error = fit_text(health.last_error(), limits::kErrorBytes);
+    if (health.paused())
+      row.paused_until = now.wall + std::chrono::ceil<Micros>(health.paused_until() - now.mono);
   }
   return rows;
 }
@@ -144,12 +159,17 @@ void JobOwner::report(Turn& turn, const QueueCensus& census, Viewed done) {
     tell(info.figures, sum);
     info.figures.succeeded_last_hour = queue.recent_successes.last_hour(turn.mono);
     info.figures.unhandled = unhandled(turn, name);
-    if (name != only) continue;
+    if (queue.used) info.failing = consumers_of(turn, queue, true);
+    if (name != only) {
+      report_rerouted(queue, info);
+      continue;
+    }
     const auto topics = census.topics_of(queue);
     info.topics.reserve(topics.size());
     for (const auto& [topic, part] : topics)
       tell(info.topics.emplace_back(QueuePart{topic}).figures, part);
-    info.consumers = consumers_of(queue);
+    info.consumers = consumers_of(turn, queue, false);
+    report_rerouted(queue, info);
   }
   viewing->close_one();
 }
@@ -159,6 +179,10 @@ void JobOwner::tell_why(std::vector<JobInfo>& jobs) {
   for (JobInfo& job : jobs) {
     if (job.state == JobState::kActive) job.why = why_undelivered(job.number);
     if (job.state != JobState::kQueued) continue;
+    if (const Rerouted* rerouted = find_rerouted(job.number)) {
+      job.why = why_rerouted(*rerouted);
+      continue;
+    }
     const auto priority = static_cast<std::uint8_t>(job.priority);
     const Lane* lane = queues_.find({job.topic, priority, job.queue, job.key});
     if (lane == nullptr || lane->waiting.empty())

@@ -309,6 +309,10 @@ void JobIntake::complete(Turn& turn, RunId run, const Running& running, JobEnd e
   done.took = std::chrono::floor<Micros>(took);
   done.notes = notes;
   done.outputs = end.outputs.size();
+  if (end.kind != JobEnd::Kind::kOk && end.kind != JobEnd::Kind::kHandBack) {
+    done.cannot_run = end.try_elsewhere;
+    done.may_pause = consumers_.at(running.consumer).config.may_pause;
+  }
   for (Lone& lone : lone_) {
     if (lone.run == run) lone.until = turn.mono + running.job->trusted_for();
   }

@@ -70,6 +70,7 @@ struct ConsumerConfig {
   TopicSet topics;
   unsigned parallel = 1;
   std::optional<Marks> marks;  // unset: automatic
+  bool may_pause = false;      // see ConsumerOptions::pause_when_failing
 };
 
 struct KnownHome {

@@ -46,6 +46,7 @@ void JobOwner::resume_lapsed(Turn& turn, const NodeId& node, const wire::JobClai
   if (!waits(*job) || aside_.contains(number) || being_packed || is_limited(lane)) return;
 
   at_hand_.forget(number);
+  return_to_lane(number);
   queues_.remove(lane, number);
   queues_.start_out_of_turn(lane);
   dispatcher_.resume();  // a feed may have been waiting for this job to be read

@@ -142,7 +142,7 @@ void JobOwner::lend(Turn& turn, std::uint64_t run, const JobPtr& job) {
   if (job->expired(turn.wall))
     return end_waiting(turn, job, JobState::kExpired, why_ended(JobState::kExpired));
   if (job->extras && end_if_outranked(turn, job)) return;
-  Window* window = window_for(lane, lenders);
+  Window* window = window_for(lane, lenders, job->course->tried);
   if (window == nullptr) return waits_.set_borrower(run, job);
 
   at_hand_.forget(job->number);
@@ -160,12 +160,13 @@ void JobOwner::lend(Turn& turn, std::uint64_t run, const JobPtr& job) {
 }
 
 // Null if none has credit. Then those that could take the job are asked for credit.
-Window* JobOwner::window_for(const Lane& lane, const Lenders& lenders) {
+Window* JobOwner::window_for(const Lane& lane, const Lenders& lenders, const Tried& tried) {
+  const bool reroutes = !tried.empty() && !untried(lane, tried).empty();
   Window* best = nullptr;
   std::vector<Window*> without_credit;
   for (auto& [key, window] : dispatcher_.all()) {
     if (window.queue != lane.queue || !window.open() || window.share->most == 0 ||
-        !window.feed->topics.matches(lane.topic)) {
+        !window.feed->topics.matches(lane.topic) || (reroutes && has_tried(tried, window))) {
       continue;
     }
     const bool at_node = std::ranges::count(lenders, window.share, &Lender::first) > 0;

@@ -65,6 +65,7 @@ Result<void> JobOwner::open(Turn& turn, const Snapshot& snapshot) {
   const StoreId& store = journal_.numbers().store();
   // The chance in it is for copies of the files, which begin the same view once more.
   life_ = (store.high() & ~0ULL << 32) | random_.next() >> 32 | 1;
+  workers_met_at_ = turn.mono + kMetWithin;
   on_restarted(turn, config_.self, config_.incarnation, config_.reopened);
   check_leases(turn);
   return {};
@@ -120,6 +121,7 @@ void JobOwner::end_turn(Turn& turn) {
   queues_.advance(turn.mono, journal_.numbers().next(Numbering::kJobs));
   open_new_windows(turn);
   if (!waits_.empty()) lend_places(turn);
+  if (!rerouted_.empty()) review_rerouted();
   dispatcher_.serve([&](Feed& feed, Lane& lane, Window& window) { return dispatch(turn, feed, lane, window); });
   let_leave(turn);
   shorten_queues(turn);
@@ -141,12 +143,13 @@ void JobOwner::tick(Turn& turn) {
   const bool period = dispatcher_.tick(turn);
   if (period) check_reachability(turn);
   if (period || next_lease_ <= turn.mono) check_leases(turn);
+  if (next_resume_ <= turn.mono) end_pauses(turn);
   wake_delayed(turn);
 }
 
 MonoTime JobOwner::next_timer(const Now& now) const {
-  if (!censuses_.empty()) return now.mono;
-  return std::min({next_lease_, dispatcher_.next_timer(now.mono), journal_.next_timer(now), at_hand_.next_timer(),
+  if (!censuses_.empty() || !reviews_due_.empty()) return now.mono;
+  return std::min({next_lease_, next_resume_, dispatcher_.next_timer(now.mono), journal_.next_timer(now), at_hand_.next_timer(),
                    queues_.next_timer(), orders_at_, next_wake(by_wall_, now), next_wake(by_store_clock_, now),
                    next_wake(expiring_, now)});
 }
@@ -172,6 +175,7 @@ void JobOwner::look(Turn& turn, const JobId& id, Seen seen, Look how) {
     if (payload && job.payload.size() == job.payload_bytes) info.payload = job.payload;
     const Lane* lane = info.state == JobState::kQueued ? queues_.find(job.lane_name()) : nullptr;
     if (lane != nullptr) info.why = sent_.contains(job.number) ? kIsSent : why_waits(*lane);
+    if (const Rerouted* rerouted = find_rerouted(job.number)) info.why = why_rerouted(*rerouted);
     if (info.state == JobState::kActive) info.why = why_undelivered(job.number);
     return info;
   };
@@ -214,6 +218,8 @@ JobOwner::Counts JobOwner::counts() const {
   for (const Queue& queue : queues_.all()) counts.unfinished += queue.unfinished;
   counts.active = active_.size();
   counts.waiting = queues_.waiting();
+  for (const auto& [queue, jobs] : rerouted_) counts.waiting += jobs.size();
+  for (const auto& [key, window] : dispatcher_.all()) counts.paused_workers += window.health.paused() ? 1U : 0U;
   counts.lanes = queues_.lanes();
   counts.timers = by_wall_.timers() + by_store_clock_.timers();
   counts.bytes_at_hand = at_hand_.memory();
@@ -236,6 +242,10 @@ void JobOwner::metrics(MetricList& out) const {
               "Failed attempts that were followed by a retry.");
   out.counter("headrace_jobs_requeued_total", now.taken_back,
               "Deliveries that ended without an outcome.");
+  out.counter("headrace_jobs_rerouted_total", now.rerouted,
+              "Jobs that were requeued because a worker could not run them.");
+  out.gauge("headrace_job_workers_paused", now.paused_workers,
+            "Failing consumers that this node has paused, counted once for each queue.");
   out.counter("headrace_job_completions_refused_total", now.refused_completions,
               "Outcomes that arrived for a delivery that was no longer current.");
   out.gauge("headrace_job_subqueues", now.lanes,

@@ -139,6 +139,8 @@ class JobOwner final {
   // The consumers of a node, all of them, whenever its advert or incarnation changes.
   void set_consumers(Turn& turn, const NodeId& node, Incarnation life, const std::vector<ConsumerAdvert>& consumers,
                      NodeFacts facts = {});
+  // Ends the pauses of the node's consumers, and returns their number.
+  std::size_t resume_workers(Turn& turn, const NodeId& node);
   void find_contacts_by(FindContact find) { find_contact_ = std::move(find); }
   void set_listening(const NodeId& node, bool listens);  // to `$sys.job`; this one, too
   void on_refused(const Now& now, const NodeId& node);   // a connection to it was: its process is gone
@@ -184,6 +186,7 @@ class JobOwner final {
     std::uint64_t unfinished = 0, active = 0, waiting = 0, lanes = 0, timers = 0, bytes_at_hand = 0;
     std::uint64_t refused_completions = 0, dispatched = 0, taken_back = 0;
     std::uint64_t succeeded = 0, unsuccessful = 0, retried = 0;
+    std::uint64_t rerouted = 0, paused_workers = 0;
   };
   Counts counts() const;
   void metrics(MetricList& out) const;
@@ -240,6 +243,13 @@ class JobOwner final {
   struct Sought {
     unsigned seekers = 0;
     JobPtr newest;  // if it has changed since
+  };
+  using Tried = std::vector<std::uint64_t>;  // as in Course
+  // A job that waits outside its lane for a worker that has not tried it.
+  struct Rerouted {
+    LaneNumber lane = 0;
+    Place place{};
+    Tried tried{};
   };
   struct Adding;
   struct Screening;
@@ -365,6 +375,34 @@ class JobOwner final {
   std::string why_undelivered(std::uint64_t number) const;
   Unreached unreached_consumers(const Bundle& bundle) const;
 
+  // job_reroute.cc
+  static bool has_tried(const Tried& tried, const Window& window);
+  static void mark_tried(Job& job);
+  std::vector<Window*> untried(const Lane& lane, const Tried& tried);
+  bool reroute(Turn& turn, const JobPtr& job, BytesView error);
+  Window* window_for_rerouted(const Now& now, const Lane& lane, const Tried& tried, Window& best);
+  bool is_reroute_limit_reached(const Queue& queue) const;
+  bool blocks_lane(const Now& now, const Lane& lane, Window& best);
+  void await_untried(const Job& job, Lane& lane);
+  const Rerouted* find_rerouted(std::uint64_t number) const;
+  void return_to_lane(std::uint64_t number);
+  void return_all_to_lanes();
+  void review_rerouted();
+  void review_rerouted(QueueNumber queue);
+  std::string why_rerouted(const Rerouted& job);
+  void report_rerouted(const Queue& queue, QueueInfo& info);
+
+  // job_health.cc
+  std::string worker_name(const NodeId& node) const;
+  void count_outcome(Turn& turn, Window& window, const Job& job, const wire::JobDone& done);
+  void witness_success(Turn& turn, const Window& well, const Job& job, std::uint64_t run);
+  void pause_worker(Turn& turn, Window& window);
+  void announce_resume(Turn& turn, Window& window, const char* why);
+  void end_pauses(Turn& turn);
+  std::string why_paused(const Window& window) const;
+  std::string how_to_resume(const Window& window) const;
+  std::string why_all_paused(const Bundle& bundle) const;  // empty unless that is so
+
   // job_lapse.cc
   void remember_lapsed(Turn& turn, const JobPtr& job, const Dispatch& dispatch);
   void forget_lapsed(const NodeId& node, Incarnation below);
@@ -382,7 +420,7 @@ class JobOwner final {
   void found_borrower(Turn& turn, std::uint64_t run, const JobPtr& job);
   void lend_places(Turn& turn);
   void lend(Turn& turn, std::uint64_t run, const JobPtr& job);
-  Window* window_for(const Lane& lane, const Lenders& lenders);
+  Window* window_for(const Lane& lane, const Lenders& lenders, const Tried& tried);
   void end_loans(std::uint64_t run);
   void end_wait(std::uint64_t run);
   void leave_waits(std::uint64_t run);
@@ -406,7 +444,7 @@ class JobOwner final {
   // job_figures.cc
   std::string why_waits(const Lane& lane);
   void tell_why(std::vector<JobInfo>& jobs);
-  std::vector<QueueConsumer> consumers_of(const Queue& queue);
+  std::vector<QueueConsumer> consumers_of(const Now& now, const Queue& queue, bool only_failing);
   void find_age(Turn& turn, const std::shared_ptr<Viewing>& viewing,
                 const std::optional<QueueCensus::Oldest>& oldest, std::optional<Micros>& age);
   void continue_census(Turn& turn);
@@ -421,6 +459,7 @@ class JobOwner final {
   void stage_invariants() const;
   void place_invariants() const;
   void unfinished_invariants() const;
+  void worker_invariants() const;
 
   Random& random_;
   const OwnerConfig config_;
@@ -454,6 +493,11 @@ class JobOwner final {
   ByNumber<Active> active_;
   std::map<std::uint64_t, JobPtr> lapsed_;  // queued jobs whose last consumer may still run them
   Waits waits_;
+  std::map<QueueNumber, std::map<std::uint64_t, Rerouted>> rerouted_;  // by job number
+  std::set<QueueNumber> reviews_due_;  // among these
+  MonoTime workers_met_at_{};          // by then, the workers of the last life have connected again
+  std::set<WindowKey> failing_;        // the consumers that may be paused, and some that have recovered
+  MonoTime next_resume_ = kNever;
   bool lending_due_ = false;  // a borrower has been found, or a consumer may have given credit
   std::map<std::pair<NodeId, std::uint64_t>, MonoTime> detached_;   // until when, by consumer and job
   std::map<Level, Leaving> leaving_;                                // with this turn's batch

@@ -51,6 +51,8 @@ void JobOwner::halt(Turn& turn, const QueueSpec& spec, std::string why, std::uin
   const bool ran = queue.halted.empty();
   queue.version = version;
   queues_.halt(queue, std::move(why));
+  if (ran && !queue.halted.empty())
+    return_all_to_lanes();  // only jobs in their lanes leave in order
   if (!ran || queue.halted.empty() || queue.running == 0) return;
   for (auto& [key, window] : dispatcher_.all()) {
     if (window.queue == &queue) Dispatcher::recall_all(turn, window);

@@ -54,6 +54,11 @@ std::optional<JobPtr> ReadAhead::take(Feed& feed, std::uint64_t number) {
   return job;
 }
 
+JobPtr ReadAhead::peek(std::uint64_t number) const {
+  const auto at = held_.find(number);
+  return at != held_.end() ? at->second.job : unstored_.find(number);
+}
+
 void ReadAhead::forget(std::uint64_t ended) {
   release(ended);
   if (reading_) ended_.insert(ended);

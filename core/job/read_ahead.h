@@ -35,6 +35,7 @@ class ReadAhead final {
   void keep(JobPtr added);
   // The next job of `feed`. Nothing: it is being fetched. Null: it could not be read, several times.
   std::optional<JobPtr> take(Feed& feed, std::uint64_t job);
+  JobPtr peek(std::uint64_t job) const;  // Null unless take() would return the job.
   void forget(std::uint64_t ended);
   // A job waits again of whose dispatch the store may know nothing yet.
   void wait_for_commits() { must_see_all_ = true; }

@@ -18,6 +18,7 @@
 #include "headrace/ids.h"
 #include "headrace/job.h"
 #include "headrace/limits/fields.h"
+#include "headrace/limits/jobs.h"
 
 namespace headrace::job {
 
@@ -86,6 +87,7 @@ struct Course {
   Dispatch lapsed{};
   std::uint32_t hand_backs = 0;  // by its handlers, since its last attempt
   Travel travel{};
+  std::vector<std::uint64_t> tried{};  // the workers that cannot run it (core/job/job_reroute.cc)
   std::string worker{}, host{};  // Of a job that failed: the names of its last node and its host.
 
   bool asks() const { return fenced || alone; }
@@ -107,6 +109,9 @@ struct Course {
     f.later(lapsed.consumer, NodeId{}).later(lapsed.consumer_incarnation, Incarnation{0});
     f.later(travel.rank, 0U).later(travel.went_to, NodeId{}).later(travel.fingerprint, 0U);
     f.later(hand_backs, std::uint32_t{0}).later(worker, Bytes{}).later(host, Bytes{});
+    bool was_tried = !tried.empty();
+    f.later(was_tried, false);
+    if (was_tried) f.numbers(tried, limits::kTriedWorkers, UINT64_MAX);
   }
 };
 
@@ -171,6 +176,10 @@ struct Job : Standing {
 
   LaneName lane_name() const { return {topic, priority, extras->queue, extras->key}; }
   bool stored() const { return level != Level::kMemory; }
+  void remember_error() {
+    errors.push_back(error);
+    if (errors.size() > limits::kErrorsKept) errors.erase(errors.begin());
+  }
   std::size_t memory() const;
   void drop_bulk();  // that the store has
   // Thousands are under way, more than a processor's cache holds, and mostly in the order of their numbers: who

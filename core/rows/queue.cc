@@ -45,10 +45,21 @@ ParamSet value_of(const JobFigures& of) {
 Value value_of(const QueuePart& part) { return value_of(part.figures).set("name", part.name); }
 
 Value value_of(const QueueConsumer& of) {
-  return {{"node", of.node.hex()}, {"name", of.name},     {"topics", of.topics},
-          {"slots", of.slots},     {"barred", of.barred}, {"run", value_of(of.run)},
-          {"hwm", of.hwm},         {"lwm", of.lwm},       {"held", of.held},
-          {"running", of.running}};
+  return {{"node", of.node.hex()},
+          {"name", of.name},
+          {"topics", of.topics},
+          {"slots", of.slots},
+          {"barred", of.barred},
+          {"run", value_of(of.run)},
+          {"hwm", of.hwm},
+          {"lwm", of.lwm},
+          {"held", of.held},
+          {"running", of.running},
+          {"succeeded", of.succeeded},
+          {"failed", of.failed},
+          {"failures_in_a_row", of.failures_in_a_row},
+          {"last_error", of.last_error},
+          {"paused_until", of.paused_until ? Value(*of.paused_until) : Value()}};
 }
 
 Value value_of(const OwnerInfo& owner) {
@@ -76,6 +87,7 @@ Value value_of(const QueueInfo& queue) {
       .set("why", queue.why)
       .set("home", queue.home.empty() ? Value() : Value(queue.home));
   all.set("owners", values_of(queue.owners)).set("topics", values_of(queue.topics));
+  all.set("failing", values_of(queue.failing));
   return all.set("consumers", values_of(queue.consumers));
 }
 

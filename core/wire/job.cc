@@ -91,7 +91,8 @@ bool decode(Reader& in, JobItem& item) {
 
 void encode(Bytes& bytes, const JobDone& done) {
   Writer out(bytes);
-  const std::size_t more = done.took ? 5 : done.blob != 0 ? 2 : done.traceback.empty() ? 0 : 1;
+  const bool flagged = done.cannot_run || done.may_pause;
+  const std::size_t more = done.took ? (flagged ? 7 : 5) : done.blob != 0 ? 2 : done.traceback.empty() ? 0 : 1;
   out.array(8 + more).u64(number(Kind::kJobDone));
   out.u64(done.token.life).u64(done.token.number).u64(done.job_number);
   out.u64(done.end).bin(done.result).bin(done.error);
@@ -103,6 +104,7 @@ void encode(Bytes& bytes, const JobDone& done) {
   if (more > 0) out.bin(done.traceback);
   if (more > 1) out.u64(done.blob);
   if (done.took) out.i64(done.took->count()).bin(done.notes).u64(done.outputs);
+  if (done.took && flagged) out.boolean(done.cannot_run).boolean(done.may_pause);
 }
 
 bool decode(Reader& in, JobDone& done) {
@@ -119,6 +121,9 @@ bool decode(Reader& in, JobDone& done) {
   done.took = Micros{in.u64(1ULL << 50)};
   done.notes = in.bin(kNotesBytes);
   done.outputs = in.u64(limits::kOutputBytes);
+  if (in.at_end()) return in.ok();
+  done.cannot_run = in.boolean();
+  done.may_pause = in.boolean();
   return in.ok();
 }
 

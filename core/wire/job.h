@@ -68,6 +68,9 @@ struct JobDone {
   std::optional<Micros> took{};  // none: its consumer is of release 0.1
   BytesView notes{};             // job::Notes, if the owner may not have them
   std::uint64_t outputs = 0;     // so many bytes at the end of the result are none of it, but jobs to add
+  // These two are sent only with `took`. Owners of release 0.2 and older ignore them.
+  bool cannot_run = false;  // `end` counts only if no other consumer is left to try the job
+  bool may_pause = false;   // the consumer agrees to be paused if it keeps failing
 };
 void encode(Bytes& out, const JobDone& done);
 bool decode(Reader& in, JobDone& done);

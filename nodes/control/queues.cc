@@ -1,6 +1,7 @@
 #include "headrace/queues.h"
 
 #include <algorithm>
+#include <set>
 #include <thread>
 
 #include "core/base/utf8.h"
@@ -33,11 +34,27 @@ std::string suspended_record(std::string_view node) {
   return (std::string(job::kSuspendedRecords) + to_hex(node)).substr(0, limits::kSettingNameBytes);
 }
 
+using ConsumerTotals = std::map<std::pair<NodeId, std::uint32_t>, QueueConsumer>;
+
+// Adds what one owner reports about a consumer.
+void add_consumer(ConsumerTotals& totals, const QueueConsumer& part) {
+  const auto [at, is_new] = totals.try_emplace({part.node, part.number}, part);
+  if (is_new) return;
+  QueueConsumer& total = at->second;
+  total.run.merge(part.run);
+  total.succeeded += part.succeeded;
+  total.failed += part.failed;
+  if (part.failures_in_a_row > total.failures_in_a_row || total.last_error.empty())
+    total.last_error = part.last_error;
+  total.failures_in_a_row = std::max(total.failures_in_a_row, part.failures_in_a_row);
+  total.paused_until = std::max(total.paused_until, part.paused_until);
+}
+
 // One queue, over its owners.
 struct QueueTotal {
   QueueInfo info;
   std::map<std::string, JobFigures> topics;
-  std::map<std::pair<NodeId, std::uint32_t>, QueueConsumer> consumers;
+  ConsumerTotals consumers, failing;
 
   void add(const OwnerInfo& owner, const QueueInfo& part) {
     if (info.owners.empty()) info = {part.name, part.type, part.options};
@@ -46,14 +63,13 @@ struct QueueTotal {
     info.figures.merge(part.figures);
     info.owners.push_back({owner.name, part.figures});
     for (const auto& topic : part.topics) topics[topic.name].merge(topic.figures);
-    for (const auto& consumer : part.consumers) {
-      const auto [at, is_new] = consumers.try_emplace({consumer.node, consumer.number}, consumer);
-      if (!is_new) at->second.run.merge(consumer.run);
-    }
+    for (const auto& consumer : part.consumers) add_consumer(consumers, consumer);
+    for (const auto& consumer : part.failing) add_consumer(failing, consumer);
   }
   QueueInfo take() {
     for (auto& [name, figures] : topics) info.topics.push_back({name, std::move(figures)});
     for (auto& [key, consumer] : consumers) info.consumers.push_back(std::move(consumer));
+    for (auto& [key, consumer] : failing) info.failing.push_back(std::move(consumer));
     return std::move(info);
   }
 };
@@ -179,6 +195,28 @@ Result<void> Queues::resume_node(const std::string& node, Millis timeout) {
   if (gone || gone.error().code != Code::kNotFound) return gone;
   return fail(Code::kNotFound, "no node is suspended as " + shown(node) +
                                    "; `headrace queue list` shows the suspended nodes");
+}
+
+// An owner is asked only about the consumers that it reports. Released owners report none.
+Result<std::size_t> Queues::resume_workers(const std::vector<NodeId>& nodes, Millis timeout) {
+  const control::Line ask{target_, timeout};
+  std::size_t resumed = 0;
+  const auto asked = control::each_owner(ask, true, [&](const OwnerInfo& owner) -> Result<void> {
+    const auto view = ask(call::ViewQueues{Part::kQueues, owner.id});
+    if (!view) return fail(view.error());
+    std::set<NodeId> failing;
+    for (const auto& queue : view->queues) {
+      for (const auto& consumer : queue.failing) failing.insert(consumer.node);
+    }
+    for (const auto& node : nodes) {
+      if (!failing.contains(node)) continue;
+      const auto answer = ask(call::ResumeWorkers{owner.id, node});
+      if (!answer) return fail(answer.error());
+      if (call::ResumeWorkers::Resumed done; call::from_bytes(*answer, done)) resumed += done.count;
+    }
+    return {};
+  });
+  return asked.map([&](const auto&) { return resumed; });
 }
 
 Result<QueueReport> Queues::list(Millis timeout) const { return gather({target_, timeout}, {}); }

@@ -61,6 +61,11 @@ JobOutcome JobOutcome::give_up(std::string why, std::string traceback) {
   return JobOutcome({JobEnd::Kind::kGiveUp, {}, std::move(why), {}, std::move(traceback)});
 }
 
+JobOutcome JobOutcome::try_elsewhere(JobOutcome otherwise) {
+  otherwise.end_.try_elsewhere = true;
+  return otherwise;
+}
+
 JobOutcome JobOutcome::hand_back() { return JobOutcome({JobEnd::Kind::kHandBack, {}, {}, {}}); }
 
 JobOutcome JobOutcome::hand_back(Millis after) { return JobOutcome({JobEnd::Kind::kHandBack, {}, {}, after}); }

@@ -152,6 +152,16 @@ class QueueConsumer:
     held: int
     """The number of prefetched and running jobs."""
     running: int
+    succeeded: int = 0
+    """The number of its runs in this queue that succeeded."""
+    failed: int = 0
+    """The number of its runs in this queue that failed."""
+    failures_in_a_row: int = 0
+    """The number of its runs that failed since its last success."""
+    last_error: str = ""
+    """The error of its last failed run."""
+    paused_until: datetime | None = None
+    """The end of its pause, if it is a command worker that failed while others succeeded."""
 
 
 @dataclass(frozen=True)
@@ -174,6 +184,8 @@ class QueueInfo(QueuePart):
     """The consumers, filled only by `Queue.info()`."""
     away: list[OwnerInfo]
     """The offline owner nodes, whose jobs are not included."""
+    failing: list[QueueConsumer] = field(default_factory=list)
+    """The consumers whose last run failed, including all paused consumers."""
 
 
 @dataclass(frozen=True)
@@ -216,4 +228,5 @@ def _queue(row: Row, away: list[OwnerInfo]) -> QueueInfo:
     parts = [QueuePart(**_timed(part)) for part in row["owners"]]
     topics = {part["name"]: QueuePart(**_timed(part)) for part in row["topics"]}
     consumers = [QueueConsumer(**_timed(one)) for one in row["consumers"]]
+    row = row | {"failing": [QueueConsumer(**_timed(one)) for one in row["failing"]]}
     return QueueInfo(**_timed(row, owners=parts, topics=topics, consumers=consumers, away=away))

@@ -240,6 +240,7 @@ struct JobEnd {
   std::string traceback{};            // Where `error` came from. Cut to 16,000 bytes.
   Bytes outputs{};                    // The encoded jobs and events that the handler added.
   bool unintended = false;            // The handler did not choose this end, so the node warns.
+  bool try_elsewhere = false;         // This end counts only if no other worker is left to try.
 };
 
 }  // namespace headrace

@@ -67,6 +67,13 @@ struct QueueConsumer {
   // The prefetch watermarks, and the jobs that the consumer holds and runs, over all of its queues.
   // All are 0 if its node did not answer.
   unsigned hwm = 0, lwm = 0, held = 0, running = 0;
+  // The consumer's runs in this queue, since the consumer and each owner node started.
+  std::uint64_t succeeded = 0, failed = 0;
+  std::uint64_t failures_in_a_row = 0;  // Since its last success.
+  std::string last_error{};             // Of its last failed run.
+  // The consumer receives no jobs from this queue until then, because it has failed many jobs in a
+  // row while other consumers succeeded. See ConsumerOptions::pause_when_failing.
+  std::optional<WallTime> paused_until{};
 };
 
 struct QueueInfo {
@@ -81,6 +88,9 @@ struct QueueInfo {
   std::vector<QueuePart> topics{};
   std::vector<QueueConsumer> consumers{};
   std::string home{};  // The name of the home node, if this is a cluster queue.
+  // The consumers whose last run failed, including all paused consumers. Queues::list() fills in
+  // this list too. Their `hwm`, `lwm`, `held` and `running` are 0.
+  std::vector<QueueConsumer> failing{};
 };
 
 struct QueueReport {

@@ -42,6 +42,9 @@ struct ConsumerOptions {
   // Calls the handler on one thread, instead of starting a thread for each slot. Use it for a
   // handler that calls RunningJob::defer() and returns without blocking.
   bool one_thread = false;
+  // Lets an owner node pause this consumer if it fails 10 jobs in a row while other consumers
+  // succeed. The first pause lasts a minute. See docs/operations/daemon.md.
+  bool pause_when_failing = false;
 };
 
 // The return value of a job handler. `why` becomes JobInfo::error, cut to 2,000 bytes. `traceback`
@@ -60,6 +63,10 @@ class JobOutcome {
                          std::string traceback = {});
   // This attempt failed, and the job becomes GIVEN_UP even if it has attempts left.
   static JobOutcome give_up(std::string why, std::string traceback = {});
+  // This worker cannot run the job, for example because a program is missing here. The job goes to
+  // a worker that has not tried it, without counting an attempt. If no such worker is left, or the
+  // owner node runs release 0.1 or 0.2, `otherwise` applies: fail(), give_up() or cancel().
+  static JobOutcome try_elsewhere(JobOutcome otherwise);
 
   // Requeues the job without counting an attempt. Return this if you stop early because
   // RunningJob::stopping() is true. After the soft time limit, it counts as a failed attempt. If

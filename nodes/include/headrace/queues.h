@@ -66,6 +66,11 @@ class Queues {
   Result<void> suspend_node(const std::string& node, Millis timeout = Millis{30000});
   Result<void> resume_node(const std::string& node, Millis timeout = Millis{30000});
 
+  // Ends the pauses of the consumers on these nodes, at all reachable owner nodes, and resets their
+  // failures in a row. Returns the number of pauses that ended. See QueueConsumer::paused_until.
+  Result<std::size_t> resume_workers(const std::vector<NodeId>& nodes,
+                                     Millis timeout = Millis{30000});
+
   // Returns the options and statistics of all queues.
   Result<QueueReport> list(Millis timeout = Millis{5000}) const;
   // Like list(), but for one queue, and with its topics and consumers.

@@ -195,6 +195,7 @@ TEST_CASE("Each call is allowed to exactly the roles in this table") {
       {as_transaction(add({"sensor"})), "ncta"},
       {call::FindJobs{{.topic = "sensor"}}, "nva"},
       {call::FindIds{}, "nva"},
+      {call::ResumeWorkers{}, "na"},
       {call::ListMembers{}, "nva"},
       {call::ListRegistrations{}, "nva"},
       {call::ReadMetrics{}, "nva"},

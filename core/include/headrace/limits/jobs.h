@@ -19,5 +19,10 @@ inline constexpr std::size_t kOutputBytes = 16 << 20;       // these, together
 inline constexpr std::size_t kListedParams = 16 << 10;      // larger ones are in no list of jobs
 inline constexpr std::size_t kToldParams = 4 << 10;         // nor in notifications: these stay in memory while their job runs
 
+// Workers that fail.
+inline constexpr std::size_t kFailuresBeforePause = 10;     // in a row; fewer happen by chance among a few bad jobs
+inline constexpr std::size_t kTriedWorkers = 64;            // that cannot run one job; its record lists them
+inline constexpr std::size_t kReroutedJobs = 1'024;         // of one queue, that others pass while they wait for a worker
+
 // clang-format on
 }  // namespace headrace::limits

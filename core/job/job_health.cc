@@ -1,0 +1,135 @@
+// Counts how each consumer's runs end, and pauses a consumer that fails while others succeed.
+// worker_health.h states the rule.
+#include <algorithm>
+
+#include "core/base/utf8.h"
+#include "core/job/job_owner.h"
+#include "core/rows/hosts.h"
+
+namespace headrace::job {
+
+std::string JobOwner::worker_name(const NodeId& node) const {
+  const auto at = nodes_.find(node);
+  if (at == nodes_.end() || at->second.facts.name.empty()) return node.hex();
+  const NodeFacts& facts = at->second.facts;
+  return display_name(host_of(facts.name, facts.tags), facts.name);
+}
+
+void JobOwner::count_outcome(Turn& turn, Window& window, const Job& job,
+                             const wire::JobDone& done) {
+  const auto kind = static_cast<JobEnd::Kind>(done.end);
+  if (kind == JobEnd::Kind::kHandBack) return;
+  WorkerHealth& health = window.health;
+  if (kind == JobEnd::Kind::kOk) {
+    if (health.paused()) announce_resume(turn, window, "one of its jobs has succeeded");
+    health.on_success();
+    if (!failing_.empty()) witness_success(turn, window, job, done.token.number);
+    return;
+  }
+  health.on_failure(done.token.number, job.topic, done.error, done.may_pause);
+  if (done.may_pause) failing_.insert(window.key);
+  if (done.cannot_run && health.failures_in_a_row() == 1) {
+    turn.note(LogCode::warning("job.worker_cannot_run"),
+              "worker " + worker_name(window.key.node) + " cannot run job " + job.id.hex() + " (" +
+                  job.topic + "): " + printable(done.error) +
+                  "; such jobs go to other workers, and fail if no other worker is left");
+  }
+  if (!health.is_suspect() || !health.fails_while_others_succeed()) return;
+  const auto is_well = [](const Window* other) {
+    return other->in_service() && other->health.succeeded() > 0 &&
+           other->health.failures_in_a_row() == 0;
+  };
+  if (std::ranges::any_of(dispatcher_.windows_for(queues_.lane(job.lane).bundle), is_well)) {
+    pause_worker(turn, window);
+  }
+}
+
+// A success is evidence against a failing consumer only if each could have had the other's job.
+void JobOwner::witness_success(Turn& turn, const Window& well, const Job& job, std::uint64_t run) {
+  for (auto at = failing_.begin(); at != failing_.end();) {
+    Window* other = dispatcher_.find(*at);
+    if (other == nullptr || other->feed == nullptr || other->health.failures_in_a_row() == 0) {
+      at = failing_.erase(at);
+      continue;
+    }
+    ++at;
+    if (other->queue != well.queue || !well.in_service() ||
+        !other->feed->topics.matches(job.topic) ||
+        !well.feed->topics.matches(other->health.last_topic())) {
+      continue;
+    }
+    other->health.on_success_elsewhere(run);
+    if (other->health.is_suspect() && has_tried(job.course->tried, *other)) {
+      pause_worker(turn, *other);
+    }
+  }
+}
+
+void JobOwner::pause_worker(Turn& turn, Window& window) {
+  if (window.feed == nullptr) return;
+  const Millis pause = window.health.pause(turn.mono);
+  next_resume_ = std::min(next_resume_, window.health.paused_until());
+  turn.note(LogCode::warning("job.worker_paused"), why_paused(window) + "; the pause ends in " +
+                                                       format_duration(pause) + "; " +
+                                                       how_to_resume(window));
+  dispatcher_.changed(window);
+  Dispatcher::recall_all(turn, window);
+  if (window.leaving == 0) return;
+  take_back(turn, unsent([&](const Window* other) { return other == &window; }));
+}
+
+// To be followed by the end of the pause.
+void JobOwner::announce_resume(Turn& turn, Window& window, const char* why) {
+  dispatcher_.changed(window);
+  turn.note(LogCode::info("job.worker_resumed"), "worker " + worker_name(window.key.node) +
+                                                     " receives jobs from queue " +
+                                                     window.queue->spec.name + " again: " + why);
+}
+
+void JobOwner::end_pauses(Turn& turn) {
+  next_resume_ = kNever;
+  for (auto& [key, window] : dispatcher_.all()) {
+    if (window.health.paused_until() <= turn.mono) {
+      announce_resume(turn, window, "its pause is over");
+      window.health.end_pause();
+    }
+    next_resume_ = std::min(next_resume_, window.health.paused_until());
+  }
+}
+
+std::size_t JobOwner::resume_workers(Turn& turn, const NodeId& node) {
+  std::size_t resumed = 0;
+  for (Window* window : dispatcher_.of(node)) {
+    if (window->health.paused()) {
+      announce_resume(turn, *window, "it was resumed on request");
+      ++resumed;
+    }
+    window->health.forgive();
+    dispatcher_.changed(*window);
+  }
+  return resumed;
+}
+
+std::string JobOwner::why_paused(const Window& window) const {
+  constexpr std::size_t kShownError = 300;
+  return "worker " + worker_name(window.key.node) + " is paused in queue " +
+         window.queue->spec.name + ", because it failed " +
+         std::to_string(window.health.failures_in_a_row()) +
+         " jobs in a row while other workers succeeded (" +
+         printable(window.health.last_error(), kShownError) + ")";
+}
+
+std::string JobOwner::how_to_resume(const Window& window) const {
+  const NodeFacts& facts = nodes_.at(window.key.node).facts;
+  return "to end the pause now, run `headrace host resume " + host_of(facts.name, facts.tags) + "`";
+}
+
+std::string JobOwner::why_all_paused(const Bundle& bundle) const {
+  const auto windows = dispatcher_.windows_for(bundle);
+  if (std::ranges::any_of(windows, &Window::in_service)) return {};
+  const auto paused = std::ranges::find_if(
+      windows, [](const Window* window) { return window->open() && window->health.paused(); });
+  return paused == windows.end() ? "" : why_paused(**paused) + "; " + how_to_resume(**paused);
+}
+
+}  // namespace headrace::job
