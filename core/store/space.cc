@@ -108,7 +108,9 @@ void SpaceGuard::drop_ballast() {
 void SpaceGuard::metrics(MetricList& out) const {
   out.gauge("headrace_store_disk_size_bytes", total_, "The size of the store's file system.");
   out.gauge("headrace_store_disk_free_bytes", free_,
-            "Free space on the store's file system, as of the last write.");
+            "Free space on the store's file system.");
+  out.gauge("headrace_store_disk_nearly_full", free_ < nearly_full_below(total_) ? 1 : 0,
+            "1 if the store's file system has little space left, otherwise 0.");
   out.gauge("headrace_store_full", room() ? 0 : 1,
             "1 if the store refuses new work for lack of disk space, otherwise 0.");
 }

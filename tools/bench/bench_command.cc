@@ -6,6 +6,7 @@
 
 #include "tools/bench/backlog.h"
 #include "tools/bench/bench_report.h"
+#include "tools/bench/bench_scrape.h"
 #include "tools/bench/compare.h"
 #include "tools/bench/events.h"
 #include "tools/bench/events_python.h"
@@ -399,6 +400,25 @@ int run_idle(const cli::Arguments& arguments) {
   return finish(options, reader, checked(given), measure_idle);
 }
 
+int run_scrape(const cli::Arguments& arguments) {
+  Options options("bench scrape", "[OPTION...]",
+                  "Measure the processor time that a scrape of the metrics takes from a node's "
+                  "event loop.");
+  ScrapeOptions given;
+  add_number(options, "queues", given.queues, "Number of queues.");
+  add_number(options, "topics", given.topics, "Number of topics, each with one waiting job.");
+  add_number(options, "scrapes", given.scrapes, "Number of scrapes.");
+  add_directory(options);
+  options.example("headrace bench scrape --topics 100000");
+  if (const auto code = options.parse(arguments)) return *code;
+  Reader reader(options);
+  reader.number("queues", given.queues);
+  reader.number("topics", given.topics);
+  reader.number("scrapes", given.scrapes);
+  given.directory = options.text("dir");
+  return finish(options, reader, checked(given), measure_scrape);
+}
+
 constexpr std::string_view kHowToReadRestart =
     "restart_gone_ms: from the kill of the first node until all others knew. restart_back_ms:\n"
     "from its new start until all knew all. Each of jobs_added has one outcome, else this had\n"
@@ -518,6 +538,7 @@ const std::vector<cli::Command>& benches() {
       {"outbox", "durable events per second", run_outbox},
       {"relay", "rows per second from SQLite and PostgreSQL", run_relay},
       {"idle", "the memory and CPU use of an idle node", run_idle},
+      {"scrape", "the cost of a scrape of the metrics", run_scrape},
       {"mesh", "the cost of a cluster with many nodes", run_mesh},
       {"join", "how long a node needs to join a cluster", run_joining},
       {"compare", "Headrace beside libzmq, LevelDB and the disk alone", run_compare}};

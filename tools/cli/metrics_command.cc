@@ -37,14 +37,12 @@ std::string metrics_as_table(const std::vector<Metric>& metrics) {
 // An empty `name` means the node that the client is connected to.
 Result<std::string> metrics_for_prometheus(Client& client, const std::string& name) {
   constexpr Millis kTimeout{5000};
-  CallTarget& target = *client::connection_of(client);
+  client::Connection& node = *client::connection_of(client);
   const auto members = client.members();
   if (!members) return fail(members.error());
-  const auto greeting = ask(target, call::Hello{}, kTimeout);
-  if (!greeting) return fail(greeting.error());
-  const auto member = find_member(*members, name.empty() ? greeting->id.hex() : name);
+  const auto member = find_member(*members, name.empty() ? node.greeting().id.hex() : name);
   if (!member) return fail(member.error());
-  return daemon::read_scrape(target, *member, kTimeout).map(daemon::prometheus_text);
+  return daemon::read_scrape(node, *member, kTimeout).map(daemon::prometheus_text);
 }
 
 }  // namespace

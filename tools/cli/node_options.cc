@@ -88,6 +88,10 @@ void declare_node(Options& options) {
       "heir", text_value("NODE"),
       "The name or ID of the node that receives the jobs. Default: the longest-running node with "
       "a data directory.");
+  options.group("Monitoring")(
+      "http", text_value("ADDRESS"),
+      "Serve /metrics for Prometheus, /healthz and /readyz, without a password. Give a port for "
+      "this machine only, IP:PORT, or '*:PORT' for all interfaces.");
   declare_log_options(options, "info");
 }
 

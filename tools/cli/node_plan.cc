@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "nodes/daemon/http_server.h"
 #include "nodes/daemon/job_consumers.h"
 #include "nodes/daemon/retry.h"
 #include "nodes/daemon/secrets.h"
@@ -25,6 +26,11 @@ Result<NodePlan> plan_of(const Options& options, const daemon::NodeFile& file) {
   if (!drain) return fail(drain.error());
   plan.drain = *drain;
   if (const auto valid = LogWriter().apply(options); !valid) return fail(valid.error());
+  if (options.has("http")) {
+    const auto address = daemon::parse_http_address(options.text("http"));
+    if (!address) return fail(Code::kInvalid, "option --http: " + address.error().message);
+    plan.http = *address;
+  }
   auto relays = relays_of(options, file);
   if (!relays) return fail(relays.error());
   plan.relays = std::move(*relays);

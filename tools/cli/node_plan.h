@@ -2,6 +2,7 @@
 #pragma once
 
 #include <filesystem>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -27,6 +28,7 @@ struct NodePlan {
   daemon::Relays relays{};                     // Not started.
   std::vector<std::string> typed_databases{};  // The URLs of the command line, without the file's.
   bool any_port = false;  // Neither the command line nor the file names a port.
+  std::optional<transport::Endpoint> http{};
   LogSink log{};
 };
 

@@ -7,6 +7,7 @@
 
 #include "nodes/daemon/daemon.h"
 #include "nodes/daemon/job_consumers.h"
+#include "nodes/daemon/monitor.h"
 #include "tools/cli/daemon_signals.h"
 #include "tools/cli/database_options.h"
 #include "tools/cli/json.h"
@@ -43,17 +44,20 @@ void warn_at_start(const Options& options, const Node& node, const Log& log) {
   }
 }
 
-void print_ready(const Node& node, const std::string& data, bool json) {
+// `http` is empty without --http.
+void print_ready(const Node& node, const std::string& data, const std::string& http, bool json) {
   if (json) {
-    std::cout << line({{"name", node.name()},
-                       {"id", node.id().hex()},
-                       {"data", data},
-                       {"listen", node.endpoint()}})
-              << std::endl;
+    Json ready{{"name", node.name()},
+               {"id", node.id().hex()},
+               {"data", data},
+               {"listen", node.endpoint()}};
+    if (!http.empty()) ready["http"] = http;
+    std::cout << line(ready) << std::endl;
   } else {
     // Scripts take what is behind `listen=`, to the end of the line.
     std::cout << "ready name=" << node.name() << " id=" << node.id().hex()
-              << " listen=" << node.endpoint() << "\ndata=" << data << std::endl;
+              << " listen=" << node.endpoint() << "\ndata=" << data
+              << (http.empty() ? "" : "\nhttp=" + http) << std::endl;
   }
 }
 
@@ -83,6 +87,10 @@ int run_daemon(const Arguments& arguments, const Options& options, NodePlan plan
   ServiceManager manager;
   ReloadCalls reload_calls;
   plan.daemon.note = log;
+  daemon::Monitor monitor;
+  if (plan.http) {
+    if (const auto serving = monitor.listen(*plan.http); !serving) return failure(serving.error());
+  }
   const auto daemon = std::make_shared<daemon::Daemon>(plan.daemon);
   auto node =
       open_planned(plan, reload_calls.intercept(daemon->service(), [&] { signals.wake(); }));
@@ -104,7 +112,8 @@ int run_daemon(const Arguments& arguments, const Options& options, NodePlan plan
     return ended(options, started.error());
   }
   warn_of_typed_passwords(plan.typed_databases, log);
-  print_ready(*node, plan.data.string(), options.json());
+  monitor.set_running(*node);
+  print_ready(*node, plan.data.string(), monitor.url(), options.json());
   Reloader reloader(arguments, plan, {*node, *daemon, consumers, writer});
   const auto status = node->name() + " listens on " + node->endpoint();
   const auto reload = [&](bool preview) {
@@ -123,6 +132,7 @@ int run_daemon(const Arguments& arguments, const Options& options, NodePlan plan
   }
   manager.stopping("Waiting for running jobs and actions");
   reload_calls.close();
+  monitor.set_stopping();
   signals.end_at_the_next([daemon] { daemon->stop_now(kStopWithin); });
   const bool relayed = plan.relays.stop(kDrain);
   consumers.drain(reloader.drain());
