@@ -120,6 +120,7 @@ class Connection final : public CallTarget, public std::enable_shared_from_this<
   Result<void> connect(const std::function<bool()>& give_up);
   Result<void> check_cluster(const Greeting& node) const;
   Error nobody_there() const;
+  Error silent_node() const;
   Error no_room() const;
   bool is_online();
 

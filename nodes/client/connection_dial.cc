@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "core/base/words.h"
 #include "nodes/client/connection.h"
 #include "nodes/client/default_node.h"
 #include "nodes/threads/interrupt.h"
@@ -34,10 +35,20 @@ Error Connection::nobody_there() const {
           "no answer from " + node + ": is a node running there? Start one with " + advice};
 }
 
+// The connection was not refused, so starting another node would not help.
+Error Connection::silent_node() const {
+  return {Code::kUnreachable,
+          "no answer from " + dialing_.node.text() + " within " +
+              format_duration(dialing_.timeout) +
+              ": the node may be frozen or overloaded, or its host may be down or behind a "
+              "firewall; check the host and the node's process"};
+}
+
 Result<void> Connection::connect(const std::function<bool()>& give_up) {
   auto there = channel_.connect(dialing_.timeout, give_up);
   if (there || there.error().code == Code::kForbidden) return there;
   const auto code = there.error().code;
+  if (code == Code::kTimeout) return fail(silent_node());
   if (code != Code::kNotFound && code != Code::kProtocol) return fail(nobody_there());
   return fail(Code::kUnreachable, there.error().message);
 }
@@ -55,7 +66,7 @@ Result<void> Connection::greet() {
   if (auto there = connect(runtime::interrupted); !there) return there;
   while (!online_) {
     const auto now = Steady::now();
-    if (now >= deadline || runtime::interrupted()) return fail(nobody_there());
+    if (now >= deadline || runtime::interrupted()) return fail(silent_node());
     if (now - hello_at_ >= kRepeat) say_hello(now);
     flush();
     const auto left = std::chrono::ceil<Millis>(deadline - now);

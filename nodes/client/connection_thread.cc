@@ -46,7 +46,7 @@ void Connection::run() {
       take(**frame);
     }
     if (const auto* why = channel_.refusal()) on_refused(*why);
-    if (hello_deadline_ && Steady::now() >= *hello_deadline_) end_unsent(nobody_there());
+    if (hello_deadline_ && Steady::now() >= *hello_deadline_) end_unsent(silent_node());
     on_time();
   }
   on_end();
