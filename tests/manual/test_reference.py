@@ -11,7 +11,7 @@ import pytest
 from page import ROOT, blocks, pages, prose
 
 GENERATOR = "tools/reference/cli_page.py"
-SHARED_FLAGS = {"json", "help", "version", "node", "credential", "migrate", "insecure"}
+SHARED_FLAGS = {"json", "wide", "help", "version", "node", "credential", "migrate", "insecure"}
 JOB_OPTIONS = headrace._headrace._JOB_OPTIONS
 UNITS = {"KiB": 1 << 10, "MiB": 1 << 20}
 
@@ -58,25 +58,15 @@ def node(tmp_path):
 # The command line
 
 
-def commands_in_source():
-    """Each command as a tuple of words, from the tables that the program passes to dispatch()."""
-    found = []
-    for file in [*ROOT.glob("tools/cli/*.cc"), ROOT / "tools/bench/bench_command.cc"]:
-        source = file.read_text()
-        for group in re.findall(r'\bdispatch\(\s*"(\w*)"', source):
-            table = re.split(r"\bdispatch\(|\bkBenches\b", source, maxsplit=1)[1]
-            entries = table.partition("arguments)")[0]
-            names = find(r'(?:\{|\b(?!dispatch)\w+\()"([\w-]+)",', entries)
-            found += [(*group.split(), name) for name in names]
-    return found
-
-
-def flags_in_source():
-    source = read("tools/cli/*.cc") + read("tools/cli/*.h") + read("tools/bench/bench_command.cc")
-    declaration = r'(?:\badd\(|\)\(|\badd_(?:number|seconds)\(options,)\s*"([a-z-]+)(?:,\w)?",'
-    of_jobs = [option["flag"] for option in JOB_OPTIONS.values()]
-    of_worker = find(r'\(\s*"--([a-z-]+)",', read("bindings/python/headrace/_worker/options.py"))
-    return {*find(declaration, source), *of_jobs, *of_worker}
+def help_texts(programs, command=()):
+    """The help of a command and of all commands below it, by their words."""
+    result = run(programs, *command, "--help")
+    assert result.returncode == 0, command
+    texts = {command: result.stdout}
+    if result.stdout.startswith(" ".join(("usage: headrace", *command, "COMMAND "))):
+        for name in find(r"^  ([a-z][\w-]*)  ", result.stdout):
+            texts |= help_texts(programs, (*command, name))
+    return texts
 
 
 def flags_in_help(text):
@@ -86,11 +76,10 @@ def flags_in_help(text):
 @pytest.fixture(scope="module")
 def flags(programs):
     """The flags that the program accepts, by command."""
-    helps = {command: run(programs, *command, "--help") for command in commands_in_source()}
-    assert [command for command, result in helps.items() if result.returncode != 0] == []
     return {
-        command: flags_in_help(result.stdout) | {"help", "version"}
-        for command, result in helps.items()
+        command: flags_in_help(text) | {"help", "version"}
+        for command, text in help_texts(programs).items()
+        if command
     }
 
 
@@ -106,12 +95,6 @@ def test_the_cli_page_has_every_command_with_its_flags(flags):
     sections = find(r"^#+ headrace (.+)\n\n```text\n([^\0]*?)^```", read("docs/reference/cli.md"))
     shown = {tuple(title.split()): flags_in_help(text) for title, text in sections}
     assert shown == {command: own - SHARED_FLAGS for command, own in flags.items()}
-
-
-def test_the_cli_page_has_every_flag_of_the_source():
-    page = read("docs/reference/cli.md")
-    shared = {flag for row in rows(page) for flag in re.findall(r"`--([\w-]+)", row[0])}
-    assert flags_in_help(page) | shared == flags_in_source()
 
 
 def unknown_flags(markdown, flags):

@@ -12,8 +12,10 @@ PROGRAM = BUILD / "release/bin/headrace"
 # The help text of `worker` comes from the Python package in this virtual environment.
 VIRTUAL_ENV = sys.prefix if importlib.util.find_spec("headrace") else str(BUILD / "venv")
 # An option that the page explains once, with the continuation lines of its description.
-SHARED_NAMES = "json|help|version|node|credential|migrate|insecure"
-SHARED_OPTION = re.compile(rf"^  (?:-h \[ )?--(?:{SHARED_NAMES}) .*\n(?: {{4,}}.*\n)*", re.M)
+SHARED_NAMES = "json|wide|help|version|node|credential|migrate|insecure"
+SHARED_OPTION = re.compile(rf"^  (?:-h, )?--(?:{SHARED_NAMES})(?: .*)?\n(?: {{4,}}.*\n)*", re.M)
+# The title of a group that has no options left.
+EMPTY_GROUP = re.compile(r"^(?:Connection|General options|Security):\n(?:\n|\Z)", re.M)
 
 Command = tuple[str, ...]
 
@@ -33,10 +35,13 @@ The help texts on this page leave out these options.
 
 | Option | Meaning |
 |---|---|
-| `--json` | Print the result as JSON. Errors are still plain text on standard error. |
+| `--json` | Print the result as JSON. An [error](errors.md#exit-codes) is JSON too, on \
+standard error. |
+| `--wide` | In a terminal, show all columns of a table in full. A pipe or a file \
+always gets them. |
 | `-h`, `--help` | Print the help text. |
 | `--version` | Print the version. |
-| `--node ENDPOINT` | Connect to the node at this address. |
+| `--node ENDPOINT` | Connect to the node at this address, or to the member with this name. |
 | `--credential FILE` | Use the credential in this file. The default is `HEADRACE_CREDENTIAL`, or \
 else the credential that `headrace pair` has stored. |
 | `--migrate` | Also connect to nodes that listen in plain text, during a rolling upgrade. |
@@ -46,8 +51,15 @@ plain text, and a client with a credential accepts such a node. |
 `headrace node` and the commands with `--node` accept `--credential`, `--migrate` and `--insecure`.
 The [security](../operations/security.md) page explains when you need them.
 
-Write options after the command, for example `headrace job list --json`. In a help text, `(=VALUE)`
-shows the default.
+These options may also stand before the command, as in `headrace --json job list`. Write all other
+options after the command. `headrace help job add` is the same as `headrace job add --help`.
+
+In every group of commands, `ls` means `list`, `rm` and `delete` mean `remove`, and `get` and `info`
+mean `show`. `headrace jobs`, `queues` and `schedules` print a list. `headrace ls` and `headrace rm`
+act on jobs.
+
+[`headrace completion`](#headrace-completion) sets up the Tab key in bash and zsh, and
+[`headrace manual`](#headrace-manual) writes man pages.
 
 ## How a command finds its node
 
@@ -56,26 +68,41 @@ one in `HEADRACE_NODE`, and otherwise `tcp://127.0.0.1:7420`. They do not use di
 answers, the command fails within 5 s. If you name no node and the default address belongs to
 another ordinary user (ID 1000 and above), the command prints a warning.
 
+You can leave out `tcp://` and the port 7420, so `192.168.1.11` means `tcp://192.168.1.11:7420`. A
+port alone, such as `7421`, is on this machine. The same holds for `--join`.
+
 These commands take no `--node`: {without_node}.
 
 ## Parameters
 
-`-p name=text` gives an event or a job a string parameter. `-p name:=json` gives it any JSON value.
-For example, `-p width=640` is the string `"640"`, and `-p width:=640` is the number 640. Repeat
-`-p` for each parameter. Quote JSON for the shell, as in `-p 'sizes:=[64, 128]'`.
+| Form | Gives an event or a job |
+|---|---|
+| `-p width=640` | The string `"640"`. The value is a string even if it begins with `@`. |
+| `-p width:=640` | Any JSON value, here the number 640. Quote it for the shell: \
+`-p 'sizes:=[64, 128]'`. |
+| `-p note@note.txt` | The text of a file, as a string. |
+| `-p scene:=@scene.json` | The JSON value in a file. |
+| `--params '{{"width": 640}}'` | Each member of a JSON object. |
+| `--params @all.json`, `-p @all.json` | Each member of the JSON object in a file. |
+
+Repeat `-p` for each parameter. The file `-` is standard input. `pub`, `request`, `job add` and
+`schedule set` also take `name=text` and `name:=json` without `-p`.
+
+In JSON output, bytes in a value appear as `{{"$bytes": "BASE64"}}`. The payload of an event or a
+reply is under `payload` if it is UTF-8, and under `payload_base64` otherwise.
 
 ## Durations and times
 
 | Placeholder | Format | Examples |
 |---|---|---|
-| `SECONDS` | A number of seconds, without a unit. | `5`, `0.25` |
 | `DURATION` | Seconds, or numbers with the units `us`, `ms`, `s`, `m`, `h`, `d` and `w`. | `90`, \
 `250ms`, `1h30m` |
 | `AGE` | A duration, counted back from now. | `2h` |
-| `TIME` | RFC 3339, with `Z` or an offset. | `2026-11-30T12:00:00Z`, `2026-11-30T13:00:00+01:00` |
+| `TIME` | A date, optionally with a time and an offset. | `2027-01-01`, `2027-01-01T09:00`, \
+`2027-01-01T09:00:00+01:00` |
 
-The options `--first` and `--last` of a schedule also accept `2027-01-01` and `'2027-01-01 09:00'`,
-in the schedule's time zone.
+A `TIME` without an offset is in UTC. Only `--first` and `--last` of a schedule use the schedule's
+time zone instead.
 
 ## Abbreviated IDs
 
@@ -89,6 +116,7 @@ least four. The command fails if several jobs match. Event IDs and the option `-
 | Variable | Read by | Effect |
 |---|---|---|
 | `HEADRACE_NODE` | The program | The default for `--node`. |
+| `COLUMNS` | The program | The width to which tables are fitted in a terminal. |
 | `HEADRACE_CREDENTIAL` | All | The path or the text of a credential. The option `credential` \
 takes precedence. |
 | `HEADRACE_MIGRATE` | All | The value `1` has the effect of the option `migrate`. |
@@ -119,7 +147,7 @@ The commands that Headrace starts for events and jobs receive further variables.
 
 def read_help(program: Path, command: Command = ()) -> dict[Command, str]:
     """Returns the help texts of a command and of all commands below it."""
-    # No variable is inherited, because a help text shows HEADRACE_NODE as a default.
+    # No variable is inherited, because a help text may show one as a default.
     env = {"VIRTUAL_ENV": VIRTUAL_ENV}
     text = subprocess.check_output([program, *command, "--help"], env=env, encoding="utf-8")
     texts = {command: text}
@@ -158,7 +186,7 @@ def without_node(texts: dict[Command, str]) -> str:
 
 
 def section(command: Command, text: str) -> str:
-    text = SHARED_OPTION.sub("", text).removesuffix("options:\n")
+    text = EMPTY_GROUP.sub("", SHARED_OPTION.sub("", text))
     text = "\n".join(line.rstrip() for line in text.strip().splitlines())
     heading = "###" if len(command) > 1 else "##"
     return f"\n{heading} {title(command)}\n\n```text\n{text}\n```\n"
