@@ -149,3 +149,15 @@ TEST_CASE("without a function warnings are printed, and information if HEADRACE_
   CHECK(print_both() == "headrace n: warning\nheadrace n: met\n");
   ::unsetenv("HEADRACE_LOG");
 }
+
+TEST_CASE("a flood of routine notes hides no warning, and a program gets no debug notes") {
+  Fixture fixture;
+  fixture.take_all();
+  fixture.notes.add(LogCode::debug("test.detail"), "detail", kStart);
+  for (std::size_t i = 0; i < 2 * Notes::kMost; ++i)
+    fixture.notes.add(LogCode::info("test.routine"), "routine", kStart);
+  fixture.warn("problem");
+  fixture.notes.close(kNever);
+  CHECK(fixture.told.get().front() == "routine");
+  CHECK(fixture.told.get().back() == "problem");
+}

@@ -133,3 +133,23 @@ TEST_CASE("the space of a real disk is told, and of a path that is not there it 
   CHECK(space->free <= space->total);
   CHECK(disk_space(directory.path() / "missing").error().code == Code::kStore);
 }
+
+TEST_CASE("each change between fine, nearly full and full is logged once") {
+  Disk disk;
+  std::vector<std::string> codes;
+  SpaceGuard guard(disk.directory.path(), kReserve, 0, disk.probe(),
+                   [&](LogCode code, const std::string&) { codes.emplace_back(code.name()); });
+  const auto logged_at = [&](std::uint64_t free) {
+    disk.free = free;
+    REQUIRE(guard.look());
+    REQUIRE(guard.look());
+    return std::exchange(codes, {});
+  };
+  using Codes = std::vector<std::string>;
+  CHECK(logged_at(kPlenty / 5).empty());
+  CHECK(logged_at(kPlenty / 5 - 1) == Codes{"store.disk_nearly_full"});
+  CHECK(logged_at(kPlenty / 5).empty());
+  CHECK(logged_at(0) == Codes{"store.disk_full"});
+  CHECK(logged_at(2 * kReserve) == Codes{"store.disk_recovered", "store.disk_nearly_full"});
+  CHECK(logged_at(kPlenty / 4) == Codes{"store.disk_recovered"});
+}

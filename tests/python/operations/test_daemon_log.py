@@ -1,0 +1,173 @@
+"""What a daemon logs about members, joins and changes, and in which forms."""
+
+import json
+import os
+import re
+import signal
+import subprocess
+import threading
+
+import pytest
+from conftest import closed_port, wait_for
+from credentials import environment, keygen
+from test_cli import ANY_PORT, PROGRAM, Daemon, complaint, run
+
+pytestmark = pytest.mark.skipif(
+    "HEADRACE_BIN" not in os.environ, reason="HEADRACE_BIN names no folder of programs"
+)
+
+
+class Logged(Daemon):
+    """A daemon whose log is collected."""
+
+    def __init__(self, folder, name, *arguments, form="json", **options):
+        place = ("--name", name, "--data", str(folder / name), "--log-format", form)
+        super().__init__(*place, *arguments, **options)
+        self.lines = []
+        stream = os.fdopen(os.dup(self.process.stderr.fileno()))
+        self.process.stderr.close()
+        self.process.stderr = None
+        self.reader = threading.Thread(target=self.collect, args=(stream,), daemon=True)
+        self.reader.start()
+
+    def collect(self, stream):
+        with stream:
+            for line in stream:
+                self.lines.append(line.rstrip("\n"))
+
+    def messages(self, code):
+        return [row["message"] for row in map(json.loads, self.lines) if row["code"] == code]
+
+    def first(self, code):
+        wait_for(lambda: self.messages(code), 60)
+        return self.messages(code)[0]
+
+    def command(self, *words, **options):
+        return run(*words, "--node", self.endpoint, **options)
+
+    def finish(self):
+        assert self.end() == 0
+        self.reader.join()
+
+
+def test_a_member_that_leaves_returns_and_dies_is_logged(tmp_path):
+    with Logged(tmp_path, "head") as head:
+        with Logged(tmp_path, "cedar", "--join", head.endpoint) as cedar:
+            assert head.first("member.met").startswith("met cedar (")
+            cedar.first("member.met")
+        assert head.first("member.left").startswith("cedar (")
+        with Logged(tmp_path, "cedar", "--join", head.endpoint) as cedar:
+            assert head.first("member.back").startswith("cedar (")
+            cedar.end(signal.SIGKILL)
+        assert head.first("member.dead").startswith("cedar (")
+        row = next(row for row in map(json.loads, head.lines) if row["code"] == "member.dead")
+        assert list(row) == ["time", "level", "code", "node", "message"]
+        assert (row["level"], row["node"]) == ("warning", "head")
+
+
+def test_a_failed_join_says_why_once_and_its_end_is_logged(tmp_path):
+    nobody = f"tcp://127.0.0.1:{closed_port()}"
+    with (
+        Logged(tmp_path, "head", "--cluster", "farm") as head,
+        Logged(tmp_path, "slip", "--cluster", "frm", "--join", head.endpoint) as slip,
+        Logged(tmp_path, "lonely", "--join", nobody) as lonely,
+    ):
+        assert "belongs to the cluster 'farm', and this node to 'frm'" in slip.first(
+            "member.join_refused"
+        )
+        assert lonely.first("member.join_failed").startswith(f"cannot join {nobody}: no node")
+        assert len(slip.messages("member.join_refused")) == 1
+        assert head.messages("member.met") == []
+
+
+def test_a_join_that_succeeds_late_is_logged(tmp_path):
+    with Logged(tmp_path, "head") as head:
+        head.process.send_signal(signal.SIGSTOP)
+        try:
+            with Logged(tmp_path, "late", "--join", head.endpoint) as late:
+                late.first("member.join_failed")
+                head.process.send_signal(signal.SIGCONT)
+                assert late.first("member.joined") == f"joined {head.endpoint}"
+        finally:
+            head.process.send_signal(signal.SIGCONT)
+
+
+def test_each_change_is_logged_with_its_author_and_without_values(tmp_path):
+    alice = {"env": os.environ | {"USER": "root", "SUDO_USER": "alice"}}
+    with Logged(tmp_path, "head") as head:
+        job = head.command("job", "add", "render", **alice).stdout.strip()
+        for words in (
+            "queue set render concurrency=2",
+            "queue suspend render",
+            f"job stop {job}",
+            "settings set token=hunter2",
+            "schedule set nightly @daily --job backup",
+            "schedule suspend nightly",
+            "register add alarm null",
+            "queue list",
+        ):
+            head.command(*words.split(), **alice)
+        head.finish()
+    authors, changes = zip(*(text.split(": ", 1) for text in head.messages("change.made")))
+    assert set(authors) == {f"by alice@{os.uname().nodename}"}
+    assert changes == (
+        "set the queue render: concurrency=2",
+        "set the queue render: suspended=true",
+        "stop 1 job of head",
+        "set the setting token",
+        "set the schedule nightly",
+        "suspend the schedule nightly",
+        "register the action null at alarm",
+    )
+    assert "hunter2" not in "".join(head.lines)
+
+
+def test_a_secure_node_names_the_verified_credential_and_logs_a_refusal(tmp_path):
+    home = tmp_path / "home"
+    admin, screen = keygen(home, "admin"), keygen(home, "screen", "viewer")
+    pretends = environment(home) | {"SUDO_USER": "x (credential admin)\nforged"}
+    with Logged(tmp_path, "head", "--credential", str(admin), env=environment(home)) as head:
+        change = ("queue", "set", "render", "concurrency=2", "--credential")
+        head.command(*change, str(screen), env=pretends, code=1)
+        head.command(*change, str(admin), env=environment(home))
+        head.finish()
+    (refused,), (made,) = head.messages("change.refused"), head.messages("change.made")
+    assert re.match(r"by \S+ \(credential screen\): set the queue render", refused)
+    assert re.match(r"by \S+ \(credential admin\): set the queue render", made)
+
+
+@pytest.mark.parametrize(
+    ("level", "codes"),
+    [("DEBUG", ["change.made", "change.failed"]), ("info", ["change.made"]), ("Warn", [])],
+)
+def test_the_level_selects_the_lines(tmp_path, level, codes):
+    with Logged(tmp_path, "head", "--log-level", level, form="text") as head:
+        head.command("queue", "set", "render", "concurrency=2")
+        head.command("schedule", "suspend", "unknown", code=1)
+        head.finish()
+    rows = [re.fullmatch(r"\d{4}-\S+Z [A-Z]+ ([a-z_.]+): .+", line) for line in head.lines]
+    assert [row[1] for row in rows if row[1].startswith("change.")] == codes
+
+
+def test_the_journal_gets_priorities_instead_of_times(tmp_path):
+    with (tmp_path / "journal").open("w") as journal:
+        about = os.fstat(journal.fileno())
+        command = [PROGRAM, "node", "--json", "--listen", ANY_PORT, "--data", tmp_path / "data"]
+        variables = os.environ | {"JOURNAL_STREAM": f"{about.st_dev}:{about.st_ino}"}
+        with subprocess.Popen(
+            command, stdout=subprocess.PIPE, stderr=journal, env=variables
+        ) as node:
+            try:
+                endpoint = json.loads(node.stdout.readline())["listen"]
+                run("settings", "set", "a=b", "--node", endpoint)
+            finally:
+                node.terminate()
+    assert re.search(r"^<6>change\.made: by ", (tmp_path / "journal").read_text(), re.MULTILINE)
+
+
+@pytest.mark.parametrize(
+    ("option", "words"),
+    [("--log-level", "is not debug, info, warning or error"), ("--log-format", "text nor json")],
+)
+def test_an_unknown_level_or_format_is_refused(tmp_path, option, words):
+    assert words in complaint("node", "--data", str(tmp_path), option, "loud", code=2)
