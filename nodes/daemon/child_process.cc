@@ -99,6 +99,7 @@ Result<pid_t> start(const ChildProcess& child, const Streams& streams) {
   if (pid < 0) error = errno;
   pthread_sigmask(SIG_SETMASK, &before, nullptr);
   if (error == 0) return pid;
+  if (child.start_error != nullptr) *child.start_error = error;
   if (pid > 0) wait_for(pid);
   return failed("cannot start " + child.arguments.front(), error);
 }

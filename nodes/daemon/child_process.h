@@ -28,6 +28,7 @@ struct ChildProcess {
   // `grace`. With this the program is killed, too, if this process is.
   std::function<bool()> stopping{};
   Millis grace{};
+  int* start_error = nullptr;  // receives the errno if the program cannot be started
 };
 
 struct ChildEnd {

@@ -1,6 +1,7 @@
 #include "nodes/daemon/command_environment.h"
 
 #include <algorithm>
+#include <set>
 #include <string_view>
 
 #include "nodes/daemon/event_json.h"
@@ -18,6 +19,12 @@ bool is_plain(const std::string& name) {
   return !name.empty() && std::all_of(name.begin(), name.end(), [](char c) {
     return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '_';
   });
+}
+
+// The name with `_` for each `-` and `.`, which no shell accepts in a variable.
+std::string as_variable(std::string name) {
+  std::replace_if(name.begin(), name.end(), [](char c) { return c == '-' || c == '.'; }, '_');
+  return name;
 }
 
 }  // namespace
@@ -54,10 +61,13 @@ std::vector<std::string> command_environment(const ClientEvent& event, const Nod
     all.push_back(std::move(variable));
   };
   add("HEADRACE_PARAMS=" + line(to_json(event.params)));
+  std::set<std::string> taken;
+  for (const auto& param : event.params) taken.insert(param.name);
   for (const auto& [name, value] : event.params) {
     const auto* text = value.get_if<std::string>();
-    if (is_plain(name)) {
-      add("HEADRACE_PARAM_" + name + "=" + (text != nullptr ? *text : line(to_json(value))));
+    const auto variable = as_variable(name);
+    if (is_plain(variable) && (variable == name || taken.insert(variable).second)) {
+      add("HEADRACE_PARAM_" + variable + "=" + (text != nullptr ? *text : line(to_json(value))));
     } else if (name == "$schedule" && text != nullptr) {
       add("HEADRACE_SCHEDULE=" + *text);
     } else if (name == "$due" && value.as_time()) {

@@ -14,7 +14,8 @@
 // Names begin with HEADRACE_ whatever an event holds, so it can set no PATH or LD_PRELOAD. A
 // parameter has a variable of its own if its name consists of letters, digits and `_`; it is left
 // out, and counted in HEADRACE_OMITTED, if its name or value doesn't fit, or the system would take
-// no more. Pure; any thread.
+// no more. A `-` or `.` in a name becomes `_`, unless another parameter has the resulting name.
+// Pure; any thread.
 #pragma once
 
 #include <string>

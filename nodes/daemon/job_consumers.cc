@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <cerrno>
 #include <thread>
 
 #include "core/base/utf8.h"
@@ -24,30 +25,12 @@ namespace headrace::daemon {
 namespace {
 
 constexpr Millis kCommandGrace{3000};
+constexpr int kNotExecutable = 126, kCommandNotFound = 127;  // The exit codes of a shell.
 
 // Its id is that of all attempts, so that who gets it twice can tell.
 ActionEvent as_event(const RunningJob& job, const NodeId& node) {
   return {std::string(job.topic()),          job.params(), Bytes(job.payload()), node,
           EventId::from_raw(job.id().raw()), job.added(),  job.attempt()};
-}
-
-Result<std::string> find_program(const std::string& name) {
-  const auto runs = [](const std::string& path) {
-    std::error_code ignored;
-    return ::access(path.c_str(), X_OK) == 0 && std::filesystem::is_regular_file(path, ignored);
-  };
-  const bool is_path = name.find('/') != std::string::npos;
-  if (is_path && runs(name)) return name;
-  const char* folders = std::getenv("PATH");
-  for (std::string_view rest = folders != nullptr ? folders : "/usr/bin:/bin";
-       !is_path && !rest.empty();) {
-    const auto folder = rest.substr(0, rest.find(':'));
-    rest.remove_prefix(std::min(folder.size() + 1, rest.size()));
-    if (auto path = std::string(folder.empty() ? "." : folder) + "/" + name; runs(path))
-      return path;
-  }
-  return fail(Code::kInvalid, "cannot find an executable program " + shown(name) +
-                                  "; to run a shell command line, use sh -c '...'");
 }
 
 // Of a command's standard error.
@@ -59,18 +42,26 @@ class LogLines final {
       if (c != '\n' && c != '\r') {
         if (begun_.size() < 2 * limits::kLogLineBytes) begun_ += c;
       } else if (!begun_.empty()) {
-        job_.log(last_ = std::exchange(begun_, {}));
+        take_line(std::exchange(begun_, {}));
       }
     }
   }
   std::string last() const { return fit_text(last_, limits::kLogLineBytes); }
 
  private:
+  void take_line(std::string line) {
+    if (const auto progress = parse_progress_line(line)) {
+      job_.progress(progress->done, progress->total);
+    } else {
+      job_.log(last_ = std::move(line));
+    }
+  }
+
   RunningJob& job_;
   std::string begun_, last_;
 };
 
-JobOutcome outcome_of(ChildEnd end, const std::string& said) {
+JobOutcome outcome_of(ChildEnd end, const std::string& said, const ExitCodes& retry_on) {
   if (end.code == 0 && end.output_dropped > 0) {
     return JobOutcome::cancel("the command printed more than " +
                               std::to_string(limits::kJobPayloadBytes >> 20) +
@@ -83,15 +74,27 @@ JobOutcome outcome_of(ChildEnd end, const std::string& said) {
   auto why = signal ? "the command was ended by signal " + std::to_string(end.code - 128)
                     : "the command returned " + std::to_string(end.code);
   if (!said.empty()) why += ": " + said;
-  return signal || end.code == EX_TEMPFAIL ? JobOutcome::fail(why) : JobOutcome::give_up(why);
+  const bool retries =
+      signal || end.code == EX_TEMPFAIL || retry_on.test(static_cast<std::size_t>(end.code));
+  auto outcome = retries ? JobOutcome::fail(why) : JobOutcome::give_up(why);
+  if (end.code != kNotExecutable && end.code != kCommandNotFound) return outcome;
+  return JobOutcome::try_elsewhere(std::move(outcome));
 }
 
-JobOutcome run_command(const std::vector<std::string>& arguments, const Node& node,
-                       RunningJob& job) {
+// A missing or unusable program counts as a shell would report it. A lack of memory, processes or
+// descriptors may pass, so that is only a failed attempt.
+JobOutcome outcome_of_failed_start(const std::string& why, int error, const ExitCodes& retry_on) {
+  const bool lasts = error == ENOENT || error == ENOTDIR || error == EACCES || error == ENOEXEC;
+  const bool retries = !lasts || retry_on.test(error == ENOENT ? kCommandNotFound : kNotExecutable);
+  return JobOutcome::try_elsewhere(retries ? JobOutcome::fail(why) : JobOutcome::give_up(why));
+}
+
+JobOutcome run_command(const std::vector<std::string>& arguments, const ExitCodes& retry_on,
+                       const Node& node, RunningJob& job) {
   auto event = as_event(job, node.id());
   event.payload.clear();
   const auto whole = MemoryFile::with(line(to_json(event.params)) + '\n');
-  if (!whole) return JobOutcome::fail(whole.error().message);
+  if (!whole) return outcome_of_failed_start(whole.error().message, 0, retry_on);
   LogLines log(job);
   ChildProcess child{arguments, command_environment(event, access_to(node), environ), job.payload(),
                      kLongestDuration, limits::kJobPayloadBytes};
@@ -101,11 +104,13 @@ JobOutcome run_command(const std::vector<std::string>& arguments, const Node& no
   child.errors = [&log](BytesView bytes) { log.take(bytes); };
   child.stopping = [&job] { return job.stopping(); };
   child.grace = kCommandGrace;
+  int start_error = 0;
+  child.start_error = &start_error;
   auto end = run(child, {});
   log.take("\n");
-  if (end) return outcome_of(std::move(*end), log.last());
-  return end.error().code == Code::kClosed ? JobOutcome::hand_back()
-                                           : JobOutcome::fail(end.error().message);
+  if (end) return outcome_of(std::move(*end), log.last(), retry_on);
+  if (end.error().code == Code::kClosed) return JobOutcome::hand_back();
+  return outcome_of_failed_start(end.error().message, start_error, retry_on);
 }
 
 // One for each slot.
@@ -132,84 +137,183 @@ class ActionPool final {
   std::vector<std::unique_ptr<Action>> free_ HEADRACE_GUARDED_BY(mutex_);
 };
 
-}  // namespace
+// A [[consume]] whose settings are valid.
+struct ConsumerPlan {
+  ConsumerOptions options{};
+  std::string command{};  // Of the action exec.
+  ExitCodes retry_on{};
+  std::shared_ptr<ActionPool> pool{};  // Of the other actions.
+};
 
-Result<JobConsumers::Handler> JobConsumers::command(std::vector<std::string> arguments) const {
-  auto program = find_program(arguments.front());
-  if (!program) return fail(program.error());
-  arguments.front() = std::move(*program);
-  return [this, arguments = std::move(arguments)](RunningJob& job) {
-    return run_command(arguments, node_, job);
-  };
+Result<void> plan_command(KeyValues& settings, ConsumerPlan& plan) {
+  plan.command = settings.required("command");
+  if (const auto text = settings.take("retry-on")) {
+    const auto codes = parse_exit_codes(*text);
+    if (!codes) settings.refuse(codes.error().message);
+    plan.retry_on = codes.value_or(ExitCodes{});
+  }
+  return settings.done();
 }
 
-Result<JobConsumers::Handler> JobConsumers::action(const Declared& declared, KeyValues settings,
-                                                   unsigned parallel,
-                                                   const DaemonOptions& options) {
-  if (declared.action == "exec") {
-    auto text = settings.required("command");
-    return settings.done().and_then([&] { return command({"/bin/sh", "-c", text}); });
-  }
-  if (declared.action != "webhook" && declared.action != "email") {
+Result<void> plan_actions(const std::string& action, const KeyValues& settings,
+                          const ActionPlace& place, ConsumerPlan& plan) {
+  if (action != "webhook" && action != "email") {
     return fail(Code::kInvalid,
-                "a consumer's action is exec, webhook or email, not " + shown(declared.action));
+                "a consumer's action is exec, webhook or email, not " + shown(action));
   }
-  const auto topics = TopicPattern::parse(declared.topic);
-  if (!topics) return fail(topics.error());
-  const auto pool = std::make_shared<ActionPool>();
-  for (unsigned slot = 0; slot < parallel; ++slot) {
+  plan.pool = std::make_shared<ActionPool>();
+  for (unsigned slot = 0; slot < plan.options.parallel; ++slot) {
     auto own = settings;
-    auto made =
-        (*find_action(declared.action))
-            ->make(own, {node_, *topics, {}, true, options.logs, options.sendmail, options.note});
+    auto made = (*find_action(action))->make(own, place);
     if (!made) return fail(made.error());
-    pool->put(std::move(*made));
+    plan.pool->put(std::move(*made));
   }
-  return [this, pool](RunningJob& job) {
-    const auto done =
-        pool->act(as_event(job, node_.id()), {stop_.get_token(), {}, [](const std::string&) {}});
-    if (done) return JobOutcome::ok();
-    if (stop_.stop_requested()) return JobOutcome::hand_back();
-    const auto why = without_secrets(done.error().message);
-    return may_pass(done.error().code) ? JobOutcome::fail(why) : JobOutcome::give_up(why);
-  };
+  return {};
 }
 
-Result<void> JobConsumers::add(const Declared& declared, const DaemonOptions& options) {
+Error at_line_of(const Declared& declared, Error error) {
+  const auto file = declared.where.substr(0, declared.where.find(':') + 1);
+  if (!error.message.starts_with(file)) error.message.insert(0, declared.where);
+  return error;
+}
+
+// Without a node, the plan is only good for the check.
+Result<ConsumerPlan> plan_consumer(const Declared& declared, const DaemonOptions& options,
+                                   std::optional<std::reference_wrapper<Node>> node) {
   auto given = declared.settings;
-  for (const auto& [key, text, where] : given) {
-    if (key == "attempts" || key == "backoff")
+  for (const auto& setting : given) {
+    if (setting.key == "attempts" || setting.key == "backoff")
       return fail(
           Code::kInvalid,
-          where +
+          setting.where +
               "a consumer has no retry settings; set max_attempts and backoff on the job's queue");
   }
   if (declared.action != "exec") given.push_back({"attempts", "1"});
   KeyValues settings(std::move(given));
-  const auto parallel = static_cast<unsigned>(settings.number("parallel", 1, 1, limits::kParallel));
-  auto added =
-      action(declared, std::move(settings), parallel, options)
-          .and_then([&](const Handler& handler) { return add(declared.topic, handler, parallel); });
-  const auto file = declared.where.substr(0, declared.where.find(':') + 1);
-  if (!added && !added.error().message.starts_with(file))
-    added.error().message.insert(0, declared.where);
-  return added;
+  ConsumerPlan plan;
+  plan.options.parallel =
+      static_cast<unsigned>(settings.number("parallel", 1, 1, limits::kParallel));
+  plan.options.pause_when_failing = settings.flag("pause", true);
+  const auto good = TopicPattern::parse(declared.topic).and_then([&](const TopicPattern& topics) {
+    if (declared.action == "exec") return plan_command(settings, plan);
+    return plan_actions(declared.action, settings,
+                        {node, topics, {}, true, options.logs, options.sendmail, options.note},
+                        plan);
+  });
+  if (!good) return fail(at_line_of(declared, good.error()));
+  return plan;
 }
 
-Result<void> JobConsumers::add(std::string topics, Handler handler, unsigned parallel) {
-  auto counted = [this, handler = std::move(handler)](RunningJob& job) {
-    ++running_;
-    const std::shared_ptr<void> ends(nullptr, [this](void*) { --running_; });
+JobOutcome run_action(ActionPool& pool, const Node& node, const std::stop_token& stop,
+                      const RunningJob& job) {
+  const auto done = pool.act(as_event(job, node.id()), {stop, {}, [](const std::string&) {}});
+  if (done) return JobOutcome::ok();
+  if (stop.stop_requested()) return JobOutcome::hand_back();
+  const auto why = without_secrets(done.error().message);
+  return may_pass(done.error().code) ? JobOutcome::fail(why) : JobOutcome::give_up(why);
+}
+
+bool is_same_consumer(const Declared& one, const Declared& other) {
+  const auto same = [](const KeyValue& a, const KeyValue& b) {
+    return a.key == b.key && a.text == b.text;
+  };
+  return one.topic == other.topic && one.action == other.action &&
+         std::ranges::is_permutation(one.settings, other.settings, same);
+}
+
+}  // namespace
+
+Result<std::string> find_program(const std::string& name) {
+  const auto runs = [](const std::string& path) {
+    std::error_code ignored;
+    return ::access(path.c_str(), X_OK) == 0 && std::filesystem::is_regular_file(path, ignored);
+  };
+  const bool is_path = name.find('/') != std::string::npos;
+  if (is_path && runs(name)) return name;
+  const char* folders = std::getenv("PATH");
+  for (std::string_view rest = folders != nullptr ? folders : "/usr/bin:/bin";
+       !is_path && !rest.empty();) {
+    const auto folder = rest.substr(0, rest.find(':'));
+    rest.remove_prefix(std::min(folder.size() + 1, rest.size()));
+    if (auto path = std::string(folder.empty() ? "." : folder) + "/" + name; runs(path))
+      return path;
+  }
+  return fail(Code::kInvalid, "cannot find an executable program " + shown(name) +
+                                  "; to run a shell command line, use sh -c '...'");
+}
+
+Result<void> check_consumer(const Declared& declared, const DaemonOptions& options) {
+  return plan_consumer(declared, options, std::nullopt).map([](const ConsumerPlan&) {});
+}
+
+JobConsumers::Handler JobConsumers::command(std::vector<std::string> arguments,
+                                            const ExitCodes& retry_on) const {
+  return [this, arguments = std::move(arguments), retry_on](RunningJob& job) {
+    return run_command(arguments, retry_on, node_, job);
+  };
+}
+
+Result<void> JobConsumers::replace(const std::vector<Declared>& declared,
+                                   const DaemonOptions& options) {
+  entries_.remove_if([](const Entry& entry) { return entry.stopped && *entry.running == 0; });
+  std::vector<Entry*> outdated;
+  for (Entry& entry : entries_) {
+    if (entry.declared) outdated.push_back(&entry);
+  }
+  std::vector<std::pair<const Declared*, ConsumerPlan>> plans;
+  for (const Declared& one : declared) {
+    const auto kept = std::ranges::find_if(
+        outdated, [&](const Entry* entry) { return is_same_consumer(*entry->declared, one); });
+    if (kept != outdated.end()) {
+      outdated.erase(kept);
+      continue;
+    }
+    auto plan = plan_consumer(one, options, node_);
+    if (!plan) return fail(plan.error());
+    plans.emplace_back(&one, std::move(*plan));
+  }
+  std::vector<Entry*> started;
+  for (const auto& [one, plan] : plans) {
+    const Handler act = [this, pool = plan.pool](RunningJob& job) {
+      return run_action(*pool, node_, stop_.get_token(), job);
+    };
+    const auto added =
+        add(one->topic, plan.pool ? act : command({"/bin/sh", "-c", plan.command}, plan.retry_on),
+            plan.options);
+    if (!added) {
+      for (Entry* entry : started) entry->stop();
+      return fail(at_line_of(*one, added.error()));
+    }
+    started.emplace_back(&entries_.back())->declared = *one;
+  }
+  for (Entry* entry : outdated) entry->stop();
+  return {};
+}
+
+Result<void> JobConsumers::add(std::string topics, Handler handler,
+                               const ConsumerOptions& options) {
+  const auto running = std::make_shared<std::atomic<unsigned>>(0);
+  auto counted = [running, handler = std::move(handler)](RunningJob& job) {
+    ++*running;
+    const std::shared_ptr<void> ends(nullptr, [&running](void*) { --*running; });
     return handler(job);
   };
-  return node_.consume(std::move(topics), std::move(counted), {.parallel = parallel})
-      .map([this](Consumer consumer) { consumers_.push_back(std::move(consumer)); });
+  return node_.consume(std::move(topics), std::move(counted), options).map([&](Consumer consumer) {
+    entries_.push_back({{}, false, running, std::move(consumer)});
+  });
+}
+
+void JobConsumers::Entry::stop() {
+  consumer.stop();
+  declared.reset();
+  stopped = true;
 }
 
 void JobConsumers::drain(Millis patience) {
-  for (auto& consumer : consumers_) consumer.stop();
+  for (Entry& entry : entries_) entry.stop();
   const auto until = std::chrono::steady_clock::now() + patience;
-  while (running_ > 0 && std::chrono::steady_clock::now() < until)
+  const auto is_busy = [](const Entry& entry) { return *entry.running > 0; };
+  while (std::ranges::any_of(entries_, is_busy) && std::chrono::steady_clock::now() < until)
     std::this_thread::sleep_for(Millis{10});
   stop_.request_stop();
 }

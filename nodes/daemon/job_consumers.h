@@ -1,18 +1,28 @@
 // JobConsumers: consumers whose handlers are no program's own code, but a command, a webhook or a mail.
 //
 // A command gets the job's parameters in its environment (command_environment.h, and HEADRACE_ATTEMPT, HEADRACE_KEY) and
-// the payload on its standard input. What it prints is the result, and its standard error the job's log. It returns 0
-// for success and 75 for "try again", as does one that a signal ends; anything else gives the job up. When the job is
-// to stop it gets SIGTERM, and SIGKILL three seconds later.
+// the payload on its standard input. What it prints is the result, and its standard error the job's log, except for
+// lines that report progress (command_syntax.h). When the job is to stop it gets SIGTERM, and SIGKILL three seconds later.
+//
+// Exit code 0 is success. Code 75, a signal and the codes in `retry_on` fail the attempt, and any other code gives the
+// job up. If the command cannot be started, or exits with 126 or 127, other workers try the job first.
 //
 // One thread, and the node's for the handlers. Ends before its node does.
 #pragma once
 
 #include <atomic>
+#include <list>
 
+#include "nodes/daemon/command_syntax.h"
 #include "nodes/daemon/daemon.h"
 
 namespace headrace::daemon {
+
+// Checks a [[consume]] of the daemon's file without a node. kInvalid names the line.
+Result<void> check_consumer(const Declared& declared, const DaemonOptions& options);
+
+// The path of a program, which is looked up in $PATH unless `name` has a slash. kInvalid.
+Result<std::string> find_program(const std::string& name);
 
 class JobConsumers final {
  public:
@@ -20,23 +30,30 @@ class JobConsumers final {
 
   explicit JobConsumers(Node& node) : node_(node) {}
 
-  // kInvalid if the program, the first of `arguments`, is not found along $PATH.
-  Result<Handler> command(std::vector<std::string> arguments) const;
-  Result<void> add(std::string topics, Handler handler, unsigned parallel);
-  // A [[consume]] of the daemon's file. kInvalid names the line.
-  Result<void> add(const Declared& declared, const DaemonOptions& options);
+  // The first of `arguments` is the program's path.
+  Handler command(std::vector<std::string> arguments, const ExitCodes& retry_on) const;
+  Result<void> add(std::string topics, Handler handler, const ConsumerOptions& options);
+  // Makes the consumers from the daemon's file equal to `declared`, or changes nothing. An
+  // unchanged consumer goes on. The running jobs of a changed or removed consumer finish as they
+  // began. kInvalid names the line.
+  Result<void> replace(const std::vector<Declared>& declared, const DaemonOptions& options);
 
   // Takes no more jobs, and waits so long for those that run. Closing the node then hands the rest back.
   void drain(Millis patience);
 
  private:
-  Result<Handler> action(const Declared& declared, KeyValues settings, unsigned parallel,
-                         const DaemonOptions& options);
+  struct Entry {
+    std::optional<Declared> declared;  // Empty unless the file has this consumer now.
+    bool stopped = false;
+    std::shared_ptr<std::atomic<unsigned>> running;
+    Consumer consumer;  // which waits for its handlers
+
+    void stop();
+  };
 
   Node& node_;
-  std::atomic<unsigned> running_{0};
   std::stop_source stop_;
-  std::vector<Consumer> consumers_;  // which wait for their handlers
+  std::list<Entry> entries_;
 };
 
 }  // namespace headrace::daemon

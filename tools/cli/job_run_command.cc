@@ -1,13 +1,18 @@
 // `headrace job run`: a worker whose handler is a command.
 #include <array>
+#include <chrono>
+#include <cstdlib>
 #include <iostream>
 
 #include "core/base/utf8.h"
+#include "core/base/words.h"
 #include "headrace/limits/jobs.h"
 #include "nodes/daemon/job_consumers.h"
+#include "nodes/runtime/setup.h"
 #include "tools/cli/commands.h"
 #include "tools/cli/daemon_signals.h"
 #include "tools/cli/json.h"
+#include "tools/cli/log_options.h"
 #include "tools/cli/reach.h"
 #include "tools/cli/security_options.h"
 #include "tools/cli/worker_options.h"
@@ -16,33 +21,69 @@
 namespace headrace::cli {
 namespace {
 
+constexpr Millis kAskNodeAgain{250};
+
 void declare_run(Options& options) {
   options.positional("topic");
   options.rest("command");
-  auto add = options.add();
-  add("parallel", number_value(1), "commands that run at once");
-  add("name", text_value("NAME"), "of this worker's node");
+  options.add()("parallel", number_value(1), "The number of commands that run at once.")(
+      "name", text_value("NAME"), "The worker's name. Default: its host's name and two words.")(
+      "wait", text_value("DURATION")->default_value("10s"),
+      "Wait this long for the daemon to answer, and then exit with code 1. Also takes 0 or "
+      "\"unlimited\".");
   declare_worker(options);
-  add("lan", "Listen on all interfaces, and discover nodes on the LAN.");
-  add("listen", text_value("ENDPOINT"),
+  options.group("Failures")(
+      "retry-on", text_value("CODES"),
+      "More exit codes that only fail the attempt, as 75 does: for example 1,3-5, or \"any\".")(
+      "no-pause", "Keep receiving jobs after 10 failures in a row, even if other workers succeed.");
+  options.group("Network")("lan", "Listen on all interfaces, and discover nodes on the LAN.")(
+      "listen", text_value("ENDPOINT"),
       "The address or interface to listen on. Without --listen and --lan, the worker listens as "
       "its --node does.");
   declare_local_users(options);
+  declare_log_options(options, std::getenv("HEADRACE_LOG") != nullptr ? "info" : "warning");
   options.reaches_node();
+  options.example(
+      "headrace job run render.frame --retry-on 1 -- sh -c 'blender -b shot.blend -f "
+      "\"$HEADRACE_PARAM_frame\" >&2'");
 }
 
+WallTime run_clock() { return std::chrono::floor<Micros>(std::chrono::system_clock::now()); }
+
 // One write a line: they come from several threads.
-void tell_outcome(const RunningJob& job, const JobEnd& end, bool json) {
+void tell_run(const RunningJob& job, const std::string& news) {
+  std::cout << format_time(run_clock()) + ' ' + job.id().hex() + ' ' + std::string(job.topic()) +
+                   ' ' + news + '\n'
+            << std::flush;
+}
+
+// With --json there is exactly one line for each run, at its end.
+JobOutcome run_and_tell(const daemon::JobConsumers::Handler& run, RunningJob& job, bool json) {
   constexpr std::array kWords{"succeeded", "failed", "cancelled", "gave_up", "broke_off"};
-  const std::string word = kWords.at(static_cast<std::size_t>(end.kind)), topic(job.topic());
-  const auto text = json ? line({{"id", job.id().hex()},
-                                 {"topic", topic},
-                                 {"attempt", job.attempt()},
-                                 {"outcome", word},
-                                 {"error", end.error}})
-                         : job.id().hex() + ' ' + topic + ' ' + word +
-                               (end.error.empty() ? "" : ": " + printable(end.error));
-  std::cout << text + '\n' << std::flush;
+  if (!json) tell_run(job, "started attempt " + std::to_string(job.attempt()));
+  const auto started = run_clock();
+  const auto began = std::chrono::steady_clock::now();
+  auto outcome = run(job);
+  const auto took = std::chrono::round<Millis>(std::chrono::steady_clock::now() - began);
+  const JobEnd& end = outcome.end();
+  const std::string word = kWords.at(static_cast<std::size_t>(end.kind));
+  if (json) {
+    std::cout << line({{"id", job.id().hex()},
+                       {"topic", std::string(job.topic())},
+                       {"attempt", job.attempt()},
+                       {"outcome", word},
+                       {"error", end.error},
+                       {"cannot_run", end.try_elsewhere},
+                       {"started", format_rfc3339(started)},
+                       {"finished", format_rfc3339(run_clock())},
+                       {"seconds", std::chrono::duration<double>(took).count()}}) +
+                     '\n'
+              << std::flush;
+  } else {
+    tell_run(job, (end.try_elsewhere ? "cannot_run" : word) + " after " + format_duration(took) +
+                      (end.error.empty() ? "" : ": " + printable(end.error)));
+  }
+  return outcome;
 }
 
 // Tells the user that the worker is open to the network, although no flag has asked for that.
@@ -54,14 +95,39 @@ void tell_followed_address(const Node& node, const NodeOptions& chosen) {
                    "; --listen chooses another address\n";
 }
 
-Result<Node> join_as_worker(const Options& options, NodeOptions given) {
+// Asks the daemon how to join it, until it answers. kClosed: a signal has ended the wait.
+Result<NodeOptions> wait_for_daemon(const Options& options, const NodeOptions& given,
+                                    DaemonSignals& signals, const Log& log) {
+  const auto wait = options.duration("wait");
+  if (!wait) return fail(wait.error());
+  const auto deadline = std::chrono::steady_clock::now() + *wait;
+  const auto endpoint = node_to_reach(options);
+  for (bool told = false;; told = true) {
+    auto chosen = options_to_join(endpoint, given);
+    if (chosen || std::chrono::steady_clock::now() >= deadline) return chosen;
+    const Code code = chosen.error().code;
+    if (code != Code::kUnreachable && code != Code::kTimeout) return chosen;
+    if (!told) {
+      log(LogCode::warning("worker.waiting_for_daemon"),
+          "the node at " + endpoint + " does not answer yet; waiting " +
+              (*wait >= kLongestDuration ? "until it does"
+                                         : "up to " + format_duration(*wait) + " (--wait)"));
+    }
+    if (signals.next(kAskNodeAgain) == DaemonSignals::Wish::kEnd) {
+      return fail(Code::kClosed, "the worker was stopped");
+    }
+  }
+}
+
+Result<Node> join_as_worker(const Options& options, NodeOptions given, DaemonSignals& signals,
+                            const LogWriter& writer) {
   given.name = options.text_or_empty("name");
   given.listen = options.text_or_empty("listen");
   given.lan = options.has("lan");
   if (const auto read = read_security(options, given); !read) return fail(read.error());
-  const auto chosen = options_to_join(node_to_reach(options), given);
+  const auto chosen = wait_for_daemon(options, given, signals, writer.log());
   if (!chosen) return fail(chosen.error());
-  auto node = Node::open(*chosen);
+  auto node = runtime::open_node(*chosen, {.log = writer.sink()});
   if (!node) return node;
   if (chosen->listen != given.listen) tell_followed_address(*node, *chosen);
   if (node->wait_ready(Millis{10'000})) return node;
@@ -76,9 +142,16 @@ Result<Node> join_as_worker(const Options& options, NodeOptions given) {
 int run_job_run(const Arguments& arguments) {
   Options options(
       "job run", "TOPIC [OPTION...] -- COMMAND...",
-      "Runs a command for each job at a topic or pattern, until SIGINT or SIGTERM.\n"
-      "Parameters are in $HEADRACE_PARAM_name, the payload is on standard input. What it prints\n"
-      "is the result; exit code 0 is success, 75 has it tried again, any other gives it up.");
+      "Run a command for each job at a topic or pattern, until SIGINT or SIGTERM.\n\n"
+      "The command finds each parameter in $HEADRACE_PARAM_name, and the payload on its standard "
+      "input. Its standard output becomes the result, and its standard error becomes the job's "
+      "log. To report progress, it writes a line such as \"headrace-progress: 40/64\" to standard "
+      "error.\n\n"
+      "The command's exit code decides the outcome:\n"
+      "  0          The job has succeeded.\n"
+      "  75         The attempt has failed, and the job is retried.\n"
+      "  126, 127   This worker cannot run the job, so other workers try it.\n"
+      "  any other  The job is given up, unless --retry-on names the code.");
   declare_run(options);
   if (const auto code = options.parse(arguments)) return *code;
   if (!options.has("command")) return options.wrong("COMMAND is missing");
@@ -88,20 +161,28 @@ int run_job_run(const Arguments& arguments) {
   const auto drain = read_worker(options, chosen);
   if (!drain) return options.wrong(drain.error().message);
 
+  const auto retry_on = options.has("retry-on") ? daemon::parse_exit_codes(options.text("retry-on"))
+                                                : daemon::ExitCodes{};
+  if (!retry_on) return options.wrong("option --retry-on: " + retry_on.error().message);
+  LogWriter writer;
+  if (const auto good = writer.apply(options); !good) return options.wrong(good.error().message);
+
   DaemonSignals signals;
-  auto node = join_as_worker(options, std::move(chosen));
-  if (!node) return ended(options, node.error());
+  auto node = join_as_worker(options, std::move(chosen), signals, writer);
+  if (!node) return node.error().code == Code::kClosed ? kDone : ended(options, node.error());
+  writer.set_node(node->name());
+  auto command = options.all("command");
+  auto program = daemon::find_program(command.front());
+  if (!program) return ended(options, program.error());
+  command.front() = std::move(*program);
   daemon::JobConsumers consumers(*node);
-  const auto command = consumers.command(options.all("command"));
-  if (!command) return ended(options, command.error());
-  const auto handler = [run = *command, json = options.json()](RunningJob& job) {
-    auto outcome = run(job);
-    tell_outcome(job, outcome.end(), json);
-    return outcome;
+  const auto handler = [run = consumers.command(std::move(command), *retry_on),
+                        json = options.json()](RunningJob& job) {
+    return run_and_tell(run, job, json);
   };
-  if (const auto added =
-          consumers.add(options.text("topic"), handler, static_cast<unsigned>(*parallel));
-      !added)
+  const ConsumerOptions how{.parallel = static_cast<unsigned>(*parallel),
+                            .pause_when_failing = !options.has("no-pause")};
+  if (const auto added = consumers.add(options.text("topic"), handler, how); !added)
     return ended(options, added.error());
   std::cerr << "headrace: " + node->name() + " runs the jobs at " + options.text("topic") + '\n';
   while (signals.next(Millis{60'000}) != DaemonSignals::Wish::kEnd) continue;

@@ -90,6 +90,11 @@ Result<NodePlan> read_plan(Options& options) {
 
 Result<std::vector<std::string>> check_actions(const daemon::NodeFile& file,
                                                const daemon::DaemonOptions& options) {
+  for (const auto& consumer : file.consumers) {
+    if (const auto checked = daemon::check_consumer(consumer, options); !checked) {
+      return fail(checked.error().code, daemon::without_secrets(checked.error().message));
+    }
+  }
   std::vector<std::string> warnings;
   for (const auto& registration : file.registrations) {
     const auto checked = daemon::check_registration(registration, options);

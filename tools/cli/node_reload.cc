@@ -102,8 +102,8 @@ Result<Reloader::Changes> Reloader::try_reload(bool preview) {
     all.push_back(change_for_restart("relay", "", "[[relay]]"));
   update("queue", std::move(*queues), &File::queues,
          [&] { return declare_queues(parts_.node, file, options.has("set"), log_); });
-  if (!daemon::changed_tables("consumer", applied_.consumers, file.consumers).empty())
-    all.push_back(change_for_restart("consumer", "", "[[consume]]"));
+  update("consumer", daemon::changed_tables("consumer", applied_.consumers, file.consumers),
+         &File::consumers, [&] { return parts_.consumers.replace(file.consumers, first_.daemon); });
   update("schedule", daemon::changed_schedules(applied_.schedules, file.schedules),
          &File::schedules, [&] { return declare_schedules(parts_.node, *plan, log_); });
   update("registration",

@@ -101,9 +101,7 @@ int run_daemon(const Arguments& arguments, const Options& options, NodePlan plan
   daemon::JobConsumers consumers(*node);
   auto started = declare_queues(*node, plan.file, options.has("set"), log);
   if (started) started = daemon->start(*node, plan.file.registrations);
-  for (const auto& consumer : plan.file.consumers) {
-    if (started) started = consumers.add(consumer, plan.daemon);
-  }
+  if (started) started = consumers.replace(plan.file.consumers, plan.daemon);
   if (started) started = declare_schedules(*node, plan, log);
   if (started) started = plan.relays.start(*node, log);
   if (!started) {
