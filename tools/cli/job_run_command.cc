@@ -15,6 +15,7 @@
 #include "tools/cli/log_options.h"
 #include "tools/cli/reach.h"
 #include "tools/cli/security_options.h"
+#include "tools/cli/service_manager.h"
 #include "tools/cli/worker_options.h"
 #include "transport/endpoint.h"
 
@@ -168,6 +169,7 @@ int run_job_run(const Arguments& arguments) {
   if (const auto good = writer.apply(options); !good) return options.wrong(good.error().message);
 
   DaemonSignals signals;
+  ServiceManager manager;
   auto node = join_as_worker(options, std::move(chosen), signals, writer);
   if (!node) return node.error().code == Code::kClosed ? kDone : ended(options, node.error());
   writer.set_node(node->name());
@@ -185,9 +187,13 @@ int run_job_run(const Arguments& arguments) {
   if (const auto added = consumers.add(options.text("topic"), handler, how); !added)
     return ended(options, added.error());
   std::cerr << "headrace: " + node->name() + " runs the jobs at " + options.text("topic") + '\n';
+  auto watcher = manager.watch(*node);
+  manager.ready(node->name() + " runs the jobs at " + options.text("topic"));
   while (signals.next(Millis{60'000}) != DaemonSignals::Wish::kEnd) continue;
+  manager.stopping("Waiting for running jobs");
   signals.end_at_the_next([] {});
   consumers.drain(*drain);
+  watcher = {};
   const auto closed = node->close();
   return closed ? kDone : failure(closed.error());
 }

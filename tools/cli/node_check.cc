@@ -97,6 +97,15 @@ Result<CheckFindings> examine_plan(const NodePlan& plan) {
     return fail(Code::kInvalid, "cannot listen on " + plan.listen.text() + ": " +
                                     std::generic_category().message(error) + "; change `listen`");
   }
+  if (const int refusal = plan.http ? errno_of_binding(*plan.http) : 0; refusal != 0) {
+    const auto address =
+        "the HTTP address " + plan.http->host + ':' + std::to_string(plan.http->port);
+    if (refusal != EADDRINUSE) {
+      return fail(Code::kInvalid, "cannot listen on " + address + ": " +
+                                      std::generic_category().message(refusal) + "; change `http`");
+    }
+    if (!findings.daemon) findings.warnings.push_back(address + " is in use");
+  }
   return findings;
 }
 

@@ -9,8 +9,9 @@ namespace headrace::cli {
 inline void declare_worker(Options& options) {
   auto add = options.add();
   add("tag", texts_value("KEY=TEXT"), "A label by which queues select nodes. May be repeated.");
-  add("drain", text_value("DURATION")->default_value("5"),
-      "Requeue the jobs that still run this long after SIGTERM.");
+  add("drain", text_value("DURATION")->default_value("5", "5s"),
+      "After SIGTERM, let running jobs continue for this long, and then requeue them. With "
+      "\"unlimited\", all running jobs finish.");
 }
 
 // Gives the time to drain. kInvalid.
