@@ -47,8 +47,8 @@ def test_a_daemon_reads_the_registrations_of_its_file_again(
             'name = "new"\n' + table("comes", action="null") + table("stays", action="null")
         )
         node.process.send_signal(signal.SIGHUP)
-        assert f"{config}:1: name has changed" in line_with(node, "name")
         assert "1 registrations started, 1 stopped" in line_with(node, "read again")
+        assert f"{config}:1: name has changed" in line_with(node, "has changed")
         assert topics(node) == {"added": 0, "comes": 0, "stays": 1}
 
         for wrong, named in (
@@ -57,7 +57,7 @@ def test_a_daemon_reads_the_registrations_of_its_file_again(
         ):
             config.write_text(wrong)
             node.process.send_signal(signal.SIGHUP)
-            assert named in line_with(node, "is unchanged" if "name" in wrong else "as they were")
+            assert named in line_with(node, "is unchanged")
         assert topics(node) == {"added": 0, "comes": 0, "stays": 1}
 
 

@@ -106,7 +106,7 @@ def test_no_output_of_a_daemon_shows_a_secret(tmp_path, data, env):
             config.write_text(config.read_text().replace(f"{moved}/", f"me:{SECRET}/"))
             node.process.send_signal(signal.SIGHUP)
             log = ""
-            while "stay as they were" not in log:
+            while "is unchanged" not in log:
                 log += node.error_line() + "\n"
             log += rest_of_output(node)
     assert f"registration declared (webhook t, name=chat, url=http://{moved}/***) fails" in log
