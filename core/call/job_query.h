@@ -2,6 +2,7 @@
 #pragma once
 
 #include <algorithm>
+#include <utility>
 
 #include "core/rows/hosts.h"
 #include "headrace/job.h"
@@ -33,6 +34,14 @@ struct JobQuery {
 // tells the caller that the owner has applied them.
 inline bool is_refined(const JobFilter& filter, const JobQuery& query) {
   return filter.retried || !filter.worker.empty() || !query.queues.empty();
+}
+
+// JobFilter::failed is not sent. It stands for the conditions that this function sets.
+inline void spell_out_failed(JobFilter& filter) {
+  if (!std::exchange(filter.failed, false)) return;
+  filter.retried = false;
+  if (!filter.state && filter.states.empty())
+    filter.states.assign(std::begin(kFailedStates), std::end(kFailedStates));
 }
 
 // Whether a job matches JobFilter::worker. `name` and `host` are empty unless they were stored.

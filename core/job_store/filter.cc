@@ -15,6 +15,7 @@ constexpr unsigned kSuccess =
 
 Result<Filter> Filter::make(JobFilter given, const JobQuery& query) {
   if (auto good = check_filter(given); !good) return fail(good.error());
+  spell_out_failed(given);
   Filter filter;
   if (given.state) given.states.push_back(*given.state);
   filter.states_ = given.states.empty() ? ~0U : 0U;

@@ -81,14 +81,6 @@ Result<Uncovered> with_cluster_queues(const Line& ask, const JobFilter& filter, 
   return uncovered;
 }
 
-// JobFilter::failed is not sent. It stands for the conditions that this function sets.
-void spell_out_failed(JobFilter& filter) {
-  if (!std::exchange(filter.failed, false)) return;
-  filter.retried = false;
-  if (!filter.state && filter.states.empty())
-    filter.states.assign(std::begin(kFailedStates), std::end(kFailedStates));
-}
-
 // An owner of release 0.2 ignores the conditions of is_refined(), and a node of that release drops
 // them when it forwards the call. The caller then reads all candidates and applies the conditions.
 Result<FoundJobs> find_and_refine(const Line& ask, const JobFilter& filter, JobQuery& query) {
