@@ -50,7 +50,7 @@ Result<void> parse_value(const JobOption&, const Value& value, Millis& span) {
 
 Result<void> parse_value(const JobOption&, const Value& value, std::optional<WallTime>& time) {
   const auto* text = value.get_if<std::string>();
-  const auto parsed = text != nullptr ? parse_rfc3339(*text) : value.as_time();
+  const auto parsed = text != nullptr ? parse_time(*text) : value.as_time();
   if (!parsed) return fail(parsed.error());
   time = *parsed;
   return {};

@@ -83,8 +83,9 @@ Value write_not_before(const JobSpec& spec) { return spec.not_before ? *spec.not
 
 Result<void> read_expires(const JobOption& option, const Value& value, JobSpec& spec) {
   const auto* text = value.get_if<std::string>();
-  const bool is_time =
-      text != nullptr ? text->find(':') != std::string::npos : value.type() == Value::Type::kTime;
+  const bool is_time = text != nullptr
+                           ? text->find(':') != std::string::npos || text->find('-') == 4
+                           : value.type() == Value::Type::kTime;
   return is_time ? parse_value(option, value, spec.expires)
                  : parse_value(option, value, spec.expires_in);
 }

@@ -8,12 +8,19 @@
 namespace headrace::job {
 namespace {
 
-bool takes_part(const Window& window) {
-  const auto& topics = window.queue->spec.shape.topics;
-  return window.present() &&
-         (topics.empty() || window.held() + window.feed->offered + window.runs.count > 0 ||
-          std::any_of(topics.begin(), topics.end(),
-                      [&](const auto& one) { return window.feed->topics.overlaps(one); }));
+bool takes_part(const Window& window, const QueueTable& table) {
+  if (!window.present()) return false;
+  if (window.held() + window.feed->offered + window.runs.count > 0) return true;
+  const QueueSpec& queue = window.queue->spec;
+  if (queue.name == kDefaultQueue) {
+    return std::ranges::any_of(window.feed->topics.patterns(), [&](const auto& consumed) {
+      return table.of(consumed.text(), {}).name == kDefaultQueue;
+    });
+  }
+  const auto& topics = queue.shape.topics;
+  return topics.empty() || std::ranges::any_of(topics, [&](const auto& one) {
+           return window.feed->topics.overlaps(one);
+         });
 }
 
 }  // namespace
@@ -69,7 +76,7 @@ std::vector<QueueConsumer> JobOwner::consumers_of(const Now& now, const Queue& q
                                                   bool only_failing) {
   std::vector<QueueConsumer> rows;
   for (const auto& [key, window] : dispatcher_.all()) {
-    if (window.queue != &queue || !takes_part(window)) continue;
+    if (window.queue != &queue || !takes_part(window, *queues_.table())) continue;
     const WorkerHealth& health = window.health;
     if (only_failing && health.failures_in_a_row() == 0) continue;
     rows.push_back({key.node, nodes_.at(key.node).facts.name, key.consumer,

@@ -90,7 +90,9 @@ Result<const QueueOption*> find_option(std::string_view name) {
     if (option.name == name) return &option;
     all.append(all.empty() ? "" : ", ").append(option.name);
   }
-  return fail(Code::kInvalid, "queues have no option " + shown(name) + "; the options are " + all);
+  const auto guess = did_you_mean(name, queue_option_names());
+  return fail(Code::kInvalid, "queues have no option " + shown(name) +
+                                  (guess.empty() ? "; the options are " + all : guess));
 }
 
 Result<void> read_option(QueueSpec& queue, const Param& given) {
@@ -140,6 +142,13 @@ bool selects_tags(const Selector& selector, const std::map<std::string, std::str
 }
 
 }  // namespace
+
+std::vector<std::string> queue_option_names() {
+  std::vector<std::string> names;
+  names.reserve(kOptions.size());
+  for (const auto& option : kOptions) names.emplace_back(option.name);
+  return names;
+}
 
 std::string_view type_name(QueueType type) { return kTypes.at(static_cast<std::size_t>(type)); }
 

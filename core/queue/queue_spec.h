@@ -74,4 +74,6 @@ Result<void> read_options(QueueSpec& queue, const ParamSet& options);
 // `options` with `changes`, in which nil takes one away.
 Result<ParamSet> change_options(std::string_view queue, ParamSet options, const ParamSet& changes);
 
+std::vector<std::string> queue_option_names();
+
 }  // namespace headrace::job

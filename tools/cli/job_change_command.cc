@@ -3,6 +3,7 @@
 
 #include "tools/cli/commands.h"
 #include "tools/cli/job_filter.h"
+#include "tools/cli/job_report.h"
 #include "tools/cli/json.h"
 
 namespace headrace::cli {
@@ -13,6 +14,9 @@ struct JobChange {
   Result<JobId> (*one)(JobControl& jobs, JobId id);  // gives the id to print
   Result<JobTally> (JobControl::*all)(const JobFilter&, Millis);
   std::vector<JobState> usual_states{};
+  std::vector<std::string> examples{};
+
+  bool retries() const { return all == &JobControl::retry_all; }
 };
 
 int change_by_id(const Options& options, const Client& client, const JobChange& change) {
@@ -27,33 +31,58 @@ int change_by_id(const Options& options, const Client& client, const JobChange& 
   return code;
 }
 
+bool has_other_owners(const Client& client) {
+  const auto page = client.jobs().search({.limit = 0, .cluster_queues = true});
+  return page && page->partial;
+}
+
+int change_by_filter(const Options& options, Client& client, const JobChange& change,
+                     JobFilter filter) {
+  if (!options.has("state") && !filter.failed) filter.states = change.usual_states;
+  // A command that destroys work reaches other nodes only with --everywhere.
+  filter.cluster_queues = change.retries();
+  const auto tell = [&](Result<JobTally> tally) {
+    if (tally && !filter.cluster_queues && !filter.everywhere)
+      tally->partial = has_other_owners(client);
+    if (tally && tally->count + tally->refused == 0) explain_no_match(client, filter);
+    return tell_tally(options, tally, change.done);
+  };
+  if (!options.has("yes")) {
+    auto counted = filter;
+    if (change.retries()) counted.retried = false;
+    const auto found = client.jobs().count(counted);
+    if (!found || found->count == 0) return tell(found);
+    if (const auto code = confirm(options, change.verb + " up to " + count_of_jobs(found->count)))
+      return *code;
+  }
+  return tell((client.jobs().*change.all)(filter, Millis{30000}));
+}
+
 int run_change(const Arguments& arguments, const JobChange& change) {
   Options options("job " + change.verb, "ID... | OPTION...", change.summary);
   options.rest("id");
   declare_filter(options);
-  options.add()("yes,y", "do not ask before all that these options find are changed");
+  if (change.retries()) options.alias("all", "failed");
+  options.group("Scope")("yes,y", "Do not ask before changing the selected jobs.");
   options.reaches_node();
+  for (const auto& example : change.examples) options.example(example);
   if (const auto code = options.parse(arguments)) return *code;
-  if (options.has("id") == narrows(options))
+  const bool all_failed =
+      change.retries() && options.has("everywhere") && !options.has("id") && !narrows(options);
+  if (options.has("id") == narrows(options) && !all_failed)
     return options.wrong(
-        "give either job ids or filter options, but not both; --topic '*' matches all jobs");
+        std::string("give either job ids or filter options, but not both; ") +
+        (change.retries() ? "--failed selects all failed jobs" : "--topic '*' matches all jobs"));
   for (const auto& text : options.all("id")) {
     if (const auto good = check_id_part(text); !good) return options.wrong(good.error().message);
   }
   auto filter = filter_of(options);
   if (!filter) return options.wrong(filter.error().message);
-  const auto client = reach(options);
+  if (all_failed) filter->failed = true;
+  auto client = reach(options);
   if (!client) return ended(options, client.error());
   if (options.has("id")) return change_by_id(options, *client, change);
-  if (!options.has("state")) filter->states = change.usual_states;
-  if (!options.has("yes")) {
-    const auto found = client->jobs().count(*filter);
-    if (!found || found->count == 0) return tell_tally(options, found, change.done);
-    if (const auto code =
-            confirm(options, change.verb + " up to " + std::to_string(found->count) + " jobs"))
-      return *code;
-  }
-  return tell_tally(options, (client->jobs().*change.all)(*filter, Millis{30000}), change.done);
+  return change_by_filter(options, *client, change, std::move(*filter));
 }
 
 Result<JobId> stop_one(JobControl& jobs, JobId id) {
@@ -66,46 +95,67 @@ Result<JobId> stop_one(JobControl& jobs, JobId id) {
 }  // namespace
 
 int run_job_stop(const Arguments& arguments) {
-  return run_change(arguments,
-                    {"stop",
-                     "stopped",
-                     "Ends jobs as STOPPED: those that run, when their handlers have heeded it.",
-                     stop_one,
-                     &JobControl::stop_all,
-                     {JobState::kQueued, JobState::kDelayed, JobState::kActive}});
+  return run_change(
+      arguments,
+      {"stop",
+       "stopped",
+       "Stop jobs. A waiting job becomes STOPPED at once. A running job is asked to stop, and "
+       "becomes STOPPED when its handler returns.\n\n"
+       "The options select among the jobs that this node owns, unless you pass --everywhere.",
+       stop_one,
+       &JobControl::stop_all,
+       {JobState::kQueued, JobState::kDelayed, JobState::kActive},
+       {"headrace job stop 3fa1c07e", "headrace job stop --tag intro --everywhere"}});
 }
 
 int run_job_remove(const Arguments& arguments) {
   const auto one = [](JobControl& jobs, JobId id) -> Result<JobId> {
     return jobs.remove(id).map([&] { return id; });
   };
-  return run_change(arguments, {"remove", "removed",
-                                "Ends jobs as DROPPED; those that had ended leave the history.",
-                                one, &JobControl::remove_all});
+  return run_change(
+      arguments,
+      {"remove",
+       "removed",
+       "Remove jobs. A finished job is deleted permanently, with its result. An unfinished job is "
+       "stopped and becomes DROPPED.\n\n"
+       "The options select among the jobs that this node owns, unless you pass --everywhere.",
+       one,
+       &JobControl::remove_all,
+       {},
+       {"headrace job remove --failed --until 2d --everywhere"}});
 }
 
 int run_job_retry(const Arguments& arguments) {
   const auto one = [](JobControl& jobs, JobId id) { return jobs.retry(id); };
   return run_change(arguments, {"retry",
                                 "retried",
-                                "Adds jobs anew that have ended, each once, and prints the new "
-                                "ids.\nWithout --state, options find those GIVEN_UP.",
+                                "Add a copy of each finished job, and print the IDs of the copies. "
+                                "A job is copied only once.\n\n"
+                                "Without --failed or --state, the options select GIVEN_UP jobs. "
+                                "--all is the same as --failed. The options cover the jobs that "
+                                "this node owns and the jobs of all cluster queues.",
                                 one,
                                 &JobControl::retry_all,
-                                {JobState::kGivenUp}});
+                                {JobState::kGivenUp},
+                                {"headrace job retry 3fa1c07e",
+                                 "headrace job retry --failed --worker cedar --everywhere"}});
 }
 
 int run_job_count(const Arguments& arguments) {
-  Options options("job count", "[OPTION...]", "Counts jobs.");
+  Options options("job count", "[OPTION...]",
+                  "Count the jobs that this node owns and the jobs of all cluster queues.");
   declare_filter(options);
   options.reaches_node();
+  options.example("headrace job count --failed --queue render");
   if (const auto code = options.parse(arguments)) return *code;
-  const auto filter = filter_of(options);
+  auto filter = filter_of(options);
   if (!filter) return options.wrong(filter.error().message);
-  return tell_tally(options, reach(options).and_then([&](const Client& client) {
-    return client.jobs().count(*filter);
-  }),
-                    "");
+  filter->cluster_queues = true;
+  auto client = reach(options);
+  if (!client) return ended(options, client.error());
+  const auto tally = client->jobs().count(*filter);
+  if (tally && tally->count == 0) explain_no_match(*client, *filter);
+  return tell_tally(options, tally, "");
 }
 
 }  // namespace headrace::cli

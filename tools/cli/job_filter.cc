@@ -9,30 +9,39 @@
 #include "core/base/utf8.h"
 #include "core/base/words.h"
 #include "core/call/new_job.h"
+#include "core/rows/hosts.h"
 #include "tools/cli/json.h"
+#include "tools/cli/selector_hints.h"
 #include "tools/cli/table.h"
 
 namespace headrace::cli {
 namespace {
 
-constexpr std::array kFilterOptions{"state", "topic", "queue", "where",        "key",
-                                    "tag",   "since", "until", "min-attempts", "max-attempts"};
+constexpr std::array kFilterOptions{
+    "state", "topic",        "queue",        "where",  "key",         "tag",   "since",
+    "until", "min-attempts", "max-attempts", "failed", "not-retried", "worker"};
 
 Result<WallTime> time_or_age(const std::string& text) {
   if (const auto age = parse_duration(text))
     return std::chrono::floor<Micros>(std::chrono::system_clock::now()) - *age;
-  if (auto time = parse_rfc3339(text)) return time;
+  if (auto time = parse_time(text)) return time;
   return fail(
       Code::kInvalid,
-      shown(text) + " is neither a time (such as 2026-11-30T12:00:00Z) nor an age (such as 2h)");
+      shown(text) +
+          " is neither a time (such as 2026-11-30 or 2026-11-30T12:00) nor an age (such as 2h)");
 }
 
 Result<void> read_states(const Options& options, JobFilter& filter) {
   for (const auto& list : options.all("state")) {
     std::istringstream names(list + ',');
     for (std::string name; std::getline(names, name, ',');) {
+      if (plain_name(name) == "failed") {
+        filter.states.insert(filter.states.end(), std::begin(kFailedStates),
+                             std::end(kFailedStates));
+        continue;
+      }
       const auto state = parse_job_state(name);
-      if (!state) return fail(state.error());
+      if (!state) return fail(Code::kInvalid, state.error().message + ", or 'failed'");
       filter.states.push_back(*state);
     }
   }
@@ -44,20 +53,29 @@ Result<void> read_states(const Options& options, JobFilter& filter) {
 }  // namespace
 
 void declare_filter(Options& options) {
-  auto add = options.add();
-  add("state", texts_value("STATE"),
-      "only QUEUED, DELAYED, ACTIVE, SUCCEEDED, STOPPED, GIVEN_UP, ERROR, DROPPED or EXPIRED ones; "
-      "several with commas");
-  add("topic", text_value("TOPIC"), "only those of a topic or a pattern");
-  add("queue", text_value("NAME"), "of a queue");
-  add("where", text_value("SELECTOR"), "whose parameters fit, as \"width > 640\"");
-  add("key", text_value("KEY"), "of an ordering key");
-  add("tag", text_value("TAG"), "with a tag");
-  add("since", text_value("TIME|AGE"), "added then or later: 2026-11-30T12:00:00Z, or 2h");
-  add("until", text_value("TIME|AGE"), "added before");
-  add("min-attempts", po::value<std::int64_t>()->value_name("N"), "that have failed, or run");
-  add("max-attempts", po::value<std::int64_t>()->value_name("N"), "likewise");
-  add("everywhere", "at all owners of the cluster, not only the node's own");
+  auto outcome = options.group("Select by outcome");
+  outcome("failed", "Jobs that failed for good and have not been retried.");
+  outcome("state", texts_value("STATE"),
+          "Jobs that are QUEUED, DELAYED, ACTIVE, SUCCEEDED, STOPPED, GIVEN_UP, ERROR, DROPPED or "
+          "EXPIRED. The word \"failed\" means GIVEN_UP, ERROR and EXPIRED. Separate several states "
+          "with commas.");
+  outcome("not-retried", "Leave out the jobs that \"headrace job retry\" has copied.");
+  outcome("worker", text_value("NAME"),
+          "Jobs that this worker runs or ran last. A host's name selects all its workers.");
+  outcome("min-attempts", number_value(), "Jobs with at least N failed or running attempts.");
+  outcome("max-attempts", number_value(), "Jobs with at most N failed or running attempts.");
+  auto contents = options.group("Select by contents");
+  contents("topic", text_value("TOPIC"), "Jobs with this topic or wildcard pattern.");
+  contents("queue", text_value("NAME"), "Jobs of this queue.");
+  contents("where", text_value("SELECTOR"),
+           "Jobs whose parameters match, such as \"width > 640\".");
+  contents("key", text_value("KEY"), "Jobs with this ordering key.");
+  contents("tag", text_value("TAG"), "Jobs with this tag.");
+  contents("since", text_value("TIME|AGE"),
+           "Jobs added at or after a time in UTC, such as 2026-11-30T12:00, or within an age, such "
+           "as 2h.");
+  contents("until", text_value("TIME|AGE"), "Jobs added before a time, or older than an age.");
+  options.group("Scope")("everywhere", "Cover all jobs of all owner nodes in the cluster.");
 }
 
 bool narrows(const Options& options) {
@@ -66,12 +84,14 @@ bool narrows(const Options& options) {
 }
 
 Result<JobFilter> filter_of(const Options& options) {
-  JobFilter filter{.everywhere = options.has("everywhere")};
+  JobFilter filter{.everywhere = options.has("everywhere"), .failed = options.has("failed")};
+  if (options.has("not-retried")) filter.retried = false;
   for (const auto& [name, text] : {std::pair{"topic", &filter.topic},
                                    {"queue", &filter.queue},
                                    {"where", &filter.where},
                                    {"key", &filter.key},
-                                   {"tag", &filter.tag}}) {
+                                   {"tag", &filter.tag},
+                                   {"worker", &filter.worker}}) {
     *text = options.text_or_empty(name);
     if (options.has(name) && text->empty())
       return fail(Code::kInvalid, std::string("option --") + name + " is empty");
@@ -135,18 +155,39 @@ void tell_away(const std::vector<OwnerInfo>& away) {
   }
 }
 
+void tell_partial(bool partial) {
+  if (partial)
+    print_hint("jobs at other owner nodes were left out; pass --everywhere to include them");
+}
+
+void explain_no_match(Client& client, const JobFilter& filter) {
+  if (!filter.where.empty()) print_selector_hints(filter.where);
+  if (filter.worker.empty()) return;
+  std::vector<std::string> names;
+  for (const auto& member : client.members().value_or(std::vector<Member>())) {
+    names.insert(names.end(), {member.name, member.host, display_name(member), member.id.hex()});
+  }
+  if (std::ranges::find(names, filter.worker) != names.end()) return;
+  print_hint("no member or host is named " + shown(filter.worker) +
+             did_you_mean(filter.worker, names));
+}
+
 int tell_tally(const Options& options, const Result<JobTally>& tally, std::string_view done) {
   if (!tally) return ended(options, tally.error());
   if (options.json()) {
-    std::cout << line({{"count", tally->count},
-                       {"refused", tally->refused},
-                       {"why", tally->why},
-                       {"away", cli::to_json(to_value(tally->away))}})
-              << '\n';
+    Json json{{"count", tally->count},
+              {"refused", tally->refused},
+              {"why", tally->why},
+              {"away", cli::to_json(to_value(tally->away))}};
+    if (done == "retried") json["ids"] = Json::array();
+    for (const auto& id : tally->ids) json["ids"].push_back(id.hex());
+    std::cout << line(json) << '\n';
   } else {
     std::cout << done << (done.empty() ? "" : " ") << tally->count << '\n';
+    for (const auto& id : tally->ids) std::cout << id.hex() << '\n';
   }
   tell_away(tally->away);
+  tell_partial(tally->partial);
   if (tally->refused > 0)
     std::cerr << "headrace: " << tally->refused << " could not be " << done << ": "
               << printable(tally->why) << '\n';

@@ -19,6 +19,10 @@ std::optional<int> confirm(const Options& options, const std::string& deed);
 
 // On standard error.
 void tell_away(const std::vector<OwnerInfo>& away);
+// If `partial` is true, says that other owner nodes were not searched in full.
+void tell_partial(bool partial);
+// Prints hints about likely slips in a filter that has selected no job.
+void explain_no_match(Client& client, const JobFilter& filter);
 // `done`: "stopped"; empty for a count. The exit code, which is a failure if some were refused or out of reach.
 int tell_tally(const Options& options, const Result<JobTally>& tally, std::string_view done);
 

@@ -5,6 +5,7 @@
 #include "headrace/limits/fields.h"
 #include "tools/cli/commands.h"
 #include "tools/cli/job_filter.h"
+#include "tools/cli/job_report.h"
 #include "tools/cli/json.h"
 #include "tools/cli/reach.h"
 #include "tools/cli/table.h"
@@ -50,49 +51,103 @@ Result<JobPage> find(Client& client, JobFilter filter) {
   return page;
 }
 
+// The order for a terminal: unfinished jobs before finished jobs, and the newest first in each part.
+// Such a list cannot be continued, so its cursor is "?" if there are more jobs.
+Result<JobPage> find_for_terminal(Client& client, JobFilter filter) {
+  filter.newest = true;
+  auto page = find(client, filter);
+  if (!page) return page;
+  const auto unfinished = [](const JobInfo& job) { return !is_terminal(job.state); };
+  std::stable_partition(page->jobs.begin(), page->jobs.end(), unfinished);
+  if (page->cursor.empty()) return page;
+  page->cursor = "?";
+  if (filter.state || !filter.states.empty() || filter.failed || !page->jobs.front().added_by)
+    return page;
+  filter.states = {JobState::kQueued, JobState::kDelayed, JobState::kActive};
+  auto older = client.jobs().search(filter);
+  if (!older) return older;
+  // A job that has finished between the two searches stays in the list as the first one saw it.
+  std::erase_if(older->jobs, [&](const JobInfo& job) {
+    return std::ranges::find(page->jobs, job.id, &JobInfo::id) != page->jobs.end();
+  });
+  page->jobs.insert(std::ranges::find_if_not(page->jobs, unfinished), older->jobs.begin(),
+                    older->jobs.end());
+  page->jobs.resize(filter.limit);
+  return page;
+}
+
+void print_jobs_as_json(const Options& options, const JobPage& page) {
+  Json rows = Json::array();
+  for (const auto& job : page.jobs) rows.push_back(to_json(job));
+  if (options.has("page")) {
+    const bool continues = !page.cursor.empty() && page.cursor != "?";
+    rows = {{"jobs", std::move(rows)},
+            {"more", !page.cursor.empty()},
+            {"cursor", continues ? Json(page.cursor) : Json(nullptr)},
+            {"away", cli::to_json(to_value(page.away))},
+            {"partial", page.partial}};
+  }
+  std::cout << line(rows) << '\n';
+}
+
+void tell_missing_jobs(const JobPage& page, std::size_t limit) {
+  tell_away(page.away);
+  tell_partial(page.partial);
+  if (page.cursor.empty()) return;
+  std::cerr << "headrace: more jobs match than the " << limit
+            << " shown: see --limit, --newest, --state and --topic"
+            << (page.cursor == "?" ? "" : ", or continue with --after " + page.cursor) << '\n';
+}
+
 }  // namespace
 
 int run_job_list(const Arguments& arguments) {
-  Options options("job list", "[OPTION...]", "Lists the jobs in the node's store, oldest first.");
+  Options options("job list", "[OPTION...]",
+                  "List the jobs that this node owns and the jobs of all cluster queues.\n\n"
+                  "In a terminal, unfinished jobs come first, and the newest job is at the top. In a "
+                  "pipe and with --json, the oldest job is at the top. Other commands accept the "
+                  "short IDs that a terminal shows.");
   declare_filter(options);
-  auto add = options.add();
-  add("limit", number_value(100), ("at most N, up to " + std::to_string(limits::kFindLimit)).c_str());
-  add("newest", "the newest first");
-  add("after", text_value("CURSOR"), "go on where a list has said that there are more");
+  auto add = options.group("Order and pages");
+  add("limit", number_value(100),
+      ("Show at most N jobs, up to " + std::to_string(limits::kFindLimit) + ".").c_str());
+  add("newest", "Sort by the time of the add, with the newest job first.");
+  add("oldest", "Sort by the time of the add, with the oldest job first.");
+  add("after", text_value("CURSOR"), "Continue from the cursor that the previous list printed.");
+  add("page", "With --json, print an object with the keys jobs, more, cursor, away (offline owner "
+      "nodes) and partial (true if --everywhere would cover more).");
+  options.prints_table();
   options.reaches_node();
+  options.example("headrace job list --failed --everywhere");
+  options.example("headrace job list --tag intro --state active");
   if (const auto code = options.parse(arguments)) return *code;
   auto filter = filter_of(options);
   if (!filter) return options.wrong(filter.error().message);
   const auto limit = options.number("limit", 1, limits::kFindLimit);
   if (!limit) return options.wrong(limit.error().message);
+  if (options.has("newest") && options.has("oldest"))
+    return options.wrong("give either --newest or --oldest, but not both");
+  if (options.has("page") && !options.json()) return options.wrong("--page needs --json");
   filter->newest = options.has("newest");
   filter->limit = *limit;
   filter->after = options.text_or_empty("after");
+  filter->cluster_queues = true;
 
   auto client = reach(options);
   if (!client) return ended(options, client.error());
-  const auto page = find(*client, *filter);
+  const bool by_time = options.json() || !stdout_is_terminal() || options.has("newest") ||
+                       options.has("oldest") || options.has("after");
+  const auto page = by_time ? find(*client, *filter) : find_for_terminal(*client, *filter);
   if (!page) return ended(options, page.error());
-  tell_away(page->away);
-  if (!page->cursor.empty()) {
-    std::cerr << "headrace: more jobs match than the " << *limit
-              << " shown: see --limit, --newest, --state and --topic"
-              << (page->cursor == "?" ? "" : ", or continue with --after " + page->cursor) << '\n';
-  }
   if (options.json()) {
-    Json rows = Json::array();
-    for (const auto& job : page->jobs) rows.push_back(to_json(job));
-    std::cout << line(rows) << '\n';
-    return kDone;
+    print_jobs_as_json(options, *page);
+  } else {
+    const auto members = client->members().value_or(std::vector<Member>());
+    const bool several_owners = std::ranges::count_if(members, &Member::has_store) != 1;
+    std::cout << job_table(page->jobs, JobNodeNames(members), options.wide(), several_owners);
   }
-  std::vector<std::vector<std::string>> rows{
-      {"ID", "STATE", "PRIORITY", "ATTEMPT", "ADDED", "TOPIC", "ERROR"}};
-  for (const auto& job : page->jobs) {
-    rows.push_back({job.id.hex(), std::string(to_string(job.state)), std::to_string(job.priority),
-                    std::to_string(job.attempt), format_rfc3339(job.added), job.topic,
-                    cell(job.error)});
-  }
-  std::cout << table(rows);
+  if (!options.has("page")) tell_missing_jobs(*page, *limit);
+  if (page->jobs.empty()) explain_no_match(*client, *filter);
   return kDone;
 }
 

@@ -37,18 +37,19 @@ void declare_job_flags(Options& options, JobFlags which) {
       placeholder += "|TIME";
     }
     if (option.type == JobOptionType::kTexts) {
-      options.add()(flag.c_str(), texts_value(placeholder.c_str()), help.c_str());
+      options.group("Job options")(flag.c_str(), texts_value(placeholder.c_str()), help.c_str());
     } else {
-      options.add()(flag.c_str(), text_value(placeholder.c_str()), help.c_str());
+      options.group("Job options")(flag.c_str(), text_value(placeholder.c_str()), help.c_str());
     }
   }
 }
 
-Result<JobSpec> read_job(const Options& options, const std::string& topic,
+Result<JobSpec> read_job(const Options& options, const std::optional<std::string>& topic,
                          const Arguments& parameters) {
   JobSpec spec;
-  spec.topic = topic;
-  if (const auto good = Topic::check(spec.topic); !good) return fail(good.error());
+  spec.topic = topic.value_or("");
+  if (const auto good = topic ? Topic::check(*topic) : Result<void>{}; !good)
+    return fail(good.error());
   auto params = parse_params(parameters);
   if (!params) return fail(params.error());
   spec.params = std::move(*params);

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -17,7 +18,7 @@ std::vector<std::string> job_flags(JobFlags which);
 void declare_job_flags(Options& options, JobFlags which);
 
 // The job without its payload, from the flags that were given. kInvalid names the wrong flag.
-Result<JobSpec> read_job(const Options& options, const std::string& topic,
+Result<JobSpec> read_job(const Options& options, const std::optional<std::string>& topic,
                          const Arguments& parameters);
 
 }  // namespace headrace::cli

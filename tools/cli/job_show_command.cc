@@ -5,6 +5,7 @@
 #include "core/call/job_options.h"
 #include "tools/cli/commands.h"
 #include "tools/cli/job_filter.h"
+#include "tools/cli/job_report.h"
 #include "tools/cli/json.h"
 #include "tools/cli/reach.h"
 #include "tools/cli/table.h"
@@ -12,7 +13,7 @@
 namespace headrace::cli {
 namespace {
 
-std::string block(const JobInfo& job) {
+std::string block(const JobInfo& job, const JobNodeNames& names) {
   std::vector<std::vector<std::string>> rows;
   const auto row = [&rows](const char* name, std::string value) {
     rows.push_back({name, std::move(value)});
@@ -44,13 +45,13 @@ std::string block(const JobInfo& job) {
   row("level", std::string(to_string(job.level)));
   row("priority", std::to_string(job.priority));
   row("attempt",
-      std::to_string(job.attempt) + " of " +
+      std::to_string(runs_of(job)) + " of " +
           (job.max_attempts == kUnlimited ? "unlimited" : std::to_string(job.max_attempts)));
   row("deliveries", std::to_string(job.deliveries));
-  row("owner", job.owner.hex());
-  if (job.consumer) row("consumer", job.consumer->hex());
+  row("owner", cell(names.of(job.owner)));
+  text("consumer", names.worker_of(job));
   row("added", format_rfc3339(job.added));
-  if (job.added_by) row("by", (job.by_client ? "a client of " : "") + job.added_by->hex());
+  if (job.added_by) row("by", (job.by_client ? "a client of " : "") + cell(names.of(*job.added_by)));
   if (job.retry_of) row("retry of", job.retry_of->hex());
   if (job.retried_as) row("retried as", job.retried_as->hex());
   time("expires", job.expires);
@@ -74,9 +75,11 @@ std::string block(const JobInfo& job) {
 
 int run_job_show(const Arguments& arguments) {
   Options options("job show", "ID [OPTION...]",
-                  "Shows one job. Of its id a beginning or an end will do that no other has.");
+                  "Show everything about one job, on whichever node it is. The first or last four or "
+                  "more digits of the ID are enough, if no other job shares them.");
   options.positional("id");
-  options.add()("payload", "print its payload instead");
+  options.add()("payload", "Print only the job's payload.");
+  options.example("headrace job show 3fa1c07e");
   options.reaches_node();
   if (const auto code = options.parse(arguments)) return *code;
   if (const auto good = check_id_part(options.text("id")); !good) return options.wrong(good.error().message);
@@ -95,7 +98,7 @@ int run_job_show(const Arguments& arguments) {
   if (options.json()) {
     std::cout << line(to_json(*job)) << '\n';
   } else {
-    std::cout << block(*job);
+    std::cout << block(*job, JobNodeNames(client->members().value_or(std::vector<Member>())));
     if (!job->traceback.empty()) std::cout << '\n' << paragraph(job->traceback);
   }
   return kDone;

@@ -1,11 +1,17 @@
 // `headrace queue`: the queues of the cluster, through a running node.
 #include <iostream>
 
+#include "core/base/utf8.h"
+#include "core/base/words.h"
+#include "core/queue/queue_table.h"
+#include "core/rows/hosts.h"
 #include "tools/cli/commands.h"
 #include "tools/cli/inputs.h"
 #include "tools/cli/job_filter.h"
+#include "tools/cli/job_report.h"
 #include "tools/cli/json.h"
 #include "tools/cli/queue_report.h"
+#include "tools/cli/selector_hints.h"
 
 namespace headrace::cli {
 namespace {
@@ -34,74 +40,170 @@ int tell_report(const Options& options, const Result<QueueReport>& report, bool 
     if (one) json["queues"][0]["away"] = json["away"];
     std::cout << line(one ? json["queues"][0] : json) << '\n';
   } else {
-    std::cout << (one ? show_text(report->queues.front()) : list_text(*report));
+    std::cout << (one ? show_text(report->queues.front(), options.wide())
+                      : list_text(*report, options.wide()));
   }
   tell_away(report->away);
   return kDone;
 }
 
+constexpr const char* kQueueColumnsHelp =
+    "\n\nQUEUED, DELAYED and ACTIVE count the jobs that are in these states now, and OLDEST is the "
+    "longest wait. "
+    "The other columns count since each owner node started. RETRIED counts failed attempts that "
+    "led to another attempt. "
+    "FAILED counts jobs that failed for good (GIVEN_UP, ERROR or EXPIRED). STOPPED counts jobs "
+    "that were stopped or dropped. "
+    "WAIT and RUN give the mean, the median and the 99th percentile.";
+
 int run_queue_list(const Arguments& arguments) {
-  Options options("queue list", "[OPTION...]", "Lists the queues, with their jobs at all owners.");
+  Options options(
+      "queue list", "[OPTION...]",
+      std::string("List the queues, with their jobs on all owner nodes.") + kQueueColumnsHelp);
+  options.prints_table();
+  options.example("headrace queue list");
   return with_queues(options, arguments,
                      [&](Queues& queues) { return tell_report(options, queues.list(), false); });
 }
 
 int run_queue_show(const Arguments& arguments) {
-  Options options("queue show", "NAME [OPTION...]",
-                  "Shows a queue's options, owners, topics and consumers, and why its jobs wait.");
+  Options options(
+      "queue show", "NAME [OPTION...]",
+      std::string(
+          "Show a queue's options, owner nodes, topics and consumers, and why its jobs wait.") +
+          kQueueColumnsHelp +
+          "\n\nFor a consumer, FAILED counts failed attempts. HELD counts the jobs that it runs or "
+          "has prefetched, and PREFETCH is the limit for HELD.");
+  options.prints_table();
+  options.example("headrace queue show render");
   options.positional("name");
   return with_queues(options, arguments, [&](Queues& queues) {
     return tell_report(options, queues.show(options.text("name")), true);
   });
 }
 
+// Rewrites `--concurrency 2` and `--concurrency=2` as `concurrency=2`.
+Arguments queue_flags_as_settings(const Arguments& arguments) {
+  const auto names = job::queue_option_names();
+  Arguments rewritten, settings;
+  for (std::size_t i = 0; i < arguments.size(); ++i) {
+    const auto& word = arguments[i];
+    const auto equals = word.find('=');
+    const bool known = word.starts_with("--") &&
+                       std::ranges::count(names, plain_name(word.substr(2, equals - 2))) > 0;
+    if (!known) {
+      rewritten.push_back(word);
+    } else if (equals != std::string::npos) {
+      settings.push_back(word.substr(2));
+    } else {
+      const bool has_value = i + 1 < arguments.size() && !arguments[i + 1].starts_with("--");
+      settings.push_back(word.substr(2) + '=' + (has_value ? arguments[++i] : "true"));
+    }
+  }
+  rewritten.insert(rewritten.end(), settings.begin(), settings.end());
+  return rewritten;
+}
+
+std::vector<std::string> known_queue_names(Client& client) {
+  std::vector<std::string> names{std::string(job::kDefaultQueue)};
+  for (const auto& record :
+       client.list_settings(std::string(job::kQueueRecords)).value_or(std::vector<Setting>())) {
+    names.push_back(record.name.substr(job::kQueueRecords.size()));
+  }
+  return names;
+}
+
 int run_queue_set(const Arguments& arguments) {
-  Options options(
-      "queue set", "NAME [KEY=VALUE...] [OPTION...]",
-      "Makes a queue, or changes it, for the whole cluster; KEY= puts an option back.\n"
-      "  headrace queue set images topics='image.>' type=keyed parallel=50% rate=100/m\n"
-      "docs/reference/queues.md explains the keys. An unknown key lists them all.");
+  Options options("queue set", "NAME [KEY=VALUE...] [OPTION...]",
+                  "Make a queue or change its options, for the whole cluster. KEY= without a value "
+                  "restores the default. --KEY VALUE is the same as KEY=VALUE.\n\n"
+                  "The keys are:\n"
+                  "  Which jobs    topics, rank\n"
+                  "  Order         type, per_key, priority, aging\n"
+                  "  Speed         concurrency, parallel, rate, weight, hwm, lwm\n"
+                  "  Where         scope, nodes, prefer_adder\n"
+                  "  Failures      max_attempts, max_crashes, backoff, max_backoff, lease\n"
+                  "  Time limits   time_limit, soft_time_limit\n"
+                  "  Length        max_length, overflow\n"
+                  "  Retention     keep, keep_count, keep_failed, keep_failed_count\n"
+                  "  State         suspended, draining");
   options.positional("name");
   options.rest("setting");
-  return with_queues(options, arguments, [&](Queues& queues) -> int {
-    const auto name = options.text("name");
-    const auto given = parse_params(options.all("setting"));
-    if (!given) return options.wrong(given.error().message);
-    ParamSet changes;
-    for (const auto& [key, value] : *given) changes.set(key, value == Value("") ? Value() : value);
-    const auto set = queues.set(name, changes);
-    if (!set) return ended(options, set.error());
-    std::cout << (options.json() ? line({{"name", name}, {"options", cli::to_json(*set)}})
-                                 : "queue " + name + options_text(*set))
-              << '\n';
-    return kDone;
-  });
+  options.reaches_node();
+  options.example("headrace queue set images topics='image.>' parallel=50% rate=100/m");
+  if (const auto code = options.parse(queue_flags_as_settings(arguments))) return *code;
+  const auto name = options.text("name");
+  const auto given = parse_params(options.all("setting"));
+  if (!given) return options.wrong(given.error().message);
+  ParamSet changes;
+  for (const auto& [key, value] : *given) changes.set(key, value == Value("") ? Value() : value);
+  auto client = reach(options);
+  if (!client) return ended(options, client.error());
+  const auto before = known_queue_names(*client);
+  const bool made = std::ranges::count(before, name) == 0;
+  const auto set = client->queues().set(name, changes);
+  if (!set) return ended(options, set.error());
+  std::cout << (options.json()
+                    ? line({{"name", name}, {"options", cli::to_json(*set)}, {"made", made}})
+                    : (made ? "made queue " : "changed queue ") + name + options_text(*set))
+            << '\n';
+  if (const auto guess = did_you_mean(name, before);
+      made && !set->contains("topics") && !guess.empty())
+    print_hint("queue " + name + " is new and has no topics" + guess);
+  if (const auto nodes = changes.get<std::string>("nodes")) {
+    if (const auto hint = unquoted_text_hint(*nodes); !hint.empty()) print_hint(hint);
+  }
+  return kDone;
+}
+
+// A suspension covers one node. The workers that follow a daemon are nodes of their own.
+void warn_of_continuing_workers(Client& client, const std::string& node) {
+  const auto members = client.members().value_or(std::vector<Member>());
+  const auto named = find_member(members, node);
+  if (!named || !named->has_store) return;
+  print_warning(
+      "this suspends only the node " + printable(named->name) +
+      ", and the workers on its host continue; to stop them too, run `headrace host drain " +
+      printable(named->host) + "`");
 }
 
 int run_suspension(const Arguments& arguments, bool suspend) {
-  Options options(suspend ? "queue suspend" : "queue resume", "NAME | --at NODE [OPTION...]",
-                  suspend ? "Lets no job begin, until it is resumed; what runs goes on."
-                          : "Ends `queue suspend` and `queue drain`.");
+  const std::string command = suspend ? "queue suspend" : "queue resume";
+  Options options(command, "NAME | --at NODE [OPTION...]",
+                  suspend ? "Start no more jobs of a queue until it is resumed. Running jobs "
+                            "continue, and the queue still accepts new jobs."
+                          : "Let a queue start and accept jobs again, after \"headrace queue "
+                            "suspend\" or \"headrace queue drain\".");
   options.rest("name");
-  options.add()("at", text_value("NODE"), "all queues at one node instead, by its name or id");
-  return with_queues(options, arguments, [&](Queues& queues) {
-    const auto names = options.all("name");
-    const bool node = options.has("at");
-    if (names.size() != (node ? 0U : 1U)) return options.wrong("name one queue, or a node by --at");
-    const auto name = node ? options.text("at") : names.front();
-    if (suspend)
-      return tell_done(options, node ? queues.suspend_node(name) : queues.suspend(name),
-                       "suspended", name);
+  options.add()("at", text_value("NODE"),
+                "Instead of one queue, cover all queues on the node with this name or ID. Other "
+                "nodes on the same host are not affected.");
+  options.reaches_node();
+  options.example("headrace " + command + " render");
+  if (const auto code = options.parse(arguments)) return *code;
+  const auto names = options.all("name");
+  const bool node = options.has("at");
+  if (names.size() != (node ? 0U : 1U)) return options.wrong("name one queue, or a node by --at");
+  const auto name = node ? options.text("at") : names.front();
+  auto client = reach(options);
+  if (!client) return ended(options, client.error());
+  auto queues = client->queues();
+  if (!suspend)
     return tell_done(options, node ? queues.resume_node(name) : queues.resume(name), "resumed",
                      name);
-  });
+  const auto done = node ? queues.suspend_node(name) : queues.suspend(name);
+  if (done && node) warn_of_continuing_workers(*client, name);
+  return tell_done(options, done, "suspended", name);
 }
 
 int run_queue_drain(const Arguments& arguments) {
   Options options("queue drain", "NAME [OPTION...]",
-                  "Refuses new jobs until `queue resume`, and waits until the queue is empty.");
+                  "Make a queue refuse new jobs, and wait until all its jobs have finished. The "
+                  "queue refuses jobs until you run \"headrace queue resume\".");
+  options.example("headrace queue drain render --timeout 1h");
   options.positional("name");
-  options.add()("timeout", text_value("DURATION"), "wait no longer: exit code 3");
+  options.add()("timeout", text_value("DURATION"),
+                "Stop waiting after this long, with exit code 3.");
   return with_queues(options, arguments, [&](Queues& queues) -> int {
     const auto timeout = options.duration("timeout");
     if (!timeout) return options.wrong(timeout.error().message);
@@ -126,13 +228,16 @@ int tell_cancelled(const Options& options, const Result<bool>& cancelled, const 
 
 int run_queue_move(const Arguments& arguments) {
   Options options("queue move", "NAME (HOME | --cancel) [OPTION...]",
-                  "Makes the node HOME the home of a queue of scope cluster, and waits until the "
-                  "jobs are there.");
+                  "Make the node HOME the home of a cluster queue, and wait until the queue's jobs "
+                  "have arrived there.");
   options.positional("name");
   options.rest("home");
-  options.add()("force", "without its home, which is away, and the jobs there")(
-      "cancel", "undo the move that is under way, and wait until the jobs are back")(
-      "timeout", text_value("DURATION"), "wait no longer: exit code 3, and the move goes on");
+  auto add = options.add();
+  add("force", "Move although the old home is offline. Its jobs wait there until it returns.");
+  add("cancel", "Undo the move that is in progress, and wait until the jobs are back.");
+  add("timeout", text_value("DURATION"),
+      "Stop waiting after this long, with exit code 3. The move continues.");
+  options.example("headrace queue move render birch");
   options.reaches_node();
   if (const auto code = options.parse(arguments)) return *code;
   const auto homes = options.all("home");
@@ -155,18 +260,18 @@ int run_queue_move(const Arguments& arguments) {
 }
 
 int run_queue_purge(const Arguments& arguments) {
-  Options options(
-      "queue purge", "NAME [OPTION...]",
-      "Ends all jobs that wait in a queue as DROPPED; `job retry --state DROPPED` undoes it.");
+  Options options("queue purge", "NAME [OPTION...]",
+                  "Drop all jobs that wait in a queue. Running jobs continue. To add the dropped "
+                  "jobs again, run \"headrace job retry --state DROPPED --everywhere\".");
+  options.example("headrace queue purge render --yes");
   options.positional("name");
-  options.add()("yes,y", "do not ask");
+  options.add()("yes,y", "Do not ask before dropping the jobs.");
   return with_queues(options, arguments, [&](Queues& queues) {
     if (!options.has("yes")) {
       const auto report = queues.show(options.text("name"));
       if (!report) return ended(options, report.error());
       if (const auto code = confirm(
-              options,
-              "drop " + std::to_string(report->figures.queued + report->figures.delayed) + " jobs"))
+              options, "drop " + count_of_jobs(report->figures.queued + report->figures.delayed)))
         return *code;
     }
     return tell_tally(options, queues.purge(options.text("name")), "dropped");
@@ -174,8 +279,10 @@ int run_queue_purge(const Arguments& arguments) {
 }
 
 int run_queue_remove(const Arguments& arguments) {
-  Options options("queue remove", "NAME [OPTION...]",
-                  "Removes a queue; its jobs go on in the queues that take their topics then.");
+  Options options(
+      "queue remove", "NAME [OPTION...]",
+      "Remove a queue. Its unfinished jobs continue in the queues that then match their topics.");
+  options.example("headrace queue remove render");
   options.positional("name");
   return with_queues(options, arguments, [&](Queues& queues) {
     return tell_done(options, queues.remove(options.text("name")), "removed", options.text("name"));
@@ -186,19 +293,22 @@ int run_queue_remove(const Arguments& arguments) {
 
 int run_queue(const Arguments& arguments) {
   return dispatch(
-      "queue", "Queues: in which order, how fast and where jobs run.",
-      {{"list", "list them, and how they stand", run_queue_list},
-       {"show", "show one, and why its jobs wait", run_queue_show},
-       {"set", "make one, or change its options", run_queue_set},
-       {"suspend", "let no job begin, in a queue or at a node",
-        [](const Arguments& rest) { return run_suspension(rest, true); }},
-       {"resume", "let them begin again",
+      "queue", "Queues decide in which order, how fast and where jobs run.",
+      {{"list", "list the queues with their statistics", run_queue_list},
+       {"show", "show one queue, and why its jobs wait", run_queue_show},
+       {"set", "make a queue, or change its options", run_queue_set, {"add", "create"}},
+       {"suspend",
+        "start no more jobs, in a queue or on a node",
+        [](const Arguments& rest) { return run_suspension(rest, true); },
+        {"pause"}},
+       {"resume", "start and accept jobs again",
         [](const Arguments& rest) { return run_suspension(rest, false); }},
-       {"drain", "take no more jobs, and wait for the rest", run_queue_drain},
-       {"move", "give one of scope cluster another home, or cancel that", run_queue_move},
-       {"purge", "drop the jobs that wait", run_queue_purge},
-       {"remove", "remove one; its jobs stay", run_queue_remove}},
-      arguments);
+       {"drain", "refuse new jobs, and wait until the queue is empty", run_queue_drain},
+       {"move", "give a cluster queue another home node", run_queue_move},
+       {"purge", "drop the jobs that wait in a queue", run_queue_purge},
+       {"remove", "remove a queue, but keep its jobs", run_queue_remove}},
+      arguments,
+      {"headrace queue set render topics='render.>' concurrency=4", "headrace queue show render"});
 }
 
 }  // namespace headrace::cli

@@ -2,13 +2,12 @@
 
 #include "core/base/utf8.h"
 #include "core/base/words.h"
+#include "tools/cli/job_report.h"
 #include "tools/cli/json.h"
 #include "tools/cli/table.h"
 
 namespace headrace::cli {
 namespace {
-
-using Cells = std::vector<std::string>;
 
 std::string timing_cell(const Timing& of) {
   if (of.count == 0) return "-";
@@ -16,28 +15,68 @@ std::string timing_cell(const Timing& of) {
          format_duration(of.percentile(99));
 }
 
-std::string figures_table(const char* what, const std::vector<QueuePart>& parts) {
-  std::vector<Cells> rows{{what, "QUEUED", "DELAYED", "ACTIVE", "OLDEST", "SUCCEEDED", "FAILED",
-                           "CANCELLED", "WAIT(MEAN/P50/P99)", "RUN"}};
-  for (const auto& [name, of] : parts) {
-    rows.push_back({cell(name), std::to_string(of.queued), std::to_string(of.delayed),
-                    std::to_string(of.active), of.oldest ? format_duration(*of.oldest) : "-",
-                    std::to_string(of.succeeded), std::to_string(of.failed),
-                    std::to_string(of.cancelled), timing_cell(of.wait), timing_cell(of.run)});
-  }
-  return table(rows);
+// The unsuccessful jobs of owners of release 0.2, which do not tell failed and stopped jobs apart.
+std::uint64_t failed_or_stopped(const JobFigures& of) {
+  return of.cancelled - std::min(of.cancelled, of.failed_jobs + of.stopped);
 }
 
-std::string consumers_table(const std::vector<QueueConsumer>& consumers) {
-  std::vector<Cells> rows{
-      {"CONSUMER", "TOPICS", "SLOTS", "HWM", "LWM", "HELD", "RUNNING", "RUNS", "RUN"}};
+std::string figures_table(const char* what, const std::vector<QueuePart>& parts, bool wide) {
+  Table rows({{what, Fit::kShrink},
+              {"QUEUED"},
+              {"DELAYED", Fit::kDrop},
+              {"ACTIVE"},
+              {"OLDEST", Fit::kDrop},
+              {"SUCCEEDED"},
+              {"RETRIED", Fit::kDrop},
+              {"FAILED"},
+              {"STOPPED", Fit::kDrop},
+              {"WAIT(MEAN/P50/P99)", Fit::kWide},
+              {"RUN", Fit::kWide}});
+  for (const auto& [name, of] : parts) {
+    const auto unsure = failed_or_stopped(of);
+    rows.add({cell(name), std::to_string(of.queued), std::to_string(of.delayed),
+              std::to_string(of.active), of.oldest ? format_duration(*of.oldest) : "-",
+              std::to_string(of.succeeded), std::to_string(of.failed),
+              std::to_string(of.failed_jobs + unsure) + (unsure > 0 ? "?" : ""),
+              std::to_string(of.stopped), timing_cell(of.wait), timing_cell(of.run)});
+  }
+  return rows.text(wide);
+}
+
+std::string consumers_table(const std::vector<QueueConsumer>& consumers, bool wide) {
+  Table rows({{"CONSUMER", Fit::kShrink},
+              {"TOPICS", Fit::kShrink},
+              {"SLOTS"},
+              {"RUNNING"},
+              {"SUCCEEDED"},
+              {"FAILED"},
+              {"HELD", Fit::kDrop},
+              {"PREFETCH", Fit::kDrop},
+              {"RUN", Fit::kWide}});
   for (const auto& one : consumers) {
     const auto told = [&](unsigned number) { return one.hwm == 0 ? "?" : std::to_string(number); };
-    rows.push_back({cell(one.name) + (one.barred ? " (barred)" : ""), cell(one.topics),
-                    std::to_string(one.slots), told(one.hwm), told(one.lwm), told(one.held),
-                    told(one.running), std::to_string(one.run.count), timing_cell(one.run)});
+    rows.add({cell(one.name), cell(one.topics), std::to_string(one.slots), told(one.running),
+              std::to_string(one.succeeded), std::to_string(one.failed), told(one.held),
+              told(one.hwm), timing_cell(one.run)});
   }
-  return table(rows);
+  return rows.text(wide);
+}
+
+std::string consumer_remarks(const std::vector<QueueConsumer>& consumers) {
+  std::string text;
+  for (const auto& one : consumers) {
+    const auto say = [&](const std::string& remark) {
+      text += printable(one.name + ": " + remark) + '\n';
+    };
+    if (one.barred)
+      say("gets no jobs, because it is suspended, its host is drained, or the queue's `nodes` "
+          "option excludes it");
+    if (one.paused_until) say("is paused until " + format_time(*one.paused_until));
+    if (one.failures_in_a_row > 0)
+      say("has failed " + count_of_jobs(one.failures_in_a_row) +
+          " in a row: " + shortened(one.last_error, 200));
+  }
+  return text.empty() ? text : '\n' + text;
 }
 
 std::string remarks(const QueueInfo& queue) {
@@ -55,6 +94,13 @@ std::string remarks(const QueueInfo& queue) {
     say("nobody consumes " + std::to_string(queue.figures.unconsumed) +
         " of its jobs; the oldest has waited " + format_duration(*age));
   }
+  if (queue.figures.unhandled > 0) {
+    say(count_of_jobs(queue.figures.unhandled) + " failed, and nobody has retried or removed " +
+        (queue.figures.unhandled == 1 ? "it" : "them"));
+    text += "  headrace job list --failed --everywhere --queue " + printable(queue.name) + '\n';
+  }
+  if (failed_or_stopped(queue.figures) > 0)
+    say("FAILED includes the stopped jobs of owner nodes that run release 0.2");
   return text;
 }
 
@@ -69,7 +115,7 @@ std::string options_text(const ParamSet& options) {
   return text;
 }
 
-std::string list_text(const QueueReport& report) {
+std::string list_text(const QueueReport& report, bool wide) {
   std::vector<QueuePart> parts;
   std::string below;
   for (const auto& queue : report.queues) {
@@ -78,19 +124,20 @@ std::string list_text(const QueueReport& report) {
   }
   if (parts.size() > 1) parts.push_back({"(all)", report.figures});
   for (const auto& node : report.suspended_nodes) below += "node " + cell(node) + " is suspended\n";
-  return figures_table("QUEUE", parts) + (below.empty() ? "" : '\n' + below);
+  return figures_table("QUEUE", parts, wide) + (below.empty() ? "" : '\n' + below);
 }
 
-std::string show_text(const QueueInfo& queue) {
+std::string show_text(const QueueInfo& queue, bool wide) {
   auto options = queue.options;
   auto text = "queue " + cell(queue.name) + options_text(options.set("type", queue.type)) + '\n' +
               remarks(queue);
   auto owners = queue.owners;
   if (owners.size() > 1) owners.push_back({"(all)", queue.figures});
-  text += '\n' + figures_table("OWNER", owners);
-  if (!queue.topics.empty()) text += '\n' + figures_table("TOPIC", queue.topics);
+  text += '\n' + figures_table("OWNER", owners, wide);
+  if (!queue.topics.empty()) text += '\n' + figures_table("TOPIC", queue.topics, wide);
   return text + '\n' +
-         (queue.consumers.empty() ? "no consumers\n" : consumers_table(queue.consumers));
+         (queue.consumers.empty() ? "no consumers\n" : consumers_table(queue.consumers, wide)) +
+         consumer_remarks(queue.consumers);
 }
 
 }  // namespace headrace::cli

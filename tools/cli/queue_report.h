@@ -6,7 +6,7 @@
 namespace headrace::cli {
 
 std::string options_text(const ParamSet& options);
-std::string list_text(const QueueReport& report);
-std::string show_text(const QueueInfo& queue);
+std::string list_text(const QueueReport& report, bool wide);
+std::string show_text(const QueueInfo& queue, bool wide);
 
 }  // namespace headrace::cli
