@@ -26,6 +26,7 @@
 #include "core/call/job_calls.h"
 #include "core/call/node_calls.h"
 #include "core/call/queue_calls.h"
+#include "core/call/report_calls.h"
 #include "core/call/schedule_calls.h"
 #include "core/wire/frame.h"
 
@@ -37,7 +38,7 @@ using Any = std::variant<Hello, AddJobs, AddPart, GetJob, FindJobs, WaitJob, Cha
                          Subscribe, Unsubscribe, ChangeSetting, ReadSettings, KeepRegistration,
                          ListKept, RemoveKept, Transact, Declare, ViewOutbox, ChangeOutbox,
                          MoveQueue, HandOver, ChangeSchedule, ViewSchedules, FindIds, ResumeWorkers,
-                         ReadMetrics, ReadQueueMetrics, Revoke, Reload, PreviewReload>;
+                         ReadMetrics, ReadReport, ReadQueueMetrics, Revoke, Reload, PreviewReload>;
 
 // A node of release 0.1 would leave it without an answer; and what its caller is told instead.
 bool needs_queues(const Any& call);

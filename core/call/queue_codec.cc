@@ -71,6 +71,13 @@ struct Row<QueueInfo> {
 };
 
 template <>
+struct Row<OwnerInfo::Backlog> {
+  static void fields(auto& f, OwnerInfo::Backlog& of) {
+    f.text(of.queue, limits::kQueueNameBytes).number(of.jobs);
+  }
+};
+
+template <>
 struct Row<OwnerInfo> {
   template <typename Fields>
   static void fields(Fields& f, OwnerInfo& of) {
@@ -79,6 +86,9 @@ struct Row<OwnerInfo> {
         .flag(of.away)
         .number_or_nil(of.unfinished)
         .span(of.oldest);
+    bool more = !of.queues.empty() || of.last_backup;
+    f.later(more, false);
+    if (more) f.list(of.queues, limits::kBacklogQueues).span(of.last_backup);
   }
 };
 

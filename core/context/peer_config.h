@@ -11,6 +11,7 @@
 
 #include "core/base/metric_list.h"
 #include "core/calendar/zone.h"
+#include "core/call/report_calls.h"
 #include "core/job/owner_options.h"
 #include "core/job/supervision.h"
 #include "core/schedule/declared.h"
@@ -55,6 +56,9 @@ struct PeerConfig {
   Millis discovery{0};  // within which nodes answer its beacon; 0: it has none
   // Adds the metrics of the parts around the Peer, such as sockets and the disk. May be empty.
   std::function<void(MetricList& out)> other_metrics{};
+  // These two look at the data directory. Both may be empty. The Peer fills in Disk::full.
+  std::function<call::NodeReport::Disk()> disk{};
+  std::function<std::optional<WallTime>()> last_backup{};
 
   trust::Mode security = trust::Mode::kPlain;
   std::string credential{};  // The name in the node's certificate. Empty without a credential.

@@ -5,6 +5,7 @@
 #include "core/base/random_id.h"
 #include "core/value/value_codec.h"
 #include "headrace/limits/messages.h"
+#include "headrace/limits/queues.h"
 
 namespace headrace {
 namespace {
@@ -14,14 +15,37 @@ constexpr std::string_view kOwnerRecords = "$owner.";
 // Each costs every other owner a sync.
 constexpr Millis kLookAtBacklog{500}, kTellBacklog{3000}, kForEachMember{200};
 
+std::vector<OwnerInfo::Backlog> backlog_by_queue(const ParamSet& record) {
+  std::vector<OwnerInfo::Backlog> queues;
+  const auto counts = record.get<ParamSet>("queues").value_or(ParamSet{});
+  for (const auto& [name, jobs] : counts) {
+    if (queues.size() == limits::kBacklogQueues) break;
+    queues.push_back({fit_text(name, limits::kQueueNameBytes), jobs.as_uint().value_or(0)});
+  }
+  return queues;
+}
+
 }  // namespace
+
+BacklogService::State BacklogService::state() {
+  job::JobOwner& owner = *parts_.owner;
+  const auto counts = owner.counts();
+  State now{{}, counts.unfinished, counts.dispatched, owner.next_number(), {}};
+  for (const auto& [name, spec] : owner.queues().all()) {
+    if (const auto jobs = owner.queue(spec).unfinished; jobs > 0)
+      now.queues.emplace_back(name, jobs);
+  }
+  std::ranges::stable_sort(now.queues, std::greater(), [](const auto& one) { return one.second; });
+  now.queues.resize(std::min(now.queues.size(), limits::kBacklogQueues));
+  if (node_.config.last_backup) now.last_backup = node_.config.last_backup();
+  return now;
+}
 
 void BacklogService::end_turn() {
   if (turn_.mono < look_at_) return;
   look_at_ = turn_.mono + kLookAtBacklog;
-  const auto counts = parts_.owner->counts();
-  const std::pair state(counts.unfinished, counts.dispatched);
-  if (!settings_.has_company() || std::exchange(seen_, state) == state) return;
+  if (!settings_.has_company() || !parts_.room) return;
+  if (const auto now = state(); std::exchange(seen_, now) == now) return;
   look_at_ = kNever;
   const JobFilter first{.limit = 1,
                         .states = {JobState::kQueued, JobState::kDelayed, JobState::kActive}};
@@ -29,6 +53,7 @@ void BacklogService::end_turn() {
     if (oldest)
       since_ = oldest->jobs.empty() ? std::nullopt : std::optional(oldest->jobs.front().added);
     look_at_ = later.mono + kTellBacklog + kForEachMember * node_.membership.live();
+    if (!oldest || !parts_.room || seen_ != state()) seen_.reset();  // Look again.
     tell_backlog();
   };
   parts_.owner->find(turn_, {*job::Filter::make(first, {JobQuery::Detail::kBrief}), SIZE_MAX,
@@ -37,9 +62,14 @@ void BacklogService::end_turn() {
 
 void BacklogService::tell_backlog() {
   if (!settings_.has_company() || !parts_.room) return;
-  const auto unfinished = parts_.owner->counts().unfinished;
-  ParamSet backlog{{"name", node_.config.name}, {"unfinished", unfinished}};
-  if (unfinished > 0) backlog.set("since", since_.value_or(turn_.wall));
+  const State now = state();
+  ParamSet backlog{{"name", node_.config.name}, {"unfinished", now.unfinished}};
+  if (now.unfinished > 0) {
+    ParamSet queues;
+    for (const auto& [queue, jobs] : now.queues) queues.set(queue, jobs);
+    backlog.set("since", since_.value_or(turn_.wall)).set("queues", std::move(queues));
+  }
+  if (now.last_backup) backlog.set("backup", *now.last_backup);
   const auto name = std::string(kOwnerRecords) + node_.config.id.hex();
   const auto bytes = encode(backlog);
   // Where there is no room for it, the others tell that they don't know.
@@ -59,6 +89,9 @@ void BacklogService::describe_owners(std::map<NodeId, OwnerInfo>& all) const {
     if (const auto count = told.get<std::uint64_t>("unfinished")) owner.unfinished = *count;
     if (const auto since = told.get<WallTime>("since"))
       owner.oldest = turn_.wall - std::clamp(*since, WallTime{}, turn_.wall);
+    owner.queues = backlog_by_queue(told);
+    if (const auto backup = told.get<WallTime>("backup"))
+      owner.last_backup = turn_.wall - std::clamp(*backup, WallTime{}, turn_.wall);
     if (owner.away && settings_.is_retired(*id)) all.erase(*id);
   });
 }

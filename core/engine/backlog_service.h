@@ -1,5 +1,5 @@
-// BacklogService: the shared record in which each owner states its name and its unfinished jobs,
-// so that the others can describe the owner while it is away.
+// BacklogService: the shared record in which each owner states its name, its unfinished jobs and
+// its last backup, so that the others can describe the owner while it is away.
 #pragma once
 
 #include "core/engine/store_parts.h"
@@ -20,8 +20,18 @@ class BacklogService final : public Service {
   static std::string last_name_of(const SharedSettings& settings, const NodeId& node);
 
  private:
+  // The record can be outdated only if one of these values has changed.
+  struct State {
+    std::vector<std::pair<std::string, std::uint64_t>> queues;  // The longest first.
+    std::uint64_t unfinished = 0, dispatched = 0, next_job = 0;
+    std::optional<WallTime> last_backup;
+
+    bool operator==(const State&) const = default;
+  };
+  State state();
+
   MonoTime look_at_{};
-  std::optional<std::pair<std::uint64_t, std::uint64_t>> seen_;  // unfinished and dispatched then
+  std::optional<State> seen_;
   std::optional<WallTime> since_;
 };
 

@@ -109,6 +109,8 @@ std::vector<QueueConsumer> JobIntake::loads() const {
   std::vector<QueueConsumer> loads;
   for (const auto& [number, consumer] : consumers_) {
     loads.push_back({.number = number,
+                     .topics = consumer.config.topics.text(),
+                     .slots = consumer.config.parallel,
                      .hwm = consumer.window.marks().high,
                      .lwm = consumer.window.marks().low,
                      .held = static_cast<unsigned>(consumer.window.occupancy()),

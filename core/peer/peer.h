@@ -150,6 +150,7 @@ class Peer final : private NodePort {
   Result<Answer> answer(const Caller& caller, call::ListMembers& call) const;
   Result<Answer> answer(const Caller& caller, call::ListRegistrations& call) const;
   Result<Answer> answer(const Caller& caller, call::ReadMetrics& call) const;
+  Result<Answer> answer(const Caller& caller, call::ReadReport& call) const;
   Result<Answer> answer(const Caller& caller, call::ViewQueues& call) const;
   Result<Answer> answer(const Caller& caller, call::Revoke& call);
   Result<Answer> answer(const Caller& caller, call::Subscribe& call);

@@ -1,5 +1,6 @@
 // The calls that a node answers without a store, or passes on to the event plane and the daemon.
 #include "core/base/check.h"
+#include "core/engine/store_parts.h"
 #include "core/peer/peer.h"
 
 namespace headrace {
@@ -57,6 +58,21 @@ Result<Answer> Peer::answer(const Caller&, call::ReadMetrics&) const {
   MetricList list;
   metrics(list);
   return list.all();
+}
+
+Result<Answer> Peer::answer(const Caller&, call::ReadReport&) const {
+  const PeerConfig& config = node_.config;
+  call::NodeReport report;
+  for (auto& load : intake_.loads())
+    report.consumers.push_back({std::move(load.topics), load.slots, load.running});
+  if (const StoreParts* parts = store()) {
+    if (config.disk) report.disk = config.disk();
+    report.disk.full = !parts->room;
+    if (const auto backup = config.last_backup ? config.last_backup() : std::nullopt)
+      report.last_backup = turn_.wall - std::clamp(*backup, WallTime{}, turn_.wall);
+    report.outbox = call::to_body(parts->relay->info(turn_.mono, {}));
+  }
+  return call::to_bytes(std::move(report));
 }
 
 Result<Answer> Peer::answer(const Caller&, call::ViewQueues&) const {

@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "core/store/backup_mark.h"
 #include "core/job_store/numbering.h"
 #include "core/job_store/upgrade.h"
 #include "nodes/runtime/loop.h"
@@ -92,6 +93,12 @@ PeerConfig Loop::peer_config(Incarnation incarnation) const {
   if (storage_) {
     config.disk_bytes = setup.internal.store.space(setup.options.data).value_or(DiskSpace{}).total;
     config.place = place_of_store(setup.options.data);
+    config.disk = [&store = setup.internal.store, data = setup.options.data] {
+      const auto space = store.space(data).value_or(DiskSpace{});
+      const auto reserve = std::min(store.reserve, space.total / 10);
+      return call::NodeReport::Disk{space.total, space.free, reserve + reserve / 4 + store.ballast};
+    };
+    config.last_backup = [mark = BackupMark(setup.options.data)]() mutable { return mark.time(); };
   }
   if (setup.beacon_port != 0) config.discovery = kDiscovery;
   config.find_zone = find_zone;

@@ -126,6 +126,14 @@ TEST_CASE("The call for metrics and its answer have the bytes of the specificati
   CHECK_FALSE(released.has_metrics);
 }
 
+TEST_CASE("A node's report and an owner's backlog have the bytes of the specification") {
+  CHECK(check_call("call_read_report", call::ReadReport{kTwo}).node == kTwo);
+  const call::NodeReport report{{{"a", 4, 3}}, {1000, 10, 100, true}, Micros{300}};
+  CHECK(to_hex(call::to_bytes(report)) == to_hex(golden("report_body")));
+  const QueueView view{.owners = {{kTwo, "two", true, 3, Micros{300}, {{"q", 3}}, Micros{1000}}}};
+  CHECK(to_hex(call::to_body(view)) == to_hex(golden("owners_body")));
+}
+
 TEST_CASE("Calls about kept registrations have the bytes of the specification") {
   const RegistrationText text{"a.b", "log", {{"file", "x"}}};
   const auto request = id_of<RequestId>(0x66, 0x66);

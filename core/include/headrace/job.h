@@ -208,6 +208,13 @@ struct OwnerInfo {
   // Its unfinished jobs, as last reported to other owners.
   std::optional<std::uint64_t> unfinished{};
   std::optional<Micros> oldest{};  // The age of the oldest of those jobs.
+  // Those jobs by queue, without empty queues. Releases 0.1 and 0.2 do not report this.
+  struct Backlog {
+    std::string queue{};
+    std::uint64_t jobs = 0;
+  };
+  std::vector<Backlog> queues{};
+  std::optional<Micros> last_backup{};  // The age of its last backup, as last reported.
 };
 
 // One page from JobControl::search().

@@ -190,6 +190,9 @@ EXPECTED = {
     "queue_metrics_body": [
         [[["q", True, 1, 2, 3, 4, 5, 6, [7, 8, 9, 10, [1000, 1, *[0] * 13], [1001, 0, 1, *[0] * 12]]]]]
     ],
+    "call_read_report": [[127, 5, TWO]],
+    "report_body": [[[["a", 4, 3]], [1000, 10, 100, True], 300, b""]],
+    "owners_body": [[[], [], [[TWO, "two", True, 3, 300, True, [["q", 3]], 1000]], []]],
     "hello_with_metrics_body": [[ONE, 1000, "one", "default", "d:2", True, True, True]],
     "hello_with_security_body": [
         [ONE, 1000, "one", "default", "d:2", True, True, True, True, "*", True, "secure", [1000]]

@@ -200,6 +200,7 @@ TEST_CASE("Each call is allowed to exactly the roles in this table") {
       {call::ListRegistrations{}, "nva"},
       {call::ReadMetrics{}, "nva"},
       {call::ReadQueueMetrics{}, "nva"},
+      {call::ReadReport{}, "nva"},
       {call::ReadSettings{}, "nva"},
       {call::ViewOutbox{}, "nva"},
       {call::ViewQueues{}, "nva"},

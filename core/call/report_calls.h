@@ -1,0 +1,56 @@
+// The call with which `headrace status` asks each member about itself.
+// calls.h explains what a call type declares.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "core/call/action.h"
+#include "core/call/fields.h"
+#include "headrace/limits/fields.h"
+
+namespace headrace::call {
+
+// The size of a report and the time to make it do not depend on the number of jobs.
+struct NodeReport {
+  // The file system of the data directory, in bytes. `total` is 0 if the size is not known.
+  struct Disk {
+    std::uint64_t total = 0, free = 0;
+    std::uint64_t needed = 0;  // With this much free space, a full store accepts work again.
+    bool full = false;         // The store refuses new work.
+
+    void fields(auto& f) { f.number(total).number(free).number(needed).flag(full); }
+  };
+  struct Consumer {
+    std::string topics{};
+    unsigned slots = 0, running = 0;
+
+    void fields(auto& f) { f.text(topics, limits::kTopicBytes).number(slots).number(running); }
+  };
+
+  std::vector<Consumer> consumers{};
+  Disk disk{};
+  std::optional<Micros> last_backup{};  // The age of the backup.
+  Bytes outbox{};                       // An encoded OutboxInfo. Empty without a store.
+
+  void fields(auto& f) {
+    f.list(consumers, limits::kValueElements).one(disk).span(last_backup);
+    f.bin(outbox, limits::kFrameBytes);
+  }
+};
+
+struct ReadReport {
+  static constexpr Kind kKind{127};
+  static constexpr Server kServer = Server::kNode;
+  static constexpr Action kAction = Action::kRead;
+  static constexpr const char* kReleasedLack = "does not report its status";
+  using Answer = Bytes;  // A NodeReport.
+  NodeId node{};         // Zero means the node that receives the call.
+
+  NodeId addressee() const { return node; }
+  void fields(auto& f) { f.id(node); }
+};
+
+}  // namespace headrace::call
