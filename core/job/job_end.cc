@@ -17,12 +17,14 @@ void JobOwner::on_done(Turn& turn, const NodeId& from, Incarnation, const wire::
     measure(turn, *active, done);
     active->job->deliveries = active->job->dispatch->deliveries;
     active->job->started = active->job->dispatch->started;
+    const bool has_failed = active->job->attempts > 0 || !active->job->course->tried.empty();
+    const auto failed_at = has_failed ? active->job->consumer : std::nullopt;
     active->job->consumer = from;
     if (done.cannot_run) mark_tried(*active->job);
     Window* window = active->job->course->ends_as ? nullptr : active->window;  // a stop is not the worker's fault
     const JobPtr job = end_dispatch(done.job_number, Next::kElsewhere);
     accept(turn, job, done);
-    if (window != nullptr) count_outcome(turn, *window, *job, done);
+    if (window != nullptr) count_outcome(turn, *window, *job, done, failed_at);
     return;
   }
   on_repeated_result(from);

@@ -15,18 +15,20 @@ std::string JobOwner::worker_name(const NodeId& node) const {
   return display_name(host_of(facts.name, facts.tags), facts.name);
 }
 
-void JobOwner::count_outcome(Turn& turn, Window& window, const Job& job,
-                             const wire::JobDone& done) {
+// `failed_at`: the node where the job's previous run has failed, if any has.
+void JobOwner::count_outcome(Turn& turn, Window& window, const Job& job, const wire::JobDone& done,
+                             const std::optional<NodeId>& failed_at) {
   const auto kind = static_cast<JobEnd::Kind>(done.end);
   if (kind == JobEnd::Kind::kHandBack) return;
   WorkerHealth& health = window.health;
   if (kind == JobEnd::Kind::kOk) {
     if (health.paused()) announce_resume(turn, window, "one of its jobs has succeeded");
     health.on_success();
-    if (!failing_.empty()) witness_success(turn, window, job, done.token.number);
+    if (!failing_.empty()) witness_success(turn, window, job, done.token.number, failed_at);
     return;
   }
-  health.on_failure(done.token.number, job.topic, done.error, done.may_pause);
+  health.on_failure(done.token.number, job.topic, done.error, done.may_pause,
+                    failed_at.has_value());
   if (done.may_pause) failing_.insert(window.key);
   if (done.cannot_run && health.failures_in_a_row() == 1) {
     turn.note(LogCode::warning("job.worker_cannot_run"),
@@ -45,7 +47,8 @@ void JobOwner::count_outcome(Turn& turn, Window& window, const Job& job,
 }
 
 // A success is evidence against a failing consumer only if each could have had the other's job.
-void JobOwner::witness_success(Turn& turn, const Window& well, const Job& job, std::uint64_t run) {
+void JobOwner::witness_success(Turn& turn, const Window& well, const Job& job, std::uint64_t run,
+                               const std::optional<NodeId>& failed_at) {
   for (auto at = failing_.begin(); at != failing_.end();) {
     Window* other = dispatcher_.find(*at);
     if (other == nullptr || other->feed == nullptr || other->health.failures_in_a_row() == 0) {
@@ -58,7 +61,7 @@ void JobOwner::witness_success(Turn& turn, const Window& well, const Job& job, s
         !well.feed->topics.matches(other->health.last_topic())) {
       continue;
     }
-    other->health.on_success_elsewhere(run);
+    other->health.on_success_elsewhere(run, failed_at == other->key.node);
     if (other->health.is_suspect() && has_tried(job.course->tried, *other)) {
       pause_worker(turn, *other);
     }

@@ -394,8 +394,10 @@ class JobOwner final {
 
   // job_health.cc
   std::string worker_name(const NodeId& node) const;
-  void count_outcome(Turn& turn, Window& window, const Job& job, const wire::JobDone& done);
-  void witness_success(Turn& turn, const Window& well, const Job& job, std::uint64_t run);
+  void count_outcome(Turn& turn, Window& window, const Job& job, const wire::JobDone& done,
+                     const std::optional<NodeId>& failed_at);
+  void witness_success(Turn& turn, const Window& well, const Job& job, std::uint64_t run,
+                       const std::optional<NodeId>& failed_at);
   void pause_worker(Turn& turn, Window& window);
   void announce_resume(Turn& turn, Window& window, const char* why);
   void end_pauses(Turn& turn);

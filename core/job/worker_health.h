@@ -6,6 +6,8 @@
 // - Another consumer has succeeded with a job that this consumer could not run.
 // - Other consumers have succeeded with several jobs that were dispatched between its failed jobs.
 //   A batch of bad jobs leaves no such gaps, however fast or slow each consumer is.
+//   Bad jobs do come back between good ones, as retries. So a job that has failed before counts here
+//   only once another consumer has succeeded with a job that failed at this one.
 //
 // A run is identified by the number in its token, which grows with each dispatch. Owned by a
 // Window, and called by the owner's thread.
@@ -32,19 +34,24 @@ class WorkerHealth final {
     if (in_a_row_ > 0) forgive();
   }
 
-  // `may_pause`: the consumer has agreed to be paused.
-  void on_failure(std::uint64_t run, std::string_view topic, std::string_view error,
-                  bool may_pause) {
+  // `may_pause`: the consumer has agreed to be paused. `is_retry`: the job has failed before.
+  void on_failure(std::uint64_t run, std::string_view topic, std::string_view error, bool may_pause,
+                  bool is_retry) {
     ++failed_;
     if (in_a_row_++ == 0) first_failure_ = run;
-    newest_failure_ = std::max(newest_failure_, run);
+    if (!is_retry || outdone_) {
+      ++strikes_;
+      newest_strike_ = std::max(newest_strike_, run);
+    }
     last_topic_ = topic;
     last_error_ = error;
     armed_ = may_pause && !paused();
   }
 
   // Another consumer has succeeded with a job that this consumer could have received.
-  void on_success_elsewhere(std::uint64_t run) {
+  // `failed_here`: the job's previous run has failed at this consumer.
+  void on_success_elsewhere(std::uint64_t run, bool failed_here) {
+    outdone_ |= failed_here;
     if (run < first_failure_ || witnesses_ == kWitnesses) return;
     ++witnesses_;
     newest_witness_ = std::max(newest_witness_, run);
@@ -53,7 +60,8 @@ class WorkerHealth final {
   // Whether the consumer has failed often enough for a pause, and again since its last pause.
   bool is_suspect() const { return armed_ && in_a_row_ >= limits::kFailuresBeforePause; }
   bool fails_while_others_succeed() const {
-    return witnesses_ == kWitnesses && newest_failure_ > newest_witness_;
+    return strikes_ >= limits::kFailuresBeforePause && witnesses_ == kWitnesses &&
+           newest_strike_ > newest_witness_;
   }
 
   // Returns the length of the pause, which doubles until the consumer succeeds.
@@ -69,8 +77,8 @@ class WorkerHealth final {
   void forgive() {
     end_pause();
     pause_ = {};
-    in_a_row_ = witnesses_ = 0;
-    armed_ = false;
+    in_a_row_ = strikes_ = witnesses_ = 0;
+    armed_ = outdone_ = false;
   }
 
   bool paused() const { return paused_until_ != kNever; }
@@ -87,9 +95,10 @@ class WorkerHealth final {
   MonoTime paused_until_ = kNever;
   Millis pause_{};
   std::uint64_t succeeded_ = 0, failed_ = 0, in_a_row_ = 0;
-  std::uint64_t first_failure_ = 0, newest_failure_ = 0;  // Among the failures in a row.
+  std::uint64_t first_failure_ = 0;                // Among the failures in a row.
+  std::uint64_t strikes_ = 0, newest_strike_ = 0;  // The failures in a row that count as evidence.
   std::uint64_t witnesses_ = 0, newest_witness_ = 0;
-  bool armed_ = false;
+  bool armed_ = false, outdone_ = false;
   std::string last_topic_, last_error_;
 };
 

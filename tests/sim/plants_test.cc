@@ -72,6 +72,10 @@ TEST_CASE("a job that is charged and is no poison is caught") {
   REQUIRE(caught("poison", Plant::kBlamesOthers, Check::kProbation));
 }
 
+TEST_CASE("a job that a broken worker ruins is caught") {
+  REQUIRE(caught("broken-workers", Plant::kHidesBreakage, Check::kBrokenWorkers));
+}
+
 TEST_CASE("talk of jobs when there are none is caught") {
   REQUIRE(caught("steady", Plant::kTalksAtRest, Check::kRest));
 }

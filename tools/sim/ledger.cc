@@ -48,7 +48,8 @@ const char* name_of(Check check) {
                                                               "a time fires once",
                                                               "a time fires when it may",
                                                               "no time is missing",
-                                                              "invariants hold after each turn"};
+                                                              "invariants hold after each turn",
+                                                              "a broken worker ruins no job"};
   return kNames.at(static_cast<std::size_t>(check));
 }
 
@@ -292,7 +293,7 @@ void Ledger::final_info(Tag tag, const Result<JobInfo>& info) {
   const bool may_succeed = tracked.plan.end == JobEnd::Kind::kOk;
   if (ok && !may_succeed) broken(Check::kOneOutcome, named(tag) + " succeeded and never did");
   if (tracked.runs == 0 && ok) broken(Check::kOneOutcome, named(tag) + " succeeded without a run");
-  if (!exact_ || tracked.disturbed || tracked.may_be_lost) return;
+  if (!exact_ || tracked.disturbed || tracked.may_be_lost || info->error == kCannotRun) return;
   // A failed attempt and a cancelled one are counted, the one that succeeds is not.
   const auto expected = info->attempt + (ok ? 1u : 0u) + tracked.plan.hand_backs();
   if (tracked.runs != expected) {

@@ -52,8 +52,9 @@ enum class Check : unsigned {
   kFiresInTime,   // ... none too soon, and none later than its catch-up rule allows
   kFiresAll,      // ... and one wherever that wants one; all are counted
   kInvariants,    // the invariants() of each node hold after each of its turns
+  kBrokenWorkers,  // a broken worker ruins no job and tries none twice, and no other worker is paused
 };
-inline constexpr std::size_t kChecks = 32;
+inline constexpr std::size_t kChecks = 33;
 const char* name_of(Check check);
 
 class Ledger final {
@@ -77,7 +78,10 @@ class Ledger final {
     std::optional<wire::Token> in_hand;
     std::uint64_t asked_as = 0, added_as = UINT64_MAX;  // first, among all such moments
     bool handed_over = false;
+    std::set<std::pair<MachineNumber, job::ConsumerNumber>> refused_by{};
   };
+
+  static constexpr std::string_view kCannotRun = "its program is missing";
 
   // `exact`: kNeedlessRuns is a promise of this scenario.
   explicit Ledger(bool exact) : exact_(exact) {}
@@ -102,6 +106,8 @@ class Ledger final {
   // What a consumer does.
   void run_started(const job::HeldJob& job);
   void run_ended(const wire::Token& token, JobEnd::Kind kind);
+  void run_refused(MachineNumber machine, job::ConsumerNumber consumer, const job::HeldJob& held);
+  void worker_paused(const std::string& note);
   void check_company(MachineNumber machine, const job::HeldJob& held);  // of one that starts
   void run_was_late(const wire::Token& token) { ends_[token] = JobEnd::Kind::kFail; }  // whatever it returns
   void outputs_refused(const wire::Token& token) { ends_[token] = JobEnd::Kind::kFail; }  // likewise

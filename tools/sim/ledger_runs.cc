@@ -48,6 +48,23 @@ void Ledger::run_ended(const wire::Token& token, JobEnd::Kind kind) {
   runs_.erase(token);
 }
 
+// Such a run is no attempt, and only its owner knows whether it ends the job.
+void Ledger::run_refused(MachineNumber machine, job::ConsumerNumber consumer,
+                         const job::HeldJob& held) {
+  run_ended(held.token, JobEnd::Kind::kFail);
+  Tracked& tracked = job(tag_of(held.params));
+  --tracked.runs;
+  if (!tracked.refused_by.emplace(machine, consumer).second && exact_ &&
+      !tracked.plan.runs_nowhere) {
+    broken(Check::kBrokenWorkers,
+           "job " + std::to_string(tracked.plan.tag) + " returns to a broken worker");
+  }
+}
+
+void Ledger::worker_paused(const std::string& note) {
+  if (exact_ && note.find(kCannotRun) == std::string::npos) broken(Check::kBrokenWorkers, note);
+}
+
 void Ledger::run_disowned(const wire::Token& token) {
   if (const auto at = runs_.find(token); at != runs_.end()) at->second.disowned = true;
 }
@@ -64,6 +81,9 @@ void Ledger::check_fate(const Tracked& tracked, const JobInfo& info) {
   if (tracked.stopped && info.state != JobState::kStopped)
     broken(Check::kOneOutcome, name + ", and was told to be stopped");
   if (!exact_) return;
+  if (tracked.plan.runs_nowhere != (info.error == kCannotRun)) {
+    broken(Check::kBrokenWorkers, name + " with the error '" + info.error + "'");
+  }
   if (tracked.plan.poison != (info.crashes > 0) ||
       (tracked.plan.poison && info.state != JobState::kGivenUp)) {
     broken(Check::kProbation, name + " with " + std::to_string(info.crashes) + " crashes");

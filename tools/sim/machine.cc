@@ -122,7 +122,7 @@ void Machine::start() {
   if (consumes_) {
     for (const auto& consumer : plan_.consumers) {
       const auto number = process_->peer->add_consumer(
-          now(), {TopicPattern::parse(consumer.topics).value(), consumer.parallel, consumer.marks});
+          now(), {TopicPattern::parse(consumer.topics).value(), consumer.parallel, consumer.marks, plan_.pausable});
       process_->consumers[number].slots = consumer.parallel;
     }
   }

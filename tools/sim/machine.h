@@ -53,6 +53,7 @@ enum class Plant : std::uint8_t {
   kLosesUncounted,    // slow registrations miss events that nobody counts
   kForgetsKeys,       // jobs are added without theirs
   kBlamesOthers,      // a job on probation ends its process, whichever it is
+  kHidesBreakage,     // a worker that cannot run a job does not let others try
   kSwapsRows,         // durable events are published in another order
   kSplitsBundles,     // a transaction lacks one of its events
   kHidesSkips,        // acks of streams do not tell what was skipped
@@ -94,6 +95,8 @@ struct MachinePlan {
   job::OwnerOptions jobs{};
   unsigned parallel = 0;
   std::function<void()> crash{};  // its process, by a job
+  bool pausable = false;          // its consumers
+  bool broken = false;            // it can run no job
 };
 
 std::string control_endpoint(MachineNumber machine);
@@ -225,6 +228,7 @@ class Machine final {
   void fill_slots(job::ConsumerNumber number);
   void begin_run(const StartJob& action);
   void end_run(job::RunId run);
+  bool cannot_run(const JobPlan& job) const { return plan_.broken || job.runs_nowhere; }
   JobEnd end_of(const job::HeldJob& job, bool stopped) const;
 
   // machine_events.cc

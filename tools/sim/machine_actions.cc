@@ -128,6 +128,7 @@ void Machine::act(IncarnationNeeded& action) {
 }
 
 void Machine::act(Note& action) {
+  if (std::string_view(action.code.name()) == "job.worker_paused") world_.ledger.worker_paused(action.text);
   if (world_.trace.written()) {
     world_.trace.detail(world_.events.now(), named() + " notes: " + action.text);
   }
@@ -187,6 +188,11 @@ void Machine::begin_run(const StartJob& action) {
   if (tracked.plan.notes) {
     input([run = action.run](Peer& peer, const Now& at) { peer.on_job_notes(at, run, {.log = {"begun"}}, 1); });
   }
+  if (cannot_run(tracked.plan)) {
+    return world_.events.after(Micros{world_.random.between(1, 2000)}, [this, life = life_, run = action.run] {
+      if (life == life_ && up()) end_run(run);
+    });
+  }
   if (tracked.plan.poison || (world_.plant == Plant::kBlamesOthers && action.job->terms->alone)) {
     return world_.events.after(tracked.plan.run_time, [this, life = life_, run = action.run] {
       if (life == life_ && up() && process_->runs.contains(run)) plan_.crash();
@@ -240,7 +246,11 @@ void Machine::end_run(job::RunId number) {
   --process_->consumers[run.consumer].running;
   auto end = end_of(*run.job, run.stopping);
   if (program_ != nullptr) end.outputs = program_->outputs(*run.job, end.kind == JobEnd::Kind::kOk);
-  world_.ledger.run_ended(run.job->token, end.kind);
+  if (end.error == Ledger::kCannotRun) {
+    world_.ledger.run_refused(plan_.number, run.consumer, *run.job);
+  } else {
+    world_.ledger.run_ended(run.job->token, end.kind);
+  }
   const Nanos took = world_.events.now() - run.began;
   input([number, end, took](Peer& peer, const Now& now) {
     peer.on_job_ended(now, number, end, took);
@@ -251,7 +261,11 @@ void Machine::end_run(job::RunId number) {
 JobEnd Machine::end_of(const job::HeldJob& job, bool stopped) const {
   const auto& plan = world_.ledger.job(tag_of(job.params)).plan;
   JobEnd end;
-  if (stopped) {
+  if (cannot_run(plan)) {
+    end.kind = JobEnd::Kind::kGiveUp;
+    end.error = Ledger::kCannotRun;
+    end.try_elsewhere = world_.plant != Plant::kHidesBreakage;
+  } else if (stopped) {
     end.kind = plan.key.empty() ? JobEnd::Kind::kFail : JobEnd::Kind::kHandBack;
     end.error = "told to stop";
   } else if (world_.ledger.job(plan.tag).runs <= plan.hand_backs()) {

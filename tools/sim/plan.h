@@ -28,6 +28,7 @@ struct JobPlan {
   JobEnd::Kind end = JobEnd::Kind::kOk;
   Nanos run_time{Millis{1}};
   bool poison = false;  // it ends its process
+  bool runs_nowhere = false;  // no worker has its program
   bool notes = false;
   bool hangs = false;  // its first run ends only when it is told to stop, or the faults are over
   bool repeats = false;  // stands for all jobs of a schedule

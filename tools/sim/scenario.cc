@@ -334,6 +334,38 @@ Scenario homes_forced() {
   return s;
 }
 
+Scenario broken_workers() {
+  Scenario s = steady();
+  s.name = "broken-workers";
+  s.line = "two machines can run no job, and some jobs run nowhere: only these are given up";
+  s.jobs = 100;
+  s.broken = 2;
+  s.keyed = 0.3;
+  s.slow = 0.1;
+  s.memory = 0.1;
+  return s;
+}
+
+Scenario broken_queues() {
+  Scenario s = queues();
+  s.name = "broken-queues";
+  s.line = "two machines can run no job, while queues change, jobs are stopped and machines fail";
+  s.jobs = 60;
+  s.span = std::chrono::seconds{20};
+  s.broken = 2;
+  return s;
+}
+
+Scenario broken_homes() {
+  Scenario s = homes();
+  s.name = "broken-homes";
+  s.line = "two machines can run no job, while a queue of the cluster moves and machines fail";
+  s.jobs = 50;
+  s.span = std::chrono::seconds{20};
+  s.broken = 2;
+  return s;
+}
+
 Scenario schedules() {
   Scenario s;
   s.name = "schedules";
@@ -370,7 +402,7 @@ const std::vector<Scenario>& scenarios() {
       partition(), stalls(), retries(),        hand_back(),   levels(),     storeless_producer(),
       settings(),  events(), upgrade(),      slow_disk(),   chaos(),      poison(),
       queues(),    durable(), durable_restore(), durable_start(), homes(), homes_undone(), homes_forced(),
-      schedules(), schedules_apart()};
+      schedules(), schedules_apart(), broken_workers(), broken_queues(), broken_homes()};
   return all;
 }
 

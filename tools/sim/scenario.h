@@ -57,6 +57,7 @@ struct Scenario {
 
   // The faults, how often each happens to some machine.
   unsigned late = 0;  // machines that start later
+  unsigned broken = 0;  // machines that can run no job, just before the last; with these, some jobs run nowhere
   unsigned consumer_kills = 0, owner_kills = 0, power_cuts = 0;
   unsigned cuts = 0, pauses = 0, hand_backs = 0, clock_jumps = 0;
 };

@@ -46,6 +46,7 @@ JobPlan World::plan_job() {
     plan.run_time = Micros{random_.between(20, 1000)};
   plan.notes = random_.chance(0.1);
   plan.poison = random_.chance(scenario_.poison);
+  plan.runs_nowhere = scenario_.broken > 0 && random_.chance(0.05);
   if (random_.chance(scenario_.keyed)) {
     plan.key = plan.topic + std::to_string(random_.below(2));  // whichever queue takes the topic
     plan.not_before = {};

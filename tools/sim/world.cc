@@ -72,6 +72,8 @@ MachinePlan World::plan_machine(MachineNumber number) {
   }
   if (random_.chance(0.2)) plan.parallel = 1 + static_cast<unsigned>(random_.below(4));
   plan.crash = [this, number] { end(number, false); };
+  plan.pausable = scenario_.broken > 0;
+  plan.broken = number + 1 < scenario_.nodes && number + 1 + scenario_.broken >= scenario_.nodes;
   plan.seeds = {control_endpoint(0)};
   if (scenario_.owners > 1) plan.seeds.push_back(control_endpoint(1));
   if (!plan.has_store && (scenario_.publishes > 0 || random_.chance(0.5))) {

@@ -1,0 +1,254 @@
+// Workers that cannot run a job, and workers that keep failing.
+#include "headrace/limits/jobs.h"
+#include "tests/unit/job/owner_world.h"
+
+namespace headrace::job {
+namespace {
+
+enum class RunEnd { kSucceeds, kFails, kFailsUnpausably, kFailsAttempt, kCannotRun };
+constexpr Marks kOneAtATime{1, 0};
+
+// The consumer ends its first job as a command worker does. Returns that job.
+JobId end_run(OwnerWorld& w, TestConsumer& consumer, RunEnd how) {
+  REQUIRE_FALSE(consumer.held.empty());
+  const Arrived run = consumer.held.front();
+  consumer.held.erase(consumer.held.begin());
+  const SenderKey from{w.self, run.item.window.queue};
+  consumer.window.on_started(from, run.item.head.id());
+  consumer.window.on_ended(from, run.item.head.id());
+  wire::JobDone done;
+  done.token = run.item.token;
+  done.job_number = run.item.job_number;
+  if (how != RunEnd::kSucceeds) {
+    const bool retries = how == RunEnd::kFailsAttempt;
+    done.end = static_cast<std::uint8_t>(retries ? JobEnd::Kind::kFail : JobEnd::Kind::kGiveUp);
+    if (retries) done.retry_after = Millis{0};
+    done.error = "not found";
+    done.cannot_run = how == RunEnd::kCannotRun;
+    done.may_pause = how != RunEnd::kFailsUnpausably;
+  }
+  w.done(consumer, done);
+  consumer.window.on_acknowledged(from, w.life, run.item.head.id());
+  w.settle();
+  return run.item.id;
+}
+
+QueueInfo default_queue(OwnerWorld& w) {
+  QueueView seen;
+  w.owner->view(w.now, "default", [&](Result<QueueView> view) { seen = view.value(); });
+  w.settle();
+  return seen.queues.at(0);
+}
+
+// The worker `well` is busy with a job of its own, and `broken` is idle.
+struct BrokenFarm {
+  OwnerWorld w;
+  TestConsumer& well = w.consumer(2, "*", kOneAtATime);
+  JobId first = w.add(spec());
+  TestConsumer& broken = w.consumer(3, "*", kOneAtATime);
+
+  JobId add_refused(NewJob job = spec()) {
+    const JobId id = w.add(std::move(job));
+    REQUIRE(end_run(w, broken, RunEnd::kCannotRun) == id);
+    return id;
+  }
+  std::uint64_t paused() const { return w.owner->counts().paused_workers; }
+};
+
+TEST_CASE_METHOD(BrokenFarm, "a job waits for an untried worker while later jobs pass it") {
+  auto once = spec();
+  once.max_attempts = 1;
+  once.fixed_attempts = true;
+  const JobId id = add_refused(once);
+  w.advance(std::chrono::seconds{5});
+  CHECK(broken.held.empty());
+  CHECK(w.state(id) == JobState::kQueued);
+  CHECK_THAT(w.info(id)->why, Catch::Contains("a worker that has not tried it"));
+  const auto queue = default_queue(w);
+  CHECK(queue.figures.queued == 1);
+  CHECK(queue.figures.delayed == 0);
+  CHECK_THAT(queue.why, Catch::Contains("1 job waits for a busy worker"));
+  REQUIRE(queue.failing.size() == 1);
+  CHECK(queue.failing[0].node == broken.node);
+  CHECK(queue.failing[0].last_error == "not found");
+
+  const JobId later = w.add(spec());
+  CHECK(broken.job().item.id == later);
+  w.add(spec());
+  end_run(w, well, RunEnd::kSucceeds);
+  CHECK(well.job().item.attempt == 1);
+  CHECK(end_run(w, well, RunEnd::kSucceeds) == id);
+  CHECK(w.state(id) == JobState::kSucceeded);
+}
+
+TEST_CASE_METHOD(BrokenFarm, "a job is given up when every worker has tried it") {
+  const JobId id = add_refused();
+  end_run(w, well, RunEnd::kSucceeds);
+  CHECK(end_run(w, well, RunEnd::kCannotRun) == id);
+  const auto info = *w.info(id);
+  CHECK(info.state == JobState::kGivenUp);
+  CHECK(info.attempt == 1);
+  CHECK(info.error == "not found");
+  CHECK(info.errors.size() == 2);
+}
+
+TEST_CASE("the only worker gives up every job that it cannot run, and is not paused") {
+  OwnerWorld w;
+  auto& only = w.consumer(2, "*", kOneAtATime);
+  for (const auto& id : w.add_many(std::vector(30, spec()))) {
+    CHECK(end_run(w, only, RunEnd::kCannotRun) == id);
+    CHECK(w.state(id) == JobState::kGivenUp);
+  }
+  CHECK(default_queue(w).failing.at(0).failures_in_a_row == 30);
+}
+
+TEST_CASE_METHOD(BrokenFarm, "a job that waits for an untried worker follows what happens") {
+  const JobId id = add_refused();
+  SECTION("a worker joins") { CHECK(w.consumer(4, "*", kOneAtATime).job().item.id == id); }
+  SECTION("the last untried worker leaves") {
+    w.owner->set_consumers(w.now, well.node, well.life, {});
+    w.settle();
+    CHECK(end_run(w, broken, RunEnd::kCannotRun) == id);
+    CHECK(w.state(id) == JobState::kGivenUp);
+  }
+  SECTION("the job is stopped") {
+    w.owner->change(w.now, {{}, call::ChangeJobs::How::kStop, {w.info(id)->number}}, {},
+                    [](const ChangedJobs&, const After&) {});
+    w.settle();
+    CHECK(w.state(id) == JobState::kStopped);
+    end_run(w, well, RunEnd::kSucceeds);
+    CHECK(well.held.empty());
+  }
+  SECTION("the queue is halted") {
+    const QueueSpec& queue = *w.owner->queues().find("default");
+    w.owner->halt(w.now, queue, "it moves", 0);
+    end_run(w, well, RunEnd::kSucceeds);
+    CHECK(w.info(id)->why == "it moves");
+    w.owner->halt(w.now, queue, "", 0);
+    w.settle();
+    CHECK(well.job().item.id == id);
+  }
+}
+
+TEST_CASE_METHOD(BrokenFarm, "a job that waits for an untried worker holds up its key only") {
+  auto keyed = spec();
+  keyed.extras.edit().key = "shot";
+  const JobId ahead = add_refused(keyed);
+  const JobId behind = w.add(keyed);
+  CHECK(broken.held.empty());
+  CHECK_THAT(w.info(behind)->why, Catch::Contains("a worker that has not tried it"));
+  const JobId other = w.add(spec());
+  CHECK(broken.job().item.id == other);
+  end_run(w, well, RunEnd::kSucceeds);
+  CHECK(end_run(w, well, RunEnd::kSucceeds) == ahead);
+  CHECK(well.job().item.id == behind);
+}
+
+TEST_CASE_METHOD(BrokenFarm, "a restarted owner gives the other workers time to connect") {
+  const JobId id = add_refused();
+  w.consumers.clear();
+  w.reopen();
+  auto& same = w.consumer(3, "*", kOneAtATime);
+  CHECK(end_run(w, same, RunEnd::kCannotRun) == id);
+  CHECK(w.state(id) == JobState::kDelayed);
+  auto& late = w.consumer(4);
+  w.advance(std::chrono::seconds{6});
+  const auto has_it = [&](const Arrived& run) { return run.item.id == id; };
+  CHECK(std::ranges::any_of(late.held, has_it));
+  CHECK(std::ranges::none_of(same.held, has_it));
+}
+
+TEST_CASE_METHOD(BrokenFarm, "beyond the limit of rerouted jobs, a job holds up its lane") {
+  const auto ids = w.add_many(std::vector(limits::kReroutedJobs + 2, spec()));
+  for (std::size_t i = 0; i <= limits::kReroutedJobs; ++i) end_run(w, broken, RunEnd::kCannotRun);
+  CHECK(broken.held.empty());
+  CHECK(w.owner->next_timer(w.now) > w.now.mono);
+  end_run(w, well, RunEnd::kSucceeds);
+  CHECK(well.job().item.id == ids.front());
+  CHECK(broken.job().item.id == ids.back());
+}
+
+TEST_CASE_METHOD(BrokenFarm, "a worker is paused when another one runs what it could not") {
+  for (std::size_t i = 1; i < limits::kFailuresBeforePause; ++i) add_refused();
+  end_run(w, well, RunEnd::kSucceeds);
+  end_run(w, well, RunEnd::kSucceeds);
+  CHECK(paused() == 0);
+  add_refused();
+  end_run(w, well, RunEnd::kSucceeds);
+  REQUIRE(paused() == 1);
+  CHECK(default_queue(w).failing.at(0).paused_until == w.now.wall + std::chrono::minutes{1});
+  CHECK_THAT(w.log().notes.back(), Catch::Contains("failed 10 jobs in a row"));
+  const JobId waiting = w.add(spec());
+  CHECK(broken.held.empty());
+
+  SECTION("the pause ends by itself, and the next one is twice as long") {
+    w.advance(std::chrono::seconds{59});
+    CHECK(broken.held.empty());
+    w.advance(std::chrono::seconds{1});
+    end_run(w, well, RunEnd::kSucceeds);
+    CHECK(paused() == 0);
+    CHECK(end_run(w, broken, RunEnd::kCannotRun) == waiting);
+    end_run(w, well, RunEnd::kSucceeds);
+    CHECK(default_queue(w).failing.at(0).paused_until == w.now.wall + std::chrono::minutes{2});
+  }
+  SECTION("the pause is lifted") {
+    CHECK(w.owner->resume_workers(w.now, well.node) == 0);
+    CHECK(w.owner->resume_workers(w.now, broken.node) == 1);
+    w.settle();
+    CHECK(broken.job().item.id == waiting);
+    CHECK(default_queue(w).failing.empty());
+  }
+  SECTION("jobs say why they wait when only the paused worker is left") {
+    w.owner->set_consumers(w.now, well.node, well.life, {});
+    w.settle();
+    CHECK_THAT(w.info(waiting)->why, Catch::Contains("is paused"));
+    CHECK(w.state(waiting) == JobState::kQueued);
+  }
+}
+
+TEST_CASE_METHOD(BrokenFarm, "a worker that fails while another succeeds is paused if it agrees") {
+  const auto how = GENERATE(RunEnd::kFails, RunEnd::kFailsUnpausably);
+  w.add_many(std::vector(40, spec()));
+  for (std::size_t i = 0; i < limits::kFailuresBeforePause; ++i) {
+    CHECK(paused() == 0);
+    end_run(w, well, RunEnd::kSucceeds);
+    end_run(w, broken, how);
+  }
+  CHECK(paused() == (how == RunEnd::kFails ? 1 : 0));
+  CHECK(broken.held.empty() == (how == RunEnd::kFails));
+}
+
+TEST_CASE_METHOD(BrokenFarm, "a worker is paused if it fails the retries that another completes") {
+  w.add_many(std::vector(12, spec()));
+  for (int i = 0; i < 12; ++i) end_run(w, broken, RunEnd::kFailsAttempt);
+  w.advance(Millis{1});
+  for (int i = 0; i < 4; ++i) end_run(w, well, RunEnd::kSucceeds);
+  CHECK(paused() == 0);
+  end_run(w, broken, RunEnd::kFailsAttempt);  // It received this job before those successes.
+  CHECK(paused() == 0);
+  end_run(w, broken, RunEnd::kFailsAttempt);
+  CHECK(paused() == 1);
+}
+
+TEST_CASE("a batch of bad jobs pauses nobody, however the workers share it") {
+  const auto bad_end = GENERATE(RunEnd::kFails, RunEnd::kFailsAttempt, RunEnd::kCannotRun);
+  const auto seed = GENERATE(range(1U, 7U));
+  Random random(seed);
+  OwnerWorld w;
+  const std::array workers{&w.consumer(2, "*", kOneAtATime), &w.consumer(3, "*", {16, 8}),
+                           &w.consumer(4, "*", {4, 1})};
+  const auto ids = w.add_many(std::vector(120, spec()));
+  const std::set<JobId> bad(ids.begin() + 30, ids.begin() + 80);
+  for (int steps = 0; w.ends.size() < ids.size(); ++steps) {
+    REQUIRE(steps < 10'000);
+    w.advance(Millis{1});
+    TestConsumer& worker = *workers.at(random.chance(0.6) ? seed % 3 : random.below(3));
+    if (worker.held.empty()) continue;
+    end_run(w, worker, bad.contains(worker.job().item.id) ? bad_end : RunEnd::kSucceeds);
+    REQUIRE(w.owner->counts().paused_workers == 0);
+  }
+  CHECK(w.owner->counts().unsuccessful == bad.size());
+}
+
+}  // namespace
+}  // namespace headrace::job
