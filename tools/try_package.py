@@ -3,10 +3,12 @@
 tools/wheel runs this program in each fresh virtual environment. The environment needs pytest.
 """
 
+import json
 import os
 import subprocess
 import sys
 import tempfile
+from http.client import HTTPConnection
 from importlib.metadata import version
 from pathlib import Path
 
@@ -65,6 +67,20 @@ def try_worker() -> None:
     expect("the worker's exit code", worker.returncode, 0)
 
 
+def try_http() -> None:
+    """Checks that the daemon's HTTP server works with the libraries of the package."""
+    command = [str(PROGRAM), "node", "--json", "--data", "daemon", "--http", "0"]
+    command += ["--listen", "tcp://127.0.0.1:*", "--no-beacon"]
+    with subprocess.Popen(command, stdout=subprocess.PIPE) as daemon:
+        try:
+            url = json.loads(daemon.stdout.readline() if daemon.stdout else "")["http"]
+            connection = HTTPConnection(url.removeprefix("http://"), timeout=60)
+            connection.request("GET", "/metrics")
+            expect("the status of /metrics", connection.getresponse().status, 200)
+        finally:
+            daemon.terminate()
+
+
 def main() -> None:
     with tempfile.TemporaryDirectory() as folder:
         os.chdir(folder)
@@ -78,6 +94,7 @@ def main() -> None:
         printed = output_of(PROGRAM, "--version")
         expect("the program's version", printed, f"headrace {headrace.__version__}")
         try_worker()
+        try_http()
         output_of(sys.executable, "-m", "pytest", "test_shop.py")
     print(f"{printed} works on Python {sys.version.split()[0]}")
 

@@ -257,6 +257,11 @@ void StoreEngine::metrics(MetricList& out) const {
                     parts_.generation.is_held();
   out.gauge("headrace_store_held", held ? 1 : 0,
             "1 while the node starts no jobs because it is catching up or is a copy, otherwise 0.");
+  const auto backup = node_.config.last_backup ? node_.config.last_backup() : std::nullopt;
+  const auto began = std::max(backup.value_or(WallTime{}), WallTime{}).time_since_epoch();
+  out.gauge("headrace_store_last_backup_timestamp_seconds",
+            static_cast<std::uint64_t>(began / std::chrono::seconds{1}),
+            "The Unix time at which the last backup began, or 0 if there was none.");
   parts_.settings.metrics(out);
   parts_.owner->metrics(out);
   parts_.relay->metrics(out);

@@ -25,7 +25,9 @@ def sources(*suffixes):
 
 def documented(page):
     """The other cells of each row that begins with a name, by that name."""
-    named = [row for row in rows(read(page)) if row[0].startswith("`")]
+    # tests/python/operations/test_prometheus.py checks the last section of the metrics page.
+    text = read(page).partition("## Series for Prometheus")[0]
+    named = [row for row in rows(text) if row[0].startswith("`")]
     table = {row[0].strip("`"): tuple(row[1:]) for row in named}
     assert len(table) == len(named), "a name has two rows"
     return table

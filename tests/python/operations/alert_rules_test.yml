@@ -1,0 +1,218 @@
+# Tests of the alert rules, for `promtool test rules`. test_alert_rules.py runs this file.
+# Each test looks at the series ALERTS, so that the wording of the alerts is not repeated here.
+rule_files:
+  - ../../../tools/monitoring/headrace-alerts.yml
+evaluation_interval: 1m
+tests:
+  - name: A daemon that misses one scrape raises no alert, and one that stays down does
+    interval: 1m
+    input_series:
+      - series: up{job="headrace", instance="a"}
+        values: 1 0 1 0x10
+      - series: up{job="other", instance="b"}
+        values: 0x13
+    alert_rule_test:
+      - {eval_time: 2m, alertname: HeadraceDaemonDown, exp_alerts: []}
+      - {eval_time: 4m, alertname: HeadraceDaemonDown, exp_alerts: []}
+    promql_expr_test:
+      - expr: sum by (instance, severity) (ALERTS{alertname="HeadraceDaemonDown", alertstate="firing"})
+        eval_time: 5m
+        exp_samples:
+          - {labels: '{instance="a", severity="critical"}', value: 1}
+
+  - name: A full disk raises an alert at once
+    interval: 1m
+    input_series:
+      - series: headrace_store_full{job="headrace", instance="a"}
+        values: 0 1
+    alert_rule_test:
+      - {eval_time: 0m, alertname: HeadraceDiskFull, exp_alerts: []}
+    promql_expr_test:
+      - expr: sum by (instance, severity) (ALERTS{alertname="HeadraceDiskFull", alertstate="firing"})
+        eval_time: 1m
+        exp_samples:
+          - {labels: '{instance="a", severity="critical"}', value: 1}
+
+  - name: A disk that is full is not also nearly full
+    interval: 1m
+    input_series:
+      - series: headrace_store_disk_nearly_full{job="headrace", instance="a"}
+        values: 1x10
+      - series: headrace_store_full{job="headrace", instance="a"}
+        values: 0x6 1x3
+    alert_rule_test:
+      - {eval_time: 4m, alertname: HeadraceDiskNearlyFull, exp_alerts: []}
+      - {eval_time: 8m, alertname: HeadraceDiskNearlyFull, exp_alerts: []}
+    promql_expr_test:
+      - expr: sum by (instance, severity) (ALERTS{alertname="HeadraceDiskNearlyFull", alertstate="firing"})
+        eval_time: 5m
+        exp_samples:
+          - {labels: '{instance="a", severity="warning"}', value: 1}
+
+  - name: The hold at a start raises no alert, and a lasting hold does
+    interval: 1m
+    input_series:
+      - series: headrace_store_held{job="headrace", instance="a"}
+        values: 1 0 1x10
+    alert_rule_test:
+      - {eval_time: 1m, alertname: HeadraceStoreHeld, exp_alerts: []}
+      - {eval_time: 6m, alertname: HeadraceStoreHeld, exp_alerts: []}
+    promql_expr_test:
+      - expr: sum by (instance, severity) (ALERTS{alertname="HeadraceStoreHeld", alertstate="firing"})
+        eval_time: 7m
+        exp_samples:
+          - {labels: '{instance="a", severity="critical"}', value: 1}
+
+  - name: One incomplete scrape raises no alert, and many do
+    interval: 1m
+    input_series:
+      - series: headrace_scrape_complete{job="headrace", instance="a"}
+        values: 1x9 0 1x9 0x20
+    alert_rule_test:
+      - {eval_time: 19m, alertname: HeadraceStoreSlow, exp_alerts: []}
+    promql_expr_test:
+      - expr: sum by (instance, severity) (ALERTS{alertname="HeadraceStoreSlow", alertstate="firing"})
+        eval_time: 35m
+        exp_samples:
+          - {labels: '{instance="a", severity="warning"}', value: 1}
+
+  - name: A backup is old after two days, and a missing backup is not
+    interval: 1h
+    input_series:
+      - series: headrace_store_last_backup_timestamp_seconds{job="headrace", instance="a"}
+        values: 3600x50
+      - series: headrace_store_last_backup_timestamp_seconds{job="headrace", instance="b"}
+        values: 0x50
+    alert_rule_test:
+      - {eval_time: 49h, alertname: HeadraceBackupOld, exp_alerts: []}
+    promql_expr_test:
+      - expr: sum by (instance, severity) (ALERTS{alertname="HeadraceBackupOld", alertstate="firing"})
+        eval_time: 50h
+        exp_samples:
+          - {labels: '{instance="a", severity="warning"}', value: 1}
+
+  - name: Failed jobs are summed over their owners until they are handled
+    interval: 1m
+    input_series:
+      - series: headrace_queue_jobs_unhandled{job="headrace", instance="a", queue="render"}
+        values: 0 50 0
+      - series: headrace_queue_jobs_unhandled{job="headrace", instance="b", queue="render"}
+        values: 0 8 0
+    alert_rule_test:
+      - {eval_time: 0m, alertname: HeadraceJobsFailed, exp_alerts: []}
+      - {eval_time: 2m, alertname: HeadraceJobsFailed, exp_alerts: []}
+    promql_expr_test:
+      - expr: sum by (queue, severity) (ALERTS{alertname="HeadraceJobsFailed", alertstate="firing"})
+        eval_time: 1m
+        exp_samples:
+          - {labels: '{queue="render", severity="warning"}', value: 1}
+
+  - name: Jobs without a consumer raise an alert unless their queue is suspended
+    interval: 1m
+    input_series:
+      - series: headrace_queue_jobs_unconsumed{job="headrace", instance="a", queue="render"}
+        values: 1x10
+      - series: headrace_queue_suspended{job="headrace", instance="a", queue="render"}
+        values: 0x10
+      - series: headrace_queue_jobs_unconsumed{job="headrace", instance="a", queue="night"}
+        values: 1x10
+      - series: headrace_queue_suspended{job="headrace", instance="a", queue="night"}
+        values: 1x10
+    alert_rule_test:
+      - {eval_time: 9m, alertname: HeadraceNoConsumer, exp_alerts: []}
+    promql_expr_test:
+      - expr: sum by (queue, severity) (ALERTS{alertname="HeadraceNoConsumer", alertstate="firing"})
+        eval_time: 10m
+        exp_samples:
+          - {labels: '{queue="render", severity="warning"}', value: 1}
+
+  - name: A long wait raises an alert unless the queue is suspended
+    interval: 1m
+    input_series:
+      - series: headrace_queue_oldest_wait_seconds{job="headrace", instance="a", queue="render"}
+        values: 3540+60x10
+      - series: headrace_queue_suspended{job="headrace", instance="a", queue="render"}
+        values: 0x10
+      - series: headrace_queue_oldest_wait_seconds{job="headrace", instance="a", queue="night"}
+        values: 9000x10
+      - series: headrace_queue_suspended{job="headrace", instance="a", queue="night"}
+        values: 1x10
+    alert_rule_test:
+      - {eval_time: 6m, alertname: HeadraceJobsWaitLong, exp_alerts: []}
+    promql_expr_test:
+      - expr: sum by (queue, severity) (ALERTS{alertname="HeadraceJobsWaitLong", alertstate="firing"})
+        eval_time: 7m
+        exp_samples:
+          - {labels: '{queue="render", severity="warning"}', value: 1}
+
+  - name: The alert for a paused worker outlasts a short pause
+    interval: 1m
+    input_series:
+      - series: headrace_job_workers_paused{job="headrace", instance="a"}
+        values: 0 1 0x20
+    alert_rule_test:
+      - {eval_time: 0m, alertname: HeadraceWorkerPaused, exp_alerts: []}
+      - {eval_time: 20m, alertname: HeadraceWorkerPaused, exp_alerts: []}
+    promql_expr_test:
+      - expr: sum by (instance, severity) (ALERTS{alertname="HeadraceWorkerPaused", alertstate="firing"})
+        eval_time: 10m
+        exp_samples:
+          - {labels: '{instance="a", severity="warning"}', value: 1}
+
+  - name: A missed run of a schedule raises an alert for an hour
+    interval: 1m
+    input_series:
+      - series: headrace_schedule_runs_missed_total{job="headrace", instance="a"}
+        values: 0 0 1x70
+      - series: headrace_schedule_runs_refused_total{job="headrace", instance="a"}
+        values: 0x72
+    alert_rule_test:
+      - {eval_time: 1m, alertname: HeadraceScheduleRunsLost, exp_alerts: []}
+      - {eval_time: 70m, alertname: HeadraceScheduleRunsLost, exp_alerts: []}
+    promql_expr_test:
+      - expr: sum by (instance, severity) (ALERTS{alertname="HeadraceScheduleRunsLost", alertstate="firing"})
+        eval_time: 3m
+        exp_samples:
+          - {labels: '{instance="a", severity="warning"}', value: 1}
+
+  - name: DEAD durable events raise an alert
+    interval: 1m
+    input_series:
+      - series: headrace_durable_events_dead{job="headrace", instance="a"}
+        values: 0 3 0
+    alert_rule_test:
+      - {eval_time: 0m, alertname: HeadraceDeadEvents, exp_alerts: []}
+      - {eval_time: 2m, alertname: HeadraceDeadEvents, exp_alerts: []}
+    promql_expr_test:
+      - expr: sum by (instance, severity) (ALERTS{alertname="HeadraceDeadEvents", alertstate="firing"})
+        eval_time: 1m
+        exp_samples:
+          - {labels: '{instance="a", severity="warning"}', value: 1}
+
+  - name: A failed action raises an alert, and a restart does not
+    interval: 1m
+    input_series:
+      - series: headrace_actions_failed_total{job="headrace", instance="a"}
+        values: 5 0 0 1
+      - series: headrace_action_events_dropped_total{job="headrace", instance="a"}
+        values: 0x3
+    alert_rule_test:
+      - {eval_time: 2m, alertname: HeadraceActionsFailed, exp_alerts: []}
+    promql_expr_test:
+      - expr: sum by (instance, severity) (ALERTS{alertname="HeadraceActionsFailed", alertstate="firing"})
+        eval_time: 3m
+        exp_samples:
+          - {labels: '{instance="a", severity="warning"}', value: 1}
+
+  - name: One failure of a relay raises no alert, and lasting failures do
+    interval: 1m
+    input_series:
+      - series: headrace_relay_failures_total{job="headrace", instance="a"}
+        values: 0 1x19 2+1x20
+    alert_rule_test:
+      - {eval_time: 15m, alertname: HeadraceRelayFailing, exp_alerts: []}
+    promql_expr_test:
+      - expr: sum by (instance, severity) (ALERTS{alertname="HeadraceRelayFailing", alertstate="firing"})
+        eval_time: 35m
+        exp_samples:
+          - {labels: '{instance="a", severity="warning"}', value: 1}

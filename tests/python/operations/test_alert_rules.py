@@ -1,0 +1,55 @@
+"""The alert rules and the dashboard in tools/monitoring."""
+
+from __future__ import annotations
+
+import json
+import re
+from pathlib import Path
+
+from conftest import wait_for
+from scraping import ROOT, HttpDaemon, needs_program, needs_promtool, promtool, samples
+
+RULES = ROOT / "tools/monitoring/headrace-alerts.yml"
+DASHBOARD = ROOT / "tools/monitoring/headrace-dashboard.json"
+RULE_TESTS = Path(__file__).with_name("alert_rules_test.yml")
+
+
+@needs_promtool
+def test_the_rules_are_valid() -> None:
+    promtool("check", "rules", "--lint-fatal", RULES)
+
+
+@needs_promtool
+def test_the_rules_fire_when_they_should() -> None:
+    promtool("test", "rules", RULE_TESTS)
+
+
+def test_each_rule_is_tested_and_documented() -> None:
+    alerts = set(re.findall(r"alert: (\w+)", RULES.read_text()))
+    assert alerts == set(re.findall(r'alertname="(\w+)"', RULE_TESTS.read_text()))
+    page = (ROOT / "docs/operations/monitoring.md").read_text()
+    assert alerts == set(re.findall(r"`(Headrace\w+)`", page))
+
+
+@needs_promtool
+def test_the_queries_of_the_dashboard_are_valid(tmp_path: Path) -> None:
+    panels = json.loads(DASHBOARD.read_text())["panels"]
+    queries = [target["expr"] for panel in panels for target in panel.get("targets", [])]
+    assert queries
+    rules = [
+        {"record": f"query_{i}", "expr": query.replace("$__rate_interval", "1m")}
+        for i, query in enumerate(queries)
+    ]
+    (tmp_path / "queries.yml").write_text(json.dumps({"groups": [{"name": "a", "rules": rules}]}))
+    promtool("check", "rules", tmp_path / "queries.yml")
+
+
+@needs_program
+def test_a_daemon_reports_each_metric_that_the_rules_and_the_dashboard_name(tmp_path: Path) -> None:
+    named = set(re.findall(r"headrace_\w+", RULES.read_text() + DASHBOARD.read_text()))
+    (tmp_path / "shop.db").touch()
+    with HttpDaemon(tmp_path / "data", "--database", f"sqlite:{tmp_path / 'shop.db'}") as daemon:
+        wait_for(lambda: "headrace_relay_" in daemon.scrape())
+        reported = {series.partition("{")[0] for series in samples(daemon.scrape())}
+    assert named
+    assert named - reported == set()

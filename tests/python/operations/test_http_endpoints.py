@@ -1,0 +1,139 @@
+"""The HTTP server of a daemon, and its health and readiness endpoints."""
+
+from __future__ import annotations
+
+import gzip
+import json
+import shutil
+import signal
+import socket
+from collections.abc import Iterator
+from contextlib import ExitStack, suppress
+from pathlib import Path
+
+import pytest
+from conftest import wait_for
+from scraping import HttpDaemon, needs_program, samples
+from test_cli import ANY_PORT, DEADLINE, Program, complaint, run
+
+pytestmark = needs_program
+OK = (200, "ok\n")
+REQUEST_LIMIT = 16 * 1024
+
+
+@pytest.fixture(scope="module")
+def daemon(tmp_path_factory: pytest.TempPathFactory) -> Iterator[HttpDaemon]:
+    with HttpDaemon(tmp_path_factory.mktemp("http")) as started:
+        yield started
+
+
+def exchange(daemon: HttpDaemon, request: bytes) -> bytes:
+    """All that the daemon sends until it closes the connection."""
+    answer = b""
+    with socket.create_connection(daemon.address, DEADLINE) as link, suppress(ConnectionError):
+        link.sendall(request)
+        while part := link.recv(65536):
+            answer += part
+    return answer
+
+
+def test_a_port_alone_means_loopback_and_the_daemon_is_healthy_and_ready(
+    daemon: HttpDaemon,
+) -> None:
+    assert daemon.url.startswith("http://127.0.0.1:")
+    wait_for(lambda: daemon.get("/healthz") == daemon.get("/readyz?verbose") == OK)
+
+
+def test_other_paths_and_methods_are_refused(daemon: HttpDaemon) -> None:
+    status, text = daemon.get("/<b>")
+    assert (status, "/metrics" in text, "<b>" in text) == (404, True, False)
+    response, _ = daemon.request("/metrics", "POST")
+    assert (response.status, response.headers["Allow"]) == (405, "GET, HEAD")
+    response, body = daemon.request("/healthz", "HEAD")
+    assert (response.status, body) == (200, b"")
+
+
+def test_metrics_come_whole_and_compressed_only_with_gzip(daemon: HttpDaemon) -> None:
+    wishes = {"Accept-Encoding": "br, gzip", "Range": "bytes=" + ",".join(["0-9"] * 2000)}
+    response, body = daemon.request("/metrics", headers=wishes)
+    assert response.status == 200
+    assert response.headers["Content-Type"].startswith("text/plain; version=0.0.4")
+    assert samples(gzip.decompress(body).decode())["headrace_members_alive"] == 1
+
+
+def test_a_request_is_limited_in_size(daemon: HttpDaemon) -> None:
+    def request_of(size: int) -> bytes:
+        head = b"GET /healthz HTTP/1.1\r\n" + (b"A: " + b"a" * 995 + b"\r\n") * 16 + b"B: "
+        return head.ljust(size - 4, b"b") + b"\r\n\r\n"
+
+    assert exchange(daemon, request_of(REQUEST_LIMIT)).startswith(b"HTTP/1.1 200")
+    assert not exchange(daemon, request_of(REQUEST_LIMIT + 1)).startswith(b"HTTP/1.1 200")
+    assert not exchange(daemon, b"a" * 100_000).startswith(b"HTTP/1.1 200")
+    assert exchange(daemon, b"\xff\x00 nonsense\r\n\r\n").startswith(b"HTTP/1.1 400")
+    assert daemon.get("/healthz") == OK
+
+
+def test_unfinished_requests_block_neither_others_nor_the_shutdown(tmp_path: Path) -> None:
+    with HttpDaemon(tmp_path / "data") as daemon, ExitStack() as links:
+
+        def begin(request: bytes) -> None:
+            links.enter_context(socket.create_connection(daemon.address)).sendall(request)
+
+        for _ in range(8):  # One for each thread. The server closes them after 5 s.
+            begin(b"GET /healthz HT")
+        assert daemon.get("/healthz") == OK
+        begin(b"GET /healthz HT")
+        assert daemon.end() == 0
+
+
+def test_a_port_that_is_taken_is_not_shared(daemon: HttpDaemon, tmp_path: Path) -> None:
+    node = ["node", "--data", str(tmp_path / "data"), "--listen", ANY_PORT]
+    why = complaint(*node, "--http", daemon.url, code=1)
+    assert "--http" in why
+    assert f"port {daemon.address[1]} is taken" in why
+
+
+@pytest.mark.parametrize("address", ["127.0.0.1", "birch:9420", "https://127.0.0.1:1", "70000"])
+def test_an_invalid_address_is_refused_with_examples(address: str, tmp_path: Path) -> None:
+    why = complaint("node", "--data", str(tmp_path), "--http", address, "--check", code=2)
+    assert "invalid HTTP address" in why
+    assert "'*:9420'" in why
+
+
+@pytest.mark.parametrize("value", ["0", '"localhost:0"'])
+def test_the_file_has_the_key_and_json_reports_the_address(value: str, tmp_path: Path) -> None:
+    (tmp_path / "node.toml").write_text(f'http = {value}\nlisten = "{ANY_PORT}"\n')
+    options = ["--data", str(tmp_path / "data"), "--config", str(tmp_path / "node.toml")]
+    with Program("node", "--json", *options) as daemon:
+        assert json.loads(daemon.line())["http"].startswith("http://127.0.0.1:")
+
+
+def test_a_daemon_that_finishes_its_jobs_is_healthy_but_not_ready(tmp_path: Path) -> None:
+    began, finish = tmp_path / "began", tmp_path / "finish"
+    command = f"touch {began}; until [ -e {finish} ]; do sleep 0.02; done"
+    config = tmp_path / "node.toml"
+    config.write_text(f'[[consume]]\ntopic = "work"\naction = "exec"\ncommand = "{command}"\n')
+    with HttpDaemon(tmp_path / "data", "--config", str(config), "--drain", "120") as daemon:
+        try:
+            run("job", "add", "work", "--node", daemon.endpoint)
+            wait_for(began.exists)
+            daemon.process.send_signal(signal.SIGTERM)
+            wait_for(lambda: daemon.get("/readyz") == (503, "the daemon is shutting down\n"))
+            assert daemon.get("/healthz") == OK
+            assert samples(daemon.scrape())["headrace_jobs_active"] == 1
+        finally:
+            finish.touch()
+        assert daemon.process.wait(DEADLINE) == 0
+
+
+def test_a_copy_of_a_running_daemon_is_healthy_but_not_ready(tmp_path: Path) -> None:
+    with HttpDaemon(tmp_path / "data"):
+        pass
+    shutil.copytree(tmp_path / "data", tmp_path / "copy")
+    with (
+        HttpDaemon(tmp_path / "data") as original,
+        HttpDaemon(tmp_path / "copy", "--join", original.endpoint) as copy,
+    ):
+        wait_for(lambda: "was copied" in copy.get("/readyz")[1])
+        assert copy.get("/readyz")[0] == 503
+        wait_for(lambda: copy.get("/healthz") == OK)

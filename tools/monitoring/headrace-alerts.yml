@@ -1,0 +1,131 @@
+# Alert rules for Headrace. List this file under `rule_files` in prometheus.yml, and name the scrape
+# job of the daemons "headrace". Copy the file if you want to change a threshold.
+groups:
+  - name: headrace-nodes
+    rules:
+      - alert: HeadraceDaemonDown
+        expr: up{job="headrace"} == 0
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: The daemon at {{ $labels.instance }} does not answer.
+          description: The jobs that it owns wait until it is back. Run `headrace status` on another host.
+
+      - alert: HeadraceDiskFull
+        expr: headrace_store_full == 1
+        labels:
+          severity: critical
+        annotations:
+          summary: The disk of {{ $labels.instance }} is full.
+          description: The node refuses new jobs and durable events. Free some space. No restart is needed.
+
+      - alert: HeadraceDiskNearlyFull
+        expr: headrace_store_disk_nearly_full == 1 unless headrace_store_full == 1
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: The disk of {{ $labels.instance }} is nearly full.
+          description: Free some space before the node begins to refuse new jobs.
+
+      - alert: HeadraceStoreHeld
+        expr: headrace_store_held == 1
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: The daemon at {{ $labels.instance }} starts no jobs.
+          description: A copy of its data directory may be running. The daemon's log says what to do.
+
+      - alert: HeadraceStoreSlow
+        expr: avg_over_time(headrace_scrape_complete[10m]) < 0.5
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: The store of {{ $labels.instance }} answers too slowly.
+          description: Most scrapes lack the metrics of the queues, so their alerts cannot fire. Check the disk.
+
+      # A store that has never been backed up raises no alert. Remove "> 0" to change that.
+      - alert: HeadraceBackupOld
+        expr: time() - (headrace_store_last_backup_timestamp_seconds > 0) > 2 * 86400
+        labels:
+          severity: warning
+        annotations:
+          summary: The last backup of {{ $labels.instance }} is more than two days old.
+          description: Check the job that runs `headrace store backup`.
+
+  - name: headrace-jobs
+    rules:
+      - alert: HeadraceJobsFailed
+        expr: sum by (job, queue) (headrace_queue_jobs_unhandled) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: Failed jobs in the queue {{ $labels.queue }} wait for you ({{ $value }}).
+          description: List them with `headrace job list --failed --everywhere`, and retry or remove them.
+
+      - alert: HeadraceNoConsumer
+        expr: sum by (job, queue) (headrace_queue_jobs_unconsumed unless headrace_queue_suspended == 1) > 0
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: No worker consumes some jobs of the queue {{ $labels.queue }}.
+          description: Run `headrace queue show {{ $labels.queue }}`. Start a worker, or correct the topic.
+
+      - alert: HeadraceJobsWaitLong
+        expr: max by (job, queue) (headrace_queue_oldest_wait_seconds unless headrace_queue_suspended == 1) > 3600
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: A job of the queue {{ $labels.queue }} has waited for more than an hour.
+          description: Run `headrace queue show {{ $labels.queue }}` to see why the jobs wait.
+
+      # A pause ends by itself and begins again, so the rule looks back.
+      - alert: HeadraceWorkerPaused
+        expr: max_over_time(headrace_job_workers_paused[15m]) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: The daemon at {{ $labels.instance }} has paused a worker that keeps failing.
+          description: Run `headrace status` to see the worker and its last error.
+
+      - alert: HeadraceScheduleRunsLost
+        expr: >-
+          increase(headrace_schedule_runs_missed_total[1h]) + increase(headrace_schedule_runs_refused_total[1h]) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: A schedule at {{ $labels.instance }} has lost a run in the last hour.
+          description: Run `headrace schedule list` to find the schedule.
+
+  - name: headrace-events
+    rules:
+      - alert: HeadraceDeadEvents
+        expr: headrace_durable_events_dead > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: DEAD durable events at {{ $labels.instance }} wait for you ({{ $value }}).
+          description: Run `headrace outbox list` on that host, and retry or drop the events.
+
+      - alert: HeadraceActionsFailed
+        expr: >-
+          increase(headrace_actions_failed_total[15m]) + increase(headrace_action_events_dropped_total[15m]) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: An action of the daemon at {{ $labels.instance }} has failed or dropped events.
+          description: Run `headrace register list` on that host to see the last error.
+
+      - alert: HeadraceRelayFailing
+        expr: increase(headrace_relay_failures_total[5m]) > 0
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: A database relay at {{ $labels.instance }} keeps failing.
+          description: Rows wait in the outbox table. The daemon's log has the database's error.
