@@ -23,6 +23,7 @@
 
 #include "core/call/durable_calls.h"
 #include "core/call/event_calls.h"
+#include "core/call/host_calls.h"
 #include "core/call/job_calls.h"
 #include "core/call/node_calls.h"
 #include "core/call/queue_calls.h"
@@ -33,12 +34,13 @@
 namespace headrace::call {
 
 // All of them: who passes calls on, or answers them, sees from here what there is.
-using Any = std::variant<Hello, AddJobs, AddPart, GetJob, FindJobs, WaitJob, ChangeJobs,
-                         ChangeQueue, ViewQueues, ListMembers, ListRegistrations, Publish,
-                         Subscribe, Unsubscribe, ChangeSetting, ReadSettings, KeepRegistration,
-                         ListKept, RemoveKept, Transact, Declare, ViewOutbox, ChangeOutbox,
-                         MoveQueue, HandOver, ChangeSchedule, ViewSchedules, FindIds, ResumeWorkers,
-                         ReadMetrics, ReadReport, ReadQueueMetrics, Revoke, Reload, PreviewReload>;
+using Any =
+    std::variant<Hello, AddJobs, AddPart, GetJob, FindJobs, WaitJob, ChangeJobs, ChangeQueue,
+                 ViewQueues, ListMembers, ListRegistrations, Publish, Subscribe, Unsubscribe,
+                 ChangeSetting, ReadSettings, KeepRegistration, ListKept, RemoveKept, Transact,
+                 Declare, ViewOutbox, ChangeOutbox, MoveQueue, HandOver, ChangeSchedule,
+                 ViewSchedules, FindIds, ResumeWorkers, ReadMetrics, ReadReport, ReadQueueMetrics,
+                 Revoke, Reload, PreviewReload, RetireDaemon, ViewDaemon>;
 
 // A node of release 0.1 would leave it without an answer; and what its caller is told instead.
 bool needs_queues(const Any& call);

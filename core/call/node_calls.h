@@ -37,9 +37,13 @@ struct ListMembers {
   static constexpr Server kServer = Server::kNode;
   static constexpr Action kAction = Action::kRead;
   using Answer = std::vector<Member>;
+  NodeId node{};  // Whose view. Zero, and at releases 0.1 and 0.2: the node that receives the call.
 
+  NodeId addressee() const { return node; }
   template <typename Fields>
-  void fields(Fields&) {}
+  void fields(Fields& f) {
+    f.later(node, NodeId{});
+  }
 };
 
 struct ListRegistrations {  // of the node itself

@@ -116,7 +116,8 @@ void Porter::send(Turn& turn, Route& route, std::vector<job::PackedJob> jobs,
     if (parts_.owner.lacks_key(turn, *one.job)) label.keyless.push_back(one.job->number);
   }
   std::ranges::sort(label.keyless);
-  parts_.relay.parcels_to(route.aim.to).append(turn, job::parcel_row(std::move(label), jobs));
+  parts_.relay.parcels_to(route.aim.to)
+      .append_parcel(turn, job::parcel_row(std::move(label), jobs), jobs.size());
   for (auto& one : jobs) {
     parts_.owner.send(*one.job);
     at->second.jobs.push_back(std::move(one.job));

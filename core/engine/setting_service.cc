@@ -1,5 +1,6 @@
 #include "core/engine/setting_service.h"
 
+#include "core/base/utf8.h"
 #include "core/value/value_codec.h"
 
 namespace headrace {
@@ -9,6 +10,29 @@ Result<Setting> to_setting(const wire::SettingRecord& record) {
   auto value = decode_value(record.value.value_or(BytesView{}));
   if (!value) return fail(value.error());
   return Setting{std::string(record.name), std::move(*value), record.counter, record.node};
+}
+
+// Any other name or value would be stored without writing a node off.
+Result<void> check_store_record(const call::ChangeSetting& call, const SharedSettings& settings,
+                                const Membership& members) {
+  if (!call.name.starts_with(kStoreNames) || !call.value) return {};
+  const auto refuse = [&](const std::string& why) {
+    return fail(Code::kInvalid, "cannot set " + shown(call.name) + ": " + why +
+                                    "; to write a node off, run `headrace host forget NAME`");
+  };
+  const auto digits = call.name.substr(kStoreNames.size());
+  const auto id = NodeId::parse(digits);
+  if (!id || id->hex() != digits) {
+    return refuse("the name must end with a node's ID, as 32 lower-case hex digits");
+  }
+  const auto* member = members.find(*id);
+  if (settings.table().find(call.name) == nullptr &&
+      (member == nullptr || !member->about().has_store)) {
+    return refuse("no node with a data directory has this ID");
+  }
+  const auto value = decode_value(*call.value).value_or(Value{});
+  if (value == Value(false) || value == Value(true)) return {};
+  return refuse("the value must be a boolean, which is written :=false on the command line");
 }
 
 }  // namespace
@@ -45,6 +69,9 @@ void SettingService::review(bool can_send) {
 // --- Calls.
 
 void SettingService::make_change(Ticket ticket, const call::ChangeSetting& call) {
+  if (auto good = check_store_record(call, settings_, node_.membership); !good) {
+    return router_.close_call(ticket, fail(good.error()));
+  }
   if (call.value && !parts_.room) {
     return router_.close_call(ticket,
                               fail(Code::kFull, "the disk of node " + node_.config.name +

@@ -66,7 +66,12 @@ struct Head {
   struct OfStream {
     Number acked = 0;        // the receiver has passed it; those from there to `done` were dropped
     bool rejoining = false;  // a divergence is counted
-    void fields(auto& f) { f.number(acked).flag(rejoining); }
+    // For kParcels: the jobs in all rows that the receiver has taken, and in the row under way.
+    std::uint64_t jobs = 0, jobs_under_way = 0;
+    void fields(auto& f) {
+      f.number(acked).flag(rejoining).later(jobs, std::uint64_t{0});
+      f.later(jobs_under_way, std::uint64_t{0});
+    }
   } stream{};
   struct OfInbox {
     Number running_to = 0;  // with the callback

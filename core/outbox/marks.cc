@@ -47,8 +47,8 @@ Result<void> Marks::open(Turn& turn, const Snapshot& store) {
     if (key.size() <= kNodeBytes) return true;
     const std::pair name(NodeId::from_raw(key.substr(1, kNodeBytes)),
                          std::string(key.substr(1 + kNodeBytes)));
-    const auto read = [&](auto& part) {
-      if (call::from_bytes(unsealed(value), part)) return;
+    const auto read = [&](auto&& row, auto& part) {
+      if (call::from_bytes(unsealed(value), row)) return;
       part = {};
       const auto why = "the position in the delivery stream from node " + name.first.hex() +
                        " to " + name.second + " is damaged";
@@ -56,7 +56,8 @@ Result<void> Marks::open(Turn& turn, const Snapshot& store) {
       turn.note(LogCode::warning("durable.position_damaged"),
                 why + ": events that were in transit may be delivered twice");
     };
-    key.front() == kMarkRow ? read(ends_[name].mark) : read(ends_[name].past);
+    End& end = ends_[name];
+    key.front() == kMarkRow ? read(MarkRow{end}, end.mark) : read(end.past, end.past);
     return true;
   });
   for (auto& [name, end] : ends_) end.past.pass(end.mark);
@@ -69,7 +70,8 @@ void Marks::put(Turn& turn, Ends::iterator end, bool with_past) {
            end->first.second;
   };
   WriteBatch& batch = lines_.closing(turn, Level::kDisk);
-  put_row(batch, key(kMarkRow), end->second.mark);
+  MarkRow mark{end->second};
+  put_row(batch, key(kMarkRow), mark);
   if (with_past) put_row(batch, key(kPastRow), end->second.past);
   wrote_ = true;
 }
@@ -97,9 +99,10 @@ void Marks::on_open(Turn& turn, const NodeId& from, const Open& open) {
   const auto& rejoin = open.rejoin;
   if (!rejoin || rejoin->receiver != lines_.life() || rejoin->from != end.mark) return;
   end.mark = rejoin->to;
+  end.jobs = rejoin->jobs;
   for (const Range& lost : rejoin->lost) end.past.skip(lost);
   put(turn, at, true);
-  taker_.diverged(turn, from, open.name, rejoin->count);
+  taker_.diverged(turn, from, open.name, *rejoin);
 }
 
 void Marks::on_rows(Turn& turn, const NodeId& from, const Rows& rows) {
@@ -125,6 +128,7 @@ void Marks::on_rows(Turn& turn, const NodeId& from, const Rows& rows) {
   const bool retried = take(turn, end, rows);
   if (end.mark == rows.before) return;
   end.past.pass(end.mark);
+  end.jobs = rows.jobs;
   put(turn, at, retried || rows.epoch != rows.before.epoch);
   unsynced_ += rows.rows.size();
   taken_ += rows.rows.size();
@@ -173,6 +177,7 @@ void Marks::end_turn(Turn& turn) {
     std::ranges::copy_if(end.past.skipped, std::back_inserter(ack.skipped),
                          [&](const Range& range) { return range.last > end.settled; });
     ack.refusal = end.refusal;
+    ack.jobs = end.jobs;
     turn.send(at->first.first, wire::Lane::kControl, to_message(std::move(ack)), synced);
   }
   due_.clear();

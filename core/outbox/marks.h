@@ -24,7 +24,7 @@ class Marks final {
     virtual void skipped(Turn& turn, const NodeId& from, const std::string& name,
                          std::uint64_t rows) = 0;
     virtual void diverged(Turn& turn, const NodeId& from, const std::string& name,
-                          std::uint64_t lost) = 0;
+                          const Rejoin& rejoin) = 0;
   };
 
   Marks(Lines& lines, Taker& taker) : lines_(lines), taker_(taker) {}
@@ -59,7 +59,16 @@ class Marks final {
     std::uint64_t nonce = 0, generation = 0;
     Number settled = 0;
     std::optional<Refusal> refusal{};
-    bool due = false;  // an ack
+    bool due = false;        // an ack
+    std::uint64_t jobs = 0;  // See Ack::jobs.
+  };
+  struct MarkRow {
+    End& end;
+
+    void fields(auto& f) {
+      end.mark.fields(f);
+      f.later(end.jobs, std::uint64_t{0});
+    }
   };
   using Ends = std::map<std::pair<NodeId, std::string>, End>;
 

@@ -32,9 +32,12 @@ struct Rejoin {
   Position from{}, to{};
   std::uint64_t count = 0;  // of rows that were sent, and are not there
   std::vector<Range> lost{};
+  std::uint64_t jobs = 0;       // As Rows::jobs, at `to`.
+  std::uint64_t lost_jobs = 0;  // The jobs in the `count` rows. 0: none, or not known.
 
   void fields(auto& f) {
     f.number(receiver).one(from).one(to).number(count).list(lost, limits::kStreamMemory + 1);
+    f.later(jobs, std::uint64_t{0}).later(lost_jobs, std::uint64_t{0});
   }
 };
 
@@ -69,10 +72,12 @@ struct Rows {
   Epoch epoch = 0;
   std::uint64_t skip = 0;  // so many will not come
   Bytes rows{};            // else: a bin for each
+  std::uint64_t jobs = 0;  // For kParcels: the jobs of the stream so far, including these rows.
 
   void fields(auto& f) {
     f.text(name, limits::kDurableNameBytes).number(receiver).number(round).number(settled);
     f.one(before).number(epoch).number(skip, kLastNumber - before.number).payload(rows);
+    f.later(jobs, std::uint64_t{0});
   }
 };
 
@@ -99,11 +104,13 @@ struct Ack {
   std::vector<Position> passed{};  // with a nonce: the highest of each epoch
   std::vector<Range> skipped{};    // passed and not stored
   std::optional<Refusal> refusal{};
+  std::uint64_t jobs = 0;  // As Rows::jobs, at `mark`. 0: none, or not known.
 
   void fields(auto& f) {
     f.text(name, limits::kDurableNameBytes).number(receiver).number(nonce).number(counter);
     f.one(mark).number(window).text(closed, limits::kErrorBytes);
     f.list(passed, limits::kStreamMemory).list(skipped, limits::kStreamMemory).maybe(refusal);
+    f.later(jobs, std::uint64_t{0});
   }
 };
 

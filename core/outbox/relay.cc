@@ -209,14 +209,16 @@ void Relay::skipped(Turn& turn, const NodeId& from, const std::string& name, std
                 std::to_string(inbox(name).head().counts.skipped) + " so far");
 }
 
-void Relay::diverged(Turn& turn, const NodeId& from, const std::string& name, std::uint64_t lost) {
+void Relay::diverged(Turn& turn, const NodeId& from, const std::string& name,
+                     const Rejoin& rejoin) {
+  const auto lost = rejoin.count;
   if (name == kParcels) {
-    return turn.note(
-        LogCode::warning("job.transfer_diverged"),
-        lost > 0
-            ? "this store was restored from an older copy, and lacks jobs that node " + from.hex() +
-                  " had sent"
-            : "node " + from.hex() + " was restored from an older copy, and may send jobs again");
+    const auto jobs = rejoin.lost_jobs > 0 ? std::to_string(rejoin.lost_jobs) + " jobs" : "jobs";
+    return turn.note(LogCode::warning("job.transfer_diverged"),
+                     lost > 0 ? "this store was restored from an older copy, and lacks " + jobs +
+                                    " that node " + from.hex() + " had sent"
+                              : "node " + from.hex() +
+                                    " was restored from an older copy, and may send jobs again");
   }
   // The copy may be older than the registration.
   if (inboxes_.contains(name) || (lost > 0 && name.find('\0') == std::string::npos)) {

@@ -120,7 +120,7 @@ class Relay final : private Marks::Taker {
   void skipped(Turn& turn, const NodeId& from, const std::string& name,
                std::uint64_t rows) override;
   void diverged(Turn& turn, const NodeId& from, const std::string& name,
-                std::uint64_t lost) override;
+                const Rejoin& rejoin) override;
 
   // relay_publish.cc
   Result<void> open_retained(Turn& turn, const Snapshot& store);

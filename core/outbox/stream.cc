@@ -26,6 +26,11 @@ void Stream::append(Turn& turn, BytesView row) {
   }
 }
 
+void Stream::append_parcel(Turn& turn, BytesView row, std::uint64_t jobs) {
+  append(turn, row);
+  change(turn).stream.jobs_under_way = jobs;
+}
+
 Position Stream::position(Number number) const {
   const auto next = lives_.upper_bound(number);
   return {next == lives_.begin() ? 0 : std::prev(next)->second, number};
@@ -151,7 +156,10 @@ bool Stream::settle(Turn& turn) {
     if (dead && !head().front.doomed) charge(turn, "skipped before a store was restored", true);
     if (settled_) settled_(turn, dead ? std::optional(head().front.error) : std::nullopt);
     pass(turn, dead && !settled_ ? RowState::kDead : RowState::kSent);
-    change(turn).stream.acked = first;
+    Head::OfStream& stream = change(turn).stream;
+    stream.acked = first;
+    if (!dead) stream.jobs += stream.jobs_under_way;
+    stream.jobs_under_way = 0;
   }
   for (; !flights_.empty() && flights_.front().first <= passed_; flights_.pop_front())
     flying_ -= flights_.front().second;
@@ -162,6 +170,10 @@ void Stream::rejoin(Turn& turn) {
   Head& mine = change(turn, Level::kDisk);
   const Number acked = mine.stream.acked;
   Rejoin rejoin{told_.receiver, told_.mark, position(acked), acked - passed_};
+  rejoin.jobs = mine.stream.jobs;
+  // A store of release 0.2 has a mark, but no count of jobs.
+  if (rejoin.count > 0 && (told_.jobs > 0 || told_.mark.number == 0))
+    rejoin.lost_jobs = rejoin.jobs - std::min(rejoin.jobs, told_.jobs);
   for (Number first = passed_ + 1; first <= acked; first = rejoin.lost.back().last + 1) {
     if (rejoin.lost.size() == limits::kStreamMemory) rejoin.lost.erase(rejoin.lost.begin());
     rejoin.lost.push_back({position(first).epoch, first, std::min(acked, end_of_life(first))});
@@ -169,15 +181,21 @@ void Stream::rejoin(Turn& turn) {
   if (!std::exchange(mine.stream.rejoining, true)) {
     ++mine.counts.diverged;
     mine.counts.lost += rejoin.count;
-    turn.note(
-        LogCode::warning("durable.stream_diverged"),
-        label() + " has diverged: " +
-            (rejoin.count > 0 ? "its store was restored from an older copy, and lacks " +
-                                    std::to_string(rejoin.count) + " events that it had been sent"
-                              : "this node's store was restored from an older copy, and lacks "
-                                "events that the receiver already has"));
+    turn.note(LogCode::warning("durable.stream_diverged"),
+              label() + " has diverged: " + describe(rejoin));
   }
   open(turn, std::move(rejoin));
+}
+
+std::string Stream::describe(const Rejoin& rejoin) const {
+  const std::string what = name().name == kParcels ? "jobs" : "events";
+  if (rejoin.count == 0) {
+    return "this node's store was restored from an older copy, and lacks " + what +
+           " that the receiver already has";
+  }
+  const auto lost = name().name == kParcels ? rejoin.lost_jobs : rejoin.count;
+  return "its store was restored from an older copy, and lacks " +
+         (lost > 0 ? std::to_string(lost) + ' ' : "") + what + " that it had been sent";
 }
 
 Rows Stream::next_rows() const {
@@ -221,6 +239,7 @@ void Stream::pump(Turn& turn) {
       wire::Writer(next.rows).bin(one);
     }
     if (next.rows.empty()) return;
+    next.jobs = head().stream.jobs + head().stream.jobs_under_way;
     flying_ += flights_.emplace_back(sent_, next.rows.size()).second;
     send(to_message(std::move(next), &cut));
   }

@@ -14,6 +14,8 @@ class Stream final : public Line {
   Stream(Lines& lines, const FoundLine& found) : Line(lines, found), lives_(found.lives) {}
 
   void append(Turn& turn, BytesView row) override;
+  // For kParcels, which has one row under way at a time.
+  void append_parcel(Turn& turn, BytesView row, std::uint64_t jobs);
   // Its node has come, started anew, or gone. While `held` not even a mark is asked for.
   void meet(bool there, bool held = false);
   void on_ack(const Now& now, Ack ack);
@@ -36,6 +38,7 @@ class Stream final : public Line {
   void rewind();
   bool settle(Turn& turn);
   void rejoin(Turn& turn);
+  std::string describe(const Rejoin& rejoin) const;
   void pump(Turn& turn);
   Rows next_rows() const;
 

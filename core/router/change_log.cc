@@ -3,6 +3,7 @@
 #include <array>
 
 #include "core/base/utf8.h"
+#include "core/queue/queue_table.h"
 
 namespace headrace {
 namespace {
@@ -54,6 +55,11 @@ struct ChangeText {
            (call.force ? " by force" : "");
   }
   std::string operator()(const call::ChangeSetting& call) const {
+    if (call.name.starts_with(job::kDrainedRecords)) {
+      const auto digits = call.name.substr(job::kDrainedRecords.size());
+      const auto host = from_hex(digits, digits.size() / 2);
+      if (host) return (call.value ? "drain the host " : "resume the host ") + *host;
+    }
     return (call.value ? "set the setting " : "remove the setting ") + call.name;
   }
   std::string operator()(const call::ChangeSchedule& call) const {

@@ -141,6 +141,8 @@ TEST_CASE("Calls about kept registrations have the bytes of the specification") 
   CHECK((add.request == request && add.text == text));
   check_call("call_list_registrations", call::ListKept{});
   check_call("call_reload", call::Reload{});
+  CHECK(check_call("call_retire_daemon", call::RetireDaemon{"b", Micros{7}}).heir == "b");
+  check_call("call_view_daemon", call::ViewDaemon{});
   check_call("call_preview_reload", call::PreviewReload{});
   const auto remove = check_call("call_remove_registration", call::RemoveKept{true, 3});
   CHECK((remove.repeat && remove.number == 3));

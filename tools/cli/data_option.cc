@@ -2,6 +2,9 @@
 
 #include <cstdlib>
 
+#include "nodes/daemon/node_file.h"
+#include "nodes/storage/data_directory.h"
+
 namespace headrace::cli {
 
 Result<std::filesystem::path> data_of(const Options& options) {
@@ -19,6 +22,27 @@ Result<std::filesystem::path> data_of(const Options& options) {
   if (const auto home = variable("HOME"); !home.empty()) return home / ".local/state/headrace";
   return fail(Code::kInvalid,
               "no default data directory: neither XDG_STATE_HOME nor HOME is set; pass --data DIR");
+}
+
+void declare_data(Options& options) {
+  options.group("Data directory")("data", text_value("DIR"), kDataHelp)(
+      "config", text_value("FILE"),
+      "Use the data directory of the daemon that runs with this configuration file.");
+}
+
+Result<std::filesystem::path> stored_data_of(const Options& options) {
+  if (options.has("config") && !options.has("data")) {
+    const auto file = daemon::read_node_file(options.text("config"));
+    if (!file) return fail(file.error());
+    for (const auto& option : file->options) {
+      if (option.name != "data") continue;
+      if (option.values.size() != 1 || option.values.front().empty() || option.flag) {
+        return fail(Code::kInvalid, option.where + "data must be the path of one directory");
+      }
+      return runtime::data_directory(option.values.front());
+    }
+  }
+  return data_of(options).map([](const auto& data) { return runtime::data_directory(data); });
 }
 
 }  // namespace headrace::cli

@@ -3,11 +3,13 @@
 #include <iostream>
 
 #include "headrace/limits/fields.h"
+#include "nodes/storage/data_directory.h"
 #include "tools/cli/commands.h"
 #include "tools/cli/job_filter.h"
 #include "tools/cli/job_report.h"
 #include "tools/cli/json.h"
 #include "tools/cli/reach.h"
+#include "tools/cli/stored_jobs.h"
 #include "tools/cli/table.h"
 
 namespace headrace::cli {
@@ -99,6 +101,30 @@ void tell_missing_jobs(const JobPage& page, std::size_t limit) {
             << (page.cursor == "?" ? "" : ", or continue with --after " + page.cursor) << '\n';
 }
 
+int list_stored_jobs(const Options& options, const JobFilter& filter) {
+  if (options.given("node") || filter.everywhere) {
+    return options.wrong("--data cannot be combined with --node or --everywhere");
+  }
+  const auto data = runtime::data_directory(options.text("data"));
+  if (data.empty()) return options.wrong("option --data: must not be empty");
+  const auto stored = StoredJobs::read(data);
+  if (!stored && stored.error().code == Code::kInUse) {
+    return failure({Code::kInUse, "a node is using " + data.string() +
+                                      "; to list the jobs of a running node, leave out --data"});
+  }
+  const auto page = stored.and_then([&](const StoredJobs& jobs) { return jobs.search(filter); });
+  if (!page) return ended(options, page.error());
+  if (options.json()) {
+    print_jobs_as_json(options, *page);
+  } else {
+    std::cout << job_table(page->jobs, JobNodeNames(std::vector<Member>()), options.wide(), false);
+  }
+  if (!options.has("page")) tell_missing_jobs(*page, filter.limit);
+  if (stored->sound()) return kDone;
+  return failure({Code::kStore, data.string() + " is damaged, so jobs may be missing from the " +
+                                    "list; `headrace store check` shows the damage"});
+}
+
 }  // namespace
 
 int run_job_list(const Arguments& arguments) {
@@ -116,6 +142,9 @@ int run_job_list(const Arguments& arguments) {
   add("after", text_value("CURSOR"), "Continue from the cursor that the previous list printed.");
   add("page", "With --json, print an object with the keys jobs, more, cursor, away (offline owner "
       "nodes) and partial (true if --everywhere would cover more).");
+  options.add()("data", text_value("DIR"),
+                "List the jobs in a backup, or in the data directory of a stopped node. No node is "
+                "started or asked, and nothing is changed.");
   options.prints_table();
   options.reaches_node();
   options.example("headrace job list --failed --everywhere");
@@ -131,6 +160,7 @@ int run_job_list(const Arguments& arguments) {
   filter->newest = options.has("newest");
   filter->limit = *limit;
   filter->after = options.text_or_empty("after");
+  if (options.has("data")) return list_stored_jobs(options, *filter);
   filter->cluster_queues = true;
 
   auto client = reach(options);

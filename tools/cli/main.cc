@@ -4,6 +4,7 @@
 #include "tools/bench/bench_command.h"
 #include "tools/cli/commands.h"
 #include "tools/cli/describing_commands.h"
+#include "tools/cli/host_command.h"
 #include "transport/standard_streams.h"
 
 namespace headrace::cli {
@@ -30,6 +31,7 @@ int run_program(const Arguments& arguments) {
       "", "Publish events and run durable jobs on a LAN, with no broker.",
       {{"node", "run a daemon, which stores jobs and acts on events", run_node, {"daemon"}, "Cluster"},
        {"members", "list the nodes of the cluster", run_members},
+       {"host", "drain, resume, retire or forget a host", run_host},
        {"metrics", "print the counters and gauges of a node", run_metrics},
        {"settings", "read and change the settings that all nodes share", run_settings},
        {"store", "back up, restore, check or repair a data directory", run_store},

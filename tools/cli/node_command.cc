@@ -27,7 +27,7 @@ int run_node(const Arguments& arguments) {
   writer.set_node(plan->node.name);
   plan->log = writer.sink();
   transport::raise_file_limit();  // for its peers and clients
-  if (options.has("retire")) return retire(*plan, options);
+  if (options.has("retire")) return retire(std::move(*plan), options);
   return run_daemon(arguments, options, std::move(*plan), writer);
 }
 

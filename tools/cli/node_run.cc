@@ -6,11 +6,13 @@
 #include <thread>
 
 #include "nodes/daemon/daemon.h"
+#include "nodes/daemon/host_service.h"
 #include "nodes/daemon/job_consumers.h"
 #include "nodes/daemon/monitor.h"
 #include "tools/cli/daemon_signals.h"
 #include "tools/cli/database_options.h"
 #include "tools/cli/json.h"
+#include "tools/cli/last_start.h"
 #include "tools/cli/node_declarations.h"
 #include "tools/cli/node_leaving.h"
 #include "tools/cli/node_options.h"
@@ -91,9 +93,10 @@ int run_daemon(const Arguments& arguments, const Options& options, NodePlan plan
   if (plan.http) {
     if (const auto serving = monitor.listen(*plan.http); !serving) return failure(serving.error());
   }
+  daemon::HostService host(plan.data, log);
   const auto daemon = std::make_shared<daemon::Daemon>(plan.daemon);
-  auto node =
-      open_planned(plan, reload_calls.intercept(daemon->service(), [&] { signals.wake(); }));
+  auto node = open_planned(
+      plan, reload_calls.intercept(host.around(daemon->service()), [&] { signals.wake(); }));
   if (!node) return failure(node.error());
   writer.set_node(node->name());
   auto watcher = manager.watch(*node);
@@ -111,6 +114,8 @@ int run_daemon(const Arguments& arguments, const Options& options, NodePlan plan
   }
   warn_of_typed_passwords(plan.typed_databases, log);
   monitor.set_running(*node);
+  record_last_start(plan, *node);
+  host.start(*node, plan.drain);
   print_ready(*node, plan.data.string(), monitor.url(), options.json());
   Reloader reloader(arguments, plan, {*node, *daemon, consumers, writer});
   const auto status = node->name() + " listens on " + node->endpoint();
@@ -118,6 +123,7 @@ int run_daemon(const Arguments& arguments, const Options& options, NodePlan plan
     if (preview) return reloader.reload(true);
     manager.reloading();
     auto report = reloader.reload(false);
+    host.start(*node, reloader.drain());
     manager.ready(status + remark_on_reload(report));
     return report;
   };
@@ -127,6 +133,7 @@ int run_daemon(const Arguments& arguments, const Options& options, NodePlan plan
     if (wish == DaemonSignals::Wish::kReadAgain) reload(false);
     reload_calls.answer(reload);
     daemon->try_again();
+    if (host.has_retired()) break;
   }
   manager.stopping("Waiting for running jobs and actions");
   reload_calls.close();
@@ -138,6 +145,7 @@ int run_daemon(const Arguments& arguments, const Options& options, NodePlan plan
   const int handed = options.has("hand-over") ? hand_over(*node, options, reloader.drain()) : kDone;
   watcher = {};
   const auto closed = node->close(kDrain);
+  host.stop();
   const int code = closed ? handed : failure(closed.error());
   if (stopped && relayed && closed) return code;
   if (!relayed)

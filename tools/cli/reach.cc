@@ -1,8 +1,10 @@
 #include "tools/cli/reach.h"
 
 #include <algorithm>
+#include <cstdlib>
 
 #include "core/base/words.h"
+#include "core/rows/hosts.h"
 #include "nodes/client/default_node.h"
 #include "tools/cli/security_options.h"
 
@@ -25,7 +27,33 @@ std::string complete_endpoint(std::string_view typed) {
   return (rest.starts_with(':') && colons == 1 ? "tcp://127.0.0.1" : "tcp://") + rest;
 }
 
+namespace {
+
+// Empty if --node does not name a member, or if no node answers at the default endpoint.
+std::string endpoint_of_named_member(const Options& options) {
+  constexpr Millis kAnswersWithin{2000};
+  const auto name = options.text("node");
+  const bool is_address = name == "localhost" || name.find(':') != std::string::npos ||
+                          (name.size() < 8 && name.find_first_not_of("0123456789") == std::string::npos) ||
+                          transport::Endpoint{name}.is_numeric();
+  if (!options.given("node") || is_address) return "";
+  const char* named = std::getenv("HEADRACE_NODE");
+  const bool is_default = named == nullptr || *named == '\0';
+  const auto usual = complete_endpoint(is_default ? kDefaultEndpoint : named);
+  if (is_default) {
+    client::warn_of_another_users_node(transport::Endpoint::parse(usual).value(), "--node");
+  }
+  const auto member = reach_at(options, usual, kAnswersWithin)
+                          .and_then([](Client client) { return client.members(); })
+                          .and_then([&](const auto& all) { return find_member(all, name); });
+  if (!member && member.error().code == Code::kInvalid) print_warning(member.error().message);
+  return member ? member->endpoint : "";
+}
+
+}  // namespace
+
 std::string node_to_reach(const Options& options) {
+  if (auto member = endpoint_of_named_member(options); !member.empty()) return member;
   auto endpoint = complete_endpoint(options.text("node"));
   if (!options.names_node()) {
     client::warn_of_another_users_node(transport::Endpoint::parse(endpoint).value(), "--node");
@@ -33,10 +61,13 @@ std::string node_to_reach(const Options& options) {
   return endpoint;
 }
 
-Result<Client> reach(const Options& options) {
+Result<Client> reach(const Options& options) { return reach_at(options, node_to_reach(options)); }
+
+Result<Client> reach_at(const Options& options, std::string endpoint, Millis timeout) {
   auto credential = credential_path(options);
   if (!credential) return fail(credential.error());
-  return Client::connect({.endpoint = node_to_reach(options),
+  return Client::connect({.endpoint = std::move(endpoint),
+ .timeout = timeout,
                           .credential = std::move(*credential),
                           .migrate = options.has("migrate"),
                           .insecure = options.has("insecure")});

@@ -11,12 +11,18 @@ namespace headrace::cli {
 // for the parser to refuse.
 std::string complete_endpoint(std::string_view typed);
 
-// The endpoint in --node. Warns on standard error if that is only the default, and the program that
+// The endpoint in --node. If --node has no port and is the name of a member of the default node's
+// cluster, returns the endpoint of that member, which takes a call to find out.
+// Warns on standard error if that is only the default, and the program that
 // listens there belongs to another ordinary user.
 std::string node_to_reach(const Options& options);
 
 // Connects to node_to_reach().
 Result<Client> reach(const Options& options);
+
+// Connects to `endpoint`, with the command's credential and flags.
+Result<Client> reach_at(const Options& options, std::string endpoint,
+                        Millis timeout = ClientOptions{}.timeout);
 
 // The exit code for an error of the library: what breaks a rule is a fault of usage.
 int ended(const Options& options, const Error& error);

@@ -1,35 +1,72 @@
 // `headrace store`: what a node keeps on its disk.
 #include <iostream>
 
+#include "core/base/utf8.h"
 #include "core/job_store/numbering.h"
 #include "core/store/backup.h"
+#include "core/store/backup_mark.h"
 #include "nodes/storage/data_directory.h"
+#include "nodes/threads/clock.h"
 #include "tools/cli/commands.h"
 #include "tools/cli/data_option.h"
+#include "tools/cli/host_control.h"
 #include "tools/cli/json.h"
 #include "tools/cli/reach.h"
 #include "tools/cli/store_offline.h"
+#include "tools/cli/store_restore.h"
+#include "tools/cli/stored_jobs.h"
 #include "transport/file_limit.h"
 
 namespace headrace::cli {
 
+namespace {
+
+// Only an explicit --node counts, because $HEADRACE_NODE may name a node on another machine.
+Result<std::filesystem::path> data_to_back_up(const Options& options) {
+  if (!options.given("node")) return stored_data_of(options);
+  if (options.has("data") || options.has("config")) {
+    return fail(Code::kInvalid, "--node cannot be combined with --data or --config");
+  }
+  const auto daemon = reach(options);
+  if (!daemon) return fail(daemon.error());
+  auto data = data_directory_of(*daemon);
+  if (!data) {
+    return fail(data.error().code, data.error().message + "; or name the directory with --data");
+  }
+  if (owner_of_directory(*data) == daemon->node()) return data;
+  return fail(Code::kNotFound,
+              "cannot read the data of node " + printable(daemon->node_name()) + " in " +
+                  printable(data->string()) +
+                  "; run this command on that node's machine, as the daemon's user or as root");
+}
+
+}  // namespace
+
 int run_store_backup(const Arguments& arguments) {
-  Options options(
-      "store backup", "DIR [OPTION...]",
-      "Copies a node's data directory to the new directory DIR, on this machine, while "
-      "the node runs\nor not. It is one moment of all jobs, settings and registrations, "
-      "with the node's identity:\nthe copy is the same node. Never run both. To restore, "
-      "put it in the place of the original.");
-  options.add()("data", po::value<std::string>()->value_name("DIR"), kDataHelp);
+  Options options("store backup", "DIR [OPTION...]",
+                  "Copy a node's data directory to the new directory DIR. Run this on the node's "
+                  "machine, while the node runs or is stopped. The copy holds all jobs, settings "
+                  "and registrations as they were at one moment.\n\n"
+                  "Name the data directory with --data, --config or --node. The copy includes the "
+                  "node's private key and is the same node, so never run both. To use the copy, "
+                  "see \"headrace store restore\".");
   options.positional("dir");
+  declare_data(options);
+  options.reaches_node();
+  options.example("headrace store backup /backup/monday --config /etc/headrace/node.toml");
   if (const auto code = options.parse(arguments)) return *code;
-  const auto data = data_of(options);
-  if (!data) return options.wrong(data.error().message);
+  const auto data = data_to_back_up(options);
+  if (!data) return ended(options, data.error());
   const auto target = runtime::data_directory(options.text("dir"));
   if (target.empty()) return options.wrong("DIR must not be empty");
   transport::raise_file_limit();
-  const auto made = back_up(runtime::data_directory(*data), target, job::renumber_copy);
+  const auto began = runtime::wall_now();
+  const auto made = back_up(*data, target, job::renumber_copy);
   if (!made) return ended(options, made.error());
+  if (const auto noted = note_backup(*data, began); !noted) {
+    print_warning("the backup is complete, but `headrace status` will not know of it: " +
+                  noted.error().message);
+  }
   if (options.json()) {
     std::cout << line({{"dir", target.string()}, {"rows", made->rows}, {"bytes", made->bytes}})
               << '\n';
@@ -40,12 +77,15 @@ int run_store_backup(const Arguments& arguments) {
 }
 
 int run_store(const Arguments& arguments) {
-  return dispatch("store", "What a node keeps on its disk.",
-                  {{"backup", "copy it, also while the node runs", run_store_backup},
-                   {"check", "read all of it, and tell what is damaged", run_store_check},
-                   {"dump", "print its rows", run_store_dump},
-                   {"repair", "save what can be read into a new directory", run_store_repair}},
-                  arguments);
+  return dispatch(
+      "store", "Back up, restore, check or repair a node's data directory.",
+      {{"backup", "copy a data directory, also while its node runs", run_store_backup},
+       {"restore", "put a backup in the place of a stopped node's data", run_store_restore},
+       {"check", "read a data directory or backup, and report damage", run_store_check},
+       {"dump", "print the rows of a data directory or backup", run_store_dump},
+       {"repair", "copy what can be read into a new directory", run_store_repair}},
+      arguments,
+      {"headrace store backup /backup/monday --node anvil", "headrace store check /backup/monday"});
 }
 
 }  // namespace headrace::cli

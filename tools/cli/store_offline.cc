@@ -8,30 +8,36 @@
 #include "core/store/quarantine.h"
 #include "core/store/repair.h"
 #include "nodes/storage/data_directory.h"
-#include "nodes/storage/identity.h"
 #include "tools/cli/data_option.h"
 #include "tools/cli/json.h"
 #include "tools/cli/reach.h"
+#include "tools/cli/stored_jobs.h"
 #include "tools/cli/table.h"
 #include "transport/file_limit.h"
 
 namespace headrace::cli {
 namespace {
 
-// Adds --data. Nothing: go on. Else the exit code.
+// Adds --data and --config, and reads the argument "directory" if it is declared.
+// Nothing: go on. Else the exit code.
 std::optional<int> parse_with_data(Options& options, const Arguments& arguments,
                                    std::filesystem::path& data) {
-  options.add()("data", text_value("DIR"), kDataHelp);
+  declare_data(options);
   if (const auto code = options.parse(arguments)) return code;
-  const auto given = data_of(options);
+  if (const auto named = options.all("directory"); !named.empty()) {
+    if (named.size() > 1 || named.front().empty() || options.has("data") || options.has("config"))
+      return options.wrong("name one directory: as DIR, with --data or with --config");
+    data = runtime::data_directory(named.front());
+    return {};
+  }
+  const auto given = stored_data_of(options);
   if (!given) return options.wrong(given.error().message);
-  data = runtime::data_directory(*given);
+  data = *given;
   return {};
 }
 
 bool identity_is_whole(const std::filesystem::path& data) {
-  std::error_code ignored;
-  return std::filesystem::exists(data / "identity.key", ignored) && runtime::keep_identity(data);
+  return !owner_of_directory(data).is_zero();
 }
 constexpr const char* kNoIdentity =
     "identity.key is missing or unreadable: without it, this node gets a new identity";
@@ -53,6 +59,7 @@ const char* what_is_in(char letter) {
     case 'O': return "streams and inboxes";
     case 'R': return "kept registrations";
     case 'S': return "standings of jobs";
+    case 'T': return "marks of schedules";
     case 'U': return "unique keys";
     case 'V': return "views";
     case 'i': return "ids of jobs";
@@ -141,9 +148,12 @@ void print_repair(Repaired done, const job::Mended& jobs) {
 }  // namespace
 
 int run_store_check(const Arguments& arguments) {
-  Options options("store check", "[OPTION...]",
-                  "Reads all of a data directory that no node uses, counts its rows and tells what "
-                  "is damaged.\nChanges nothing. Exit code 1 if there is damage.");
+  Options options(
+      "store check", "[DIR] [OPTION...]",
+      "Read a whole data directory or backup, count its rows and report damage. The exit code is 1 "
+      "if there is damage. No node may be using the directory, and nothing is changed.");
+  options.rest("directory");
+  options.example("headrace store check /backup/monday");
   std::filesystem::path data;
   if (const auto code = parse_with_data(options, arguments, data)) return *code;
   auto found = survey(data);
@@ -167,10 +177,14 @@ int run_store_check(const Arguments& arguments) {
 }
 
 int run_store_dump(const Arguments& arguments) {
-  Options options("store dump", "[OPTION...]",
-                  "Prints a line for each row of a data directory that no node uses; with --json "
-                  "its value, too, but\nnot the node's key nor kept registrations. Changes "
-                  "nothing. Exit code 1 if there is damage.");
+  Options options(
+      "store dump", "[DIR] [OPTION...]",
+      "Print a line for each row of a data directory or backup. The exit code is 1 if there is "
+      "damage. No node may be using the directory, and nothing is changed.\n\n"
+      "With --json, the lines include the values, except for the node's key and the stored "
+      "registrations. To see only the jobs, use \"headrace job list --data DIR\".");
+  options.rest("directory");
+  options.example("headrace store dump /backup/monday --json");
   std::filesystem::path data;
   if (const auto code = parse_with_data(options, arguments, data)) return *code;
   const auto found = survey(data, [&](BytesView key, BytesView value) -> Result<void> {
@@ -189,10 +203,12 @@ int run_store_dump(const Arguments& arguments) {
 }
 
 int run_store_repair(const Arguments& arguments) {
-  Options options("store repair", "DIR [OPTION...]",
-                  "Saves what can be read of a damaged data directory into the new directory DIR, "
-                  "and tells what is\nlost. The original stays as it is. The copy is the same "
-                  "node: never run both.");
+  Options options(
+      "store repair", "DIR [OPTION...]",
+      "Copy what can be read of a damaged data directory into the new directory DIR, and report "
+      "what is lost. The original is not changed. Then use \"headrace store restore DIR\".\n\n"
+      "The copy is the same node as the original, so never run both.");
+  options.example("headrace store repair /tmp/repaired --data /var/lib/headrace");
   options.positional("dir");
   std::filesystem::path data;
   if (const auto code = parse_with_data(options, arguments, data)) return *code;

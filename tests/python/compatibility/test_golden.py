@@ -204,6 +204,8 @@ EXPECTED = {
     "call_revoke": [[126, 5, [b"r", b"s"]]],
     "call_add_registration": [[140, 5, b"\x66" * 16, ["a.b", "log", {"file": "x"}]]],
     "call_list_registrations": [[141, 5]],
+    "call_retire_daemon": [[130, 5, "b", 7]],
+    "call_view_daemon": [[131, 5]],
     "call_reload": [[143, 5]],
     "call_preview_reload": [[144, 5]],
     "call_remove_registration": [[142, 5, True, 3]],

@@ -128,9 +128,9 @@ std::optional<Refusal> StreamWorld::take(Turn& turn, const std::string&, BytesVi
   return {};
 }
 
-void StreamWorld::diverged(Turn&, const NodeId&, const std::string&, std::uint64_t lost) {
+void StreamWorld::diverged(Turn&, const NodeId&, const std::string&, const Rejoin& rejoin) {
   ++told_diverged;
-  told_lost += lost;
+  told_lost += rejoin.count;
 }
 
 void StreamWorld::check_verdicts(const WriteBatch& batch) const {

@@ -67,7 +67,7 @@ class StreamWorld final : private Marks::Taker {
   void skipped(Turn&, const NodeId&, const std::string&, std::uint64_t rows) override {
     told_skipped += rows;
   }
-  void diverged(Turn&, const NodeId&, const std::string&, std::uint64_t lost) override;
+  void diverged(Turn&, const NodeId&, const std::string&, const Rejoin& rejoin) override;
   void open(End& end);
   void call(Id id);
   bool read(End& end);

@@ -216,6 +216,8 @@ TEST_CASE("Each call is allowed to exactly the roles in this table") {
       {call::ListKept{}, "na"},
       {call::RemoveKept{}, "na"},
       {call::Reload{}, "na"},
+      {call::RetireDaemon{}, "na"},
+      {call::ViewDaemon{}, "na"},
       {call::PreviewReload{}, "na"},
       {call::Declare{}, ""},
       {call::HandOver{}, ""},

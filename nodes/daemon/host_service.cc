@@ -1,0 +1,92 @@
+#include "nodes/daemon/host_service.h"
+
+#include <system_error>
+#include <utility>
+
+#include "core/base/words.h"
+#include "nodes/threads/clock.h"
+
+namespace headrace::daemon {
+
+HostService::HostService(const std::filesystem::path& data, Log log) : log_(std::move(log)) {
+  std::error_code unknown;
+  view_.data = std::filesystem::absolute(data, unknown).string();
+}
+
+runtime::Service HostService::around(runtime::Service inner) {
+  inner.serve = [this, serve = std::move(inner.serve)](runtime::ServedCall served) {
+    if (const auto* wish = std::get_if<call::RetireDaemon>(&served.call)) {
+      served.answer(begin_retirement(*wish), {});
+    } else if (std::holds_alternative<call::ViewDaemon>(served.call)) {
+      served.answer(report(), {});
+    } else {
+      serve(std::move(served));
+    }
+  };
+  return inner;
+}
+
+void HostService::start(Node& node, Millis drain) {
+  const transport::MutexLock lock(mutex_);
+  node_ = &node;
+  drain_ = drain;
+}
+
+bool HostService::has_retired() {
+  const transport::MutexLock lock(mutex_);
+  return runtime::mono_now() >= exit_at_;
+}
+
+void HostService::stop() {
+  std::jthread ending;  // Joins after the lock is released.
+  const transport::MutexLock lock(mutex_);
+  node_ = nullptr;
+  ending = std::move(thread_);
+}
+
+Result<Bytes> HostService::begin_retirement(const call::RetireDaemon& wish) {
+  const transport::MutexLock lock(mutex_);
+  if (node_ == nullptr) return fail(Code::kUnreachable, "the daemon is starting; try again");
+  if (view_.retirement == View::Retirement::kUnderWay ||
+      view_.retirement == View::Retirement::kDone) {
+    return Bytes{};
+  }
+  const HandOverOptions options{wish.heir, true,
+                                wish.drain ? std::chrono::floor<Millis>(*wish.drain) : drain_};
+  try {
+    // The thread of a failed attempt has nothing left to do, so joining it does not block.
+    thread_ = std::jthread([this, node = node_, options] { retire(*node, options); });
+  } catch (const std::system_error& error) {
+    return fail(Code::kFull, std::string("the daemon cannot start a thread: ") + error.what());
+  }
+  view_.retirement = View::Retirement::kUnderWay;
+  view_.error.clear();
+  return Bytes{};
+}
+
+Bytes HostService::report() {
+  const transport::MutexLock lock(mutex_);
+  if (view_.retirement == View::Retirement::kDone) exit_at_ = runtime::mono_now();
+  return call::to_bytes(view_);
+}
+
+void HostService::retire(Node& node, const HandOverOptions& options) {
+  constexpr Millis kCallerAsksWithin{10'000};
+  const auto jobs = node.hand_over(options);
+  if (jobs) {
+    log_(LogCode::info("daemon.retired"),
+         "handed over " + std::to_string(*jobs) + " jobs and retired; the daemon now exits");
+  } else {
+    log_(LogCode::warning("daemon.not_retired"), "cannot retire: " + jobs.error().message);
+  }
+  const transport::MutexLock lock(mutex_);
+  view_.retirement = jobs ? View::Retirement::kDone : View::Retirement::kFailed;
+  if (jobs) {
+    view_.jobs = *jobs;
+    exit_at_ = runtime::mono_now() + kCallerAsksWithin;
+  } else {
+    view_.error = fit_text(jobs.error().message, limits::kErrorBytes);
+  }
+}
+
+}  // namespace headrace::daemon

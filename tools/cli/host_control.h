@@ -1,0 +1,59 @@
+// What `headrace host` does to a cluster, without any printing. See docs/operations/hosts.md.
+// Every function blocks, and fails as the calls of a Client do.
+#pragma once
+
+#include <filesystem>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "headrace/client.h"
+
+namespace headrace::cli {
+
+// The live members of the host, other than the node that has the host's name.
+std::vector<Member> workers_of(const std::vector<Member>& members, const std::string& host);
+
+// Makes all owners stop giving jobs to the host's nodes. kNotFound: no such host is known.
+// Returns the names of the live owners that ignore this, because they run release 0.1 or 0.2.
+Result<std::vector<std::string>> drain_host(Client& client, const std::string& host);
+
+struct HostLoad {
+  std::uint64_t jobs = 0;  // The jobs that the host's nodes run or hold.
+  // The host's nodes that did not answer, and the owners that have not confirmed the drain.
+  std::vector<std::string> awaited{};
+
+  bool idle() const { return jobs == 0 && awaited.empty(); }
+};
+// What a drained host still does.
+Result<HostLoad> load_of_host(Client& client, const std::string& host);
+
+struct Resumed {
+  bool was_drained = false;
+  std::size_t pauses = 0;  // The pauses of workers that were lifted.
+};
+// kNotFound: the host is neither known nor drained.
+Result<Resumed> resume_host(Client& client, const std::string& host);
+
+// The absolute path of the daemon's data directory, on the daemon's machine.
+Result<std::filesystem::path> data_directory_of(const Client& daemon);
+
+// Makes the daemon hand its jobs over and exit. Returns the number of jobs. An empty `drain` means
+// the daemon's own drain time.
+Result<std::uint64_t> retire_daemon(Client& daemon, const std::string& heir,
+                                    std::optional<Millis> drain);
+
+// What the cluster loses if it forgets an offline owner.
+struct HostLosses {
+  OwnerInfo owner{};
+  std::vector<std::string> home_of{};  // Cluster queues.
+  std::uint64_t durable_events = 0;    // That wait for the owner at the node that was asked.
+};
+// `name` is a name or an ID. kNotFound: no owner matches. kInUse: the owner is online. kInvalid:
+// several owners match.
+Result<HostLosses> losses_of_host(Client& client, const std::string& name);
+
+// Writes the owner off. kInUse: the owner is online.
+Result<void> forget_host(Client& client, const OwnerInfo& owner);
+
+}  // namespace headrace::cli
