@@ -1,0 +1,167 @@
+"""Command workers: broken ones, exit codes, progress, `job log`, and the wait for a daemon."""
+
+from __future__ import annotations
+
+import json
+import re
+import socket
+
+import pytest
+from conftest import wait_for
+from test_cli import BIN, DEADLINE, Daemon, Program, at, complaint, run
+from test_daemon import line_with
+from test_job_commands import ask, consume, say, with_file, worker
+from test_queues import add, ending, queue_of, results
+
+import headrace
+
+pytestmark = pytest.mark.skipif(BIN is None, reason="HEADRACE_BIN names no folder of programs")
+
+
+def until_exists(path):
+    """A shell command that waits for a file."""
+    return f"until [ -e {path} ]; do sleep 0.02; done"
+
+
+def wait_for_consumers(queue, count):
+    wait_for(lambda: len(queue.info().consumers) == count)
+
+
+def failing(queue):
+    return {one.name: one for one in queue.info().failing}
+
+
+@pytest.mark.parametrize("pauses", [True, False])
+def test_a_broken_worker_ruins_no_job_and_is_named(node, tmp_path, pauses):
+    queue = queue_of(node, max_attempts=1)
+    flags = [] if pauses else ["--no-pause"]
+    with (
+        worker(node, until_exists(tmp_path / "go"), "--name", "well"),
+        worker(node, "no-such-renderer", "--name", "broken", *flags) as broken,
+    ):
+        wait_for_consumers(queue, 2)
+        jobs = add(node, 20)
+        wait_for(lambda: any(one.failures_in_a_row >= 10 for one in queue.info().failing))
+        assert failing(queue)["broken"].paused_until is None  # Nobody has succeeded yet.
+        assert "started attempt 1" in broken.line()
+        assert re.search(r" work\.a cannot_run after \S+: the command returned 127", broken.line())
+        (tmp_path / "go").touch()
+        results(jobs)
+
+        (row,) = node.queues.list().queues["work"].failing
+        assert (row.name, row.succeeded, row.failed) == ("broken", 0, row.failures_in_a_row)
+        assert "no-such-renderer: not found" in row.last_error
+        assert (row.paused_until is not None) == pauses
+        say(node, "host resume alone")
+        assert not failing(queue)
+
+
+def test_a_job_that_no_worker_can_run_is_given_up_after_each_has_tried(node, tmp_path):
+    queue = queue_of(node, type="ordered")
+    script = tmp_path / "render"
+    script.write_text("#!/bin/sh\n")
+    script.chmod(0o755)
+    with (
+        Program("job", "run", "work.>", *at(node), "--", str(script)),
+        worker(node, "exit 126"),
+    ):
+        wait_for_consumers(queue, 2)
+        script.unlink()
+        for job in add(node, 12):
+            assert ending(job) == "GIVEN_UP"
+            errors = " ".join(job.info().errors)
+            assert (errors.count("cannot start"), errors.count("returned 126")) == (1, 1)
+        assert [one.paused_until for one in queue.info().failing] == [None, None]
+
+
+def test_retry_on_names_the_exit_codes_of_failed_attempts(node):
+    queue_of(node, backoff="1ms", max_attempts=2)
+    with worker(node, "exit $HEADRACE_PARAM_exit_code", "--retry-on", "1,3-5,127", "--json") as one:
+        for code, attempts in {1: 2, 2: 1, 5: 2, 6: 1, 75: 2, 126: 1, 127: 2}.items():
+            job = node.jobs.add("work.a", {"exit-code": code})
+            assert (ending(job), job.info().attempt) == ("GIVEN_UP", attempts), code
+        row = json.loads(one.line())
+    assert (row["outcome"], row["cannot_run"]) == ("failed", False)
+    assert row["started"] and row["finished"] and row["seconds"] >= 0
+
+
+@pytest.mark.parametrize("codes", ["", "0", "256", "5-3", "1,", "1-", "one"])
+def test_bad_exit_codes_are_refused(codes):
+    assert "1 to 255" in complaint("job", "run", "a", "--retry-on", codes, "--", "true", code=2)
+
+
+def test_a_parameter_keeps_its_variable_from_one_with_a_similar_name(node):
+    with worker(node, "echo $HEADRACE_PARAM_a_b $HEADRACE_PARAM_c_d $HEADRACE_OMITTED"):
+        job = node.jobs.add("work.a", {"a-b": "dash", "a_b": "exact", "c.d": "dot"})
+        assert job.result(DEADLINE) == "exact dot 1\n"
+
+
+def test_the_file_has_the_same_options_and_a_reload_lets_running_jobs_finish(tmp_path):
+    command = f"echo begun >&2; {until_exists(tmp_path / 'go')}; echo old"
+    with (
+        Daemon(*with_file(tmp_path, consume("exec", command=command))) as daemon,
+        headrace.Node(join=[daemon.endpoint]) as node,
+    ):
+        node.wait_ready(DEADLINE)
+        queue_of(node, backoff="1ms", max_attempts=2)
+        running = node.jobs.add("work.a")
+        wait_for(lambda: running.info().log)
+        with_file(tmp_path, consume("exec", command="exit 3", **{"retry-on": "x"}))
+        assert "1 to 255" in say(daemon, "reload", code=1).stderr
+        with_file(tmp_path, consume("exec", command="exit 3", pause=False, **{"retry-on": 3}))
+        say(daemon, "reload")
+        job = node.jobs.add("work.a")
+        assert (ending(job), job.info().attempt) == ("GIVEN_UP", 2)
+        (tmp_path / "go").touch()
+        assert running.result(DEADLINE) == "old\n"
+
+
+def test_a_command_reports_progress_and_job_log_follows_it(node, tmp_path):
+    script = (
+        "exec >&2; echo one; echo headrace-progress: 40/64; "
+        f"{until_exists(tmp_path / 'go')}; "
+        r"printf 'headrace-progress: 62.5%%\nheadrace-progress: soon\n\033[31m\n'; exit 1"
+    )
+    job = node.jobs.add("work.a")
+    with Program("job", "log", "-f", job.id, *at(node)) as follower:
+        assert "QUEUED: no node consumes work.a" in follower.error_line()
+        with worker(node, script):
+            assert follower.line() == "one"
+            line_with(follower, "progress: 40 of 64")
+            assert say(node, "job log -f --timeout 10ms", job.id, code=3).stdout == "one\n"
+            (tmp_path / "go").touch()
+            assert follower.line() == "headrace-progress: soon"
+            assert "\x1b" not in follower.line()
+            line_with(follower, "the job is GIVEN_UP: the command returned 1")
+            assert follower.process.wait(DEADLINE) == 0
+    assert ask(node, "job show", job.id)["progress"]["done"] == 62
+
+
+def test_job_log_says_how_many_lines_are_gone(node):
+    with worker(node, "seq 130 >&2"):
+        job = node.jobs.add("work.a")
+        job.result(DEADLINE)
+    done = say(node, "job log", job.id)
+    assert done.stdout.split() == [str(number) for number in range(31, 131)]
+    assert "skipped 30 lines" in done.stderr
+    rows = [json.loads(row) for row in say(node, "job log -f --json", job.id).stdout.splitlines()]
+    assert rows[:2] == [{"skipped": 30}, {"line": 31, "text": "31"}]
+    assert rows[-1] == {"state": "SUCCEEDED", "why": ""}
+
+
+def test_a_worker_waits_for_its_daemon(tmp_path):
+    # The bound socket reserves the port, and refuses connections until the daemon listens there.
+    with socket.socket() as reserved:
+        reserved.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+        reserved.bind(("127.0.0.1", 0))
+        endpoint = f"tcp://127.0.0.1:{reserved.getsockname()[1]}"
+        words = "job", "run", "work.a", "--node", endpoint, "--wait"
+        assert endpoint in complaint(*words, "0", "--", "true", code=1)
+        assert endpoint in run(*words, "300ms", "--", "true", code=1).stderr
+        with Program(*words, "unlimited", "--", "true") as stopped:
+            line_with(stopped, "does not answer yet")
+            assert stopped.end() == 0
+        with Program(*words, "unlimited", "--", "echo", "done") as waiting:
+            line_with(waiting, "does not answer yet")
+            with Daemon("--data", str(tmp_path / "data"), listen=endpoint) as daemon:
+                assert "SUCCEEDED" in say(daemon, "job add work.a --wait 25").stdout
