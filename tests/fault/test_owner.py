@@ -170,6 +170,31 @@ def environment_of(release):
     return {"PYTHONPATH": package} if package else pytest.skip("tools/test-released runs it")
 
 
+def test_an_owner_of_release_0_2_gives_right_results_for_filters_that_it_ignores(elsewhere):
+    old = elsewhere(environment_of("0.2"))
+
+    def give_up(job):
+        raise headrace.GiveUp("broken")
+
+    with joined(old) as guest, joined(old) as other:
+        guest.consume("a", give_up)
+        other.consume("b", give_up)
+        jobs = guest.jobs.add_many([{"topic": "a"}] * 1100 + [{"topic": "b"}] * 3)
+        wait_for(lambda: guest.jobs.count(state="GIVEN_UP") == len(jobs))
+        wait_for(lambda: other.id in {member.id for member in guest.members()})
+        first, second, third = (job.id for job in jobs[-3:])
+        again = guest.jobs.retry(first)
+        wait_for(lambda: again.info().state == "GIVEN_UP")
+        assert guest.jobs.count(failed=True) == len(jobs)
+        assert [job.id for job in guest.jobs.find(retried=True, newest=True)] == [first]
+        page = guest.jobs.find(failed=True, worker=other.name, limit=2)
+        assert [job.id for job in page] == [second, third]
+        rest = guest.jobs.find(failed=True, worker=other.name, after=page.cursor)
+        assert [job.id for job in rest] == [again.id]
+        assert guest.jobs.remove(worker=other.name) == 4
+        assert guest.jobs.count() == 1100
+
+
 @pytest.mark.parametrize("release", ["0.1", "0.2"])
 def test_nodes_of_a_release_and_of_today_work_together(elsewhere, tmp_path, release):
     released = environment_of(release)

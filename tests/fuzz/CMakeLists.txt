@@ -36,7 +36,8 @@ if(TARGET headrace_database)
   headrace_fuzz(database_row LIBRARIES headrace_database)
 endif()
 headrace_fuzz(job_options LIBRARIES headrace_core_call)
-# Builds with sanitizers leave out the command line, so this fuzzer compiles the files that it needs.
+# Builds with sanitizers leave out the command line, so these fuzzers compile the files that they need.
+headrace_fuzz(json_records SOURCES ${PROJECT_SOURCE_DIR}/tools/cli/json_records.cc LIBRARIES headrace_core_call)
 headrace_fuzz(trust
   SOURCES ${PROJECT_SOURCE_DIR}/tools/cli/pairing_code.cc ${PROJECT_SOURCE_DIR}/tools/cli/pairing_message.cc
           ${PROJECT_SOURCE_DIR}/tools/cli/authority_text.cc
