@@ -31,6 +31,25 @@ void print_json_error(Code code, std::string_view message) {
   std::cerr << line({{"error", {{"code", code_name(code)}, {"message", message}}}}) << '\n';
 }
 
+const Command* find_command(const std::vector<Command>& commands, std::string_view name) {
+  for (const auto& command : commands) {
+    if (command.name == name || std::ranges::count(command.aliases, name) > 0) return &command;
+  }
+  for (const auto& [alias, usual] : kUsualAliases) {
+    if (alias == name) return find_command(commands, usual);
+  }
+  return nullptr;
+}
+
+std::vector<std::string> all_aliases(const std::vector<Command>& commands, const Command& command) {
+  auto aliases = command.aliases;
+  for (const auto& [alias, usual] : kUsualAliases) {
+    const bool listed = alias == command.name || std::ranges::count(aliases, alias) > 0;
+    if (!listed && find_command(commands, alias) == &command) aliases.emplace_back(alias);
+  }
+  return aliases;
+}
+
 HelpPage list_of_commands(std::string_view path, std::string_view summary,
                           const std::vector<Command>& commands,
                           const std::vector<std::string>& examples) {
@@ -45,19 +64,9 @@ HelpPage list_of_commands(std::string_view path, std::string_view summary,
       page.groups.push_back({std::string(command.heading.empty() ? "Commands" : command.heading)});
     }
     page.groups.back().commands.push_back(
-        {std::string(command.name), std::string(command.summary), command.aliases});
+        {std::string(command.name), std::string(command.summary), all_aliases(commands, command)});
   }
   return page;
-}
-
-const Command* find_command(const std::vector<Command>& commands, std::string_view name) {
-  for (const auto& command : commands) {
-    if (command.name == name || std::ranges::count(command.aliases, name) > 0) return &command;
-  }
-  for (const auto& [alias, usual] : kUsualAliases) {
-    if (alias == name) return find_command(commands, usual);
-  }
-  return nullptr;
 }
 
 std::string unknown_command(const std::vector<Command>& commands, const std::string& name) {

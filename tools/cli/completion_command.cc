@@ -11,7 +11,7 @@ namespace headrace::cli {
 namespace {
 
 // Both scripts find the command in the words before the cursor with the function _headrace_page.
-// That function sets `commands`, `aliases_of` and `flags` for one command.
+// That function sets variables with the subcommands, aliases and options of one command.
 constexpr const char* kBashCompletion = R"script(
 _headrace() {
   local typed=${COMP_WORDS[COMP_CWORD]} page='' option='' word i
@@ -68,10 +68,10 @@ complete -F _headrace headrace
 constexpr const char* kZshCompletion = R"script(
 _headrace() {
   local page='' word
-  local -a commands flags
+  local -a subcommands flags
   local -A aliases_of
   _headrace_page ''
-  while (( $#commands && CURRENT > 2 )); do
+  while (( $#subcommands && CURRENT > 2 )); do
     if [[ $words[2] == (--node|--credential) ]]; then
       (( CURRENT > 3 )) || return 1
       shift words
@@ -93,8 +93,8 @@ _headrace() {
     _normal
   elif [[ $page == worker ]]; then
     compadd -- ${=$(headrace worker --help 2>/dev/null | grep -oE '^  --[a-z-]+')}
-  elif (( $#commands )); then
-    _describe command commands
+  elif (( $#subcommands )); then
+    _describe command subcommands
   else
     _arguments $flags
   fi
@@ -180,7 +180,7 @@ std::string zsh_option(const HelpOption& option, const std::string& spelling) {
   if (needs_value(option)) spec += spelling.starts_with("--") ? '=' : '+';
   spec += '[' + zsh_escaped(option.text.substr(0, option.text.find(". "))) + ']';
   if (!needs_value(option)) return spec;
-  const char* action = mentions_file(option.value) ? "_files" : " ";
+  const char* action = mentions_file(option.value) ? "_files" : "( )";
   return spec + ':' + zsh_escaped(option.value) + ':' +
          (mentions_folder(option.value) ? "_files -/" : action);
 }
@@ -188,7 +188,7 @@ std::string zsh_option(const HelpOption& option, const std::string& spelling) {
 std::string zsh_case(const HelpPage& page) {
   const std::string indent = "\n        ";
   std::string commands, aliases;
-  auto flags = single_quoted(takes_path(page) ? "*:path:_files" : "*: : ");
+  auto flags = single_quoted(takes_path(page) ? "*:path:_files" : "*: :( )");
   for (const auto& group : page.groups) {
     for (const auto& command : group.commands) {
       commands += indent + single_quoted(command.name + ':' + command.summary);
@@ -200,7 +200,7 @@ std::string zsh_case(const HelpPage& page) {
       }
     }
   }
-  return "      commands=(" + commands + ")\n      aliases_of=(" + aliases + ")\n      flags=(" +
+  return "      subcommands=(" + commands + ")\n      aliases_of=(" + aliases + ")\n      flags=(" +
          flags + ")\n";
 }
 

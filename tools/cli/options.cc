@@ -267,6 +267,4 @@ po::typed_value<std::int64_t>* number_value(std::int64_t default_value) {
 
 po::typed_value<std::int64_t>* number_value() { return (new RangedNumber)->value_name("N"); }
 
-Result<Millis> parse_seconds(std::string_view text) { return parse_duration(text); }
-
 }  // namespace headrace::cli

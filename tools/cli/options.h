@@ -107,7 +107,4 @@ po::typed_value<std::vector<std::string>>* texts_value(const char* name);  // ma
 po::typed_value<std::int64_t>* number_value(std::int64_t default_value);
 po::typed_value<std::int64_t>* number_value();
 
-// The same as parse_duration().
-Result<Millis> parse_seconds(std::string_view text);
-
 }  // namespace headrace::cli

@@ -140,13 +140,14 @@ SHELLS = {
 COMPLETIONS = {
     "headrace memb": "headrace members",
     "headrace job li": "headrace job list",
+    "headrace job ls --everyw": "headrace job ls --everywhere",
     "headrace queues sh": "headrace queues show",
     "headrace --json --node 7421 job li": "headrace --json --node 7421 job list",
     "headrace publish a --dur": "headrace publish a --durable",
     "headrace pub a -p b=1 --payload pic": "headrace pub a -p b=1 --payload picture.png",
     "headrace pub a --payload=pic": "headrace pub a --payload=picture.png",
     "headrace members --dur": "headrace members --dur",
-    "headrace node --data sto": "headrace node --data store/",
+    "headrace node --data sto": "headrace node --data store",
     "headrace job run a -- sha256s": "headrace job run a -- sha256sum",
     "headrace worker a:b --async": "headrace worker a:b --async-jobs",
 }
@@ -198,10 +199,8 @@ def test_the_tab_key_completes(kind: str, tmp_path: Path) -> None:
         read_until(terminal, "ready:")
         for typed in COMPLETIONS:
             os.write(terminal, f"{typed}\t\x14".encode())
-            completed[typed] = read_until(terminal, "<<(.*)>>")[1].rstrip()
-    assert {typed: line.rstrip("/") for typed, line in completed.items()} == {
-        typed: line.rstrip("/") for typed, line in COMPLETIONS.items()
-    }
+            completed[typed] = read_until(terminal, "<<(.*)>>")[1].rstrip(" /")
+    assert completed == COMPLETIONS
 
 
 def test_another_shell_is_refused() -> None:

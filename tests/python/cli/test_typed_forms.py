@@ -58,7 +58,6 @@ def test_help_and_the_version_have_their_usual_names() -> None:
         ("schedule ls", "schedule list"),
         ("schedule info", "schedule show"),
         ("schedule pause", "schedule suspend"),
-        ("settings get", "settings get"),
         ("settings delete", "settings remove"),
     ],
 )
@@ -132,7 +131,8 @@ def test_pub_takes_parameters_and_a_payload_in_many_forms(
     Path("all.json").write_text('{"frame": 7}\n')
     events = anvil.subscribe("a")
     run("pub", "a", *words, input='{"from": "input"}')
-    event = events.get(timeout=DEADLINE)
+    event = events.next(DEADLINE)
+    assert event is not None
     assert (event.params, event.payload) == (params, payload)
 
 
@@ -152,8 +152,8 @@ def test_a_bad_parameter_file_is_refused(contents: bytes, argument: str, fault: 
 
 
 def test_a_reply_names_its_node(anvil: headrace.Node) -> None:
-    with anvil.on("echo", lambda event: event.reply(payload=event.payload)):
-        assert run("request", "echo", "hello", "--timeout", "1m").stdout == "anvil hello\n"
+    anvil.on("echo")(lambda event: event.reply(payload=event.payload))
+    assert run("request", "echo", "hello", "--timeout", "1m").stdout == "anvil hello\n"
 
 
 def test_a_setting_takes_its_value_as_a_second_word() -> None:
