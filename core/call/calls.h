@@ -37,8 +37,8 @@ namespace headrace::call {
 using Any =
     std::variant<Hello, AddJobs, AddPart, GetJob, FindJobs, WaitJob, ChangeJobs, ChangeQueue,
                  ViewQueues, ListMembers, ListRegistrations, Publish, Subscribe, Unsubscribe,
-                 ChangeSetting, ReadSettings, KeepRegistration, ListKept, RemoveKept, Transact,
-                 Declare, ViewOutbox, ChangeOutbox, MoveQueue, HandOver, ChangeSchedule,
+                 ChangeSetting, ReadSettings, KeepRegistration, ListKept, RemoveKept, ReadDurable,
+                 Transact, Declare, ViewOutbox, ChangeOutbox, MoveQueue, HandOver, ChangeSchedule,
                  ViewSchedules, FindIds, ResumeWorkers, ReadMetrics, ReadReport, ReadQueueMetrics,
                  Revoke, Reload, PreviewReload, RetireDaemon, ViewDaemon>;
 

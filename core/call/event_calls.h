@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 
 #include "core/call/action.h"
@@ -105,6 +106,23 @@ struct RemoveKept {
   void fields(Fields& f) {
     f.flag(repeat).number(number);
   }
+};
+
+// Acknowledges one event of a durable registration that a daemon keeps for a client, and asks for
+// the next event.
+struct ReadDurable {
+  static constexpr Kind kKind{146};
+  static constexpr Server kServer = Server::kNode;
+  static constexpr Action kAction = Action::kManageDaemon;
+  static constexpr const char* kReleasedLack = "cannot keep durable events for a client";
+  using Answer = Bytes;  // an EventRow, or empty
+  wire::RequestId reader{};
+  std::uint64_t number = 0;  // Counts the reader's calls. Call 0 takes over from another reader.
+  wire::RegistrationText text{};
+  std::optional<EventId> handled{};
+  bool leaves = false;
+
+  void fields(auto& f) { f.id(reader).number(number).other(text).id(handled).flag(leaves); }
 };
 
 }  // namespace headrace::call

@@ -6,6 +6,7 @@
 #include "core/base/utf8.h"
 #include "core/context/advertised_durables.h"
 #include "core/store/meta.h"
+#include "core/topic/system_topics.h"
 #include "headrace/limits/durable.h"
 #include "headrace/limits/messages.h"
 
@@ -27,7 +28,7 @@ Bytes counted(std::uint64_t count) {
 Result<void> DurableService::open(const Snapshot& store) {
   const PeerConfig& config = node_.config;
   const auto stored = [this](const EventRow& event, std::optional<unsigned> depth) {
-    node_.events.on_stored(event, depth);
+    if (event.topic != kJobAlarmTopic) node_.events.on_stored(event, depth);
   };
   parts_.relay = std::make_unique<outbox::Relay>(
       turn_.mono,

@@ -1,6 +1,9 @@
 #include "core/engine/job_service.h"
 
+#include "core/job/job_news.h"
 #include "core/router/authorize.h"
+#include "core/topic/system_topics.h"
+#include "core/value/value_codec.h"
 #include "headrace/limits/fields.h"
 #include "headrace/limits/node.h"
 
@@ -100,8 +103,33 @@ void JobService::serve(Ticket ticket, call::WaitJob& call) {
     look_at(ticket, call.id);
 }
 
+// The alarm commits in the same turn as the job's end, so no crash comes between the two. It is
+// stored even if the disk is nearly full, as the outputs of a job are.
+void JobService::raise_alarm(const job::Job& job) {
+  if (!parts_.relay || parts_.relay->registrations().size() == 0) return;
+  auto news = decode_params(job::news_of(job, parts_.owner->viewpoint(turn_))).value_or(ParamSet{});
+  news.set("owner_name", node_.config.name);
+  const auto* worker = job.consumer ? node_.membership.find(*job.consumer) : nullptr;
+  if (worker != nullptr) {
+    news.set("worker", worker->about().name);
+  } else {
+    news.set("worker", job.consumer ? job.consumer->hex() : "");
+  }
+  const auto params = encode(news).value_or(Bytes{});
+  const EventRow alarm{.id = EventId::from_raw(job.id.raw()),
+                       .node = node_.config.id,
+                       .time = turn_.wall,
+                       .topic = kJobAlarmTopic,
+                       .params = params};
+  if (!parts_.relay->has_destination(alarm)) return;
+  static_cast<void>(parts_.relay->publish(turn_, {alarm.bytes()}, true));
+}
+
 // Those who wait hear of the end as soon as it is as safe as the job.
 void JobService::ended(const job::Job& job) {
+  if (job.state == JobState::kGivenUp || job.state == JobState::kError ||
+      job.state == JobState::kExpired)
+    raise_alarm(job);
   if (job.extras && parts_.scheduler && job.error != job::kGaveWay)
     parts_.scheduler->ended(job.extras->tags, {job.id, job.state, job.added, turn_.wall});
   for (const auto ticket : desk_.take_waiters(job.id)) {

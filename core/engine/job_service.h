@@ -29,6 +29,7 @@ class JobService final : public Service {
 
  private:
   void ended(const job::Job& job);
+  void raise_alarm(const job::Job& job);
   void on_done(const NodeId& from, Incarnation life, wire::Reader& in);
 
   AddParts partial_adds_;

@@ -1,4 +1,6 @@
 // The events of `$sys.job`: made only while somebody listens.
+#include "core/job/job_news.h"
+
 #include <algorithm>
 #include <array>
 
@@ -29,6 +31,8 @@ const auto& news_fields() {
   return kFields;
 }
 
+}  // namespace
+
 Bytes news_of(const Job& job, const Viewpoint& from) {
   JobInfo info = to_listed(job, from, JobQuery::Detail::kBrief);
   if (job.state == JobState::kSucceeded) ++info.attempt;
@@ -48,8 +52,6 @@ Bytes news_of(const Job& job, const Viewpoint& from) {
   }
   return encode(news).value_or(Bytes{});
 }
-
-}  // namespace
 
 void JobOwner::set_listening(const NodeId& node, bool listens) {
   if (listens) {

@@ -49,10 +49,11 @@ void Inbox::count_anew(Turn& turn) {
   mine.last_yes.reset();
 }
 
-void Inbox::handled(std::uint64_t count, std::optional<std::string> error) {
+void Inbox::handled(std::uint64_t count, std::optional<std::string> error, bool give_up) {
   HEADRACE_CHECK(busy());
   handled_ = count;
   error_ = std::move(error);
+  give_up_ = give_up;
   at_once_ = std::clamp<std::uint64_t>(std::max(2 * count, at_once_ / 2), 1, kMostAtOnce);
   wake();
 }
@@ -65,7 +66,7 @@ bool Inbox::record_outcome(Turn& turn) {
     if (row(head().done + 1).empty()) return false;
     pass(turn, RowState::kSent);
   }
-  if (error_ && head().done + 1 == next) charge(turn, *error_, false);
+  if (error_ && head().done + 1 == next) charge(turn, *error_, give_up_);
   change(turn).inbox.running_to = first_ = 0;
   handled_.reset();
   if (lines().suspect == this) lines().suspect = nullptr;

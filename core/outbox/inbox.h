@@ -21,7 +21,8 @@ class Inbox final : public Line {
   void count_anew(Turn& turn);
   Head::Counts& counts(Turn& turn) { return change(turn).counts; }
   // The answer to HandleRows: so many were handled, and perhaps the next one failed.
-  void handled(std::uint64_t count, std::optional<std::string> error);
+  // With `give_up`, the row that failed becomes DEAD at once.
+  void handled(std::uint64_t count, std::optional<std::string> error, bool give_up = false);
   bool busy() const { return first_ != 0; }
 
   void invariants() const;  // with those of Line
@@ -33,6 +34,7 @@ class Inbox final : public Line {
   Number first_ = 0;  // of those with the callback
   std::optional<std::uint64_t> handled_;
   std::optional<std::string> error_;
+  bool give_up_ = false;
   std::uint64_t at_once_ = 1;
 };
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "core/base/utf8.h"
+#include "core/topic/system_topics.h"
 #include "headrace/limits/fields.h"
 #include "headrace/topic.h"
 
@@ -19,7 +20,8 @@ bool is_name(std::string_view name) {
 }
 
 const char* fault_of(const Wanted& wanted, const DurableOptions& options) {
-  if (is_system_topic(wanted.topic)) return "events in $sys are never durable";
+  if (is_system_topic(wanted.topic) && wanted.topic != kJobAlarmTopic)
+    return "events in $sys are never durable, except $sys.alarm.job, which reports failed jobs";
   if (!wanted.group.empty())
     return "`group` is not supported: use jobs to divide durable work between workers";
   if (wanted.latest || wanted.queue || wanted.overflow != Overflow::kDropNewest)

@@ -63,6 +63,7 @@ class Relay final : private Marks::Taker {
   void set_registration(Turn& turn, const NodeId& node, const std::string& name,
                         std::optional<DurableRecord> record);
   const Registrations& registrations() const { return registrations_; }
+  bool has_destination(const EventRow& event) { return !registrations_.route(event).to.empty(); }
   // Of this node's: whose `count` has run out.
   std::vector<std::string> take_spent() { return std::exchange(spent_, {}); }
 

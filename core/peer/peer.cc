@@ -117,8 +117,9 @@ void Peer::attend(const std::string& name, bool there) {
   engine_->parts().relay->inbox(name).set_present(there);
 }
 
-void Peer::on_rows_handled(const std::string& name, std::uint64_t count, std::optional<std::string> error) {
-  engine_->parts().relay->inbox(name).handled(count, std::move(error));
+void Peer::on_rows_handled(const std::string& name, std::uint64_t count, std::optional<std::string> error,
+                           bool give_up) {
+  engine_->parts().relay->inbox(name).handled(count, std::move(error), give_up);
 }
 
 void Peer::hear_plain(const Now& now, CallNumber number, const std::string& name, BytesView row) {

@@ -76,7 +76,8 @@ class Peer final : private NodePort {
 
   // Durable registrations of this node, which has a store: whether one has its callback, and what came of HandleRows.
   void attend(const std::string& name, bool there);
-  void on_rows_handled(const std::string& name, std::uint64_t count, std::optional<std::string> error);
+  void on_rows_handled(const std::string& name, std::uint64_t count, std::optional<std::string> error,
+                       bool give_up = false);
   // A plain event for one of them, as an EventRow. Answered by AnswerCall when it is written.
   void hear_plain(const Now& now, CallNumber number, const std::string& name, BytesView row);
 

@@ -74,6 +74,7 @@ Parser::Expr Parser::primary() {
     case Kind::kNull:
       refuse_found(now_, "NULL cannot be used as a value (use IS NULL or IS NOT NULL)");
       return {};
+    case Kind::kEqual: refuse_found(now_, "expected a value (to compare, write = and not ==)"); return {};
     default: refuse_found(now_, "expected a value"); return {};
   }
 }

@@ -32,6 +32,8 @@ struct ActionTurn {
   std::stop_token replaced{};
   // What goes wrong while act() still tries: people see it before that gives up.
   std::function<void(const std::string&)> trouble{};
+  // The event is in the inbox of a durable registration, which repeats it. The action tries once.
+  bool once = false;
 };
 
 class Action {

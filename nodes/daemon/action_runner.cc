@@ -2,11 +2,14 @@
 
 #include <exception>
 #include <utility>
+#include <vector>
 
 #include "core/base/utf8.h"
 #include "core/value/value_codec.h"
 #include "headrace/limits/daemon.h"
 #include "headrace/limits/messages.h"
+#include "nodes/daemon/retry.h"
+#include "nodes/events/reading.h"
 #include "nodes/threads/thread.h"
 
 namespace headrace::daemon {
@@ -68,6 +71,38 @@ void ActionRunner::offer(const Event& event) {
   changed_.notify_all();
 }
 
+// The inbox passes one event at a time, so the byte limit need not apply.
+void ActionRunner::offer_durable(ActionEvent event) {
+  auto params = encode(std::exchange(event.params, {})).value_or(Bytes{});
+  Waiting waiting{std::move(event), std::move(params)};
+  {
+    const std::lock_guard lock(mutex_);
+    if (stop_.stop_requested()) return;
+    if (waiting.event.attempt == 1 || offered_ == acted_ + failed_ + dropped_) {
+      ++offered_;
+      ++work_->totals->offered;
+    }
+    bytes_ += waiting.bytes();
+    waiting_.push_back(std::move(waiting));
+  }
+  changed_.notify_all();
+}
+
+// Without a report, the event stays in the inbox and no attempt counts.
+void ActionRunner::report(std::shared_ptr<runtime::Handling> handling, const Result<void>& result) {
+  if (!result && stop_.stop_requested()) return;
+  if (result) {
+    ended(result);
+    handling->finish({});
+  } else if (may_pass(result.error().code)) {
+    fails(result.error().message + "; retrying");
+    handling->finish(result.error().message);
+  } else {
+    ended(fail(result.error().code, result.error().message + "; see `headrace outbox rows`"));
+    handling->give_up(result.error().message);
+  }
+}
+
 void ActionRunner::run() {
   std::unique_lock lock(mutex_);
   while (changed_.wait(lock, stop_.get_token(), [this] { return !waiting_.empty(); }) &&
@@ -82,7 +117,11 @@ void ActionRunner::run() {
     const bool left_to_another = !result && result.error().code == Code::kClosed &&
                                  work->replaced.stop_requested() && !stop_.stop_requested();
     work.reset();  // the last that holds it, if another has its place
-    if (!left_to_another) ended(result);
+    if (!left_to_another && next.event.handling) {
+      report(std::move(next.event.handling), result);
+    } else if (!left_to_another) {
+      ended(result);
+    }
     if (result) count_down();
     lock.lock();
     if (left_to_another) {
@@ -101,7 +140,8 @@ Result<void> ActionRunner::act(const Work& work, Waiting& next) {
     return work.action->act(next.event, {stop_.get_token(), work.replaced.get_token(),
                                          [this](const std::string& why) {
                                            fails(why + "; retrying");
-                                         }});
+                                         },
+                                         next.event.handling != nullptr});
   } catch (const std::exception& error) {  // of a library below it, or of memory
     return fail(Code::kInternal, error.what());
   }
@@ -201,8 +241,11 @@ void ActionRunner::stop() {
   if (!thread_.joinable()) return;
   thread_.join();
   std::string undone;
+  std::vector<std::shared_ptr<runtime::Handling>> kept;  // Their events stay in the inbox.
   {
     const std::lock_guard lock(mutex_);
+    for (const auto& one : waiting_) kept.push_back(one.event.handling);
+    std::erase_if(waiting_, [](const Waiting& one) { return one.event.handling != nullptr; });
     if (!cut_.empty()) undone = ", abandoned an event (" + cut_ + ")";
     if (!waiting_.empty())
       undone += ", dropped " + std::to_string(waiting_.size()) + 

@@ -52,6 +52,9 @@ class ActionRunner final {
   ActionRunner& operator=(const ActionRunner&) = delete;
 
   void offer(const Event& event);  // never waits for the action
+  // Takes an event of a durable registration, and reports the outcome to its `handling`. An error
+  // that may pass leaves the event in the inbox, and any other error makes it a dead letter.
+  void offer_durable(ActionEvent event);
   void tell(wire::KeptRegistration& row) const;
   std::uint64_t left() const;  // of its count
   // From the next event on, which may have waited for long. The present action first ends what it is
@@ -84,6 +87,7 @@ class ActionRunner final {
   ActionRunner(ActionWork work, std::function<void()> counted)
       : counted_(std::move(counted)), work_(new Work{std::move(work), {}}), left_(work_->count) {}
   void run();
+  void report(std::shared_ptr<runtime::Handling> handling, const Result<void>& result);
   Result<void> act(const Work& work, Waiting& next);
   void ended(const Result<void>& result);
   void fails(const std::string& why);

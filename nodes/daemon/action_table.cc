@@ -3,36 +3,40 @@
 #include <algorithm>
 
 #include "core/base/utf8.h"
+#include "core/base/words.h"
 #include "nodes/daemon/secrets.h"
 
 namespace headrace::daemon {
 
 const std::vector<ActionKind>& action_kinds() {
   static const std::vector<ActionKind> kinds{
-      {"null", "only count the events", make_null},
-      {"log", "append a line to a file: file, max-bytes, keep", make_log},
-      {"udp", "send a datagram: to=HOST:PORT", make_udp},
+      {"log", "Append a line of JSON to a file: file, max-bytes, keep.", make_log},
+      {"webhook",
+       "Send an HTTP request: url or url-file, method, header,\n"
+       "header-file, body or body-file, ca, timeout, attempts, backoff.",
+       make_webhook},
       {"email",
-       "to, from, subject, smtp=HOST:PORT, user, password or password-file, tls,\n"
-       "              timeout, attempts, backoff",
+       "Send a mail: to, from, subject, body, smtp, user, password or\n"
+       "password-file, tls, ca, timeout, attempts, backoff.",
        make_email},
-      {"webhook", "HTTP POST: url or url-file, timeout, attempts, backoff", make_webhook},
-      {"exec", "run a command, if the daemon allows it: command, timeout", make_exec},
-      {"republish", "publish them again: to=TOPIC", make_republish},
-      {"job", "add a durable job for each: to=TOPIC, attempts, backoff, job options", make_job},
+      {"udp", "Send a datagram of JSON: to=HOST:PORT.", make_udp},
+      {"exec", "Run a command, if the daemon allows it: command, timeout.", make_exec},
+      {"republish", "Publish the event under another topic: to=TOPIC.", make_republish},
+      {"job", "Add a job: to=TOPIC, attempts, backoff and any job option.", make_job},
+      {"null", "Only claim and count the events.", make_null},
   };
   return kinds;
 }
 
 Result<const ActionKind*> find_action(std::string_view name) {
-  const auto& kinds = action_kinds();
-  const auto found = std::find_if(kinds.begin(), kinds.end(),
-                                  [name](const ActionKind& kind) { return kind.name == name; });
-  if (found != kinds.end()) return &*found;
-  std::string names;
-  for (const auto& kind : kinds) names.append(names.empty() ? "" : ", ").append(kind.name);
-  return fail(Code::kInvalid,
-              "unknown action " + shown(without_secrets(name)) + "; the actions are " + names);
+  std::vector<std::string> names;
+  std::string list;
+  for (const auto& kind : action_kinds()) {
+    if (kind.name == plain_name(name)) return &kind;
+    list.append(list.empty() ? "" : ", ").append(names.emplace_back(kind.name));
+  }
+  return fail(Code::kInvalid, "unknown action " + shown(without_secrets(name)) +
+                                  "; the actions are " + list + did_you_mean(name, names));
 }
 
 }  // namespace headrace::daemon

@@ -1,6 +1,7 @@
 #include "nodes/daemon/daemon.h"
 
 #include <algorithm>
+#include <cctype>
 #include <chrono>
 #include <utility>
 
@@ -80,6 +81,7 @@ std::future<Result<RegistrationChanges>> Daemon::declare_anew(std::vector<Declar
 
 void Daemon::try_again() {
   calls_.push([this] {
+    readers_.drop_silent();
     for (auto& entry : entries_) {
       if (!entry.again) continue;
       if (auto opened = open(entry); !opened) {
@@ -94,6 +96,7 @@ void Daemon::try_again() {
 
 void Daemon::stop(Millis drain) {
   calls_.close();
+  readers_.clear();
   const auto now = std::chrono::steady_clock::now();
   for (auto& entry : entries_) entry.registration.reset();
   for (auto& entry : entries_) {
@@ -124,6 +127,9 @@ Daemon::Answer Daemon::answer(runtime::ServedCall& served) {
     return add(std::move(*wanted), served.other_user);
   }
   if (const auto* unwanted = std::get_if<call::RemoveKept>(&served.call)) return remove(*unwanted);
+  if (const auto* read = std::get_if<call::ReadDurable>(&served.call)) {
+    return {readers_.serve(*node_, *read)};
+  }
   return list();
 }
 
@@ -134,6 +140,9 @@ Daemon::Answer Daemon::add(call::KeepRegistration call, bool other_user) {
   });
   if (at == entries_.end()) {
     if (auto good = check_text(call.text); !good) return {fail(good.error())};
+    for (auto& [key, value] : call.text.settings) {
+      for (char& c : key) c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
+    }
     at = std::find_if(entries_.begin(), entries_.end(), [&](const Entry& entry) {
       return entry.number != 0 && replaces(call.text, entry.text);
     });
@@ -179,7 +188,9 @@ Result<void> Daemon::put_in(std::vector<Entry>::iterator& at, Entry entry, bool 
     last_number_ = entry.number;
     at = entries_.insert(at, std::move(entry));
   } else {
+    const auto durable = durable_name(at->text);
     *at = std::move(entry);
+    warn_if_unattended(durable);
   }
   return {};
 }
@@ -189,6 +200,10 @@ Daemon::Answer Daemon::remove(const call::RemoveKept& call) {
     return call.number != 0 && entry.number == call.number;
   });
   if (at != entries_.end()) {
+    if (const auto durable = durable_name(at->text); !durable.empty()) {
+      const auto ended = node_->outbox().remove(durable + "@" + node_->id().hex());
+      if (!ended && ended.error().code != Code::kNotFound) return {fail(ended.error())};
+    }
     close(*at);
     entries_.erase(at);
   } else if (!call.repeat || call.number == 0 || call.number > last_number_) {

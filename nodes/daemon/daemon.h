@@ -8,6 +8,9 @@
 // longer allowed) is kept and shown with the reason, and hears nothing; it is tried again if that
 // may pass.
 //
+// A registration with the setting `durable` gets its events from an inbox on disk. Removing it by a
+// call deletes the inbox. If it only disappears from the file, the inbox goes on storing events.
+//
 // Owned by the program, and outlives its node: service() goes into open_node, then start(), and
 // stop() before the node is closed. Those are called by one thread, as are declare_anew() and
 // try_again(), which don't wait. Clients' calls are answered on a thread of the daemon's own, in
@@ -26,6 +29,7 @@
 #include "core/wire/registration_calls.h"
 #include "headrace/node.h"
 #include "nodes/daemon/action_runner.h"
+#include "nodes/daemon/durable_readers.h"
 #include "nodes/daemon/key_values.h"
 #include "nodes/runtime/service.h"
 #include "nodes/threads/workers.h"
@@ -87,7 +91,8 @@ class Daemon final {
     wire::RequestId request{};
     wire::RegistrationText text;
     std::shared_ptr<ActionRunner> runner{};
-    std::optional<Registration> registration{};  // none: `why` it hears nothing
+    // A Registration or a DurableFeed. Null: `why` says why the entry receives no events.
+    std::shared_ptr<const void> registration{};
     std::string why{};
     bool again = false;      // that may pass
     std::uint64_t left = 0;  // events that it still does, if it counts them
@@ -111,6 +116,7 @@ class Daemon final {
   Result<Prepared> prepare(const Entry& entry, std::vector<KeyValue> settings,
                            bool other_user = false) const;
   Result<void> begin(Entry& entry, Prepared prepared, Entry* before = nullptr);
+  void warn_if_unattended(const std::string& durable) const;
   Result<void> open(Entry& entry);
   void set_aside(Entry& entry, const Error& error);
   bool has_room(std::size_t registrations, const Declared& another) const;
@@ -133,6 +139,7 @@ class Daemon final {
   Node* node_ = nullptr;
   runtime::Service::Write write_;
   std::vector<Entry> entries_;  // the rest by the calls' thread once there is one
+  DurableReaders readers_;
   std::uint64_t last_number_ = 0;
   std::stop_source hurry_;
   std::promise<void> stopped_;

@@ -118,6 +118,7 @@ Result<RegistrationChanges> Daemon::replace_declared(const std::vector<Declared>
     begun.push_back(declare(std::move(fresh[i]), other));
   }
   std::vector<Entry> all;
+  std::vector<std::string> durables;  // of the entries that end
   RegistrationChanges changes;
   for (const auto& entry : begun) changes.started.push_back(described(entry.text));
   for (auto& entry : entries_) {
@@ -125,11 +126,13 @@ Result<RegistrationChanges> Daemon::replace_declared(const std::vector<Declared>
       all.push_back(std::move(entry));
     } else {
       close(entry);
+      durables.push_back(durable_name(entry.text));
       changes.stopped.push_back(described(entry.text));
     }
   }
   std::move(begun.begin(), begun.end(), std::back_inserter(all));
   entries_ = std::move(all);
+  for (const auto& durable : durables) warn_if_unattended(durable);
   options_.note(LogCode::info("daemon.reloaded"),
                 "the file was read again: " + std::to_string(begun.size()) +
                     " registrations started, " + std::to_string(changes.stopped.size()) + " stopped");

@@ -4,6 +4,8 @@
 
 #include "core/base/utf8.h"
 #include "core/event/registration.h"
+#include "core/outbox/registrations.h"
+#include "core/topic/system_topics.h"
 #include "nodes/control/on_options.h"
 #include "nodes/daemon/action_table.h"
 #include "nodes/daemon/daemon.h"
@@ -63,6 +65,13 @@ Result<Daemon::Prepared> Daemon::prepare(const Entry& entry, std::vector<KeyValu
   const auto wanted = to_wanted(entry.text.topic, options);
   if (!wanted) return fail(wanted.error());
   if (const auto good = to_registration(*wanted); !good) return fail(good.error());
+  if (!options.durable.empty()) {
+    const auto good = outbox::Registered::make({}, options.durable, {*wanted, options.durability});
+    if (!good) return fail(good.error());
+  } else if (entry.text.topic == kJobAlarmTopic) {
+    return fail(Code::kInvalid, "only a durable registration receives " + entry.text.topic +
+                                    "; add a setting such as durable=failed-jobs");
+  }
   return Prepared{options, {std::move(*action), note, count, totals_}};
 }
 
@@ -79,15 +88,26 @@ Result<void> Daemon::begin(Entry& entry, Prepared prepared, Entry* before) {
     if (!started) return fail(started.error());
     runner = std::move(*started);
   }
-  if (!goes_on || !before->registration || !hear_alike(before->text, entry.text)) {
+  std::shared_ptr<DurableFeed> feed;
+  if (goes_on && before->registration && hear_alike(before->text, entry.text)) {
+    if (before != &entry) entry.registration = std::move(before->registration);
+  } else if (prepared.options.durable.empty()) {
     auto registration = node_->on(
         entry.text.topic, [runner](const Event& event) { runner->offer(event); }, prepared.options);
     if (!registration) return fail(registration.error());
-    entry.registration.emplace(std::move(*registration));
-  } else if (before != &entry) {
-    entry.registration = std::move(before->registration);
+    entry.registration = std::make_shared<const Registration>(std::move(*registration));
+  } else {
+    // A durable name has one receiver at a time. Events wait in the inbox meanwhile.
+    if (before != nullptr && durable_name(before->text) == prepared.options.durable) {
+      before->registration.reset();
+      before->again = true;  // in case the new one fails
+    }
+    auto opened = DurableFeed::open(*node_, entry.text.topic, prepared.options, true);
+    if (!opened) return fail(opened.error());
+    entry.registration = feed = std::move(*opened);
   }
   if (goes_on) runner->replace(std::move(prepared.work));
+  if (feed) feed->pass_to([runner](ReceivedEvent one) { runner->offer_durable(std::move(one)); });
   if (before != nullptr && before != &entry) {
     before->registration.reset();
     before->runner.reset();
@@ -99,6 +119,16 @@ Result<void> Daemon::begin(Entry& entry, Prepared prepared, Entry* before) {
   return {};
 }
 
+void Daemon::warn_if_unattended(const std::string& durable) const {
+  const auto uses_it = [&](const Entry& entry) { return durable_name(entry.text) == durable; };
+  if (durable.empty() || std::ranges::any_of(entries_, uses_it)) return;
+  options_.note(LogCode::warning("daemon.durable_unattended"),
+                "the durable registration " + printable(durable) +
+                    " has no action now, but still stores events; to delete it, run: headrace "
+                    "outbox remove " +
+                    printable(durable) + "@" + node_->name());
+}
+
 Result<void> Daemon::open(Entry& entry) {
   auto prepared = prepare(entry, settings_of(entry.text));
   if (!prepared) return fail(prepared.error());
@@ -107,7 +137,7 @@ Result<void> Daemon::open(Entry& entry) {
 
 // It stays with the reason, which the log tells once.
 void Daemon::set_aside(Entry& entry, const Error& error) {
-  entry.again = may_pass(error.code);
+  entry.again = may_pass(error.code) || error.code == Code::kInUse;
   if (std::exchange(entry.why, error.message) == error.message) return;
   options_.note(LogCode::warning("daemon.registration_inactive"),
                 "registration " + name_of(entry) + " receives no events" +

@@ -7,12 +7,14 @@
 
 #include "core/base/utf8.h"
 #include "nodes/daemon/action_table.h"
+#include "nodes/daemon/ca_file.h"
 #include "nodes/daemon/child_process.h"
 #include "nodes/daemon/host_port.h"
 #include "nodes/daemon/mail_message.h"
 #include "nodes/daemon/retry.h"
 #include "nodes/daemon/secret_setting.h"
 #include "nodes/daemon/transfer.h"
+#include "nodes/daemon/value_template.h"
 
 namespace headrace::daemon {
 namespace {
@@ -24,7 +26,7 @@ constexpr std::size_t kRecipients = 32;
 struct MailPlan {
   SmtpMail smtp;         // server empty: sendmail
   std::string sendmail;  // the program
-  std::string subject;   // empty: the topic's
+  MailHead head;         // The subject and the body still have their placeholders.
   RetryPlan retry;
   SecretSetting password;
 };
@@ -44,16 +46,18 @@ class EmailAction final : public Action {
   // Each recipient has a fate of its own: who has the mail gets it no more, who is refused for good
   // is not asked for again.
   Result<void> act(const ActionEvent& event, const ActionTurn& turn) override {
-    const auto subject = plan_.subject.empty() ? "Event " + event.topic : plan_.subject;
-    const auto message = mail_message({plan_.smtp.from, plan_.smtp.to, subject}, event);
-    auto mail = plan_.smtp;
-    std::vector<Refusal> refused;
+    const auto message = message_for(event);
+    if (!message) return fail(message.error());
+    // The next attempt of a durable event goes only to the recipients that are left.
+    if (!turn.once || unfinished_.event != event.id) unfinished_ = {event.id, plan_.smtp, {}};
+    auto& mail = unfinished_.mail;
+    auto& refused = unfinished_.refused;
     auto ours = turn;
     auto done = retry(plan_.retry, ours, [&](Millis&) -> Result<void> {
       auto password = plan_.password.read();
       if (!password) return fail(password.error());
       mail.password = std::move(*password);
-      mail.message = message;
+      mail.message = *message;
       const auto sent =
           mail.server.empty() ? hand_over(mail, turn.stop) : transfer_.send(mail, turn.stop);
       if (!sent) return fail(sent.error());
@@ -69,12 +73,32 @@ class EmailAction final : public Action {
       if (later.empty()) return {};
       return fail(Code::kUnreachable, listed(later));
     });
+    if (done || !may_pass(done.error().code)) unfinished_.event.reset();
     if (refused.empty()) return done;
     const auto why = listed(refused) + (done ? "" : "; " + done.error().message);
     return fail(done ? Code::kInvalid : done.error().code, why);
   }
 
  private:
+  struct Unfinished {
+    std::optional<EventId> event;
+    SmtpMail mail;
+    std::vector<Refusal> refused;
+  };
+
+  Result<std::string> message_for(const ActionEvent& event) const {
+    MailHead head = plan_.head;
+    auto subject = fill_in(head.subject, event, Escaping::kLine);
+    if (!subject) return subject;
+    head.subject = plan_.head.subject.empty() ? "Event " + event.topic : std::move(*subject);
+    if (head.body) {
+      auto body = fill_in(*head.body, event, Escaping::kNone);
+      if (!body) return body;
+      head.body = std::move(*body);
+    }
+    return mail_message(head, event);
+  }
+
   // To one after the other: what the program returns does not tell who has a mail for several.
   Result<std::vector<Refusal>> hand_over(const SmtpMail& mail, const std::stop_token& stop) const {
     std::vector<Refusal> refused;
@@ -109,24 +133,18 @@ class EmailAction final : public Action {
 
   const MailPlan plan_;
   Transfer transfer_;
+  Unfinished unfinished_;
 };
 
-std::vector<std::string> take_recipients(KeyValues& settings) {
-  std::vector<std::string> all;
-  const auto text = settings.required("to");
-  for (std::size_t at = 0; at <= text.size();) {
-    const auto comma = std::min(text.find(',', at), text.size());
-    const auto first = std::min(text.find_first_not_of(' ', at), comma);
-    all.push_back(text.substr(first, comma - first));
-    if (const auto good = check_mail_address(all.back()); !good) {
-      settings.refuse(good.error().message);
-    }
-    at = comma + 1;
+// `text` is the setting that was taken last.
+std::vector<Mailbox> to_mailboxes(const std::string& text, std::size_t most, KeyValues& settings) {
+  auto all = parse_mailboxes(text);
+  if (!all) {
+    settings.refuse(all.error().message);
+  } else if (all->size() > most) {
+    settings.refuse(most == 1 ? "give one address" : "more than " + std::to_string(most) + " addresses");
   }
-  if (all.size() > kRecipients) {
-    settings.refuse("more than " + std::to_string(kRecipients) + " addresses");
-  }
-  return all;
+  return std::move(all).value_or(std::vector<Mailbox>());
 }
 
 std::string own_address() {
@@ -135,13 +153,13 @@ std::string own_address() {
   return std::string("headrace@") + host.data();
 }
 
-// HOST:PORT, or smtps://HOST with or without a port.
+// HOST, smtp://HOST or smtps://HOST, each with or without a port.
 void take_server(SmtpMail& mail, std::string server, KeyValues& settings) {
   constexpr std::string_view kAtOnce = "smtps://";
   mail.tls_at_once = server.starts_with(kAtOnce);
-  if (mail.tls_at_once) {
-    server.erase(0, kAtOnce.size());
-    if (server.find(':') == std::string::npos || server.ends_with(']')) server += ":465";
+  if (mail.tls_at_once || server.starts_with("smtp://")) server.erase(0, server.find('/') + 2);
+  if (server.find(':') == std::string::npos || server.ends_with(']')) {
+    server += mail.tls_at_once ? ":465" : ":25";
   }
   if (const auto good = parse_host_port(server); !good) settings.refuse(good.error().message);
   mail.server = std::move(server);
@@ -149,7 +167,7 @@ void take_server(SmtpMail& mail, std::string server, KeyValues& settings) {
 
 Tls take_tls(KeyValues& settings, const SmtpMail& mail, bool has_password) {
   // A password never crosses in the clear unless somebody says so.
-  const bool required = mail.tls_at_once || has_password;
+  const bool required = mail.tls_at_once || has_password || !mail.ca_file.empty();
   const auto text = settings.text("tls", required ? "required" : "try");
   if (text == "off" && !mail.tls_at_once) return Tls::kOff;
   if (text == "off") settings.refuse("smtps:// always uses TLS; give try or required");
@@ -167,18 +185,25 @@ bool names_command_or_file(const std::string& recipient) {
 Result<std::unique_ptr<Action>> make_email(KeyValues& settings, const ActionPlace& place) {
   MailPlan plan;
   plan.sendmail = place.sendmail;
-  plan.smtp.to = take_recipients(settings);
-  plan.smtp.from = settings.text("from", own_address());
-  if (const auto good = check_mail_address(plan.smtp.from); !good) {
-    settings.refuse(good.error().message);
+  for (const auto& recipient : to_mailboxes(settings.required("to"), kRecipients, settings)) {
+    plan.smtp.to.push_back(recipient.address);
+    plan.head.to.push_back(recipient.for_header());
   }
-  plan.subject = settings.text("subject", "");
+  for (const auto& sender : to_mailboxes(settings.text("from", own_address()), 1, settings)) {
+    plan.smtp.from = sender.address;
+    plan.head.from = sender.for_header();
+  }
+  plan.head.subject = settings.text("subject", "");
+  plan.head.body = settings.take("body");
   if (auto server = settings.take("smtp")) {
     take_server(plan.smtp, std::move(*server), settings);
     plan.smtp.user = settings.text("user", "");
     auto password = SecretSetting::take(settings, "password", place);
     if (!password) return fail(password.error());
     plan.password = std::move(*password);
+    auto ca_file = take_ca_file(settings, place);
+    if (!ca_file) return fail(ca_file.error());
+    plan.smtp.ca_file = std::move(*ca_file);
     plan.smtp.tls = take_tls(settings, plan.smtp, !plan.password.empty());
   } else if (!place.trusted && std::ranges::any_of(plan.smtp.to, names_command_or_file)) {
     return place.forbid("send mail to a command or a file");
@@ -187,6 +212,7 @@ Result<std::unique_ptr<Action>> make_email(KeyValues& settings, const ActionPlac
   plan.retry = take_retry_plan(settings);
   if (auto good = settings.done(); !good) return fail(good.error());
   if (const auto now = plan.password.read(); !now) return fail(now.error());
+  if (const auto now = check_ca_file(plan.smtp.ca_file); !now) return fail(now.error());
   if (plan.smtp.server.empty() && ::access(plan.sendmail.c_str(), X_OK) != 0) {
     return fail(Code::kUnreachable, "this machine has no " + plan.sendmail +
                                         ": name a mail server with smtp=HOST:PORT");

@@ -3,9 +3,11 @@
 //
 // Nothing of an event becomes part of the command itself. Only what the daemon's operator allows is
 // run.
+#include <sysexits.h>
 #include <unistd.h>
 
 #include <algorithm>
+#include <csignal>
 
 #include "core/base/utf8.h"
 #include "nodes/daemon/action_table.h"
@@ -41,7 +43,9 @@ class ExecAction final : public Action {
     if (!end) return fail(end.error());
     tell(*end);
     if (end->code == 0) return {};
-    return fail(Code::kInvalid, "the command returned " + std::to_string(end->code));
+    const bool passes = end->code == EX_TEMPFAIL || (end->code > 128 && end->code <= 128 + NSIG);
+    return fail(passes ? Code::kUnreachable : Code::kInvalid,
+                "the command returned " + std::to_string(end->code));
   }
 
  private:

@@ -2,10 +2,10 @@
 
 #include <algorithm>
 #include <charconv>
-#include <cmath>
 #include <utility>
 
 #include "core/base/utf8.h"
+#include "core/base/words.h"
 #include "nodes/daemon/secrets.h"
 
 namespace headrace::daemon {
@@ -33,9 +33,31 @@ std::optional<Number> parse(const std::string& text) {
 
 }  // namespace
 
+std::string dashed_key(std::string_view key) {
+  auto dashed = plain_name(key);
+  std::ranges::replace(dashed, '_', '-');
+  return dashed;
+}
+
+std::vector<std::string> setting_lines(std::string_view text) {
+  std::vector<std::string> lines;
+  while (!text.empty()) {
+    const auto one = text.substr(0, text.find_first_of("\r\n"));
+    if (!one.empty()) lines.emplace_back(one);
+    text.remove_prefix(std::min(one.size() + 1, text.size()));
+  }
+  return lines;
+}
+
+bool is_list_key(std::string_view key) {
+  const auto dashed = dashed_key(key);
+  return dashed == "header" || dashed == "header-file" || dashed == "retry-on";
+}
+
 std::optional<std::string> KeyValues::take(std::string_view key) {
-  const auto at = std::find_if(left_.begin(), left_.end(),
-                               [key](const KeyValue& setting) { return setting.key == key; });
+  const auto& wanted = known_.emplace_back(dashed_key(key));
+  const auto at = std::ranges::find_if(
+      left_, [&wanted](const KeyValue& setting) { return dashed_key(setting.key) == wanted; });
   if (at == left_.end()) {
     last_ = {std::string(key), {}, {}};
     return {};
@@ -52,6 +74,7 @@ std::string KeyValues::text(std::string_view key, std::string fallback) {
 std::string KeyValues::required(std::string_view key) {
   auto found = take(key);
   if (!found) {
+    if (!error_) missing_ = key;
     refuse("is required");
   } else if (found->empty()) {
     refuse("must not be empty");
@@ -77,16 +100,22 @@ std::uint64_t KeyValues::number(std::string_view key, std::uint64_t fallback, st
   return fallback;
 }
 
+std::uint64_t KeyValues::size(std::string_view key, std::uint64_t fallback) {
+  const auto found = take(key);
+  if (!found) return fallback;
+  const auto bytes = parse_size(*found);
+  if (bytes && *bytes > 0 && *bytes <= INT64_MAX) return *bytes;
+  refuse(shown(*found) + " is not a size of at least 1 byte; write it as 4096, 500kB or 10MiB");
+  return fallback;
+}
+
 Millis KeyValues::seconds(std::string_view key, Millis fallback, Millis low, Millis high) {
   const auto found = take(key);
   if (!found) return fallback;
-  const auto seconds = parse<double>(*found);
-  if (seconds && *seconds >= 0 && *seconds <= 1e9) {
-    const Millis time{std::llround(*seconds * 1000)};
-    if (time >= low && time <= high) return time;
-  }
-  refuse(shown(*found) + " is not a number of seconds from " + in_seconds(low) + " to " +
-         in_seconds(high));
+  const auto time = parse_duration(*found);
+  if (time && *time >= low && *time <= high) return *time;
+  refuse(shown(*found) + " is not a duration from " + in_seconds(low) + " to " + in_seconds(high) +
+         " seconds; write it as 1.5, 30s or 5m");
   return fallback;
 }
 
@@ -95,10 +124,18 @@ void KeyValues::refuse(const std::string& why) {
 }
 
 Result<void> KeyValues::done() const {
+  // A required key that is missing has probably been misspelled.
+  for (const auto& [key, text, where] : left_) {
+    const auto meant = closest_word(dashed_key(key), known_);
+    if (error_ && (missing_.empty() || meant != missing_)) continue;
+    if (std::ranges::find(known_, dashed_key(key)) != known_.end()) {
+      return fail(Code::kInvalid, where + shown(key) + " is given twice");
+    }
+    return fail(Code::kInvalid, where + "unknown key " + shown(without_secrets(key)) +
+                                    did_you_mean(dashed_key(key), known_));
+  }
   if (error_) return fail(*error_);
-  if (left_.empty()) return {};
-  const auto& unknown = left_.front();
-  return fail(Code::kInvalid, unknown.where + "unknown key " + shown(without_secrets(unknown.key)));
+  return {};
 }
 
 }  // namespace headrace::daemon

@@ -24,17 +24,27 @@ struct KeyValue {
   std::string where = {};  // "FILE:12: "; goes before what is said of it
 };
 
+// Returns the key in lower case, with `-` between its words.
+std::string dashed_key(std::string_view key);
+// Splits a setting with several values, such as `header`, at its line breaks.
+std::vector<std::string> setting_lines(std::string_view text);
+// Whether the key may have several values.
+bool is_list_key(std::string_view key);
+
 class KeyValues final {
  public:
   explicit KeyValues(std::vector<KeyValue> settings) : left_(std::move(settings)) {}
 
+  // `-` and `_` in a key are the same.
   std::optional<std::string> take(std::string_view key);
   std::string text(std::string_view key, std::string fallback);
   std::string required(std::string_view key);
   bool flag(std::string_view key, bool fallback);  // true or false
   std::uint64_t number(std::string_view key, std::uint64_t fallback, std::uint64_t low,
                        std::uint64_t high);
-  // Written as seconds, fractions included.
+  // Written as bytes, or with a unit: "10MB".
+  std::uint64_t size(std::string_view key, std::uint64_t fallback);
+  // Written as seconds, fractions included, or with units: "5m".
   Millis seconds(std::string_view key, Millis fallback, Millis low, Millis high);
 
   // Of the key that was taken last.
@@ -45,7 +55,9 @@ class KeyValues final {
  private:
   std::vector<KeyValue> left_;
   KeyValue last_;
+  std::vector<std::string> known_;  // The keys that were asked for.
   std::optional<Error> error_;
+  std::string missing_;  // The required key, if its absence is the error.
 };
 
 }  // namespace headrace::daemon

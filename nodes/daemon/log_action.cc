@@ -100,7 +100,7 @@ Result<std::unique_ptr<Action>> make_log(KeyValues& settings, const ActionPlace&
     settings.refuse(shown(file) + " is not a plain file name; clients can only log to files in " +
                     place.logs.string() + "; " + place.how_to_allow());
   }
-  const auto max_bytes = settings.number("max-bytes", kMaxBytes, 1, UINT64_MAX / 2);
+  const auto max_bytes = settings.size("max-bytes", kMaxBytes);
   const auto keep = static_cast<unsigned>(settings.number("keep", 5, 0, 1000));
   if (auto good = settings.done(); !good) return fail(good.error());
   if (!place.node) return nullptr;

@@ -32,11 +32,12 @@ std::string mail_date(WallTime time) {
   return text.data();
 }
 
-std::string encoded_subject(std::string_view text) {
-  const bool plain =
-      text.size() <= kPlainSubject && text.find("=?") == std::string_view::npos &&
-      std::all_of(text.begin(), text.end(), [](char c) { return c >= ' ' && c < 127; });
-  if (plain) return std::string(text);
+bool is_plain_header_text(std::string_view text) {
+  return text.size() <= kPlainSubject && text.find("=?") == std::string_view::npos &&
+         std::all_of(text.begin(), text.end(), [](char c) { return c >= ' ' && c < 127; });
+}
+
+std::string encoded_words(std::string_view text) {
   std::string words;
   while (!text.empty()) {
     auto rest = text;  // a word holds whole characters
@@ -46,6 +47,22 @@ std::string encoded_subject(std::string_view text) {
     text = rest;
   }
   return words;
+}
+
+std::string encoded_subject(std::string_view text) {
+  return is_plain_header_text(text) ? std::string(text) : encoded_words(text);
+}
+
+std::string_view without_ends(std::string_view text, std::string_view unwanted) {
+  text.remove_prefix(std::min(text.find_first_not_of(unwanted), text.size()));
+  return text.substr(0, text.find_last_not_of(unwanted) + 1);
+}
+
+Mailbox to_mailbox(std::string_view text) {
+  const auto open = text.rfind('<');
+  if (open == std::string_view::npos || !text.ends_with('>')) return {{}, std::string(text)};
+  return {std::string(without_ends(text.substr(0, open), " \"")),
+          std::string(text.substr(open + 1, text.size() - open - 2))};
 }
 
 std::string joined(const std::vector<std::string>& addresses) {
@@ -65,12 +82,32 @@ std::string mail_message(const MailHead& head, const ClientEvent& event) {
                         "\r\nMIME-Version: 1.0"
                         "\r\nContent-Type: text/plain; charset=utf-8"
                         "\r\nContent-Transfer-Encoding: base64\r\n\r\n";
-  const auto body =
-      base64(to_json(event).dump(2, ' ', false, Json::error_handler_t::replace) + "\n");
+  const auto text =
+      head.body ? *head.body : to_json(event).dump(2, ' ', false, Json::error_handler_t::replace);
+  const auto body = base64(text.ends_with('\n') ? text : text + "\n");
   for (std::size_t at = 0; at < body.size(); at += kLineDigits) {
     message.append(body, at, kLineDigits).append("\r\n");
   }
   return message;
+}
+
+std::string Mailbox::for_header() const {
+  if (name.empty()) return address;
+  const bool plain = is_plain_header_text(name) && name.find_first_of("\"\\") == std::string::npos;
+  return (plain ? '"' + name + '"' : encoded_words(name)) + " <" + address + ">";
+}
+
+Result<std::vector<Mailbox>> parse_mailboxes(std::string_view text) {
+  std::vector<Mailbox> all;
+  bool quoted = false;
+  for (std::size_t begin = 0, at = 0; at <= text.size(); ++at) {
+    if (at < text.size() && text[at] == '"') quoted = !quoted;
+    if (at < text.size() && (quoted || text[at] != ',')) continue;
+    all.push_back(to_mailbox(without_ends(text.substr(begin, at - begin), " ")));
+    if (const auto good = check_mail_address(all.back().address); !good) return fail(good.error());
+    begin = at + 1;
+  }
+  return all;
 }
 
 Result<void> check_mail_address(const std::string& address) {
@@ -79,7 +116,7 @@ Result<void> check_mail_address(const std::string& address) {
     return c > ' ' && c < 127 && kOfLists.find(c) == std::string_view::npos;
   });
   if (word && !address.empty() && address.size() <= kAddressBytes && address[0] != '-') return {};
-  return fail(Code::kInvalid, shown(address) + " is not a plain email address such as me@example.org");
+  return fail(Code::kInvalid, shown(address) + " is not an email address such as me@example.org");
 }
 
 }  // namespace headrace::daemon

@@ -4,6 +4,7 @@
 // event holds can become a header or end the mail. Pure functions; any thread.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -16,7 +17,17 @@ struct MailHead {
   std::string from;
   std::vector<std::string> to;
   std::string subject;  // any text
+  std::optional<std::string> body{};  // Any text. Unset: the event as JSON.
 };
+
+// An address as people write it: "me@example.org" or "Me <me@example.org>".
+struct Mailbox {
+  std::string name, address;
+
+  std::string for_header() const;
+};
+// Splits a list at its commas. A name with a comma stands in quotes. kInvalid names a bad address.
+Result<std::vector<Mailbox>> parse_mailboxes(std::string_view text);
 
 std::string mail_message(const MailHead& head, const ClientEvent& event);
 

@@ -26,12 +26,17 @@
 #include <cstring>
 #include <memory>
 #include <optional>
+#include <set>
 #include <sstream>
 
 #include "core/base/utf8.h"
+#include "core/base/words.h"
 #include "core/queue/queue_spec.h"
+#include "nodes/daemon/action_table.h"
+#include "nodes/daemon/event_json.h"
 #include "nodes/daemon/node_file_limits.h"
 #include "nodes/daemon/schedule_keys.h"
+#include "nodes/daemon/secrets.h"
 
 namespace headrace::daemon {
 namespace {
@@ -79,25 +84,121 @@ std::vector<std::pair<const toml::key*, const toml::node*>> in_order(const toml:
   return all;
 }
 
-Result<Declared> registration(const toml::table& table, const Places& places, const char* what) {
+Value any_value(const toml::node& node);
+
+std::string shell_word(const std::string& word) {
+  std::string quoted = "'";
+  for (const char c : word) quoted += c == '\'' ? std::string("'\\''") : std::string(1, c);
+  return quoted + "'";
+}
+
+// The items of a list, or the entries of a table with `between` after each key. Empty if an item is
+// a list or a table itself.
+std::optional<std::vector<std::string>> items_of(const toml::node& node, const char* between) {
+  std::vector<std::string> items;
+  const auto add = [&items](const std::string& prefix, const toml::node& item) {
+    const auto text = text_of(item);
+    if (text) items.push_back(prefix + *text);
+    return text.has_value();
+  };
+  if (const auto* list = node.as_array()) {
+    for (const auto& item : *list) {
+      if (!add("", item)) return {};
+    }
+  } else if (const auto* table = node.as_table(); table != nullptr && between != nullptr) {
+    for (const auto& [key, item] : in_order(*table)) {
+      if (!add(std::string(key->str()) + between, *item)) return {};
+    }
+  } else if (!add("", node)) {
+    return {};
+  }
+  return items;
+}
+
+// A setting of a registration or a consumer, as it is written on the command line.
+std::optional<std::string> setting_text(const std::string& key, const toml::node& node) {
+  if (auto text = text_of(node)) return text;
+  if (key == "body" && (node.is_table() || node.is_array())) return line(to_json(any_value(node)));
+  const char* separator = is_list_key(key) ? "\n" : nullptr;
+  if (key == "command") separator = " ";
+  if (key == "to") separator = ", ";
+  const auto items = items_of(node, key == "header" ? ": " : nullptr);
+  if (separator == nullptr || !items) return {};
+  std::string text;
+  for (const auto& item : *items) {
+    text += (text.empty() ? "" : separator) + (key == "command" ? shell_word(item) : item);
+  }
+  return text;
+}
+
+const KeyValue* find_setting(const Declared& declared, std::string_view key) {
+  const auto at = std::ranges::find(declared.settings, key, &KeyValue::key);
+  return at == declared.settings.end() ? nullptr : &*at;
+}
+
+Result<Declared> registration(const toml::table& table, const Places& places, bool consumes) {
   Declared declared;
   declared.where = places.of(table.source());
-  for (const auto& [key, node] : in_order(table)) {
-    auto where = places.of(key->source());
-    auto text = text_of(*node);
-    if (!text) return wrong(where, key->str(), "give a string, a number, true or false");
-    if (key->str() == "topic") {
+  for (const auto& [written, node] : in_order(table)) {
+    auto where = places.of(written->source());
+    auto key = dashed_key(written->str());
+    if (key == "headers") key = "header";
+    auto text = setting_text(key, *node);
+    if (!text) return wrong(where, written->str(), "give a string, a number, true or false");
+    if (key == "topic") {
       declared.topic = std::move(*text);
-    } else if (key->str() == "action") {
-      declared.action = std::move(*text);
+      const auto good = TopicPattern::parse(declared.topic);
+      if (!good && !consumes) return fail(Code::kInvalid, where + without_secrets(good.error().message));
+    } else if (key == "action") {
+      declared.action = plain_name(*text);
+      const auto known = find_action(declared.action);
+      if (!known && !consumes) return fail(Code::kInvalid, where + known.error().message);
+      if (consumes && declared.action != "exec" && declared.action != "webhook" &&
+          declared.action != "email") {
+        return fail(Code::kInvalid, where + "a consumer's action is exec, webhook or email, not " +
+                                        shown(without_secrets(*text)));
+      }
     } else {
-      declared.settings.push_back({std::string(key->str()), std::move(*text), std::move(where)});
+      declared.settings.push_back({std::move(key), std::move(*text), std::move(where)});
     }
   }
+  if (consumes && declared.action.empty() && find_setting(declared, "command") != nullptr) {
+    declared.action = "exec";
+  }
   if (declared.topic.empty() || declared.action.empty()) {
-    return fail(Code::kInvalid, declared.where + what + " needs a topic and an action");
+    const char* missing = declared.topic.empty() ? "topic" : "action";
+    for (const auto& [key, text, where] : declared.settings) {
+      if (const auto hint = did_you_mean(key, {missing}); key.size() > 2 && !hint.empty())
+        return fail(Code::kInvalid, where + "unknown key " + shown(key) + hint);
+    }
+    return fail(Code::kInvalid, declared.where + (consumes ? "a consumer" : "a registration") +
+                                    " needs a topic and an action");
+  }
+  const auto* timeout = find_setting(declared, "timeout");
+  if (consumes && declared.action == "exec" && timeout != nullptr) {
+    return wrong(timeout->where, "timeout",
+                 "a consumer's command has no timeout; set time_limit on the job's queue");
   }
   return declared;
+}
+
+Result<void> read_entries(const toml::node& node, const Places& places, bool consumes,
+                          NodeFile& file) {
+  if (!node.is_array_of_tables()) {
+    return wrong(places.of(node.source()), consumes ? "consume" : "register",
+                 consumes ? "write it as [[consume]]" : "write it as [[register]]");
+  }
+  std::set<std::string> durables;
+  for (const auto& table : *node.as_array()) {
+    auto one = registration(*table.as_table(), places, consumes);
+    if (!one) return fail(one.error());
+    const auto* durable = find_setting(*one, "durable");
+    if (durable != nullptr && !durables.insert(durable->text).second) {
+      return wrong(durable->where, durable->text, "another registration has this durable name");
+    }
+    (consumes ? file.consumers : file.registrations).push_back(std::move(*one));
+  }
+  return {};
 }
 
 Result<void> read_relays(const toml::node& node, const Places& places, NodeFile& file) {
@@ -108,28 +209,41 @@ Result<void> read_relays(const toml::node& node, const Places& places, NodeFile&
     for (const auto& [key, value] : in_order(*table.as_table())) {
       auto text = text_of(*value);
       if (!text) return wrong(places.of(key->source()), key->str(), "give a string or a number");
-      relay.settings.push_back({std::string(key->str()), std::move(*text), places.of(key->source())});
+      relay.settings.push_back({dashed_key(key->str()), std::move(*text), places.of(key->source())});
     }
-    if (!table.as_table()->contains("database")) return fail(Code::kInvalid, relay.where + "a relay needs a database");
+    if (find_setting(relay, "database") == nullptr) return fail(Code::kInvalid, relay.where + "a relay needs a database");
   }
   return {};
 }
 
-Result<FileOption> option(const toml::key& key, const toml::node& node, const Places& places) {
-  FileOption option{std::string(key.str()), {}, node.is_boolean(), places.of(key.source())};
-  const auto add = [&](const toml::node& value) {
-    auto text = text_of(value);
-    if (text) option.values.push_back(std::move(*text));
-    return text.has_value();
-  };
-  bool good = true;
-  if (const auto* array = node.as_array()) {
-    for (const auto& value : *array) good = good && add(value);
-  } else {
-    good = add(node);
+// Nothing if no table of the file has a similar name.
+std::optional<std::string> table_meant(const std::string& key) {
+  const std::vector<std::string> tables{"register", "consume", "relay", "schedule", "queue"};
+  auto meant = closest_word(key, tables);
+  for (const auto& table : tables) {
+    if (key.starts_with(table.substr(0, 5))) meant = table;
   }
-  if (good) return option;
-  return wrong(option.where, option.name, "give a string, a number, true, false, or a list of these");
+  if (meant.empty()) return {};
+  return meant == "queue" ? "[queue.NAME]" : "[[" + meant + "]]";
+}
+
+Result<FileOption> option(const toml::key& key, const toml::node& node, const Places& places) {
+  FileOption option{dashed_key(key.str()), {}, node.is_boolean(), places.of(key.source())};
+  if (option.name == "tags" || option.name == "allow-users" || option.name == "databases") {
+    option.name.pop_back();
+  }
+  if (auto items = items_of(node, option.name == "tag" ? "=" : nullptr)) {
+    option.values = std::move(*items);
+    return option;
+  }
+  if (option.name != "tag" && (node.is_table() || node.is_array_of_tables())) {
+    const auto meant = table_meant(option.name);
+    return fail(Code::kInvalid,
+                option.where + "unknown table " + shown(key.str()) +
+                    (meant ? "; did you mean " + *meant + "?"
+                           : "; options stand at the top of the file, before the first table"));
+  }
+  return wrong(option.where, key.str(), "give a string, a number, true, false, or a list of these");
 }
 
 // Nil: what no option takes.
@@ -145,6 +259,19 @@ Value option_value(const toml::node& node) {
   return node.is_string() ? Value(node.as_string()->get()) : Value();
 }
 
+// The key with which the options of a queue come to have this fault. Null: the name is at fault.
+const toml::key* option_to_blame(std::string_view queue, const toml::table& table,
+                                 const Error& fault) {
+  ParamSet given;
+  if (!job::change_options(queue, {}, given)) return nullptr;
+  for (const auto& [key, value] : in_order(table)) {
+    given.set(std::string(key->str()), option_value(*value));
+    const auto options = job::change_options(queue, {}, given);
+    if (!options && options.error().message == fault.message) return key;
+  }
+  return nullptr;
+}
+
 Result<void> read_queues(const toml::node& node, const Places& places, NodeFile& file) {
   constexpr const char* kForm =
       "write it as [queue.NAME] with its options below, and quote a NAME that contains dots";
@@ -158,7 +285,11 @@ Result<void> read_queues(const toml::node& node, const Places& places, NodeFile&
       given.set(std::string(key->str()), option_value(*value));
     }
     auto options = job::change_options(name->str(), {}, given);
-    if (!options) return fail(Code::kInvalid, where + options.error().message);
+    if (!options) {
+      const auto* key = option_to_blame(name->str(), *table->as_table(), options.error());
+      return fail(Code::kInvalid,
+                  (key != nullptr ? places.of(key->source()) : where) + options.error().message);
+    }
     file.queues.emplace(name->str(), std::move(*options));
   }
   return {};
@@ -210,7 +341,7 @@ Result<void> read_schedules(const toml::node& node, const Places& places, NodeFi
   for (const auto& table : *node.as_array()) {
     std::vector<ScheduleKey> keys;
     for (const auto& [key, value] : in_order(*table.as_table())) {
-      keys.push_back({std::string(key->str()), key->str() == "when" ? when_value(*value) : any_value(*value),
+      keys.push_back({std::string(key->str()), dashed_key(key->str()) == "when" ? when_value(*value) : any_value(*value),
                       places.of(key->source())});
     }
     const auto where = places.of(table.source());
@@ -236,42 +367,63 @@ std::string without_values(const toml::parse_error& error) {
   return text + " (column " + std::to_string(error.source().begin.column) + ")";
 }
 
+// Explains the usual mistakes in a line that is not TOML, without quoting the line.
+std::string syntax_hint(std::string_view text, const toml::parse_error& error) {
+  for (auto number = error.source().begin.line; number > 1; --number) {
+    text.remove_prefix(std::min(text.find('\n') + 1, text.size()));
+  }
+  text = text.substr(0, text.find('\n'));
+  const auto value = text.find_first_not_of(" \t\r=", text.find('='));
+  if (error.description().find("redefine") != std::string_view::npos) return {};
+  if (error.description().find("utf-8") != std::string_view::npos) return "; save the file as UTF-8";
+  if (error.description().find("escape sequence") != std::string_view::npos) {
+    return "; write a backslash twice, or put the string in single quotes";
+  }
+  if (text.find('=') == std::string_view::npos && text.find(':') != std::string_view::npos) {
+    return "; write KEY = VALUE";
+  }
+  if (value == std::string_view::npos ||
+      std::string_view("\"'[{").find(text[value]) != std::string_view::npos) {
+    return {};
+  }
+  return R"(; put a string in quotes, as in name = "hall", and write a switch as true or false)";
+}
+
+Result<void> read_entry(const toml::key& key, const toml::node& node, const Places& places,
+                        NodeFile& file) {
+  const auto name = dashed_key(key.str());
+  if (name == "queue") return read_queues(node, places, file);
+  if (name == "relay") return read_relays(node, places, file);
+  if (name == "schedule") return read_schedules(node, places, file);
+  if (name == "register" || name == "consume") {
+    return read_entries(node, places, name == "consume", file);
+  }
+  auto one = option(key, node, places);
+  if (!one) return fail(one.error());
+  if (std::ranges::find(file.options, one->name, &FileOption::name) != file.options.end()) {
+    return fail(Code::kInvalid, one->where + shown(one->name) + " is given twice");
+  }
+  file.options.push_back(std::move(*one));
+  return {};
+}
+
 }  // namespace
 
 Result<NodeFile> parse_node_file(std::string_view text, const std::string& name) {
   if (const auto within = check_node_file_limits(text, name); !within) return fail(within.error());
+  if (text.starts_with("\xFF\xFE") || text.starts_with("\xFE\xFF") ||
+      text.substr(0, 2).find('\0') != std::string_view::npos) {
+    return fail(Code::kInvalid, name + ":1: the file is in UTF-16; save it as UTF-8");
+  }
   const Places places(name);
   const toml::parse_result parsed = toml::parse(text);
   if (!parsed) {
-    return fail(Code::kInvalid, places.of(parsed.error().source()) + without_values(parsed.error()));
+    return fail(Code::kInvalid, places.of(parsed.error().source()) + without_values(parsed.error()) +
+                                    syntax_hint(text, parsed.error()));
   }
   NodeFile file;
   for (const auto& [key, node] : in_order(parsed.table())) {
-    if (key->str() == "queue" || key->str() == "relay") {
-      const auto read = (key->str() == "queue" ? read_queues : read_relays)(*node, places, file);
-      if (!read) return fail(read.error());
-      continue;
-    }
-    if (key->str() == "schedule") {
-      if (const auto read = read_schedules(*node, places, file); !read) return fail(read.error());
-      continue;
-    }
-    const bool consumes = key->str() == "consume";
-    if (key->str() != "register" && !consumes) {
-      auto one = option(*key, *node, places);
-      if (!one) return fail(one.error());
-      file.options.push_back(std::move(*one));
-      continue;
-    }
-    const auto* tables = node->as_array();
-    if (tables == nullptr || !tables->is_homogeneous<toml::table>()) {
-      return wrong(places.of(key->source()), key->str(), consumes ? "write it as [[consume]]" : "write it as [[register]]");
-    }
-    for (const auto& table : *tables) {
-      auto one = registration(*table.as_table(), places, consumes ? "a consumer" : "a registration");
-      if (!one) return fail(one.error());
-      (consumes ? file.consumers : file.registrations).push_back(std::move(*one));
-    }
+    if (const auto read = read_entry(*key, *node, places, file); !read) return fail(read.error());
   }
   return file;
 }

@@ -8,6 +8,7 @@
 //   [[schedule]]                a schedule: schedule_keys.h
 //   [queue.NAME]                the options of a queue
 //
+// Keys are passed on in lower case, with `-` between their words.
 // What the keys mean is for others to say: they refuse what they don't know, with its line.
 #pragma once
 

@@ -6,17 +6,30 @@
 #include <vector>
 
 #include "core/event/registration.h"
+#include "core/selector/selector.h"
 
 namespace headrace::daemon {
 namespace {
 
 constexpr std::string_view kNameKey = "name";
 
-std::string name_of(const wire::RegistrationText& text) {
+constexpr std::string_view kDurableKey = "durable";
+
+std::string setting_of(const wire::RegistrationText& text, std::string_view wanted) {
   for (const auto& [key, value] : text.settings) {
-    if (key == kNameKey) return value;
+    if (dashed_key(key) == wanted) return value;
   }
   return {};
+}
+
+std::string name_of(const wire::RegistrationText& text) { return setting_of(text, kNameKey); }
+
+// The inbox repeats a failed action, so these keys do not reach the action itself.
+DurableOptions take_durability(KeyValues& settings) {
+  DurableOptions options;
+  options.max_attempts = static_cast<unsigned>(settings.number("attempts", kUnlimited, 1, kUnlimited));
+  options.backoff = settings.seconds("backoff", options.backoff, Millis{1}, options.max_backoff);
+  return options;
 }
 
 wire::RegistrationText sorted(wire::RegistrationText text) {
@@ -43,10 +56,25 @@ OnOptions take_on_options(KeyValues& settings) {
   OnOptions options;
   options.sink = settings.flag("sink", options.sink);
   options.where = settings.text("where", {});
+  if (const auto good = Selector::parse(options.where); !good) settings.refuse(good.error().message);
   options.phase = settings.flag("phase", options.phase);
   options.every = settings.seconds("every", options.every, Millis{0}, kEveryMost);
   options.group = settings.text("group", {});
+  const auto durable = settings.take(kDurableKey);
+  if (!durable) return options;
+  if (durable->empty() || *durable == "true" || *durable == "false") {
+    settings.refuse("give the registration a name, such as \"alarms\", or leave this key out");
+  }
+  if (!options.group.empty() || settings.take(kCountKey)) {
+    settings.refuse("a durable registration takes neither `group` nor `count`");
+  }
+  options.durable = *durable;
+  options.durability = take_durability(settings);
   return options;
+}
+
+std::string durable_name(const wire::RegistrationText& text) {
+  return setting_of(text, kDurableKey);
 }
 
 std::uint64_t take_count(KeyValues& settings) {
@@ -65,12 +93,15 @@ bool are_alike(const wire::RegistrationText& one, const wire::RegistrationText& 
 
 bool hear_alike(const wire::RegistrationText& one, const wire::RegistrationText& other) {
   const auto events = [](const OnOptions& options) {
-    return std::tuple(options.sink, options.where, options.phase, options.every, options.group);
+    return std::tuple(options.sink, options.where, options.phase, options.every, options.group,
+                      options.durable, options.durability);
   };
   return one.topic == other.topic && events(on_options_of(one)) == events(on_options_of(other));
 }
 
 bool replaces(const wire::RegistrationText& newer, const wire::RegistrationText& older) {
+  if (const auto durable = durable_name(newer); !durable.empty() && durable == durable_name(older))
+    return true;
   const auto name = name_of(newer);
   return name.empty() ? lasting(newer) == lasting(older) : name == name_of(older);
 }

@@ -12,6 +12,9 @@ namespace headrace::daemon {
 // The one place that knows their names: the command line, the file and the store hold them as text.
 OnOptions take_on_options(KeyValues& settings);
 
+// The value of `durable`, or "".
+std::string durable_name(const wire::RegistrationText& text);
+
 inline constexpr std::string_view kCountKey = "count";
 // After so many events that went well it ends; 0: it does not.
 std::uint64_t take_count(KeyValues& settings);
@@ -22,7 +25,7 @@ void take_name(KeyValues& settings);
 bool are_alike(const wire::RegistrationText& one, const wire::RegistrationText& other);
 // Whether both are offered the same events.
 bool hear_alike(const wire::RegistrationText& one, const wire::RegistrationText& other);
-// Whether `newer` takes the place of `older`: it has the same name, or says the same, but for the
+// Whether `newer` takes the place of `older`: it has the same name or durable name, or says the same, but for the
 // count.
 bool replaces(const wire::RegistrationText& newer, const wire::RegistrationText& older);
 

@@ -48,7 +48,7 @@ RetryPlan take_retry_plan(KeyValues& settings) {
 Result<void> retry(const RetryPlan& plan, const ActionTurn& turn, const Attempt& attempt) {
   Millis rest = all_pauses(plan);
   auto backoff = plan.backoff;
-  for (unsigned left = plan.attempts;; --left) {
+  for (unsigned left = turn.once ? 1 : plan.attempts;; --left) {
     Millis asked{0};
     auto done = attempt(asked);
     if (done || left <= 1 || !may_pass(done.error().code)) return done;

@@ -64,6 +64,20 @@ Result<void> set_made_key(Made& made, const std::string& key, const Value& value
   return set_option(made, key, value);
 }
 
+// Returns "" unless the key is a well-known mistake.
+std::string hint_for_key(const std::string& key) {
+  if (key == "timezone" || key == "time_zone" || key == "zone") return "; write tz";
+  if (key == "cron" || key == "schedule" || key == "every" || key == "at" || key == "time") {
+    return R"(; write when, as in when = "0 3 * * *" or when = "every 5m")";
+  }
+  if (key == "command" || key == "exec" || key == "run") {
+    return "; a schedule adds a job, so set job to a topic, and run the command in a [[consume]] "
+           "entry for that topic";
+  }
+  if (key == "topic") return "; write job or event";
+  return {};
+}
+
 // The others depend on these.
 bool is_read_first(const ScheduleKey& key) {
   constexpr std::array<std::string_view, 4> kFirst{"name", "tz", "job", "event"};
@@ -114,6 +128,9 @@ Result<void> set_schedule_key(ScheduleSpec& spec, const std::string& name, const
 Result<NamedSchedule> read_schedule(std::vector<ScheduleKey> keys, const std::string& where) {
   std::set<std::string> given;
   for (const auto& key : keys) {
+    if (const auto hint = hint_for_key(plain_name(key.name)); !hint.empty()) {
+      return fail(Code::kInvalid, key.where + "a schedule has no key " + shown(key.name) + hint);
+    }
     if (given.insert(plain_name(key.name)).second) continue;
     return fail(Code::kInvalid, key.where + shown(key.name) + " is given twice");
   }

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "nodes/daemon/key_values.h"
+
 namespace headrace::daemon {
 namespace {
 
@@ -42,6 +44,18 @@ std::size_t end_of_url(std::string_view text, std::size_t begin) {
   return text.substr(0, blank).find_last_not_of(kAfterUrl) + 1;
 }
 
+// Any header may hold a token, so only the names are shown.
+std::string header_names(std::string_view headers) {
+  std::string out;
+  for (const auto& header : setting_lines(headers)) {
+    const auto end = header.find_first_of(": ");
+    if (!out.empty()) out += ", ";
+    if (end != kNowhere && header[end] == ':') out += header.substr(0, end) + ": ";
+    out += kHidden;
+  }
+  return out;
+}
+
 }  // namespace
 
 std::string shown_url(std::string_view url) {
@@ -70,10 +84,13 @@ std::string without_secrets(std::string_view text) {
 
 wire::RegistrationText without_secrets(wire::RegistrationText text) {
   for (auto& [key, value] : text.settings) {
-    if (key == "password") {
+    const auto known = dashed_key(key);
+    if (known == "password" || known == "body") {
       value = kHidden;
+    } else if (known == "header") {
+      value = header_names(value);
     } else {
-      value = key == "url" ? shown_url(value) : without_secrets(value);
+      value = known == "url" ? shown_url(value) : without_secrets(value);
     }
   }
   return text;

@@ -14,7 +14,7 @@ namespace headrace::daemon {
 std::string shown_url(std::string_view url);
 // `text` with shown_url() for each URL in it.
 std::string without_secrets(std::string_view text);
-// The same of a registration's settings, whose passwords are left out whole.
+// The same of a registration's settings, whose passwords, bodies and header values are left out.
 wire::RegistrationText without_secrets(wire::RegistrationText text);
 
 }  // namespace headrace::daemon

@@ -101,6 +101,7 @@ bool may_pass(CURLcode result) {
     case CURLE_COULDNT_RESOLVE_PROXY:
     case CURLE_COULDNT_CONNECT:
     case CURLE_SSL_CONNECT_ERROR:
+    case CURLE_SSL_CACERT_BADFILE:
     case CURLE_GOT_NOTHING:
     case CURLE_PARTIAL_FILE:
     case CURLE_WEIRD_SERVER_REPLY:
@@ -112,6 +113,12 @@ bool may_pass(CURLcode result) {
     case CURLE_OUT_OF_MEMORY: return true;
     default: return false;
   }
+}
+
+void trust_only(CURL* curl, const std::string& ca_file) {
+  if (ca_file.empty()) return;
+  curl_easy_setopt(curl, CURLOPT_CAINFO, ca_file.c_str());
+  curl_easy_setopt(curl, CURLOPT_CAPATH, static_cast<const char*>(nullptr));
 }
 
 Error refusal(const SmtpTalk::Answer& answer) {
@@ -173,6 +180,7 @@ Result<void> Transfer::perform(const std::string& url, const std::string& proxy,
   if (result == CURLE_OK) return {};
   if (result == CURLE_ABORTED_BY_CALLBACK) return fail(Code::kClosed, "stopped");
   std::string text = why[0] != '\0' ? why.data() : curl_easy_strerror(result);
+  if (result == CURLE_PEER_FAILED_VERIFICATION) text += "; to trust a private authority, set ca";
   if (quotes_proxy(text, proxy)) text = "the proxy's URL is malformed or unsupported";
   return fail(result == CURLE_OPERATION_TIMEDOUT ? Code::kTimeout
               : may_pass(result)                 ? Code::kUnreachable
@@ -205,8 +213,12 @@ Result<void> Transfer::try_post(const HttpPost& post, const std::stop_token& sto
   curl_easy_setopt(curl, CURLOPT_PROTOCOLS_STR, "http,https");
   curl_easy_setopt(curl, CURLOPT_HTTPHEADER, headers.get());
   curl_easy_setopt(curl, CURLOPT_USERAGENT, "headrace");
-  curl_easy_setopt(curl, CURLOPT_POSTFIELDSIZE_LARGE, static_cast<curl_off_t>(post.body.size()));
-  curl_easy_setopt(curl, CURLOPT_POSTFIELDS, post.body.data());
+  if (post.has_body) {
+    curl_easy_setopt(curl, CURLOPT_POSTFIELDSIZE_LARGE, static_cast<curl_off_t>(post.body.size()));
+    curl_easy_setopt(curl, CURLOPT_POSTFIELDS, post.body.empty() ? "" : post.body.data());
+  }
+  curl_easy_setopt(curl, CURLOPT_CUSTOMREQUEST, post.method.c_str());
+  trust_only(curl, post.ca_file);
   const auto proxy = proxy_to(post.url);
   const auto done = perform(post.url, proxy, stop, post.timeout);
   if (!done && done.error().code == Code::kClosed) return done;
@@ -247,6 +259,7 @@ Result<std::vector<Refusal>> Transfer::try_send(const SmtpMail& mail, const std:
     curl_easy_setopt(curl, CURLOPT_SSL_VERIFYPEER, 0L);
     curl_easy_setopt(curl, CURLOPT_SSL_VERIFYHOST, 0L);
   }
+  trust_only(curl, mail.ca_file);
   curl_easy_setopt(curl, CURLOPT_MAIL_FROM, mail.from.c_str());
   curl_easy_setopt(curl, CURLOPT_MAIL_RCPT, to.get());
   curl_easy_setopt(curl, kOthersGoOn, 1L);
@@ -274,7 +287,9 @@ Result<std::vector<Refusal>> Transfer::try_send(const SmtpMail& mail, const std:
 Result<void> Transfer::check_url(const std::string& url) {
   const std::unique_ptr<CURLU, decltype(&curl_url_cleanup)> parts(curl_url(), curl_url_cleanup);
   const auto whole = curl_url_set(parts.get(), CURLUPART_URL, url.c_str(), 0);
-  if (whole != CURLUE_OK) return fail(Code::kInvalid, curl_url_strerror(whole));
+  if (whole != CURLUE_OK && url.find("://") != std::string::npos) {
+    return fail(Code::kInvalid, curl_url_strerror(whole));
+  }
   const auto scheme = part_of(url, CURLUPART_SCHEME);
   if (scheme == "http" || scheme == "https") return {};
   return fail(Code::kInvalid, "must begin with http:// or https://");

@@ -25,6 +25,9 @@ struct HttpPost {
   std::vector<std::string> headers;
   BytesView body;
   Millis timeout{10'000};
+  std::string method = "POST";
+  bool has_body = true;
+  std::string ca_file{};  // The only authorities to trust. Empty: those of the system.
 };
 
 // kTry: if the server can, and whoever it is: what could go in the clear needs no certificate.
@@ -39,6 +42,7 @@ struct SmtpMail {
   std::vector<std::string> to;
   BytesView message;  // with its headers; lines end with CRLF
   Millis timeout{30'000};
+  std::string ca_file{};  // The only authorities to trust. Empty: those of the system.
 };
 
 struct Refusal {

@@ -62,6 +62,11 @@ class DurableCallbacks::BufferedRun final : public Handling,
     if (mono_now() < until_) pass_next();
   }
 
+  void give_up(const std::string& failure) override {
+    outcome_.give_up = true;
+    finish(failure);
+  }
+
   // The reader may call finish() before this function has returned.
   void pass_next() {
     const auto buffer = entry_->buffer.lock();

@@ -30,6 +30,7 @@ class DurableCallbacks final {
   struct Outcome {
     std::uint64_t handled = 0;
     std::optional<std::string> error{};  // of the next one
+    bool give_up = false;                // That one is not tried again.
   };
 
   Result<void> add(const std::shared_ptr<Entry>& entry);  // kInUse, kClosed

@@ -18,6 +18,8 @@ class Handling {
   virtual ~Handling() = default;
   // Call it at most once. `failure` is the error of a handler that failed.
   virtual void finish(const std::optional<std::string>& failure) = 0;
+  // Instead of finish(): the handler failed, and another attempt would not help.
+  virtual void give_up(const std::string& failure) { finish(failure); }
   // Whether a handler that takes this long would finish after the requester has given up.
   virtual bool is_late(Nanos /*takes*/) { return false; }
 };

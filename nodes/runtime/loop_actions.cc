@@ -87,7 +87,8 @@ void Loop::act(HandleRows& action) {
   parts_.callbacks.push([this, era = era_, rows = std::move(action)] {
     parts_.durables.run(rows, [this, era, name = rows.name](const DurableCallbacks::Outcome& outcome) {
       post([era, name, outcome](Loop& loop) {
-        if (loop.peer_ && loop.era_ == era) loop.peer_->on_rows_handled(name, outcome.handled, outcome.error);
+        if (loop.peer_ && loop.era_ == era)
+          loop.peer_->on_rows_handled(name, outcome.handled, outcome.error, outcome.give_up);
         loop.follow_durable(name);
       });
     });

@@ -1,9 +1,11 @@
 // `headrace sub`: prints events as they come, one line each, until interrupted.
 #include <csignal>
 #include <iostream>
+#include <thread>
 
 #include "headrace/topic.h"
 #include "tools/cli/commands.h"
+#include "tools/cli/durable_reader.h"
 #include "tools/cli/json.h"
 #include "tools/cli/reach.h"
 #include "tools/cli/table.h"
@@ -45,9 +47,16 @@ Result<OnOptions> registration(const Options& options) {
     if (!queue) return fail(queue.error());
     wanted.queue = *queue;
   }
-  if (!options.has("every")) return wanted;
-  const auto every = parse_seconds(options.text("every"));
-  if (!every) return fail(Code::kInvalid, "option --every: " + every.error().message);
+  wanted.durable = options.text_or_empty("durable");
+  if (options.has("durable") && wanted.durable.empty()) {
+    return fail(Code::kInvalid, "option --durable: give a name");
+  }
+  for (const std::string other : {"group", "latest", "overflow", "queue"}) {
+    if (!options.has("durable") || !options.has(other)) continue;
+    return fail(Code::kInvalid, "--durable keeps every event, so it excludes --" + other);
+  }
+  const auto every = options.duration("every");
+  if (!every) return fail(every.error());
   wanted.every = *every;
   return wanted;
 }
@@ -72,26 +81,65 @@ int follow(const Options& options, ClientSubscription& events, std::uint64_t cou
   return kDone;
 }
 
+// An event is acknowledged only after its line has been written.
+int follow_durable(const Options& options, DurableReader reader, std::uint64_t count) {
+  constexpr Millis kAskAgain{50};
+  bool subscribed = false;
+  for (std::uint64_t seen = 0; (count == 0 || seen < count) && interrupted == 0;) {
+    const auto event = reader.next();
+    if (!event) {
+      const auto code = event.error().code;
+      if (!subscribed || (code != Code::kUnreachable && code != Code::kTimeout)) {
+        return ended(options, event.error());
+      }
+    } else if (!std::exchange(subscribed, true)) {
+      std::cerr << "subscribed\n";
+    }
+    if (!event || !*event) {
+      std::this_thread::sleep_for(kAskAgain);
+      continue;
+    }
+    print(**event, options.json());
+    if (!std::cout) return failure({Code::kInternal, "cannot write the output"});
+    ++seen;
+  }
+  // Another signal ends the process at once, in case the daemon is down.
+  std::signal(SIGINT, SIG_DFL);
+  std::signal(SIGTERM, SIG_DFL);
+  const auto left = reader.leave();
+  return left ? kDone : failure(left.error());
+}
+
 }  // namespace
 
 int run_sub(const Arguments& arguments) {
   Options options("sub", "TOPIC [OPTION...]",
-                  "Prints events of a topic or a pattern, one a line, until interrupted.\n"
-                  "Ready once `subscribed` stands on stderr.");
+                  "Print the events of a topic or a wildcard pattern, one on each line, until "
+                  "interrupted. The word `subscribed` on standard error says that the "
+                  "subscription is in place.\n\n"
+                  "With --json, a payload that is not UTF-8 has the key `payload_base64` instead of "
+                  "`payload`, and a binary parameter appears as {\"$bytes\": BASE64}.");
+  options.example("headrace sub 'sensor.>' --where 'celsius > 40'");
+  options.example("headrace sub order --durable audit --json");
   options.positional("topic");
-  options.add()("take", "take them from registrations at less specific topics")(
-      "sink", "with --take: also events that a more specific topic was registered for")(
-      "where", po::value<std::string>()->value_name("SELECTOR"),
-      "only events that it selects, as \"celsius > 40\"")(
-      "unless", po::value<std::string>()->value_name("SELECTOR"), "only those that it does not")(
-      "every", po::value<std::string>()->value_name("SECONDS"), "at most one event in that time")(
-      "group", po::value<std::string>()->value_name("NAME"),
-      "share the events with all who name this group")(
-      "latest", "first the last event of each topic that its publisher retains")(
-      "overflow", po::value<std::string>()->value_name("WHICH"),
-      "drop the newest or oldest event when the output is too slow, or keep the latest of each topic")(
-      "queue", po::value<std::int64_t>()->value_name("N"), "events that may wait for the output")(
-      "count", number_value(0), "end after N events; 0: never");
+  auto filter = options.group("Choosing events");
+  filter("where", text_value("SELECTOR"), "Print only events that match, e.g. \"celsius > 40\".");
+  filter("unless", text_value("SELECTOR"), "Print only events that do not match.");
+  filter("every", text_value("DURATION"), "Print at most one event in this time.");
+  filter("latest", "Begin with the retained event of each topic.");
+  filter("count", number_value(0), "Exit after N events. 0 means no limit.");
+  auto delivery = options.group("Delivery");
+  delivery("durable", text_value("NAME"),
+           "Let the daemon keep durable events under NAME while this command does not run. To end "
+           "that, run `headrace outbox remove NAME`.");
+  delivery("group", text_value("NAME"), "Share the events with the other members of this group.");
+  delivery("take", "Claim the events, so that registrations on parent topics do not receive them.");
+  delivery("sink", "With --take, also print events that a more specific topic claims.");
+  auto slow = options.group("Slow output");
+  slow("queue", number_value(), "Buffer at most N events.");
+  slow("overflow", text_value("WHICH"),
+       "When the buffer is full, drop the newest or the oldest event, or keep the latest of each "
+       "topic.");
   options.reaches_node();
   if (const auto code = options.parse(arguments)) return *code;
   const auto topic = options.text("topic");
@@ -108,6 +156,9 @@ int run_sub(const Arguments& arguments) {
 
   auto client = reach(options);
   if (!client) return ended(options, client.error());
+  if (options.has("durable")) {
+    return follow_durable(options, {*client, topic, *wanted, options.has("take")}, *count);
+  }
   auto events = options.has("take") ? client->on(topic, *wanted) : client->subscribe(topic, *wanted);
   if (!events) return ended(options, events.error());
   std::cerr << "subscribed\n";

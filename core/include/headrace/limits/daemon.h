@@ -20,5 +20,12 @@ inline constexpr std::size_t kReloadChanges = 1'000;   // listed in one answer; 
 inline constexpr std::size_t kReloadPathBytes = 4'096; // the path of the file, as PATH_MAX
 inline constexpr std::size_t kWaitingReloads = 16;     // calls that wait for the reload in progress
 
+// The values of an event in a subject, a header, a URL or a body.
+inline constexpr std::size_t kHeaderValueBytes = 500;       // one value in a header; servers refuse long headers
+inline constexpr std::size_t kFilledTextBytes = 128 << 20;  // the largest event fits as JSON, in base64
+
+// Clients that read a durable registration through a daemon. Each reader holds one event in memory.
+inline constexpr std::size_t kDurableReaders = 64;
+
 // clang-format on
 }  // namespace headrace::limits

@@ -1,0 +1,11 @@
+// The parameters of a notification about a job.
+#pragma once
+
+#include "core/job_store/info.h"
+
+namespace headrace::job {
+
+// An encoded ParamSet.
+Bytes news_of(const Job& job, const Viewpoint& from);
+
+}  // namespace headrace::job
