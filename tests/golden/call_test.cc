@@ -139,6 +139,8 @@ TEST_CASE("Calls about kept registrations have the bytes of the specification") 
   const auto request = id_of<RequestId>(0x66, 0x66);
   const auto add = check_call("call_add_registration", call::KeepRegistration{request, text});
   CHECK((add.request == request && add.text == text));
+  check_call("call_read_durable",
+             call::ReadDurable{request, 2, {"a.b", "", {{"durable", "x"}}}, {}, true});
   check_call("call_list_registrations", call::ListKept{});
   check_call("call_reload", call::Reload{});
   CHECK(check_call("call_retire_daemon", call::RetireDaemon{"b", Micros{7}}).heir == "b");

@@ -203,6 +203,7 @@ EXPECTED = {
     "revocations": [[16, 7, [b"r", b"s"]]],
     "call_revoke": [[126, 5, [b"r", b"s"]]],
     "call_add_registration": [[140, 5, b"\x66" * 16, ["a.b", "log", {"file": "x"}]]],
+    "call_read_durable": [[146, 5, b"\x66" * 16, 2, ["a.b", "", {"durable": "x"}], None, True]],
     "call_list_registrations": [[141, 5]],
     "call_retire_daemon": [[130, 5, "b", 7]],
     "call_view_daemon": [[131, 5]],

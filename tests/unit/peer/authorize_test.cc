@@ -215,6 +215,7 @@ TEST_CASE("Each call is allowed to exactly the roles in this table") {
       {call::KeepRegistration{}, "na"},
       {call::ListKept{}, "na"},
       {call::RemoveKept{}, "na"},
+      {call::ReadDurable{}, "na"},
       {call::Reload{}, "na"},
       {call::RetireDaemon{}, "na"},
       {call::ViewDaemon{}, "na"},
