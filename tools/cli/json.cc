@@ -27,7 +27,11 @@ Json to_json(const Member& member) {
                                 ? Json(static_cast<double>(member.clock_skew->count()) / 1'000)
                                 : Json(nullptr)},
           {"security", member.security},
-          {"credential", member.credential}};
+          {"credential", member.credential},
+          {"host", member.host},
+          {"version", member.version},
+          {"has_store", member.has_store},
+          {"draining", member.draining}};
 }
 
 Json to_json(const Reply& reply) {

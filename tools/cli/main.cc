@@ -30,6 +30,7 @@ int run_program(const Arguments& arguments) {
   return dispatch(
       "", "Publish events and run durable jobs on a LAN, with no broker.",
       {{"node", "run a daemon, which stores jobs and acts on events", run_node, {"daemon"}, "Cluster"},
+       {"status", "show the troubles, hosts and queues", run_status, {"ping", "info"}},
        {"members", "list the nodes of the cluster", run_members},
        {"host", "drain, resume, retire or forget a host", run_host},
        {"metrics", "print the counters and gauges of a node", run_metrics},

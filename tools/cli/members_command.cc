@@ -3,10 +3,15 @@
 #include <csignal>
 #include <iostream>
 
+#include "core/base/words.h"
+#include "core/rows/hosts.h"
+#include "nodes/client/connection.h"
 #include "tools/cli/commands.h"
+#include "tools/cli/host_command.h"
 #include "tools/cli/json.h"
 #include "tools/cli/members_watch.h"
 #include "tools/cli/reach.h"
+#include "tools/cli/status_text.h"
 #include "tools/cli/table.h"
 
 namespace headrace::cli {
@@ -15,6 +20,7 @@ namespace {
 std::string tags_of(const Member& member) {
   std::string text;
   for (const auto& [name, value] : member.tags) {
+    if (name == kHostTag) continue;
     text += (text.empty() ? "" : ",") + name + "=" + value;
   }
   return text;
@@ -29,16 +35,6 @@ volatile std::sig_atomic_t watch_ended = 0;
 
 WallTime now() { return std::chrono::floor<Micros>(std::chrono::system_clock::now()); }
 
-// How long, in the largest unit that gives a whole number to go by: 850ms, 12s, 7m, 3h, 2d.
-std::string age(WallTime since) {
-  const auto ms = std::max<std::int64_t>(std::chrono::floor<Millis>(now() - since).count(), 0);
-  if (ms < 1'000) return std::to_string(ms) + "ms";
-  if (ms < 120'000) return std::to_string(ms / 1'000) + "s";
-  if (ms < 7'200'000) return std::to_string(ms / 60'000) + "m";
-  if (ms < 172'800'000) return std::to_string(ms / 3'600'000) + "h";
-  return std::to_string(ms / 86'400'000) + "d";
-}
-
 std::string round_trip(const Member& member) {
   if (!member.round_trip) return "-";
   const auto us = member.round_trip->count();
@@ -46,31 +42,53 @@ std::string round_trip(const Member& member) {
   return std::to_string(us / 1'000) + "ms";
 }
 
-// What its clock is ahead, to the millisecond: +3ms, -1500ms.
-std::string clock_skew(const Member& member) {
-  if (!member.clock_skew) return "-";
-  const auto ms = std::chrono::round<Millis>(*member.clock_skew).count();
-  return (ms > 0 ? "+" : "") + std::to_string(ms) + "ms";
+// The names and IDs of `headrace queue suspend --at`. Empty if no store answers in time.
+std::vector<std::string> suspended_nodes(const Client& client, const std::vector<Member>& members) {
+  const auto is_owner = [](const Member& member) { return member.has_store && is_live(member); };
+  if (std::ranges::none_of(members, is_owner)) return {};
+  const call::ViewQueues call{call::ViewQueues::Part::kQueues};
+  return ask(*client::connection_of(client), call, kAnswerTime).value_or(QueueView{}).suspended_nodes;
 }
 
-void print_table(const std::vector<Member>& members) {
-  std::vector<std::vector<std::string>> rows{
-      {"NAME", "STATE", "SINCE", "RTT", "SKEW", "ENDPOINT", "ID", "ADVERT", "TAGS"}};
+std::string marks_of(const Member& member, const std::vector<std::string>& suspended) {
+  std::string marks = member.has_store ? ",owner" : "";
+  if (member.draining) marks += ",drained";
+  const auto names_it = [&](const auto& one) { return one == member.name || one == member.id.hex(); };
+  if (std::ranges::any_of(suspended, names_it)) marks += ",suspended";
+  return marks.empty() ? "-" : marks.substr(1);
+}
+
+void print_table(const std::vector<Member>& members, const std::vector<std::string>& suspended,
+                 bool wide) {
+  std::vector<Column> columns{{"NAME", Fit::kShrink}, {"STATE"}, {"SINCE"}, {"HOST", Fit::kShrink},
+                              {"NOTE"}, {"VERSION", Fit::kDrop}, {"ENDPOINT", Fit::kDrop},
+                              {"RTT", Fit::kDrop}, {"SKEW", Fit::kDrop}, {"ID", Fit::kWide}};
+  const bool secure =
+      std::ranges::any_of(members, [](const Member& one) { return !one.credential.empty(); });
+  // These two stand before the endpoint, so that a narrow terminal drops them last.
+  constexpr std::ptrdiff_t kSecurityColumn = 5;
+  if (secure)
+    columns.insert(columns.begin() + kSecurityColumn, {{"SECURITY"}, {"CREDENTIAL", Fit::kDrop}});
+  columns.push_back({"TAGS", Fit::kDrop});
+  Table table(std::move(columns));
+  const auto or_dash = [](const std::string& text) { return text.empty() ? "-" : cell(text); };
   for (const auto& member : members) {
-    rows.push_back({cell(member.name), cell(member.state), age(member.since), round_trip(member),
-                    clock_skew(member), cell(member.endpoint), member.id.hex(),
-                    std::to_string(member.advert_version), cell(tags_of(member))});
+    std::vector row{cell(member.name), cell(member.state),
+                    format_age(std::max(now() - member.since, Micros{0})),
+                    cell(host_of(member.name, member.tags)), marks_of(member, suspended),
+                    or_dash(member.version), cell(member.endpoint), round_trip(member),
+                    skew_text(member.clock_skew), member.id.hex(), or_dash(tags_of(member))};
+    if (secure)
+      row.insert(row.begin() + kSecurityColumn, {cell(member.security), or_dash(member.credential)});
+    table.add(std::move(row));
   }
-  if (std::ranges::any_of(members, [](const Member& one) { return !one.credential.empty(); })) {
-    rows[0].insert(rows[0].end() - 1, {"SECURITY", "CREDENTIAL"});
-    for (std::size_t i = 0; i < members.size(); ++i) {
-      const Member& member = members[i];
-      auto& row = rows[i + 1];
-      row.insert(row.end() - 1,
-                 {cell(member.security), member.credential.empty() ? "-" : cell(member.credential)});
-    }
-  }
-  std::cout << table(rows);
+  std::cout << table.text(wide);
+}
+
+// Each restart of a worker leaves such a member behind. A node of release 0.1 or 0.2 reports no
+// version, and does not say which members have a store.
+bool is_former_worker(const Member& member) {
+  return !is_live(member) && !member.has_store && !member.version.empty();
 }
 
 void print(const MemberChange& change, bool json) {
@@ -123,22 +141,36 @@ int watch(const Options& options, Client& client) {
 }  // namespace
 
 int run_members(const Arguments& arguments) {
-  Options options("members", "[OPTION...]",
-                  "Lists the nodes of the cluster as one of them sees it.");
-  options.add()("watch", "a line for each node, then one for each change, until interrupted");
+  if (!arguments.empty() && (arguments.front() == "remove" || arguments.front() == "rm"))
+    return run_members_remove({arguments.begin() + 1, arguments.end()});
+  Options options(
+      "members", "[OPTION...]",
+      "List the nodes of the cluster as one node sees them. In the column NOTE, an \"owner\" has a "
+      "data directory, and a \"drained\" or \"suspended\" node receives no jobs.\n\n"
+      "The table leaves out dead and departed nodes without a data directory, such as earlier runs "
+      "of a worker. To remove an owner that is gone for good, use \"headrace host forget NAME\".");
+  options.add()("alive", "List only the nodes that are running.")(
+      "all", "List all dead and departed nodes too, as --json does.")(
+      "watch", "Print a line for each node, then a line for each change, until interrupted.");
+  options.prints_table();
+  options.example("headrace members --alive");
   options.reaches_node();
   if (const auto code = options.parse(arguments)) return *code;
+  if (options.has("alive") && (options.has("all") || options.has("watch")))
+    return options.wrong("--alive cannot be combined with --all or --watch");
   auto client = reach(options);
   if (!client) return ended(options, client.error());
   if (options.has("watch")) return watch(options, *client);
-  const auto members = client->members();
+  auto members = client->members();
   if (!members) return ended(options, members.error());
+  if (options.has("alive")) std::erase_if(*members, [](const Member& one) { return !is_live(one); });
   if (options.json()) {
     Json rows = Json::array();
     for (const auto& member : *members) rows.push_back(to_json(member));
     std::cout << line(rows) << '\n';
   } else {
-    print_table(*members);
+    if (!options.has("all")) std::erase_if(*members, is_former_worker);
+    print_table(*members, suspended_nodes(*client, *members), options.wide());
   }
   return kDone;
 }

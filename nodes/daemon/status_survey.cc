@@ -1,0 +1,138 @@
+#include "nodes/daemon/status_survey.h"
+
+#include <algorithm>
+#include <future>
+#include <utility>
+
+#include "core/rows/hosts.h"
+#include "headrace/schedules.h"
+#include "nodes/control/call_target.h"
+
+namespace headrace::status {
+namespace {
+
+using ViewPart = call::ViewQueues::Part;
+
+// Limits the second question to an owner, whose answer can hold 1,000 topics for each queue.
+constexpr std::size_t kDetailedQueues = 16;
+
+// A call that is under way. get() waits until `timeout` after the start of the call.
+template <typename Call>
+class Question final {
+ public:
+  Question(CallTarget& target, Call call, Millis timeout)
+      : timeout_(timeout), deadline_(std::chrono::steady_clock::now() + timeout) {
+    const auto promise = std::make_shared<std::promise<Result<Answer>>>();
+    answer_ = promise->get_future();
+    const auto started = target.try_ask(std::move(call), timeout, [promise](Result<Answer> answer) {
+      promise->set_value(std::move(answer));
+    });
+    if (!started) {
+      promise->set_value(fail(started.error()));
+    } else if (!*started) {
+      promise->set_value(fail(Code::kFull, "too many calls are in progress; try again"));
+    }
+  }
+
+  Result<typename Call::Answer> get() {
+    if (answer_.wait_until(deadline_) != std::future_status::ready)
+      return fail(Code::kTimeout, "the node did not answer within " + format_duration(timeout_));
+    return answer_.get().map(
+        [](Answer answer) { return std::get<typename Call::Answer>(std::move(answer)); });
+  }
+
+ private:
+  Millis timeout_;
+  std::chrono::steady_clock::time_point deadline_;
+  std::future<Result<Answer>> answer_;
+};
+
+struct NodeQuestions {
+  SurveyedNode* node;
+  Question<call::ReadReport> report;
+  std::optional<Question<call::ViewQueues>> queues;
+};
+
+bool should_report(const Member& member) {
+  return !member.version.empty() && member.version != "0.1" && member.version != "0.2";
+}
+
+void collect_answers(NodeQuestions& asked) {
+  SurveyedNode& node = *asked.node;
+  if (const auto body = asked.report.get(); !body) {
+    node.silent = body.error().code == Code::kTimeout || should_report(node.member);
+  } else if (call::NodeReport report; call::from_bytes(*body, report)) {
+    if (!call::from_body(report.outbox, node.outbox)) node.outbox = {};
+    node.report = std::move(report);
+  }
+  if (!asked.queues) return;
+  if (auto view = asked.queues->get()) {
+    node.queues = std::move(view->queues);
+  } else if (view.error().code == Code::kTimeout) {
+    node.silent = true;
+  }
+}
+
+void add_unconsumed_topics(CallTarget& target, Survey& survey, Millis timeout) {
+  std::vector<std::pair<QueueInfo*, Question<call::ViewQueues>>> asked;
+  for (SurveyedNode& node : survey.nodes) {
+    if (!node.queues) continue;
+    std::size_t count = 0;
+    for (QueueInfo& queue : *node.queues) {
+      if (queue.figures.unconsumed == 0 || ++count > kDetailedQueues) continue;
+      const call::ViewQueues call{ViewPart::kQueues, node.member.id, queue.name};
+      asked.emplace_back(&queue, Question(target, call, timeout));
+    }
+  }
+  for (auto& [queue, question] : asked) {
+    auto view = question.get();
+    if (view && view->queues.size() == 1) *queue = std::move(view->queues.front());
+  }
+}
+
+// Only a store knows the last reports of offline owners. Without one, the members must do.
+std::vector<OwnerInfo> owners_among(const std::vector<Member>& members) {
+  std::vector<OwnerInfo> owners;
+  for (const Member& member : members) {
+    if (member.has_store) owners.push_back({member.id, member.name, !is_live(member)});
+  }
+  return owners;
+}
+
+}  // namespace
+
+Result<Survey> take_survey(const std::shared_ptr<CallTarget>& target, Millis timeout) {
+  Question hello(*target, call::Hello{}, timeout);
+  Question list_members(*target, call::ListMembers{}, timeout);
+  Question list_owners(*target, call::ViewQueues{}, timeout);
+  const auto greeting = hello.get();
+  if (!greeting) return fail(greeting.error());
+  const auto members = list_members.get();
+  if (!members) return fail(members.error());
+  auto owners = list_owners.get();
+
+  Survey survey{greeting->cluster, greeting->id};
+  survey.owners = owners ? std::move(owners->owners) : owners_among(*members);
+  for (const Member& member : *members) survey.nodes.push_back({member});
+  std::vector<NodeQuestions> asked;
+  for (SurveyedNode& node : survey.nodes) {
+    Member& member = node.member;
+    // A node of release 0.2 does not say which members have a store.
+    member.has_store |= std::ranges::count(survey.owners, member.id, &OwnerInfo::id) > 0;
+    if (!is_live(member)) continue;
+    asked.push_back({&node, {*target, call::ReadReport{member.id}, timeout}, {}});
+    if (member.has_store)
+      asked.back().queues.emplace(*target, call::ViewQueues{ViewPart::kQueues, member.id}, timeout);
+  }
+  if (survey.owners.empty()) {
+    survey.schedules.emplace();
+  } else if (owners) {
+    if (auto schedules = Schedules(target).list(timeout)) survey.schedules = std::move(*schedules);
+  }
+  for (NodeQuestions& questions : asked) collect_answers(questions);
+  add_unconsumed_topics(*target, survey, timeout);
+  survey.time = std::chrono::floor<Micros>(std::chrono::system_clock::now());
+  return survey;
+}
+
+}  // namespace headrace::status

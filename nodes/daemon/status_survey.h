@@ -1,0 +1,48 @@
+// A survey: what the members of a cluster say about themselves at one moment. status.h turns a
+// survey into a verdict.
+//
+// take_survey() asks all live members at once, so a member that does not answer costs the timeout
+// only once. No question makes a node look at each job. Any thread except the node's loop.
+#pragma once
+
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "core/call/report_calls.h"
+#include "headrace/durable.h"
+#include "headrace/member.h"
+#include "headrace/queue.h"
+#include "headrace/schedule.h"
+
+namespace headrace {
+class CallTarget;
+}
+
+namespace headrace::status {
+
+struct SurveyedNode {
+  Member member{};
+  bool silent = false;  // The node counts as live, but did not answer.
+  // Empty for a node that is offline or silent, or that runs release 0.1 or 0.2.
+  std::optional<call::NodeReport> report{};
+  OutboxInfo outbox{};  // Decoded from the report.
+  // The queues of an owner node that answered. Only a queue with unconsumed jobs has its topics and
+  // consumers.
+  std::optional<std::vector<QueueInfo>> queues{};
+};
+
+struct Survey {
+  std::string cluster{};
+  NodeId asked{};  // The node through which the survey was taken.
+  WallTime time{};
+  std::vector<SurveyedNode> nodes{};
+  std::vector<OwnerInfo> owners{};  // Includes offline owners that are no longer members.
+  std::optional<std::vector<ScheduleInfo>> schedules{};  // Empty if no node listed them.
+};
+
+// Fails only if the node of `target` does not answer within `timeout`, or refuses the caller.
+Result<Survey> take_survey(const std::shared_ptr<CallTarget>& target, Millis timeout);
+
+}  // namespace headrace::status

@@ -1,0 +1,392 @@
+#include "nodes/daemon/status_troubles.h"
+
+#include <algorithm>
+#include <map>
+#include <set>
+
+#include "core/base/words.h"
+#include "core/rows/hosts.h"
+#include "headrace/limits/jobs.h"
+
+namespace headrace::status {
+namespace {
+
+constexpr Severity kWarning = Severity::kWarning, kCritical = Severity::kCritical;
+// A busy node answers pings late, so a smaller difference may be an error of the measurement.
+constexpr Millis kLargestSkew{5'000};
+
+std::string shell_word(const std::string& word) {
+  const auto is_plain = [](char c) {
+    return std::isalnum(static_cast<unsigned char>(c)) != 0 ||
+           std::string_view("_-./:@").find(c) != std::string_view::npos;
+  };
+  if (!word.empty() && std::ranges::all_of(word, is_plain)) return word;
+  std::string quoted = "'";
+  for (const char c : word) quoted += c == '\'' ? std::string("'\\''") : std::string(1, c);
+  return quoted + "'";
+}
+
+std::string count_of(std::uint64_t count, const std::string& noun) {
+  return std::to_string(count) + ' ' + noun + (count == 1 ? "" : "s");
+}
+
+std::string last_backup_sentence(const std::optional<Micros>& age) {
+  return age ? "Its last backup was " + format_age(*age) + " ago." : "No backup of it is known.";
+}
+
+// A command that concerns the store of one node.
+std::string command_at(const Member& member, const std::string& words) {
+  return "headrace " + words + " --node " + shell_word(member.endpoint);
+}
+
+class TroubleFinder final {
+ public:
+  TroubleFinder(const Survey& survey, const std::vector<QueueStatus>& queues,
+                const Criteria& criteria)
+      : survey_(survey), queues_(queues), criteria_(criteria) {}
+
+  std::vector<Trouble> find() && {
+    for (const OwnerInfo& owner : survey_.owners) check_owner(owner);
+    for (const SurveyedNode& node : survey_.nodes) check_node(node);
+    check_workers();
+    for (const QueueStatus& queue : queues_) check_queue(queue);
+    for_each_queue(survey_,
+                   [this](const auto& node, const auto& queue) { check_length(node, queue); });
+    if (survey_.schedules) {
+      for (const ScheduleInfo& schedule : *survey_.schedules) check_schedule(schedule);
+    }
+    for (const SurveyedNode& node : survey_.nodes) {
+      for (const auto& destination : node.outbox.destinations) check_destination(node, destination);
+    }
+    return std::move(troubles_);
+  }
+
+ private:
+  void add(const char* code, Severity severity, std::string subject, std::string message,
+           std::vector<Remedy> remedies) {
+    troubles_.push_back(
+        {code, severity, std::move(subject), std::move(message), std::move(remedies)});
+  }
+
+  // A command that any node can serve.
+  std::string command(const std::string& words) const {
+    return "headrace " + words +
+           (criteria_.node.empty() ? "" : " --node " + shell_word(criteria_.node));
+  }
+
+  // The name of an owner for a command, or its ID if another node has the same name.
+  std::string word_for(const OwnerInfo& owner) const {
+    const bool shared = std::ranges::count(survey_.owners, owner.name, &OwnerInfo::name) > 1 ||
+                        std::ranges::any_of(survey_.nodes, [&](const SurveyedNode& node) {
+                          return node.member.name == owner.name && node.member.id != owner.id;
+                        });
+    return shared ? owner.id.hex() : shell_word(owner.name);
+  }
+
+  // An owner that could take over a queue: the node that was asked, if possible.
+  const OwnerInfo* new_home() const {
+    const OwnerInfo* found = nullptr;
+    for (const OwnerInfo& owner : survey_.owners) {
+      const SurveyedNode* node = find_node(survey_, owner.id);
+      if (node == nullptr || !node->queues || (node->report && node->report->disk.full)) continue;
+      if (found == nullptr || owner.id == survey_.asked) found = &owner;
+    }
+    return found;
+  }
+
+  static std::string backlog_sentence(const OwnerInfo& owner) {
+    if (!owner.unfinished) return "It is not known how many jobs it owns.";
+    if (*owner.unfinished == 0) return "It last reported no unfinished jobs.";
+    std::string parts;
+    for (const auto& backlog : owner.queues)
+      parts += (parts.empty() ? " (" : ", ") + backlog.queue + ' ' + std::to_string(backlog.jobs);
+    return "It last reported " + count_of(*owner.unfinished, "unfinished job") + parts +
+           (parts.empty() ? "." : ").");
+  }
+
+  void check_owner(const OwnerInfo& owner) {
+    const SurveyedNode* node = find_node(survey_, owner.id);
+    if (node != nullptr && is_live(node->member)) return;
+    std::string message = owner.name + " is offline. ";
+    if (node != nullptr) {
+      const auto age = format_age(std::max(survey_.time - node->member.since, Micros{0}));
+      message = owner.name + (node->member.state == "left" ? " shut down " + age + " ago. "
+                                                           : " has been dead for " + age + ". ");
+    }
+    message += backlog_sentence(owner);
+    std::vector<Remedy> remedies{{"To bring it back, on that host", "systemctl start headrace"}};
+    bool is_home = false;
+    for (const QueueStatus& queue : queues_) {
+      if (!queue.home_offline || queue.home != owner.name) continue;
+      is_home = true;
+      message += " It is the home of queue " + queue.name + ", which is stalled.";
+      if (const OwnerInfo* home = new_home()) {
+        remedies.push_back(
+            {"To continue without its jobs",
+             command("queue move " + shell_word(queue.name) + ' ' + word_for(*home) + " --force")});
+      }
+    }
+    remedies.push_back({"If it is gone for good", command("host forget " + word_for(owner))});
+    add("owner.offline", is_home || owner.unfinished != 0U ? kCritical : kWarning, owner.name,
+        message + ' ' + last_backup_sentence(owner.last_backup), std::move(remedies));
+  }
+
+  void check_node(const SurveyedNode& node) {
+    const Member& member = node.member;
+    if (!is_live(member)) return;
+    const auto name = display_name(member);
+    if (node.silent) {
+      add("node.silent", member.has_store ? kCritical : kWarning, name,
+          name + " does not answer. It may be frozen, overloaded or cut off, or its disk may hang.",
+          {{"To see whether it returns", command("members --watch")}});
+    }
+    if (member.state == "duplicate" || node.outbox.held) {
+      add("node.held", kCritical, name,
+          name +
+              " starts no jobs, because its data directory may be a copy. After a restore or a " +
+              "move, this ends by itself. Otherwise, stop the other node that has its identity.",
+          {{"To read the reason, on that host", "journalctl -u headrace"}});
+    }
+    if (!member.has_store) return;
+    if (member.clock_skew && std::chrono::abs(*member.clock_skew) >= kLargestSkew) {
+      add("clock.skewed", kWarning, name,
+          "The clock of " + name + " is " + format_age(std::chrono::abs(*member.clock_skew)) +
+              (*member.clock_skew > Micros{0} ? " ahead of" : " behind") +
+              " the node that was asked, so schedules and delayed jobs may start at the wrong "
+              "time.",
+          {{"To correct it, on each host", "timedatectl set-ntp true"}});
+    }
+    if (node.report) check_store(member, *node.report);
+  }
+
+  void check_store(const Member& member, const call::NodeReport& report) {
+    const auto& [name, disk] = std::tie(member.name, report.disk);
+    const Remedy make_room{"To delete its succeeded jobs",
+                           command_at(member, "job remove --state succeeded")};
+    if (disk.full) {
+      add("disk.full", kCritical, name,
+          "The disk of " + name + " is full, so it refuses jobs and durable events. " +
+              format_size(disk.free) + " are free, and it needs " + format_size(disk.needed) + '.',
+          {make_room});
+    } else if (is_low(disk)) {
+      add("disk.low", kWarning, name,
+          "The disk of " + name + " is nearly full: " + format_size(disk.free) + " of " +
+              format_size(disk.total) + " are free.",
+          {make_room});
+    }
+    const auto& limit = criteria_.max_backup_age;
+    if (limit && (!report.last_backup || *report.last_backup > *limit)) {
+      add("backup.old", kWarning, name,
+          name + " needs a backup. " + last_backup_sentence(report.last_backup),
+          {{"To make one, on that host", command_at(member, "store backup NEW_DIR")}});
+    }
+  }
+
+  // Each owner counts a worker's failures by itself, so the worst count stands for the worker.
+  void check_workers() {
+    std::map<NodeId, const QueueConsumer*> worst;
+    const auto rank = [](const QueueConsumer& one) {
+      return std::pair(one.paused_until.has_value(), one.failures_in_a_row);
+    };
+    for_each_queue(survey_, [&](const SurveyedNode&, const QueueInfo& queue) {
+      for (const QueueConsumer& consumer : queue.failing) {
+        const QueueConsumer*& known = worst[consumer.node];
+        if (known == nullptr || rank(consumer) > rank(*known)) known = &consumer;
+      }
+    });
+    for (const auto& [id, consumer] : worst) {
+      const SurveyedNode* node = find_node(survey_, id);
+      if (node != nullptr && is_live(node->member)) check_worker(node->member, *consumer);
+    }
+  }
+
+  void check_worker(const Member& member, const QueueConsumer& consumer) {
+    const bool paused = consumer.paused_until.has_value();
+    if (!paused && consumer.failures_in_a_row < limits::kFailuresBeforePause) return;
+    const auto name = display_name(member);
+    const auto host = shell_word(host_of(member.name, member.tags));
+    const Remedy first =
+        paused ? Remedy{"Once it is repaired", command("host resume " + host)}
+               : Remedy{"To give its host no more jobs", command("host drain " + host)};
+    add(paused ? "worker.paused" : "worker.failing", paused ? kCritical : kWarning, name,
+        "Worker " + name + " failed " + count_of(consumer.failures_in_a_row, "job") + " in a row" +
+            (paused ? ", and is paused" : "") + ". Last error: " + consumer.last_error,
+        {first,
+         {"To run its failed jobs again",
+          command("job retry --failed --worker " + host + " --everywhere")}});
+  }
+
+  void check_queue(const QueueStatus& queue) {
+    const JobFigures& figures = queue.figures;
+    const auto word = shell_word(queue.name);
+    if (figures.unhandled > 0) {
+      const auto selection = " --failed --queue " + word + " --everywhere";
+      add("jobs.failed", kWarning, queue.name,
+          count_of(figures.unhandled, "job") + " of queue " + queue.name + " failed for good.",
+          {{"To see why", command("job list" + selection)},
+           {"To retry", command("job retry" + selection)},
+           {"To dismiss", command("job remove" + selection)}});
+    }
+    if (queue.draining) {
+      add("queue.draining", kWarning, queue.name,
+          "Queue " + queue.name + " is draining, so it refuses new jobs.",
+          {{"To accept jobs again", command("queue resume " + word)}});
+    } else if (queue.suspended && figures.oldest >= criteria_.max_wait) {
+      add("queue.suspended", kWarning, queue.name,
+          "Queue " + queue.name + " is suspended with " + count_of(figures.queued, "waiting job") +
+              ". The oldest has waited " + format_age(figures.oldest.value_or(Micros{})) + '.',
+          {{"To continue", command("queue resume " + word)}});
+    }
+    if (!queue.home_offline && !queue.suspended && figures.oldest_unconsumed >= criteria_.max_wait)
+      report_unconsumed(queue);
+  }
+
+  std::vector<std::string> consumed_topics() const {
+    std::vector<std::string> topics;
+    for (const SurveyedNode& node : survey_.nodes) {
+      if (!node.report) continue;
+      for (const auto& consumer : node.report->consumers) topics.push_back(consumer.topics);
+    }
+    return topics;
+  }
+
+  // The drained host of a worker that consumes the topic. Empty if there is none.
+  std::string drained_host_for(const std::string& topic) const {
+    const auto consumes = [&](const call::NodeReport::Consumer& consumer) {
+      const auto pattern = TopicPattern::parse(consumer.topics);
+      return pattern && Topic::check(topic) && pattern->matches(topic);
+    };
+    for (const SurveyedNode& node : survey_.nodes) {
+      if (node.member.draining && node.report &&
+          std::ranges::any_of(node.report->consumers, consumes))
+        return host_of(node.member.name, node.member.tags);
+    }
+    return {};
+  }
+
+  void report_unconsumed(const QueueStatus& queue) {
+    std::set<std::string> topics;
+    const QueuePart* oldest = nullptr;
+    for_each_queue(survey_, [&](const SurveyedNode&, const QueueInfo& info) {
+      if (info.name != queue.name) return;
+      for (const QueuePart& topic : info.topics) {
+        const auto& age = topic.figures.oldest_unconsumed;
+        if (!age) continue;
+        topics.insert(topic.name);
+        if (*age >= criteria_.max_wait) stuck_topics_.insert(topic.name);
+        if (oldest == nullptr || age > oldest->figures.oldest_unconsumed) oldest = &topic;
+      }
+    });
+    std::string message =
+        "No worker takes " + count_of(queue.figures.unconsumed, "job") + " of queue " + queue.name;
+    if (oldest != nullptr) message += " at " + oldest->name;
+    if (topics.size() > 1) message += " and " + count_of(topics.size() - 1, "other topic");
+    message += ". The oldest has waited " +
+               format_age(queue.figures.oldest_unconsumed.value_or(Micros{})) + '.';
+    std::vector<Remedy> remedies{
+        {"To see topics and workers", command("queue show " + shell_word(queue.name))}};
+    if (oldest != nullptr && Topic::check(oldest->name)) {
+      const auto host = drained_host_for(oldest->name);
+      const auto similar = closest_word(oldest->name, consumed_topics());
+      if (!host.empty()) {
+        message += " Host " + host + " has a worker for that topic, but is drained.";
+        remedies.push_back({"To use that host again", command("host resume " + shell_word(host))});
+      } else {
+        if (!similar.empty() && similar != oldest->name)
+          message += " Did you mean " + similar + '?';
+        remedies.push_back(
+            {"If the topic is a mistake",
+             command("job stop --topic " + shell_word(oldest->name) + " --everywhere")});
+      }
+    }
+    add("jobs.unconsumed", kWarning, queue.name, std::move(message), std::move(remedies));
+  }
+
+  void check_length(const SurveyedNode& node, const QueueInfo& queue) {
+    const auto spec = spec_of(queue);
+    const auto length = queue.figures.queued + queue.figures.delayed;
+    if (spec.drop_oldest || length < spec.max_length) return;
+    add("queue.full", kWarning, queue.name,
+        "Queue " + queue.name + " has reached its max_length of " +
+            std::to_string(spec.max_length) + " at " + node.member.name +
+            ", so it refuses new jobs there.",
+        {{"To raise the limit", command("queue set " + shell_word(queue.name) +
+                                        " max_length=" + std::to_string(2 * length))}});
+  }
+
+  void check_schedule(const ScheduleInfo& schedule) {
+    const auto& job = schedule.spec.job;
+    const Remedy show{"To see the schedule", command("schedule show " + shell_word(schedule.name))};
+    // A remark can also be a harmless note about the schedule's times.
+    const bool lacks_queue = job && !job->queue.empty() &&
+                             std::ranges::count(queues_, job->queue, &QueueStatus::name) == 0;
+    const bool loses_runs =
+        !schedule.remark.empty() && (lacks_queue || schedule.counts.refused > 0);
+    if (schedule.state == ScheduleState::kSuspended) return;
+    if (schedule.state == ScheduleState::kWaiting || loses_runs) {
+      add("schedule.blocked", kWarning, schedule.name,
+          "Schedule " + schedule.name + " cannot run: " + schedule.remark + '.', {show});
+    } else if (job && schedule.last && stuck_topics_.contains(job->topic) &&
+               (!schedule.outcome || schedule.outcome->job != schedule.last->id)) {
+      add("schedule.late", kWarning, schedule.name,
+          "The job of schedule " + schedule.name + " that was due at " +
+              format_time(schedule.last->due) + " has not started. No worker takes " + job->topic +
+              '.',
+          {show});
+    }
+  }
+
+  void check_destination(const SurveyedNode& node, const DestinationInfo& destination) {
+    const Member& member = node.member;
+    const auto label = destination.label();
+    const auto outbox = [&](const std::string& verb) {
+      return command_at(member, "outbox " + verb + ' ' + shell_word(label));
+    };
+    if (destination.dead > 0) {
+      add("durable.dead", kWarning, label,
+          member.name + " has given up " + count_of(destination.dead, "durable event") + " for " +
+              label + '.',
+          {{"To see why", outbox("rows")},
+           {"To retry", outbox("retry")},
+           {"To dismiss", outbox("discard")}});
+    }
+    const bool stopped = !node.outbox.running && !destination.inbox;
+    if (destination.pending == 0 || destination.oldest < criteria_.max_wait) return;
+    if (!stopped && destination.why.empty()) return;
+    Remedy remedy{"To see the destination", outbox("list")};
+    if (destination.paused) remedy = {"To continue", outbox("resume")};
+    if (stopped) remedy = {"To continue", command_at(member, "outbox start")};
+    add("durable.stalled", kWarning, label,
+        member.name + " has held " + count_of(destination.pending, "durable event") + " for " +
+            label + " for up to " + format_age(destination.oldest.value_or(Micros{})) + ": " +
+            (stopped ? "sending is stopped" : destination.why) + '.',
+        {remedy});
+  }
+
+  const Survey& survey_;
+  const std::vector<QueueStatus>& queues_;
+  const Criteria& criteria_;
+  std::set<std::string> stuck_topics_;  // Filled by check_queue(), for check_schedule().
+  std::vector<Trouble> troubles_;
+};
+
+}  // namespace
+
+std::vector<Trouble> find_troubles(const Survey& survey, const std::vector<QueueStatus>& queues,
+                                   const Criteria& criteria) {
+  return TroubleFinder(survey, queues, criteria).find();
+}
+
+const SurveyedNode* find_node(const Survey& survey, const NodeId& id) {
+  const auto at =
+      std::ranges::find(survey.nodes, id, [](const SurveyedNode& node) { return node.member.id; });
+  return at == survey.nodes.end() ? nullptr : &*at;
+}
+
+job::QueueSpec spec_of(const QueueInfo& queue) {
+  job::QueueSpec spec{queue.name};
+  static_cast<void>(read_options(spec, queue.options));  // The owner ignores bad values too.
+  return spec;
+}
+
+}  // namespace headrace::status

@@ -1,0 +1,112 @@
+// The troubles that are hard to cause with real nodes. tests/python/operations/test_status.py covers
+// the others, and runs the suggested commands.
+#include "nodes/daemon/status.h"
+
+#include <catch2/catch.hpp>
+
+namespace headrace::status {
+namespace {
+
+constexpr std::uint64_t kGigabyte = 1'000'000'000;
+
+SurveyedNode& add_owner(Survey& survey, const std::string& name) {
+  SurveyedNode& node = survey.nodes.emplace_back();
+  node.member.id = NodeId::from_halves(1, survey.nodes.size());
+  node.member.name = name;
+  node.member.state = "alive";
+  node.member.has_store = true;
+  node.report = call::NodeReport{.disk = {100 * kGigabyte, 50 * kGigabyte}};
+  node.queues = {QueueInfo{"default"}};
+  survey.owners.push_back({node.member.id, name});
+  survey.asked = survey.nodes.front().member.id;
+  return node;
+}
+
+std::string codes_of(const Survey& survey) {
+  std::string codes;
+  for (const Trouble& trouble : assess(survey, {}).troubles) codes += trouble.code + ' ';
+  return codes;
+}
+
+TEST_CASE("A silent owner is critical and shows its last report") {
+  Survey survey;
+  add_owner(survey, "birch");
+  SurveyedNode& anvil = add_owner(survey, "anvil");
+  CHECK(assess(survey, {}).severity == Severity::kOk);
+  anvil = {anvil.member, true};
+  survey.owners.back().unfinished = 3;
+  survey.owners.back().queues = {{"default", 3}};
+  const Status status = assess(survey, {});
+  CHECK(codes_of(survey) == "node.silent ");
+  CHECK(status.severity == Severity::kCritical);
+  CHECK(status.hosts.front().state == "silent");
+  CHECK((status.hosts.front().owns == 3U && status.hosts.front().last_known));
+  CHECK(status.queues.front().unreachable == 3);
+  CHECK_FALSE(status.durable_known);
+}
+
+TEST_CASE("A silent worker is a warning, and leaves the counts of its host unknown") {
+  Survey survey;
+  add_owner(survey, "birch");
+  survey.nodes.push_back(
+      {{.name = "render", .state = "suspect", .endpoint = "", .tags = {{"headrace.host", "birch"}}},
+       true});
+  const Status status = assess(survey, {});
+  CHECK(status.severity == Severity::kWarning);
+  REQUIRE(status.hosts.size() == 1);
+  CHECK_FALSE(status.hosts.front().workers_known);
+}
+
+TEST_CASE("A node of an earlier release has unknown values and is no trouble") {
+  Survey survey;
+  add_owner(survey, "birch").report.reset();
+  const Status status = assess(survey, {});
+  CHECK(status.troubles.empty());
+  const HostStatus& host = status.hosts.front();
+  CHECK((host.state == "up" && host.owns == 0U));
+  CHECK_FALSE((host.disk || host.backup_known || host.workers_known));
+}
+
+TEST_CASE("A clock that differs by five seconds is a warning") {
+  Survey survey;
+  auto& skew = add_owner(survey, "birch").member.clock_skew;
+  skew = Millis{-4999};
+  CHECK(codes_of(survey).empty());
+  skew = Millis{-5000};
+  REQUIRE(codes_of(survey) == "clock.skewed ");
+  CHECK_THAT(assess(survey, {}).troubles.front().message, Catch::Contains("5s behind"));
+}
+
+TEST_CASE("A held or duplicate node is critical, and comes before the warnings") {
+  Survey survey;
+  add_owner(survey, "birch").report->disk.free = kGigabyte;
+  SurveyedNode& anvil = add_owner(survey, "anvil");
+  anvil.outbox.held = true;
+  CHECK(codes_of(survey) == "node.held disk.low ");
+  anvil.outbox.held = false;
+  anvil.member.state = "duplicate";
+  CHECK(codes_of(survey) == "node.held disk.low ");
+}
+
+TEST_CASE("An offline owner is only a warning if it is known to have no jobs") {
+  Survey survey;
+  add_owner(survey, "birch");
+  survey.owners.push_back({NodeId::from_halves(2, 2), "anvil", true});
+  CHECK(assess(survey, {}).severity == Severity::kCritical);
+  survey.owners.back().unfinished = 0;
+  CHECK(assess(survey, {}).severity == Severity::kWarning);
+}
+
+TEST_CASE("A suggested command quotes a name, and uses the ID if the name is ambiguous") {
+  Survey survey;
+  add_owner(survey, "birch");
+  const auto id = NodeId::from_halves(2, 2);
+  survey.owners.push_back({id, "it's;$(x)", true});
+  const auto forget = [&] { return assess(survey, {}).troubles.at(0).remedies.back().command; };
+  CHECK(forget() == R"sh(headrace host forget 'it'\''s;$(x)')sh");
+  survey.owners.back().name = "birch";
+  CHECK(forget() == "headrace host forget " + id.hex());
+}
+
+}  // namespace
+}  // namespace headrace::status
