@@ -1,7 +1,12 @@
 #include "tools/bench/backlog.h"
 
+#include <fcntl.h>
+#include <spawn.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
+#include <algorithm>
+#include <fstream>
 #include <nlohmann/json.hpp>
 
 #include "core/base/random.h"
@@ -80,6 +85,45 @@ Result<void> watch(BacklogBoard& board, const BacklogOptions& options, Node& nod
   return {};
 }
 
+// Runs `headrace status` as a process, and returns the milliseconds from its start to its end.
+Result<double> time_status(std::string endpoint, const std::filesystem::path& output,
+                           std::uint64_t jobs) {
+  std::array<std::string, 5> words{"headrace", "status", "--json", "--node", std::move(endpoint)};
+  std::vector<char*> arguments;
+  for (auto& word : words) arguments.push_back(word.data());
+  arguments.push_back(nullptr);
+  posix_spawn_file_actions_t files;
+  posix_spawn_file_actions_init(&files);
+  posix_spawn_file_actions_addopen(&files, STDOUT_FILENO, output.c_str(),
+                                   O_WRONLY | O_CREAT | O_TRUNC, S_IRUSR | S_IWUSR);
+  const auto began = now_ns();
+  pid_t child = 0;
+  const bool ran =
+      posix_spawn(&child, "/proc/self/exe", &files, nullptr, arguments.data(), environ) == 0 &&
+      waitpid(child, nullptr, 0) == child;
+  const double millis = seconds_since(began) * 1000;
+  posix_spawn_file_actions_destroy(&files);
+  const auto shown = nlohmann::json::parse(std::ifstream(output), nullptr, false);
+  const nlohmann::json::json_pointer queued("/queues/0/queued");
+  if (ran && shown.is_object() && shown.value(queued, std::uint64_t{0}) == jobs) return millis;
+  return fail(Code::kInternal, "`headrace status` did not show all waiting jobs");
+}
+
+Result<void> measure_status(BacklogResult& result, const BacklogOptions& options,
+                            const std::string& endpoint, const std::filesystem::path& output) {
+  constexpr std::size_t kRuns = 21;
+  std::vector<double> times;
+  while (times.size() < kRuns) {
+    const auto millis = time_status(endpoint, output, options.count);
+    if (!millis) return fail(millis.error());
+    times.push_back(*millis);
+  }
+  std::ranges::sort(times);
+  result.status_ms = times[kRuns / 2];
+  result.status_max_ms = times.back();
+  return {};
+}
+
 Result<void> own_backlog(BacklogBoard& board, const BacklogOptions& options,
                          const NodeOptions& owner) {
   const auto began = now_ns();
@@ -87,6 +131,11 @@ Result<void> own_backlog(BacklogBoard& board, const BacklogOptions& options,
   if (!node) return fail(node.error());
   board.result.open_s = seconds_since(began);
   board.result.rss_open_mb = memory_of(getpid()).value_or(Memory{}).rss_mb;
+  if (options.status) {
+    const auto output = std::filesystem::path(owner.data).replace_filename("status.json");
+    if (auto timed = measure_status(board.result, options, node->endpoint(), output); !timed)
+      return timed;
+  }
   board.owner.tell(node->endpoint());
   auto state = await_that([&] { return board.ran > 0; }, kStart, "the first job to run");
   if (state) state = watch(board, options, *node);
@@ -147,6 +196,8 @@ nlohmann::json to_json(const BacklogOptions& options, const BacklogResult& resul
                       {"rss_open_mb", result.rss_open_mb},
                       {"rss_mb", result.rss_mb},
                       {"runs_per_s", result.runs_per_s}};
+  if (result.status_ms) json["status_ms"] = *result.status_ms;
+  if (result.status_max_ms) json["status_max_ms"] = *result.status_max_ms;
   if (result.find_s) json["find_s"] = *result.find_s;
   if (result.runs_beside_find_per_s)
     json["runs_beside_find_per_s"] = *result.runs_beside_find_per_s;

@@ -20,6 +20,7 @@ struct BacklogOptions {
   std::uint32_t topics = 10;
   bool find = false;  // in every other slice of the time, finds look through all jobs
   std::filesystem::path directory{"/var/tmp"};
+  bool status = false;  // Also times this program's command `status` while all jobs wait.
 };
 
 struct BacklogResult {
@@ -28,6 +29,7 @@ struct BacklogResult {
   double rss_open_mb = 0, rss_mb = 0;  // of the owner: when it was open, and the most
   double runs_per_s = 0;               // without a find
   std::optional<double> runs_beside_find_per_s, find_s;
+  std::optional<double> status_ms, status_max_ms;  // The median and the longest of several runs.
 };
 
 Result<BacklogOptions> checked(BacklogOptions options);

@@ -300,6 +300,7 @@ int run_backlog(const cli::Arguments& arguments) {
   add_number(options, "count", static_cast<Number>(given.count), "Waiting jobs.");
   add_number(options, "topics", given.topics, "Topics over which the jobs are spread at random.");
   options.add()("find", "Search all jobs repeatedly meanwhile, with pauses.");
+  options.add()("status", "Also time the command \"headrace status\" while all jobs wait.");
   add_directory(options);
   options.example("headrace bench backlog --count 100000");
   if (const auto code = options.parse(arguments)) return *code;
@@ -308,6 +309,7 @@ int run_backlog(const cli::Arguments& arguments) {
   reader.number("count", given.count);
   reader.number("topics", given.topics);
   given.find = options.has("find");
+  given.status = options.has("status");
   given.directory = options.text("dir");
   return finish(options, reader, checked(given), measure_backlog);
 }
