@@ -44,8 +44,9 @@ Result<RecordedRevocation> record_revocation(const Options& options) {
   return RecordedRevocation{*newest, folder->revocations().all()};
 }
 
-Result<void> send_revocations(const Options& options, const std::vector<Bytes>& revocations) {
-  auto client = reach(options);
+Result<void> send_revocations(const Options& options, const std::string& node,
+                              const std::vector<Bytes>& revocations) {
+  auto client = reach_at(options, node);
   if (!client) return fail(client.error());
   return client->revoke(revocations);
 }
@@ -61,13 +62,13 @@ int run_revoke(const Arguments& arguments) {
   options.positional("name");
   options.reaches_node();
   if (const auto code = options.parse(arguments)) return *code;
-  const auto node = complete_endpoint(options.text("node"));
+  const auto node = node_to_reach(options);
   if (const auto endpoint = transport::Endpoint::parse(node); !endpoint)
     return options.wrong(endpoint.error().message);
   const auto recorded = record_revocation(options);
   if (!recorded) return failure(recorded.error());
   const auto name = shown(recorded->certificate.name);
-  if (const auto sent = send_revocations(options, recorded->all); !sent) {
+  if (const auto sent = send_revocations(options, node, recorded->all); !sent) {
     const int code = failure(sent.error());
     std::cerr
         << "The revocation of " << name

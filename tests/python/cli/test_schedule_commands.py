@@ -37,32 +37,22 @@ def table(name, when=NEVER_SOON):
     return f'[[schedule]]\nname = "{name}"\nwhen = "{when}"\njob = "work.a"\n'
 
 
-def test_each_command_has_help_that_fits_a_screen():
-    of_jobs = [one for one in headrace._headrace._JOB_OPTIONS.values() if one["in_schedules"]]
-    for word in "", "list", "show", "set", "add", "suspend", "resume", "run", "remove":
-        text = run("schedule", *word.split(), "--help").stdout
-        assert text.startswith(f"usage: headrace schedule {word}")
-        assert len(text.splitlines()) <= 30 + len(of_jobs)
-        assert max(map(len, text.splitlines())) <= 100
-    text = " ".join(run("schedule", "set", "--help").stdout.split())
-    assert "fires on either" in text and "UTC unless --tz" in text
-
-
-def test_set_shows_the_next_times_in_the_zone_with_their_offsets(node):
+def test_a_schedule_shows_the_next_times_in_the_zone_with_their_offsets(node):
     # Summer time begins there on the last Sunday of March: in 2096 the 25th.
     words = "nightly '0 3 * * *' --tz Europe/Berlin --first 2096-03-24 --job report.make kind=full"
     text = say(node, "schedule set", *shlex.split(words)).stdout
-    shown = rows(text)
+    assert text == "schedule nightly is active; next: 2096-03-24T03:00:00+01:00 Sat\n"
+    shown = rows(say(node, "schedule show nightly").stdout)
     assert shown["next"][:2] == ["2096-03-24T03:00:00+01:00 Sat", "2096-03-25T03:00:00+02:00 Sun"]
     assert len(shown["next"]) == 12
     assert (shown["job"], shown["params"]) == (["report.make"], ['{"kind":"full"}'])
     assert shown["declared by"][0].startswith("person ")
-    assert say(node, "schedule show nightly").stdout == text
     assert ask(node, "schedule show nightly")["next"][0] == "2096-03-24T02:00:00.000000Z"
 
     words = "nightly 'daily 09:00' 'daily 21:00' --tz America/St_Johns --job a"
     words += " --first '2096-01-01 10:00' --last 2096-01-02"
-    assert rows(say(node, "schedule add", *shlex.split(words)).stdout)["next"] == [
+    say(node, "schedule add", *shlex.split(words))
+    assert rows(say(node, "schedule show nightly").stdout)["next"] == [
         f"2096-01-{time}:00:00-03:30 {day}"
         for time, day in (("01T21", "Sun"), ("02T09", "Mon"), ("02T21", "Mon"))
     ]

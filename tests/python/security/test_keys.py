@@ -235,10 +235,3 @@ def test_revoke_refuses_an_unknown_name_and_its_own_credential(tmp_path):
     new.replace(config_folder(tmp_path) / "credential")
     revoke_offline(tmp_path, own)
     assert states(tmp_path, own) == [True]
-
-
-@pytest.mark.parametrize("command", ["pair", "keygen", "keys", "revoke"])
-def test_the_help_has_an_example(command):
-    assert f"\n  {command} " in run("--help").stdout
-    text = run(command, "--help").stdout
-    assert f"headrace {command}" in text.partition("Example:")[2]

@@ -249,7 +249,7 @@ def test_a_closed_or_busy_port_is_named(tmp_path):
         ([SOME_CODE, "127.0.0.1"], "invalid CODE"),
         (["127.0.0.1:x", SOME_CODE], "invalid HOST '127.0.0.1:x'"),
         (["127.0.0.1", SOME_CODE, "--role", "node"], "on the machine that shows the code"),
-        (["--timeout", "601"], "between 1 and 600"),
+        (["--timeout", "601"], "between 1s and 10m"),
         (["--port", "65536"], "between 0 and 65535"),
         (["--address", "here"], "an IP address"),
     ],
