@@ -2,6 +2,8 @@
 
 #include <catch2/catch.hpp>
 
+#include "headrace/limits/messages.h"
+
 using namespace headrace;
 using client::follow_node;
 using client::FollowedNode;
@@ -13,6 +15,18 @@ TEST_CASE("a worker of a plain node on loopback keeps the default options") {
   CHECK(worker.listen.empty());
   CHECK(worker.credential.empty());
   CHECK_FALSE((worker.lan || worker.insecure || worker.migrate || worker.is_private));
+}
+
+TEST_CASE("a worker takes the host and the tags of its node, as far as the limits allow") {
+  using Tags = std::map<std::string, std::string>;
+  const FollowedNode node{.listening = {.host = "127.0.0.1"},
+                          .host = "birch",
+                          .tags = {{"gpu", "a100"}, {"headrace.queues", "q"}, {"os", "linux"}}};
+  CHECK(follow_node(node, {.tags = {{"gpu", "none"}}})->tags ==
+        Tags{{"gpu", "none"}, {"headrace.host", "birch"}, {"os", "linux"}});
+  CHECK(follow_node(node, {.tags = {{"headrace.host", "oak"}}})->tags.at("headrace.host") == "oak");
+  const Tags full{{"k", std::string(limits::kTagsBytes - 1, 'v')}};
+  CHECK(follow_node(node, {.tags = full})->tags == full);
 }
 
 TEST_CASE("a worker listens on the addresses of its node, and discovers nodes if its node does") {
