@@ -151,6 +151,11 @@ TEST_CASE("Completions and their answers have the bytes of the specification") {
   in = check_bytes("job_done_handed_back", Kind::kJobDone, JobDone{kToken, 300, 4, {}, {}, Millis{5000}});
   REQUIRE(decode(in, done));
   CHECK(done.end == 4);
+  in = check_bytes("job_done_cannot_run", Kind::kJobDone,
+                   JobDone{kToken, 300, 3, {}, "nope", {}, {}, 0, Micros{5}, {}, 0, true, false});
+  REQUIRE(decode(in, done));
+  CHECK(done.cannot_run);
+  CHECK_FALSE(done.may_pause);
   in = check_bytes("job_done_ack", Kind::kJobDoneAck, JobDoneAck{kToken.life, {9, 10}, {11}});
   JobDoneAck ack;
   REQUIRE(decode(in, ack));

@@ -58,6 +58,7 @@ TEST_CASE("Calls that change jobs and queues have the bytes of the specification
         to_hex(golden("headway_body")));
   same("call_find_ids", call::FindIds{kOne, {kJob}, true});
   CHECK(to_hex(call::to_bytes(call::FindIds::Found{{0, 2}})) == to_hex(golden("found_ids_body")));
+  same("call_resume_workers", call::ResumeWorkers{kOne, kTwo});
   same("call_hand_over", call::HandOver{});
   NewJob job{.id = kJob, .topic = "a.b"};
   job.extras.edit() = {"q",       "k",       "u",       "t",       {"x"},    UniqueUntil::kStarted,
