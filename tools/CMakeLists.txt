@@ -6,7 +6,7 @@ if(HEADRACE_SANITIZE)
   # roles that a bench forks.
   set(folders sim)
 endif()
-if(HEADRACE_PYTHON)
+if(HEADRACE_PYTHON AND NOT HEADRACE_TESTS)
   list(REMOVE_ITEM folders sim)
 endif()
 foreach(folder IN LISTS folders)
