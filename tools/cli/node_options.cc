@@ -1,5 +1,6 @@
 #include "tools/cli/node_options.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "core/base/utf8.h"
@@ -121,6 +122,8 @@ Result<NodeOptions> node_options(const Options& options) {
   if (!parallel) return fail(parallel.error());
   node.parallel = static_cast<unsigned>(*parallel);
   if (options.has("name")) node.name = options.text("name");
+  // A name is one word in logs and in the line that says "ready".
+  if (node.name.find_first_not_of(' ') != std::string::npos) std::ranges::replace(node.name, ' ', '-');
   node.cluster = options.text("cluster");
   for (const auto& seed : options.all("join")) node.join.push_back(complete_endpoint(seed));
   if (const auto read = read_security(options, node); !read) return fail(read.error());

@@ -79,6 +79,7 @@ def test_a_registration_outlives_a_killed_daemon_until_it_is_removed(
             "topic": "a.>",
             "action": "log",
             "settings": {"file": "seen"},
+            "values": {"file": "seen"},
             "offered": 1,
             "acted": 1,
             "failed": 0,
@@ -444,8 +445,8 @@ def documented_file() -> str:
 def test_the_documented_file_is_taken_whole(tmp_path: pathlib.Path) -> None:
     text, joined = re.subn(r"^join = .*$", "", documented_file(), flags=re.MULTILINE)
     assert joined == 1  # nobody outside of this machine is asked for anything
-    text = re.sub(r"^[\w-]*(password|url)-file = .*$", "", text, flags=re.MULTILINE)  # alternatives
-    text = re.sub(r"^credential = .*$", "", text, flags=re.MULTILINE)  # this machine lacks the file
+    text = re.sub(r"^[\w-]*(password|url|header|body)-file = .*$", "", text, flags=re.MULTILINE)  # alternatives
+    text = re.sub(r"^(credential|ca) = .*$", "", text, flags=re.MULTILINE)  # this machine may lack the files
     text = text.replace('"/usr/sbin/sendmail"', '"/bin/true"').replace("/var/lib/shop", str(tmp_path))
     config = tmp_path / "node.toml"
     config.write_text(text)
@@ -484,8 +485,8 @@ WRONG = [
     ('lan = "yes"', 1, "lan"),
     ("beacon-port = 'x'", 1, "beacon-port"),
     ("name = ", 1, ""),
-    ('[[register]]\ntopic = "a"\naction = "fly"', 1, "'fly'"),
-    ('[[register]]\ntopic = "a..b"\naction = "null"', 1, "'a..b'"),
+    ('[[register]]\ntopic = "a"\naction = "fly"', 3, "'fly'"),
+    ('[[register]]\ntopic = "a..b"\naction = "null"', 2, "'a..b'"),
     ('[[register]]\ntopic = "a"\naction = "null"\nfile = "x"', 4, "'file'"),
     ('[[register]]\ntopic = "a"\naction = "null"\nsink = 1', 4, "sink"),
     ('[[register]]\ntopic = "a"\naction = "udp"', 1, "to"),

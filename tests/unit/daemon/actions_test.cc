@@ -163,7 +163,7 @@ TEST_CASE("events about jobs make no jobs") {
   for (const auto* topic : {"$sys", "$sys.>", "$sys.*.added", "$sys.job.added", "$sys.job"}) {
     CHECK_FALSE(place.refusal("job", {{"to", "x"}}, topic).empty());
   }
-  for (const auto* topic : {"*", "a.job", "$sys.member.dead"}) {
+  for (const auto* topic : {"*", "a.job", "$sys.member.dead", "$sys.job.cancelled"}) {
     CHECK(place.refusal("job", {{"to", "x"}}, topic).empty());
   }
 }
@@ -179,7 +179,7 @@ TEST_CASE("settings that an action cannot use are refused when it is registered"
       {"webhook", {{"url", "http://u:secret@/"}}, "url: "},
       {"webhook", {{"url", "http://h"}, {"attempts", "0"}}, "from 1 to 100"},
       {"email", {{"to", "a@b, -x"}}, "'-x'"},
-      {"email", {{"to", "a@b"}, {"smtp", "h"}}, "HOST:PORT"},
+      {"email", {{"to", "a@b"}, {"smtp", "h:"}}, "HOST:PORT"},
       {"email", {{"to", "a@b"}, {"smtp", "h:1"}, {"tls", "maybe"}}, "off, try or required"},
       {"email", {{"to", "a@b"}, {"smtp", "smtps://h:x"}}, "HOST:PORT"},
       {"email", {{"to", "a@b"}, {"smtp", "smtps://h"}, {"tls", "off"}}, "always uses TLS"},

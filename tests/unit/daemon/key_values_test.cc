@@ -39,7 +39,7 @@ TEST_CASE("the first wrong setting is named, with its line if it has one") {
     one.number("number", 1, 0, 9);
     CHECK(why(one).find("from 0 to 9") != std::string::npos);
   }
-  for (const auto* text : {"", "nan", "-1", "inf", "2.001", "1s"}) {
+  for (const auto* text : {"", "nan", "-1", "inf", "2.001", "3s"}) {
     KeyValues one(std::vector<KeyValue>{{"time", text}});
     one.seconds("time", Millis{1}, Millis{500}, Millis{2000});
     CHECK(why(one).find("from 0.5 to 2") != std::string::npos);
