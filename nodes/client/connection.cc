@@ -31,7 +31,7 @@ std::uint64_t random_number() {
 
 // "alice@birch". The environment names the user, because a lookup might wait for a directory server.
 std::string user_at_host() {
-  std::string user = "uid" + std::to_string(::getuid());
+  std::string user = ::getuid() == 0 ? "root" : "uid" + std::to_string(::getuid());
   for (const char* variable : {"LOGNAME", "USER", "SUDO_USER"}) {
     if (const char* name = std::getenv(variable); name != nullptr && *name != '\0') user = name;
   }

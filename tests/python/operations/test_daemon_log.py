@@ -108,7 +108,9 @@ def test_each_change_is_logged_with_its_author_and_without_values(tmp_path):
         ):
             head.command(*words.split(), **alice)
         head.finish()
-    authors, changes = zip(*(text.split(": ", 1) for text in head.messages("change.made")))
+    authors, changes = zip(
+        *(text.split(": ", 1) for text in head.messages("change.made")), strict=True
+    )
     assert set(authors) == {f"by alice@{os.uname().nodename}"}
     assert changes == (
         "set the queue render: concurrency=2",
