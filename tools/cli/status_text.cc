@@ -110,7 +110,7 @@ std::string queue_note_cell(const QueueStatus& queue) {
   if (queue.suspended) return "suspended";
   if (queue.unreachable > 0) return std::to_string(queue.unreachable) + " unreachable";
   if (queue.figures.unconsumed > 0)
-    return std::to_string(queue.figures.unconsumed) + " have no worker";
+    return std::to_string(queue.figures.unconsumed) + " without a worker";
   if (queue.figures.delayed > 0) return std::to_string(queue.figures.delayed) + " delayed";
   return "-";
 }

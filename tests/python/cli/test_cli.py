@@ -290,6 +290,7 @@ def test_members_lists_the_nodes(daemon: Daemon, tmp_path: pathlib.Path) -> None
             set(row)
             == {"id", "name", "state", "endpoint", "incarnation", "tags", "endpoints"}
             | {"advert_version", "since", "round_trip_us", "clock_skew_ms", "security", "credential"}
+            | {"host", "version", "has_store", "draining"}
             for row in rows
         )
         return {row["name"]: row["state"] for row in rows}
@@ -303,7 +304,7 @@ def test_members_lists_the_nodes(daemon: Daemon, tmp_path: pathlib.Path) -> None
     with Daemon("--name", "guest", "--data", str(tmp_path), "--join", daemon.endpoint):
         wait_for("guest", "alive")
         heading, *rows = run("members", *at(daemon)).stdout.splitlines()
-        assert heading.split() == "NAME STATE SINCE RTT SKEW ENDPOINT ID ADVERT TAGS".split()
+        assert heading.split() == "NAME STATE SINCE HOST NOTE VERSION ENDPOINT RTT SKEW ID TAGS".split()
         guest = next(row for row in rows if row.startswith("guest "))
         assert guest.index("alive") == heading.index("STATE")
         assert re.fullmatch(r"\d+(ms|s|m)", guest.split()[2])

@@ -153,8 +153,8 @@ def jobs_standing():
 
 def backlog():
     def check(folder):
-        report = measure("backlog", "--count", "3000", "--topics", "500", "--dir", folder)
-        expect(report, {"count": 3000, "topics": 500}, ["adds_per_s", "open_s", "rss_mb", "runs_per_s"])
+        report = measure("backlog", "--count", "3000", "--topics", "500", "--status", "--dir", folder)
+        expect(report, {"count": 3000, "topics": 500}, ["adds_per_s", "open_s", "rss_mb", "runs_per_s", "status_ms"])
     in_scratch(check)
 
 
