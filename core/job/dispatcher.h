@@ -63,6 +63,8 @@ struct Window {
   Timing runs{};
   Nanos mean_run{};  // of the last ones
   WorkerHealth health{};
+  // The consumer may have been repaired, so it gets the jobs again that it refused under a lower token.
+  std::uint64_t repaired_at = 0;
   MonoTime no_recalls_until{};  // for this consumer, which cannot run some of the jobs
 
   // The Dispatcher's own.

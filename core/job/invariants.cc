@@ -339,11 +339,11 @@ void JobOwner::worker_invariants() const {
           "A rerouted job was tried, and is neither active nor set aside.");
     }
     if (jobs.empty() || reviews_due_.contains(queue)) continue;
-    const Tried& tried = jobs.begin()->second.tried;
+    const Rerouted& first = jobs.begin()->second;
     const auto will_be_asked = [&, number = queue](const auto& one) {
       const Window& window = one.second;
-      return one.first.queue == number &&
-             (window.changed || (window.sought && !has_tried(tried, window)));
+      const bool may_try = first.refused < window.repaired_at || !has_tried(first.tried, window);
+      return one.first.queue == number && (window.changed || (window.sought && may_try));
     };
     HEADRACE_INVARIANT(std::ranges::any_of(dispatcher_.all(), will_be_asked),
                        "A worker that has not tried a rerouted job is asked for credit.");

@@ -64,8 +64,8 @@ Window* JobOwner::dispatch(Turn& turn, Feed& feed, Lane& lane, Window& best) {
     end_waiting(turn, job, JobState::kExpired, why_ended(JobState::kExpired));
   } else if (!job->extras || !end_if_outranked(turn, job)) {
     Window* near = lane.queue->spec.prefer_adder ? dispatcher_.idle_at(adder_of(*job, viewpoint(turn)), lane) : nullptr;
-    if (const Tried& tried = job->course->tried; !tried.empty()) {
-      near = window_for_rerouted(turn, lane, tried, best);
+    if (!job->course->tried.empty()) {
+      near = window_for_rerouted(turn, lane, *job, best);
       if (near == nullptr) {
         await_untried(*job, lane);
         return &best;

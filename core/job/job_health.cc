@@ -83,6 +83,7 @@ void JobOwner::pause_worker(Turn& turn, Window& window) {
 
 // To be followed by the end of the pause.
 void JobOwner::announce_resume(Turn& turn, Window& window, const char* why) {
+  window.repaired_at = journal_.numbers().next(Numbering::kDispatches);
   dispatcher_.changed(window);
   turn.note(LogCode::info("job.worker_resumed"), "worker " + worker_name(window.key.node) +
                                                      " receives jobs from queue " +
@@ -108,6 +109,7 @@ std::size_t JobOwner::resume_workers(Turn& turn, const NodeId& node) {
       ++resumed;
     }
     window->health.forgive();
+    window->repaired_at = journal_.numbers().next(Numbering::kDispatches);
     dispatcher_.changed(*window);
   }
   return resumed;

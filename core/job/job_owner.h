@@ -250,6 +250,7 @@ class JobOwner final {
     LaneNumber lane = 0;
     Place place{};
     Tried tried{};
+    std::uint64_t refused = 0;  // the number in the token of its last run
   };
   struct Adding;
   struct Screening;
@@ -378,9 +379,9 @@ class JobOwner final {
   // job_reroute.cc
   static bool has_tried(const Tried& tried, const Window& window);
   static void mark_tried(Job& job);
-  std::vector<Window*> untried(const Lane& lane, const Tried& tried);
+  std::vector<Window*> untried(const Lane& lane, const Tried& tried, std::uint64_t refused = UINT64_MAX);
   bool reroute(Turn& turn, const JobPtr& job, BytesView error);
-  Window* window_for_rerouted(const Now& now, const Lane& lane, const Tried& tried, Window& best);
+  Window* window_for_rerouted(const Now& now, const Lane& lane, const Job& job, Window& best);
   bool is_reroute_limit_reached(const Queue& queue) const;
   bool blocks_lane(const Now& now, const Lane& lane, Window& best);
   void await_untried(const Job& job, Lane& lane);

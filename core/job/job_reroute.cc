@@ -5,6 +5,9 @@
 // leaves its lane so that the jobs behind it can start, unless they are in one order with it. The
 // job returns to its place as soon as one of those workers has credit, or none is left.
 //
+// The end of a worker's pause lets the worker try those jobs again, because it may be repaired.
+// The worker stays on their lists, so that a job which runs nowhere still comes to an end.
+//
 // A job is never ended here. Without an untried worker it is dispatched like any other job, and the
 // outcome of that run counts.
 #include <algorithm>
@@ -43,11 +46,13 @@ void JobOwner::mark_tried(Job& job) {
   }
 }
 
-std::vector<Window*> JobOwner::untried(const Lane& lane, const Tried& tried) {
+// Includes the workers that may have been repaired after the run `refused`.
+std::vector<Window*> JobOwner::untried(const Lane& lane, const Tried& tried,
+                                       std::uint64_t refused) {
   std::vector<Window*> found;
   if (tried.size() >= limits::kTriedWorkers) return found;
   for (const Window* window : dispatcher_.windows_for(lane.bundle)) {
-    if (window->in_service() && !has_tried(tried, *window)) {
+    if (window->in_service() && (refused < window->repaired_at || !has_tried(tried, *window))) {
       found.push_back(dispatcher_.find(window->key));
     }
   }
@@ -76,9 +81,10 @@ bool JobOwner::reroute(Turn& turn, const JobPtr& job, BytesView error) {
 }
 
 // The window for a job that some workers have tried. Null: the job must wait for a busy worker.
-Window* JobOwner::window_for_rerouted(const Now& now, const Lane& lane, const Tried& tried,
+Window* JobOwner::window_for_rerouted(const Now& now, const Lane& lane, const Job& job,
                                       Window& best) {
-  const auto windows = untried(lane, tried);
+  const Tried& tried = job.course->tried;
+  const auto windows = untried(lane, tried, job.answered.number);
   if (windows.empty()) return &best;
   // A recall for an idle worker that cannot run this job would bring the job back again and again.
   for (const Window* window : dispatcher_.windows_for(lane.bundle)) {
@@ -105,14 +111,17 @@ bool JobOwner::blocks_lane(const Now& now, const Lane& lane, Window& best) {
   if (!is_reroute_limit_reached(*lane.queue)) return false;
   const JobPtr job = at_hand_.peek(lane.head.job);
   return job && !job->course->tried.empty() &&
-         window_for_rerouted(now, lane, job->course->tried, best) == nullptr;
+         window_for_rerouted(now, lane, *job, best) == nullptr;
 }
 
 void JobOwner::await_untried(const Job& job, Lane& lane) {
-  rerouted_[lane.queue->number][job.number] = {lane.number, lane.head, job.course->tried};
+  rerouted_[lane.queue->number][job.number] = {lane.number, lane.head, job.course->tried,
+                                               job.answered.number};
   queues_.pause(lane);
   queues_.remove(lane, job.number);
-  for (Window* window : untried(lane, job.course->tried)) dispatcher_.seek(*window, true);
+  for (Window* window : untried(lane, job.course->tried, job.answered.number)) {
+    dispatcher_.seek(*window, true);
+  }
 }
 
 const JobOwner::Rerouted* JobOwner::find_rerouted(std::uint64_t number) const {
@@ -162,11 +171,11 @@ void JobOwner::review_rerouted(QueueNumber queue) {
   const auto& jobs = rerouted_.at(queue);
   for (const auto& [number, job] : jobs) {
     const Lane& lane = queues_.lane(job.lane);
-    if (waiting != nullptr && waiting->tried == job.tried &&
+    if (waiting != nullptr && waiting->tried == job.tried && waiting->refused <= job.refused &&
         &queues_.lane(waiting->lane).bundle == &lane.bundle) {
       continue;
     }
-    const auto windows = untried(lane, job.tried);
+    const auto windows = untried(lane, job.tried, job.refused);
     const auto free = std::ranges::find_if(
         windows, [&](const Window* window) { return window->credit() > promised[window]; });
     if (free == windows.end() && !windows.empty()) {
@@ -186,7 +195,7 @@ void JobOwner::review_rerouted(QueueNumber queue) {
 }
 
 std::string JobOwner::why_rerouted(const Rerouted& job) {
-  const auto windows = untried(queues_.lane(job.lane), job.tried);
+  const auto windows = untried(queues_.lane(job.lane), job.tried, job.refused);
   std::string why = "a worker cannot run the job, so it waits for a worker that has not tried it";
   if (!windows.empty()) why += ", such as " + worker_name(windows.front()->key.node);
   return why;

@@ -108,6 +108,7 @@ class Ledger final {
   void run_ended(const wire::Token& token, JobEnd::Kind kind);
   void run_refused(MachineNumber machine, job::ConsumerNumber consumer, const job::HeldJob& held);
   void worker_paused(const std::string& note);
+  void worker_resumed();
   void check_company(MachineNumber machine, const job::HeldJob& held);  // of one that starts
   void run_was_late(const wire::Token& token) { ends_[token] = JobEnd::Kind::kFail; }  // whatever it returns
   void outputs_refused(const wire::Token& token) { ends_[token] = JobEnd::Kind::kFail; }  // likewise

@@ -65,6 +65,10 @@ void Ledger::worker_paused(const std::string& note) {
   if (exact_ && note.find(kCannotRun) == std::string::npos) broken(Check::kBrokenWorkers, note);
 }
 
+void Ledger::worker_resumed() {
+  for (Tracked& tracked : jobs_) tracked.refused_by.clear();
+}
+
 void Ledger::run_disowned(const wire::Token& token) {
   if (const auto at = runs_.find(token); at != runs_.end()) at->second.disowned = true;
 }

@@ -129,6 +129,7 @@ void Machine::act(IncarnationNeeded& action) {
 
 void Machine::act(Note& action) {
   if (std::string_view(action.code.name()) == "job.worker_paused") world_.ledger.worker_paused(action.text);
+  if (std::string_view(action.code.name()) == "job.worker_resumed") world_.ledger.worker_resumed();
   if (world_.trace.written()) {
     world_.trace.detail(world_.events.now(), named() + " notes: " + action.text);
   }

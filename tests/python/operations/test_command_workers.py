@@ -48,7 +48,7 @@ def test_a_broken_worker_ruins_no_job_and_is_named(node, tmp_path, pauses):
         (tmp_path / "go").touch()
         results(jobs)
 
-        (row,) = node.queues.list().queues["work"].failing
+        (row,) = node.queues.info().queues["work"].failing
         assert (row.name, row.succeeded, row.failed) == ("broken", 0, row.failures_in_a_row)
         assert "no-such-renderer: not found" in row.last_error
         assert (row.paused_until is not None) == pauses

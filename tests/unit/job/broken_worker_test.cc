@@ -187,7 +187,8 @@ TEST_CASE_METHOD(BrokenFarm, "a worker is paused when another one runs what it c
     w.advance(std::chrono::seconds{1});
     end_run(w, well, RunEnd::kSucceeds);
     CHECK(paused() == 0);
-    CHECK(end_run(w, broken, RunEnd::kCannotRun) == waiting);
+    while (!broken.held.empty()) end_run(w, broken, RunEnd::kCannotRun);
+    CHECK(w.info(waiting)->errors.size() == 1);
     end_run(w, well, RunEnd::kSucceeds);
     CHECK(default_queue(w).failing.at(0).paused_until == w.now.wall + std::chrono::minutes{2});
   }
@@ -195,8 +196,11 @@ TEST_CASE_METHOD(BrokenFarm, "a worker is paused when another one runs what it c
     CHECK(w.owner->resume_workers(w.now, well.node) == 0);
     CHECK(w.owner->resume_workers(w.now, broken.node) == 1);
     w.settle();
-    CHECK(broken.job().item.id == waiting);
     CHECK(default_queue(w).failing.empty());
+    // The repaired worker also takes the jobs that it could not run before.
+    while (!broken.held.empty()) end_run(w, broken, RunEnd::kSucceeds);
+    CHECK(w.state(waiting) == JobState::kSucceeded);
+    CHECK(w.owner->counts().waiting == 0);
   }
   SECTION("jobs say why they wait when only the paused worker is left") {
     w.owner->set_consumers(w.now, well.node, well.life, {});
