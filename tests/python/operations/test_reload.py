@@ -1,5 +1,7 @@
 """`headrace reload` and `headrace node --check`."""
 
+# ruff: noqa: F811 - the tests take the imported fixture `machine`
+
 import json
 import signal
 import socket

@@ -1,5 +1,7 @@
 """The daemon and the worker under a service manager, and the units of the Debian package."""
 
+# ruff: noqa: F811 - the tests take the imported fixture `machine`
+
 import http.server
 import os
 import shutil
