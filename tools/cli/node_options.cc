@@ -123,7 +123,8 @@ Result<NodeOptions> node_options(const Options& options) {
   node.parallel = static_cast<unsigned>(*parallel);
   if (options.has("name")) node.name = options.text("name");
   // A name is one word in logs and in the line that says "ready".
-  if (node.name.find_first_not_of(' ') != std::string::npos) std::ranges::replace(node.name, ' ', '-');
+  if (node.name.find_first_not_of(' ') != std::string::npos)
+    std::ranges::replace(node.name, ' ', '-');
   node.cluster = options.text("cluster");
   for (const auto& seed : options.all("join")) node.join.push_back(complete_endpoint(seed));
   if (const auto read = read_security(options, node); !read) return fail(read.error());

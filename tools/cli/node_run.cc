@@ -57,9 +57,11 @@ void print_ready(const Node& node, const std::string& data, const std::string& h
     std::cout << line(ready) << std::endl;
   } else {
     // Scripts take what is behind `listen=`, to the end of the line.
-    std::cout << "ready name=" << node.name() << " id=" << node.id().hex()
-              << " listen=" << node.endpoint() << "\ndata=" << data
-              << (http.empty() ? "" : "\nhttp=" + http) << std::endl;
+    // The text is written in one piece, because a log line may go to the same terminal.
+    std::cout << "ready name=" + node.name() + " id=" + node.id().hex() +
+                     " listen=" + node.endpoint() + "\ndata=" + data +
+                     (http.empty() ? "" : "\nhttp=" + http) + '\n'
+              << std::flush;
   }
 }
 
