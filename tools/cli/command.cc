@@ -25,7 +25,7 @@ constexpr const char* kExitCodes =
     "  2  The command line is wrong.\n"
     "  3  The time ran out while waiting for a job or a reply.\n"
     "With --json, an error is a JSON object on standard error, with a code that tells failures "
-    "apart. `headrace status` has exit codes of its own.";
+    "apart. \"headrace status\" has exit codes of its own.";
 
 void print_json_error(Code code, std::string_view message) {
   std::cerr << line({{"error", {{"code", code_name(code)}, {"message", message}}}}) << '\n';
@@ -56,8 +56,8 @@ HelpPage list_of_commands(std::string_view path, std::string_view summary,
   HelpPage page{.command = std::string(path),
                 .synopsis = "COMMAND [OPTION...]",
                 .description = std::string(summary),
-                .notes = "For the options of a command, run `" + full_command(path) +
-                         " COMMAND --help`." + (path.empty() ? kExitCodes : ""),
+                .notes = "For the options of a command, run \"" + full_command(path) +
+                         " COMMAND --help\"." + (path.empty() ? kExitCodes : ""),
                 .examples = examples};
   for (const auto& command : commands) {
     if (page.groups.empty() || !command.heading.empty()) {

@@ -49,7 +49,8 @@ std::size_t text_column(const HelpPage& page) {
   return widest + 2;
 }
 
-// Splits a shell command at the spaces outside quotes. An option and its value stay together.
+// Splits a shell command at the spaces outside quotes. An option and its value stay together,
+// and so does the command after "--".
 std::vector<std::string> example_parts(std::string_view example) {
   std::vector<std::string> parts(1);
   char quote = 0;
@@ -58,7 +59,7 @@ std::vector<std::string> example_parts(std::string_view example) {
     const auto& part = parts.back();
     const bool before_value = part.starts_with('-') && part.find(' ') == std::string::npos &&
                               !example.substr(i).starts_with(" -");
-    if (c == ' ' && quote == 0 && !before_value) {
+    if (c == ' ' && quote == 0 && !before_value && !part.starts_with("-- ")) {
       parts.emplace_back();
       continue;
     }
@@ -118,7 +119,9 @@ std::string wrapped(std::string lead, std::string_view text, std::size_t indent,
   auto line = std::move(lead);
   bool has_word = false;
   while (!text.empty()) {
-    const auto word = text.substr(0, text.find_first_of(" \n"));
+    constexpr std::string_view kDefault = "Default: ";  // It stays on one line with its value.
+    const auto word =
+        text.substr(0, text.find_first_of(" \n", text.starts_with(kDefault) ? kDefault.size() : 0));
     text.remove_prefix(std::min(word.size() + 1, text.size()));
     if (word.empty()) continue;
     if (has_word && display_width(line) + 1 + display_width(word) > width) {

@@ -54,7 +54,7 @@ Result<void> read_states(const Options& options, JobFilter& filter) {
 
 void declare_filter(Options& options) {
   auto outcome = options.group("Select by outcome");
-  outcome("failed", "Jobs that failed for good and have not been retried.");
+  outcome("failed", "Jobs that failed permanently and have not been retried.");
   outcome("state", texts_value("STATE"),
           "Jobs that are QUEUED, DELAYED, ACTIVE, SUCCEEDED, STOPPED, GIVEN_UP, ERROR, DROPPED or "
           "EXPIRED. The word \"failed\" means GIVEN_UP, ERROR and EXPIRED. Separate several states "

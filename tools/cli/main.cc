@@ -30,6 +30,7 @@ int run_program(const Arguments& arguments) {
   return dispatch(
       "", "Publish events and run durable jobs on a LAN, with no broker.",
       {{"node", "run a daemon, which stores jobs and acts on events", run_node, {"daemon"}, "Cluster"},
+       {"reload", "make a daemon apply its configuration file", run_reload},
        {"status", "show the troubles, hosts and queues", run_status, {"ping", "info"}},
        {"members", "list the nodes of the cluster", run_members},
        {"host", "drain, resume, retire or forget a host", run_host},
@@ -40,7 +41,6 @@ int run_program(const Arguments& arguments) {
        {"job", "add, run, find and retry jobs", run_job, {"jobs"}, "Jobs"},
        {"queue", "configure and inspect job queues", run_queue, {"queues"}},
        {"schedule", "add jobs or events at given times", run_schedule, {"schedules"}},
-       {"reload", "make a daemon apply its configuration file", run_reload},
        {"worker", "run the tasks of a Python application", run_worker},
 
        {"pub", "publish an event", run_pub, {"publish"}, "Events"},

@@ -148,7 +148,7 @@ int run_members(const Arguments& arguments) {
       "List the nodes of the cluster as one node sees them. In the column NOTE, an \"owner\" has a "
       "data directory, and a \"drained\" or \"suspended\" node receives no jobs.\n\n"
       "The table leaves out dead and departed nodes without a data directory, such as earlier runs "
-      "of a worker. To remove an owner that is gone for good, use \"headrace host forget NAME\".");
+      "of a worker. To remove an owner that will not return, use \"headrace host forget NAME\".");
   options.add()("alive", "List only the nodes that are running.")(
       "all", "List all dead and departed nodes too, as --json does.")(
       "watch", "Print a line for each node, then a line for each change, until interrupted.");

@@ -93,7 +93,8 @@ void Options::reaches_node() {
   if (node.empty()) node = kDefaultEndpoint;
   group(kConnectionOptions)(
       "node", po::value<std::string>()->default_value(node)->value_name("ENDPOINT"),
-      "The running node to use, as HOST:PORT or as the name of a member. Default: $HEADRACE_NODE, or else 127.0.0.1:7420.");
+      "The running node to use, as HOST:PORT or as the name of a member. Default: "
+      "$HEADRACE_NODE, or else 127.0.0.1:7420.");
   declare_link_security(*this, kConnectionOptions);
 }
 

@@ -19,7 +19,8 @@ namespace headrace::cli {
 namespace {
 
 constexpr const char* kDestinations =
-    "\n\nDESTINATION is NAME@NODE for the delivery stream to a durable registration, NAME/inbox for "
+    "\n\nDESTINATION is NAME@NODE for the delivery stream to a durable registration, NAME/inbox "
+    "for "
     "the registration's inbox, or NAME for both.";
 constexpr std::size_t kShortestEventId = 4;
 
@@ -43,13 +44,15 @@ Result<EventId> find_event(const Outbox& outbox, RowFilter filter, const std::st
       if (row.id.hex().starts_with(part) || row.id.hex().ends_with(part)) found.insert(row.id);
     }
     if (rows->size() < filter.limit) continue;
-    return fail(Code::kInvalid, "the node has too many rows to search for a part of an ID; give "
-                                "all 32 digits");
+    return fail(Code::kInvalid,
+                "the node has too many rows to search for a part of an ID; give "
+                "all 32 digits");
   }
   if (found.size() == 1) return *found.begin();
   if (found.empty()) return fail(Code::kNotFound, "the node has no row of event " + part);
   return fail(Code::kInvalid, "the IDs of " + std::to_string(found.size()) + " events match " +
-                                  part + ", such as " + found.begin()->hex() + "; give more digits");
+                                  part + ", such as " + found.begin()->hex() +
+                                  "; give more digits");
 }
 
 // `use` gets the destination, and the id if there is one.
@@ -72,9 +75,10 @@ int with_outbox(Options& options, const Arguments& arguments,
 }
 
 Table destination_table(bool with_node) {
-  std::vector<Column> columns{{"DESTINATION"},         {"TOPIC", Fit::kShrink}, {"PENDING"},
-                              {"OLDEST", Fit::kDrop},  {"SENT", Fit::kDrop},    {"DEAD"},
-                              {"DROPPED", Fit::kDrop}, {"LOST", Fit::kDrop},    {"WHY", Fit::kShrink}};
+  std::vector<Column> columns{
+      {"DESTINATION"},         {"TOPIC", Fit::kShrink}, {"PENDING"},
+      {"OLDEST", Fit::kDrop},  {"SENT", Fit::kDrop},    {"DEAD"},
+      {"DROPPED", Fit::kDrop}, {"LOST", Fit::kDrop},    {"WHY", Fit::kShrink}};
   if (with_node) columns.insert(columns.begin(), {"NODE"});
   return Table(std::move(columns));
 }
@@ -105,7 +109,8 @@ std::string outbox_remarks(const OutboxInfo& info, const std::string& prefix) {
                                       : " events had no destination and were not kept\n");
   }
   if (info.held) {
-    text += prefix + "the node is held: its data directory may be a copy, or be superseded by one\n";
+    text +=
+        prefix + "the node is held: its data directory may be a copy, or be superseded by one\n";
   }
   return text + (info.running ? "" : prefix + "the relay is stopped\n");
 }
@@ -141,10 +146,11 @@ int list_all_outboxes(const Options& options, Client& client, const std::string&
 }
 
 int run_outbox_list(const Arguments& arguments) {
-  Options options("outbox list", "[DESTINATION] [OPTION...]",
-                  std::string("List the delivery streams and inboxes of a node, with their counters. "
-                              "WHY says why a delivery is stalled.") +
-                      kDestinations);
+  Options options(
+      "outbox list", "[DESTINATION] [OPTION...]",
+      std::string("List the delivery streams and inboxes of a node, with their counters. "
+                  "WHY says why a delivery is stalled.") +
+          kDestinations);
   options.example("headrace outbox list --everywhere");
   options.rest("destination");
   options.add()("everywhere", "List the outboxes of all nodes that have a data directory.");
@@ -288,7 +294,13 @@ Command deed_command(
   const auto run = [=](const Arguments& arguments) {
     const bool named = deed.of != Deed::Of::kRelay, dead = deed.of == Deed::Of::kDeadRows;
     std::string sentence = deed.summary;
-    sentence.front() = static_cast<char>(std::toupper(static_cast<unsigned char>(sentence.front())));
+    sentence.front() =
+        static_cast<char>(std::toupper(static_cast<unsigned char>(sentence.front())));
+    if (dead) {
+      sentence +=
+          ". A dead letter (a DEAD row) is an event that has no attempts left. Without "
+          "DESTINATION, the command covers all destinations of the node";
+    }
     Options options(std::string("outbox ") + deed.name,
                     std::string(dead    ? "[DESTINATION] "
                                 : named ? "DESTINATION "
@@ -338,19 +350,25 @@ int run_outbox(const Arguments& arguments) {
       {{"list", "list the destinations and their counters", run_outbox_list},
        {"rows", "list dead letters or other stored events", run_outbox_rows},
        {"show", "show one event", run_outbox_show},
-       deed("retry", &Outbox::retry, "requeue DEAD rows at the end", "retried"),
-       deed("discard", &Outbox::discard, "delete DEAD rows", "discarded", "erase the DEAD rows of "),
+       deed("retry", &Outbox::retry, "deliver dead letters again, after the waiting events",
+            "retried"),
+       deed("discard", &Outbox::discard, "delete dead letters permanently", "discarded",
+            "erase the DEAD rows of "),
        deed("pause", &Outbox::pause, "pause delivery to a destination", "paused"),
-       deed("resume", &Outbox::resume, "continue delivery after a pause or a freeze", "resumed"),
+       deed("resume", &Outbox::resume, "continue delivery after a pause or a dead letter",
+            "resumed"),
        deed("drop", &Outbox::drop, "delete the events that wait for a destination", "dropped",
             "erase all that waits for "),
        deed("remove", &Outbox::remove, "delete a durable registration and its events on all nodes",
             "removed", "remove, with all that waits for it, "),
-       deed("stop", &Outbox::stop, "halt all delivery streams of the node", "stopped"),
-       deed("start", &Outbox::start, "start the delivery streams again", "started"),
-       deed("relay", &Outbox::relay_once, "send the waiting events once, even after a stop", "sent"),
-       deed("nudge", &Outbox::nudge, "retry failed deliveries now", "nudged"),
-       deed("purge", &Outbox::purge_once, "delete SENT rows whose retention has ended", "purged"),
+       deed("stop", &Outbox::stop, "stop sending durable events from this node", "stopped"),
+       deed("start", &Outbox::start, "send durable events from this node again", "started"),
+       deed("relay", &Outbox::relay_once, "send the waiting events once, even after a stop",
+            "sent"),
+       deed("nudge", &Outbox::nudge, "retry failed deliveries now, without their backoff",
+            "nudged"),
+       deed("purge", &Outbox::purge_once, "delete delivered events whose retention has ended",
+            "purged"),
        {"schema", "print the SQL for an outbox table in your own database", run_outbox_schema}},
       arguments, {"headrace outbox list --everywhere"});
 }

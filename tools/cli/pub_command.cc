@@ -55,7 +55,7 @@ int run_pub(const Arguments& arguments) {
   declare_event(options);
   auto add = options.group("Delivery");
   add("retain",
-      "Keep the event as the topic's last value, for `headrace sub --latest`. An empty event "
+      "Keep the event as the topic's last value, for \"headrace sub --latest\". An empty event "
       "deletes the last value.");
   add("durable", "Store the event on disk until each durable registration has received it.");
   add("require", number_value(0),

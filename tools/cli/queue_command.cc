@@ -52,7 +52,7 @@ constexpr const char* kQueueColumnsHelp =
     "longest wait. "
     "The other columns count since each owner node started. RETRIED counts failed attempts that "
     "led to another attempt. "
-    "FAILED counts jobs that failed for good (GIVEN_UP, ERROR or EXPIRED). STOPPED counts jobs "
+    "FAILED counts jobs that failed permanently (GIVEN_UP, ERROR or EXPIRED). STOPPED counts jobs "
     "that were stopped or dropped. "
     "WAIT and RUN give the mean, the median and the 99th percentile.";
 
@@ -113,20 +113,49 @@ std::vector<std::string> known_queue_names(Client& client) {
   return names;
 }
 
+constexpr const char* kQueueSetHelp =
+    "Make a queue or change its options, for the whole cluster. KEY= without a value restores the "
+    "default. --KEY VALUE is the same as KEY=VALUE. The keys follow."
+    "\n\nWhich jobs:"
+    "\n  topics             Topics or wildcard patterns whose jobs the queue gets."
+    "\n  rank               Among equally specific patterns, the highest rank wins."
+    "\n\nOrder:"
+    "\n  type               unordered (default), round_robin, keyed or ordered."
+    "\n  per_key            The most jobs with one key that run at once."
+    "\n  priority           The priority of jobs that have none. Default: 4."
+    "\n  aging              After this wait, low priorities get a turn. Default: 1m."
+    "\n\nSpeed:"
+    "\n  concurrency        The most jobs that run at once on all nodes together."
+    "\n  parallel           The most on each node, or a share of its cores: 50%."
+    "\n  rate               Evenly spaced starts, such as 10/s or 5/10m."
+    "\n  weight             The queue's share of a busy worker, from 1 to 100."
+    "\n  hwm                Prefetch limit: the most jobs that one worker holds."
+    "\n  lwm                A worker receives more jobs when it holds this few."
+    "\n\nWhere jobs run:"
+    "\n  scope              owner (default), or cluster to keep all jobs on one node."
+    "\n  nodes              A selector over the workers' tags, such as gpu = 'a100'."
+    "\n  prefer_adder       true lets the node that added a job run it if it can."
+    "\n\nFailures:"
+    "\n  max_attempts       Give a job up after this many failures. Default: 10."
+    "\n  max_crashes        Give a job up after this many crashes. Default: 3."
+    "\n  backoff            The first delay before a retry. It doubles. Default: 1s."
+    "\n  max_backoff        The upper limit for the doubling. Default: 10m."
+    "\n  lease              A worker silent this long loses its jobs. Default: 30s."
+    "\n  time_limit         An attempt fails after this long."
+    "\n  soft_time_limit    The handler is asked to stop after this long."
+    "\n\nLength and retention:"
+    "\n  max_length         The most jobs that may wait."
+    "\n  overflow           At max_length: reject (default) or drop_oldest."
+    "\n  keep               How long succeeded jobs are kept. Default: 1d."
+    "\n  keep_count         How many succeeded jobs are kept. Default: 250000."
+    "\n  keep_failed        How long other finished jobs are kept. Default: 7d."
+    "\n  keep_failed_count  How many other finished jobs are kept."
+    "\n\nState:"
+    "\n  suspended          true while the queue starts no jobs."
+    "\n  draining           true while the queue refuses new jobs.";
+
 int run_queue_set(const Arguments& arguments) {
-  Options options("queue set", "NAME [KEY=VALUE...] [OPTION...]",
-                  "Make a queue or change its options, for the whole cluster. KEY= without a value "
-                  "restores the default. --KEY VALUE is the same as KEY=VALUE.\n\n"
-                  "The keys are:\n"
-                  "  Which jobs    topics, rank\n"
-                  "  Order         type, per_key, priority, aging\n"
-                  "  Speed         concurrency, parallel, rate, weight, hwm, lwm\n"
-                  "  Where         scope, nodes, prefer_adder\n"
-                  "  Failures      max_attempts, max_crashes, backoff, max_backoff, lease\n"
-                  "  Time limits   time_limit, soft_time_limit\n"
-                  "  Length        max_length, overflow\n"
-                  "  Retention     keep, keep_count, keep_failed, keep_failed_count\n"
-                  "  State         suspended, draining");
+  Options options("queue set", "NAME [KEY=VALUE...] [OPTION...]", kQueueSetHelp);
   options.positional("name");
   options.rest("setting");
   options.reaches_node();

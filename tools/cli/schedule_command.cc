@@ -97,7 +97,7 @@ int run_schedule(const Arguments& arguments) {
       {{"list", "list the schedules with their next times", run_schedule_list},
        schedule_command("show", "show a schedule with its next twelve times",
                         "Show a schedule with its next twelve times. To see its jobs, run "
-                        "`headrace job list --tag schedule:NAME`.",
+                        "\"headrace job list --tag schedule:NAME\".",
                         show_schedule),
        {"set", "create or replace a schedule", run_schedule_set, {"add"}},
        schedule_command("suspend", "stop a schedule from firing",

@@ -46,11 +46,11 @@ void declare_schedule(Options& options) {
   times("first", text_value("TIME"),
         "Do not fire before TIME, for example '2027-01-01 09:00'. Intervals count from TIME.");
   times("last", text_value("TIME"), "Do not fire after TIME. A date includes the whole day.");
-  times("suspended", "Do not fire until `headrace schedule resume`.");
+  times("suspended", "Do not fire until \"headrace schedule resume\".");
   times("no-failover", "Do not let another node fire while the schedule's home node is offline.");
   auto event = options.group("With --event");
   event("header,H", texts_value("KEY=TEXT"), "A header of the event. May be repeated.");
-  event("retain", "Keep the event as the topic's last value, for `headrace sub --latest`.");
+  event("retain", "Keep the event as the topic's last value, for \"headrace sub --latest\".");
   event("require", number_value(0),
         "Refuse the event if fewer than N durable registrations want it.");
   declare_job_flags(options, JobFlags::kOfSchedule);
@@ -133,8 +133,8 @@ Result<ScheduleSpec> schedule_of(const Options& options) {
       return fail(Code::kInvalid,
                   shown(word) +
                       " ends with a command, but a schedule makes a job; give only the "
-                      "times and --job TOPIC, and run the command with `headrace job run TOPIC -- "
-                      "COMMAND`");
+                      "times and --job TOPIC, and run the command with \"headrace job run TOPIC -- "
+                      "COMMAND\"");
     }
     (word.find('=') == std::string::npos ? spec.when : parameters).push_back(word);
   }

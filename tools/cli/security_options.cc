@@ -10,7 +10,7 @@ namespace headrace::cli {
 
 void declare_link_security(Options& options, const char* group) {
   auto add = options.group(group);
-  add("credential", text_value("FILE"), "Use this credential, not the one from `headrace pair`.");
+  add("credential", text_value("FILE"), "Use this credential, not the one from \"headrace pair\".");
   add("migrate", "Also connect to plain-text nodes, during an upgrade.");
   add("insecure", "Allow plain text on the network, with no authentication.");
 }

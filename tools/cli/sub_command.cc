@@ -115,10 +115,10 @@ int follow_durable(const Options& options, DurableReader reader, std::uint64_t c
 int run_sub(const Arguments& arguments) {
   Options options("sub", "TOPIC [OPTION...]",
                   "Print the events of a topic or a wildcard pattern, one on each line, until "
-                  "interrupted. The word `subscribed` on standard error says that the "
+                  "interrupted. The word \"subscribed\" on standard error says that the "
                   "subscription is in place.\n\n"
-                  "With --json, a payload that is not UTF-8 has the key `payload_base64` instead of "
-                  "`payload`, and a binary parameter appears as {\"$bytes\": BASE64}.");
+                  "With --json, a payload that is not UTF-8 has the key \"payload_base64\" instead of "
+                  "\"payload\", and a binary parameter appears as {\"$bytes\": BASE64}.");
   options.example("headrace sub 'sensor.>' --where 'celsius > 40'");
   options.example("headrace sub order --durable audit --json");
   options.positional("topic");
@@ -131,7 +131,7 @@ int run_sub(const Arguments& arguments) {
   auto delivery = options.group("Delivery");
   delivery("durable", text_value("NAME"),
            "Let the daemon keep durable events under NAME while this command does not run. To end "
-           "that, run `headrace outbox remove NAME`.");
+           "that, run \"headrace outbox remove NAME\".");
   delivery("group", text_value("NAME"), "Share the events with the other members of this group.");
   delivery("take", "Claim the events, so that registrations on parent topics do not receive them.");
   delivery("sink", "With --take, also print events that a more specific topic claims.");

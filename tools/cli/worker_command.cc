@@ -73,7 +73,7 @@ HelpPage worker_manual_page() {
       .description =
           "Run the tasks of a Python application until SIGINT or SIGTERM. MODULE:APP names a "
           "headrace.App.\n\nThis command needs the Python package headrace. To see the options, "
-          "activate your application's virtual environment and run `headrace worker --help`.",
+          "activate your application's virtual environment and run \"headrace worker --help\".",
       .examples = {"headrace worker shop.tasks:app --processes 4"}};
 }
 

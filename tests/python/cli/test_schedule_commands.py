@@ -10,7 +10,7 @@ import time
 import headrace
 import pytest
 from conftest import wait_for
-from test_cli import ANY_PORT, BIN, ID, TIME, Daemon, at, complaint, run
+from test_cli import ANY_PORT, BIN, ID, TIME, Daemon, at, complaint
 from test_daemon import line_with
 from test_job_commands import ask, consume, say, with_file
 

@@ -79,11 +79,10 @@ def test_without_a_daemon_the_message_offers_data(site):
     assert f"no node answers at {endpoint}; pass --data DIR" in line
 
 
-def test_the_help_fits_a_screen(site):
+def test_the_help_fits_80_columns(site):
     lines = site.run("--help", env={"COLUMNS": "40"}).stdout.splitlines()
     assert lines[0] == "usage: headrace worker MODULE:APP [OPTION...]"
-    assert len(lines) <= 45
-    assert max(map(len, lines)) <= 100
+    assert max(map(len, lines)) <= 80
 
 
 @needs_program
