@@ -114,7 +114,8 @@ class TroubleFinder final {
                                                            : " has been dead for " + age + ". ");
     }
     message += backlog_sentence(owner);
-    std::vector<Remedy> remedies{{"To bring it back, on that host", "systemctl start headrace"}};
+    std::vector<Remedy> remedies{
+        {"To start its service, on that host", "systemctl start headrace"}};
     bool is_home = false;
     for (const QueueStatus& queue : queues_) {
       if (!queue.home_offline || queue.home != owner.name) continue;

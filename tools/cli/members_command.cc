@@ -141,8 +141,12 @@ int watch(const Options& options, Client& client) {
 }  // namespace
 
 int run_members(const Arguments& arguments) {
-  if (!arguments.empty() && (arguments.front() == "remove" || arguments.front() == "rm"))
-    return run_members_remove({arguments.begin() + 1, arguments.end()});
+  if (const auto at = leading_options(arguments);
+      at < arguments.size() && (arguments[at] == "remove" || arguments[at] == "rm")) {
+    auto rest = arguments;
+    rest.erase(rest.begin() + static_cast<std::ptrdiff_t>(at));
+    return run_members_remove(rest);
+  }
   Options options(
       "members", "[OPTION...]",
       "List the nodes of the cluster as one node sees them. In the column NOTE, an \"owner\" has a "

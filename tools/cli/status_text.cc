@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "core/base/utf8.h"
 #include "core/base/words.h"
 #include "tools/cli/help_page.h"
 #include "tools/cli/table.h"
@@ -29,11 +30,11 @@ std::string status_headline(const status::Status& all) {
 
 // A command is never wrapped, so that it can be copied.
 std::string trouble_text(const status::Trouble& trouble, std::size_t width) {
-  auto text = wrapped(trouble.severity == Severity::kCritical ? "! " : "- ", cell(trouble.message),
-                      2, width);
+  auto text = wrapped(trouble.severity == Severity::kCritical ? "! " : "- ",
+                      printable(trouble.message), 2, width);
   for (const auto& remedy : trouble.remedies) {
     const auto purpose = "    " + remedy.purpose + ':';
-    const auto command = cell(remedy.command);
+    const auto command = printable(remedy.command);
     const bool fits = display_width(purpose) + 1 + display_width(command) <= width;
     text += purpose + (fits ? " " : "\n      ") + command + '\n';
   }
