@@ -39,6 +39,15 @@ bool ignores_drains(const Member& member) {
   return member.version == "0.1" || member.version == "0.2";
 }
 
+// A node of release 0.1 or 0.2 reports neither versions nor stores, not even its own.
+Result<std::vector<Member>> members_with_hosts(Client& client, const char* lack) {
+  auto members = client.members();
+  if (!members) return members;
+  const auto own = std::ranges::find(*members, client.node(), &Member::id);
+  if (own != members->end() && !own->version.empty()) return members;
+  return fail(call::needs_upgrade(client.node_name(), lack));
+}
+
 // A node that has restarted knows an offline owner only from the cluster's records.
 Result<void> check_host_is_known(const Client& client, const std::vector<Member>& members,
                                  const std::string& host) {
@@ -122,7 +131,7 @@ std::vector<Member> workers_of(const std::vector<Member>& members, const std::st
 }
 
 Result<std::vector<std::string>> drain_host(Client& client, const std::string& host) {
-  const auto members = client.members();
+  const auto members = members_with_hosts(client, "cannot drain a host");
   if (!members) return fail(members.error());
   if (auto known = check_host_is_known(client, *members, host); !known) return fail(known.error());
   if (auto set = client.set_setting(drain_record(host), host); !set) return fail(set.error());
@@ -187,7 +196,7 @@ Result<std::uint64_t> retire_daemon(Client& daemon, const std::string& heir,
                                     std::optional<Millis> drain) {
   constexpr Millis kAskEvery{100};
   const auto name = printable(daemon.node_name());
-  const auto members = daemon.members();
+  const auto members = members_with_hosts(daemon, call::RetireDaemon::kReleasedLack);
   if (!members) return fail(members.error());
   if (std::ranges::none_of(*members, [&](const Member& member) {
         return member.id != daemon.node() && member.has_store && is_live(member);

@@ -2,12 +2,13 @@
 
 import json
 import shutil
+import subprocess
+import sys
 
+import headrace
 import pytest
 from conftest import wait_for
 from sandbox import DEADLINE, LOOPBACK, lan, machine, needs_program  # noqa: F401
-
-import headrace
 
 pytestmark = needs_program
 
@@ -80,6 +81,38 @@ def test_a_worker_on_another_machine_is_not_part_of_the_daemons_host(lan):  # no
     tags = first.members("--node", daemon.endpoint)["render"]["tags"]
     assert list(tags) == ["headrace.host"]
     assert tags["headrace.host"] != "head-node"
+
+
+def test_the_processes_of_a_task_worker_belong_to_the_host(farm, tmp_path):
+    (tmp_path / "farm_tasks.py").write_text(
+        'import headrace\napp = headrace.App("farm")\n@app.task\ndef render() -> None: ...\n'
+    )
+    command = sys.executable, "-m", "headrace", "worker", "farm_tasks:app", "--processes", "1"
+    options = "--node", farm.birch.endpoint, "--tag", "own=1"
+    with subprocess.Popen([*command, *options], cwd=tmp_path) as worker:
+        try:
+            wait_for(lambda: len(farm.members()) == 4, DEADLINE)
+            nodes = [one for one in farm.members().values() if not one.has_store]
+        finally:
+            worker.terminate()
+    assert [one.tags for one in nodes] == [
+        {"gpu": "a100", "own": "1", "headrace.host": "birch"}
+    ] * 2
+    assert all(one.name.startswith("birch/") for one in nodes)
+
+
+def test_a_viewer_cannot_drain_or_retire_a_host_of_a_secure_cluster(machine):  # noqa: F811
+    node, viewer = (
+        ("--credential", machine.keygen(role, role=role)) for role in ("node", "viewer")
+    )
+    anvil = machine.daemon("anvil", *LOOPBACK, *node)
+    at = "--node", anvil.endpoint
+    birch = machine.daemon("birch", *LOOPBACK, *node, "--join", anvil.endpoint)
+    wait_for(lambda: "birch" in machine.members(*at, *node))
+    for command in (("drain", "birch", "--wait"), ("retire", "birch", "-y")):
+        assert "viewer" in machine.run("host", *command, *at, *viewer, code=1).stderr
+        machine.run("host", *command, *at, *node)
+    assert birch.process.wait(DEADLINE) == 0
 
 
 def test_a_member_is_reached_by_its_name(farm):
@@ -168,8 +201,8 @@ def test_forget_shows_the_losses_and_refuses_a_live_host(farm):
     wait_for(lambda: farm.state("birch") == "left")
     assert "host forget birch" in farm.run("host", "retire", "birch", "-y", code=1).stderr
 
+    wait_for(lambda: "3 unfinished jobs (" in farm.run("host", "forget", "birch", code=2).stdout)
     asked = farm.run("host", "forget", "birch", code=2)
-    assert "3 unfinished jobs (" in asked.stdout
     assert "render 2" in asked.stdout
     assert "--yes" in asked.stderr
     assert farm.ask("queue", "list")["away"]

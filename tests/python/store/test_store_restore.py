@@ -1,17 +1,16 @@
-"""Backups by --config and --node, `job list --data`, `store restore`, and the count of lost jobs."""
+"""Backups by --config and --node, `job list --data`, `store restore`, and lost jobs."""
 
 import json
 import shutil
 import tarfile
 from pathlib import Path
 
+import headrace
 import pytest
 from conftest import wait_for
 from durable_site import Site
 from sandbox import LOOPBACK, machine, needs_program, needs_root  # noqa: F401
 from travel_site import agree, holds
-
-import headrace
 
 pytestmark = needs_program
 
@@ -58,10 +57,10 @@ def test_the_jobs_of_a_backup_are_listed_as_a_node_lists_them(host):
     with headrace.Node(data=data) as node:
         node.queues["render"].set(topics="render")
         node.jobs.add_many([{"topic": "render", "params": {"frame": n}} for n in range(300)])
-        node.jobs.add("mail").stop()
+        node.jobs.stop(node.jobs.add("mail").id)
         removed = node.jobs.add("gone")
-        removed.stop()
-        removed.remove()
+        node.jobs.stop(removed.id)
+        node.jobs.remove(removed.id)
         live = ask(host, "job", "list", "--limit", "1000", "--node", node.endpoint)
         host.run("store", "backup", "backup", "--data", data)
     before = contents(host.home() / "backup")
@@ -83,11 +82,11 @@ def test_the_jobs_of_a_backup_are_listed_as_a_node_lists_them(host):
 def test_the_jobs_in_a_store_of_a_release_are_listed(host, release):
     with tarfile.open(RELEASED / release / "data.tar.gz") as archive:
         archive.extractall(host.home() / "old")
-    data = min((host.home() / "old").rglob("identity.key")).parent
-    listed = ask(host, "job", "list", "--data", data, "--state", "queued")
+    data = host.home() / "old" / "data"
+    listed = ask(host, "job", "list", "--data", data)
+    queued = [job["id"] for job in listed if job["state"] == "QUEUED"]
     with headrace.Node(data=data, cluster="alone") as node:
-        assert {job["id"] for job in listed} <= {job.id for job in node.jobs.find(limit=10_000)}
-    assert listed
+        assert [node.jobs.get(job).id for job in queued] == queued != []
 
 
 def test_a_restore_counts_the_lost_jobs_and_keeps_the_replaced_store(host):
@@ -97,7 +96,7 @@ def test_a_restore_counts_the_lost_jobs_and_keeps_the_replaced_store(host):
         node.jobs.add("kept")
         repeated = node.jobs.add("repeated")
         host.run("store", "backup", "backup", "--data", data)
-        repeated.stop()
+        node.jobs.stop(repeated.id)
         node.jobs.add_many([{"topic": "lost"}] * 3)
     asked = host.run("store", "restore", "backup", "--data", data, code=2)
     assert "that are lost: 3" in asked.stdout
