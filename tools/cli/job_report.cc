@@ -34,6 +34,12 @@ std::string job_details(const JobInfo& job, const JobInfo& other) {
   return shortened(cell(text), kDetailsWidth);
 }
 
+// The errors of shell workers all begin alike, which would fill a narrow column.
+std::string short_job_error(const std::string& error) {
+  constexpr std::string_view kReturned = "the command returned ";
+  return error.starts_with(kReturned) ? "exit " + error.substr(kReturned.size()) : error;
+}
+
 }  // namespace
 
 JobNodeNames::JobNodeNames(const std::vector<Member>& members) {
@@ -64,13 +70,15 @@ std::string job_table(const std::vector<JobInfo>& jobs, const JobNodeNames& name
                       bool several_owners) {
   const auto now = std::chrono::floor<Micros>(std::chrono::system_clock::now());
   const bool errors = std::ranges::any_of(jobs, [](const auto& job) { return !job.error.empty(); });
+  // In a list of failed jobs, the worker and the error matter more than the age and the topic.
+  const bool failures = errors && std::ranges::all_of(jobs, is_failure, &JobInfo::state);
   Table rows({{"ID"},
               {"STATE"},
               {"PRIORITY", Fit::kWide},
               {"ATTEMPT", Fit::kDrop},
-              {wide ? "ADDED" : "AGE"},
-              {"TOPIC", Fit::kShrink},
-              {"WORKER", Fit::kDrop},
+              {wide ? "ADDED" : "AGE", failures ? Fit::kDrop : Fit::kKeep},
+              {"TOPIC", failures ? Fit::kDrop : Fit::kShrink},
+              {"WORKER", failures ? Fit::kShrink : Fit::kDrop},
               {"QUEUE", Fit::kDrop},
               {"DETAILS", Fit::kShrink},
               {"ERROR", errors ? Fit::kShrink : Fit::kWide}});
@@ -83,7 +91,8 @@ std::string job_table(const std::vector<JobInfo>& jobs, const JobNodeNames& name
               std::to_string(runs_of(job)),
               wide ? format_rfc3339(job.added) : format_age(std::max(now - job.added, Micros{0})),
               cell(job.topic), worker.empty() ? "-" : cell(worker), cell(job.queue),
-              details.empty() ? "-" : details, cell(job.error)});
+              details.empty() ? "-" : details,
+              cell(wide ? job.error : short_job_error(job.error))});
   }
   return rows.text(wide);
 }

@@ -72,9 +72,11 @@ std::string consumer_remarks(const std::vector<QueueConsumer>& consumers) {
       say("gets no jobs, because it is suspended, its host is drained, or the queue's `nodes` "
           "option excludes it");
     if (one.paused_until) say("is paused until " + format_time(*one.paused_until));
-    if (one.failures_in_a_row > 0)
-      say("has failed " + count_of_jobs(one.failures_in_a_row) +
-          " in a row: " + shortened(one.last_error, 200));
+    if (one.failures_in_a_row == 0) continue;
+    const auto attempts = one.failures_in_a_row == 1
+                              ? "attempt"
+                              : std::to_string(one.failures_in_a_row) + " attempts";
+    say("its last " + attempts + " failed: " + shortened(one.last_error, 200));
   }
   return text.empty() ? text : '\n' + text;
 }

@@ -119,7 +119,8 @@ int report_tag(const TagWait& wait, const TagCounts& counts) {
               << " failed, " << counts.stopped << " stopped, " << counts.unfinished()
               << " unfinished\n";
     if (counts.failed > 0) {
-      print_hint("`headrace job list --failed --everywhere --tag TAG` shows the failed jobs");
+      print_hint("`headrace job list --failed --everywhere --tag " + printable(wait.tag) +
+                 "` shows the failed jobs");
     }
   }
   return counts.failed + counts.stopped == 0 ? kDone : kFailure;

@@ -168,6 +168,14 @@ def test_a_terminal_lists_unfinished_and_new_jobs_first_within_80_columns(node):
     assert [ask(node, "job show", part)["id"] for part in short] == [waiting, failed[2], failed[1]]
 
 
+def test_a_terminal_shows_where_and_why_jobs_failed(node):
+    node.consume("render.a.long.topic", give_up)
+    failed_jobs(node, 2, "render.a.long.topic")
+    with in_terminal(node, "job list --failed --limit 1") as read_until:
+        row = read_until("more jobs match").splitlines()[1]
+    assert node.name in row and "blender: not found" in row
+
+
 def test_a_successful_run_counts_as_an_attempt(node):
     node.consume("a", lambda job: None)
     say(node, "job add --wait a")
@@ -203,4 +211,4 @@ def test_a_queue_shows_only_its_own_consumers_with_their_failures(node):
     node.jobs.add("other").result(DEADLINE)
     failed_jobs(node, 2)
     assert [one["topics"] for one in ask(node, "queue show default")["consumers"]] == ["other"]
-    assert "2 jobs in a row: blender: not found" in say(node, "queue show render").stdout
+    assert "last 2 attempts failed: blender: not found" in say(node, "queue show render").stdout
