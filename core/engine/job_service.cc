@@ -106,7 +106,7 @@ void JobService::serve(Ticket ticket, call::WaitJob& call) {
 // The alarm commits in the same turn as the job's end, so no crash comes between the two. It is
 // stored even if the disk is nearly full, as the outputs of a job are.
 void JobService::raise_alarm(const job::Job& job) {
-  if (!parts_.relay || parts_.relay->registrations().size() == 0) return;
+  if (parts_.relay && parts_.relay->registrations().size() == 0) return;
   auto news = decode_params(job::news_of(job, parts_.owner->viewpoint(turn_))).value_or(ParamSet{});
   news.set("owner_name", node_.config.name);
   const auto* worker = job.consumer ? node_.membership.find(*job.consumer) : nullptr;
@@ -121,8 +121,16 @@ void JobService::raise_alarm(const job::Job& job) {
                        .time = turn_.wall,
                        .topic = kJobAlarmTopic,
                        .params = params};
-  if (!parts_.relay->has_destination(alarm)) return;
-  static_cast<void>(parts_.relay->publish(turn_, {alarm.bytes()}, true));
+  alarms_.push_back(alarm.bytes());
+  if (parts_.relay) publish_alarms();
+}
+
+void JobService::publish_alarms() {
+  for (const Bytes& row : std::exchange(alarms_, {})) {
+    const auto alarm = EventRow::read(row);
+    if (alarm && parts_.relay->has_destination(*alarm))
+      static_cast<void>(parts_.relay->publish(turn_, {row}, true));
+  }
 }
 
 // Those who wait hear of the end as soon as it is as safe as the job.

@@ -13,6 +13,9 @@ class JobService final : public Service {
   // `queues` comes from the shared records. Fails with kStore.
   Result<void> open(const Snapshot& store, job::QueueTablePtr queues);
 
+  // Jobs can fail while the owner opens, before the Relay exists. Call this once the Relay does.
+  void publish_alarms();
+
   void serve(Ticket ticket, call::AddJobs& call);
   void serve(Ticket ticket, call::AddPart& call);
   void serve(Ticket ticket, call::GetJob& call);
@@ -32,6 +35,7 @@ class JobService final : public Service {
   void raise_alarm(const job::Job& job);
   void on_done(const NodeId& from, Incarnation life, wire::Reader& in);
 
+  std::vector<Bytes> alarms_;  // EventRows that wait for the Relay to open.
   AddParts partial_adds_;
   Allowance for_results_;
 };

@@ -59,6 +59,7 @@ Result<void> StoreEngine::open(const Snapshot& store) {
             [this](const NodeId& node) { return contact_of(node_.membership, node); });
       })
       .and_then([&] { return durables_.open(store); })
+      .map([&] { jobs_.publish_alarms(); })
       .and_then([&] { return transfer_.open(store); })
       .and_then([&] { return schedules_.open(store); });
 }

@@ -135,7 +135,8 @@ Result<RegistrationChanges> Daemon::replace_declared(const std::vector<Declared>
   for (const auto& durable : durables) warn_if_unattended(durable);
   options_.note(LogCode::info("daemon.reloaded"),
                 "the file was read again: " + std::to_string(begun.size()) +
-                    " registrations started, " + std::to_string(changes.stopped.size()) + " stopped");
+                    " registrations started, " + std::to_string(changes.stopped.size()) +
+                    " stopped");
   return changes;
 }
 

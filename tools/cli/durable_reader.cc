@@ -10,7 +10,8 @@
 namespace headrace::cli {
 namespace {
 
-constexpr Millis kDurableReadWithin{40'000};  // The daemon may take 30 s to register.
+constexpr Millis kDurableStartWithin{40'000};  // The daemon may take 30 s to register.
+constexpr Millis kDurableReadWithin{10'000};
 
 }  // namespace
 
@@ -32,7 +33,8 @@ DurableReader::DurableReader(const Client& client, std::string topic, const OnOp
 }
 
 Result<Bytes> DurableReader::ask_daemon() {
-  auto answer = ask(*client::connection_of(client_), call_, kDurableReadWithin);
+  auto answer = ask(*client::connection_of(client_), call_,
+                    call_.number == 0 ? kDurableStartWithin : kDurableReadWithin);
   if (!answer) return answer;
   ++call_.number;
   call_.handled.reset();

@@ -8,13 +8,12 @@ import signal
 from collections.abc import Iterator
 from typing import Any
 
+import headrace
 import pytest
 from conftest import wait_for
 from receiving_servers import SmtpServer, WebServer
 from test_cli import BIN, Daemon, Program, at, complaint, run
 from test_register import kept, lines_of, publish, register, row
-
-import headrace
 
 pytestmark = pytest.mark.skipif(BIN is None, reason="HEADRACE_BIN names no folder of programs")
 
@@ -58,7 +57,7 @@ def test_an_alarm_outlasts_its_daemon_and_the_mail_server(tmp_path: pathlib.Path
         with Daemon(*options) as first:
             wait_for(lambda: owner.outbox.info().destinations)
             owner.jobs.add("fine").result(20)
-            owner.jobs.add("unwanted").stop()
+            owner.jobs.stop(owner.jobs.add("unwanted").id)
             owner.jobs.add("render", {"frame": 1})
             wait_for(lambda: "retrying" in (row(first, None)["error"] or ""))
             first.end(signal.SIGKILL)
@@ -72,6 +71,26 @@ def test_an_alarm_outlasts_its_daemon_and_the_mail_server(tmp_path: pathlib.Path
     assert [mail["Subject"] for _, mail in smtp.mails] == [
         f"render {frame} is GIVEN_UP on cedar: no renderer" for frame in (1, 2)
     ]
+
+
+def test_a_job_that_is_given_up_at_start_up_raises_an_alarm(tmp_path: pathlib.Path) -> None:
+    config, started = tmp_path / "node.toml", tmp_path / "started"
+    config.write_text(f"""
+        queue.fragile = {{ topics = ["crash"], max_crashes = 1 }}
+        consume = [{{ topic = "crash", command = "touch {started}; exec sleep 600" }}]
+        register = [{{ topic = "$sys.alarm.job", durable = "a", action = "log", file = "seen" }}]
+    """)
+    log = tmp_path / "data/log/seen"
+    for start in range(6):
+        started.unlink(missing_ok=True)
+        with Daemon("--config", str(config), "--data", str(tmp_path / "data")) as node:
+            if start == 0:
+                run("job", "add", "crash", *at(node))
+            wait_for(lambda: started.exists() or lines_of(log))
+            node.end(signal.SIGKILL)
+        if lines_of(log):
+            break
+    assert [event["params"]["state"] for event in lines_of(log)] == ["GIVEN_UP"]
 
 
 @pytest.mark.parametrize("topic", ["$sys.alarm.job", "$sys.job.cancelled"])
