@@ -341,6 +341,7 @@ Scenario broken_workers() {
   s.jobs = 100;
   s.broken = 2;
   s.keyed = 0.3;
+  s.owners_consume = false;  // an exact scenario allows no early dispatch of keyed jobs
   s.slow = 0.1;
   s.memory = 0.1;
   return s;
