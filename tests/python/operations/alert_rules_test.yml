@@ -76,21 +76,6 @@ tests:
         exp_samples:
           - {labels: '{instance="a", severity="warning"}', value: 1}
 
-  - name: A backup is old after two days, and a missing backup is not
-    interval: 1h
-    input_series:
-      - series: headrace_store_last_backup_timestamp_seconds{job="headrace", instance="a"}
-        values: 3600x50
-      - series: headrace_store_last_backup_timestamp_seconds{job="headrace", instance="b"}
-        values: 0x50
-    alert_rule_test:
-      - {eval_time: 49h, alertname: HeadraceBackupOld, exp_alerts: []}
-    promql_expr_test:
-      - expr: sum by (instance, severity) (ALERTS{alertname="HeadraceBackupOld", alertstate="firing"})
-        eval_time: 50h
-        exp_samples:
-          - {labels: '{instance="a", severity="warning"}', value: 1}
-
   - name: Failed jobs are summed over their owners until they are handled
     interval: 1m
     input_series:

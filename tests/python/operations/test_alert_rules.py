@@ -11,7 +11,7 @@ from scraping import ROOT, HttpDaemon, needs_program, needs_promtool, promtool, 
 
 RULES = ROOT / "tools/monitoring/headrace-alerts.yml"
 DASHBOARD = ROOT / "tools/monitoring/headrace-dashboard.json"
-RULE_TESTS = Path(__file__).with_name("alert_rules_test.yml")
+RULE_TESTS = sorted(Path(__file__).parent.glob("alert_rules_*.yml"))
 
 
 @needs_promtool
@@ -21,12 +21,13 @@ def test_the_rules_are_valid() -> None:
 
 @needs_promtool
 def test_the_rules_fire_when_they_should() -> None:
-    promtool("test", "rules", RULE_TESTS)
+    promtool("test", "rules", *RULE_TESTS)
 
 
 def test_each_rule_is_tested_and_documented() -> None:
     alerts = set(re.findall(r"alert: (\w+)", RULES.read_text()))
-    assert alerts == set(re.findall(r'alertname="(\w+)"', RULE_TESTS.read_text()))
+    tests = "".join(file.read_text() for file in RULE_TESTS)
+    assert alerts == set(re.findall(r'alertname="(\w+)"', tests))
     page = (ROOT / "docs/operations/monitoring.md").read_text()
     assert alerts == set(re.findall(r"`(Headrace\w+)`", page))
 

@@ -87,7 +87,7 @@ def test_waits_are_reported_in_seconds(daemon: HttpDaemon, worker: headrace.Node
     wait_for(lambda: of_queue(daemon, "default")["oldest_wait_seconds"] > 0.2)
     assert of_queue(daemon, "default")["oldest_wait_seconds"] <= time.time() - began
     worker.consumer("work")(lambda _: None)
-    job.wait(30)
+    job.result(timeout=30)
     now = of_queue(daemon, "default")
     assert now["oldest_wait_seconds"] == 0
     assert 0.2 < now["wait_seconds_sum"] <= time.time() - began
@@ -107,12 +107,12 @@ def test_topics_and_workers_add_no_series(daemon: HttpDaemon, worker: headrace.N
 
 def test_the_most_queues_that_a_cluster_allows_are_all_reported(tmp_path: Path) -> None:
     with headrace.Node(data=tmp_path / "data") as node:
-        for i in range(256):
-            node.queues.set(f"q{i}")
+        for i in range(255):  # The default queue counts too.
+            node.queues[f"q{i}"].set(concurrency=1)
         with pytest.raises(headrace.Full):
-            node.queues.set("more")
+            node.queues["more"].set(concurrency=1)
         text = run("metrics", "--prometheus", "--node", node.endpoint).stdout
-    assert sum("{queue=" in series for series in samples(text)) == 257 * SERIES_OF_A_QUEUE
+    assert sum("{queue=" in series for series in samples(text)) == 256 * SERIES_OF_A_QUEUE
 
 
 def test_the_command_prints_what_the_endpoint_serves(

@@ -15,7 +15,7 @@ inline constexpr std::size_t kMetricHelpBytes = 512;
 
 // The queues with series of their own, including the default queue. A cluster has more queues only
 // if both sides of a partition have created some.
-inline constexpr std::size_t kMetricQueues = kQueues + 1;
+inline constexpr std::size_t kMetricQueues = kQueues;
 // The topics and priorities that one scrape looks at, so that it takes the loop under 1 ms.
 inline constexpr std::size_t kMetricSubqueues = 512;
 
