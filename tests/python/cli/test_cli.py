@@ -185,7 +185,7 @@ USAGE: List[Tuple[Sequence[str], str, str]] = [
     (("node", "--lan"), "--insecure", "headrace node --help"),
     (("node", "--listen", "tcp://0.0.0.0:0"), "--insecure", "headrace node --help"),
     (("node", "--lan", "--listen", ANY_PORT), "--lan", "headrace node --help"),
-    (("node", "--name", "a b"), "'a b'", "headrace node --help"),
+    (("node", "--listen", ANY_PORT, "--name", "a\tb"), r"'a\x09b'", "headrace node --help"),
     (("node", "--data", ""), "--data", "headrace node --help"),
 ]
 

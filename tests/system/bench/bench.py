@@ -307,8 +307,7 @@ def table():
 
 def bad_input():
     for arguments, words in [
-        (["speed"], ["speed", "limits", "events", "latency", "jobs", "idle", "mesh", "compare"]),
-        ([], ["which command"]),
+        (["evnets"], ["evnets", "did you mean 'events'"]),
         (["compare"], ["WHAT is missing"]),
         (["compare", "speed"], ["speed", "fanout"]),
         (["compare", "outbox", "--secure"], ["outbox", "--secure"]),
