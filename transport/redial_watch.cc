@@ -3,14 +3,6 @@
 #include <utility>
 
 namespace headrace::transport {
-namespace {
-
-// Control messages are repeated by their senders. Events are not, so they wait until membership has
-// had its time to find the peer dead.
-constexpr std::chrono::seconds kFirstControlFrameWithin{5};
-constexpr std::chrono::seconds kFirstDataFrameWithin{60};
-
-}  // namespace
 
 RedialWatch::RedialWatch(wire::Lane lane, bool secure)
     : every_(queue_limit(lane) / 4),

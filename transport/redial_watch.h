@@ -24,6 +24,11 @@ namespace headrace::transport {
 // descriptor announces that libzmq has given up, so a wait for such a DEALER lasts no longer.
 inline constexpr Millis kRedialAfterError{500};
 
+// Control messages are repeated by their senders. Events are not, so they wait until membership has
+// had its time to find the peer dead.
+inline constexpr std::chrono::seconds kFirstControlFrameWithin{5};
+inline constexpr std::chrono::seconds kFirstDataFrameWithin{60};
+
 class RedialWatch final {
  public:
   // `secure`: the peer's door has just answered, so the first frame should leave soon on either lane.

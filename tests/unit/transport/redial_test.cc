@@ -11,6 +11,10 @@ using namespace headrace::transport::test;
 
 namespace {
 
+// On a busy machine, the refusal sometimes arrives before zmq_connect() has returned. The DEALER is
+// then replaced only after the wait for its first frame.
+constexpr auto kRedialDeadline = kFirstDataFrameWithin + kDeadline;
+
 // A ZeroMQ server with another security mechanism, which makes every handshake fail.
 class ForeignServer final {
  public:
@@ -56,10 +60,11 @@ TEST_CASE("a node dials again after a protocol error, on both lanes and whatever
   };
   const auto delivers = [&](std::size_t frames) {
     Inbox theirs;
-    return turn_until(*peer, theirs, [&] {
+    const auto delivered = [&] {
       send();
       return theirs.mail.size() >= frames;
-    });
+    };
+    return turn_until(*peer, theirs, delivered, kRedialDeadline);
   };
   REQUIRE(delivers(20));
   peer.reset();
@@ -109,11 +114,12 @@ TEST_CASE("a client dials again after a protocol error, on both lanes") {
   foreign.reset();
   auto node = open_node(1, at.port);
   Inbox inbox;
-  CHECK(turn_until(node, inbox, [&] {
+  const auto delivered = [&] {
     Bytes frame = "hello";
     static_cast<void>(client.send(lane, frame, Millis{0}));
     return !inbox.mail.empty();
-  }));
+  };
+  CHECK(turn_until(node, inbox, delivered, kRedialDeadline));
   CHECK(turn_until(node, inbox, [&] { return client.connect(Millis{10}).has_value(); }));
 }
 

@@ -57,8 +57,9 @@ inline LinkId link_to(Transport& from, const Transport& to) {
 
 // Turns `node` until the condition holds; false after the deadline.
 template <typename Condition>
-bool turn_until(Transport& node, Inbox& inbox, Condition&& condition) {
-  const auto end = std::chrono::steady_clock::now() + kDeadline;
+bool turn_until(Transport& node, Inbox& inbox, Condition&& condition,
+                std::chrono::seconds deadline = kDeadline) {
+  const auto end = std::chrono::steady_clock::now() + deadline;
   while (!condition()) {
     if (std::chrono::steady_clock::now() > end) return false;
     node.poll(Millis{20}, inbox);
