@@ -34,9 +34,21 @@ SHIELD(PyObject*, PyObject_Call, (PyObject * function, PyObject* arguments, PyOb
        (function, arguments, named))
 SHIELD(PyObject*, PyObject_CallObject, (PyObject * function, PyObject* arguments),
        (function, arguments))
+#if PY_VERSION_HEX >= 0x030B0000
 SHIELD(PyObject*, PyObject_Vectorcall,
        (PyObject * function, PyObject* const* arguments, std::size_t count, PyObject* names),
        (function, arguments, count, names))
+#else
+// See vectorcall.h. The parentheses avoid its macro.
+PyObject* shielded_vectorcall(PyObject* function, PyObject* const* arguments, std::size_t count,
+                              PyObject* names) {
+  try {
+    return (PyObject_Vectorcall)(function, arguments, count, names);
+  } catch (abi::__forced_unwind&) {
+    headrace::python::park();
+  }
+}
+#endif
 SHIELD(PyObject*, PyImport_ImportModule, (const char* name), (name))
 
 SHIELD(PyObject*, PyObject_GetAttr, (PyObject * object, PyObject* name), (object, name))
