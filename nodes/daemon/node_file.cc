@@ -373,6 +373,13 @@ std::string syntax_hint(std::string_view text, const toml::parse_error& error) {
     text.remove_prefix(std::min(text.find('\n') + 1, text.size()));
   }
   text = text.substr(0, text.find('\n'));
+  if (text.find("\xC2\xA0") != std::string_view::npos) {
+    return "; the line has a no-break space, so type its spaces again";
+  }
+  if (text.starts_with("```")) return "; delete the lines with ```, which are Markdown";
+  if (!text.empty() && text.find('\r') < text.size() - 1) {
+    return "; save the file with Unix or Windows line ends";
+  }
   const auto value = text.find_first_not_of(" \t\r=", text.find('='));
   if (error.description().find("redefine") != std::string_view::npos) return {};
   if (error.description().find("utf-8") != std::string_view::npos) return "; save the file as UTF-8";

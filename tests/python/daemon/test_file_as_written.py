@@ -67,6 +67,9 @@ SCHEDULE = '[[schedule]]\nname = "a"\n'
         ("name = hall", "in quotes"),
         ("lan = yes", "true or false"),
         ("name: hall", "KEY = VALUE"),
+        ('name\u00a0= "hall"', "no-break space"),
+        ("```toml", "Markdown"),
+        ('name = "a"\rlan = false', "line ends"),
         ("no-beacon = true\nno_beacon = true", "given twice"),
         ('nmae = "a"', "did you mean 'name'?"),
         ('\nname = "a\\tb"', "name"),
@@ -100,7 +103,8 @@ def test_a_mistake_is_explained_at_its_line(tmp_path: pathlib.Path, text: str, w
         str(tmp_path / "data"),
     ]
     said = complaint("node", *options, code=2)
-    assert f"{config}:{len(text.splitlines())}: " in said
+    last_line = text.rstrip().count("\n") + 1
+    assert f"{config}:{last_line}: " in said
     assert words in said
 
 

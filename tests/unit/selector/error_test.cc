@@ -25,8 +25,8 @@ TEST_CASE("a selector that ends too early says what is missing") {
 }
 
 TEST_CASE("what stands in a wrong place is named with its column") {
-  CHECK(fault("= 1") == "column 1: expected a value, found '='");
-  CHECK(fault("a ==1") == "column 4: expected a value, found '='");
+  CHECK(fault("= 1") == "column 1: expected a value (to compare, write = and not ==), found '='");
+  CHECK(fault("a ==1") == "column 4: expected a value (to compare, write = and not ==), found '='");
   CHECK(fault("a = NOT b") == "column 5: expected a value, found 'NOT'");
   CHECK(fault("a = 1 b") == "column 7: expected an operator or the end, found the name 'b'");
   CHECK(fault("a = 1)") == "column 6: expected an operator or the end, found ')'");
