@@ -65,10 +65,13 @@ void print_table(const std::vector<Member>& members, const std::vector<std::stri
                               {"RTT", Fit::kDrop}, {"SKEW", Fit::kDrop}, {"ID", Fit::kWide}};
   const bool secure =
       std::ranges::any_of(members, [](const Member& one) { return !one.credential.empty(); });
-  // These two stand before the endpoint, so that a narrow terminal drops them last.
-  constexpr std::ptrdiff_t kSecurityColumn = 5;
-  if (secure)
-    columns.insert(columns.begin() + kSecurityColumn, {{"SECURITY"}, {"CREDENTIAL", Fit::kDrop}});
+  if (secure) {
+    // During the upgrade to secure links, even a narrow terminal must show each node's mode.
+    const bool mixed =
+        std::ranges::any_of(members, [](const Member& one) { return one.security != "secure"; });
+    columns.push_back({"SECURITY", mixed ? Fit::kKeep : Fit::kDrop});
+    columns.push_back({"CREDENTIAL", Fit::kDrop});
+  }
   columns.push_back({"TAGS", Fit::kDrop});
   Table table(std::move(columns));
   const auto or_dash = [](const std::string& text) { return text.empty() ? "-" : cell(text); };
@@ -78,8 +81,7 @@ void print_table(const std::vector<Member>& members, const std::vector<std::stri
                     cell(host_of(member.name, member.tags)), marks_of(member, suspended),
                     or_dash(member.version), cell(member.endpoint), round_trip(member),
                     skew_text(member.clock_skew), member.id.hex(), or_dash(tags_of(member))};
-    if (secure)
-      row.insert(row.begin() + kSecurityColumn, {cell(member.security), or_dash(member.credential)});
+    if (secure) row.insert(row.end() - 1, {cell(member.security), or_dash(member.credential)});
     table.add(std::move(row));
   }
   std::cout << table.text(wide);

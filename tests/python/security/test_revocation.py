@@ -122,7 +122,7 @@ def test_members_show_their_credentials(machines: Machines) -> None:
     machines.wait_until_met(a, b)
     assert machines.members(a, "credential") == {"a": "a", "b": "b"}
     heading, *rows = machines.command(a, "members").splitlines()
-    assert heading.split()[5:7] == ["SECURITY", "CREDENTIAL"]
+    assert heading.split()[-3:] == ["SECURITY", "CREDENTIAL", "TAGS"]
     cells = sorted(row[heading.index("SECURITY") :].split()[:2] for row in rows)
     assert cells == [["secure", "a"], ["secure", "b"]]
 
