@@ -2,6 +2,7 @@
 // worker_health.h states the rule.
 #include <algorithm>
 
+#include "core/base/shell_word.h"
 #include "core/base/utf8.h"
 #include "core/job/job_owner.h"
 #include "core/rows/hosts.h"
@@ -126,7 +127,8 @@ std::string JobOwner::why_paused(const Window& window) const {
 
 std::string JobOwner::how_to_resume(const Window& window) const {
   const NodeFacts& facts = nodes_.at(window.key.node).facts;
-  return "to end the pause now, run `headrace host resume " + host_of(facts.name, facts.tags) + "`";
+  return "to end the pause now, run `headrace host resume " +
+         shell_word(host_of(facts.name, facts.tags)) + "`";
 }
 
 std::string JobOwner::why_all_paused(const Bundle& bundle) const {

@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "core/base/shell_word.h"
 #include "core/base/utf8.h"
 #include "core/event/registration.h"
 #include "core/outbox/registrations.h"
@@ -126,7 +127,7 @@ void Daemon::warn_if_unattended(const std::string& durable) const {
                 "the durable registration " + printable(durable) +
                     " has no action now, but still stores events; to delete it, run: headrace "
                     "outbox remove " +
-                    printable(durable) + "@" + node_->name());
+                    shell_word(durable + "@" + node_->name()));
 }
 
 Result<void> Daemon::open(Entry& entry) {
@@ -163,7 +164,7 @@ void Daemon::settle_counts() {
     put_row(rows, {entry.number, entry.request, entry.text});
   }
   std::erase_if(entries_, [](const Entry& entry) {
-    return entry.number != 0 && !entry.registration && entry.runner && entry.left == 0;
+    return entry.number != 0 && entry.runner && entry.runner->stopped() && entry.left == 0;
   });
   if (!rows.empty()) write_(std::move(rows));
 }

@@ -29,6 +29,7 @@
 #include <set>
 #include <sstream>
 
+#include "core/base/shell_word.h"
 #include "core/base/utf8.h"
 #include "core/base/words.h"
 #include "core/queue/queue_spec.h"
@@ -86,12 +87,6 @@ std::vector<std::pair<const toml::key*, const toml::node*>> in_order(const toml:
 
 Value any_value(const toml::node& node);
 
-std::string shell_word(const std::string& word) {
-  std::string quoted = "'";
-  for (const char c : word) quoted += c == '\'' ? std::string("'\\''") : std::string(1, c);
-  return quoted + "'";
-}
-
 // The items of a list, or the entries of a table with `between` after each key. Empty if an item is
 // a list or a table itself.
 std::optional<std::vector<std::string>> items_of(const toml::node& node, const char* between) {
@@ -126,7 +121,7 @@ std::optional<std::string> setting_text(const std::string& key, const toml::node
   if (separator == nullptr || !items) return {};
   std::string text;
   for (const auto& item : *items) {
-    text += (text.empty() ? "" : separator) + (key == "command" ? shell_word(item) : item);
+    text += (text.empty() ? "" : separator) + (key == "command" ? shell_quoted(item) : item);
   }
   return text;
 }

@@ -4,6 +4,7 @@
 #include <map>
 #include <set>
 
+#include "core/base/shell_word.h"
 #include "core/base/words.h"
 #include "core/rows/hosts.h"
 #include "headrace/limits/jobs.h"
@@ -14,17 +15,6 @@ namespace {
 constexpr Severity kWarning = Severity::kWarning, kCritical = Severity::kCritical;
 // A busy node answers pings late, so a smaller difference may be an error of the measurement.
 constexpr Millis kLargestSkew{5'000};
-
-std::string shell_word(const std::string& word) {
-  const auto is_plain = [](char c) {
-    return std::isalnum(static_cast<unsigned char>(c)) != 0 ||
-           std::string_view("_-./:@").find(c) != std::string_view::npos;
-  };
-  if (!word.empty() && std::ranges::all_of(word, is_plain)) return word;
-  std::string quoted = "'";
-  for (const char c : word) quoted += c == '\'' ? std::string("'\\''") : std::string(1, c);
-  return quoted + "'";
-}
 
 std::string count_of(std::uint64_t count, const std::string& noun) {
   return std::to_string(count) + ' ' + noun + (count == 1 ? "" : "s");

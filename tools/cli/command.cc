@@ -9,6 +9,7 @@
 #include "core/base/words.h"
 #include "tools/cli/help_page.h"
 #include "tools/cli/json.h"
+#include "tools/cli/table.h"
 
 namespace headrace::cli {
 namespace {
@@ -26,6 +27,9 @@ constexpr const char* kExitCodes =
     "  3  The time ran out while waiting for a job or a reply.\n"
     "With --json, an error is a JSON object on standard error, with a code that tells failures "
     "apart. \"headrace status\" has exit codes of its own.";
+
+// A message may quote a path, a name or the words of another node.
+void print_message(const std::string& text) { std::cerr << paragraph(text, std::string::npos); }
 
 void print_json_error(Code code, std::string_view message) {
   std::cerr << line({{"error", {{"code", code_name(code)}, {"message", message}}}}) << '\n';
@@ -88,8 +92,9 @@ int usage_error(std::string_view command, std::string_view message) {
   if (errors_as_json) {
     print_json_error(Code::kInvalid, message);
   } else {
-    std::cerr << full_command(command) << ": " << message << (message.ends_with('?') ? "" : ";")
-              << " see: " << full_command(command) << " --help\n";
+    print_message(full_command(command) + ": " + std::string(message) +
+                  (message.ends_with('?') ? "" : ";") + " see: " + full_command(command) +
+                  " --help");
   }
   return kUsage;
 }
@@ -98,7 +103,7 @@ int failure(const Error& error) {
   if (errors_as_json) {
     print_json_error(error.code, error.message);
   } else {
-    std::cerr << "headrace: " << error.message << '\n';
+    print_message("headrace: " + error.message);
   }
   return kFailure;
 }
@@ -106,10 +111,10 @@ int failure(const Error& error) {
 void print_errors_as_json(bool json) { errors_as_json = json; }
 
 void print_warning(std::string_view message) {
-  std::cerr << "headrace: warning: " << message << '\n';
+  print_message("headrace: warning: " + std::string(message));
 }
 
-void print_hint(std::string_view message) { std::cerr << "headrace: hint: " << message << '\n'; }
+void print_hint(std::string_view message) { print_message("headrace: hint: " + std::string(message)); }
 
 void print_version() { std::cout << "headrace " HEADRACE_VERSION "\n"; }
 

@@ -3,6 +3,7 @@
 #include <string>
 #include <vector>
 
+#include "core/base/shell_word.h"
 #include "core/base/utf8.h"
 #include "tools/cli/describing_commands.h"
 #include "tools/cli/options.h"
@@ -108,12 +109,6 @@ else
 fi
 )script";
 
-std::string single_quoted(std::string_view text) {
-  std::string quoted = "'";
-  for (const char c : text) quoted += c == '\'' ? "'\\''" : std::string(1, c);
-  return quoted + "'";
-}
-
 bool mentions_file(std::string_view text) {
   return text.find("FILE") != std::string_view::npos || text.find("PATH") != std::string_view::npos;
 }
@@ -155,8 +150,8 @@ std::string bash_case(const HelpPage& page) {
     }
   }
   const auto set = [](const char* name, const std::string& words) {
-    return std::string("      ") + name + '=' +
-           single_quoted(words.empty() ? "" : words.substr(1)) + '\n';
+    return std::string("      ") + name + '=' + shell_quoted(words.empty() ? "" : words.substr(1)) +
+           '\n';
   };
   return set("commands", commands) + set("aliases_of", aliases) +
          set("flags", commands.empty() ? flags : " --help --version") +
@@ -188,15 +183,15 @@ std::string zsh_option(const HelpOption& option, const std::string& spelling) {
 std::string zsh_case(const HelpPage& page) {
   const std::string indent = "\n        ";
   std::string commands, aliases;
-  auto flags = single_quoted(takes_path(page) ? "*:path:_files" : "*: :( )");
+  auto flags = shell_quoted(takes_path(page) ? "*:path:_files" : "*: :( )");
   for (const auto& group : page.groups) {
     for (const auto& command : group.commands) {
-      commands += indent + single_quoted(command.name + ':' + command.summary);
+      commands += indent + shell_quoted(command.name + ':' + command.summary);
       for (const auto& alias : command.aliases) aliases += ' ' + alias + ' ' + command.name;
     }
     for (const auto& option : group.options) {
       for (const auto& spelling : spellings(option)) {
-        flags += indent + single_quoted(zsh_option(option, spelling));
+        flags += indent + shell_quoted(zsh_option(option, spelling));
       }
     }
   }
@@ -208,7 +203,7 @@ std::string page_function(const std::vector<HelpPage>& pages,
                           std::string (*assignments)(const HelpPage&)) {
   std::string text = "_headrace_page() {\n  case $1 in\n";
   for (const auto& page : pages) {
-    text += "    " + single_quoted(page.command) + ")\n" + assignments(page) + "      ;;\n";
+    text += "    " + shell_quoted(page.command) + ")\n" + assignments(page) + "      ;;\n";
   }
   return text + "    *)\n" + assignments(HelpPage()) + "      ;;\n  esac\n}\n";
 }

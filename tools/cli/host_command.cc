@@ -4,6 +4,7 @@
 #include <iostream>
 #include <thread>
 
+#include "core/base/shell_word.h"
 #include "core/base/words.h"
 #include "core/rows/hosts.h"
 #include "tools/cli/host_control.h"
@@ -132,7 +133,8 @@ Result<Member> find_daemon_to_retire(const std::vector<Member>& members, const s
   if (!is_live(*member)) {
     return fail(Code::kUnreachable,
                 label + " is offline, so it cannot hand over its jobs; start its daemon, or give " +
-                    "up its jobs with `headrace host forget " + label + "`");
+                    "up its jobs with `headrace host forget " + shell_word(display_name(*member)) +
+                    "`");
   }
   if (member->host != member->name) {
     return fail(Code::kInvalid, label + " is a worker, not a daemon; to remove a worker, stop it");
@@ -256,8 +258,8 @@ int run_forget_as(const std::string& command, const Arguments& arguments) {
   }
   std::cout << (options.json() ? line(host_losses_json(*losses)) : "forgot " + name) << std::endl;
   for (const auto& queue : losses->home_of) {
-    print_hint("queue " + cell(queue) + " needs a new home: headrace queue move " + cell(queue) +
-               ' ' + cell(client->node_name()) + " --force");
+    print_hint("queue " + cell(queue) + " needs a new home: headrace queue move " +
+               shell_word(queue) + ' ' + shell_word(client->node_name()) + " --force");
   }
   return kDone;
 }

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <thread>
 
+#include "core/base/shell_word.h"
 #include "core/base/utf8.h"
 #include "core/base/words.h"
 #include "core/call/host_calls.h"
@@ -86,7 +87,7 @@ Error host_is_online(const OwnerInfo& owner) {
   return {Code::kInUse, "host " + printable(owner.name) +
                             " is online, so it cannot be forgotten; to remove it without losing "
                             "jobs, run `headrace host retire " +
-                            printable(owner.name) + "`"};
+                            shell_word(owner.name) + "`"};
 }
 
 Result<OwnerInfo> find_offline_owner(Client& client, const std::string& name) {

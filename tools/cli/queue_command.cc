@@ -1,6 +1,7 @@
 // `headrace queue`: the queues of the cluster, through a running node.
 #include <iostream>
 
+#include "core/base/shell_word.h"
 #include "core/base/utf8.h"
 #include "core/base/words.h"
 #include "core/queue/queue_table.h"
@@ -193,7 +194,7 @@ void warn_of_continuing_workers(Client& client, const std::string& node) {
   print_warning(
       "this suspends only the node " + printable(named->name) +
       ", and the workers on its host continue; to stop them too, run `headrace host drain " +
-      printable(named->host) + "`");
+      shell_word(named->host) + "`");
 }
 
 int run_suspension(const Arguments& arguments, bool suspend) {

@@ -1,5 +1,6 @@
 #include "tools/cli/queue_report.h"
 
+#include "core/base/shell_word.h"
 #include "core/base/utf8.h"
 #include "core/base/words.h"
 #include "tools/cli/job_report.h"
@@ -99,7 +100,8 @@ std::string remarks(const QueueInfo& queue) {
   if (queue.figures.unhandled > 0) {
     say(count_of_jobs(queue.figures.unhandled) + " failed, and nobody has retried or removed " +
         (queue.figures.unhandled == 1 ? "it" : "them"));
-    text += "  headrace job list --failed --everywhere --queue " + printable(queue.name) + '\n';
+    text += "  headrace job list --failed --everywhere --queue " +
+            printable(shell_word(queue.name)) + '\n';
   }
   if (failed_or_stopped(queue.figures) > 0)
     say("FAILED includes the stopped jobs of owner nodes that run release 0.2");

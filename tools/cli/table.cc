@@ -140,11 +140,11 @@ std::string cell(std::string_view text) {
   return quoted.substr(1, quoted.size() - 2);
 }
 
-std::string paragraph(std::string_view text) {
+std::string paragraph(std::string_view text, std::size_t most) {
   std::string out;
   while (!text.empty()) {
     const auto end = std::min(text.find('\n'), text.size());
-    out += printable(text.substr(0, end)) + '\n';
+    out += printable(text.substr(0, end), most) + '\n';
     text.remove_prefix(std::min(end + 1, text.size()));
   }
   return out;

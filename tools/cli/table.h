@@ -58,7 +58,8 @@ std::string table(const std::vector<std::vector<std::string>>& rows);
 // What a cell or a line shows of a text that may hold anything: control characters as \xNN.
 std::string cell(std::string_view text);
 
-// Likewise of one that has several lines, and keeps them.
-std::string paragraph(std::string_view text);
+// Makes a text with several lines safe for a terminal. Each line ends with a newline, and is cut
+// after about `most` bytes.
+std::string paragraph(std::string_view text, std::size_t most = 2000);
 
 }  // namespace headrace::cli

@@ -6,6 +6,7 @@
 #include <iostream>
 #include <thread>
 
+#include "core/base/shell_word.h"
 #include "core/base/utf8.h"
 #include "core/base/words.h"
 #include "tools/cli/command.h"
@@ -119,7 +120,7 @@ int report_tag(const TagWait& wait, const TagCounts& counts) {
               << " failed, " << counts.stopped << " stopped, " << counts.unfinished()
               << " unfinished\n";
     if (counts.failed > 0) {
-      print_hint("`headrace job list --failed --everywhere --tag " + printable(wait.tag) +
+      print_hint("`headrace job list --failed --everywhere --tag " + shell_word(wait.tag) +
                  "` shows the failed jobs");
     }
   }
