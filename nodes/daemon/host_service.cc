@@ -16,7 +16,7 @@ HostService::HostService(const std::filesystem::path& data, Log log) : log_(std:
 runtime::Service HostService::around(runtime::Service inner) {
   inner.serve = [this, serve = std::move(inner.serve)](runtime::ServedCall served) {
     if (const auto* wish = std::get_if<call::RetireDaemon>(&served.call)) {
-      served.answer(begin_retirement(*wish), {});
+      served.answer(begin_retirement(*wish, served.other_user), {});
     } else if (std::holds_alternative<call::ViewDaemon>(served.call)) {
       served.answer(report(), {});
     } else {
@@ -37,6 +37,19 @@ bool HostService::has_retired() {
   return runtime::mono_now() >= exit_at_;
 }
 
+bool HostService::finish_retirement(Millis patience) {
+  constexpr Millis kLookEvery{10};
+  const auto until = runtime::mono_now() + patience;
+  for (;; std::this_thread::sleep_for(kLookEvery)) {
+    const transport::MutexLock lock(mutex_);
+    node_ = nullptr;
+    const auto now = runtime::mono_now();
+    const bool retired = view_.retirement == View::Retirement::kDone;
+    const bool waits = retired ? now < exit_at_ : view_.retirement == View::Retirement::kUnderWay;
+    if (!waits || now >= until) return retired;
+  }
+}
+
 void HostService::stop() {
   std::jthread ending;  // Joins after the lock is released.
   const transport::MutexLock lock(mutex_);
@@ -44,9 +57,16 @@ void HostService::stop() {
   ending = std::move(thread_);
 }
 
-Result<Bytes> HostService::begin_retirement(const call::RetireDaemon& wish) {
+Result<Bytes> HostService::begin_retirement(const call::RetireDaemon& wish, bool other_user) {
+  if (other_user) {
+    return fail(Code::kForbidden,
+                "only root and the daemon's own user can retire the daemon; repeat the command "
+                "with sudo");
+  }
   const transport::MutexLock lock(mutex_);
-  if (node_ == nullptr) return fail(Code::kUnreachable, "the daemon is starting; try again");
+  if (node_ == nullptr) {
+    return fail(Code::kUnreachable, "the daemon is starting or shutting down; try again later");
+  }
   if (view_.retirement == View::Retirement::kUnderWay ||
       view_.retirement == View::Retirement::kDone) {
     return Bytes{};
@@ -76,6 +96,11 @@ void HostService::retire(Node& node, const HandOverOptions& options) {
   if (jobs) {
     log_(LogCode::info("daemon.retired"),
          "handed over " + std::to_string(*jobs) + " jobs and retired; the daemon now exits");
+  } else if (jobs.error().code == Code::kClosed) {
+    // The node may have recorded its retirement just before it closed.
+    log_(LogCode::warning("daemon.not_retired"),
+         "the daemon was stopped while it was retiring; to finish, run `headrace node --retire` "
+         "with the daemon's --config or --data, which also says if the node has retired already");
   } else {
     log_(LogCode::warning("daemon.not_retired"), "cannot retire: " + jobs.error().message);
   }

@@ -5,6 +5,7 @@
 #include <iostream>
 #include <thread>
 
+#include "core/base/words.h"
 #include "nodes/daemon/daemon.h"
 #include "nodes/daemon/host_service.h"
 #include "nodes/daemon/job_consumers.h"
@@ -143,8 +144,11 @@ int run_daemon(const Arguments& arguments, const Options& options, NodePlan plan
   signals.end_at_the_next([daemon] { daemon->stop_now(kStopWithin); });
   const bool relayed = plan.relays.stop(kDrain);
   consumers.drain(reloader.drain());
+  // A second hand-over would compete with a retirement that is under way.
+  const bool hands_over = options.has("hand-over");
+  const bool retired = host.finish_retirement(hands_over ? kLongestDuration : kDrain);
   const bool stopped = stop_in_time(*daemon);  // its actions use the node
-  const int handed = options.has("hand-over") ? hand_over(*node, options, reloader.drain()) : kDone;
+  const int handed = hands_over && !retired ? hand_over(*node, options, reloader.drain()) : kDone;
   watcher = {};
   const auto closed = node->close(kDrain);
   host.stop();

@@ -8,7 +8,7 @@ import sys
 import headrace
 import pytest
 from conftest import wait_for
-from sandbox import DEADLINE, LOOPBACK, lan, machine, needs_program  # noqa: F401
+from sandbox import DEADLINE, LOOPBACK, lan, machine, needs_program, needs_root  # noqa: F401
 
 pytestmark = needs_program
 
@@ -171,6 +171,42 @@ def test_a_running_daemon_retires_and_exits(farm):
     assert farm.job(job)["owner"] == farm.members()["anvil"].id
     wait_for(lambda: farm.state("birch") == "left")
     assert "no other node" in farm.run("host", "retire", "anvil", "-y", code=1).stderr
+
+
+def test_a_daemon_that_is_stopped_while_it_retires_finishes_retiring(machine):  # noqa: F811
+    home = machine.home()
+    command = "touch began; until test -e go; do sleep 0.02; done"
+    (home / "node.toml").write_text(f'[[consume]]\ntopic = "work"\ncommand = "{command}"\n')
+    anvil = machine.daemon("anvil", *LOOPBACK)
+    options = "--config", "node.toml", "--hand-over", "--drain", "unlimited"
+    birch = machine.daemon("birch", *LOOPBACK, "--join", anvil.endpoint, *options)
+    at = "--node", birch.endpoint
+    wait_for(lambda: machine.members(*at).get("anvil", {}).get("state") == "alive")
+    machine.run("job", "add", "work", *at)
+    wait_for((home / "began").exists)
+    retiring = machine.start("retire", "host", "retire", "birch", "-y", *at)
+    birch.wait_for_log("retire this daemon")
+    birch.process.terminate()
+    (home / "go").touch()
+    assert retiring.process.wait(DEADLINE) == 0, retiring.log()
+    assert birch.process.wait(DEADLINE) == 0
+    assert "daemon.retired" in birch.log()
+    assert birch.process.stdout.read() == ""  # A second hand-over would print its result.
+
+
+@needs_root
+def test_another_user_may_not_retire_a_daemon(machine):  # noqa: F811
+    anvil = machine.daemon("anvil", *LOOPBACK, user=60001)
+    birch = machine.daemon("birch", *LOOPBACK, "--join", anvil.endpoint, user=60001)
+    at = "--node", birch.endpoint
+    wait_for(lambda: machine.members(*at).get("anvil", {}).get("state") == "alive")
+    assert "sudo" in machine.run("host", "retire", "birch", "-y", *at, user=60002, code=1).stderr
+    machine.run("host", "retire", "birch", "-y", *at, user=60001)
+
+
+def test_a_suggested_command_quotes_the_name_of_a_host(machine):  # noqa: F811
+    at = "--node", machine.daemon("a;b", *LOOPBACK).endpoint
+    assert "host retire 'a;b'" in machine.run("host", "forget", "a;b", "-y", *at, code=1).stderr
 
 
 @pytest.mark.parametrize("running", [False, True])
