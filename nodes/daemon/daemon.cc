@@ -71,12 +71,12 @@ Result<void> Daemon::start(Node& node, const std::vector<Declared>& declared) {
   return {};
 }
 
-std::future<Result<RegistrationChanges>> Daemon::declare_anew(std::vector<Declared> declared) {
-  const auto changes = std::make_shared<std::promise<Result<RegistrationChanges>>>();
-  calls_.push([this, changes, declared = std::move(declared)] {
-    changes->set_value(replace_declared(declared));
+std::future<Result<void>> Daemon::declare_anew(std::vector<Declared> declared) {
+  const auto done = std::make_shared<std::promise<Result<void>>>();
+  calls_.push([this, done, declared = std::move(declared)] {
+    done->set_value(replace_declared(declared));
   });
-  return changes->get_future();
+  return done->get_future();
 }
 
 void Daemon::try_again() {

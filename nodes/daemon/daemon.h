@@ -51,12 +51,6 @@ struct Declared {
   std::string where;  // "FILE:12: "
 };
 
-// What a reload has done to the registrations of the file. Each string describes one registration
-// without its secrets. A registration that was edited is in both lists.
-struct RegistrationChanges {
-  std::vector<std::string> started, stopped;
-};
-
 // Checks a [[register]] without a node, and creates no file. kInvalid names the line. An error that
 // may_pass() would not keep a daemon from starting, for example a password file that is missing.
 Result<void> check_registration(const Declared& declared, const DaemonOptions& options);
@@ -73,7 +67,7 @@ class Daemon final {
   // What is declared no more ends, what is new begins, and the rest goes on. If one of the new ones
   // can never be, all stays as it was. The log says what came of it, and so does the result. The
   // change is made on the calls' thread, so that thread must not wait for the result.
-  std::future<Result<RegistrationChanges>> declare_anew(std::vector<Declared> declared);
+  std::future<Result<void>> declare_anew(std::vector<Declared> declared);
   // Those that could not be made. To be called every second or so.
   void try_again();
   // Gives the actions up to `drain` for what they were offered, but for those that hang already. The
@@ -126,7 +120,7 @@ class Daemon final {
   };
   Result<Declaration> prepare(const Declared& declared) const;
   Entry declare(Declaration made, Entry* before = nullptr);
-  Result<RegistrationChanges> replace_declared(const std::vector<Declared>& declared);
+  Result<void> replace_declared(const std::vector<Declared>& declared);
   void settle_counts();
   Answer answer(runtime::ServedCall& served);
   Answer add(call::KeepRegistration call, bool other_user);

@@ -24,12 +24,6 @@ bool may_follow(const wire::RegistrationText& newer, const wire::RegistrationTex
   return newer.topic == older.topic && newer.action == older.action;
 }
 
-std::string described(const wire::RegistrationText& text) {
-  auto all = text.topic + " " + text.action;
-  for (const auto& [key, value] : without_secrets(text).settings) all += " " + key + "=" + value;
-  return printable(all, 300);
-}
-
 }  // namespace
 
 Result<void> check_registration(const Declared& declared, const DaemonOptions& options) {
@@ -74,7 +68,7 @@ Daemon::Entry Daemon::declare(Declaration made, Entry* before) {
   return std::move(entry);
 }
 
-Result<RegistrationChanges> Daemon::replace_declared(const std::vector<Declared>& declared) {
+Result<void> Daemon::replace_declared(const std::vector<Declared>& declared) {
   std::vector<Entry*> before;
   for (auto& entry : entries_) {
     if (entry.number == 0) before.push_back(&entry);
@@ -119,15 +113,12 @@ Result<RegistrationChanges> Daemon::replace_declared(const std::vector<Declared>
   }
   std::vector<Entry> all;
   std::vector<std::string> durables;  // of the entries that end
-  RegistrationChanges changes;
-  for (const auto& entry : begun) changes.started.push_back(described(entry.text));
   for (auto& entry : entries_) {
     if (entry.number != 0 || go_on.contains(&entry)) {
       all.push_back(std::move(entry));
     } else {
       close(entry);
       durables.push_back(durable_name(entry.text));
-      changes.stopped.push_back(described(entry.text));
     }
   }
   std::move(begun.begin(), begun.end(), std::back_inserter(all));
@@ -135,9 +126,8 @@ Result<RegistrationChanges> Daemon::replace_declared(const std::vector<Declared>
   for (const auto& durable : durables) warn_if_unattended(durable);
   options_.note(LogCode::info("daemon.reloaded"),
                 "the file was read again: " + std::to_string(begun.size()) +
-                    " registrations started, " + std::to_string(changes.stopped.size()) +
-                    " stopped");
-  return changes;
+                    " registrations started, " + std::to_string(durables.size()) + " stopped");
+  return {};
 }
 
 }  // namespace headrace::daemon

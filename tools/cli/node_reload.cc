@@ -37,8 +37,7 @@ Result<void> replace_registrations(daemon::Daemon& daemon, std::vector<daemon::D
                 "an action has not stopped yet, and the change follows when that action does; see "
                 "`headrace register list`");
   }
-  const auto result = done.get();
-  return result ? Result<void>() : fail(result.error());
+  return done.get();
 }
 
 }  // namespace
@@ -75,7 +74,8 @@ Result<Reloader::Changes> Reloader::try_reload(bool preview) {
   const auto plan = read_plan(options);
   if (!plan) return fail(plan.error());
   const auto& file = plan->file;
-  if (const auto good = check_actions(file, first_.daemon); !good) return fail(good.error());
+  const auto inactive = check_actions(file, first_.daemon);
+  if (!inactive) return fail(inactive.error());
   auto queues = changed_queues(parts_.node, file, options.has("set"));
   if (!queues) return fail(queues.error());
 
@@ -110,6 +110,7 @@ Result<Reloader::Changes> Reloader::try_reload(bool preview) {
          daemon::changed_tables("registration", applied_.registrations, file.registrations),
          &File::registrations,
          [&] { return replace_registrations(parts_.daemon, file.registrations); });
+  for (const auto& why : *inactive) all.push_back({ReloadChange::kFailed, "registration", "", why});
   return all;
 }
 

@@ -149,6 +149,20 @@ def test_a_report_shows_no_secret(machine):
     assert "-secret" not in report + site.daemon.log()
 
 
+def test_a_reload_reports_a_registration_that_cannot_start(machine):
+    site = Site(machine, "")
+    site.file.write_text('[[register]]\ntopic = "t"\naction = "webhook"\nurl-file = "hook"\n')
+    report = site.run("reload", code=1).stdout
+    assert "not applied: " in report and "receives no events" in report
+    (machine.home() / "hook").write_text("http://127.0.0.1:1/\n")
+    assert site.reload()["changes"] == []
+
+
+def test_an_error_shows_the_control_characters_of_a_path_as_text(machine):
+    refusal = machine.run("node", "--check", "--config", "a\x1b[2J.toml", code=2).stderr
+    assert "a\\x1b[2J.toml" in refusal and "\x1b" not in refusal
+
+
 def test_a_report_counts_the_changes_beyond_its_limit(machine):
     site = Site(machine, "")
     for count, omitted in (1000, 0), (1001, 1):
