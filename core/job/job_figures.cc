@@ -72,25 +72,33 @@ std::string JobOwner::why_waits(const Lane& lane) {
   return "the consumers of " + lane.topic + " are busy";
 }
 
-std::vector<QueueConsumer> JobOwner::consumers_of(const Now& now, const Queue& queue,
-                                                  bool only_failing) {
-  std::vector<QueueConsumer> rows;
+QueueConsumer JobOwner::consumer_row(const Now& now, const Window& window) const {
+  const WorkerHealth& health = window.health;
+  QueueConsumer row{window.key.node,     nodes_.at(window.key.node).facts.name,
+                    window.key.consumer, window.feed->topics.text(),
+                    window.slots,        window.share->most == 0,
+                    window.runs};
+  row.succeeded = health.succeeded();
+  row.failed = health.failed();
+  row.failures_in_a_row = health.failures_in_a_row();
+  row.last_error = fit_text(health.last_error(), limits::kErrorBytes);
+  if (health.paused())
+    row.paused_until = now.wall + std::chrono::ceil<Micros>(health.paused_until() - now.mono);
+  return row;
+}
+
+// One pass serves all queues, because each consumer has a window in each queue. Without `all`, only
+// the failing consumers are listed.
+void JobOwner::list_consumers(const Now& now, const std::map<const Queue*, QueueInfo*>& infos,
+                              bool all) {
   for (const auto& [key, window] : dispatcher_.all()) {
-    if (window.queue != &queue || !takes_part(window, *queues_.table())) continue;
-    const WorkerHealth& health = window.health;
-    if (only_failing && health.failures_in_a_row() == 0) continue;
-    rows.push_back({key.node, nodes_.at(key.node).facts.name, key.consumer,
-                    window.feed->topics.text(), window.slots, window.share->most == 0,
-                    window.runs});
-    QueueConsumer& row = rows.back();
-    row.succeeded = health.succeeded();
-    row.failed = health.failed();
-    row.failures_in_a_row = health.failures_in_a_row();
-    row.last_error = fit_text(health.last_error(), limits::kErrorBytes);
-    if (health.paused())
-      row.paused_until = now.wall + std::chrono::ceil<Micros>(health.paused_until() - now.mono);
+    const bool fails = window.health.failures_in_a_row() > 0;
+    if (!fails && !all) continue;
+    const auto info = infos.find(window.queue);
+    if (info == infos.end() || !takes_part(window, *queues_.table())) continue;
+    if (fails) info->second->failing.push_back(consumer_row(now, window));
+    if (all) info->second->consumers.push_back(consumer_row(now, window));
   }
-  return rows;
 }
 
 std::uint64_t JobOwner::unhandled(const Now& now, const std::string& queue) {
@@ -155,29 +163,31 @@ void JobOwner::report(Turn& turn, const QueueCensus& census, Viewed done) {
   viewing->view.suspended_nodes.assign(table.suspended_nodes().begin(),
                                        table.suspended_nodes().end());
   viewing->view.queues.reserve(table.all().size());  // lookups refer to them
+  std::map<const Queue*, QueueInfo*> infos;
   for (const auto& [name, spec] : table.all()) {
     if (!only.empty() && name != only) continue;
     const Queue& queue = queues_.of(spec);
-    const auto sum = census.of(queue);
+    auto sum = census.of(queue);
+    std::map<std::string, QueueCensus::Sum, std::less<>> topics;
+    if (name == only) topics = census.topics_of(queue);
+    count_rerouted(queue, sum, &topics);
     QueueInfo& info = viewing->view.queues.emplace_back(
         QueueInfo{name, std::string(type_name(spec.shape.type)), spec.given});
-    if (const Lane* first = sum.first ? queues_.find(sum.first->lane) : nullptr)
+    infos[&queue] = &info;
+    if (const auto at = rerouted_.find(queue.number);
+        at != rerouted_.end() && sum.first && at->second.contains(sum.first->place.job)) {
+      info.why = why_rerouted(queue);
+    } else if (const Lane* first = sum.first ? queues_.find(sum.first->lane) : nullptr) {
       info.why = why_waits(*first);
+    }
     tell(info.figures, sum);
     info.figures.succeeded_last_hour = queue.recent_successes.last_hour(turn.mono);
     info.figures.unhandled = unhandled(turn, name);
-    if (queue.used) info.failing = consumers_of(turn, queue, true);
-    if (name != only) {
-      report_rerouted(queue, info);
-      continue;
-    }
-    const auto topics = census.topics_of(queue);
     info.topics.reserve(topics.size());
     for (const auto& [topic, part] : topics)
       tell(info.topics.emplace_back(QueuePart{topic}).figures, part);
-    info.consumers = consumers_of(turn, queue, false);
-    report_rerouted(queue, info);
   }
+  list_consumers(turn, infos, !only.empty());
   viewing->close_one();
 }
 

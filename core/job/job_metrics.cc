@@ -22,10 +22,12 @@ void JobOwner::measure_queues(Turn& turn, QueuesMeasured done) {
     const auto census = std::exchange(scrape_census_, QueueCensus(""));
     for (const auto& [name, spec] : queues().all()) {
       Queue& queue = queues_.of(spec);
-      const QueueCensus::Sum* sum = census.counted(queue);
-      queue.unconsumed = sum != nullptr ? sum->figures.unconsumed : 0;
-      if (sum != nullptr && sum->first) {
-        measure_oldest(turn, scrape, queue, sum->first->place.job);
+      const QueueCensus::Sum* counted = census.counted(queue);
+      auto sum = counted != nullptr ? *counted : QueueCensus::Sum{};
+      count_rerouted(queue, sum);
+      queue.unconsumed = sum.figures.unconsumed;
+      if (sum.first) {
+        measure_oldest(turn, scrape, queue, sum.first->place.job);
       } else {
         queue.oldest_wait = {};
       }
@@ -56,11 +58,13 @@ void JobOwner::end_scrape_step(const Now& now, Scrape& scrape) {
   for (const auto& [name, spec] : queues().all()) {
     if (metrics.queues.size() == limits::kMetricQueues) break;
     const Queue& queue = queues_.of(spec);
-    const Micros oldest = queue.waiting > 0 ? queue.oldest_wait : Micros{0};
+    const auto rerouted = rerouted_.find(queue.number);
+    const auto queued = queue.waiting + (rerouted != rerouted_.end() ? rerouted->second.size() : 0);
+    const Micros oldest = queued > 0 ? queue.oldest_wait : Micros{0};
     metrics.queues.push_back({.name = name,
                               .suspended = spec.suspended,
-                              .queued = queue.waiting,
-                              .delayed = queue.length() - queue.waiting,
+                              .queued = queued,
+                              .delayed = queue.length() - queued,
                               .active = queue.running,
                               .unconsumed = std::min(queue.unconsumed, queue.waiting),
                               .unhandled = unhandled(now, name),

@@ -391,7 +391,9 @@ class JobOwner final {
   void review_rerouted();
   void review_rerouted(QueueNumber queue);
   std::string why_rerouted(const Rerouted& job);
-  void report_rerouted(const Queue& queue, QueueInfo& info);
+  std::string why_rerouted(const Queue& queue) const;
+  void count_rerouted(const Queue& queue, QueueCensus::Sum& sum,
+                      std::map<std::string, QueueCensus::Sum, std::less<>>* topics = nullptr);
 
   // job_health.cc
   std::string worker_name(const NodeId& node) const;
@@ -447,7 +449,8 @@ class JobOwner final {
   // job_figures.cc
   std::string why_waits(const Lane& lane);
   void tell_why(std::vector<JobInfo>& jobs);
-  std::vector<QueueConsumer> consumers_of(const Now& now, const Queue& queue, bool only_failing);
+  QueueConsumer consumer_row(const Now& now, const Window& window) const;
+  void list_consumers(const Now& now, const std::map<const Queue*, QueueInfo*>& infos, bool all);
   void find_age(Turn& turn, const std::shared_ptr<Viewing>& viewing,
                 const std::optional<QueueCensus::Oldest>& oldest, std::optional<Micros>& age);
   void continue_census(Turn& turn);

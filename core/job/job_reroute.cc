@@ -201,26 +201,29 @@ std::string JobOwner::why_rerouted(const Rerouted& job) {
   return why;
 }
 
-// These jobs are outside their lanes like delayed jobs, but their state is QUEUED.
-void JobOwner::report_rerouted(const Queue& queue, QueueInfo& info) {
+std::string JobOwner::why_rerouted(const Queue& queue) const {
+  const auto jobs = rerouted_.at(queue.number).size();
+  return std::to_string(jobs) + (jobs == 1 ? " job waits" : " jobs wait") +
+         " for a busy worker, because other workers cannot run " + (jobs == 1 ? "it" : "them");
+}
+
+// A census takes these jobs for delayed jobs, because they are outside their lanes. They are QUEUED.
+void JobOwner::count_rerouted(const Queue& queue, QueueCensus::Sum& sum,
+                              std::map<std::string, QueueCensus::Sum, std::less<>>* topics) {
   const auto at = rerouted_.find(queue.number);
-  if (at == rerouted_.end() || at->second.empty()) return;
-  const auto recount = [](JobFigures& figures, std::uint64_t jobs) {
-    jobs = std::min(jobs, figures.delayed);
-    figures.delayed -= jobs;
-    figures.queued += jobs;
+  if (at == rerouted_.end()) return;
+  const auto recount = [](QueueCensus::Sum& part, const Rerouted& job) {
+    if (!part.first || job.place < part.first->place) part.first = {job.place, job.lane};
+    if (part.figures.delayed == 0) return;  // The census was taken before the job left its lane.
+    --part.figures.delayed;
+    ++part.figures.queued;
   };
-  const auto& jobs = at->second;
-  recount(info.figures, jobs.size());
-  if (!info.topics.empty()) {
-    std::map<std::string_view, std::uint64_t> by_topic;
-    for (const auto& [number, job] : jobs) ++by_topic[queues_.lane(job.lane).topic];
-    for (QueuePart& topic : info.topics) recount(topic.figures, by_topic[topic.name]);
+  for (const auto& [number, job] : at->second) {
+    recount(sum, job);
+    if (topics == nullptr) continue;
+    const auto topic = topics->find(queues_.lane(job.lane).topic);
+    if (topic != topics->end()) recount(topic->second, job);
   }
-  if (queue.spec.suspended && !info.why.empty()) return;
-  info.why = std::to_string(jobs.size()) + (jobs.size() == 1 ? " job waits" : " jobs wait") +
-             " for a busy worker, because other workers cannot run " +
-             (jobs.size() == 1 ? "it" : "them");
 }
 
 }  // namespace headrace::job

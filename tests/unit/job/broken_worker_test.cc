@@ -68,6 +68,16 @@ TEST_CASE_METHOD(BrokenFarm, "a job waits for an untried worker while later jobs
   CHECK(queue.figures.queued == 1);
   CHECK(queue.figures.delayed == 0);
   CHECK_THAT(queue.why, Catch::Contains("1 job waits for a busy worker"));
+  CHECK(queue.figures.oldest >= std::chrono::seconds{5});
+  CHECK(queue.topics.at(0).figures.queued == 1);
+  CHECK(queue.topics.at(0).figures.oldest == queue.figures.oldest);
+  call::QueueMetricsRow scraped;
+  w.owner->measure_queues(w.now,
+                          [&](const call::QueueMetrics& all) { scraped = all.queues.at(0); });
+  w.settle();
+  CHECK(scraped.queued == 1);
+  CHECK(scraped.delayed == 0);
+  CHECK(scraped.oldest_micros >= 5'000'000);
   REQUIRE(queue.failing.size() == 1);
   CHECK(queue.failing[0].node == broken.node);
   CHECK(queue.failing[0].last_error == "not found");
