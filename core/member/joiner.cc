@@ -79,12 +79,15 @@ void Joiner::log_failure(Contact& contact, LogCode code, const std::string& why)
   shared_.outputs.emplace_back(Note{code, "cannot join " + contact.endpoint + ": " + why + rest});
 }
 
-void Joiner::refused(std::uint64_t round, const std::string& reason) {
+void Joiner::refused(std::uint64_t round, const std::string& reason, NodeId member) {
+  const auto code = LogCode::warning("member.join_refused");
+  const auto why = "refuses, because " + printable(reason);
   for (auto& contact : contacts_) {
-    if (contact.round != round) continue;
-    log_failure(contact, LogCode::warning("member.join_refused"),
-                "the node there refuses, because " + printable(reason));
+    if (contact.round == round && contact.given)
+      return log_failure(contact, code, "the node there " + why);
   }
+  if (member.is_zero() || std::exchange(last_refusal_, why) == why) return;
+  shared_.outputs.emplace_back(Note{code, "cannot join node " + member.hex() + ": it " + why});
 }
 
 void Joiner::tick() {

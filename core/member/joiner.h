@@ -27,8 +27,9 @@ class Joiner final {
   void answered(std::uint64_t round, NodeId from);
   // Hello number `round` reached ourselves: that address is our own.
   void was_self(std::uint64_t round);
-  // Hello number `round` was refused. Logs each reason once for each address that was given.
-  void refused(std::uint64_t round, const std::string& reason);
+  // Hello number `round` was refused. Logs each reason once for each address that was given. At any
+  // other address, a refusal is logged only if it comes from `member`, a node of this cluster.
+  void refused(std::uint64_t round, const std::string& reason, NodeId member = {});
   void synced(NodeId with);
   void lost(NodeId member);
 
@@ -74,6 +75,7 @@ class Joiner final {
   std::vector<Contact> contacts_;
   std::map<std::string, MonoTime> dialled_;  // by hello(), lately
   MonoTime reconnect_at_ = kNever;
+  std::string last_refusal_;  // As logged for an address that was not given.
 };
 
 }  // namespace headrace

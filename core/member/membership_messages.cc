@@ -75,8 +75,9 @@ void Membership::on(NodeId from, const HelloAck& ack) {
   if (!joiner_.waits_for_sync(from) || syncer_.idle()) syncer_.begin(*member);
 }
 
-void Membership::on(NodeId, const Reject& reject) {
-  if (reject.reason != RejectReason::kSuperseded) return joiner_.refused(reject.round, reject.text);
+void Membership::on(NodeId from, const Reject& reject) {
+  if (reject.reason != RejectReason::kSuperseded)
+    return joiner_.refused(reject.round, reject.text, from);
   // It went to an address, where another node may live by now.
   if (reject.node == shared_.self_id && reject.generation > generations_.of(shared_.self_id)) {
     shared_.outputs.push_back(GenerationSeen{reject.generation});

@@ -195,3 +195,16 @@ TEST_CASE("a node of another protocol version is refused with a reason") {
   CHECK(std::get<wire::Reject>(*reply).reason == wire::RejectReason::kVersion);
   CHECK(cluster[0]->members().size() == 1);
 }
+
+TEST_CASE("a refusal by a discovered node is logged once, unless the node is of another cluster") {
+  Cluster cluster(27);
+  cluster.start(0);
+  const auto reject = wire::encode_member(wire::Reject{5, wire::RejectReason::kFull, "it is full"});
+  cluster[0]->receive_foreign(cluster.now, reject, "farm");
+  CHECK(cluster[0]->take_outputs().empty());
+  for (int i = 0; i < 2; ++i)
+    REQUIRE(cluster[0]->receive(cluster.now, NodeId::from_halves(9, 9), reject));
+  const auto outputs = cluster[0]->take_outputs();
+  REQUIRE(outputs.size() == 1);
+  CHECK_THAT(std::get<Note>(outputs[0]).text, Catch::Contains("refuses, because it is full"));
+}
