@@ -2,6 +2,7 @@
 
 #include "core/job/job_news.h"
 #include "core/router/authorize.h"
+#include "core/rows/hosts.h"
 #include "core/topic/system_topics.h"
 #include "core/value/value_codec.h"
 #include "headrace/limits/fields.h"
@@ -111,7 +112,8 @@ void JobService::raise_alarm(const job::Job& job) {
   news.set("owner_name", node_.config.name);
   const auto* worker = job.consumer ? node_.membership.find(*job.consumer) : nullptr;
   if (worker != nullptr) {
-    news.set("worker", worker->about().name);
+    const auto& about = worker->about();
+    news.set("worker", display_name(host_of(about.name, about.tags), about.name));
   } else {
     news.set("worker", job.consumer ? job.consumer->hex() : "");
   }
@@ -135,9 +137,7 @@ void JobService::publish_alarms() {
 
 // Those who wait hear of the end as soon as it is as safe as the job.
 void JobService::ended(const job::Job& job) {
-  if (job.state == JobState::kGivenUp || job.state == JobState::kError ||
-      job.state == JobState::kExpired)
-    raise_alarm(job);
+  if (is_failure(job.state)) raise_alarm(job);
   if (job.extras && parts_.scheduler && job.error != job::kGaveWay)
     parts_.scheduler->ended(job.extras->tags, {job.id, job.state, job.added, turn_.wall});
   for (const auto ticket : desk_.take_waiters(job.id)) {
