@@ -1,10 +1,12 @@
 // The bytes of calls and replies.
 #include "core/call/calls.h"
 #include "core/call/queue_metrics.h"
+#include "core/context/node_advert.h"
 #include "core/wire/call.h"
 #include "headrace/headers.h"
 #include "headrace/limits/fields.h"
 #include "headrace/limits/messages.h"
+#include "nodes/daemon/reload_report.h"
 #include "tests/golden/golden.h"
 #include "tests/unit/call_bytes.h"
 
@@ -132,6 +134,48 @@ TEST_CASE("A node's report and an owner's backlog have the bytes of the specific
   CHECK(to_hex(call::to_bytes(report)) == to_hex(golden("report_body")));
   const QueueView view{.owners = {{kTwo, "two", true, 3, Micros{300}, {{"q", 3}}, Micros{1000}}}};
   CHECK(to_hex(call::to_body(view)) == to_hex(golden("owners_body")));
+}
+
+TEST_CASE("Users, hosts and releases have the bytes of the specification") {
+  CHECK(check_call("call_hello_user", call::Hello{"a@b"}).user == "a@b");
+  CHECK(check_call("call_members_of", call::ListMembers{kTwo}).node == kTwo);
+
+  Member one{kOne, "one", "alive", "c:1", 1000, {{"headrace.host", "h"}}, "d:2", 7, kTime};
+  one.version = "0.3.0";
+  one.has_store = one.draining = true;
+  CHECK(to_hex(call::to_body(std::vector{one}, {0, kTime}).value()) ==
+        to_hex(golden("host_members_body")));
+  std::vector<Member> read;
+  REQUIRE(call::from_body(golden("host_members_body"), {0, kTime}, read));
+  CHECK((read.at(0).host == "h" && read[0].version == "0.3.0"));
+  CHECK((read[0].has_store && read[0].draining));
+
+  NodeAdvert advert{{}, {}, 2};
+  advert.version = "0.3.0";
+  CHECK(to_hex(encode_advert(advert)) == to_hex(golden("advert_release_body")));
+  CHECK(decode_advert(golden("advert_release_body")).value().version == "0.3.0");
+}
+
+TEST_CASE("A search for failed jobs and its answer have the bytes of the specification") {
+  call::FindJobs find{{.limit = 100, .max_attempts = 3, .retried = false, .worker = "w"},
+                      {JobQuery::Detail::kBrief, kOne, 0, 9, {kTwo}, {"q"}, true}};
+  find = check_call("call_find_refined", find);
+  CHECK(to_hex(test::encoded(5, find)) == to_hex(golden("call_find_refined")));
+
+  FoundJobs found;
+  REQUIRE(call::from_body(golden("refined_jobs_body"), {}, found));
+  CHECK((found.end == 301 && found.count == 1 && !found.cut && found.refined));
+  CHECK((found.jobs.at(0).state == JobState::kGivenUp && found.jobs[0].worker == "h/w"));
+  CHECK(to_hex(call::to_body(Answer{found}, {0, kTime}).value()) ==
+        to_hex(golden("refined_jobs_body")));
+}
+
+TEST_CASE("A daemon's answers about itself have the bytes of the specification") {
+  using View = call::ViewDaemon::View;
+  CHECK(to_hex(call::to_bytes(View{"/d", View::Retirement::kFailed, 2, "no"})) ==
+        to_hex(golden("daemon_view_body")));
+  const daemon::ReloadReport report{"f", "", {{"added", "queue", "q", "x"}}, 2};
+  CHECK(to_hex(call::to_bytes(report)) == to_hex(golden("reload_body")));
 }
 
 TEST_CASE("Calls about kept registrations have the bytes of the specification") {

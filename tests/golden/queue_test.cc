@@ -66,6 +66,19 @@ TEST_CASE("Calls that change jobs and queues have the bytes of the specification
   same("call_add_extras", call::AddJobs{false, {job}});
 }
 
+TEST_CASE("Failures and paused workers have the bytes of the specification") {
+  QueueInfo queue{"q", "ordered", {{"k", 1}}};
+  queue.figures = {1, 2, 3, 0, {}, {}, 4, 5, 6, {}, {}, 7, 8, 9, 10};
+  queue.failing = {{kTwo, "two", 1, "a", 2, false, {}, 0, 0, 0, 0, 3, 11, 10, "no", kTime}};
+  const Bytes& body = golden("failing_queue_body");
+  CHECK(to_hex(call::to_body(QueueView{.queues = {queue}})) == to_hex(body));
+  QueueView read;
+  REQUIRE(call::from_body(body, {}, read));
+  CHECK(call::to_body(read) == body);
+  CHECK(to_hex(call::to_bytes(call::ResumeWorkers::Resumed{2})) ==
+        to_hex(golden("resumed_workers_body")));
+}
+
 TEST_CASE("A parcel has the bytes of the specification") {
   const auto row = Bytes(49, '\0') + golden("parcel_body");
   auto parcel = job::read_parcel(row).value();

@@ -23,6 +23,9 @@ DEFINITION = [["@daily"], "UTC", b"x", 2, 3, 5, 6, None, 0, True]
 DECLARER = [2, "f", ONE, "n", "h"]
 MARK = ["s", 8, 7, [7, 8, JOB, ONE], [JOB, 4, 8, 9], [1, 2, 3, 4, 5], "no", [7], 6]
 EXTRAS = ["q", "k", "u", "t", ["x"], 1, 1, 2, 3, 5, 4, None, None]
+FIGURES = [1, 2, 3, 0, None, None, 4, 5, 6, [0, 0, []], [0, 0, []], 7, 8, 9, 10]
+PAUSED = [TWO, "two", 1, "a", 2, False, [0, 0, []], 0, 0, 0, 0, True, 3, 11, 10, b"no", TIME]
+FAILING_QUEUE = ["q", "ordered", PARAMS, "", FIGURES, [], [], False, True, [PAUSED]]
 
 
 class Reader:
@@ -174,9 +177,11 @@ EXPECTED = {
     "call_get_job_results": [[92, 5, JOB, (16 << 20) + 1024]],
     "call_find_jobs": [[93, 5, 3, "a.b", 100]],
     "call_find_newest": [[93, 5, 0, "", 100, True]],
+    "call_find_refined": [[93, 5, 0, "", 100, False, 2] + [[ONE, 0, 9, [], "", "", "", "", "", None, None, 0, 3, True, 1, "w", [TWO], ["q"], True]]],
     "call_wait_job": [[94, 5, JOB, 1000]],
     "call_wait_job_results": [[94, 5, JOB, 1000, (16 << 20) + 1024]],
     "call_members": [[95, 5]],
+    "call_members_of": [[95, 5, TWO]],
     "call_publish": [[96, 5, "a.b", b"", b"hi", 0, 1000, HEADERS, 1, True]],
     "call_subscribe": [[97, 5, 8, ["a.b", True, "", True, 0, 0, "", False, 0, 0]]],
     "call_unsubscribe": [[98, 5, 8]],
@@ -185,6 +190,7 @@ EXPECTED = {
     "call_on_behalf": [[200, "jo", "client", ["a"], b"\x92\x65\x05"]],
     "client_alive": [[100]],
     "call_hello": [[101, 5]],
+    "call_hello_user": [[101, 5, b"a@b"]],
     "call_read_metrics": [[119, 5, TWO]],
     "metrics_body": [[["a_total", 0, 300, "A."], ["b", 1, 7, "B."]]],
     "call_read_queue_metrics": [[149, 5, TWO]],
@@ -200,17 +206,21 @@ EXPECTED = {
     ],
     "secure_members_body": [[[ONE, "one", "alive", "c:1", 1000, {}, "d:2", 7, 0, None, None, b"secure", b"a"]]],
     "advert_security_body": [[[], b"", 2, False, False, [], b"", b"", b"", ["a", 2]]],
+    "advert_release_body": [[[], b"", 2, False, False, [], b"", b"", b"", ["", 0], "0.3.0"]],
     "revocations_digest": [[16, 7, None]],
     "revocations": [[16, 7, [b"r", b"s"]]],
     "call_revoke": [[126, 5, [b"r", b"s"]]],
     "call_add_registration": [[140, 5, b"\x66" * 16, ["a.b", "log", {"file": "x"}]]],
+    "reload_body": [["f", "", [["added", "queue", "q", "x"]], 2]],
     "call_read_durable": [[146, 5, b"\x66" * 16, 2, ["a.b", "", {"durable": "x"}], None, True]],
     "call_list_registrations": [[141, 5]],
     "call_retire_daemon": [[130, 5, "b", 7]],
     "call_view_daemon": [[131, 5]],
+    "daemon_view_body": [[b"/d", 3, 2, "no"]],
     "call_reload": [[143, 5]],
     "call_preview_reload": [[144, 5]],
     "call_remove_registration": [[142, 5, True, 3]],
+    "host_members_body": [[[ONE, "one", "alive", "c:1", 1000, {"headrace.host": "h"}, "d:2", 7, 0, None, None] + [b"plain", b"", b"0.3.0", True, True]]],
     "registration_number_body": [[3]],
     "kept_registrations_body": [[[3, ["a.b", "log", {"file": "x"}], 7, 4, 2, 1, "nope"]]],
     "hello_body": [[ONE, 1000, "one", "default", "d:2", True]],
@@ -225,6 +235,7 @@ EXPECTED = {
             + [b"\x2a", b"nope", [b"nope"], None, 300]
         ]
     ],
+    "refined_jobs_body": [[[JOB, "a.b", "q", 6, 0, 4, 1, 10, 1, ONE, TWO, TIME, [None, None, None], None, b"nope", [], None, 300] + [[ONE, False, None, None, 0, "", "", "", [], None, None]] + [[None, [], 0, PARAMS, False, 0, False, None, "", b"h/w"]]], [301, 1, False, True]],
     "unnumbered_jobs_body": [
         [
             [JOB, "a.b", "default", 4, 1, 4, 2, 10, 3, ONE, TWO, TIME, [None, TIME + 1, TIME + 2]]
@@ -259,6 +270,9 @@ EXPECTED = {
     "stream_open": [[60, 7, "b", 1, 4, [8, [7, 2], [7, 4], 2, [[7, 4, 3]]], 0]],
     "stream_rows": [[61, 7, "b", 8, 2, 3, [7, 4], 7, 0, b"\xc4\x3f" + ROW, 0]],
     "stream_ack": [[62, 7, "b", 8, 1, 9, [7, 4], 100, "", [[7, 4]], [[7, 4, 3]], [True, "no", 2]]],
+    "stream_open_lost_jobs": [[60, 7, "/jobs", 1, 4, [8, [7, 2], [7, 4], 2, [[7, 4, 3]], 30, 12], 0]],
+    "stream_rows_jobs": [[61, 7, "/jobs", 8, 2, 3, [7, 4], 7, 0, b"x", 0, 30]],
+    "stream_ack_jobs": [[62, 7, "/jobs", 8, 1, 9, [7, 4], 100, "", [], [], None, 30]],
     "call_transact": [[110, 5, False, 1, b"x", 0]],
     "call_transact_follows": [[110, 5, False, 1, b"x", 0, 4]],
     "call_transact_announced": [[110, 5, False, 1, b"x", 0, 0, b"y"]],
@@ -274,6 +288,7 @@ EXPECTED = {
     "call_resume_workers": [[135, 5, ONE, TWO]],
     "call_find_ids": [[118, 5, ONE, [JOB], True]],
     "found_ids_body": [[[0, 2]]],
+    "resumed_workers_body": [[2]],
     "call_hand_over": [[115, 5]],
     "call_change_schedule": [[116, 5, 5, "s", JOB, DECLARER, DEFINITION, [9], TWO, 7, True]],
     "call_view_schedules": [[117, 5, "s", True]],
@@ -291,6 +306,7 @@ EXPECTED = {
         [ONE, 1, "q", 2, [["a u", JOB, 9]], [30]],
         *[30, bytes(3), b"\xc4\x10" + JOB + b"\xa3a.b\xa0\4\0\0\0\xc4\0\1\xc4\1x", b"", b"", b""],
     ],
+    "failing_queue_body": [[[FAILING_QUEUE], [], [], []]],
     "call_add_extras": [[91, 5, False, [[JOB, "a.b", 4, None, 10, 3, b"", b"", 0, EXTRAS]]]],
     "beacon": [["HRB", 1, 0xEBADA5168620C5FE, ONE, b"\x55" * 32, "10.0.0.1", 7420]],
     "user_beacon": [["HRB", 1, 0xEBADA5168620C5FE, ONE, b"\x55" * 32, "127.0.0.1", 7420, 1000]],
