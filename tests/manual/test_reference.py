@@ -229,13 +229,20 @@ def test_the_limits_page_has_the_values_of_the_constants():
 
 def accepted_keys(flags):
     """The keys of the daemon's file, by table. Those of [queue.NAME] are the queue options."""
-    taken = r'settings\.(?:take|text|required|flag|number|seconds)\(\s*"([\w-]+)"'
+    taken = r'settings\.(?:take|text|required|flag|number|size|seconds)\(\s*"([\w-]+)"'
     compared = r'\b(?:key|name|name\)) == "([\w-]+)"'
-    actions = ["*_action.cc", "retry.cc", "registration_options.*"]
+    actions = [
+        "*_action.cc",
+        "webhook_request.cc",
+        "ca_file.cc",
+        "retry.cc",
+        "registration_options.*",
+    ]
     register = "".join(read(f"nodes/daemon/{files}") for files in actions)
     (event,) = find(r"^Result<void> set_option[^\0]*?^}", read("nodes/database/item.cc"))
     # For the job options of schedules and registrations, the file refers to the job reference.
-    schedule = set(find(compared, read("nodes/daemon/schedule_keys.cc") + event))
+    (own,) = find(r"^Result<void> set_schedule_key[^\0]*?^}", read("nodes/daemon/schedule_keys.cc"))
+    schedule = {"name", "params", "payload", *find(compared, own + event)}
     command_line_only = find(compared, read("tools/cli/node_options.cc"))
     named = find(r'\bk\w+Key = "([\w-]+)"', register)
     return {
@@ -257,8 +264,8 @@ def test_the_sample_file_has_every_key_of_the_daemon(flags):
         elif key := re.match(r"#?([\w-]+) = ", line):
             shown[table].add(key[1])
     accepted = accepted_keys(flags)
-    tables = find(r'key->str\(\) [=!]= "(\w+)"', read("nodes/daemon/node_file.cc"))
-    assert set(shown) == set(accepted) == {"", *tables} - {"topic", "action", "when"}
+    tables = find(r'(?<![.\w])name == "(\w+)"', read("nodes/daemon/node_file.cc"))
+    assert set(shown) == set(accepted) == {"", *tables}
     missing = [f"{table} {key}" for table, keys in accepted.items() for key in keys - shown[table]]
     assert sorted(missing) == []
 
