@@ -88,7 +88,8 @@ Result<void> add_parameter_object(ParamSet& params, const std::string& source) {
 Result<void> add_parameter_argument(ParamSet& params, const std::string& argument) {
   const auto equals = argument.find('=');
   const bool has_key = equals != std::string::npos;
-  if (argument.starts_with('{') || (argument.starts_with('@') && !has_key)) {
+  const bool is_key_in_braces = has_key && argument.find('}') < equals && argument.find('"') > equals;
+  if ((argument.starts_with('{') && !is_key_in_braces) || (argument.starts_with('@') && !has_key)) {
     return add_parameter_object(params, argument);
   }
   if (const auto at = argument.find('@'); !has_key && at != std::string::npos) {

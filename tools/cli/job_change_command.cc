@@ -36,6 +36,14 @@ bool has_other_owners(const Client& client) {
   return page && page->partial;
 }
 
+// An offline home is only a warning, unless the user has asked for that node's jobs.
+int tell_filter_tally(const Options& options, const JobFilter& filter,
+                      const Result<JobTally>& tally, std::string_view done) {
+  const int code = tell_tally(options, tally, done);
+  const bool unasked = filter.cluster_queues && !filter.everywhere && filter.queue.empty();
+  return unasked && tally && tally->refused == 0 ? kDone : code;
+}
+
 int change_by_filter(const Options& options, Client& client, const JobChange& change,
                      JobFilter filter) {
   if (!options.has("state") && !filter.failed) filter.states = change.usual_states;
@@ -45,7 +53,7 @@ int change_by_filter(const Options& options, Client& client, const JobChange& ch
     if (tally && !filter.cluster_queues && !filter.everywhere)
       tally->partial = has_other_owners(client);
     if (tally && tally->count + tally->refused == 0) explain_no_match(client, filter);
-    return tell_tally(options, tally, change.done);
+    return tell_filter_tally(options, filter, tally, change.done);
   };
   if (!options.has("yes")) {
     auto counted = filter;
@@ -127,18 +135,20 @@ int run_job_remove(const Arguments& arguments) {
 
 int run_job_retry(const Arguments& arguments) {
   const auto one = [](JobControl& jobs, JobId id) { return jobs.retry(id); };
-  return run_change(arguments, {"retry",
-                                "retried",
-                                "Add a copy of each finished job, and print the IDs of the copies. "
-                                "A job is copied only once.\n\n"
-                                "Without --failed or --state, the options select GIVEN_UP jobs. "
-                                "--all is the same as --failed. The options cover the jobs that "
-                                "this node owns and the jobs of all cluster queues.",
-                                one,
-                                &JobControl::retry_all,
-                                {JobState::kGivenUp},
-                                {"headrace job retry 3fa1c07e",
-                                 "headrace job retry --failed --worker cedar --everywhere"}});
+  return run_change(
+      arguments,
+      {"retry",
+       "retried",
+       "Add a copy of each finished job, and print the IDs of the copies. "
+       "A job is copied only once. With options instead of IDs, the command "
+       "prints a count, and adds the IDs in a terminal or with --json.\n\n"
+       "Without --failed or --state, the options select GIVEN_UP jobs. "
+       "--all is the same as --failed. The options cover the jobs that "
+       "this node owns and the jobs of all cluster queues.",
+       one,
+       &JobControl::retry_all,
+       {JobState::kGivenUp},
+       {"headrace job retry 3fa1c07e", "headrace job retry --failed --worker cedar --everywhere"}});
 }
 
 int run_job_count(const Arguments& arguments) {
@@ -155,7 +165,7 @@ int run_job_count(const Arguments& arguments) {
   if (!client) return ended(options, client.error());
   const auto tally = client->jobs().count(*filter);
   if (tally && tally->count == 0) explain_no_match(*client, *filter);
-  return tell_tally(options, tally, "");
+  return tell_filter_tally(options, *filter, tally, "");
 }
 
 }  // namespace headrace::cli

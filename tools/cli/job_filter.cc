@@ -184,7 +184,9 @@ int tell_tally(const Options& options, const Result<JobTally>& tally, std::strin
     std::cout << line(json) << '\n';
   } else {
     std::cout << done << (done.empty() ? "" : " ") << tally->count << '\n';
-    for (const auto& id : tally->ids) std::cout << id.hex() << '\n';
+    if (stdout_is_terminal()) {  // Scripts read the count as the only line.
+      for (const auto& id : tally->ids) std::cout << id.hex() << '\n';
+    }
   }
   tell_away(tally->away);
   tell_partial(tally->partial);

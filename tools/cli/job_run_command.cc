@@ -16,6 +16,7 @@
 #include "tools/cli/reach.h"
 #include "tools/cli/security_options.h"
 #include "tools/cli/service_manager.h"
+#include "tools/cli/table.h"
 #include "tools/cli/worker_options.h"
 #include "transport/endpoint.h"
 
@@ -43,6 +44,10 @@ void declare_run(Options& options) {
       "its --node does.");
   declare_local_users(options);
   declare_log_options(options, std::getenv("HEADRACE_LOG") != nullptr ? "info" : "warning");
+  options.group("Logging")(
+      "verbose",
+      "Print the start, the time and the duration of each run also to a pipe or "
+      "a file, as in a terminal.");
   options.reaches_node();
   options.example(
       "headrace job run render.frame --retry-on 1 -- sh -c 'blender -b shot.blend -f "
@@ -58,17 +63,26 @@ void tell_run(const RunningJob& job, const std::string& news) {
             << std::flush;
 }
 
-// With --json there is exactly one line for each run, at its end.
-JobOutcome run_and_tell(const daemon::JobConsumers::Handler& run, RunningJob& job, bool json) {
+// Scripts read kPlain and kJson, which have exactly one line for each run, at its end.
+enum class RunLines : std::uint8_t { kPlain, kVerbose, kJson };
+
+RunLines run_lines_of(const Options& options) {
+  if (options.json()) return RunLines::kJson;
+  return options.has("verbose") || stdout_is_terminal() ? RunLines::kVerbose : RunLines::kPlain;
+}
+
+JobOutcome run_and_tell(const daemon::JobConsumers::Handler& run, RunningJob& job, RunLines lines) {
   constexpr std::array kWords{"succeeded", "failed", "cancelled", "gave_up", "broke_off"};
-  if (!json) tell_run(job, "started attempt " + std::to_string(job.attempt()));
+  if (lines == RunLines::kVerbose)
+    tell_run(job, "started attempt " + std::to_string(job.attempt()));
   const auto started = run_clock();
   const auto began = std::chrono::steady_clock::now();
   auto outcome = run(job);
   const auto took = std::chrono::round<Millis>(std::chrono::steady_clock::now() - began);
   const JobEnd& end = outcome.end();
   const std::string word = kWords.at(static_cast<std::size_t>(end.kind));
-  if (json) {
+  const auto error = end.error.empty() ? "" : ": " + printable(end.error);
+  if (lines == RunLines::kJson) {
     std::cout << line({{"id", job.id().hex()},
                        {"topic", std::string(job.topic())},
                        {"attempt", job.attempt()},
@@ -80,9 +94,12 @@ JobOutcome run_and_tell(const daemon::JobConsumers::Handler& run, RunningJob& jo
                        {"seconds", std::chrono::duration<double>(took).count()}}) +
                      '\n'
               << std::flush;
+  } else if (lines == RunLines::kVerbose) {
+    tell_run(job,
+             (end.try_elsewhere ? "cannot_run" : word) + " after " + format_duration(took) + error);
   } else {
-    tell_run(job, (end.try_elsewhere ? "cannot_run" : word) + " after " + format_duration(took) +
-                      (end.error.empty() ? "" : ": " + printable(end.error)));
+    std::cout << job.id().hex() + ' ' + std::string(job.topic()) + ' ' + word + error + '\n'
+              << std::flush;
   }
   return outcome;
 }
@@ -179,8 +196,8 @@ int run_job_run(const Arguments& arguments) {
   command.front() = std::move(*program);
   daemon::JobConsumers consumers(*node);
   const auto handler = [run = consumers.command(std::move(command), *retry_on),
-                        json = options.json()](RunningJob& job) {
-    return run_and_tell(run, job, json);
+                        lines = run_lines_of(options)](RunningJob& job) {
+    return run_and_tell(run, job, lines);
   };
   const ConsumerOptions how{.parallel = static_cast<unsigned>(*parallel),
                             .pause_when_failing = !options.has("no-pause")};

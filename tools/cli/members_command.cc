@@ -153,10 +153,11 @@ int run_members(const Arguments& arguments) {
       "members", "[OPTION...]",
       "List the nodes of the cluster as one node sees them. In the column NOTE, an \"owner\" has a "
       "data directory, and a \"drained\" or \"suspended\" node receives no jobs.\n\n"
-      "The table leaves out dead and departed nodes without a data directory, such as earlier runs "
-      "of a worker. To remove an owner that will not return, use \"headrace host forget NAME\".");
+      "In a terminal, the table leaves out dead and departed nodes without a data directory, such "
+      "as earlier runs of a worker. "
+      "To remove an owner that will not return, use \"headrace host forget NAME\".");
   options.add()("alive", "List only the nodes that are running.")(
-      "all", "List all dead and departed nodes too, as --json does.")(
+      "all", "List all dead and departed nodes too, as in a pipe.")(
       "watch", "Print a line for each node, then a line for each change, until interrupted.");
   options.prints_table();
   options.example("headrace members --alive");
@@ -175,7 +176,7 @@ int run_members(const Arguments& arguments) {
     for (const auto& member : *members) rows.push_back(to_json(member));
     std::cout << line(rows) << '\n';
   } else {
-    if (!options.has("all")) std::erase_if(*members, is_former_worker);
+    if (!options.has("all") && stdout_is_terminal()) std::erase_if(*members, is_former_worker);
     print_table(*members, suspended_nodes(*client, *members), options.wide());
   }
   return kDone;

@@ -45,7 +45,8 @@ Result<std::vector<Reply>> ask(Client& client, const Options& options, const Par
 int run_request(const Arguments& arguments) {
   Options options("request", "TOPIC [PAYLOAD] [KEY=TEXT...] [OPTION...]",
                   "Publish an event and print the first reply, after the name of the node that "
-                  "replied. After TOPIC, each KEY=TEXT or KEY:=JSON is a parameter, and one other "
+                  "replied. A pipe gets the node's ID instead. "
+                  "After TOPIC, each KEY=TEXT or KEY:=JSON is a parameter, and one other "
                   "word is the payload. The exit code is 3 if no reply arrives in time.\n\n"
                   "With --json, a payload that is not UTF-8 is under the key payload_base64.");
   declare_event(options);
@@ -72,8 +73,10 @@ int run_request(const Arguments& arguments) {
     return kNotInTime;
   }
   if (!replies) return ended(options, replies.error());
-  std::vector<Member> members;
-  if (!options.json()) members = client->members().value_or(std::vector<Member>());
+  std::vector<Member> members;  // Stays empty for scripts, which read the node's ID.
+  if (!options.json() && stdout_is_terminal()) {
+    members = client->members().value_or(std::vector<Member>());
+  }
   for (const auto& reply : *replies) print(reply, members, options.json());
   return replies->empty() ? kNotInTime : kDone;
 }

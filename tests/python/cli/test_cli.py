@@ -420,7 +420,7 @@ def test_a_request_prints_its_answers(daemon: Daemon) -> None:
         by_node = {answer.pop("node"): answer for answer in answers}
         assert by_node[node.id] == {"params": {"n": 42}, "payload": "ok", "error": None}
         assert len(base64.b64decode(by_node[other.id]["payload_base64"])) == 300_000
-        assert run(*ask).stdout == f'{node.name} {{"n":42}} ok\n'
+        assert run(*ask).stdout == f'{node.id} {{"n":42}} ok\n'
         line = complaint("request", "never", "--timeout", "0.1", *at(daemon), code=3)
         assert "'never'" in line
         leave.set()

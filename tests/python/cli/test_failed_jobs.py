@@ -14,6 +14,7 @@ import pytest
 from conftest import wait_for
 from test_cli import BIN, DEADLINE, PROGRAM, at
 from test_job_commands import ask, say
+from test_typed_forms import in_terminal as terminal_lines
 
 pytestmark = pytest.mark.skipif(BIN is None, reason="HEADRACE_BIN names no folder of programs")
 
@@ -100,8 +101,9 @@ def test_retry_by_default_covers_every_kind_of_failure_and_prints_the_new_ids(no
     expired = failed_jobs(node, 1, "late", expires=0.001)
     node.jobs.stop(node.jobs.add("other").id)
     assert "1 job" in say(node, "job retry --everywhere", code=2).stderr
-    printed = say(node, "job retry --all -y").stdout.split()
-    assert printed == ["retried", "1", node.jobs.get(expired[0]).retried_as]
+    printed = terminal_lines("job", "retry", "--all", "-y", *at(node), columns=80)
+    assert printed == ["retried 1", node.jobs.get(expired[0]).retried_as]
+    assert say(node, "job retry --state stopped -y").stdout == "retried 1\n"
     with pytest.raises(headrace.Invalid, match="do not combine"):
         node.jobs.count(failed=True, state="QUEUED")
 
@@ -154,6 +156,14 @@ def test_the_jobs_of_a_cluster_queue_are_found_from_any_node(tmp_path):
         assert removed.stdout == "removed 0\n" and "--everywhere" in removed.stderr
         copies = ask(other, "job retry --failed -y")["ids"]
         assert sorted(other.jobs.get(copy).retry_of for copy in copies) == sorted(shared)
+
+        home.close()
+        wait_for(lambda: other.queues.info().away)
+        counted = say(other, "job count --topic local")
+        assert counted.stdout == "1\n" and "is offline" in counted.stderr
+        assert say(other, "job retry --topic local -y").stdout == "retried 0\n"
+        say(other, "job count --queue render", code=1)
+        say(other, "job retry --everywhere -y", code=1)
 
 
 def test_a_terminal_lists_unfinished_and_new_jobs_first_within_80_columns(node):

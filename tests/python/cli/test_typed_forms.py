@@ -153,7 +153,14 @@ def test_a_bad_parameter_file_is_refused(contents: bytes, argument: str, fault: 
 
 def test_a_reply_names_its_node(anvil: headrace.Node) -> None:
     anvil.on("echo")(lambda event: event.reply(payload=event.payload))
-    assert run("request", "echo", "hello", "--timeout", "1m").stdout == "anvil hello\n"
+    request = ("request", "echo", "hello", "--timeout", "1m")
+    assert in_terminal(*request, columns=80) == ["anvil hello"]
+    assert run(*request).stdout == f"{anvil.id} hello\n"
+
+
+def test_a_key_in_braces_is_not_a_json_object(anvil: headrace.Node) -> None:
+    job = run("job", "add", "a", "-p", "{a}=1", "--params", '{"b": {"c": "}="}}').stdout.strip()
+    assert anvil.jobs.get(job).params == {"{a}": "1", "b": {"c": "}="}}
 
 
 def test_a_setting_takes_its_value_as_a_second_word() -> None:

@@ -37,7 +37,7 @@ def test_a_broken_worker_ruins_no_job_and_is_named(node, tmp_path, pauses):
     flags = [] if pauses else ["--no-pause"]
     with (
         worker(node, until_exists(tmp_path / "go"), "--name", "well"),
-        worker(node, "no-such-renderer", "--name", "broken", *flags) as broken,
+        worker(node, "no-such-renderer", "--name", "broken", "--verbose", *flags) as broken,
     ):
         wait_for_consumers(queue, 2)
         jobs = add(node, 20)
@@ -54,6 +54,14 @@ def test_a_broken_worker_ruins_no_job_and_is_named(node, tmp_path, pauses):
         assert (row.paused_until is not None) == pauses
         say(node, "host resume alone")
         assert not failing(queue)
+
+
+def test_a_pipe_gets_one_line_for_each_run(node):
+    with worker(node, '[ "$HEADRACE_TOPIC" = work.good ]') as program:
+        good = node.jobs.add("work.good").id
+        assert program.line() == f"{good} work.good succeeded"
+        bad = node.jobs.add("work.bad").id
+        assert program.line() == f"{bad} work.bad gave_up: the command returned 1"
 
 
 def test_a_job_that_no_worker_can_run_is_given_up_after_each_has_tried(node, tmp_path):

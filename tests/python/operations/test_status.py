@@ -16,6 +16,7 @@ import pytest
 from conftest import closed_port, wait_for
 from durable_site import callbacks_raise
 from sandbox import DEADLINE, LOOPBACK, machine, needs_program, needs_root  # noqa: F401
+from test_typed_forms import in_terminal
 
 pytestmark = needs_program
 
@@ -384,8 +385,10 @@ def test_members_marks_nodes_and_hides_former_workers(site):
         return {line.split()[0] for line in site.run(f"members {arguments}").splitlines()[1:]}
 
     wait_for(lambda: names("--alive") == {"birch", "render"}, DEADLINE)
-    assert names("") == {"birch", "render", "cedar"}
-    assert names("--all") == {"birch", "render", "cedar", "former"}
+    assert names("") == {"birch", "render", "cedar", "former"}
+    members = ("members", "--node", site.birch.endpoint)
+    assert "former" not in "".join(in_terminal(*members, columns=80))
+    assert "former" in "".join(in_terminal(*members, "--all", columns=80))
     assert len(json.loads(site.run("members --json"))) == 4
     text = site.run("members")
     assert row(text, "render")[3:6] == ["birch", "suspended", headrace.__version__]
