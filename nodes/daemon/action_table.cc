@@ -12,8 +12,9 @@ const std::vector<ActionKind>& action_kinds() {
   static const std::vector<ActionKind> kinds{
       {"log", "Append a line of JSON to a file: file, max-bytes, keep.", make_log},
       {"webhook",
-       "Send an HTTP request: url or url-file, method, header,\n"
-       "header-file, body or body-file, ca, timeout, attempts, backoff.",
+       "Send an HTTP request: url or url-file, url-template, method,\n"
+       "header, header-file, body or body-file, ca, timeout, attempts,\n"
+       "backoff.",
        make_webhook},
       {"email",
        "Send a mail: to, from, subject, body, smtp, user, password or\n"

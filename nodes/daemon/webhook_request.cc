@@ -81,6 +81,7 @@ Result<WebhookRequest> WebhookRequest::take(KeyValues& settings, const ActionPla
     if (!good) settings.refuse(good.error().message);  // not the text: it may hold a password
   }
   request.url_ = std::move(*url);
+  request.url_is_template_ = settings.flag("url-template", false);
 
   HttpPost& fixed = request.fixed_;
   fixed.method = upper_case(settings.text("method", fixed.method));
@@ -157,8 +158,8 @@ Result<std::string> WebhookRequest::body_for(const ClientEvent& event,
 
 Result<HttpPost> WebhookRequest::make(const ClientEvent& event, std::string& body) const {
   HttpPost post = fixed_;
-  auto url = read_webhook_url(url_).and_then(
-      [&event](const std::string& text) { return fill_in_url(text, event); });
+  auto url = read_webhook_url(url_);
+  if (url && url_is_template_) url = fill_in_url(*url, event);
   if (!url) return fail(url.error());
   post.url = std::move(*url);
   if (const auto good = check_ca_file(post.ca_file); !good) return fail(good.error());

@@ -14,7 +14,8 @@ namespace headrace::daemon {
 
 class WebhookRequest final {
  public:
-  // Takes url, method, header, body, their `-file` forms, ca and timeout. Opens no file.
+  // Takes url, header, body, their `-file` forms, url-template, method, ca and timeout. Opens no
+  // file.
   static Result<WebhookRequest> take(KeyValues& settings, const ActionPlace& place);
 
   // The result's body points into `body`. kUnreachable: a file cannot be used now. kInvalid: a
@@ -29,6 +30,7 @@ class WebhookRequest final {
 
   HttpPost fixed_;  // The fields that are the same for all events.
   SecretSetting url_, body_;
+  bool url_is_template_ = false;  // Otherwise braces in the URL are sent as written.
   std::vector<std::string> headers_;
   std::vector<SecretSetting> header_files_;
 };

@@ -42,8 +42,9 @@ std::string register_add_description() {
          "  sink=true       Also act on events that a more specific topic claims.\n"
          "  count=N         End after N successful actions.\n"
          "  name=NAME       Replace the registration with this name.\n\n"
-         "In url, header, subject and body, {room} stands for the event's parameter room, and "
-         "{$topic} for its topic. You can repeat header and header-file.";
+         "In header, subject and body, {room} stands for the event's parameter room, and "
+         "{$topic} for its topic. With url-template=true, the same applies in url. "
+         "You can repeat header and header-file.";
 }
 
 // The error does not quote the argument, which may be a password or a URL.
@@ -62,7 +63,7 @@ Json typed_setting(const std::string& key, const std::string& text) {
   const auto is_one_of = [&key](std::initializer_list<std::string_view> keys) {
     return std::ranges::find(keys, key) != keys.end();
   };
-  if (is_one_of({"sink", "phase"})) return text == "true";
+  if (is_one_of({"sink", "phase", "url-template"})) return text == "true";
   if (is_one_of({"max-bytes", "keep", "count", "attempts", "priority", "max-attempts"})) {
     if (const auto number = parse_size(text)) return *number;
   }

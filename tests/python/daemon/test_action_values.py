@@ -40,6 +40,7 @@ def test_values_stay_text_in_a_url_a_header_and_a_json_body(daemon: Daemon) -> N
     request = request_for(
         daemon,
         "/rooms/{room}?q={room}&n={n}",
+        "url-template=true",
         "method=put",
         "header=X-Room: {room}",
         "header=X-Topic: {$topic}",
@@ -64,9 +65,13 @@ def test_the_content_type_decides_how_a_body_is_escaped(daemon: Daemon) -> None:
     assert request.body.decode() == f"In {ODD}"
 
 
+def test_braces_in_a_url_are_text_by_default(daemon: Daemon) -> None:
+    assert urllib.parse.unquote(request_for(daemon, "/{n}?q={n}").path) == "/{n}?q={n}"
+
+
 @pytest.mark.parametrize("method", ["GET", "DELETE"])
 def test_some_methods_have_no_body(daemon: Daemon, method: str) -> None:
-    request = request_for(daemon, "/{n}", f"method={method}")
+    request = request_for(daemon, "/7", f"method={method}")
     assert (request.method, request.path, request.body) == (method, "/7", b"")
     assert "Content-Type" not in request.headers
 

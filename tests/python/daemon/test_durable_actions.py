@@ -114,7 +114,8 @@ def test_failing_alarm_jobs_do_not_loop(tmp_path: pathlib.Path, topic: str) -> N
 def test_a_refused_event_is_a_dead_letter_and_an_outage_is_not(daemon: Daemon) -> None:
     with WebServer() as web:
         web.status = 404
-        hook = ["order", "webhook", f"url={web.url}/{{n}}", "durable=shop", "backoff=1ms"]
+        hook = ["order", "webhook", f"url={web.url}/{{n}}", "url-template=true"]
+        hook += ["durable=shop", "backoff=1ms"]
         number = register(daemon, *hook)
         store(daemon, "order", 1)
         wait_for(lambda: inbox(daemon, "shop")["dead"] == 1)
