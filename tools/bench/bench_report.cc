@@ -7,6 +7,7 @@
 #include <memory>
 #include <nlohmann/json.hpp>
 
+#include "tools/cli/help_page.h"
 #include "tools/cli/table.h"
 
 namespace headrace::bench {
@@ -89,7 +90,7 @@ void print_report(const cli::Options& options, const nlohmann::json& report,
   std::vector<std::vector<std::string>> rows{{"FIGURE", "VALUE"}};
   for (const auto& [name, value] : report.items()) rows.push_back({name, value_text(value)});
   std::cout << cli::table(rows);
-  if (!how_to_read.empty()) std::cout << '\n' << how_to_read;
+  if (!how_to_read.empty()) std::cout << '\n' << cli::wrapped("", how_to_read, 0);
 }
 
 }  // namespace headrace::bench

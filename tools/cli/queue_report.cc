@@ -3,6 +3,7 @@
 #include "core/base/shell_word.h"
 #include "core/base/utf8.h"
 #include "core/base/words.h"
+#include "tools/cli/help_page.h"
 #include "tools/cli/job_report.h"
 #include "tools/cli/json.h"
 #include "tools/cli/table.h"
@@ -63,11 +64,12 @@ std::string consumers_table(const std::vector<QueueConsumer>& consumers, bool wi
   return rows.text(wide);
 }
 
-std::string consumer_remarks(const std::vector<QueueConsumer>& consumers) {
+std::string consumer_remarks(const std::vector<QueueConsumer>& consumers, bool wide) {
   std::string text;
   for (const auto& one : consumers) {
     const auto say = [&](const std::string& remark) {
-      text += printable(one.name + ": " + remark) + '\n';
+      const auto whole = printable(one.name + ": " + remark);
+      text += wide ? whole + '\n' : wrapped("", whole, 2, terminal_width());
     };
     if (one.barred)
       say("gets no jobs, because it is suspended, its host is drained, or the queue's `nodes` "
@@ -141,7 +143,7 @@ std::string show_text(const QueueInfo& queue, bool wide) {
   if (!queue.topics.empty()) text += '\n' + figures_table("TOPIC", queue.topics, wide);
   return text + '\n' +
          (queue.consumers.empty() ? "no consumers\n" : consumers_table(queue.consumers, wide)) +
-         consumer_remarks(queue.consumers);
+         consumer_remarks(queue.consumers, wide);
 }
 
 }  // namespace headrace::cli

@@ -86,8 +86,8 @@ std::string describe_restore(const RestoreEffects& effects) {
            std::to_string(effects.repeated) + '\n';
   }
   return text +
-         "Jobs that were added after the backup are lost. Jobs that have finished since then\n"
-         "run again.\n";
+         "Jobs that were added after the backup are lost.\n"
+         "Jobs that have finished since then run again.\n";
 }
 
 tl::unexpected<Error> restore_failed(const std::filesystem::path& path, const char* what) {

@@ -25,25 +25,37 @@ from .supervisor import Supervisor
 
 def main(argv: list[str]) -> int:
     """Runs `headrace worker` with these arguments on the main thread, and returns the exit code."""
-    return run(lambda: parse(argv), prepare=lambda node: None)
+    return run(lambda: parse(argv), prepare=lambda node: None, json_errors="--json" in argv)
 
 
-def run(read_options: Callable[[], Options], prepare: Callable[[Node], None]) -> int:
+def run(
+    read_options: Callable[[], Options], prepare: Callable[[Node], None], json_errors: bool = False
+) -> int:
     """Runs a worker like `main()`. Calls `prepare` with the parent's node before any job runs."""
     try:
         options = read_options()
         app = _load(options)
         logs.configure(options.log_level)
         _run(options, app, prepare)
-    except (UsageError, Invalid) as error:
-        print(f"headrace worker: {error}; see: headrace worker --help", file=sys.stderr)
-        return 2
     except (WorkerError, Error) as error:
-        print(f"headrace worker: {error}", file=sys.stderr)
-        return 1
+        return _report(error, json_errors)
     except KeyboardInterrupt:  # No job has started yet.
         return 128 + signal.SIGINT
     return 0
+
+
+def _report(error: Exception, as_json: bool) -> int:
+    """Prints the error as the other commands of `headrace` do, and returns the exit code."""
+    usage = isinstance(error, (UsageError, Invalid))
+    if as_json:
+        cause = error if isinstance(error, Error) else error.__context__
+        other = type(cause).__name__ if isinstance(cause, Error) else "Internal"
+        fields = {"code": "Invalid" if usage else other, "message": str(error)}
+        line = json.dumps({"error": fields}, ensure_ascii=False, separators=(",", ":"))
+    else:
+        line = f"headrace worker: {error}" + ("; see: headrace worker --help" if usage else "")
+    print(line, file=sys.stderr)
+    return 2 if usage else 1
 
 
 def _load(options: Options) -> App:
