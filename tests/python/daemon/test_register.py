@@ -302,7 +302,7 @@ def test_a_command_gets_the_event_and_prints_into_the_daemons_log(runner: Daemon
     number = register(runner, "run", "exec", f"command={command}")
     word = "$(id)\n; `id`"
     publish(runner, "run", "-p", f"word={word}", "--payload", "-", input="in\x1b[31m\nput\n")
-    prefix = re.compile(rf"\S+Z registration {number} \(exec run\) prints: (.*)")
+    prefix = re.compile(rf"\S+Z .*daemon\.command_output: registration {number} \(exec run\) prints: (.*)")
     printed: list[str] = []
     while len(printed) < 5:
         if found := prefix.fullmatch(runner.error_line()):
@@ -465,7 +465,7 @@ def test_the_documented_file_has_each_option_of_the_command() -> None:
     head = documented_file().split("[[register]]")[0]
     keys = set(re.findall(r"^([\w-]+) = ", head, re.MULTILINE))
     options = set(re.findall(r"^  (?:-\w \[ )?--([\w-]+)", run("node", "--help").stdout, re.MULTILINE))
-    assert keys == options - {"config", "json", "help", "version", "retire"}
+    assert keys == options - {"config", "json", "help", "version", "retire", "check"}
 
 
 def test_the_command_line_goes_before_the_file(tmp_path: pathlib.Path) -> None:
