@@ -110,11 +110,11 @@ std::vector<QueueStatus> queues_of(const Survey& survey) {
     queue.suspended |= spec.suspended;
     queue.draining |= spec.draining;
   });
-  std::set<std::string> reachable;
+  std::vector<OwnerInfo> reachable;
   for (const OwnerInfo& owner : survey.owners) {
     const SurveyedNode* node = find_node(survey, owner.id);
     if (node != nullptr && node->queues) {
-      reachable.insert(owner.name);
+      reachable.push_back(owner);
       continue;
     }
     for (const auto& backlog : owner.queues) by_name[backlog.queue].unreachable += backlog.jobs;
@@ -122,7 +122,9 @@ std::vector<QueueStatus> queues_of(const Survey& survey) {
   std::vector<QueueStatus> queues;
   for (auto& [name, queue] : by_name) {
     queue.name = name;
-    queue.home_offline = !queue.home.empty() && !reachable.contains(queue.home);
+    queue.home_offline = !queue.home.empty();
+    for (const OwnerInfo& owner : reachable)
+      queue.home_offline &= !is_home_of(owner, name, queue.home, survey.homes);
     queues.push_back(std::move(queue));
   }
   return queues;

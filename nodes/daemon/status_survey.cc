@@ -101,6 +101,27 @@ std::vector<OwnerInfo> owners_among(const std::vector<Member>& members) {
 
 }  // namespace
 
+QueueHomes read_queue_homes(CallTarget& target, Millis timeout) {
+  const std::string prefix = "$home.";  // Whereabouts writes these records.
+  const auto records = Question(target, call::ReadSettings{prefix, true}, timeout).get();
+  QueueHomes homes;
+  if (!records) return homes;
+  for (const Setting& record : *records) {
+    const auto fields = record.value.as_map();
+    if (!fields || !record.name.starts_with(prefix)) continue;
+    if (const auto id = NodeId::parse((*fields)->get<std::string>("node").value_or("")))
+      homes[record.name.substr(prefix.size())] = *id;
+  }
+  return homes;
+}
+
+bool is_home_of(const OwnerInfo& owner, const std::string& queue, const std::string& home_name,
+                const QueueHomes& homes) {
+  const auto known = homes.find(queue);
+  if (known == homes.end() || home_name.empty()) return owner.name == home_name;
+  return known->second == owner.id;
+}
+
 Result<Survey> take_survey(const std::shared_ptr<CallTarget>& target, Millis timeout) {
   Question hello(*target, call::Hello{}, timeout);
   Question list_members(*target, call::ListMembers{}, timeout);
@@ -128,6 +149,7 @@ Result<Survey> take_survey(const std::shared_ptr<CallTarget>& target, Millis tim
     survey.schedules.emplace();
   } else if (owners) {
     if (auto schedules = Schedules(target).list(timeout)) survey.schedules = std::move(*schedules);
+    if (survey.schedules) survey.homes = read_queue_homes(*target, timeout);
   }
   for (NodeQuestions& questions : asked) collect_answers(questions);
   add_unconsumed_topics(*target, survey, timeout);

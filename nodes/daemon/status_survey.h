@@ -5,6 +5,7 @@
 // only once. No question makes a node look at each job. Any thread except the node's loop.
 #pragma once
 
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -33,6 +34,16 @@ struct SurveyedNode {
   std::optional<std::vector<QueueInfo>> queues{};
 };
 
+// The ID of the home node of each cluster queue. QueueInfo has only the home's name, which a host
+// with a new data directory shares with its predecessor.
+using QueueHomes = std::map<std::string, NodeId>;
+
+// Empty if the node of `target` does not answer in time.
+QueueHomes read_queue_homes(CallTarget& target, Millis timeout);
+// Compares the names if `homes` lacks the queue.
+bool is_home_of(const OwnerInfo& owner, const std::string& queue, const std::string& home_name,
+                const QueueHomes& homes);
+
 struct Survey {
   std::string cluster{};
   NodeId asked{};  // The node through which the survey was taken.
@@ -40,6 +51,7 @@ struct Survey {
   std::vector<SurveyedNode> nodes{};
   std::vector<OwnerInfo> owners{};  // Includes offline owners that are no longer members.
   std::optional<std::vector<ScheduleInfo>> schedules{};  // Empty if no node listed them.
+  QueueHomes homes{};
 };
 
 // Fails only if the node of `target` does not answer within `timeout`, or refuses the caller.

@@ -84,6 +84,21 @@ class TroubleFinder final {
     return found;
   }
 
+  void suggest_new_home(const QueueStatus& queue, std::vector<Remedy>& remedies) const {
+    if (const OwnerInfo* home = new_home()) {
+      remedies.push_back(
+          {"To continue without its jobs",
+           command("queue move " + shell_word(queue.name) + ' ' + word_for(*home) + " --force")});
+    }
+  }
+
+  // A daemon that starts on an empty disk is a new node with the old name.
+  bool is_replaced(const OwnerInfo& owner) const {
+    return std::ranges::any_of(survey_.nodes, [&](const SurveyedNode& node) {
+      return node.member.name == owner.name && node.member.has_store && is_live(node.member);
+    });
+  }
+
   static std::string backlog_sentence(const OwnerInfo& owner) {
     if (!owner.unfinished) return "It is not known how many jobs it owns.";
     if (*owner.unfinished == 0) return "It last reported no unfinished jobs.";
@@ -106,16 +121,18 @@ class TroubleFinder final {
     message += backlog_sentence(owner);
     std::vector<Remedy> remedies{
         {"To start its service, on that host", "systemctl start headrace"}};
+    if (is_replaced(owner)) {
+      message += " Another node named " + owner.name + " is online, with another data directory.";
+      remedies = {{"To restore its data, after you have stopped the other node",
+                   "headrace store restore BACKUP --config /etc/headrace/node.toml"}};
+    }
     bool is_home = false;
     for (const QueueStatus& queue : queues_) {
-      if (!queue.home_offline || queue.home != owner.name) continue;
+      if (!queue.home_offline || !is_home_of(owner, queue.name, queue.home, survey_.homes))
+        continue;
       is_home = true;
       message += " It is the home of queue " + queue.name + ", which is stalled.";
-      if (const OwnerInfo* home = new_home()) {
-        remedies.push_back(
-            {"To continue without its jobs",
-             command("queue move " + shell_word(queue.name) + ' ' + word_for(*home) + " --force")});
-      }
+      suggest_new_home(queue, remedies);
     }
     remedies.push_back({"If it is gone for good", command("host forget " + word_for(owner))});
     add("owner.offline", is_home || owner.unfinished != 0U ? kCritical : kWarning, owner.name,
@@ -152,18 +169,19 @@ class TroubleFinder final {
 
   void check_store(const Member& member, const call::NodeReport& report) {
     const auto& [name, disk] = std::tie(member.name, report.disk);
-    const Remedy make_room{"To delete its succeeded jobs",
-                           command_at(member, "job remove --state succeeded")};
+    const std::vector<Remedy> make_room{
+        {"To find the full file system, on that host", "df -h"},
+        {"To delete its succeeded jobs", command_at(member, "job remove --state succeeded")}};
     if (disk.full) {
       add("disk.full", kCritical, name,
           "The disk of " + name + " is full, so it refuses jobs and durable events. " +
               format_size(disk.free) + " are free, and it needs " + format_size(disk.needed) + '.',
-          {make_room});
+          make_room);
     } else if (is_low(disk)) {
       add("disk.low", kWarning, name,
           "The disk of " + name + " is nearly full: " + format_size(disk.free) + " of " +
               format_size(disk.total) + " are free.",
-          {make_room});
+          make_room);
     }
     const auto& limit = criteria_.max_backup_age;
     if (limit && (!report.last_backup || *report.last_backup > *limit)) {
@@ -207,7 +225,22 @@ class TroubleFinder final {
           command("job retry --failed --worker " + host + " --everywhere")}});
   }
 
+  // The trouble of an offline owner covers its queues, but only until the owner is forgotten.
+  void check_home(const QueueStatus& queue) {
+    const auto is_its_home = [&](const OwnerInfo& owner) {
+      return is_home_of(owner, queue.name, queue.home, survey_.homes);
+    };
+    if (!queue.home_offline || std::ranges::any_of(survey_.owners, is_its_home)) return;
+    std::vector<Remedy> remedies;
+    suggest_new_home(queue, remedies);
+    add("queue.homeless", kCritical, queue.name,
+        "Queue " + queue.name + " is stalled, because its home " + queue.home +
+            " has been removed from the cluster.",
+        std::move(remedies));
+  }
+
   void check_queue(const QueueStatus& queue) {
+    check_home(queue);
     const JobFigures& figures = queue.figures;
     const auto word = shell_word(queue.name);
     if (figures.unhandled > 0) {

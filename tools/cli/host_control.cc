@@ -12,6 +12,7 @@
 #include "core/settings/shared_settings.h"
 #include "nodes/client/connection.h"
 #include "nodes/control/owners.h"
+#include "nodes/daemon/status_survey.h"
 
 namespace headrace::cli {
 namespace {
@@ -230,8 +231,10 @@ Result<HostLosses> losses_of_host(Client& client, const std::string& name) {
   HostLosses losses{std::move(*owner)};
   const auto queues = host_line(client)(call::ViewQueues{call::ViewQueues::Part::kQueues});
   if (!queues) return fail(queues.error());
+  const auto homes = status::read_queue_homes(*client::connection_of(client), kHostAnswersWithin);
   for (const QueueInfo& queue : queues->queues) {
-    if (queue.home == losses.owner.name) losses.home_of.push_back(queue.name);
+    if (status::is_home_of(losses.owner, queue.name, queue.home, homes))
+      losses.home_of.push_back(queue.name);
   }
   const auto outbox = client.outbox().info();
   if (!outbox) return fail(outbox.error());

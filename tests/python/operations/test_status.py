@@ -231,6 +231,25 @@ def test_an_offline_home_can_be_replaced_and_forgotten(site):
     site.expect()
 
 
+def test_a_queue_whose_home_was_forgotten_is_critical_despite_a_namesake(site):
+    anvil = site.join("anvil")
+    site.run("queue set render topics=frame scope=cluster", anvil)
+    site.run("queue move render anvil", anvil)
+    site.wait(lambda status: status["queues"][-1]["home"] == "anvil")
+    anvil.end()
+    empty = site.machine.folder / "empty"
+    with headrace.Node(name="anvil", data=empty, cluster="farm", join=site.birch.endpoint):
+        site.wait(lambda status: [host["state"] for host in status["hosts"]].count("up") == 2)
+        trouble = site.expect("owner.offline")["owner.offline"]
+        assert "Another node named anvil is online" in trouble["message"]
+        assert "home of queue render" in trouble["message"]
+        site.apply(trouble, "host forget", "--yes")
+        trouble = site.expect("queue.homeless")["queue.homeless"]
+        assert trouble["severity"] == "critical"
+        site.apply(trouble, "queue move")
+        site.expect()
+
+
 def test_an_owner_reports_a_job_that_has_replaced_another(site):
     site.join("cedar")
     with headrace.connect(site.birch.endpoint) as client:
