@@ -291,6 +291,7 @@ void ClientChannel::Impl::redial() {
 }
 
 Result<void> ClientChannel::Impl::connect(Millis timeout, const std::function<bool()>& give_up) {
+  const auto began = SteadyClock::now();
   const auto end = end_of(timeout);
   if (state_ == State::kFailed) state_ = State::kDialing;
   refusal_.reset();
@@ -305,7 +306,10 @@ Result<void> ClientChannel::Impl::connect(Millis timeout, const std::function<bo
                                        ": check the name, or give the node's address");
     }
     if (places && failed >= *places) {
+      // A refusal comes at once. A frozen node accepts the connection, and the handshake times out.
+      const bool silent = SteadyClock::now() - began >= kHandshakeTime * 9 / 10;
       if (auto secure = look_for_door()) return fail(std::move(*secure));
+      if (silent) return fail(Code::kTimeout, "no answer to the handshake from " + node_.text());
       return fail(Code::kUnreachable, "no node answers at " + node_.text() +
                                           ": start one there (headrace node), or name another");
     }

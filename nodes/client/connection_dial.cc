@@ -38,8 +38,7 @@ Error Connection::nobody_there() const {
 // The connection was not refused, so starting another node would not help.
 Error Connection::silent_node() const {
   return {Code::kUnreachable,
-          "no answer from " + dialing_.node.text() + " within " +
-              format_duration(dialing_.timeout) +
+          "no answer from " + dialing_.node.text() +
               ": the node may be frozen or overloaded, or its host may be down or behind a "
               "firewall; check the host and the node's process"};
 }

@@ -17,7 +17,7 @@ namespace {
 Result<transport::Endpoint> listen_endpoint(const Options& options) {
   const bool lan = options.has("lan");
   if (!options.has("listen")) return transport::Endpoint{lan ? "*" : "127.0.0.1", kDaemonPort};
-  auto endpoint = transport::Endpoint::parse(options.text("listen"));
+  auto endpoint = transport::Endpoint::parse(listen_option(options));
   if (endpoint && lan && !endpoint->is_wildcard()) {
     return fail(Code::kInvalid, "--lan listens on all interfaces, but --listen names only " +
                                     endpoint->text() +

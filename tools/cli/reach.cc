@@ -27,6 +27,12 @@ std::string complete_endpoint(std::string_view typed) {
   return (rest.starts_with(':') && colons == 1 ? "tcp://127.0.0.1" : "tcp://") + rest;
 }
 
+std::string listen_option(const Options& options) {
+  const auto typed = options.text_or_empty("listen");
+  const bool has_port = typed.find(':') != std::string::npos;
+  return has_port && typed.find("://") == std::string::npos ? complete_endpoint(typed) : typed;
+}
+
 namespace {
 
 // Empty if --node does not name a member, or if no node answers at the default endpoint.

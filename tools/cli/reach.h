@@ -10,6 +10,8 @@ namespace headrace::cli {
 // "tcp://anvil:7420". A port alone is on this machine. Text with another scheme is returned as it is,
 // for the parser to refuse.
 std::string complete_endpoint(std::string_view typed);
+// The text of --listen, with "tcp://" in front of a bare HOST:PORT. Empty without the option.
+std::string listen_option(const Options& options);
 
 // The endpoint in --node. If --node has no port and is the name of a member of the default node's
 // cluster, returns the endpoint of that member, which takes a call to find out.

@@ -110,6 +110,16 @@ def test_a_frozen_node_is_not_taken_for_a_stopped_one() -> None:
             client.members(timeout=DEADLINE)
 
 
+def test_a_node_that_outlasts_the_handshake_is_reported_as_frozen() -> None:
+    with socket.create_server(("127.0.0.1", 0)) as frozen:
+        port = str(frozen.getsockname()[1])
+        assert "may be frozen" in run("members", "--node", port, code=1).stderr
+
+
+def test_listen_takes_an_address_without_the_scheme() -> None:
+    assert "valid" in run("node", "--check", "--data", "new", "--listen", "127.0.0.1:*").stdout
+
+
 @pytest.mark.parametrize(
     ("words", "params", "payload"),
     [
