@@ -141,8 +141,10 @@ Result<std::uint64_t> Node::hand_over(const HandOverOptions& options) {
     if (headway->awaited.empty()) return headway->jobs;
     if (std::exchange(jobs, headway->jobs) != headway->jobs)
       since = std::max(drained, runtime::mono_now());
-    if (!may_wait_on(runtime::deadline_after(since, options.timeout)))
-      return stay({Code::kTimeout, headway->awaited});
+    // The timeout begins after the drain, which may be unlimited.
+    const auto deadline =
+        since == kNever ? kNever : runtime::deadline_after(since, options.timeout);
+    if (!may_wait_on(deadline)) return stay({Code::kTimeout, headway->awaited});
   }
 }
 

@@ -1,5 +1,6 @@
 #include "nodes/daemon/host_service.h"
 
+#include <algorithm>
 #include <system_error>
 #include <utility>
 
@@ -85,8 +86,11 @@ Result<Bytes> HostService::begin_retirement(const call::RetireDaemon& wish, bool
 }
 
 Bytes HostService::report() {
+  constexpr Millis kAnswerLeavesWithin{250};
   const transport::MutexLock lock(mutex_);
-  if (view_.retirement == View::Retirement::kDone) exit_at_ = runtime::mono_now();
+  if (view_.retirement == View::Retirement::kDone) {
+    exit_at_ = std::min(exit_at_, runtime::mono_now() + kAnswerLeavesWithin);
+  }
   return call::to_bytes(view_);
 }
 
