@@ -6,14 +6,13 @@ import json
 import re
 import socket
 
+import headrace
 import pytest
 from conftest import wait_for
 from test_cli import BIN, DEADLINE, Daemon, Program, at, complaint, run
 from test_daemon import line_with
 from test_job_commands import ask, consume, say, with_file, worker
 from test_queues import add, ending, queue_of, results
-
-import headrace
 
 pytestmark = pytest.mark.skipif(BIN is None, reason="HEADRACE_BIN names no folder of programs")
 
