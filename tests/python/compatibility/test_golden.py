@@ -23,6 +23,7 @@ DEFINITION = [["@daily"], "UTC", b"x", 2, 3, 5, 6, None, 0, True]
 DECLARER = [2, "f", ONE, "n", "h"]
 MARK = ["s", 8, 7, [7, 8, JOB, ONE], [JOB, 4, 8, 9], [1, 2, 3, 4, 5], "no", [7], 6]
 EXTRAS = ["q", "k", "u", "t", ["x"], 1, 1, 2, 3, 5, 4, None, None]
+QUERY = [ONE, 0, 9, [], "", "", "", "", "", None, None, 0, 3, True, 1, "w", [TWO], ["q"], True]
 FIGURES = [1, 2, 3, 0, None, None, 4, 5, 6, [0, 0, []], [0, 0, []], 7, 8, 9, 10]
 PAUSED = [TWO, "two", 1, "a", 2, False, [0, 0, []], 0, 0, 0, 0, True, 3, 11, 10, b"no", TIME]
 FAILING_QUEUE = ["q", "ordered", PARAMS, "", FIGURES, [], [], False, True, [PAUSED]]
@@ -177,7 +178,7 @@ EXPECTED = {
     "call_get_job_results": [[92, 5, JOB, (16 << 20) + 1024]],
     "call_find_jobs": [[93, 5, 3, "a.b", 100]],
     "call_find_newest": [[93, 5, 0, "", 100, True]],
-    "call_find_refined": [[93, 5, 0, "", 100, False, 2] + [[ONE, 0, 9, [], "", "", "", "", "", None, None, 0, 3, True, 1, "w", [TWO], ["q"], True]]],
+    "call_find_refined": [[93, 5, 0, "", 100, False, 2, QUERY]],
     "call_wait_job": [[94, 5, JOB, 1000]],
     "call_wait_job_results": [[94, 5, JOB, 1000, (16 << 20) + 1024]],
     "call_members": [[95, 5]],
@@ -220,7 +221,12 @@ EXPECTED = {
     "call_reload": [[143, 5]],
     "call_preview_reload": [[144, 5]],
     "call_remove_registration": [[142, 5, True, 3]],
-    "host_members_body": [[[ONE, "one", "alive", "c:1", 1000, {"headrace.host": "h"}, "d:2", 7, 0, None, None] + [b"plain", b"", b"0.3.0", True, True]]],
+    "host_members_body": [
+        [
+            [ONE, "one", "alive", "c:1", 1000, {"headrace.host": "h"}, "d:2", 7, 0, None, None]
+            + [b"plain", b"", b"0.3.0", True, True]
+        ]
+    ],
     "registration_number_body": [[3]],
     "kept_registrations_body": [[[3, ["a.b", "log", {"file": "x"}], 7, 4, 2, 1, "nope"]]],
     "hello_body": [[ONE, 1000, "one", "default", "d:2", True]],
@@ -235,7 +241,15 @@ EXPECTED = {
             + [b"\x2a", b"nope", [b"nope"], None, 300]
         ]
     ],
-    "refined_jobs_body": [[[JOB, "a.b", "q", 6, 0, 4, 1, 10, 1, ONE, TWO, TIME, [None, None, None], None, b"nope", [], None, 300] + [[ONE, False, None, None, 0, "", "", "", [], None, None]] + [[None, [], 0, PARAMS, False, 0, False, None, "", b"h/w"]]], [301, 1, False, True]],
+    "refined_jobs_body": [
+        [
+            [JOB, "a.b", "q", 6, 0, 4, 1, 10, 1, ONE, TWO, TIME, [None, None, None]]
+            + [None, b"nope", [], None, 300]
+            + [[ONE, False, None, None, 0, "", "", "", [], None, None]]
+            + [[None, [], 0, PARAMS, False, 0, False, None, "", b"h/w"]]
+        ],
+        [301, 1, False, True],
+    ],
     "unnumbered_jobs_body": [
         [
             [JOB, "a.b", "default", 4, 1, 4, 2, 10, 3, ONE, TWO, TIME, [None, TIME + 1, TIME + 2]]

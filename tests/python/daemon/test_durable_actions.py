@@ -50,7 +50,8 @@ def test_an_alarm_outlasts_its_daemon_and_the_mail_server(tmp_path: pathlib.Path
         smtp = "{smtp.address}"
         subject = "{{topic}} {{params.frame}} is {{state}} on {{worker}}: {{error}}"
     """)
-    with headrace.Node(name="cedar", data=tmp_path / "cedar") as owner:
+    tags = {"headrace.host": "birch"}
+    with headrace.Node(name="cedar", data=tmp_path / "cedar", tags=tags) as owner:
         owner.consume("render", fail_job)
         owner.consume("fine", lambda job: None)
         options = ["--config", str(config), "--data", str(tmp_path / "a"), "--join", owner.endpoint]
@@ -69,7 +70,7 @@ def test_an_alarm_outlasts_its_daemon_and_the_mail_server(tmp_path: pathlib.Path
         with smtp, Daemon(*options) as third:
             wait_for(lambda: inbox(third, "failed-jobs")["sent"] == 2)
     assert [mail["Subject"] for _, mail in smtp.mails] == [
-        f"render {frame} is GIVEN_UP on cedar: no renderer" for frame in (1, 2)
+        f"render {frame} is GIVEN_UP on birch/cedar: no renderer" for frame in (1, 2)
     ]
 
 
