@@ -20,7 +20,7 @@ endforeach()
 get_property(registered GLOBAL PROPERTY HEADRACE_TEST_FILES)
 file(GLOB_RECURSE written CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*_test.cc)
 foreach(file IN LISTS written)
-  if(HEADRACE_SANITIZE OR HEADRACE_PYTHON OR NOT HEADRACE_TOOLS)  # These builds leave some tests out.
+  if(HEADRACE_SANITIZE OR NOT HEADRACE_TOOLS)  # These builds leave some tests out.
     break()
   endif()
   if(NOT file IN_LIST registered)
