@@ -135,9 +135,7 @@ std::string table(const TableRows& rows) {
 }
 
 std::string cell(std::string_view text) {
-  if (text.empty()) return "-";
-  std::string quoted = shown(text);
-  return quoted.substr(1, quoted.size() - 2);
+  return text.empty() ? "-" : printable(text);
 }
 
 std::string paragraph(std::string_view text, std::size_t most) {

@@ -7,7 +7,7 @@ import pathlib
 import sys
 
 SOURCES = ["line", "line_rows", "line_shelves", "lines", "marks", "recent_ids", "stream", "uptime"]
-MARK = "  put_row(batch, key(kMarkRow), end->second.mark);"
+MARK = "  put_row(batch, key(kMarkRow), mark);"
 PLANTS = {
     "no predecessor check": ("rows.before != end.mark", "$ && !(@ && rows.skip == 0)"),
     "none for a skip": ("rows.before != end.mark", "$ && !(@ && rows.skip > 0)"),
@@ -15,7 +15,7 @@ PLANTS = {
     "acked before the sync": ("std::exchange(wrote_, false) ?", "@ ? After{} : $"),
     "mark ahead of its row": (
         MARK,
-        "if (@) { put_row(turn.batch(Level::kDisk), key(kMarkRow), end->second.mark);"
+        "if (@) { put_row(turn.batch(Level::kDisk), key(kMarkRow), mark);"
         " turn.batch_with_room(Level::kDisk, limits::kCommitBytes); } $",
     ),
     "no epoch": ("lives_[head().tail] =", "$ @ ? 1 :"),
