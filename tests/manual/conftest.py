@@ -2,9 +2,11 @@ import os
 import shutil
 import subprocess
 import sys
+from contextlib import closing
 from pathlib import Path
 
 import pytest
+from farm import FarmMachines
 from machines import Machines, Unavailable
 from page import ROOT
 from reader import Reader
@@ -33,13 +35,12 @@ def installed(programs, tmp_path_factory):
     shutil.rmtree(prefix)
 
 
-@pytest.fixture
-def reader(programs, tmp_path):
+def open_reader(kind_of_machines, programs, tmp_path):
     """A reader in an empty folder, with Headrace on the PATH and no settings."""
     if not shutil.which("ip"):
         pytest.exit("skipped, because there is no ip: install iproute2", SKIPPED)
     try:
-        machines = Machines()
+        machines = kind_of_machines()
     except Unavailable as error:
         pytest.exit(f"skipped, because this system allows no namespaces: {error}", SKIPPED)
     folder = tmp_path / "home"
@@ -52,6 +53,16 @@ def reader(programs, tmp_path):
         "TERM": "dumb",
         "TZ": "UTC",
     }
-    reader = Reader(machines, folder, environment)
-    yield reader
-    reader.close()
+    return Reader(machines, folder, environment)
+
+
+@pytest.fixture
+def reader(programs, tmp_path):
+    with closing(open_reader(Machines, programs, tmp_path)) as reader:
+        yield reader
+
+
+@pytest.fixture
+def farm_reader(programs, tmp_path):
+    with closing(open_reader(FarmMachines, programs, tmp_path)) as reader:
+        yield reader

@@ -17,13 +17,18 @@ class Unavailable(Exception):
 
 
 class Machines:
+    addresses = ADDRESSES
+
     def __init__(self):
         as_root = [*USER, "--map-root-user"] if USER else []
         self.holders = []
         self.namespaces = {}
+        self.inner_pids = {}
+        first, *others = self.addresses
         try:
-            self.start("1", ["unshare", *as_root, "--net", "--uts", "--pid", "--mount-proc"])
-            self.start("2", [*self.prefix("1", "/"), "unshare", "--net", "--uts"])
+            self.start(first, ["unshare", *as_root, "--net", "--uts", "--pid", "--mount-proc"])
+            for other in others:
+                self.start(other, [*self.prefix(first, "/"), "unshare", "--net", "--uts", "-m"])
             self.connect()
         except BaseException:
             self.close()
@@ -39,22 +44,25 @@ class Machines:
             text=True,
         )
         self.holders.append(holder)
-        self.inner_pid = holder.stdout.readline().strip()
-        if not self.inner_pid.isdigit():
-            raise Unavailable(self.inner_pid)
+        self.inner_pids[machine] = holder.stdout.readline().strip()
+        if not self.inner_pids[machine].isdigit():
+            raise Unavailable(self.inner_pids[machine])
         pid = holder.pid
         while children := Path(f"/proc/{pid}/task/{pid}/children").read_text().split():
             pid = children[0]
         self.namespaces[machine] = str(pid)
 
     def connect(self):
-        self.run("1", f"ip link add eth0 type veth peer name eth0 netns {self.inner_pid}")
+        self.run("1", f"ip link add eth0 type veth peer name eth0 netns {self.inner_pids['2']}")
         for machine, address in ADDRESSES.items():
-            self.run(
-                machine,
-                f"hostname machine{machine} && ip link set lo up && "
-                f"ip address add {address}/24 broadcast + dev eth0 && ip link set eth0 up",
-            )
+            self.configure(machine, f"machine{machine}", address)
+
+    def configure(self, machine, name, address):
+        self.run(
+            machine,
+            f"hostname {name} && ip link set lo up && "
+            f"ip address add {address}/24 broadcast + dev eth0 && ip link set eth0 up",
+        )
 
     def run(self, machine, command):
         subprocess.run([*self.prefix(machine, "/"), "sh", "-c", command], check=True, timeout=30)

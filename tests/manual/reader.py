@@ -68,9 +68,11 @@ class Reader:
     def terminal(self, name, machine="1", program=BASH):
         if (machine, name) not in self.terminals:
             prefix = self.machines.prefix(machine, str(self.folder))
-            own = {"XDG_CONFIG_HOME": str(self.folder.parent / f"config{machine}")}
-            self.terminals[machine, name] = Terminal(prefix, program, self.environment | own)
+            self.terminals[machine, name] = Terminal(prefix, program, self.environment_of(machine))
         return self.terminals[machine, name]
+
+    def environment_of(self, machine):
+        return self.environment | {"XDG_CONFIG_HOME": str(self.folder.parent / f"config{machine}")}
 
     def save(self, block):
         path = self.folder / block.file_name

@@ -1,0 +1,179 @@
+"""The render farm of the operator's guide: three paired hosts, each with a daemon and a worker.
+
+Each host has its own network, /etc and /var/lib, which is a small tmpfs. /mnt/backup is shared.
+"""
+
+import fcntl
+import itertools
+import json
+import re
+import subprocess
+import sys
+import time
+from collections import Counter
+from pathlib import Path
+
+from machines import Machines
+from output import PAIRING_CODE
+from terminal import PATIENCE
+
+HOSTS = {"anvil": "192.168.1.10", "birch": "192.168.1.11", "cedar": "192.168.1.12"}
+DAEMON, WORKER = "headrace", "headrace-worker@render"
+
+# A frame takes as long as the test holds the lock on `gate`.
+RENDERER = """#!/bin/sh
+if [ -e /etc/headrace/broken ]; then echo "no licence for this host" >&2; exit 1; fi
+if rm ~/hang 2>/dev/null; then echo "waiting for /mnt/textures" >&2; exec sleep infinity; fi
+flock --shared ~/gate true
+echo "$HEADRACE_PARAM_frame" >> ~/rendered
+"""
+
+
+class FarmMachines(Machines):
+    addresses = HOSTS
+
+    def connect(self):
+        first, *others = HOSTS
+        self.run(first, "ip link add eth0 type bridge")
+        for host in others:
+            self.run(
+                first,
+                f"ip link add {host} type veth peer name eth0 netns {self.inner_pids[host]} && "
+                f"ip link set {host} master eth0 up",
+            )
+        for host, address in HOSTS.items():
+            self.configure(host, host, address)
+
+    def cover(self, host, folder, hidden):
+        """Puts a tmpfs over a folder on one host, with links to the folder's real entries."""
+        hidden.mkdir(parents=True)
+        self.run(
+            host,
+            f"mount --rbind {folder} {hidden} && mount -t tmpfs -o size=128m tmpfs {folder} && "
+            f"find {hidden} -mindepth 1 -maxdepth 1 ! -name 'headrace*' ! -name backup "
+            f"-exec ln -s -t {folder} {{}} +",
+        )
+
+
+def wait_for(what, holds):
+    deadline = time.monotonic() + PATIENCE
+    while not (result := holds()):
+        assert time.monotonic() < deadline, f"waited in vain until {what()}"
+        time.sleep(0.2)
+    return result
+
+
+class Farm:
+    def __init__(self, reader):
+        self.reader = reader
+        self.folder = reader.folder
+        self.numbers = itertools.count(1)
+        self.acknowledged = set()
+        self.gate = (self.folder / "gate").open("w")
+        (self.folder / "rendered").touch()
+        (self.folder / "backup").mkdir()
+        programs = self.folder / "bin"
+        programs.mkdir()
+        systemctl = f'exec {sys.executable} -B {Path(__file__).with_name("systemctl.py")} "$@"'
+        for name, text in {
+            "render-frame": RENDERER,
+            "systemctl": f"#!/bin/sh\n{systemctl}",
+        }.items():
+            (programs / name).write_text(text)
+            (programs / name).chmod(0o755)
+        reader.environment["PATH"] = f"{programs}:{reader.environment['PATH']}"
+
+    def install(self, common, head):
+        """Sets up and starts all hosts. `head` holds further lines for the file of anvil."""
+        for host in HOSTS:
+            (self.folder / host).mkdir()
+            for folder in ("/etc", "/var/lib", "/mnt"):
+                self.reader.machines.cover(host, folder, self.folder / host / folder.strip("/"))
+            self.run(host, "mkdir -p /etc/headrace/workers /var/lib/headrace /mnt/backup")
+            self.run(host, "mount --bind ~/backup /mnt/backup")
+            own = common.replace("anvil", host) + (head if host == "anvil" else "")
+            self.run(host, "cat > /etc/headrace/node.toml", own)
+            worker = "TOPIC=render.frame\nCOMMAND=render-frame\nOPTIONS=--parallel 2\n"
+            self.run(host, "cat > /etc/headrace/workers/render.conf", worker)
+        for host in list(HOSTS)[1:]:
+            self.pair(host)
+        for host in HOSTS:
+            self.boot(host)
+
+    def pair(self, newcomer):
+        terminal = self.reader.terminal("", "anvil")
+        terminal.start("headrace pair")
+        line = rf"headrace pair \S+ {PAIRING_CODE}"
+        self.run(newcomer, terminal.wait_until(lambda: re.search(line, terminal.unread), line)[0])
+        assert terminal.finish() == 0, terminal.unread
+        terminal.take()
+
+    def attempt(self, host, command, text=""):
+        return subprocess.run(
+            [*self.reader.machines.prefix(host, str(self.folder)), "sh", "-c", command],
+            env=self.reader.environment_of(host),
+            input=text,
+            capture_output=True,
+            text=True,
+            timeout=PATIENCE,
+            check=False,
+        )
+
+    def run(self, host, command, text=""):
+        done = self.attempt(host, command, text)
+        assert done.returncode == 0, f"{host}: {command}: {done.stdout}{done.stderr}"
+        return done.stdout
+
+    def boot(self, host):
+        self.run(host, f"systemctl start {DAEMON} {WORKER}")
+
+    def shut_down(self, host):
+        self.run(host, f"systemctl stop {WORKER} {DAEMON}")
+
+    def crash(self, host):
+        self.run(host, f"systemctl kill {DAEMON} {WORKER}")
+
+    def hold_frames(self):
+        """From now on, frames start but do not finish."""
+        fcntl.flock(self.gate, fcntl.LOCK_EX)
+
+    def release_frames(self):
+        fcntl.flock(self.gate, fcntl.LOCK_UN)
+
+    def add(self, host, count):
+        """Adds frames at a host, and returns their numbers once all are acknowledged."""
+        frames = set(itertools.islice(self.numbers, count))
+        lines = "".join(json.dumps({"frame": frame}) + "\n" for frame in sorted(frames))
+        self.run(host, "headrace job add render.frame --lines -", lines)
+        self.acknowledged |= frames
+        return frames
+
+    def status(self, host="birch"):
+        return json.loads(self.attempt(host, "headrace status --json").stdout)
+
+    def frames(self, options, host="birch"):
+        """The frames of the jobs that `job list` selects at the owners that are online."""
+        listed = self.attempt(host, f"headrace job list --everywhere --json --limit 9999 {options}")
+        return {job["params"]["frame"] for job in json.loads(listed.stdout or "[]")}
+
+    def wait_for_frames(self, options, wanted):
+        wait_for(
+            lambda: f"`job list {options}` has the frames {wanted - self.frames(options)}",
+            lambda: wanted <= self.frames(options),
+        )
+
+    def renderings(self):
+        """How often each frame has been rendered to its end."""
+        return Counter(map(int, (self.folder / "rendered").read_text().split()))
+
+    def finish(self, lost=frozenset()):
+        """Lets all frames finish. Each acknowledged job must succeed, unless it is in `lost`."""
+        self.release_frames()
+        kept, self.acknowledged = self.acknowledged - lost, set()
+        self.wait_for_frames("--state succeeded", kept)
+        assert kept <= self.renderings().keys()
+        assert not lost & self.frames(""), "the guide says that these jobs are lost"
+
+    def logs(self):
+        files = sorted(self.folder.glob("*/headrace*.log"))
+        return "".join(f"\n--- {file}\n{file.read_text()[-6000:]}" for file in files)
