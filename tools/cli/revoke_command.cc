@@ -83,7 +83,7 @@ int run_revoke(const Arguments& arguments) {
     json["node"] = node;
     std::cout << line(json) << '\n';
   } else {
-    std::cout << "Revoked " << name << ". The node at " << node
+    std::cout << "Revoked " << name << ".\nThe node at " << node
               << " passes the revocation on to all members.\n";
   }
   if (recorded->certificate.role == trust::Role::kNode) {

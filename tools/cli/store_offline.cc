@@ -136,8 +136,9 @@ void print_repair(Repaired done, const job::Mended& jobs) {
   print_findings(std::cout, done.before);
   if (jobs.unfinished + jobs.ended + jobs.lost > 0) {
     std::cout << "jobs: " << jobs.unfinished << " unfinished (" << jobs.without_payload
-              << " without their payload), " << jobs.ended << " ended (" << jobs.without_result
-              << " without their result), " << jobs.lost << " known to be lost\n";
+              << " without their payload),\n      " << jobs.ended << " ended ("
+              << jobs.without_result << " without their result), " << jobs.lost
+              << " known to be lost\n";
   }
   if (done.before.files.lost || done.before.total().unreadable > 0) {
     std::cout << "What the lost parts added is gone, and what they ended or erased is back: jobs "
