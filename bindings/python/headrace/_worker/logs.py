@@ -41,8 +41,9 @@ class _Console(logging.StreamHandler):  # type: ignore[type-arg] # Not generic i
 
     def __init__(self) -> None:
         super().__init__()
-        # The worker's processes would each report that they have met all the others.
-        self.addFilter(lambda record: getattr(record, "headrace_code", None) != "member.met")
+        # The worker's processes would each report that all the others come and go.
+        routine = {"member.met", "member.left", "member.back"}
+        self.addFilter(lambda record: getattr(record, "headrace_code", None) not in routine)
         self._prefix = (0, "")  # A time in milliseconds, and the beginning of its lines.
 
     def info(self, code: str, text: str) -> None:
