@@ -27,12 +27,13 @@ std::uint64_t nearly_full_below(std::uint64_t total) {
 }
 
 SpaceGuard::SpaceGuard(std::filesystem::path directory, std::uint64_t reserve,
-                       std::uint64_t ballast, SpaceProbe probe, Log note)
+                       std::uint64_t ballast, SpaceProbe probe, Log note, std::chrono::seconds quiet)
     : directory_(std::move(directory)),
       ballast_file_(directory_ / "ballast"),
       reserve_(reserve),
       probe_(std::move(probe)),
       note_(std::move(note)),
+      quiet_until_(std::chrono::steady_clock::now() + quiet),
       ballast_(ballast) {
   std::error_code missing;
   const auto size = std::filesystem::file_size(ballast_file_, missing);
@@ -68,6 +69,8 @@ void SpaceGuard::log_change(const DiskSpace& space, std::uint64_t needed) {
   auto low = nearly_full_below(space.total);
   if (logged_ != Fill::kFine) low += low / 4;  // Space that hovers at the limit is logged once.
   const auto fill = !room_ ? Fill::kFull : space.free < low ? Fill::kNearlyFull : Fill::kFine;
+  if (fill == Fill::kNearlyFull && std::chrono::steady_clock::now() < quiet_until_) return;
+  quiet_until_ = {};
   const auto before = std::exchange(logged_, fill);
   if (fill == before || !note_) return;
   const auto megabytes = [](std::uint64_t bytes) { return std::to_string(bytes >> 20) + " MiB"; };

@@ -9,6 +9,7 @@
 #pragma once
 
 #include <atomic>
+#include <chrono>
 #include <cstdint>
 #include <filesystem>
 #include <functional>
@@ -33,8 +34,10 @@ Result<DiskSpace> disk_space(const std::filesystem::path& path);  // the SpacePr
 class SpaceGuard final {
  public:
   // Gives the ballast up where the store could not open otherwise. 0 bytes: no reserve, no ballast.
+  // A disk that is nearly full from the start is logged only after `quiet`, so that a short program
+  // does not repeat the warning at each run.
   SpaceGuard(std::filesystem::path directory, std::uint64_t reserve, std::uint64_t ballast,
-             SpaceProbe probe, Log note = {});
+             SpaceProbe probe, Log note = {}, std::chrono::seconds quiet = std::chrono::minutes{1});
 
   Result<DiskSpace> look();  // kStore if the file system does not answer; room() stays as it was
   bool room() const { return room_.load(std::memory_order_relaxed); }
@@ -53,6 +56,7 @@ class SpaceGuard final {
   const SpaceProbe probe_;
   const Log note_;
   std::mutex mutex_;
+  std::chrono::steady_clock::time_point quiet_until_;  // guarded by mutex_
   Fill logged_ = Fill::kFine;  // guarded by mutex_
   std::uint64_t ballast_;      // guarded by mutex_; 0 where the file system cannot preallocate
   bool ballast_laid_ = false;  // guarded by mutex_

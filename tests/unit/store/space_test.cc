@@ -153,3 +153,18 @@ TEST_CASE("each change between fine, nearly full and full is logged once") {
   CHECK(logged_at(2 * kReserve) == Codes{"store.disk_recovered", "store.disk_nearly_full"});
   CHECK(logged_at(kPlenty / 4) == Codes{"store.disk_recovered"});
 }
+
+TEST_CASE("a disk that is nearly full from the start is logged only after the quiet time") {
+  Disk disk;
+  disk.free = kPlenty / 10;
+  const auto lines_with = [&](std::chrono::seconds quiet) {
+    int lines = 0;
+    const auto count = [&](LogCode, const std::string&) { ++lines; };
+    SpaceGuard guard(disk.directory.path(), kReserve, 0, disk.probe(), count, quiet);
+    REQUIRE(guard.look());
+    REQUIRE(guard.look());
+    return lines;
+  };
+  CHECK(lines_with(std::chrono::hours{1}) == 0);
+  CHECK(lines_with(std::chrono::seconds{0}) == 1);
+}
