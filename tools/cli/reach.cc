@@ -37,7 +37,6 @@ namespace {
 
 // Empty if --node does not name a member, or if no node answers at the default endpoint.
 std::string endpoint_of_named_member(const Options& options) {
-  constexpr Millis kAnswersWithin{2000};
   const auto name = options.text("node");
   const bool is_address = name == "localhost" || name.find(':') != std::string::npos ||
                           (name.size() < 8 && name.find_first_not_of("0123456789") == std::string::npos) ||
@@ -49,7 +48,7 @@ std::string endpoint_of_named_member(const Options& options) {
   if (is_default) {
     client::warn_of_another_users_node(transport::Endpoint::parse(usual).value(), "--node");
   }
-  const auto member = reach_at(options, usual, kAnswersWithin)
+  const auto member = reach_at(options, usual)
                           .and_then([](Client client) { return client.members(); })
                           .and_then([&](const auto& all) { return find_member(all, name); });
   if (!member && member.error().code == Code::kInvalid) print_warning(member.error().message);
