@@ -11,6 +11,12 @@ VARYING = [
     PAIRING_CODE,
 ]
 SPECIAL = re.compile("|".join(f"({kind})" for kind in [*VARYING, r"\.\.\."]))
+# Log lines that arrive at unpredictable moments. Pages leave them out.
+BACKGROUND_LOG = re.compile(
+    r"^.*(?:Z INFO (?:member\.\w+|change\.made): | is dead: it has crashed"
+    r"|: no node answers there; | is nearly full \().*\n",
+    re.MULTILINE,
+)
 
 
 def tidy(text):

@@ -53,7 +53,7 @@ class Terminal:
                 return False
             lines, _, self.unfinished_line = received.rpartition(b"\n")
             text = output.tidy(lines.decode(errors="replace"))
-            self.unread += text
+            self.unread += output.BACKGROUND_LOG.sub("", text)
             self.transcript += text
         return True
 

@@ -63,7 +63,8 @@ def test_interruptions_in_the_middle_of_traffic_do_no_harm(subject, endpoint, tm
             text=True,
             check=False,
         )
-        output = re.sub(r".* was killed by SIGKILL; .*\n", "", done.stderr)  # The round's own kill.
+        # A worker reports its round's own kill, and the nodes of all lanes notice the death.
+        output = re.sub(r".* (was killed by SIGKILL;|is dead:) .*\n", "", done.stderr)
         # Each round announces its seed. Only the seeds before other output are of interest.
         complaints = re.sub(r"(?m)^seed \d+\n(?=seed |\Z)", "", output)
         assert done.returncode == 0 and not complaints, f"seeds from {SEED} on:\n{complaints}"

@@ -24,7 +24,8 @@ def run(*arguments):
 def measure(name, *arguments):
     done = run(name, *arguments, "--json")
     assert done.returncode == 0, done.stderr
-    assert done.stderr == "", done.stderr
+    # A node may notice that the benchmark has ended another node's process.
+    assert all(" is dead: " in line for line in done.stderr.splitlines()), done.stderr
     lines = done.stdout.splitlines()
     assert len(lines) == 1, done.stdout
     return json.loads(lines[0])
