@@ -94,7 +94,7 @@ def test_a_job_beyond_the_retention_is_no_longer_unhandled(node):
     say(node, "queue set default keep_failed_count=2")
     node.consume("render", give_up)
     failed_jobs(node, 3)
-    assert node.queues.info().unhandled == node.jobs.count(failed=True) == 2
+    wait_for(lambda: node.queues.info().unhandled == node.jobs.count(failed=True) == 2)
 
 
 def test_retry_by_default_covers_every_kind_of_failure_and_prints_the_new_ids(node):
@@ -139,6 +139,7 @@ def test_the_jobs_of_a_cluster_queue_are_found_from_any_node(tmp_path):
         consumer = home.consume("render", give_up)
         shared = failed_jobs(other, 2)
         consumer.stop()
+        wait_for(lambda: other.jobs.count() == 0)  # The sender has recorded the transfer.
         elsewhere, local = home.jobs.add("local").id, other.jobs.add("local").id
 
         counted = say(other, "job count --queue render --failed")

@@ -82,7 +82,7 @@ def test_a_job_that_is_given_up_at_start_up_raises_an_alarm(tmp_path: pathlib.Pa
         register = [{{ topic = "$sys.alarm.job", durable = "a", action = "log", file = "seen" }}]
     """)
     log = tmp_path / "data/log/seen"
-    for start in range(6):
+    for start in range(30):  # A kill counts only if the job's start has reached the store.
         started.unlink(missing_ok=True)
         with Daemon("--config", str(config), "--data", str(tmp_path / "data")) as node:
             if start == 0:

@@ -6,6 +6,7 @@ import re
 import signal
 import subprocess
 import threading
+from contextlib import ExitStack
 
 import pytest
 from conftest import closed_port, wait_for
@@ -66,30 +67,30 @@ def test_a_member_that_leaves_returns_and_dies_is_logged(tmp_path):
 
 
 def test_a_failed_join_says_why_once_and_its_end_is_logged(tmp_path):
+    """The cases share one test, because a join counts as failed only after six seconds."""
     nobody = f"tcp://127.0.0.1:{closed_port()}"
-    with (
-        Logged(tmp_path, "head", "--cluster", "farm") as head,
-        Logged(tmp_path, "slip", "--cluster", "frm", "--join", head.endpoint) as slip,
-        Logged(tmp_path, "lonely", "--join", nobody) as lonely,
-    ):
-        assert "belongs to the cluster 'farm', and this node to 'frm'" in slip.first(
-            "member.join_refused"
-        )
+    with ExitStack() as stack:
+
+        def start(name, *arguments):
+            return stack.enter_context(Logged(tmp_path, name, *arguments))
+
+        frozen = start("frozen")
+        frozen.process.send_signal(signal.SIGSTOP)
+        stack.callback(frozen.process.send_signal, signal.SIGCONT)
+        late = start("late", "--join", frozen.endpoint)
+        lonely = start("lonely", "--join", nobody)
+        head = start("head", "--cluster", "farm")
+        slip = start("slip", "--cluster", "frm", "--join", head.endpoint)
+
+        refusal = slip.first("member.join_refused")
+        assert "belongs to the cluster 'farm', and this node to 'frm'" in refusal
         assert lonely.first("member.join_failed").startswith(f"cannot join {nobody}: no node")
         assert len(slip.messages("member.join_refused")) == 1
         assert head.messages("member.met") == []
 
-
-def test_a_join_that_succeeds_late_is_logged(tmp_path):
-    with Logged(tmp_path, "head") as head:
-        head.process.send_signal(signal.SIGSTOP)
-        try:
-            with Logged(tmp_path, "late", "--join", head.endpoint) as late:
-                late.first("member.join_failed")
-                head.process.send_signal(signal.SIGCONT)
-                assert late.first("member.joined") == f"joined {head.endpoint}"
-        finally:
-            head.process.send_signal(signal.SIGCONT)
+        late.first("member.join_failed")
+        frozen.process.send_signal(signal.SIGCONT)
+        assert late.first("member.joined") == f"joined {frozen.endpoint}"
 
 
 def test_each_change_is_logged_with_its_author_and_without_values(tmp_path):

@@ -19,12 +19,14 @@ class Farm:
     def __init__(self, host):
         self.host = host
         self.anvil = host.daemon("anvil", "--cluster", "farm", *LOOPBACK)
-        self.birch = self.start_birch()
-        wait_for(lambda: self.state("birch") == "alive")
+        self.start_birch()
 
     def start_birch(self):
         options = "--cluster", "farm", "--join", self.anvil.endpoint, "--tag", "gpu=a100"
-        return self.host.daemon("birch", *options, *LOOPBACK)
+        self.birch = self.host.daemon("birch", *options, *LOOPBACK)
+        wait_for(lambda: self.host.members("--node", self.birch.endpoint).get("anvil"))
+        wait_for(lambda: self.birch.endpoint in [one.endpoint for one in self.members().values()])
+        wait_for(lambda: self.state("birch") == "alive")
 
     def run(self, *arguments, code=0):
         return self.host.run(*arguments, code=code, env={"HEADRACE_NODE": self.anvil.endpoint})
@@ -139,7 +141,7 @@ def test_a_drain_waits_for_running_jobs_and_lasts_until_the_resume(farm):
     # The host reboots. Its new worker gets no job, not even from its own daemon.
     worker.end()
     farm.birch.end()
-    farm.birch = farm.start_birch()
+    farm.start_birch()
     farm.host.worker("render", "--node", farm.birch.endpoint)
     own = farm.add("render", "--node", farm.birch.endpoint)
     wait_for(lambda: farm.is_held_by_drain(own) and farm.is_held_by_drain(waiting))

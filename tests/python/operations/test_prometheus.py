@@ -60,8 +60,8 @@ def test_jobs_are_counted_by_queue_state_and_outcome(
         if job.topic.endswith("again") and job.attempt == 1:
             raise headrace.Retry(after=0)
 
-    wait_for(lambda: of_queue(daemon, "render")["run_seconds_count"] == 7)
     expected = {
+        "run_seconds_count": 7,
         "jobs_succeeded_total": 4,
         "jobs_failed_total": 2,
         "jobs_unhandled": 2,
@@ -74,8 +74,7 @@ def test_jobs_are_counted_by_queue_state_and_outcome(
         "wait_seconds_count": 7,
         "wait_seconds_bucket/+Inf": 7,
     }
-    now = of_queue(daemon, "render")
-    assert {name: now[name] for name in expected} == expected
+    wait_for(lambda: of_queue(daemon, "render").items() >= expected.items())
     assert set(of_queue(daemon, "default").values()) == {0}
     run("queue", "suspend", "render", "--node", daemon.endpoint)
     assert of_queue(daemon, "render")["suspended"] == 1

@@ -225,8 +225,8 @@ def test_an_offline_home_can_be_replaced_and_forgotten(site):
     trouble = site.expect("owner.offline")["owner.offline"]
     assert trouble["severity"] == "critical"
     site.apply(trouble, "queue move")
-    status = site.wait(lambda status: status["queues"][-1]["home"] == "birch")
-    assert troubles(status)["owner.offline"]["severity"] == "warning"
+    site.wait(lambda status: status["queues"][-1]["home"] == "birch")
+    site.wait(lambda status: troubles(status)["owner.offline"]["severity"] == "warning")
     site.apply(trouble, "host forget", "--yes")
     site.expect()
 
@@ -282,7 +282,7 @@ def test_failed_jobs_and_their_worker_are_warnings(site):
     site.add("frame", 10)
     found = site.expect("worker.failing", "jobs.failed")
     assert found["jobs.failed"]["message"] == "10 jobs of queue default failed for good."
-    assert site.apply(found["jobs.failed"], "job list").count("GIVEN_UP") == 10
+    wait_for(lambda: site.apply(found["jobs.failed"], "job list").count("GIVEN_UP") == 10)
     site.apply(found["worker.failing"], "host drain")
     site.apply(found["worker.failing"], "job retry", "--yes")
 
@@ -349,7 +349,8 @@ def test_dead_and_stalled_durable_events_are_warnings(site):
         site.run("pub order --durable")
         trouble = site.expect("durable.dead")["durable.dead"]
         assert trouble["subject"] == "bills/inbox"
-        assert site.status()["durable_events"] == {"pending": 0, "dead": 1, "complete": True}
+        counts = {"pending": 0, "dead": 1, "complete": True}
+        site.wait(lambda status: status["durable_events"] == counts)
         assert "the ledger is closed" in site.apply(trouble, "outbox rows")
         site.apply(trouble, "outbox retry")
         site.apply(site.expect("durable.dead")["durable.dead"], "outbox discard", "--yes")
@@ -382,7 +383,7 @@ def test_a_full_disk_is_critical(machine):
             filler.write(bytes(about.f_bavail * about.f_frsize - (megabytes << 20)))
 
     leave_free(15)
-    assert [one["code"] for one in site.status()["troubles"]] == ["disk.low"]
+    site.wait(lambda status: [one["code"] for one in status["troubles"]] == ["disk.low"])
     leave_free(7)
     site.run("job add frame", code=None)  # A write makes the store look at its disk at once.
     trouble = site.expect("disk.full", options=("--max-wait", "1h"))["disk.full"]

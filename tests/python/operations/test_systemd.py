@@ -88,15 +88,16 @@ def test_an_unlimited_drain_feeds_the_watchdog_and_extends_the_time_limit(machin
     daemon = machine.daemon("hall", *options, env=manager.env | {"WATCHDOG_USEC": 200_000})
     manager.next("READY")
     manager.next("WATCHDOG")
-    # A full socket would delay the daemon, so a thread reads the messages up to STOPPING.
-    reader = threading.Thread(target=manager.next, args=("STOPPING",))
+    # A full socket would delay the daemon, so a thread reads the messages until the drain begins.
+    reader = threading.Thread(target=manager.next, args=("EXTEND_TIMEOUT_USEC",), daemon=True)
     reader.start()
     configured(machine, 'drain = "unlimited"\n' + CONSUMER.format(UNTIL_GO + "; touch ended"))
     machine.run("reload", "--node", daemon.endpoint)
     machine.run("job", "add", "work", "--node", daemon.endpoint)
     wait_for((machine.home() / "began").exists)
     daemon.process.terminate()
-    reader.join()
+    reader.join(DEADLINE)
+    assert not reader.is_alive()
     for _ in range(5):
         manager.next("EXTEND_TIMEOUT_USEC")
     manager.socket.close()
