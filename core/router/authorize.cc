@@ -71,7 +71,8 @@ RoleRule rule_of(call::Action action) {
     case kPublish: return {.client = true, .deed = "publish events or send requests"};
     case kPublishLocal: return {.deed = "publish local events"};
     case kManage: return {.deed = "change what the cluster holds"};
-    case kManageDaemon: return {.deed = "list or change the registrations of a daemon, or reload one"};
+    case kManageDaemon:
+      return {.deed = "list or change the registrations of a daemon, or reload one"};
     case kDeclareSchedules: return {.deed = "change schedules"};
     case kRegisterDurable: return {.deed = "create durable registrations"};
     case kHandOver: return {.deed = "start a hand-over"};

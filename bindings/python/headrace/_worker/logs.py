@@ -42,7 +42,7 @@ class _Console(logging.StreamHandler):  # type: ignore[type-arg] # Not generic i
     def __init__(self) -> None:
         super().__init__()
         # The worker's processes would each report that all the others come and go.
-        routine = {"member.met", "member.left", "member.back"}
+        routine = {"member.met", "member.left", "member.back", "member.lost"}
         self.addFilter(lambda record: getattr(record, "headrace_code", None) not in routine)
         self._prefix = (0, "")  # A time in milliseconds, and the beginning of its lines.
 
