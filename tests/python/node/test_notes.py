@@ -181,6 +181,4 @@ def test_a_program_that_restarts_after_a_kill_does_not_warn_of_its_own_name(node
         """
     assert run_script(code, node.endpoint, "killed").returncode == -9
     restarted = run_script(code, node.endpoint, "closed")
-    assert restarted.returncode == 0, restarted.stderr
-    # The program may run long enough to hear that its predecessor is dead.
-    assert [line for line in restarted.stderr.splitlines() if " is dead: " not in line] == []
+    assert (restarted.returncode, restarted.stderr) == (0, "")

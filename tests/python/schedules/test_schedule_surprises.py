@@ -90,7 +90,7 @@ def test_a_line_from_quartz_is_warned_of_and_shown_with_its_weekdays(node, caplo
     # The 1st of January 2096 is a Sunday. In UTC these times are a day earlier.
     options = ["--job", "work", "--tz", "Pacific/Auckland", "--first", "2096-01-01"]
     done = say(node, "schedule set a", "0 0 9 ? * 2-6", *options)
-    days = [time.split()[1] for time in rows(done.stdout)["next"]]
+    days = [time.split()[1] for time in rows(say(node, "schedule show a").stdout)["next"]]
     assert days[:6] == ["Tue", "Wed", "Thu", "Fri", "Sat", "Tue"]
     assert "Quartz" in done.stderr and "Quartz" in say(node, "schedule list").stdout
     assert say(node, "schedule set a", "0 0 9 ? * mon-fri", *options).stderr == ""
