@@ -149,7 +149,11 @@ class Farm:
         return frames
 
     def status(self, host="birch"):
-        return json.loads(self.attempt(host, "headrace status --json").stdout)
+        def answer():  # On a busy machine, the daemon may miss the command's timeout of 2 s.
+            status = json.loads(self.attempt(host, "headrace status --json").stdout)
+            return status["status"] != "unknown" and status
+
+        return wait_for(lambda: f"the daemon of {host} answers", answer)
 
     def frames(self, options, host="birch"):
         """The frames of the jobs that `job list` selects at the owners that are online."""
