@@ -141,7 +141,9 @@ std::vector<JobState> ScheduleLedger::jobs_for(const Time& time) const {
 void ScheduleLedger::check_gap(const Time& missing, const Time& next) {
   const SchedulePlan& plan = *missing.plan;
   const auto last_missed = plan.definition.catch_up == CatchUp::kOne ? next.due : missing.due;
-  if (next.made.at(plan.home).highest - last_missed - plan.definition.jitter <= kInTime)
+  const auto made = next.made.find(plan.home);
+  if (made == next.made.end()) return;  // Another node has stood in, which kFiresOnce reports.
+  if (made->second.highest - last_missed - plan.definition.jitter <= kInTime)
     ledger_.broken(Check::kFiresAll,
                    named(missing) + " has no job, and was in time or to be caught up");
 }
