@@ -26,7 +26,7 @@ constexpr std::size_t kShortestEventId = 4;
 
 // Event IDs of one publisher begin alike and count up, so the end of an ID is accepted too.
 Result<EventId> find_event(const Outbox& outbox, RowFilter filter, const std::string& typed) {
-  const auto whole = EventId::parse(typed);
+  auto whole = EventId::parse(typed);
   const auto part = plain_name(typed);
   if (whole || part.size() < kShortestEventId || part.size() > 2 * sizeof(EventId) ||
       part.find_first_not_of("0123456789abcdef") != std::string::npos) {

@@ -36,7 +36,7 @@ std::string trouble_text(const status::Trouble& trouble, std::size_t width) {
     const auto purpose = "    " + remedy.purpose + ':';
     const auto command = printable(remedy.command);
     const bool fits = display_width(purpose) + 1 + display_width(command) <= width;
-    text += purpose + (fits ? " " : "\n      ") + command + '\n';
+    text.append(purpose).append(fits ? " " : "\n      ").append(command) += '\n';
   }
   return text;
 }
