@@ -12,7 +12,7 @@
 
 #include "bindings/python/interpreter.h"
 
-// NOLINTBEGIN(bugprone-reserved-identifier, bugprone-macro-parentheses)
+// NOLINTBEGIN(bugprone-macro-parentheses)
 #define SHIELD(RESULT, NAME, PARAMETERS, ARGUMENTS) \
   extern "C" RESULT __real_##NAME PARAMETERS;       \
   extern "C" RESULT __wrap_##NAME PARAMETERS {      \
@@ -105,4 +105,4 @@ SHIELD(PyObject*, PyWeakref_NewRef, (PyObject * object, PyObject* callback), (ob
 SHIELD(PyObject*, PyDict_New, (), ())
 SHIELD(PyObject*, PyList_New, (Py_ssize_t size), (size))
 SHIELD(PyObject*, PyTuple_New, (Py_ssize_t size), (size))
-// NOLINTEND(bugprone-reserved-identifier, bugprone-macro-parentheses)
+// NOLINTEND(bugprone-macro-parentheses)
