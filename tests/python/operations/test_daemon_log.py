@@ -11,7 +11,7 @@ from contextlib import ExitStack
 import pytest
 from conftest import closed_port, wait_for
 from credentials import environment, keygen
-from test_cli import ANY_PORT, PROGRAM, Daemon, complaint, run
+from test_cli import ANY_PORT, PROGRAM, Daemon, Program, complaint, run
 
 pytestmark = pytest.mark.skipif(
     "HEADRACE_BIN" not in os.environ, reason="HEADRACE_BIN names no folder of programs"
@@ -91,6 +91,15 @@ def test_a_failed_join_says_why_once_and_its_end_is_logged(tmp_path):
         late.first("member.join_failed")
         frozen.process.send_signal(signal.SIGCONT)
         assert late.first("member.joined") == f"joined {frozen.endpoint}"
+
+
+def test_a_killed_worker_is_logged_without_a_warning(tmp_path):
+    with Logged(tmp_path, "head") as head:
+        with Program("job", "run", "render", "--node", head.endpoint, "--", "true") as worker:
+            name = head.first("member.met").split()[1]
+            worker.end(signal.SIGKILL)
+        assert head.first("member.lost").startswith(f"{name} (")
+        assert head.messages("member.dead") == []
 
 
 def test_each_change_is_logged_with_its_author_and_without_values(tmp_path):
