@@ -1,8 +1,33 @@
 #define CATCH_CONFIG_RUNNER
+#define CATCH_CONFIG_DEFAULT_REPORTER "one-thread"
 #include <stdlib.h>
 
 #include <catch2/catch.hpp>
 #include <filesystem>
+#include <iostream>
+#include <thread>
+
+namespace {
+
+// Catch's assertions are not thread-safe, and an assertion on another thread corrupts the run only
+// now and then. This reporter makes such a test fail every time.
+class OneThreadReporter final : public Catch::ConsoleReporter {
+ public:
+  using ConsoleReporter::ConsoleReporter;
+
+  void assertionStarting(const Catch::AssertionInfo& assertion) override {
+    if (std::this_thread::get_id() == main_thread_) return;
+    std::cerr << assertion.lineInfo << ": an assertion ran outside the test's own thread\n";
+    std::abort();
+  }
+
+ private:
+  const std::thread::id main_thread_ = std::this_thread::get_id();
+};
+
+CATCH_REGISTER_REPORTER("one-thread", OneThreadReporter)
+
+}  // namespace
 
 int main(int argc, char** argv) {
   // Nodes of one test find none of another's. Who tests the beacon asks for a port of its own.

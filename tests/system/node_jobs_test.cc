@@ -66,10 +66,9 @@ TEST_CASE("a node that has no store and knows no owner says so at once") {
 TEST_CASE("a job whose handler fails is tried again, and its end names state and reason") {
   TemporaryDirectory directory;
   auto node = open_owner(directory);
-  std::atomic<unsigned> runs{0};
+  std::atomic<unsigned> runs{0}, miscounted{0};
   const auto consumer = must(node.consume("t", [&](RunningJob& job) {
-    ++runs;
-    CHECK(job.attempt() == runs);
+    if (job.attempt() != ++runs) ++miscounted;
     return JobOutcome::fail("not yet", Millis{1});
   }));
   auto job = spec("t");
@@ -81,6 +80,7 @@ TEST_CASE("a job whose handler fails is tried again, and its end names state and
   CHECK(result.error().message.find("GIVEN_UP") != std::string::npos);
   CHECK(result.error().message.find("not yet") != std::string::npos);
   CHECK(runs == 3);
+  CHECK(miscounted == 0);
 }
 
 TEST_CASE("waiting for a job that does not end is over in time") {

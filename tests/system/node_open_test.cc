@@ -52,8 +52,9 @@ TEST_CASE("a node finds its owner by a name, though it joins through nobody else
 TEST_CASE("a node says whom it has met, each once") {
   test::Slot<std::vector<std::string>> notes;
   auto first = must(Node::open({.name = "first", .note = [&](const NodeNote& note) {
-                                  CHECK(note.level == NoteLevel::kInformation);
-                                  notes.change([&](auto& all) { all.push_back(note.text); });
+                                  const bool calm = note.level == NoteLevel::kInformation;
+                                  const auto text = (calm ? "" : "warning: ") + note.text;
+                                  notes.change([&](auto& all) { all.push_back(text); });
                                 }}));
   auto second = must(Node::open({.name = "second", .join = {first.endpoint()}}));
   CHECK(notes.wait([&](const auto& all) {

@@ -119,14 +119,17 @@ TEST_CASE("a wait for a job's end outlives a failure of the store") {
   Fixture fixture;
   auto node = fixture.open();
   const auto waited = must(node.jobs().add(spec("later")));
+  bool refused = false;
   std::thread failing([&] {
     fixture.env.fail_next_sync();
-    CHECK_FALSE(node.jobs().add(spec("x")));
-    auto consumer = must(node.consume("later", [](RunningJob&) { return JobOutcome::ok("late"); }));
-    consumer.keep();
+    refused = !node.jobs().add(spec("x"));
+    auto consumer = node.consume("later", [](RunningJob&) { return JobOutcome::ok("late"); });
+    if (consumer) consumer->keep();
   });
-  CHECK(must(waited.result(kLong)) == Value("late"));
+  const auto result = waited.result(kLong);
   failing.join();
+  CHECK(refused);
+  CHECK(must(result) == Value("late"));
 }
 
 TEST_CASE(

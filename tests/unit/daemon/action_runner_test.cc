@@ -54,9 +54,8 @@ constexpr Millis kSoon{30'000};
 TEST_CASE("an action gets each event whole and in order") {
   std::vector<std::int64_t> seen;
   auto runner = start([&](const ActionEvent& event, const ActionTurn&) -> Result<void> {
-    seen.push_back(event.params.get<std::int64_t>("n").value_or(-1));
-    CHECK(event.topic == "a.b");
-    CHECK(event.payload == "hi");
+    const bool whole = event.topic == "a.b" && event.payload == "hi";
+    seen.push_back(whole ? event.params.get<std::int64_t>("n").value_or(-1) : -1);
     return {};
   });
   for (int i = 0; i < 100; ++i) offer(*runner, {{"n", i}}, "hi");
@@ -217,8 +216,8 @@ TEST_CASE("an action that takes the place of another gets what waits, and what t
     for (const auto* payload : {"1", "2", "3"}) offer(*runner, {{"n", 7}}, payload);
     began.get_future().wait();
     runner->replace(work([&](const ActionEvent& event, const ActionTurn& turn) -> Result<void> {
-      CHECK_FALSE(turn.replaced.stop_requested());
-      CHECK(event.params.get<std::int64_t>("n") == 7);
+      if (turn.replaced.stop_requested()) log += "already replaced, ";
+      if (event.params.get<std::int64_t>("n") != 7) log += "wrong parameter, ";
       log += "new " + event.payload + ", ";
       return {};
     }));

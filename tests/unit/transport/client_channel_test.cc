@@ -165,8 +165,7 @@ TEST_CASE("a node that is given by its name is reached at whichever of its addre
   auto node = std::make_unique<Transport>(open_node(1));
   const Endpoint named{"some.host", node->control_endpoint().port};
   auto client = std::move(*ClientChannel::open(named, [](const std::string& name) {
-    CHECK(name == "some.host");
-    return Names::Hosts{"127.0.0.2", "127.0.0.1"};
+    return name == "some.host" ? Names::Hosts{"127.0.0.2", "127.0.0.1"} : Names::Hosts{};
   }));
   REQUIRE(client.connect(kWait));
   REQUIRE(client.set_data_endpoint({named.host, node->data_endpoint().port}));
