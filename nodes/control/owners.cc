@@ -10,23 +10,6 @@
 namespace headrace::control {
 namespace {
 
-Result<void> change_page(const Line& ask, const std::vector<JobInfo>& jobs, Choose choose,
-                         JobTally& tally) {
-  std::map<How, std::vector<std::uint64_t>> numbers;
-  for (const auto& job : jobs) {
-    if (const auto how = choose(job)) numbers[*how].push_back(job.number);
-  }
-  for (auto& [how, those] : numbers) {
-    const auto changed = ask(call::ChangeJobs{jobs.front().owner, how, std::move(those)});
-    if (!changed) return fail(changed.error());
-    tally.count += changed->count;
-    tally.ids.insert(tally.ids.end(), changed->ids.begin(), changed->ids.end());
-    tally.refused += changed->refused;
-    if (tally.why.empty()) tally.why = changed->why.message;
-  }
-  return {};
-}
-
 bool is_unanswered(const Error& error) {
   return (error.code == Code::kUnreachable || error.code == Code::kTimeout) &&
          !runtime::interrupted();
@@ -171,6 +154,23 @@ Result<FoundJobs> find_at(const Line& ask, JobFilter filter, JobQuery& query) {
     std::move(page->jobs.begin(), page->jobs.end(), std::back_inserter(all.jobs));
     if (!page->cut || filter.limit == 0) return all;
   }
+}
+
+Result<void> change_page(const Line& ask, const std::vector<JobInfo>& jobs, Choose choose,
+                         JobTally& tally) {
+  std::map<How, std::vector<std::uint64_t>> numbers;
+  for (const auto& job : jobs) {
+    if (const auto how = choose(job)) numbers[*how].push_back(job.number);
+  }
+  for (auto& [how, those] : numbers) {
+    const auto changed = ask(call::ChangeJobs{jobs.front().owner, how, std::move(those)});
+    if (!changed) return fail(changed.error());
+    tally.count += changed->count;
+    tally.ids.insert(tally.ids.end(), changed->ids.begin(), changed->ids.end());
+    tally.refused += changed->refused;
+    if (tally.why.empty()) tally.why = changed->why.message;
+  }
+  return {};
 }
 
 Result<JobTally> change_all(const Line& ask, JobFilter filter, Choose choose) {

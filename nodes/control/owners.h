@@ -40,6 +40,9 @@ Result<FoundJobs> find_at(const Line& ask, JobFilter filter, JobQuery& query);
 using How = call::ChangeJobs::How;
 // What is to be done with a job, if anything.
 using Choose = std::optional<How> (*)(const JobInfo& job);
+// Changes 1 to limits::kChangedJobs jobs of one owner node, and adds the outcome to `tally`.
+Result<void> change_page(const Line& ask, const std::vector<JobInfo>& jobs, Choose choose,
+                         JobTally& tally);
 Result<JobTally> change_all(const Line& ask, JobFilter filter, Choose choose);
 
 // kNotFound if nothing was `found` in a queue that is not there; one that was removed may have a history.

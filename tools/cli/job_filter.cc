@@ -31,8 +31,10 @@ Result<WallTime> time_or_age(const std::string& text) {
           " is neither a time (such as 2026-11-30 or 2026-11-30T12:00) nor an age (such as 2h)");
 }
 
-Result<void> read_states(const Options& options, JobFilter& filter) {
-  for (const auto& list : options.all("state")) {
+}  // namespace
+
+Result<void> read_states(const std::vector<std::string>& lists, JobFilter& filter) {
+  for (const auto& list : lists) {
     std::istringstream names(list + ',');
     for (std::string name; std::getline(names, name, ',');) {
       if (plain_name(name) == "failed") {
@@ -49,8 +51,6 @@ Result<void> read_states(const Options& options, JobFilter& filter) {
     filter.state = std::exchange(filter.states, {}).front();  // as release 0.1 knows it
   return {};
 }
-
-}  // namespace
 
 void declare_filter(Options& options) {
   auto outcome = options.group("Select by outcome");
@@ -108,9 +108,9 @@ Result<JobFilter> filter_of(const Options& options) {
     if (!given) return fail(given.error());
     *attempts = static_cast<unsigned>(*given);
   }
-  if (auto good = read_states(options, filter).and_then([&] { return check_filter(filter); });
-      !good)
-    return fail(good.error());
+  const auto good =
+      read_states(options.all("state"), filter).and_then([&] { return check_filter(filter); });
+  if (!good) return fail(good.error());
   return filter;
 }
 

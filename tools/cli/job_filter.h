@@ -8,6 +8,8 @@ namespace headrace::cli {
 void declare_filter(Options& options);
 bool narrows(const Options& options);  // some of these were given
 Result<JobFilter> filter_of(const Options& options);
+// Sets the filter's states from lists such as "queued,active" or "failed". kInvalid.
+Result<void> read_states(const std::vector<std::string>& lists, JobFilter& filter);
 
 // Before a node is reached. kInvalid.
 Result<void> check_id_part(const std::string& text);

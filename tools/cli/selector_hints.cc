@@ -68,10 +68,14 @@ std::string unquoted_text_hint(std::string_view selector) {
   return "";
 }
 
+std::vector<std::string> selector_hints(std::string_view selector) {
+  std::vector hints{unquoted_text_hint(selector), number_as_text_hint(selector)};
+  std::erase(hints, "");
+  return hints;
+}
+
 void print_selector_hints(std::string_view selector) {
-  for (const auto& hint : {unquoted_text_hint(selector), number_as_text_hint(selector)}) {
-    if (!hint.empty()) print_hint(hint);
-  }
+  for (const auto& hint : selector_hints(selector)) print_hint(hint);
 }
 
 }  // namespace headrace::cli

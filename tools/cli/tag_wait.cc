@@ -18,41 +18,6 @@ namespace {
 
 using TagClock = std::chrono::steady_clock;
 
-// A job that was retried is not counted, because its copy has the same tags.
-struct TagCounts {
-  std::uint64_t waiting = 0, active = 0, succeeded = 0, failed = 0, stopped = 0;
-  std::string offline{};  // The name of an owner node whose jobs are missing.
-
-  std::uint64_t unfinished() const { return waiting + active; }
-  std::uint64_t finished() const { return succeeded + failed + stopped; }
-  std::uint64_t total() const { return unfinished() + finished(); }
-  bool complete() const { return unfinished() == 0 && offline.empty(); }
-};
-
-Result<TagCounts> count_tag(const JobControl& jobs, const std::string& tag, Millis timeout) {
-  TagCounts counts;
-  Result<void> good;
-  const auto count = [&](std::vector<JobState> states, bool without_retried = false) {
-    JobFilter filter{.states = std::move(states), .tag = tag, .everywhere = true};
-    if (without_retried) filter.retried = false;
-    const auto tally = good.and_then([&] { return jobs.count(filter, timeout); });
-    if (!tally) good = fail(tally.error());
-    if (tally && !tally->away.empty()) counts.offline = tally->away.front().name;
-    return tally ? tally->count : 0;
-  };
-  const std::vector unfinished{JobState::kQueued, JobState::kDelayed, JobState::kActive};
-  auto left = count(unfinished);
-  if (left > 0) counts.active = count({JobState::kActive});
-  counts.succeeded = count({JobState::kSucceeded});
-  counts.failed = count({std::begin(kFailedStates), std::end(kFailedStates)}, true);
-  counts.stopped = count({JobState::kStopped, JobState::kDropped}, true);
-  // One count can miss a job that moves between owners, or the copy of a job that is retried.
-  if (left == 0) left = count(unfinished);
-  counts.active = std::min(counts.active, left);
-  counts.waiting = left - counts.active;
-  return good.map([&] { return counts; });
-}
-
 // The progress bar and the notes on standard error.
 class TagDisplay final {
  public:
@@ -96,17 +61,6 @@ class TagDisplay final {
   std::string noted_;
 };
 
-std::string why_tag_waits(const JobControl& jobs, const std::string& tag, const TagCounts& counts,
-                          Millis timeout) {
-  if (!counts.offline.empty()) {
-    return "owner " + counts.offline + " is offline, and may have jobs with this tag";
-  }
-  if (counts.active > 0) return {};
-  const auto page = jobs.search(
-      {.state = JobState::kQueued, .limit = 1, .tag = tag, .everywhere = true}, timeout);
-  return page && !page->jobs.empty() ? page->jobs.front().why : "";
-}
-
 int report_tag(const TagWait& wait, const TagCounts& counts) {
   if (wait.json) {
     std::cout << line({{"tag", wait.tag},
@@ -128,6 +82,41 @@ int report_tag(const TagWait& wait, const TagCounts& counts) {
 }
 
 }  // namespace
+
+Result<TagCounts> count_tag(const JobControl& jobs, const std::string& tag, Millis timeout) {
+  TagCounts counts;
+  Result<void> good;
+  const auto count = [&](std::vector<JobState> states, bool without_retried = false) {
+    JobFilter filter{.states = std::move(states), .tag = tag, .everywhere = true};
+    if (without_retried) filter.retried = false;
+    const auto tally = good.and_then([&] { return jobs.count(filter, timeout); });
+    if (!tally) good = fail(tally.error());
+    if (tally && !tally->away.empty()) counts.offline = tally->away.front().name;
+    return tally ? tally->count : 0;
+  };
+  const std::vector unfinished{JobState::kQueued, JobState::kDelayed, JobState::kActive};
+  auto left = count(unfinished);
+  if (left > 0) counts.active = count({JobState::kActive});
+  counts.succeeded = count({JobState::kSucceeded});
+  counts.failed = count({std::begin(kFailedStates), std::end(kFailedStates)}, true);
+  counts.stopped = count({JobState::kStopped, JobState::kDropped}, true);
+  // One count can miss a job that moves between owners, or the copy of a job that is retried.
+  if (left == 0) left = count(unfinished);
+  counts.active = std::min(counts.active, left);
+  counts.waiting = left - counts.active;
+  return good.map([&] { return counts; });
+}
+
+std::string why_tag_waits(const JobControl& jobs, const std::string& tag, const TagCounts& counts,
+                          Millis timeout) {
+  if (!counts.offline.empty()) {
+    return "owner " + counts.offline + " is offline, and may have jobs with this tag";
+  }
+  if (counts.active > 0) return {};
+  const auto page = jobs.search(
+      {.state = JobState::kQueued, .limit = 1, .tag = tag, .everywhere = true}, timeout);
+  return page && !page->jobs.empty() ? page->jobs.front().why : "";
+}
 
 int wait_for_tag(const Client& client, const TagWait& wait) {
   constexpr Millis kShortestPause{200}, kLongestPause{5000}, kQuiet{2000};
