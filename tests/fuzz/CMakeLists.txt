@@ -39,6 +39,7 @@ endif()
 headrace_fuzz(job_options LIBRARIES headrace_core_call)
 # Builds with sanitizers leave out the command line, so these fuzzers compile the files that they need.
 headrace_fuzz(json_records SOURCES ${PROJECT_SOURCE_DIR}/tools/cli/json_records.cc LIBRARIES headrace_core_call)
+headrace_fuzz(error_pattern SOURCES ${PROJECT_SOURCE_DIR}/tools/console/error_pattern.cc LIBRARIES headrace_core_call)
 headrace_fuzz(trust
   SOURCES ${PROJECT_SOURCE_DIR}/tools/cli/pairing_code.cc ${PROJECT_SOURCE_DIR}/tools/cli/pairing_message.cc
           ${PROJECT_SOURCE_DIR}/tools/cli/authority_text.cc

@@ -1,0 +1,137 @@
+// The routes that list, retry and remove groups of failed jobs.
+#include <algorithm>
+#include <chrono>
+
+#include "headrace/limits/console.h"
+#include "headrace/limits/fields.h"
+#include "nodes/control/owners.h"
+#include "tools/console/failure_groups.h"
+#include "tools/console/job_routes.h"
+
+namespace headrace::console {
+namespace {
+
+Result<Failures> requested_failures(const Request& request) {
+  FailureFilter filter{.jobs = requested_job_filter(request).value(),
+                       .search = request.text("search")};
+  if (const auto age = request.duration("since").value()) {
+    filter.since = std::chrono::floor<Micros>(std::chrono::system_clock::now()) - *age;
+  }
+  return read_failures(request.client().jobs(), filter, member_names(request), kLongCallTimeout);
+}
+
+// The most frequent values of one field in the group, with their counts.
+Json frequent_values(const FailureGroup& group, std::string JobInfo::*field) {
+  std::map<std::string_view, std::uint64_t> counts;
+  for (const auto* job : group.jobs) ++counts[job->*field];
+  std::vector<std::pair<std::string_view, std::uint64_t>> sorted(counts.begin(), counts.end());
+  std::ranges::stable_sort(sorted, std::greater{}, [](const auto& one) { return one.second; });
+  sorted.resize(std::min(sorted.size(), limits::kConsoleGroupNames));
+  Json values = Json::array();
+  for (const auto& [name, count] : sorted) values.push_back({{"name", name}, {"count", count}});
+  return values;
+}
+
+Json failure_group_json(const FailureGroup& group) {
+  const JobInfo& latest = *group.jobs.front();
+  const auto same = std::ranges::count(group.jobs, latest.error, &JobInfo::error);
+  return {{"group", group.id},
+          {"key", group.key},
+          {"count", group.jobs.size()},
+          {"error", latest.error},
+          {"same_error", same},
+          {"first", format_rfc3339(failed_at(*group.jobs.back()))},
+          {"last", format_rfc3339(failed_at(latest))},
+          {"queues", frequent_values(group, &JobInfo::queue)},
+          {"workers", frequent_values(group, &JobInfo::worker)}};
+}
+
+Json largest_failure_groups(const Failures& failures, GroupBy by) {
+  auto groups = group_failures(failures.jobs, by);
+  groups.resize(std::min(groups.size(), limits::kConsoleFailureGroups));
+  Json json = Json::array();
+  for (const auto& group : groups) json.push_back(failure_group_json(group));
+  return json;
+}
+
+Result<Json> list_failure_groups(const Request& request) {
+  const auto failures = requested_failures(request).value();
+  return Json{{"count", failures.jobs.size()},
+              {"unread", failures.unread},
+              {"by_error", largest_failure_groups(failures, GroupBy::kError)},
+              {"by_worker", largest_failure_groups(failures, GroupBy::kWorker)},
+              {"away", cli::to_json(to_value(failures.away))}};
+}
+
+Result<Json> show_failure_group(const Request& request) {
+  const auto id = request.required("group").value();
+  const auto failures = requested_failures(request).value();
+  const auto group = find_failure_group(failures.jobs, id);
+  Json jobs = Json::array();
+  for (const auto* job : group.jobs) {
+    if (jobs.size() == limits::kConsoleListedJobs) break;
+    jobs.push_back(cli::to_json(*job));
+  }
+  return Json{{"group", group.jobs.empty() ? Json(nullptr) : failure_group_json(group)},
+              {"jobs", std::move(jobs)},
+              {"unread", failures.unread},
+              {"away", cli::to_json(to_value(failures.away))}};
+}
+
+// Jobs may have joined the group since the user confirmed the change. The time of the group's last
+// failure excludes them, and the count does so even if the owner nodes' clocks differ.
+Result<Json> change_failure_group(const Request& request, control::Choose choose) {
+  const auto id = request.required("group").value();
+  request.required("count").value();
+  request.required("last").value();
+  auto left = request.number("count", 0, 1, limits::kConsoleFailures).value();
+  const auto last = request.time("last").value();
+  const auto failures = requested_failures(request).value();
+  auto group = find_failure_group(failures.jobs, id);
+  std::ranges::reverse(group.jobs);
+  std::map<NodeId, std::vector<std::vector<JobInfo>>> pages_by_owner;
+  for (const auto* job : group.jobs) {
+    if (failed_at(*job) > last || left-- == 0) break;
+    auto& pages = pages_by_owner[job->owner];
+    if (pages.empty() || pages.back().size() == limits::kChangedJobs) pages.emplace_back();
+    pages.back().push_back(*job);
+  }
+  const control::Line ask{request.target(), kLongCallTimeout};
+  JobTally tally;
+  for (const auto& [owner, pages] : pages_by_owner) {
+    for (const auto& page : pages) {
+      const auto changed = control::change_page(ask, page, choose, tally);
+      if (changed) continue;
+      if (tally.count == 0) return fail(changed.error());
+      return fail(Code::kOutcomeUnknown, "failed after changing " +
+                                             cli::count_of_jobs(tally.count) + ": " +
+                                             changed.error().message);
+    }
+  }
+  Json ids = Json::array();
+  for (const auto& copy : tally.ids) ids.push_back(copy.hex());
+  return Json{{"count", tally.count},
+              {"refused", tally.refused},
+              {"why", tally.why},
+              {"away", cli::to_json(to_value(failures.away))},
+              {"ids", std::move(ids)}};
+}
+
+template <control::How kHow>
+Result<Json> change_failures_by(const Request& request) {
+  return change_failure_group(request, [](const JobInfo&) { return std::optional(kHow); });
+}
+
+}  // namespace
+
+void add_failure_routes(Routes& routes) {
+  Parameters names{"queue", "worker", "topic", "tag", "since", "search"};
+  routes.scan("/api/failures", names, list_failure_groups);
+  names.emplace_back("group");
+  routes.scan("/api/failures/group", names, show_failure_group);
+  names.insert(names.end(), {"count", "last"});
+  routes.post("/api/failures/retry", names, change_failures_by<control::How::kRetry>);
+  routes.post("/api/failures/remove", names, change_failures_by<control::How::kErase>);
+}
+
+}  // namespace headrace::console

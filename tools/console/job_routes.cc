@@ -1,0 +1,113 @@
+// The routes for the search and for one job.
+#include "tools/console/job_routes.h"
+
+#include "core/base/utf8.h"
+#include "core/base/words.h"
+#include "core/call/new_job.h"
+#include "headrace/limits/console.h"
+#include "tools/cli/job_filter.h"
+#include "tools/cli/selector_hints.h"
+
+namespace headrace::console {
+namespace {
+
+Result<JobId> requested_job_id(const Request& request) {
+  const auto text = request.required("id").value();
+  if (auto id = JobId::parse(plain_name(text))) return id;
+  return fail(Code::kInvalid, "invalid job ID " + shown(text) +
+                                  ": give all 32 hex digits, or search for a part of the ID");
+}
+
+void name_nodes_of(const JobInfo& job, const cli::JobNodeNames& names, Json& named) {
+  for (const auto& node : {std::optional(job.owner), job.consumer, job.added_by}) {
+    if (node) named[node->hex()] = names.of(*node);
+  }
+}
+
+Result<Json> search_jobs(const Request& request) {
+  constexpr std::uint64_t kDefaultPage = 50;
+  auto filter = requested_job_filter(request).value();
+  filter.limit = request.number("limit", kDefaultPage, 1, limits::kConsoleListedJobs).value();
+  filter.newest = !request.flag("oldest").value();
+  filter.after = request.text("after");
+  auto page = request.client().jobs().search(filter, kLongCallTimeout).value();
+  const auto names = member_names(request);
+  Json jobs = Json::array(), named = Json::object();
+  for (auto& job : page.jobs) {
+    name_nodes_of(job, names, named);
+    job.result.reset();
+    jobs.push_back(cli::to_json(job));
+  }
+  const auto hints = jobs.empty() ? cli::selector_hints(filter.where) : std::vector<std::string>();
+  return Json{{"jobs", std::move(jobs)},
+              {"cursor", page.cursor.empty() ? Json(nullptr) : Json(page.cursor)},
+              {"away", cli::to_json(to_value(page.away))},
+              {"names", std::move(named)},
+              {"hints", hints}};
+}
+
+Result<Json> count_matching_jobs(const Request& request) {
+  const auto filter = requested_job_filter(request).value();
+  const auto tally = request.client().jobs().count(filter, kLongCallTimeout).value();
+  return Json{{"count", tally.count}, {"away", cli::to_json(to_value(tally.away))}};
+}
+
+Result<Json> show_one_job(const Request& request) {
+  const auto job = request.client().get(requested_job_id(request).value(), kCallTimeout).value();
+  Json named = Json::object();
+  name_nodes_of(job, member_names(request), named);
+  return Json{{"job", cli::to_json(job)}, {"names", std::move(named)}};
+}
+
+Result<Json> retry_one_job(const Request& request) {
+  const auto id = requested_job_id(request).value();
+  return Json{{"id", request.client().jobs().retry(id, kLongCallTimeout).value().hex()}};
+}
+
+Result<Json> stop_one_job(const Request& request) {
+  const auto id = requested_job_id(request).value();
+  return Json{{"id", id.hex()},
+              {"stopped", request.client().jobs().stop(id, kLongCallTimeout).value()}};
+}
+
+Result<Json> remove_one_job(const Request& request) {
+  const auto id = requested_job_id(request).value();
+  request.client().jobs().remove(id, kLongCallTimeout).value();
+  return Json{{"id", id.hex()}};
+}
+
+}  // namespace
+
+Result<JobFilter> requested_job_filter(const Request& request) {
+  JobFilter filter{.topic = request.text("topic"),
+                   .queue = request.text("queue"),
+                   .where = request.text("where"),
+                   .key = request.text("key"),
+                   .tag = request.text("tag"),
+                   .id_part = request.text("id"),
+                   .everywhere = true,
+                   .worker = request.text("worker")};
+  return cli::read_states(request.texts("state"), filter)
+      .and_then([&] { return check_filter(filter); })
+      .map([&] { return filter; });
+}
+
+cli::JobNodeNames member_names(const Request& request) {
+  return cli::JobNodeNames(request.client().members(kCallTimeout).value_or(std::vector<Member>()));
+}
+
+void add_job_routes(Routes& routes) {
+  Parameters filter{"state", "topic", "tag", "where", "queue", "worker", "key", "id"};
+  routes.scan("/api/jobs/count", filter, count_matching_jobs);
+  filter.insert(filter.end(), {"limit", "oldest", "after"});
+  routes.scan("/api/jobs", filter, search_jobs);
+  routes.get("/api/job", {"id"}, show_one_job);
+  routes.post("/api/job/retry", {"id"}, retry_one_job);
+  routes.post("/api/job/stop", {"id"}, stop_one_job);
+  routes.post("/api/job/remove", {"id"}, remove_one_job);
+  add_queue_routes(routes);
+  add_tag_routes(routes);
+  add_failure_routes(routes);
+}
+
+}  // namespace headrace::console

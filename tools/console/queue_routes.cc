@@ -1,0 +1,53 @@
+// The routes for queues.
+#include "tools/console/job_routes.h"
+
+namespace headrace::console {
+namespace {
+
+// These owner nodes report 0 for the figures that their release lacks.
+Json owners_of_older_releases(const Request& request) {
+  Json names = Json::array();
+  const auto survey = request.survey().value();
+  for (const auto& node : survey->nodes) {
+    if (node.queues && !node.report && !node.silent) names.push_back(node.member.name);
+  }
+  return names;
+}
+
+Result<Json> list_all_queues(const Request& request) {
+  auto json = cli::to_json(to_value(request.client().queues().list(kCallTimeout).value()));
+  json["older_owners"] = owners_of_older_releases(request);
+  return json;
+}
+
+Result<Json> show_one_queue(const Request& request) {
+  const auto name = request.required("name").value();
+  auto report = cli::to_json(to_value(request.client().queues().show(name, kCallTimeout).value()));
+  auto json = std::move(report["queues"][0]);
+  json["away"] = std::move(report["away"]);
+  json["older_owners"] = owners_of_older_releases(request);
+  return json;
+}
+
+Result<Json> suspend_one_queue(const Request& request) {
+  const auto name = request.required("name").value();
+  request.client().queues().suspend(name, kLongCallTimeout).value();
+  return Json{{"suspended", name}};
+}
+
+Result<Json> resume_one_queue(const Request& request) {
+  const auto name = request.required("name").value();
+  request.client().queues().resume(name, kLongCallTimeout).value();
+  return Json{{"resumed", name}};
+}
+
+}  // namespace
+
+void add_queue_routes(Routes& routes) {
+  routes.get("/api/queues", {}, list_all_queues);
+  routes.get("/api/queue", {"name"}, show_one_queue);
+  routes.post("/api/queue/suspend", {"name"}, suspend_one_queue);
+  routes.post("/api/queue/resume", {"name"}, resume_one_queue);
+}
+
+}  // namespace headrace::console
