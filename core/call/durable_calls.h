@@ -49,6 +49,11 @@ struct Declare {
   void fields(auto&) {}
 };
 
+// A node of release 0.1 or 0.2 would ignore the field `at`, and use its own outbox.
+inline const char* lack_of_outbox_call(const NodeId& at) {
+  return at.is_zero() ? nullptr : "cannot reach the outbox of another node";
+}
+
 struct ViewOutbox {
   static constexpr Kind kKind{112};
   static constexpr Server kServer = Server::kOwner;
@@ -58,10 +63,13 @@ struct ViewOutbox {
   RowState state = RowState::kDead;
   std::optional<EventId> id{};
   std::uint64_t after = 0, limit = 0;
+  NodeId at{};  // The node whose outbox is meant. Zero means the caller's owner node.
 
+  NodeId addressee() const { return at; }
+  const char* released_lack() const { return lack_of_outbox_call(at); }
   void fields(auto& f) {
     f.text(destination, limits::kTopicBytes).number(state, 2).id(id);
-    f.number(after).number(limit, limits::kFindLimit);
+    f.number(after).number(limit, limits::kFindLimit).later(at, NodeId{});
   }
 };
 
@@ -88,10 +96,17 @@ struct ChangeOutbox {
   How how = How::kNudge;
   std::string destination{};
   std::optional<EventId> id{};
+  NodeId at{};  // The node whose outbox is meant. Zero means the caller's owner node.
+  // kRetry and kDiscard take at most this many rows of each destination, oldest first. Zero means
+  // all rows. A node of release 0.2 ignores the field.
+  std::uint64_t most = 0;
 
+  NodeId addressee() const { return at; }
+  const char* released_lack() const { return lack_of_outbox_call(at); }
   void fields(auto& f) {
     f.flag(repeat).number(how, static_cast<std::uint64_t>(How::kRemove));
     f.text(destination, limits::kTopicBytes).id(id);
+    f.later(at, NodeId{}).later(most, std::uint64_t{0});
   }
 };
 

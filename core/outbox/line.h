@@ -37,8 +37,10 @@ class Line {
   void set_generation(Turn& turn, std::uint64_t generation);
 
   // Of the DEAD rows all, or that of one event. One that is retried joins the end.
-  void retry(Turn& turn, const std::optional<EventId>& only, Counted done);
-  void discard(Turn& turn, const std::optional<EventId>& only, Counted done);
+  // Unless `most` is 0, only the oldest `most` rows are taken.
+  void retry(Turn& turn, const std::optional<EventId>& only, Counted done, std::uint64_t most = 0);
+  void discard(Turn& turn, const std::optional<EventId>& only, Counted done,
+               std::uint64_t most = 0);
   void purge(Turn& turn, Counted done);  // SENT rows that were kept long enough
   void look(Turn& turn, RowState state, Number after,
             std::function<void(Turn&, Result<Page>)> seen);
@@ -79,6 +81,7 @@ class Line {
     std::optional<EventId> only;
     Counted done;
     Number after, last;
+    std::uint64_t most = 0;  // The sweep ends at this count, unless it is 0.
     std::uint64_t count = 0;
   };
 

@@ -26,12 +26,13 @@ void Line::look(Turn& turn, RowState state, Number after,
   });
 }
 
-void Line::retry(Turn& turn, const std::optional<EventId>& only, Counted done) {
-  begin(turn, {Sweep::How::kRetry, only, std::move(done), 0, head_.done});
+void Line::retry(Turn& turn, const std::optional<EventId>& only, Counted done, std::uint64_t most) {
+  begin(turn, {Sweep::How::kRetry, only, std::move(done), 0, head_.done, most});
 }
 
-void Line::discard(Turn& turn, const std::optional<EventId>& only, Counted done) {
-  begin(turn, {Sweep::How::kDiscard, only, std::move(done), 0, head_.done});
+void Line::discard(Turn& turn, const std::optional<EventId>& only, Counted done,
+                   std::uint64_t most) {
+  begin(turn, {Sweep::How::kDiscard, only, std::move(done), 0, head_.done, most});
 }
 
 void Line::purge(Turn& turn, Counted done) {
@@ -71,7 +72,7 @@ void Line::sweep_on(Turn& turn) {
 // False: nor any behind it.
 bool Line::sweep_one(Turn& turn, Sweep& sweep, Shelved& row) {
   const bool purges = sweep.how == Sweep::How::kPurge;
-  if (row.number > sweep.last ||
+  if (row.number > sweep.last || (sweep.most > 0 && sweep.count == sweep.most) ||
       (purges && row.stamp >= lines_.time(turn.mono) - options_.keep_sent))
     return false;
   if (sweep.only && (row.damaged || EventRow::id_of(row.row) != sweep.only)) return true;

@@ -1,6 +1,7 @@
 // Where a call is served: by the node, by its store or by another node. The call's type decides
 // (core/call/action.h). The specializations below are for the few calls that need more.
 #include <algorithm>
+#include <type_traits>
 
 #include "core/base/random_id.h"
 #include "core/router/add_parts.h"
@@ -38,6 +39,11 @@ call::Server server_of(const call::ChangeOutbox& call) {
   const bool removes = call.how == call::ChangeOutbox::How::kRemove;
   return removes ? call::Server::kAnyStore : call::ChangeOutbox::kServer;
 }
+
+// A released node serves these calls when they arrive. It only cannot forward them.
+template <typename Call>
+constexpr bool kReleasedServes =
+    std::is_same_v<Call, call::ViewOutbox> || std::is_same_v<Call, call::ChangeOutbox>;
 
 }  // namespace
 
@@ -184,7 +190,9 @@ void CallRouter::dispatch(Ticket ticket, call::Any& call) {
     if (here && server == call::Server::kNode) return server_.serve(ticket, call);
     if (here && store_ != nullptr) return store_->serve(ticket, call);
     const NodeId next = to.is_zero() && server == call::Server::kAnyStore ? any_owner() : to;
-    if (const char* lack = call::released_lack(call)) refuse_if_released(ticket, next, lack);
+    if constexpr (!kReleasedServes<std::decay_t<decltype(which)>>) {
+      if (const char* lack = call::released_lack(call)) refuse_if_released(ticket, next, lack);
+    }
     pass_on(ticket, which, next);
   };
   std::visit(route, call);

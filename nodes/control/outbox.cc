@@ -2,7 +2,7 @@
 
 #include "headrace/limits/fields.h"
 #include "headrace/limits/messages.h"
-#include "nodes/control/owners.h"
+#include "nodes/control/outbox_at.h"
 
 namespace headrace {
 namespace {
@@ -21,8 +21,7 @@ Result<Shown> view_outbox(const control::Line& ask, call::ViewOutbox call) {
 Result<std::uint64_t> change_outbox(const control::Line& ask, OutboxChange how,
                                     const std::string& destination = {},
                                     std::optional<EventId> id = {}) {
-  return ask(call::ChangeOutbox{false, how, fit_text(destination, limits::kTopicBytes), id})
-      .map([](const Bytes& body) { return wire::Reader(body).u64(); });
+  return control::ask_outbox_change(ask, {false, how, destination, id});
 }
 
 // A name that is empty by mistake must not mean all.
@@ -37,23 +36,29 @@ void uncounted(std::uint64_t) {}
 
 }  // namespace
 
-Result<OutboxInfo> Outbox::info(const std::string& destination) const {
-  return view_outbox<OutboxInfo>({target_, timeout_}, {destination});
+Result<OutboxInfo> control::outbox_info(const Line& ask, const NodeId& at,
+                                        const std::string& destination) {
+  return view_outbox<OutboxInfo>(ask, {.destination = destination, .at = at});
 }
 
-Result<std::vector<OutboxRow>> Outbox::rows(const RowFilter& filter) const {
+Result<std::vector<OutboxRow>> control::outbox_rows(const Line& ask, const NodeId& at,
+                                                    const RowFilter& filter) {
   if (filter.limit > limits::kFindLimit) {
     return fail(Code::kInvalid, "`limit` must be at most " + std::to_string(limits::kFindLimit) +
                                     " rows; use `after` to get the next page");
   }
-  const auto all = info(filter.destination);
+  const auto all = outbox_info(ask, at, filter.destination);
   if (!all) return fail(all.error());
   std::vector<OutboxRow> rows;
   for (const DestinationInfo& one : all->destinations) {
-    call::ViewOutbox call{one.inbox ? one.label() : one.name + "@" + one.node.hex(), filter.state,
-                          filter.id, filter.after};
+    call::ViewOutbox call{one.inbox ? one.label() : one.name + "@" + one.node.hex(),
+                          filter.state,
+                          filter.id,
+                          filter.after,
+                          0,
+                          at};
     while ((call.limit = filter.limit - rows.size()) > 0) {
-      auto page = view_outbox<RowPage>({target_, timeout_}, call);
+      auto page = view_outbox<RowPage>(ask, call);
       if (!page) return fail(page.error());
       for (OutboxRow& row : page->rows) rows.emplace_back(std::move(row)).destination = one.label();
       call.after = page->next;
@@ -61,6 +66,19 @@ Result<std::vector<OutboxRow>> Outbox::rows(const RowFilter& filter) const {
     }
   }
   return rows;
+}
+
+Result<std::uint64_t> control::ask_outbox_change(const Line& ask, call::ChangeOutbox change) {
+  change.destination = fit_text(change.destination, limits::kTopicBytes);
+  return ask(std::move(change)).map([](const Bytes& body) { return wire::Reader(body).u64(); });
+}
+
+Result<OutboxInfo> Outbox::info(const std::string& destination) const {
+  return control::outbox_info({target_, timeout_}, {}, destination);
+}
+
+Result<std::vector<OutboxRow>> Outbox::rows(const RowFilter& filter) const {
+  return control::outbox_rows({target_, timeout_}, {}, filter);
 }
 
 Result<std::uint64_t> Outbox::retry(const std::string& destination,

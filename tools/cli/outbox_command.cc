@@ -125,11 +125,9 @@ int list_all_outboxes(const Options& options, Client& client, const std::string&
   Json nodes = Json::array();
   auto rows = destination_table(true);
   std::string remarks;
-  for (const auto& [node, info] : *all) {
-    nodes.push_back({{"node", node.id.hex()},
-                     {"name", node.name},
-                     {"outbox", info ? cli::to_json(to_value(*info)) : Json()},
-                     {"error", info ? Json() : Json(info.error().message)}});
+  for (const NodeOutbox& one : *all) {
+    const auto& [node, info] = one;
+    nodes.push_back(node_outbox_json(one));
     if (info) {
       add_destinations(rows, *info, {cell(node.name)});
       remarks += outbox_remarks(*info, cell(node.name) + ": ");

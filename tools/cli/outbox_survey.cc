@@ -27,6 +27,14 @@ Result<OutboxInfo> outbox_of_member(const Options& options, const Client& client
 
 }  // namespace
 
+Json node_outbox_json(const NodeOutbox& outbox) {
+  const auto& [node, info] = outbox;
+  return {{"node", node.id.hex()},
+          {"name", node.name},
+          {"outbox", info ? cli::to_json(to_value(*info)) : Json()},
+          {"error", info ? Json() : Json(info.error().message)}};
+}
+
 Result<std::vector<NodeOutbox>> survey_outboxes(const Options& options, Client& client,
                                                 const std::string& destination) {
   auto members = client.members();

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "headrace/client.h"
+#include "tools/cli/json.h"
 #include "tools/cli/options.h"
 
 namespace headrace::cli {
@@ -13,6 +14,8 @@ struct NodeOutbox {
   Member node;
   Result<OutboxInfo> info;  // Or why the node could not be asked.
 };
+
+Json node_outbox_json(const NodeOutbox& outbox);
 
 // Returns an entry for each member with a store, by name. `destination` is as for Outbox::info().
 // A node that does not know the destination has an empty list.

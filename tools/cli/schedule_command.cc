@@ -71,8 +71,7 @@ int fire_schedule(const Options& options, Schedules& schedules, const std::strin
   if (!run) return ended(options, run.error());
   if (run->skipped)
     std::cerr << "headrace: skipped: the schedule's previous job (the id shown) has not finished\n";
-  const Json told{{"id", run->id.hex()}, {"event", run->event}, {"skipped", run->skipped}};
-  std::cout << (options.json() ? line(told) : run->id.hex()) << '\n';
+  std::cout << (options.json() ? line(schedule_run_json(*run)) : run->id.hex()) << '\n';
   return kDone;
 }
 
@@ -83,6 +82,10 @@ int remove_schedule(const Options& options, Schedules& schedules, const std::str
 }
 
 }  // namespace
+
+Json schedule_run_json(const ScheduleRun& run) {
+  return {{"id", run.id.hex()}, {"event", run.event}, {"skipped", run.skipped}};
+}
 
 int tell_schedule(const Options& options, const Result<ScheduleInfo>& info,
                   std::string (*as_text)(const ScheduleInfo&)) {

@@ -17,4 +17,7 @@ inline constexpr std::size_t kConsoleGroupNames = 10;
 // The newest succeeded jobs of a tag, whose pace gives the remaining time.
 inline constexpr std::size_t kConsoleTagSample = 100;
 
+// The most stored durable events in one answer. Each comes with all its parameters.
+inline constexpr std::size_t kConsoleOutboxRows = 100;
+
 }  // namespace headrace::limits
