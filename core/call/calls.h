@@ -21,6 +21,7 @@
 #include <variant>
 #include <vector>
 
+#include "core/call/activity_calls.h"
 #include "core/call/durable_calls.h"
 #include "core/call/event_calls.h"
 #include "core/call/host_calls.h"
@@ -34,13 +35,13 @@
 namespace headrace::call {
 
 // All of them: who passes calls on, or answers them, sees from here what there is.
-using Any =
-    std::variant<Hello, AddJobs, AddPart, GetJob, FindJobs, WaitJob, ChangeJobs, ChangeQueue,
-                 ViewQueues, ListMembers, ListRegistrations, Publish, Subscribe, Unsubscribe,
-                 ChangeSetting, ReadSettings, KeepRegistration, ListKept, RemoveKept, ReadDurable,
-                 Transact, Declare, ViewOutbox, ChangeOutbox, MoveQueue, HandOver, ChangeSchedule,
-                 ViewSchedules, FindIds, ResumeWorkers, ReadMetrics, ReadReport, ReadQueueMetrics,
-                 Revoke, Reload, PreviewReload, RetireDaemon, ViewDaemon>;
+using Any = std::variant<Hello, AddJobs, AddPart, GetJob, FindJobs, WaitJob, ChangeJobs,
+                         ChangeQueue, ViewQueues, ListMembers, ListRegistrations, Publish,
+                         Subscribe, Unsubscribe, ChangeSetting, ReadSettings, KeepRegistration,
+                         ListKept, RemoveKept, ReadDurable, Transact, Declare, ViewOutbox,
+                         ChangeOutbox, MoveQueue, HandOver, ChangeSchedule, ViewSchedules, FindIds,
+                         ResumeWorkers, ReadMetrics, ReadReport, ReadQueueMetrics, Revoke, Reload,
+                         PreviewReload, RetireDaemon, ViewDaemon, ReadHistory, ReadActivity>;
 
 // A node of release 0.1 would leave it without an answer; and what its caller is told instead.
 bool needs_queues(const Any& call);

@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "core/call/activity_calls.h"
 #include "core/call/event_row.h"
 #include "core/turn/turn.h"
 #include "headrace/bytes.h"
@@ -38,6 +39,12 @@ class EventPort {
   virtual std::vector<RegistrationInfo> registrations() const { return {}; }
   // Whether one of them may hear of `$sys.job`. Asked often.
   virtual bool hears_jobs() const { return false; }
+
+  // These four serve the ActivityLog and the calls of core/call/activity_calls.h.
+  virtual EventCounts event_totals() const { return {}; }
+  virtual void count_links(call::LinkTotals& /*links*/) const {}
+  virtual void begin_activity_period() {}
+  virtual void list_topics(call::NodeActivity& /*activity*/) const {}  // With the registrations.
 };
 
 }  // namespace headrace

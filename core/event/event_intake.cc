@@ -159,8 +159,17 @@ EventIntake::Placed EventIntake::place(const Audience& audience, const EventOrig
                                        MonoTime now) {
   if (audience.takers.empty()) return Placed::kUnwanted;
   if (!audience.simple) evaluate(audience, origin, event, now);
-  const auto placed = push(audience.simple ? audience.takers : acting_, origin, event, left, now);
+  const auto& acting = audience.simple ? audience.takers : acting_;
+  const auto dropped_before = counts_.dropped;
+  const auto placed = push(acting, origin, event, left, now);
   if (placed == Placed::kNoRoom) return placed;
+  EventCounts& counted = topics_.of(event.topic, audience.counters);
+  counted.delivered += acting.size();
+  // An older event that gave way counts under this topic, in place of the new event's delivery.
+  if (const auto dropped = counts_.dropped - dropped_before; dropped > 0) {
+    counted.dropped += dropped;
+    counted.delivered -= std::min<std::uint64_t>(dropped, acting.size());
+  }
   for (Taker* taker : audience.takers) ++taker->use.offered;
   if (!audience.simple) count(audience, now);
   return placed;

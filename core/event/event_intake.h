@@ -42,6 +42,7 @@
 #include "core/event/slow_watch.h"
 #include "core/flow/byte_window.h"
 #include "core/topic/topic_cache.h"
+#include "core/topic/topic_counters.h"
 #include "core/wire/blob.h"
 #include "core/wire/event_extras.h"
 #include "core/wire/event_frame.h"
@@ -174,6 +175,8 @@ class EventIntake final {
   MonoTime next_timer() const;
 
   const Counts& counts() const { return counts_; }
+  TopicCounters& topics() { return topics_; }
+  const TopicCounters& topics() const { return topics_; }
   void metrics(MetricList& out) const;
   // Registrations that lose events, and nodes that drop events for this one.
   std::vector<SlowWatch<RegistrationId>::News> take_slow(MonoTime now);
@@ -211,6 +214,7 @@ class EventIntake final {
     unsigned depth = 0;
     std::vector<Taker*> takers{};
     bool simple = true;  // all of them act on each event
+    mutable TopicCounters::Slot counters{};
   };
   // A payload that came in pieces, and the frame of its event.
   struct Whole {
@@ -299,6 +303,7 @@ class EventIntake final {
   std::uint64_t sessions_ = 0;     // opened to any sender that was forgotten: the most
   std::uint64_t lost_before_ = 0;  // bytes, of senders that were forgotten
   Counts counts_;
+  TopicCounters topics_;
 
   // For the depth last asked for: publishers differ in it only while their views converge.
   TopicCache<Audience> audiences_{limits::kRouteCacheBytes};

@@ -104,6 +104,7 @@ bool EventIntake::is_late(RegistrationId id, const EventBatch& batch, MonoTime n
 
 void EventIntake::pass_over(RegistrationId id, const EventBatch& batch) {
   if (const auto at = takers_.find(id); at != takers_.end()) count_dropped(at->second, 1);
+  ++topics_.of(batch.topic()).dropped;
   --batch.origin.asked->open;  // it needs no answer
 }
 

@@ -96,6 +96,7 @@ void EventMachine::place_local(const std::shared_ptr<EventParcel>& parcel, MonoT
 void EventMachine::drop_local(EventParcel& parcel) {
   ++parcel.dropped;
   ++local_dropped_;
+  ++sender_.topics().of(parcel.event.topic).dropped;
   sender_.slow().dropped(self_.node, 1);
 }
 
@@ -148,6 +149,7 @@ void EventMachine::publish_system(std::string_view topic, BytesView params, cons
   const wire::EventMessage event{
       kSystemSeq | ++system_seq_, now.wall, topic, route->depth, params, {}, 0, {}};
   const auto parcel = std::make_shared<EventParcel>(event);
+  ++sender_.topics().of(topic).published;
   if (local_.size() >= kSystemWaiting) parcel->timeout = Millis{0};
   place_local(parcel, now.mono);
 }

@@ -170,6 +170,10 @@ class EventMachine final {
   const OpenRequests& requests() const { return requests_; }
   std::uint64_t dropped() const { return sender_.dropped() + local_dropped_; }  // copies
   void metrics(MetricList& out) const;
+  void begin_activity_period() {
+    sender_.topics().begin_period();
+    intake_.topics().begin_period();
+  }
 
   void invariants() const;  // see core/base/invariant.h
 

@@ -202,6 +202,7 @@ void EventSender::send(const wire::EventMessage& event, const std::vector<EventL
   const Aim& aim = *last_aim_;
   patience_ = to_patience(timeout);
   event.seq = ++seq_;
+  ++topics_.of(event.topic, aim.counters).published;
   event.depth = aim.depth;
   offered_.local = aim.local;
   offered_.destinations = static_cast<std::uint32_t>(aim.lanes.size() + (aim.local ? 1 : 0));
@@ -229,7 +230,7 @@ void EventSender::place(const std::vector<NoRoom>& without_room,
     lane.window.admit(cost, now);
     if (!waits(lane, *parcel)) {
       ++parcel->dropped;
-      count_dropped(lane, 1);
+      count_dropped(lane, parcel->event.topic);
       continue;
     }
     if (!lane.waits()) waiting_.push_back(&lane);
@@ -243,7 +244,7 @@ void EventSender::line_up(EventLane& lane, EventWaiting event, MonoTime now) {
   event.awaited = !may_hold(*event.parcel) || !hold(lane, *event.parcel);
   if (event.awaited && !waits(lane, *event.parcel)) {
     ++event.parcel->dropped;
-    count_dropped(lane, 1);
+    count_dropped(lane, event.parcel->event.topic);
     return;
   }
   event.parcel->waiting += event.awaited;
@@ -281,10 +282,18 @@ void EventSender::settle(EventLane& lane, const EventWaiting& event) {
   over_.push_back(parcel);
 }
 
-void EventSender::count_dropped(EventLane& lane, std::uint64_t events) {
+void EventSender::count_dropped(EventLane& lane, std::string_view topic, std::uint64_t events) {
+  topics_.of(topic).dropped += events;
   dropped_ += events;
   lane.dropped += events;
   slow_.dropped(lane.node(), events);
+}
+
+void EventSender::count_links(call::LinkTotals& links) const {
+  for (const auto& [node, lane] : lanes_) {
+    links[node].events_sent = lane->sent;
+    links[node].events_dropped = lane->dropped;
+  }
 }
 
 std::vector<SlowWatch<NodeId>::News> EventSender::take_slow(MonoTime now) {
@@ -306,7 +315,7 @@ void EventSender::cancel(EventParcel& parcel, MonoTime now) {
     }
     --parcel.waiting;
     ++parcel.dropped;
-    count_dropped(*lane, 1);
+    count_dropped(*lane, parcel.event.topic);
     promote(*lane, now);
   }
 }
@@ -366,7 +375,7 @@ void EventSender::drop_waiting(EventLane& lane, Dropped which) {
     if (!goes && which != Dropped::kAll) return false;
     settle(lane, event);
     ++event.parcel->dropped;
-    count_dropped(lane, 1);
+    count_dropped(lane, event.parcel->event.topic);
     return true;
   };
   std::erase_if(lane.waiting, dropped);
@@ -392,7 +401,9 @@ EventLane& EventSender::open_lane(const NodeId& node, Incarnation life) {
   }
   const wire::FrameHead head{
       wire::kProtocolVersion, self_.cluster, self_.node, self_.life, node, life};
-  return *(lanes_[node] = std::make_unique<EventLane>(head, spare_));
+  auto lane = std::make_unique<EventLane>(head, spare_);
+  if (const EventLane* earlier = find(node)) lane->sent = earlier->sent;
+  return *(lanes_[node] = std::move(lane));
 }
 
 void EventSender::close_lane(EventLane& lane) {
@@ -460,7 +471,7 @@ void EventSender::on_state(const NodeId& node, const wire::LaneState& state, Mon
   if (before.exists() && lane->window.session() != before) {
     // The frames belong to a session that is over: nobody would take them.
     queued_ -= lane->bytes();
-    count_dropped(*lane, lane->clear());
+    count_dropped(*lane, {}, lane->clear());
     lane->ready = false;
     std::erase(ready_, lane);
   }
@@ -473,6 +484,7 @@ std::optional<EventFrameOut> EventSender::take(MonoTime now) {
   ready_.pop_front();
   const auto before = lane.bytes();
   auto frame = lane.take();
+  lane.sent += frame.events;
   queued_ -= before - lane.bytes();
   lane.ready = false;
   set_ready(lane);
@@ -484,6 +496,7 @@ std::optional<EventFrameOut> EventSender::take(MonoTime now) {
 
 void EventSender::put_back(EventFrameOut frame, MonoTime now) {
   EventLane& lane = *find(frame.to);
+  lane.sent -= std::min<std::uint64_t>(lane.sent, frame.events);
   if (!lane.open) {
     dropped_ += frame.events;
     return;

@@ -29,6 +29,7 @@
 #include <utility>
 #include <vector>
 
+#include "core/call/activity_calls.h"
 #include "core/event/event_choice.h"
 #include "core/event/event_lane.h"
 #include "core/event/event_router.h"
@@ -133,6 +134,9 @@ class EventSender final {
   std::uint64_t settled() const { return settled_; }  // copies that waited, and do no more
   std::size_t queued_bytes() const { return queued_; }
   std::size_t held_bytes() const { return held_; }  // taken over, where payloads go in pieces
+  TopicCounters& topics() { return topics_; }
+  const TopicCounters& topics() const { return topics_; }
+  void count_links(call::LinkTotals& links) const;
   // Nodes for which events are dropped.
   SlowWatch<NodeId>& slow() { return slow_; }
   const SlowWatch<NodeId>& slow() const { return slow_; }
@@ -147,6 +151,7 @@ class EventSender final {
     bool local = false;
     std::vector<EventLane*> lanes;
     std::shared_ptr<const Route> selective;  // if it is decided for each event
+    mutable TopicCounters::Slot counters{};
   };
 
   const Aim* known_aim(std::string_view topic);
@@ -171,7 +176,7 @@ class EventSender final {
   enum class Dropped : std::uint8_t { kImpatient, kHeld, kAll };
   void drop_waiting(EventLane& lane, Dropped which);
   bool drop_stalled(const EventLane& wanting);
-  void count_dropped(EventLane& lane, std::uint64_t events);
+  void count_dropped(EventLane& lane, std::string_view topic, std::uint64_t events = 1);
   void collect(EventLane& lane, std::vector<std::pair<NodeId, Bytes>>& out);
   void on_period(MonoTime now);
   void note_latest(EventLane& lane, const RegistrationAdvert& advert);
@@ -201,6 +206,7 @@ class EventSender final {
   std::uint64_t seq_ = 0;
   std::uint64_t answers_ = 0;  // sent
   std::uint64_t dropped_ = 0;
+  TopicCounters topics_;
   SlowWatch<NodeId> slow_;
   std::uint64_t settled_ = 0;
   std::size_t queued_ = 0;

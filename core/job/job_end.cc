@@ -175,6 +175,7 @@ void JobOwner::finish(Turn& turn, const JobPtr& ended, JobState state) {
     job.course.edit().host = host_of(facts.name, facts.tags);
   }
   ++(well ? counts_.succeeded : counts_.unsuccessful);
+  if (is_failure(state)) ++counts_.failed;
   call::QueueTotals& totals = lane.queue->totals;
   ++(well ? totals.succeeded : is_failure(state) ? totals.failed : totals.stopped);
   if (well) lane.queue->recent_successes.add(turn.mono);

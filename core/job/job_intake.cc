@@ -131,7 +131,7 @@ JobIntake::Owner& JobIntake::hear(const NodeId& from, Incarnation life) {
 
 void JobIntake::on_item(Turn& turn, const NodeId& from, Incarnation life, const wire::JobItem& item,
                         Bytes payload) {
-  hear(from, life);
+  Owner& owner = hear(from, life);
   const auto at = consumers_.find(item.window.consumer);
   if (at == consumers_.end()) return hand_back(turn, from, {{{item.job_number, item.token}}});  // its handler is gone
   Rare<Terms> terms;
@@ -139,6 +139,7 @@ void JobIntake::on_item(Turn& turn, const NodeId& from, Incarnation life, const 
   Consumer& consumer = at->second;
   const SenderKey sender{from, item.window.queue};
   if (consumer.window.on_item(sender, life, item.head) != Arrival::kTaken) return;
+  ++owner.jobs;
   consumer.automatic.on_item(item.params.size() + payload.size());
   auto job = std::make_shared<HeldJob>();
   job->from = sender;
@@ -538,6 +539,10 @@ void JobIntake::held_up() {
 }
 
 MonoTime JobIntake::next_timer() const { return std::min({next_period_, next_repeat_, next_watch_, next_supervision_}); }
+
+void JobIntake::count_links(call::LinkTotals& links) const {
+  for (const auto& [node, owner] : owners_) links[node].jobs_received = owner.jobs;
+}
 
 void JobIntake::metrics(MetricList& out) const {
   std::uint64_t consumers = 0, prefetched = 0, waiting = 0;

@@ -22,6 +22,7 @@
 
 #include "core/base/metric_list.h"
 #include "core/base/random.h"
+#include "core/call/activity_calls.h"
 #include "core/flow/auto_marks.h"
 #include "core/flow/window_receiver.h"
 #include "core/job/contact.h"
@@ -114,6 +115,7 @@ class JobIntake final {
   // Set only on a supervised node, which then starts no further job.
   const std::optional<Overrun>& overrun() const { return overrun_; }
   void metrics(MetricList& out) const;
+  void count_links(call::LinkTotals& links) const;
 
   // Mail of an owner. `life` is the sending node's incarnation. The payload of a job comes resolved.
   void on_item(Turn& turn, const NodeId& from, Incarnation life, const wire::JobItem& item, Bytes payload);
@@ -234,6 +236,7 @@ class JobIntake final {
     bool claims_due = false;
     MonoTime claims_at{};
     std::uint64_t messages = 0;  // received from this owner
+    std::uint64_t jobs = 0;      // taken from this owner
     bool data_blocked = false;   // logged, and no large result has been acknowledged since
   };
 

@@ -185,7 +185,7 @@ class JobOwner final {
   struct Counts {
     std::uint64_t unfinished = 0, active = 0, waiting = 0, lanes = 0, timers = 0, bytes_at_hand = 0;
     std::uint64_t refused_completions = 0, dispatched = 0, taken_back = 0;
-    std::uint64_t succeeded = 0, unsuccessful = 0, retried = 0;
+    std::uint64_t succeeded = 0, unsuccessful = 0, failed = 0, retried = 0;
     std::uint64_t rerouted = 0, paused_workers = 0;
   };
   Counts counts() const;

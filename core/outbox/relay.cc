@@ -190,6 +190,8 @@ std::optional<Refusal> Relay::take(Turn& turn, const std::string& name, BytesVie
   const auto event = EventRow::read(row);
   if (!event) return Refusal{true, "it cannot be read"};
   at->second->offer(turn, *registration, *event, row);
+  // The event plane has already counted a best-effort event.
+  if (!event->has(EventRow::kPlain)) ++topics_.of(event->topic).delivered;
   if (at->second->head().inbox.spent) spent_.push_back(name);
   return {};
 }

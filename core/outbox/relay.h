@@ -8,6 +8,7 @@
 #include <memory>
 
 #include "core/base/metric_list.h"
+#include "core/call/activity_calls.h"
 #include "core/call/durable_calls.h"
 #include "core/outbox/inbox.h"
 #include "core/outbox/marks.h"
@@ -97,6 +98,8 @@ class Relay final : private Marks::Taker {
   // relay_operations.cc
   OutboxInfo info(MonoTime now, const std::string& only = {}) const;
   void metrics(MetricList& out) const;
+  void count_links(call::LinkTotals& links) const;
+  TopicCounters& topics() { return topics_; }  // Counts the durable events that inboxes accept.
   void look(Turn& turn, const call::ViewOutbox& call, std::function<void(Result<Bytes>)> seen);
   void change(Turn& turn, const call::ChangeOutbox& call, Line::Counted done);  // but kRemove
 
@@ -147,6 +150,7 @@ class Relay final : private Marks::Taker {
   std::set<NodeId> there_;
   Carrier* carrier_ = nullptr;
   Conditions conditions_;
+  TopicCounters topics_;
   bool running_ = true;
   std::vector<Pass> passes_;
   std::vector<std::string> spent_;

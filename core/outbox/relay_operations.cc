@@ -142,6 +142,16 @@ void Relay::end_passes(Turn& turn) {
   for (const auto& [to, stream] : streams_) bound(*stream);
 }
 
+void Relay::count_links(call::LinkTotals& links) const {
+  for (const auto& [to, stream] : streams_) {
+    if (to.second == kParcels) {
+      links[to.first].jobs_moved = stream->head().stream.jobs;
+    } else {
+      links[to.first].durable_events_sent += stream->head().counts.sent;
+    }
+  }
+}
+
 void Relay::metrics(MetricList& out) const {
   std::uint64_t outgoing = 0, sent = 0, incoming = 0, handled = 0;
   std::uint64_t dead = 0, dropped = 0, diverged = 0;

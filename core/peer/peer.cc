@@ -33,6 +33,7 @@ Result<void> Peer::open(const Now& now, const Snapshot* store) {
   router_.open(engine_.get());
   if (!is_superseded()) node_.membership.start(now.mono);
   publish_advert();
+  sample_activity();
   return {};
 }
 
@@ -183,6 +184,7 @@ TurnOutput Peer::end_turn(const Now& now) {
   declarations_.end_turn(!node_.closing && !(engine_ && store()->retired));
   intake_.end_turn(turn_);
   if (engine_) engine_->end_turn(gate_.is_open());
+  if (now.mono >= activity_.next_sample()) sample_activity();
 
   if (std::exchange(node_.members_changed, false)) turn_.act(MembersChanged{});
   if (!was_ready_ && ready()) {

@@ -19,6 +19,7 @@
 #include "core/base/metric_list.h"
 #include "core/context/node_context.h"
 #include "core/job/job_intake.h"
+#include "core/peer/activity_log.h"
 #include "core/peer/commit_gate.h"
 #include "core/peer/member_security.h"
 #include "core/peer/loopback_warning.h"
@@ -103,6 +104,8 @@ class Peer final : private NodePort {
   // --- Once after the inputs of a turn.
   TurnOutput end_turn(const Now& now);
   MonoTime next_timer(const Now& now) const;
+  // The ActivityLog needs a turn at this time. It is no timer, because the protocol does not depend on it.
+  MonoTime next_sample() const { return activity_.next_sample(); }
 
   // --- What it knows.
   bool ready() const { return node_.membership.ready() || is_superseded(); }
@@ -157,6 +160,13 @@ class Peer final : private NodePort {
   Result<Answer> answer(const Caller& caller, call::Subscribe& call);
   Result<Answer> answer(const Caller& caller, call::Unsubscribe& call);
 
+  // peer_activity.cc
+  call::HistorySample present_sample() const;
+  call::LinkTotals link_totals() const;
+  void sample_activity();
+  Result<Answer> answer(const Caller& caller, call::ReadHistory& call) const;
+  Result<Answer> answer(const Caller& caller, call::ReadActivity& call) const;
+
   NodeContext node_;
   Turn& turn_ = node_.turn;
   job::JobIntake intake_;
@@ -167,6 +177,7 @@ class Peer final : private NodePort {
   MemberSecurity member_security_{node_};
   TopicListWarning topic_list_warning_{node_, router_};
   CommitGate gate_;
+  ActivityLog activity_;
 
   AfterQueue<Continuation> later_;
   bool resumes_ = false;  // some of these need not wait

@@ -159,6 +159,10 @@ class EventPlane final : public EventPort {
                const std::shared_ptr<const void>& frame) override;
   void held_up(Nanos duration, MonoTime now) override;
   void on_stored(const EventRow& event, std::optional<unsigned> depth) override;
+  EventCounts event_totals() const override;
+  void count_links(call::LinkTotals& links) const override;
+  void begin_activity_period() override;
+  void list_topics(call::NodeActivity& activity) const override;
   void refuse_events();  // of others, from now on
   // A registration that the last receive() gave a single event, and whose callbacks are quick: the
   // loop may run() it itself, or must schedule it. The next receive() does the latter.
@@ -241,6 +245,7 @@ class EventPlane final : public EventPort {
                                 const Copy& payload, Millis timeout) HEADRACE_RELEASES(mutex_);
   Result<void> answer(Asked& asked, BytesView params, BytesView payload, bool failed, bool may_block);
   void pass_drops(RegistrationId id, const Runner& runner) const HEADRACE_REQUIRES(mutex_);
+  std::vector<RegistrationInfo> list_registrations(std::size_t most) const HEADRACE_REQUIRES(mutex_);
   void let_go_of(std::shared_ptr<Asked> asked);
   enum class Handed : std::uint8_t { kAll, kSome, kRefused };
   Handed hand_over(const Emit& emit, MonoTime now);

@@ -90,8 +90,13 @@ void EventPlane::count_failure(RegistrationId id) {
 
 std::vector<RegistrationInfo> EventPlane::registrations() const {
   const Lock lock(mutex_);
+  return list_registrations(SIZE_MAX);
+}
+
+std::vector<RegistrationInfo> EventPlane::list_registrations(std::size_t most) const {
   std::vector<RegistrationInfo> rows;
   for (const auto& [id, runner] : runners_) {
+    if (rows.size() == most) break;
     const auto* registration = machine_.intake().registrations().find(id);
     const auto* use = machine_.intake().use(id);
     if (registration == nullptr || use == nullptr) continue;  // its last callbacks run

@@ -153,7 +153,7 @@ void Loop::send_events() {
 
 MonoTime Loop::next_deadline() const {
   auto next = std::min({parts_.plane.next_timer(), open_again_at_, discovery_.next(), look_at_});
-  if (peer_) next = std::min({next, peer_->next_timer(now_), links_->next_sweep()});
+  if (peer_) next = std::min({next, peer_->next_timer(now_), peer_->next_sample(), links_->next_sweep()});
   if (!conditions_.empty()) next = std::min(next, now_.mono + kConditionEvery);
   for (const auto& call : later_) next = std::min(next, call.waiter.begin_at);
   return next;

@@ -5,6 +5,7 @@
 // they need, so that a new limit recompiles little.
 #pragma once
 
+#include "headrace/limits/activity.h"
 #include "headrace/limits/clients.h"
 #include "headrace/limits/daemon.h"
 #include "headrace/limits/durable.h"
