@@ -103,8 +103,8 @@ void Relay::change(Turn& turn, const call::ChangeOutbox& call, Line::Counted don
   const auto counted = sum_of(lines.size() + 1, std::move(done));
   for (Line* line : lines) {
     switch (call.how) {
-      case How::kRetry: line->retry(turn, call.id, counted); continue;
-      case How::kDiscard: line->discard(turn, call.id, counted); continue;
+      case How::kRetry: line->retry(turn, call.id, counted, call.most); continue;
+      case How::kDiscard: line->discard(turn, call.id, counted, call.most); continue;
       case How::kPurgeOnce: line->purge(turn, counted); continue;
       case How::kDrop: counted(turn, line->drop(turn)); continue;
       case How::kPause: line->pause(turn, true); break;
