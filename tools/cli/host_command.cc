@@ -7,9 +7,7 @@
 #include "core/base/shell_word.h"
 #include "core/base/words.h"
 #include "core/rows/hosts.h"
-#include "tools/cli/host_control.h"
 #include "tools/cli/job_filter.h"
-#include "tools/cli/json.h"
 #include "tools/cli/node_leaving.h"
 #include "tools/cli/reach.h"
 #include "tools/cli/table.h"
@@ -74,24 +72,14 @@ int run_host_drain(const Arguments& arguments) {
   if (!client) return ended(options, client.error());
   const auto ignoring = drain_host(*client, host);
   if (!ignoring) return ended(options, ignoring.error());
-  if (!ignoring->empty()) {
-    return failure({Code::kUnreachable,
-                    "host " + cell(host) + " is only partly drained, because these nodes run " +
-                        "release 0.1 or 0.2 and still give it jobs: " + host_name_list(*ignoring) +
-                        "; upgrade these nodes, or stop the host's workers"});
-  }
+  if (!ignoring->empty()) return failure(partly_drained(host, *ignoring));
   // Even without --wait, the owners get a moment to confirm the drain.
   constexpr Millis kConfirmWithin{250};
   auto load = waits ? wait_until_host_is_idle(*client, host, *timeout, options.json())
                     : wait_until_host_is_idle(*client, host, kConfirmWithin, true);
   if (!load) return failure(load.error());
   if (options.json()) {
-    std::cout << line({{"host", host},
-                       {"draining", true},
-                       {"idle", load->idle()},
-                       {"jobs", load->jobs},
-                       {"awaited", load->awaited}})
-              << '\n';
+    std::cout << line(drained_json(host, *load)) << '\n';
   } else {
     std::cout << cell(host) << " takes no new jobs; " << describe_host_load(*load) << '\n';
   }
@@ -112,10 +100,7 @@ int run_host_resume(const Arguments& arguments) {
   const auto resumed = resume_host(*client, host);
   if (!resumed) return ended(options, resumed.error());
   if (options.json()) {
-    std::cout << line({{"host", host},
-                       {"was_drained", resumed->was_drained},
-                       {"pauses_lifted", resumed->pauses}})
-              << '\n';
+    std::cout << line(resumed_json(host, *resumed)) << '\n';
   } else if (!resumed->was_drained && resumed->pauses == 0) {
     std::cout << cell(host) << " was neither drained nor paused\n";
   } else {
@@ -215,18 +200,6 @@ std::string describe_host_losses(const HostLosses& losses) {
          " old. To save those jobs, restore the backup instead.\n";
 }
 
-Json host_losses_json(const HostLosses& losses) {
-  const OwnerInfo& owner = losses.owner;
-  auto queues = Json::object();
-  for (const auto& [queue, count] : owner.queues) queues[queue] = count;
-  return {{"host", owner.name},
-          {"id", owner.id.hex()},
-          {"unfinished", owner.unfinished ? Json(*owner.unfinished) : Json()},
-          {"queues", queues},
-          {"home_of", losses.home_of},
-          {"durable_events", losses.durable_events}};
-}
-
 int run_forget_as(const std::string& command, const Arguments& arguments) {
   Options options(
       command, "NAME [OPTION...]",
@@ -265,6 +238,37 @@ int run_forget_as(const std::string& command, const Arguments& arguments) {
 }
 
 }  // namespace
+
+Error partly_drained(const std::string& host, const std::vector<std::string>& ignoring) {
+  return {Code::kUnreachable,
+          "host " + cell(host) + " is only partly drained, because these nodes run " +
+              "release 0.1 or 0.2 and still give it jobs: " + host_name_list(ignoring) +
+              "; upgrade these nodes, or stop the host's workers"};
+}
+
+Json drained_json(const std::string& host, const HostLoad& load) {
+  return {{"host", host},
+          {"draining", true},
+          {"idle", load.idle()},
+          {"jobs", load.jobs},
+          {"awaited", load.awaited}};
+}
+
+Json resumed_json(const std::string& host, const Resumed& resumed) {
+  return {{"host", host}, {"was_drained", resumed.was_drained}, {"pauses_lifted", resumed.pauses}};
+}
+
+Json host_losses_json(const HostLosses& losses) {
+  const OwnerInfo& owner = losses.owner;
+  auto queues = Json::object();
+  for (const auto& [queue, count] : owner.queues) queues[queue] = count;
+  return {{"host", owner.name},
+          {"id", owner.id.hex()},
+          {"unfinished", owner.unfinished ? Json(*owner.unfinished) : Json()},
+          {"queues", queues},
+          {"home_of", losses.home_of},
+          {"durable_events", losses.durable_events}};
+}
 
 int run_host(const Arguments& arguments) {
   const auto forget = [](const Arguments& rest) { return run_forget_as("host forget", rest); };

@@ -2,6 +2,8 @@
 #pragma once
 
 #include "tools/cli/command.h"
+#include "tools/cli/host_control.h"
+#include "tools/cli/json.h"
 
 namespace headrace::cli {
 
@@ -9,5 +11,11 @@ int run_host(const Arguments& arguments);
 
 // `headrace members remove`, which does the same as `headrace host forget`.
 int run_members_remove(const Arguments& arguments);
+
+// The console answers with the same error and the same JSON as the commands.
+Error partly_drained(const std::string& host, const std::vector<std::string>& ignoring);
+Json drained_json(const std::string& host, const HostLoad& load);
+Json resumed_json(const std::string& host, const Resumed& resumed);
+Json host_losses_json(const HostLosses& losses);
 
 }  // namespace headrace::cli

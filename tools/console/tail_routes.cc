@@ -1,0 +1,103 @@
+// The route that tails a topic. Pages with the same topic and selector share one Tail.
+#include <algorithm>
+#include <map>
+#include <tuple>
+
+#include "core/base/utf8.h"
+#include "core/call/calls.h"
+#include "core/rows/hosts.h"
+#include "headrace/limits/console.h"
+#include "tools/cli/selector_hints.h"
+#include "tools/console/routes.h"
+#include "tools/console/tail.h"
+
+namespace headrace::console {
+namespace {
+
+class TailTable final {
+ public:
+  // A new client, or a new start of the node, gets a new tail. So the reader learns of the gap.
+  Result<std::shared_ptr<Tail>> find_or_open(const std::shared_ptr<Client>& client,
+                                             Incarnation incarnation, const std::string& topic,
+                                             const std::string& where, Millis keep) {
+    const Key key{client, incarnation, topic, where};
+    const transport::MutexLock lock(mutex_);
+    if (const auto found = tails_.find(key); found != tails_.end()) {
+      if (found->second->extend(keep)) return found->second;
+      tails_.erase(found);
+    }
+    if (tails_.size() >= limits::kConsoleTails) {
+      return fail(Code::kFull, "this console already has " + std::to_string(limits::kConsoleTails) +
+                                   " tails, which is the limit; stop another tail, and wait a few "
+                                   "seconds");
+    }
+    auto tail = Tail::open(client, topic, where, keep);
+    if (tail) tails_.emplace(key, *tail);
+    return tail;
+  }
+
+  void remove_ended() {
+    const transport::MutexLock lock(mutex_);
+    std::erase_if(tails_, [](const auto& entry) { return entry.second->has_ended(); });
+  }
+
+ private:
+  using Key = std::tuple<std::shared_ptr<Client>, Incarnation, std::string, std::string>;
+
+  transport::Mutex mutex_;
+  std::map<Key, std::shared_ptr<Tail>> tails_ HEADRACE_GUARDED_BY(mutex_);
+};
+
+// A publisher of release 0.1 treats a subscription as a registration that claims its events.
+// Returns the console's own node.
+Result<Member> check_tail_claims_nothing(const Client& client, const std::vector<Member>& members) {
+  const auto own = std::ranges::find(members, client.node(), &Member::id);
+  if (own == members.end() || own->version.empty()) {
+    return fail(call::needs_upgrade(client.node_name(),
+                                    "cannot make sure that a tail takes no events from others"));
+  }
+  for (const Member& member : members) {
+    if (!is_live(member) || member.version != "0.1") continue;
+    return fail(Code::kUnreachable, "node " + printable(display_name(member)) +
+                                        " runs release 0.1, so a tail could take its events from "
+                                        "other registrations; upgrade that node");
+  }
+  return *own;
+}
+
+Result<Json> read_tail(TailTable& tails, const Request& request) {
+  const auto topic = request.required("topic").value();
+  const auto where = request.text("where");
+  const auto after = request.number("after", 0, 0, INT64_MAX).value();
+  const auto keep = request.duration("keep").value().value_or(limits::kConsoleTailKeep);
+  if (keep > limits::kConsoleTailLongestKeep) {
+    return fail(Code::kInvalid, "parameter keep is " + format_duration(keep) +
+                                    ", but the limit is " +
+                                    format_duration(limits::kConsoleTailLongestKeep));
+  }
+  const auto list_members = [&request] { return request.client().members(kCallTimeout); };
+  const auto members =
+      request.cache().get<std::vector<Member>>("tail members", list_members).value();
+  const auto own = check_tail_claims_nothing(request.client(), *members).value();
+  const auto tail =
+      tails.find_or_open(request.session().client, own.incarnation, topic, where, keep).value();
+
+  Json answer = tail->read(after);
+  Json names = Json::object();
+  for (const Member& member : *members) names[member.id.hex()] = display_name(member);
+  answer["names"] = std::move(names);
+  const auto hint = cli::unquoted_text_hint(where);
+  answer["hint"] = hint.empty() ? Json() : Json(hint);
+  return answer;
+}
+
+}  // namespace
+
+void add_tail_routes(Routes& routes) {
+  const auto tails = std::make_shared<TailTable>();
+  routes.get_uncached("/api/tail", {"topic", "where", "after", "keep"},
+                      [tails](const Request& request) { return read_tail(*tails, request); });
+  routes.every_second([tails] { tails->remove_ended(); });
+}
+
+}  // namespace headrace::console
