@@ -136,6 +136,16 @@ TEST_CASE("A node's report and an owner's backlog have the bytes of the specific
   CHECK(to_hex(call::to_body(view)) == to_hex(golden("owners_body")));
 }
 
+TEST_CASE("A node's history and activity have the bytes of the specification") {
+  CHECK(check_call("call_read_history", call::ReadHistory{kTwo}).node == kTwo);
+  const call::NodeHistory history{{{Millis{300}, 1, 2, 3, 4, 5, {6, 7, 8}}}};
+  CHECK(to_hex(call::to_bytes(history)) == to_hex(golden("history_body")));
+  CHECK(check_call("call_read_activity", call::ReadActivity{kTwo, true}).topics);
+  const call::NodeActivity activity{
+      Millis{300}, {{kTwo, 1, 2, 3, 4, 5}}, {{"a", {4, 5, 6}, {1, 2, 3}}}, "\x90", 7};
+  CHECK(to_hex(call::to_bytes(activity)) == to_hex(golden("activity_body")));
+}
+
 TEST_CASE("Users, hosts and releases have the bytes of the specification") {
   CHECK(check_call("call_hello_user", call::Hello{"a@b"}).user == "a@b");
   CHECK(check_call("call_members_of", call::ListMembers{kTwo}).node == kTwo);

@@ -198,6 +198,10 @@ EXPECTED = {
     "queue_metrics_body": [
         [[["q", True, 1, 2, 3, 4, 5, 6, [7, 8, 9, 10, [1000, 1, *[0] * 13], [1001, 0, 1, *[0] * 12]]]]]
     ],
+    "call_read_history": [[128, 5, TWO]],
+    "history_body": [[[[300, 1, 2, 3, 4, 5, 6, 7, 8]]]],
+    "call_read_activity": [[129, 5, TWO, True]],
+    "activity_body": [[300, [[TWO, 1, 2, 3, 4, 5]], [["a", [4, 5, 6], [1, 2, 3]]], b"\x90", 7]],
     "call_read_report": [[127, 5, TWO]],
     "report_body": [[[["a", 4, 3]], [1000, 10, 100, True], 300, b""]],
     "owners_body": [[[], [], [[TWO, "two", True, 3, 300, True, [["q", 3]], 1000]], []]],

@@ -198,6 +198,8 @@ TEST_CASE("Each call is allowed to exactly the roles in this table") {
       {call::ResumeWorkers{}, "na"},
       {call::ListMembers{}, "nva"},
       {call::ListRegistrations{}, "nva"},
+      {call::ReadActivity{}, "nva"},
+      {call::ReadHistory{}, "nva"},
       {call::ReadMetrics{}, "nva"},
       {call::ReadQueueMetrics{}, "nva"},
       {call::ReadReport{}, "nva"},
