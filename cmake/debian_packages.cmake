@@ -2,7 +2,7 @@
 # looks for files and does not ask dpkg, so that a library under /usr/local or CMAKE_PREFIX_PATH counts.
 option(HEADRACE_CHECK_PACKAGES "Check that the Debian packages for this build are installed" ON)
 
-# Sets `result` to the path of a header, a library or a program, or to a false value.
+# Sets `result` to the path of a header, a library, a script or a program, or to a false value.
 function(headrace_find_file result file)
   # CMake knows the folders of the architecture only after it has found the compiler.
   file(GLOB architectures RELATIVE /usr/lib /usr/lib/*-linux-*)
@@ -12,6 +12,9 @@ function(headrace_find_file result file)
     find_path(path ${file} HINTS ${Python_INCLUDE_DIR} PATH_SUFFIXES ${architectures} postgresql NO_CACHE)
   elseif(file MATCHES "^lib(.*)\\.so$")
     find_library(path ${CMAKE_MATCH_1} PATH_SUFFIXES ${architectures} NO_CACHE)
+  elseif(file STREQUAL "chart.min.js")
+    set(path ${HEADRACE_CHART_JS})
+    find_file(path ${file} PATH_SUFFIXES share/javascript/chart.js NO_CACHE)
   elseif(file STREQUAL "c++" AND (CMAKE_CXX_COMPILER OR DEFINED ENV{CXX}))
     set(path "chosen")
   else()

@@ -9,15 +9,18 @@
 #include <poll.h>
 #include <sys/socket.h>
 
+#include <algorithm>
 #include <array>
 #include <cerrno>
+#include <charconv>
 #include <chrono>
+#include <mutex>
+#include <optional>
 #include <thread>
 #include <utility>
 #include <vector>
 
 #include "core/base/utf8.h"
-#include "headrace/limits/metrics.h"
 #include "transport/tcp.h"
 #include "transport/thread.h"
 #include "transport/waker.h"
@@ -65,6 +68,24 @@ class HttpConnection final : public httplib::Stream {
     return static_cast<ssize_t>(size);
   }
 
+  // Returns fewer than `length` bytes if the connection ends or the time runs out.
+  std::string read_body(std::size_t length) {
+    received_.erase(0, std::exchange(taken_, 0));
+    while (received_.size() < length && await(POLLIN)) {
+      const auto most = std::min(length, received_.size() + limits::kHttpRequestBytes);
+      if (!transport::tcp_receive(socket_, received_, most)) break;
+    }
+    taken_ = std::min(length, received_.size());
+    return received_.substr(0, taken_);
+  }
+
+  // Many clients read the response only after they have sent their whole body.
+  void await_end() {
+    ::shutdown(socket_.get(), SHUT_WR);
+    received_.clear();
+    while (receive()) received_.clear();
+  }
+
   // Closing a socket with unread bytes resets the connection, and the client could then lose the
   // response. So this function reads the bytes that have already arrived.
   void discard_input() {
@@ -95,42 +116,103 @@ class HttpConnection final : public httplib::Stream {
   std::size_t taken_ = 0;
 };
 
+std::string only_header(const httplib::Request& request, const std::string& name) {
+  return request.get_header_value_count(name) == 1 ? request.get_header_value(name) : "";
+}
+
+// Empty if the request does not state a valid length, as a chunked request does not.
+std::optional<std::size_t> body_length(const httplib::Request& request) {
+  if (request.has_header("Transfer-Encoding")) return {};
+  if (!request.has_header("Content-Length")) return 0;
+  const auto text = only_header(request, "Content-Length");
+  std::size_t length = 0;
+  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), length);
+  if (error != std::errc() || end != text.data() + text.size()) return {};
+  return length;
+}
+
+// The library would cut a value at an equals sign, which people type in `where=size=3`.
+httplib::Params query_of(const httplib::Request& request) {
+  httplib::Params query;
+  const auto mark = request.target.find('?');
+  if (mark == std::string::npos) return query;
+  std::string escaped;
+  bool in_value = false;
+  for (const char byte : std::string_view(request.target).substr(mark + 1)) {
+    escaped += byte == '=' && in_value ? std::string("%3D") : std::string(1, byte);
+    in_value = byte != '&' && (in_value || byte == '=');
+  }
+  httplib::detail::parse_query_text(escaped, query);
+  return query;
+}
+
 // The library's constructor makes the process ignore SIGPIPE, as a daemon does anyway.
 class HttpProtocol final : private httplib::Server {
  public:
-  explicit HttpProtocol(HttpServer::Handler handler) : handler_(std::move(handler)) {
-    set_default_headers({{"Cache-Control", "no-store"}, {"X-Content-Type-Options", "nosniff"}});
+  HttpProtocol(HttpServer::Handler handler, const HttpOptions& options)
+      : handler_(std::move(handler)), body_bytes_(options.body_bytes), compress_(options.compress) {
+    httplib::Headers headers{{"Cache-Control", "no-store"}, {"X-Content-Type-Options", "nosniff"}};
+    headers.insert(options.headers.begin(), options.headers.end());
+    set_default_headers(std::move(headers));
     set_pre_routing_handler([this](const httplib::Request& request, httplib::Response& response) {
-      respond(request, response);
+      const HttpResponse answer = respond(request);
+      response.status = answer.status;
+      response.headers.insert(answer.headers.begin(), answer.headers.end());
+      response.set_content(answer.body, answer.content_type);
       return HandlerResponse::Handled;
     });
   }
 
   void serve(HttpConnection& connection) {
-    bool closed = false;
-    process_request(connection, true, closed, drop_costly_wishes);
+    bool closed = false, body_refused = false;
+    process_request(connection, true, closed, [&](httplib::Request& request) {
+      drop_costly_wishes(request);
+      if (!takes_body(request)) return;
+      // The library's own reader would also decompress a body, without a limit.
+      const auto length = body_length(request);
+      body_refused = !length || *length > body_bytes_;
+      if (!body_refused) request.body = connection.read_body(*length);
+    });
+    if (body_refused) connection.await_end();
     connection.discard_input();
   }
 
  private:
   // The library would copy the body once for each range, and runs Brotli at its slowest setting.
-  static void drop_costly_wishes(httplib::Request& request) {
+  void drop_costly_wishes(httplib::Request& request) const {
     request.ranges.clear();
     const bool gzip = request.get_header_value("Accept-Encoding").find("gzip") != std::string::npos;
     request.headers.erase("Accept-Encoding");
-    if (gzip) request.headers.emplace("Accept-Encoding", "gzip");
+    if (gzip && compress_) request.headers.emplace("Accept-Encoding", "gzip");
   }
 
-  void respond(const httplib::Request& request, httplib::Response& response) const {
-    const bool reads = request.method == "GET" || request.method == "HEAD";
-    const HttpResponse answer =
-        reads ? handler_({request.path}) : HttpResponse{405, "only GET and HEAD are allowed\n"};
-    if (!reads) response.set_header("Allow", "GET, HEAD");
-    response.status = answer.status;
-    response.set_content(answer.body, answer.content_type);
+  bool takes_body(const httplib::Request& request) const {
+    return request.method == "POST" && body_bytes_ > 0;
+  }
+
+  HttpResponse respond(const httplib::Request& request) const {
+    if (takes_body(request)) {
+      const auto length = body_length(request);
+      if (!length) return {411, "a POST needs a valid Content-Length header\n"};
+      if (*length > body_bytes_)
+        return {413,
+                "the body is too large; the limit is " + std::to_string(body_bytes_) + " bytes\n"};
+      if (request.body.size() < *length) return {400, "the body is incomplete\n"};
+    } else if (request.method != "GET" && request.method != "HEAD") {
+      const bool posts = body_bytes_ > 0;
+      return {.status = 405,
+              .body = posts ? "only GET, HEAD and POST are allowed\n"
+                            : "only GET and HEAD are allowed\n",
+              .headers = {{"Allow", posts ? "GET, HEAD, POST" : "GET, HEAD"}}};
+    }
+    return handler_({takes_body(request), request.path, query_of(request),
+                     only_header(request, "Host"), only_header(request, "Authorization"),
+                     request.body});
   }
 
   const HttpServer::Handler handler_;
+  const std::size_t body_bytes_;
+  const bool compress_;
 };
 
 }  // namespace
@@ -154,26 +236,34 @@ struct HttpServer::Parts {
   HttpProtocol protocol;
   transport::Waker stop{};  // It is never cleared, so it wakes all threads.
   std::vector<std::thread> threads{};
+  // Only one thread waits for the listener, so that a connection does not wake all threads.
+  std::mutex accepting{};
 
-  void accept_until_stopped() {
+  // Returns no descriptor when the server stops.
+  transport::Descriptor accept() {
     constexpr int kPauseMs = 100;
+    const std::lock_guard lock(accepting);
     std::array<pollfd, 2> watched{{{stop.fd(), POLLIN, 0}, {listener.get(), POLLIN, 0}}};
     while (::poll(watched.data(), watched.size(), -1) < 0 || watched[0].revents == 0) {
       transport::Descriptor socket(
           ::accept4(listener.get(), nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC));
-      if (socket) {
-        HttpConnection connection(std::move(socket), stop);
-        protocol.serve(connection);
-      } else if (errno != EAGAIN) {
-        // Without a free descriptor, the connection stays in the queue and the loop would spin.
-        ::poll(watched.data(), 1, kPauseMs);
-      }
+      if (socket) return socket;
+      // Without a free descriptor, the connection stays in the queue and the loop would spin.
+      if (errno != EAGAIN) ::poll(watched.data(), 1, kPauseMs);
+    }
+    return transport::Descriptor();
+  }
+
+  void accept_until_stopped() {
+    while (auto socket = accept()) {
+      HttpConnection connection(std::move(socket), stop);
+      protocol.serve(connection);
     }
   }
 };
 
-Result<std::unique_ptr<HttpServer>> HttpServer::start(transport::Endpoint address,
-                                                      Handler handler) {
+Result<std::unique_ptr<HttpServer>> HttpServer::start(transport::Endpoint address, Handler handler,
+                                                      const HttpOptions& options) {
   auto listener = transport::tcp_listen(address);
   if (!listener) return fail(listener.error());
   // The kernel holds a connection back until it has data, so that the spare connections of browsers
@@ -182,11 +272,11 @@ Result<std::unique_ptr<HttpServer>> HttpServer::start(transport::Endpoint addres
   constexpr int kOn = 1;
   ::setsockopt(listener->get(), IPPROTO_TCP, TCP_DEFER_ACCEPT, &kSilentSeconds, sizeof(int));
   ::setsockopt(listener->get(), IPPROTO_TCP, TCP_NODELAY, &kOn, sizeof(int));
-  std::unique_ptr<Parts> made(
-      new Parts{std::move(address), std::move(*listener), HttpProtocol(std::move(handler))});
+  std::unique_ptr<Parts> made(new Parts{std::move(address), std::move(*listener),
+                                        HttpProtocol(std::move(handler), options)});
   Parts& parts = *made;
   std::unique_ptr<HttpServer> server(new HttpServer(std::move(made)));
-  while (parts.threads.size() < limits::kHttpThreads) {
+  while (parts.threads.size() < options.threads) {
     auto thread = transport::start_thread("hr-http", [&parts] { parts.accept_until_stopped(); });
     if (!thread) return fail(thread.error());
     parts.threads.push_back(std::move(*thread));

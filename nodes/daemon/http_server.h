@@ -1,7 +1,7 @@
-// HttpServer: a small HTTP/1.1 server for GET and HEAD, with one request for each connection.
+// HttpServer: a small HTTP/1.1 server for GET, HEAD and POST, with one request for each connection.
 //
-// The server has limits::kHttpThreads threads. Each serves one connection at a time, and further
-// connections wait in the kernel. A client loses its connection if its request is larger than
+// Each of the server's threads serves one connection at a time, and further connections wait in the
+// kernel. A client loses its connection if its request without the body is larger than
 // limits::kHttpRequestBytes, or if the client is slower than kHttpRequestTime or kHttpAnswerTime.
 // The server has no TLS and no authentication.
 //
@@ -9,11 +9,15 @@
 #pragma once
 
 #include <functional>
+#include <map>
 #include <memory>
 #include <string>
 #include <string_view>
+#include <utility>
+#include <vector>
 
 #include "headrace/error.h"
+#include "headrace/limits/metrics.h"
 #include "transport/endpoint.h"
 
 namespace headrace::daemon {
@@ -22,14 +26,30 @@ namespace headrace::daemon {
 // all interfaces. kInvalid.
 Result<transport::Endpoint> parse_http_address(std::string_view text);
 
+using HttpHeaders = std::vector<std::pair<std::string, std::string>>;
+
 struct HttpRequest {
-  std::string path;  // Decoded, and without the query.
+  bool is_post = false;                             // Otherwise the method is GET or HEAD.
+  std::string path{};                               // Decoded, and without the query.
+  std::multimap<std::string, std::string> query{};  // Decoded.
+  // Two of the headers. A header that is missing or repeated is empty.
+  std::string host{};
+  std::string authorization{};
+  std::string body{};
 };
 
 struct HttpResponse {
   int status = 200;
   std::string body{};
   std::string content_type = "text/plain; charset=utf-8";
+  HttpHeaders headers{};
+};
+
+struct HttpOptions {
+  std::size_t threads = limits::kHttpThreads;
+  std::size_t body_bytes = 0;  // The limit for the body of a POST. 0 refuses the method.
+  bool compress = true;        // Whether to use gzip if the client accepts it.
+  HttpHeaders headers{};       // For every response.
 };
 
 class HttpServer final {
@@ -38,7 +58,8 @@ class HttpServer final {
   using Handler = std::function<HttpResponse(const HttpRequest& request)>;
 
   // `address` comes from parse_http_address(). kInUse, kForbidden, kInvalid, kFull.
-  static Result<std::unique_ptr<HttpServer>> start(transport::Endpoint address, Handler handler);
+  static Result<std::unique_ptr<HttpServer>> start(transport::Endpoint address, Handler handler,
+                                                   const HttpOptions& options = {});
   ~HttpServer();
   HttpServer(const HttpServer&) = delete;
   HttpServer& operator=(const HttpServer&) = delete;

@@ -11,7 +11,7 @@ target_compile_definitions(headrace_cli_parts PRIVATE HEADRACE_VERSION="${PROJEC
 target_include_directories(headrace_cli_parts PUBLIC ${PROJECT_SOURCE_DIR})
 target_link_libraries(headrace_cli_parts
   PUBLIC headrace_daemon headrace::client headrace::node Boost::program_options nlohmann_json::nlohmann_json
-  PRIVATE PkgConfig::libsodium headrace_warnings)
+  PRIVATE headrace_console_files PkgConfig::libsodium headrace_warnings)
 
 add_executable(headrace_cli main.cc)
 headrace_kind(headrace_cli hot)

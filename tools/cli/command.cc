@@ -32,7 +32,7 @@ constexpr const char* kExitCodes =
 void print_message(const std::string& text) { std::cerr << paragraph(text, std::string::npos); }
 
 void print_json_error(Code code, std::string_view message) {
-  std::cerr << line({{"error", {{"code", code_name(code)}, {"message", message}}}}) << '\n';
+  std::cerr << line(error_json({code, std::string(message)})) << '\n';
 }
 
 const Command* find_command(const std::vector<Command>& commands, std::string_view name) {

@@ -11,6 +11,7 @@ int run_pub(const Arguments& arguments);
 int run_request(const Arguments& arguments);
 int run_sub(const Arguments& arguments);
 int run_status(const Arguments& arguments);
+int run_console(const Arguments& arguments);
 int run_members(const Arguments& arguments);
 int run_metrics(const Arguments& arguments);
 int run_topics(const Arguments& arguments);

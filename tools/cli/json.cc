@@ -58,4 +58,8 @@ Json to_json(const RegistrationInfo& registration) {
           {"left", number(registration.left)}};
 }
 
+Json error_json(const Error& error) {
+  return {{"error", {{"code", code_name(error.code)}, {"message", error.message}}}};
+}
+
 }  // namespace headrace::cli

@@ -24,4 +24,7 @@ Json to_json(const Member& member);
 Json to_json(const Reply& reply);
 Json to_json(const RegistrationInfo& registration);
 
+// The form of an error under --json, and in the console.
+Json error_json(const Error& error);
+
 }  // namespace headrace::cli

@@ -32,6 +32,7 @@ int run_program(const Arguments& arguments) {
       {{"node", "run a daemon, which stores jobs and acts on events", run_node, {"daemon"}, "Cluster"},
        {"reload", "make a daemon apply its configuration file", run_reload},
        {"status", "show the troubles, hosts and queues", run_status, {"ping", "info"}},
+       {"console", "serve the web console", run_console},
        {"members", "list the nodes of the cluster", run_members},
        {"host", "drain, resume, retire or forget a host", run_host},
        {"metrics", "print the counters and gauges of a node", run_metrics},

@@ -68,14 +68,18 @@ std::string node_to_reach(const Options& options) {
 
 Result<Client> reach(const Options& options) { return reach_at(options, node_to_reach(options)); }
 
-Result<Client> reach_at(const Options& options, std::string endpoint, Millis timeout) {
+Result<ClientOptions> client_options(const Options& options, std::string endpoint, Millis timeout) {
   auto credential = credential_path(options);
   if (!credential) return fail(credential.error());
-  return Client::connect({.endpoint = std::move(endpoint),
- .timeout = timeout,
-                          .credential = std::move(*credential),
-                          .migrate = options.has("migrate"),
-                          .insecure = options.has("insecure")});
+  return ClientOptions{.endpoint = std::move(endpoint),
+                       .timeout = timeout,
+                       .credential = std::move(*credential),
+                       .migrate = options.has("migrate"),
+                       .insecure = options.has("insecure")};
+}
+
+Result<Client> reach_at(const Options& options, std::string endpoint, Millis timeout) {
+  return client_options(options, std::move(endpoint), timeout).and_then(Client::connect);
 }
 
 int ended(const Options& options, const Error& error) {

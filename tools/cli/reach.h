@@ -22,6 +22,10 @@ std::string node_to_reach(const Options& options);
 // Connects to node_to_reach().
 Result<Client> reach(const Options& options);
 
+// The options for a client of `endpoint`, with the command's credential and flags.
+Result<ClientOptions> client_options(const Options& options, std::string endpoint,
+                                     Millis timeout = ClientOptions{}.timeout);
+
 // Connects to `endpoint`, with the command's credential and flags.
 Result<Client> reach_at(const Options& options, std::string endpoint,
                         Millis timeout = ClientOptions{}.timeout);

@@ -8,6 +8,7 @@
 #include "tools/cli/commands.h"
 #include "tools/cli/json.h"
 #include "tools/cli/reach.h"
+#include "tools/cli/status_options.h"
 #include "tools/cli/status_text.h"
 #include "tools/cli/table.h"
 
@@ -26,20 +27,15 @@ struct StatusPlan {
 };
 
 Result<StatusPlan> read_status_plan(const Options& options) {
-  StatusPlan plan;
-  Millis backup_age{};
-  for (const auto& [name, value] :
-       {std::pair("max-wait", &plan.criteria.max_wait), std::pair("max-backup-age", &backup_age),
-        std::pair("timeout", &plan.timeout), std::pair("interval", &plan.interval)}) {
-    const auto duration = options.duration(name);
-    if (!duration) return fail(duration.error());
-    *value = *duration;
-  }
-  if (std::min(plan.timeout, plan.interval) < kShortestStatusWait)
-    return fail(Code::kInvalid, "--timeout and --interval must be at least 100ms");
-  if (options.has("max-backup-age")) plan.criteria.max_backup_age = backup_age;
-  if (options.given("node")) plan.criteria.node = options.text("node");
-  return plan;
+  auto criteria = status_criteria(options);
+  if (!criteria) return fail(criteria.error());
+  const auto timeout = status_timeout(options);
+  if (!timeout) return fail(timeout.error());
+  const auto interval = options.duration("interval");
+  if (!interval) return fail(interval.error());
+  if (*interval < kShortestStatusWait)
+    return fail(Code::kInvalid, "--interval must be at least 100ms");
+  return StatusPlan{std::move(*criteria), *timeout, *interval};
 }
 
 // Connects if `connected` is empty, and empties it if the node does not answer.
@@ -107,13 +103,7 @@ int run_status(const Arguments& arguments) {
       "durable events follow. \"?\" marks a value that is unknown or may be out of date.\n\n"
       "The exit code is 0 if all is well, 1 after a warning, 2 after a critical trouble, and 3 if "
       "the node does not answer.");
-  options.group("Troubles")(
-      "max-wait", text_value("DURATION")->default_value("1m"),
-      "Warn of jobs and durable events that cannot proceed once they have waited this long.")(
-      "max-backup-age", text_value("DURATION"),
-      "Warn of each data directory without a backup in this time. Default: no warning.")(
-      "timeout", text_value("DURATION")->default_value("2s"),
-      "Report a node that does not answer within this time.");
+  declare_troubles(options);
   options.group("Watching")("watch", "Repeat until interrupted, also while the node is down.")(
       "interval", text_value("DURATION")->default_value("2s"), "The pause between two screens.");
   options.prints_table();

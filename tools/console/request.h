@@ -32,6 +32,7 @@ struct Session {
   std::string role;           // Empty without a credential.
   std::string why_read_only;  // Empty if the console may change something.
   status::Criteria criteria;
+  Millis survey_timeout = kCallTimeout;  // A node that takes longer is reported as silent.
 };
 
 class Request final {
@@ -64,7 +65,7 @@ class Request final {
   const Session& session() const { return *session_; }
   Cache& cache() const { return *cache_; }
 
-  // All routes and pages share these two results.
+  // All routes and pages share one survey. The status is assessed from that survey.
   Result<std::shared_ptr<const status::Survey>> survey() const;
   Result<std::shared_ptr<const status::Status>> status() const;
 

@@ -59,6 +59,8 @@ struct Routes {
   void add(std::string path, Route route) { by_path.emplace(std::move(path), std::move(route)); }
 };
 
+Routes all_routes();
+
 // Each subject has one file of routes.
 void add_status_routes(Routes& routes);
 void add_activity_routes(Routes& routes);

@@ -1,0 +1,32 @@
+// Access: who may use the console. A request must name a known host, which defeats DNS rebinding.
+// A request for data must also carry the token. Any thread.
+#pragma once
+
+#include <filesystem>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "headrace/error.h"
+#include "transport/endpoint.h"
+
+namespace headrace::console {
+
+std::string random_token();
+// Reads the token in the file, or creates the file with a random token. kInvalid, kForbidden.
+Result<std::string> token_from_file(const std::filesystem::path& path);
+
+// Returns the host of HOST or HOST:PORT in lower case, or an empty string if `text` is malformed.
+std::string host_name_in(std::string_view text);
+
+struct Access {
+  std::string token;
+  transport::Endpoint listen;
+  std::vector<std::string> further_hosts;  // From host_name_in().
+
+  // The port does not count, because a tunnel or a proxy has a port of its own.
+  bool knows_host(std::string_view host_header) const;
+  bool has_token(std::string_view authorization_header) const;
+};
+
+}  // namespace headrace::console

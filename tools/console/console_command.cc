@@ -1,0 +1,156 @@
+// `headrace console`: serves the web console until a signal ends the program.
+#include <iostream>
+
+#include "core/base/utf8.h"
+#include "nodes/trust/private_file.h"
+#include "nodes/trust/protection.h"
+#include "tools/cli/commands.h"
+#include "tools/cli/daemon_signals.h"
+#include "tools/cli/reach.h"
+#include "tools/cli/status_options.h"
+#include "tools/cli/table.h"
+#include "tools/console/site.h"
+
+namespace headrace::cli {
+namespace {
+
+Result<console::Access> read_console_access(const Options& options) {
+  console::Access access;
+  const auto listen = daemon::parse_http_address(options.text("http"));
+  if (!listen) return fail(Code::kInvalid, "option --http: " + listen.error().message);
+  if (!listen->is_loopback() && !options.has("insecure-http")) {
+    return fail(Code::kInvalid,
+                "option --http: the console has no TLS, so others on the network could read the "
+                "token and the jobs; use an SSH tunnel or a TLS proxy, or pass --insecure-http");
+  }
+  access.listen = *listen;
+  for (const auto& typed : options.all("allow-host")) {
+    access.further_hosts.push_back(console::host_name_in(typed));
+    if (access.further_hosts.back().empty()) {
+      return fail(Code::kInvalid, "option --allow-host: invalid host " + shown(typed) +
+                                      "; give a name such as console.example.com");
+    }
+  }
+  if (options.has("token-file") && options.text("token-file").empty())
+    return fail(Code::kInvalid, "option --token-file: the path is empty; give a file");
+  auto token = options.has("token-file")
+                   ? console::token_from_file(runtime::expand_path(options.text("token-file")))
+                   : console::random_token();
+  if (!token) return fail(token.error().code, "option --token-file: " + token.error().message);
+  access.token = std::move(*token);
+  return access;
+}
+
+// The console applies the role itself too, because a node without a credential checks no role.
+Result<void> read_console_rights(const Options& options, const ClientOptions& link,
+                                 console::Session& session) {
+  if (options.has("read-only"))
+    session.why_read_only = "This console was started with --read-only, so it can change nothing.";
+  const auto protection = runtime::protect_client(link);
+  if (!protection) return fail(protection.error());
+  if (!protection->security.credential) return {};
+  const trust::Certificate& certificate = protection->security.credential->certificate;
+  session.role = trust::role_name(certificate.role);
+  if (certificate.role == trust::Role::kClient) {
+    return fail(Code::kForbidden, "the credential " + shown(certificate.name) +
+                                      " has the role client, which may not list what the cluster "
+                                      "holds; use a credential with the role viewer or node");
+  }
+  if (certificate.role == trust::Role::kViewer) {
+    session.why_read_only = "The console's credential " + shown(certificate.name) +
+                            " has the role viewer, so it can change nothing.";
+  }
+  return {};
+}
+
+Result<console::Session> open_console_session(const Options& options, const ClientOptions& link) {
+  console::Session session;
+  session.endpoint = link.endpoint;
+  auto criteria = status_criteria(options);
+  if (!criteria) return fail(criteria.error());
+  session.criteria = std::move(*criteria);
+  const auto timeout = status_timeout(options);
+  if (!timeout) return fail(timeout.error());
+  session.survey_timeout = *timeout;
+  if (auto rights = read_console_rights(options, link, session); !rights)
+    return fail(rights.error());
+  auto connected = Client::connect(link);
+  if (!connected) return fail(connected.error());
+  session.client = std::make_shared<Client>(std::move(*connected));
+  return session;
+}
+
+void print_console_address(const Options& options, std::string address,
+                           const console::Access& access) {
+  if (access.listen.is_wildcard()) {
+    address = (access.listen.is_ipv6() ? "http://[::1]" : "http://127.0.0.1") +
+              address.substr(address.rfind(':'));
+  }
+  const std::string url = address + "/#token=" + access.token;
+  if (options.json()) {
+    std::cout << line({{"url", url}, {"address", address}, {"token", access.token}}) << std::endl;
+  } else if (stdout_is_terminal()) {
+    std::cout << "Open this address in a browser. Press Ctrl-C to stop.\n" << url << std::endl;
+  } else {
+    // A token that outlasts the process must not end up in a service's log.
+    std::cout << (options.has("token-file") ? address + '/' : url) << std::endl;
+  }
+}
+
+Result<void> serve_console(const Options& options) {
+  const auto access = read_console_access(options);
+  if (!access) return fail(access.error());
+  const auto link_options = client_options(options, node_to_reach(options));
+  if (!link_options) return fail(link_options.error());
+  auto session = open_console_session(options, *link_options);
+  if (!session) return fail(session.error());
+  auto probe = client::connect_on_demand(*link_options, false);
+  if (!probe) return fail(probe.error());
+
+  DaemonSignals signals;
+  const console::Routes routes = console::all_routes();
+  console::Cache cache;
+  console::NodeLink link(*link_options, std::move(*session), std::move(*probe), cache);
+  const console::Site site(*access, routes, link, cache);
+  const auto server = daemon::HttpServer::start(
+      access->listen, [&site](const daemon::HttpRequest& http) { return site.respond(http); },
+      console::Site::http_options());
+  if (!server) return fail(server.error().code, "option --http: " + server.error().message);
+  print_console_address(options, (*server)->url(), *access);
+
+  while (signals.next(Millis{1000}) != DaemonSignals::Wish::kEnd) {
+    for (const auto& task : routes.tasks) task();
+  }
+  signals.end_at_the_next([] {});
+  link.close();  // The server and the cache wait for their threads, which may wait for the node.
+  return {};
+}
+
+}  // namespace
+
+int run_console(const Arguments& arguments) {
+  Options options(
+      "console", "[OPTION...]",
+      "Serve the web console for the whole cluster, and print its address. The console is a client "
+      "of one node, and runs until you interrupt it.\n\n"
+      "The address contains a token. Anyone who has the token can read all jobs, and can change "
+      "what the console's credential may change. To use the console from another machine, open an "
+      "SSH tunnel or put a TLS proxy in front of it.");
+  options.group("Access")("http", text_value("ADDRESS")->default_value("7480"),
+                          "Listen at this port of loopback, or at HOST:PORT. 0 takes a free port.")(
+      "read-only", "Refuse all changes, as with a viewer's credential.")(
+      "token-file", text_value("FILE"),
+      "Keep the token in this file, which is created if it is missing. Default: a new token at "
+      "each start.")("allow-host", texts_value("NAME"),
+                     "Also answer to this host name, such as a proxy's. May be repeated.")(
+      "insecure-http", "Allow an --http address on the network, without encryption.");
+  declare_troubles(options);
+  options.reaches_node();
+  options.example("headrace console");
+  options.example("headrace console --node anvil --http 8080 --read-only");
+  if (const auto code = options.parse(arguments)) return *code;
+  const auto served = serve_console(options);
+  return served ? kDone : ended(options, served.error());
+}
+
+}  // namespace headrace::cli

@@ -1,0 +1,61 @@
+#include "tools/console/node_link.h"
+
+#include <utility>
+
+#include "nodes/client/connection.h"
+
+namespace headrace::console {
+
+NodeLink::NodeLink(ClientOptions options, Session first, Client probe, Cache& cache)
+    : options_(std::move(options)),
+      probe_(std::move(probe)),
+      cache_(cache),
+      session_(std::move(first)),
+      clients_{session_.client} {}
+
+Result<std::shared_ptr<const Session>> NodeLink::session() {
+  return cache_.get<Session>("session", [this] { return check(); });
+}
+
+Result<Session> NodeLink::check() {
+  const auto hello = ask(*client::connection_of(probe_), call::Hello{}, options_.timeout);
+  transport::MutexLock lock(mutex_);
+  if (!hello) return fail(lost(hello.error()));
+  const Greeting& known = client::connection_of(*session_.client)->greeting();
+  if (!was_lost_ && known.id == hello->id && known.incarnation == hello->incarnation)
+    return session_;
+
+  // The old client would redial only after some seconds, and would still report the old node.
+  lock.unlock();
+  auto connected = Client::connect(options_);
+  lock.lock();
+  if (closed_) return fail(lost({Code::kClosed, ""}));
+  if (!connected) return fail(lost(connected.error()));
+  was_lost_ = false;
+  session_.client = std::make_shared<Client>(std::move(*connected));
+  std::erase_if(clients_, [](const auto& one) { return one.expired(); });
+  clients_.push_back(session_.client);
+  cache_.clear();
+  return session_;
+}
+
+Error NodeLink::lost(const Error& why) {
+  was_lost_ = true;
+  if (closed_) return {Code::kClosed, "the console is shutting down"};
+  if (why.code == Code::kForbidden) return why;
+  return {Code::kUnreachable, "the console's node " + session_.client->node_name() + " at " +
+                                  options_.endpoint +
+                                  " does not answer; check that node, or start the console again "
+                                  "with --node and the address of another node"};
+}
+
+void NodeLink::close() {
+  const transport::MutexLock lock(mutex_);
+  closed_ = true;
+  client::connection_of(probe_)->close();
+  for (const auto& one : clients_) {
+    if (const auto open = one.lock()) client::connection_of(*open)->close();
+  }
+}
+
+}  // namespace headrace::console

@@ -1,0 +1,14 @@
+#include "tools/console/routes.h"
+
+namespace headrace::console {
+
+Routes all_routes() {
+  Routes routes;
+  add_status_routes(routes);
+  add_activity_routes(routes);
+  add_job_routes(routes);
+  add_durable_routes(routes);
+  return routes;
+}
+
+}  // namespace headrace::console

@@ -1,0 +1,211 @@
+#include "tools/console/site.h"
+
+#include <algorithm>
+
+#include "core/base/utf8.h"
+#include "core/base/words.h"
+#include "headrace/limits/console.h"
+#include "tools/console/guarded.h"
+#include "tools/console/web_files.h"
+
+namespace headrace::console {
+namespace {
+
+using daemon::HttpRequest;
+using daemon::HttpResponse;
+
+constexpr const char* kContentSecurityPolicy =
+    "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' data:; "
+    "connect-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'; "
+    "require-trusted-types-for 'script'; trusted-types 'none'";
+
+int http_status_of(Code code) {
+  switch (code) {
+    case Code::kInvalid: return 400;
+    case Code::kForbidden: return 403;
+    case Code::kNotFound: return 404;
+    case Code::kInUse:
+    case Code::kNoStore:
+    case Code::kJobFailed: return 409;
+    case Code::kFull: return 429;
+    case Code::kUnreachable:
+    case Code::kClosed: return 503;
+    case Code::kTimeout:
+    case Code::kOutcomeUnknown: return 504;
+    default: return 500;
+  }
+}
+
+HttpResponse json_response(int status, std::string text) {
+  return {status, std::move(text) + '\n', "application/json"};
+}
+
+HttpResponse error_response(const Error& error) {
+  return json_response(http_status_of(error.code), daemon::line(cli::error_json(error)));
+}
+
+HttpResponse error_response(int status, const Error& error, daemon::HttpHeaders headers) {
+  auto response = error_response(error);
+  response.status = status;
+  response.headers = std::move(headers);
+  return response;
+}
+
+HttpResponse lost_node_response(const Error& error) {
+  Json body = cli::error_json(error);
+  body["lost_node"] = true;
+  return json_response(503, daemon::line(body));
+}
+
+HttpResponse wrong_method_response(const std::string& path, const std::string& method) {
+  return error_response(405, {Code::kInvalid, shown(path) + " needs the method " + method},
+                        {{"Allow", method}});
+}
+
+HttpResponse file_response(const HttpRequest& http) {
+  const std::string path = http.path == "/" ? "/index.html" : http.path;
+  const auto files = web_files();
+  const auto file = std::ranges::find(files, std::string_view(path), &WebFile::path);
+  if (file == files.end()) return {404, "the console has no such file; its page is at /\n"};
+  if (http.is_post) return wrong_method_response(http.path, "GET");
+  return {200, std::string(file->contents), std::string(file->content_type)};
+}
+
+Json query_parameters(const HttpRequest& http) {
+  Json parameters = Json::object();
+  for (const auto& [name, value] : http.query) {
+    if (http.query.count(name) > 1) {
+      parameters[name].push_back(value);
+    } else {
+      parameters[name] = value;
+    }
+  }
+  return parameters;
+}
+
+Result<Json> body_parameters(const HttpRequest& http) {
+  constexpr std::size_t kBodyDepth = 8;
+  if (!http.query.empty())
+    return fail(Code::kInvalid, "a POST takes its parameters in a JSON body, not in the query");
+  if (http.body.empty()) return Json::object();
+  const auto body = cli::parse_json(http.body, kBodyDepth);
+  if (!body) return fail(Code::kInvalid, "invalid body: " + body.error().message);
+  Json parameters = daemon::to_json(*body);
+  if (!parameters.is_object()) return fail(Code::kInvalid, "the body must be a JSON object");
+  return parameters;
+}
+
+Result<Json> parameters_for(const Route& route, const HttpRequest& http) {
+  auto given = http.is_post ? body_parameters(http) : Result<Json>(query_parameters(http));
+  if (!given) return given;
+  Parameters known = route.parameters;
+  if (route.kind == Route::Kind::kScan) known.emplace_back("fresh");
+  for (const auto& item : given->items()) {
+    if (std::ranges::count(known, item.key()) > 0) continue;
+    std::string names;
+    for (const auto& name : known) names += (names.empty() ? "" : ", ") + name;
+    return fail(Code::kInvalid, "unknown parameter " + shown(item.key()) + "; " + http.path +
+                                    " takes " + (known.empty() ? "no parameters" : names));
+  }
+  return given;
+}
+
+// Requests that differ only in the order of their parameters, or in empty ones, have one key.
+std::string answer_key(const std::string& path, const Route& route, const Request& request) {
+  std::string key = path;
+  for (const auto& name : route.parameters) {
+    key += '&';
+    for (const auto& value : request.texts(name)) key += std::to_string(value.size()) + ':' + value;
+  }
+  return key;
+}
+
+// `text` is a JSON object.
+std::string with_answer_age(const std::string& text, Millis age) {
+  const auto seconds = daemon::line(std::chrono::duration<double>(age).count());
+  return "{\"answer_age\":" + seconds + (text == "{}" ? "" : ",") + text.substr(1);
+}
+
+Result<HttpResponse> run_route(const std::string& path, const Route& route,
+                               const Request& request) {
+  const auto compute = [&route, request]() -> Result<std::string> {
+    return guarded([&] { return route.handler(request); }).map(daemon::line);
+  };
+  Cache& cache = request.cache();
+  if (route.kind == Route::Kind::kShared) {
+    return cache.get<std::string>(answer_key(path, route, request), compute)
+        .map([](const auto& text) { return json_response(200, *text); });
+  }
+  if (route.kind == Route::Kind::kScan) {
+    const auto fresh = request.flag("fresh");
+    if (!fresh) return fail(fresh.error());
+    const auto scanned = cache.scan<std::string>(answer_key(path, route, request), compute, *fresh);
+    if (!scanned) return fail(scanned.error());
+    if (!scanned->value) return json_response(202, R"({"pending":true})");
+    return json_response(200, with_answer_age(*scanned->value, scanned->age));
+  }
+  const bool changes = route.kind == Route::Kind::kChange;
+  if (changes && !request.session().why_read_only.empty())
+    return fail(Code::kForbidden, request.session().why_read_only);
+  const auto text = compute();
+  if (changes) cache.clear();  // A change that has failed may still have had an effect.
+  if (!text) return fail(text.error());
+  return json_response(200, *text);
+}
+
+}  // namespace
+
+daemon::HttpOptions Site::http_options() {
+  // Compression would cost more processor time than all the rest of an answer from the cache.
+  return {.threads = limits::kConsoleThreads,
+          .body_bytes = limits::kConsoleBodyBytes,
+          .compress = false,
+          .headers = {{"Content-Security-Policy", kContentSecurityPolicy},
+                      {"Cross-Origin-Resource-Policy", "same-origin"},
+                      {"Referrer-Policy", "no-referrer"},
+                      {"X-Frame-Options", "DENY"}}};
+}
+
+HttpResponse Site::respond(const HttpRequest& http) const {
+  if (!access_.knows_host(http.host)) {
+    return error_response(
+        {Code::kForbidden, "the console does not answer to the host " + shown(http.host) +
+                               "; open the address that the console printed, or start the console "
+                               "with --allow-host and this name"});
+  }
+  return http.path.starts_with("/api/") ? respond_to_api(http) : file_response(http);
+}
+
+HttpResponse Site::respond_to_api(const HttpRequest& http) const {
+  if (!access_.has_token(http.authorization)) {
+    return error_response(401,
+                          {Code::kForbidden,
+                           "the token is missing or wrong; open the address that the console "
+                           "printed, or send the header 'Authorization: Bearer TOKEN'"},
+                          {{"WWW-Authenticate", "Bearer"}});
+  }
+  const auto found = routes_.by_path.find(http.path);
+  if (found == routes_.by_path.end()) {
+    std::vector<std::string> paths;
+    for (const auto& [path, route] : routes_.by_path) paths.push_back(path);
+    return error_response(
+        {Code::kNotFound, "unknown route " + shown(http.path) + did_you_mean(http.path, paths)});
+  }
+  const Route& route = found->second;
+  if (const bool changes = route.kind == Route::Kind::kChange; changes != http.is_post)
+    return wrong_method_response(http.path, changes ? "POST" : "GET");
+  auto parameters = parameters_for(route, http);
+  if (!parameters) return error_response(parameters.error());
+  const auto session = link_.session();
+  if (!session) return lost_node_response(session.error());
+
+  auto response = run_route(http.path, route, Request(std::move(*parameters), *session, cache_));
+  if (response) return std::move(*response);
+  // The node may have gone during the request. The error of a change says more than that.
+  if (!http.is_post && http_status_of(response.error().code) >= 503) {
+    if (const auto now = link_.session(); !now) return lost_node_response(now.error());
+  }
+  return error_response(response.error());
+}
+
+}  // namespace headrace::console
