@@ -8,6 +8,7 @@ Routes all_routes() {
   add_activity_routes(routes);
   add_job_routes(routes);
   add_durable_routes(routes);
+  add_schedule_routes(routes);
   return routes;
 }
 

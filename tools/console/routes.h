@@ -67,5 +67,6 @@ void add_activity_routes(Routes& routes);
 void add_cluster_routes(Routes& routes);
 void add_job_routes(Routes& routes);
 void add_durable_routes(Routes& routes);
+void add_schedule_routes(Routes& routes);
 
 }  // namespace headrace::console
