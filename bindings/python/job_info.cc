@@ -70,6 +70,17 @@ py::object progress_of(const JobInfo& job) {
   return reports().attr("Progress")(at.done, at.total > 0 ? py::cast(at.total) : py::none(), time_or_none(at.eta));
 }
 
+py::object deliveries_of(const JobInfo& job) {
+  const auto text_or_none = [](const std::string& text) { return text.empty() ? py::object(py::none()) : py::object(from_text(text)); };
+  py::list deliveries;
+  for (const JobDelivery& one : job.delivery_log) {
+    deliveries.append(reports().attr("JobDelivery")(one.node.hex(), text_or_none(one.worker), from_time(one.started),
+                                                    time_or_none(one.ended), std::string(to_string(one.outcome)),
+                                                    text_or_none(one.error), one.counted()));
+  }
+  return deliveries;
+}
+
 using Getter = py::object (*)(const JobInfo&);
 
 // The getter of an attribute whose form differs from its value in to_dict(). Null for the others.
@@ -79,6 +90,7 @@ Getter special_getter(std::string_view name) {
   if (name == "traceback") return [](const JobInfo& job) -> py::object { return from_text(job.traceback); };
   // A result may be large, so it is not copied into a Value first.
   if (name == "result") return [](const JobInfo& job) -> py::object { return job.result ? from_value(*job.result) : py::none(); };
+  if (name == "delivery_log") return deliveries_of;
   return name == "progress" ? progress_of : nullptr;
 }
 

@@ -1,5 +1,6 @@
 #include "core/call/info_codec.h"
 
+#include "core/call/delivery_codec.h"
 #include "core/call/fields.h"
 #include "core/call/job_options.h"
 #include "core/value/value_codec.h"
@@ -65,6 +66,9 @@ struct InfoCourse {
         .id(of.retried_as)
         .text(of.why, limits::kErrorBytes)
         .later(of.worker, Bytes{});
+    bool logged = !of.delivery_log.empty() || of.delivery_log_dropped > 0;
+    f.later(logged, false);
+    if (logged) f.other(of.delivery_log).number(of.delivery_log_dropped);
   }
 };
 

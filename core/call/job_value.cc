@@ -34,6 +34,20 @@ Value field_value(const std::optional<T>& value) {
   return value ? field_value(*value) : Value();
 }
 
+Value field_value(const std::vector<JobDelivery>& deliveries) {
+  Value::Array values;
+  for (const JobDelivery& delivery : deliveries) {
+    values.push_back({{"node", field_value(delivery.node)},
+                      {"worker", field_value(delivery.worker)},
+                      {"started", delivery.started},
+                      {"ended", field_value(delivery.ended)},
+                      {"outcome", to_string(delivery.outcome)},
+                      {"error", field_value(delivery.error)},
+                      {"counted", delivery.counted()}});
+  }
+  return values;
+}
+
 template <auto kMember>
 Value member_value(const JobInfo& info) {
   return field_value(info.*kMember);
@@ -82,6 +96,8 @@ constexpr JobField kFieldsAfterOptions[] = {
     {"retried_as", member_value<&JobInfo::retried_as>},
     {"why", member_value<&JobInfo::why>},
     {"worker", member_value<&JobInfo::worker>},
+    {"delivery_log", member_value<&JobInfo::delivery_log>},
+    {"delivery_log_dropped", member_value<&JobInfo::delivery_log_dropped>},
 };
 
 std::vector<JobField> collect_job_fields() {

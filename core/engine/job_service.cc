@@ -144,8 +144,9 @@ void JobService::ended(const job::Job& job) {
     if (job.stored() && (job.result_bytes > limits::kResultInRow || job.params_dropped)) {
       look_at(ticket, job.id);  // too large to be read and copied on this thread
     } else {
-      router_.close_call(ticket, job::to_info(job, parts_.owner->viewpoint(turn_)),
-                         turn_.after(job.level));
+      auto info = job::to_info(job, parts_.owner->viewpoint(turn_));
+      parts_.owner->name_workers(info);
+      router_.close_call(ticket, std::move(info), turn_.after(job.level));
     }
   }
 }

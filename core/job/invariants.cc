@@ -237,6 +237,9 @@ void JobOwner::dispatch_invariants(std::uint64_t number, const Active& active) c
   const Job& job = *active.job;
   HEADRACE_INVARIANT(job.number == number && job.dispatch && !is_terminal(job.state),
                      "An active job is unfinished and has a dispatch.");
+  HEADRACE_INVARIANT(
+      std::ranges::count_if(job.delivery_log->entries, &JobDelivery::counted) <= job.attempts,
+      "Each logged delivery that counts is one of the job's failed attempts.");
   const bool detached = active.stage == Stage::kDetached;
   HEADRACE_INVARIANT(detached == (active.window == nullptr),
                      "A dispatch has a window unless it is detached.");

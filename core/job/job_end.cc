@@ -78,12 +78,18 @@ void JobOwner::accept(Turn& turn, const JobPtr& job, const wire::JobDone& done) 
   answer(*job->consumer, done.token, true, turn.after(job->level));
   if (Notes notes; !done.notes.empty() && call::from_bytes(done.notes, notes)) take_notes(turn, *job, std::move(notes));
   const auto kind = static_cast<JobEnd::Kind>(done.end);
-  if (kind == JobEnd::Kind::kHandBack) return handed_back(turn, job, done.retry_after);
+  if (kind == JobEnd::Kind::kHandBack) {
+    log_interrupted(turn, *job, DeliveryOutcome::kReturned);
+    return handed_back(turn, job, done.retry_after);
+  }
   if (done.cannot_run && kind != JobEnd::Kind::kOk && reroute(turn, job, done.error)) return;
   if (job->course) {
     Course& course = job->course.edit();
     course.silent_ends = course.crashes = course.hand_backs = 0;
-    if (course.ends_as) return cancel(turn, job, *course.ends_as, why_ended(*course.ends_as));
+    if (course.ends_as) {
+      log_delivery(turn, *job, DeliveryOutcome::kStopped);
+      return cancel(turn, job, *course.ends_as, why_ended(*course.ends_as));
+    }
   }
   const auto added = kind == JobEnd::Kind::kOk ? succeed(turn, job, done) : Result<void>{};
   if (is_terminal(job->state)) return;
@@ -92,8 +98,12 @@ void JobOwner::accept(Turn& turn, const JobPtr& job, const wire::JobDone& done) 
                      : fit_text("a job or event that its handler added was refused: " + added.error().message,
                                 limits::kErrorBytes);
   job->traceback = done.traceback;
-  if (kind == JobEnd::Kind::kCancel) return finish(turn, job, JobState::kError);
+  if (kind == JobEnd::Kind::kCancel) {
+    log_delivery(turn, *job, DeliveryOutcome::kCancelled, job->error);
+    return finish(turn, job, JobState::kError);
+  }
   job->remember_error();
+  log_delivery(turn, *job, DeliveryOutcome::kFailed);
   kind == JobEnd::Kind::kGiveUp ? finish(turn, job, JobState::kGivenUp) : failed(turn, job, done.retry_after);
 }
 

@@ -92,7 +92,7 @@ void JobIntake::give_up_runs(Turn& turn) {
     }
     refuse(turn, run);
   }
-  hand_back(turn, back);
+  hand_back(turn, back, true);
 }
 
 std::vector<ConsumerAdvert> JobIntake::adverts() const {
@@ -282,7 +282,7 @@ void JobIntake::ended(Turn& turn, RunId run, JobEnd end, Nanos took) {
   if (running.refused ? !completions_.contains(running.job->token) : goes_back) {
     window.hand_back(running.job->from, running.job->item);
     if (watched != watched_.end()) report(turn, running, watched->second);
-    if (!running.refused) hand_back(turn, {running.job});
+    if (!running.refused) hand_back(turn, {running.job}, true);
   } else {
     window.on_ended(running.job->from, running.job->item);
     if (!running.refused) complete(turn, run, running, std::move(end), took);
@@ -452,10 +452,13 @@ void JobIntake::set_marks(Consumer& consumer, MonoTime now) {
   consumer.window.set_marks(marks);
 }
 
-void JobIntake::hand_back(Turn& turn, const std::vector<std::shared_ptr<HeldJob>>& jobs) {
+void JobIntake::hand_back(Turn& turn, const std::vector<std::shared_ptr<HeldJob>>& jobs, bool started) {
   std::map<NodeId, wire::JobHandBack> by_owner;
   for (const auto& job : jobs) by_owner[job->from.node].jobs.push_back({job->number, job->token});
-  for (const auto& [node, back] : by_owner) hand_back(turn, node, back);
+  for (auto& [node, back] : by_owner) {
+    back.started = started;
+    hand_back(turn, node, back);
+  }
 }
 
 void JobIntake::hand_back(Turn& turn, const NodeId& to, const wire::JobHandBack& back) {

@@ -246,7 +246,7 @@ class JobIntake final {
   std::vector<RunId> runs_that(const std::function<bool(const Running&)>& fits) const;
   void complete(Turn& turn, RunId run, const Running& running, JobEnd end, Nanos took);
   static void hand_back(Turn& turn, const NodeId& to, const wire::JobHandBack& back);
-  void hand_back(Turn& turn, const std::vector<std::shared_ptr<HeldJob>>& jobs);
+  void hand_back(Turn& turn, const std::vector<std::shared_ptr<HeldJob>>& jobs, bool started = false);
   void send_claims(Turn& turn, const NodeId& to, Owner& owner);
   void answered(Turn& turn, const wire::Token& token);
   void send(Turn& turn, Completion& completion);

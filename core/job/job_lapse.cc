@@ -53,6 +53,7 @@ void JobOwner::resume_lapsed(Turn& turn, const NodeId& node, const wire::JobClai
   job->dispatch = lapsed;
   job->dispatch->deliveries = job->deliveries;
   if (lapsed.started == WallTime{}) job->dispatch->started = turn.wall;  // it is not stored
+  log_resumed(*job, *job->dispatch);
   record(turn, *job);
   tell_seekers(job);
 

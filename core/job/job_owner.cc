@@ -177,6 +177,7 @@ void JobOwner::look(Turn& turn, const JobId& id, Seen seen, Look how) {
     if (lane != nullptr) info.why = sent_.contains(job.number) ? kIsSent : why_waits(*lane);
     if (const Rerouted* rerouted = find_rerouted(job.number)) info.why = why_rerouted(*rerouted);
     if (info.state == JobState::kActive) info.why = why_undelivered(job.number);
+    name_workers(info);
     return info;
   };
   if (const auto job = find_unstored(id)) return seen(completed(to_info(*job, viewpoint(turn)), *job));
@@ -193,24 +194,33 @@ void JobOwner::look(Turn& turn, const JobId& id, Seen seen, Look how) {
                });
 }
 
+// The numbers of the active jobs, in any order, if a search needs them in order to skip the waiting jobs.
+std::vector<std::uint64_t> JobOwner::active_for(const Filter& filter) const {
+  std::vector<std::uint64_t> numbers;
+  if (!filter.takes_unfinished() || filter.takes_waiting()) return numbers;
+  for (const auto& [number, active] : active_) numbers.push_back(number);
+  return numbers;
+}
+
 void JobOwner::find(Turn& turn, Search search) {
   const bool as_released = search.filter.query().detail == JobQuery::Detail::kAsReleased;
   search.done = [this, filter = search.filter, end = as_released ? 0 : journal_.numbers().next(Numbering::kJobs),
                  done = std::move(search.done)](Turn& later, Result<FoundJobs> found) {
     if (found) {
-      merge_found(*found, unstored_.list(filter, viewpoint(later)), filter);
+      merge_found(*found, unstored_.list(filter, viewpoint(later), active_for(filter)), filter);
       found->end = end;
       found->refined = is_refined(filter.given(), filter.query());
       if (filter.query().detail == JobQuery::Detail::kAll) tell_why(found->jobs);
     }
     done(later, std::move(found));
   };
+  for (const auto number : active_for(search.filter)) search.active_chapters.insert(chapter_of(number));
   job::search(turn, journal_.chapters(), viewpoint(turn), std::move(search));
 }
 
 std::vector<JobInfo> JobOwner::find_in_memory(const Now& now, const JobFilter& filter) const {
   const auto made = Filter::make(filter, {});
-  return made ? unstored_.list(*made, viewpoint(now)).jobs : std::vector<JobInfo>{};
+  return made ? unstored_.list(*made, viewpoint(now), active_for(*made)).jobs : std::vector<JobInfo>{};
 }
 
 JobOwner::Counts JobOwner::counts() const {

@@ -168,6 +168,8 @@ class JobOwner final {
   // `seen` is called once, now or in a later turn. kNotFound, kStore.
   enum class Look { kPlain, kWithPayload, kAwaited };  // the last: also beyond the history, while its rows are there
   void look(Turn& turn, const JobId& id, Seen seen, Look how = Look::kPlain);
+  // Adds the names of the workers that to_info() knows only by their IDs.
+  void name_workers(JobInfo& info) const;
   bool made(const JobId& id) const { return journal_.numbers().number_in(id) != 0; }
   // All queues, or `only` one in full. kNotFound.
   void view(Turn& turn, const std::string& only, Viewed done);
@@ -265,6 +267,7 @@ class JobOwner final {
     return !is_terminal(job.state) && !active_.contains(job.number) && !sent_.contains(job.number);
   }
   void record(Turn& turn, const Job& job);
+  std::vector<std::uint64_t> active_for(const Filter& filter) const;
 
   // job_queues.cc
   void open_windows(Turn& turn, const NodeId& id, const ConsumingNode& node);
@@ -361,6 +364,13 @@ class JobOwner final {
   std::vector<std::uint64_t> detached_of(const NodeId& node) const;
   void drop_window(Turn& turn, Window& window, Proof proof);
   void check_leases(Turn& turn);
+
+  // job_deliveries.cc
+  void remember_worker(const NodeId& node, const NodeFacts& facts);
+  void log_delivery(const Now& now, Job& job, DeliveryOutcome outcome, std::string_view error = {}) const;
+  void log_interrupted(const Now& now, Job& job, DeliveryOutcome outcome, std::string_view why = {});
+  void log_lost(const Now& now, const Active& active, Proof proof, bool is_crash);
+  void log_resumed(Job& job, Dispatch& dispatch);
 
   // job_reach.cc. Each sentence is empty if there is nothing to say.
   struct Unreached {

@@ -34,6 +34,7 @@ void JobOwner::set_consumers(Turn& turn, const NodeId& node, Incarnation life,
     nodes_.erase(node);
   } else {
     open_windows(turn, node, nodes_[node] = {life, adverts, std::move(facts)});
+    remember_worker(node, nodes_.at(node).facts);
   }
 }
 

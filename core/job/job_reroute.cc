@@ -74,6 +74,7 @@ bool JobOwner::reroute(Turn& turn, const JobPtr& job, BytesView error) {
                         limits::kErrorBytes);
   job->traceback.clear();
   job->remember_error();
+  log_delivery(turn, *job, DeliveryOutcome::kRerouted);
   if (job->stored()) journal_.failed(turn, *job);
   ++counts_.rerouted;
   handed_back(turn, job, wait);

@@ -1,6 +1,6 @@
 // How a dispatch ends without an outcome: handed back, taken back, claimed or not.
 //
-// What comes back with a word leaves no trace. The second end without one puts a job on probation: from then on it
+// What comes back with a word is not counted. The second end without one puts a job on probation: from then on it
 // runs alone, and only such an end is charged as a crash. Where the consumer may be running it still, and that would
 // break an order or a limit or make the charge unjust, the job stays ACTIVE, detached from its window, until the consumer speaks,
 // its process is known to have ended, or the time is over. Any other job is queued again at once: see job_lapse.cc.
@@ -59,6 +59,7 @@ void JobOwner::lose(Turn& turn, std::uint64_t number, Proof proof) {
   const bool reports = active.window == nullptr || active.window->takes_orders;  // release 0.1 does not
   // A dispatch that has lapsed before was counted then.
   const bool is_free = active.will_be_killed || job->course->lapsed.token == dispatch.token;
+  log_lost(turn, active, proof, !is_free && job->course->alone);
   is_free ? take_back(turn, number) : charge(turn, job);
   if (may_still_run && !limited && reports && waits(*job)) remember_lapsed(turn, job, dispatch);
 }
@@ -136,6 +137,7 @@ void JobOwner::on_hand_back(Turn& turn, const NodeId& from, const wire::JobHandB
     const Active* active = current(claim);
     if (active == nullptr || active->job->dispatch->consumer != from) continue;
     if (active->window != nullptr) Dispatcher::handed_back(*active->window, turn.mono);
+    if (back.started) log_interrupted(turn, *active->job, DeliveryOutcome::kReturned, "the worker interrupted the run");
     take_back(turn, claim.job_number);
   }
 }

@@ -76,6 +76,9 @@ void JobOwner::revoke_runs(Turn& turn) {
         turn.send(job.dispatch->consumer, wire::Lane::kData,
                   to_message(Order{number, job.dispatch->token, Order::Say::kOver}));
       }
+      if (active.may_run)
+        log_interrupted(turn, *active.job, DeliveryOutcome::kReturned,
+                        "the owner is handing over its jobs");
       take_back(turn, number);
       continue;
     }

@@ -91,7 +91,21 @@ std::uint64_t Unstored::number_of(const JobId& id) const {
   return at == ids_.end() ? 0 : at->second;
 }
 
-FoundJobs Unstored::list(const Filter& filter, const Viewpoint& from) const {
+FoundJobs Unstored::list(const Filter& filter, const Viewpoint& from,
+                         const std::vector<std::uint64_t>& active) const {
+  // Where most jobs wait, it is faster to look up the other jobs than to walk past the waiting ones.
+  const bool looks_up =
+      !filter.takes_waiting() && jobs_.size() > 2 * (active.size() + ended_.size());
+  std::map<std::uint64_t, JobPtr> candidates;
+  if (looks_up) {
+    const auto look_up = [&](std::uint64_t number) {
+      if (auto job = find(number); job && filter.takes_standing(*job, from))
+        candidates.emplace(number, std::move(job));
+    };
+    for (const auto number : active) look_up(number);
+    for (const auto number : ended_) look_up(number);
+  }
+  const auto& jobs = looks_up ? candidates : jobs_;
   FoundJobs found;
   std::size_t bytes = 0;
   const JobQuery& query = filter.query();
@@ -107,9 +121,9 @@ FoundJobs Unstored::list(const Filter& filter, const Viewpoint& from) const {
     }
   };
   if (filter.given().newest) {
-    walk(std::reverse_iterator(jobs_.lower_bound(query.below)), jobs_.rend());
+    walk(std::reverse_iterator(jobs.lower_bound(query.below)), jobs.rend());
   } else {
-    walk(jobs_.upper_bound(query.above), jobs_.end());
+    walk(jobs.upper_bound(query.above), jobs.end());
   }
   return found;
 }

@@ -32,7 +32,9 @@ class Unstored final {
   }
   // Of a caller's id, up to kIdKept after its job has gone; else 0.
   std::uint64_t number_of(const JobId& id) const;
-  FoundJobs list(const Filter& filter, const Viewpoint& from) const;
+  // If the filter takes active jobs but no waiting jobs, `active` must hold their numbers.
+  FoundJobs list(const Filter& filter, const Viewpoint& from,
+                 const std::vector<std::uint64_t>& active) const;
 
  private:
   std::map<std::uint64_t, JobPtr> jobs_;

@@ -71,7 +71,8 @@ void ChapterIndex::set_oldest_id(std::uint64_t chapter, StoreTime stamp) {
 }
 
 std::vector<std::uint64_t> ChapterIndex::after(std::optional<std::uint64_t> last,
-                                               const Filter& filter, std::size_t most) const {
+                                               const Filter& filter, std::size_t most,
+                                               const std::set<std::uint64_t>& active) const {
   const auto lowest = chapter_of(filter.query().above), highest = chapter_of(filter.query().below);
   std::vector<std::uint64_t> found;
   const auto walk = [&](auto at, auto end) {
@@ -79,8 +80,8 @@ std::vector<std::uint64_t> ChapterIndex::after(std::optional<std::uint64_t> last
       const auto keeps = [&](Kept kind) {
         return at->second.kept[kind] > 0 && filter.takes_ended(kind);
       };
-      if ((at->second.unfinished > 0 && filter.takes_unfinished()) || keeps(kSucceeded) ||
-          keeps(kFailed))
+      if ((at->second.unfinished > 0 && filter.takes_waiting()) || keeps(kSucceeded) ||
+          keeps(kFailed) || active.contains(at->first))
         found.push_back(at->first);
     }
   };

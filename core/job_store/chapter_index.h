@@ -45,9 +45,11 @@ class ChapterIndex final {
   void tombstone_lifted(std::uint64_t job) { make_stale(chapter_of(job)); }
 
   bool has(std::uint64_t chapter) const { return chapters_.contains(chapter); }
-  // The next `most` that may have jobs for `filter`, in its order.
+  // The next `most` that may have jobs for `filter`, in its order. If the filter takes active jobs but no
+  // waiting jobs, `active` must hold the chapters of the active jobs.
   std::vector<std::uint64_t> after(std::optional<std::uint64_t> last, const Filter& filter,
-                                   std::size_t most) const;
+                                   std::size_t most,
+                                   const std::set<std::uint64_t>& active = {}) const;
 
   // Once a turn, when its rows are written.
   void fold_some(Turn& turn, StoreTime now);

@@ -30,6 +30,9 @@ Result<Filter> Filter::make(JobFilter given, const JobQuery& query) {
 }
 
 bool Filter::takes_unfinished() const { return states_ % kSuccess != 0; }
+bool Filter::takes_waiting() const {
+  return (states_ & (bit_of(JobState::kQueued) | bit_of(JobState::kDelayed))) != 0;
+}
 bool Filter::takes_ended(Kept kind) const {
   return kind == kSucceeded ? (states_ & kSuccess) != 0 : states_ >= 2 * kSuccess;
 }

@@ -15,6 +15,7 @@ class Filter final {
   const JobQuery& query() const { return query_; }
   bool counts() const { return query_.detail == JobQuery::Detail::kCount; }
   bool takes_unfinished() const;
+  bool takes_waiting() const;  // QUEUED or DELAYED jobs
   bool takes_ended(Kept kind) const;
 
   bool takes_standing(const Standing& job, const Viewpoint& from) const;

@@ -37,6 +37,27 @@ void tell_texts(JobInfo& info, const Job& job) {
     info.progress->eta = *notes.heard + notes.progress->left;
 }
 
+// Completes the stored log, as delivery_log.h describes.
+void tell_deliveries(JobInfo& info, const Job& job) {
+  auto& log = info.delivery_log;
+  log = job.delivery_log->entries;
+  auto error = job.errors.rbegin();
+  for (auto at = log.rbegin(); at != log.rend() && error != job.errors.rend(); ++at) {
+    if (at->outcome == DeliveryOutcome::kFailed || at->outcome == DeliveryOutcome::kRerouted)
+      at->error = *error++;
+  }
+  const bool active = info.state == JobState::kActive;
+  if ((active || info.state == JobState::kSucceeded) && info.consumer && info.started) {
+    log.push_back({.node = *info.consumer,
+                   .started = *info.started,
+                   .ended = info.finished,
+                   .outcome = active ? DeliveryOutcome::kActive : DeliveryOutcome::kSucceeded});
+  }
+  // An owner of an older release has counted its deliveries, but has not logged them.
+  const auto unlogged = info.deliveries - std::min<std::uint64_t>(info.deliveries, log.size());
+  info.delivery_log_dropped = std::max(job.delivery_log->dropped, unlogged);
+}
+
 }  // namespace
 
 std::string_view queue_of(const Job& job, const Viewpoint& from) {
@@ -61,6 +82,7 @@ JobInfo to_info(const Job& job, const Viewpoint& from) {
   if (!info.params) tell_params(info, job);
   if (const auto& kept = job.notes->kept) info.kept = decode_params(*kept).value_or(ParamSet{});
   info.traceback = job.traceback;
+  tell_deliveries(info, job);
   if (job.result_bytes > limits::kResultInRow) {
     info.result = decode_value(job.result, limits::kResultBytes).value_or(Value{});
   }

@@ -59,6 +59,7 @@ Result<void> Journal::open(Turn& turn, const Snapshot& snapshot, const NodeId& n
   }
   clock_ = StoreClock(written_, turn);
   if (!*head) flush(turn);
+  worker_names_.open(snapshot);
   if (auto read = read_lanes(snapshot, found); !read) return read;
   return read_chapters(turn, snapshot, found);
 }
@@ -191,8 +192,11 @@ void Journal::put_notes(Job& job) {
 
 void Journal::put_outcome(Turn& turn, Job& job) {
   if (job.result_apart()) put_pieces(turn, keys::result(job.number), job.result);
-  job.erred = job.erred || !job.error.empty() || !job.errors.empty() || !job.traceback.empty();
-  if (!job.erred) return;
+  if (job.erred || job.has_errors()) put_errors(job);
+}
+
+void Journal::put_errors(Job& job) {
+  job.erred = true;
   entry_.clear();
   encode_errors(entry_, job);
   record::put(closing_, keys::errors(job.number), kRecordVersion, entry_);
@@ -235,6 +239,7 @@ void Journal::cut(Turn& turn) {
 }
 
 void Journal::flush(Turn& turn) {
+  worker_names_.write(turn);
   put_contents(turn);
   const auto serial = numbers_.take(turn, Numbering::kRows);
   written_ = clock_.read(turn);

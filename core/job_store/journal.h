@@ -13,6 +13,7 @@
 
 #include "core/job_store/chapter_index.h"
 #include "core/job_store/numbering.h"
+#include "core/job_store/worker_names.h"
 #include "core/store/keys.h"
 
 namespace headrace::job {
@@ -48,6 +49,8 @@ class Journal final {
   void lift_tombstone(Turn& turn, Job& tombstone);
   // Before one of these: it has other notes.
   void put_notes(Job& job);
+  // Call this before change() if the job's log of deliveries has changed.
+  void put_errors(Job& job);
   // Together with the standings that are being collected.
   void erase(BytesView key) { closing_.erase(key); }
   void attach(const WriteBatch& rows) { closing_.append(rows); }
@@ -69,6 +72,8 @@ class Journal final {
   const Numbering& numbers() const { return numbers_; }
   ChapterIndex& chapters() { return chapters_; }
   const ChapterIndex& chapters() const { return chapters_; }
+  WorkerNames& worker_names() { return worker_names_; }
+  const WorkerNames& worker_names() const { return worker_names_; }
 
  private:
   Result<void> read_chapters(Turn& turn, const Snapshot& snapshot, const Found& found);
@@ -80,6 +85,7 @@ class Journal final {
   Numbering numbers_;
   StoreClock clock_;
   ChapterIndex chapters_;
+  WorkerNames worker_names_;       // Its changes are written with the next standings.
   std::uint64_t whole_below_ = 0;  // rows of job numbers from here on have no standings yet
   StoreClock::Reading written_;
   bool touched_ = false;

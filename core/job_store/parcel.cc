@@ -103,7 +103,7 @@ PackedJob pack_job(JobPtr job, StoreTime now) {
   encode_contents(part, *job);
   job->level = level;
   put_part();
-  if (!job->error.empty() || !job->errors.empty()) encode_errors(part, *job);
+  if (job->has_errors()) encode_errors(part, *job);
   put_part();
   out.bin(job->notes ? call::to_bytes(*job->notes) : Bytes{});
   out.bin(job->payload_apart() ? BytesView(job->payload) : BytesView{});

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "core/call/delivery_codec.h"
 #include "core/call/fields.h"
 #include "core/wire/codec.h"
 #include "headrace/limits/fields.h"
@@ -43,6 +44,7 @@ std::size_t Job::memory() const {
   auto bytes = sizeof(Job) + 64 + topic.size() + params.size() + payload.size() + result.size() +
                error.size() + traceback.size();
   for (const auto& text : errors) bytes += sizeof(std::string) + text.size();
+  if (delivery_log) bytes += delivery_log->bytes();
   return bytes + (extras ? extras->bytes() : 0) + (notes ? notes->bytes() : 0);
 }
 
@@ -158,6 +160,9 @@ void encode_errors(Bytes& bytes, const Job& job) {
   wire::Writer out(bytes);
   out.bin(job.error).bin(job.traceback).array(job.errors.size());
   for (const auto& error : job.errors) out.bin(error);
+  if (!job.delivery_log) return;
+  wire::put(out, job.delivery_log->entries);
+  out.u64(job.delivery_log->dropped);
 }
 
 bool decode_errors(BytesView body, Job& job) {
@@ -167,6 +172,12 @@ bool decode_errors(BytesView body, Job& job) {
   for (auto left = in.array(limits::kErrorsKept); left > 0 && in.ok(); --left) {
     job.errors.emplace_back(in.bin(limits::kErrorBytes));
   }
+  if (!in.ok() || in.at_end()) return in.ok();
+  DeliveryLog log;
+  wire::read(in, log.entries);
+  log.dropped = in.u64();
+  if (log.entries.size() > limits::kLoggedDeliveries) in.fail();
+  if (in.ok()) job.delivery_log.edit() = std::move(log);
   return in.ok();
 }
 

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "core/call/new_job.h"
+#include "core/job_store/delivery_log.h"
 #include "core/job_store/notes.h"
 #include "core/job_store/store_clock.h"
 #include "core/queue/queue_spec.h"
@@ -173,9 +174,14 @@ struct Job : Standing {
   std::vector<std::string> errors;
   Rare<JobExtras> extras;
   Rare<Notes> notes;
+  Rare<DeliveryLog> delivery_log;
 
   LaneName lane_name() const { return {topic, priority, extras->queue, extras->key}; }
   bool stored() const { return level != Level::kMemory; }
+  // Whether encode_errors() has anything to write.
+  bool has_errors() const {
+    return !error.empty() || !errors.empty() || !traceback.empty() || delivery_log;
+  }
   void remember_error() {
     errors.push_back(error);
     if (errors.size() > limits::kErrorsKept) errors.erase(errors.begin());

@@ -20,9 +20,10 @@ class Searching final : public std::enable_shared_from_this<Searching> {
         search_(std::move(search)) {}
 
   void next_page(Turn& turn, Turn::Sees sees) {
-    ReadTask task = [self = shared_from_this(),
-                     chapters = index_.after(last_, search_.filter, kPageChapters)](
-                        const Snapshot& snapshot) -> Continuation {
+    ReadTask task =
+        [self = shared_from_this(),
+         chapters = index_.after(last_, search_.filter, kPageChapters, search_.active_chapters)](
+            const Snapshot& snapshot) -> Continuation {
       auto more = self->read_page(snapshot, chapters);
       if (!more) more = self->read_page(snapshot, chapters);
       return [self, more](Turn& later) { self->go_on(later, more); };

@@ -5,6 +5,7 @@
 #pragma once
 
 #include <functional>
+#include <set>
 #include <vector>
 
 #include "core/call/answers.h"
@@ -18,6 +19,7 @@ struct Search {
   std::size_t most_bytes = SIZE_MAX;  // of results and errors: kFull as soon as they are more
   std::function<bool()> wanted;       // still
   std::function<void(Turn&, Result<FoundJobs>)> done;
+  std::set<std::uint64_t> active_chapters{};  // See ChapterIndex::after(). The owner sets this.
 };
 
 void search(Turn& turn, ChapterIndex& chapters, const Viewpoint& from, Search search);

@@ -28,6 +28,13 @@ Result<JobState> parse_job_state(std::string_view text) {
                                   "ERROR, DROPPED or EXPIRED");
 }
 
+std::string_view to_string(DeliveryOutcome outcome) {
+  constexpr std::array<std::string_view, 9> kOutcomes = {
+      "active", "succeeded", "failed", "cancelled", "returned", "rerouted", "lost", "crashed", "stopped"};
+  const auto number = static_cast<std::size_t>(outcome);
+  return number < kOutcomes.size() ? kOutcomes[number] : "unknown";
+}
+
 std::string_view to_string(Level level) { return kLevels.at(static_cast<std::size_t>(level)); }
 
 Result<Level> parse_level(std::string_view text) {

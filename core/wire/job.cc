@@ -23,9 +23,9 @@ void put_claims(Writer& out, const std::vector<JobClaim>& claims) {
   for (const auto& claim : claims) put(out, claim);
 }
 
-void encode_claims(Bytes& bytes, Kind kind, const std::vector<JobClaim>& claims) {
+void encode_claims(Bytes& bytes, Kind kind, const std::vector<JobClaim>& claims, std::size_t fields = 2) {
   Writer out(bytes);
-  out.array(2).u64(number(kind));
+  out.array(fields).u64(number(kind));
   put_claims(out, claims);
 }
 
@@ -141,8 +141,15 @@ bool decode(Reader& in, JobDoneAck& ack) {
   return in.ok();
 }
 
-void encode(Bytes& out, const JobHandBack& back) { encode_claims(out, Kind::kJobHandBack, back.jobs); }
-bool decode(Reader& in, JobHandBack& back) { return decode_claims(in, back.jobs); }
+void encode(Bytes& out, const JobHandBack& back) {
+  encode_claims(out, Kind::kJobHandBack, back.jobs, back.started ? 3 : 2);
+  if (back.started) Writer(out).boolean(true);
+}
+
+bool decode(Reader& in, JobHandBack& back) {
+  if (decode_claims(in, back.jobs) && !in.at_end()) back.started = in.boolean();
+  return in.ok();
+}
 
 void encode(Bytes& bytes, const JobClaims& claims) {
   Writer out(bytes);

@@ -93,6 +93,7 @@ struct JobClaim {
 // Will not run these: uncharged.
 struct JobHandBack {
   std::vector<JobClaim> jobs;
+  bool started = false;  // Their handlers had started. Releases 0.1 and 0.2 do not send this.
 };
 void encode(Bytes& out, const JobHandBack& back);
 bool decode(Reader& in, JobHandBack& back);

@@ -169,6 +169,10 @@ TEST_CASE("Hand-backs and claims have the bytes of the specification") {
   JobHandBack back;
   REQUIRE(decode(in, back));
   CHECK(back.jobs == std::vector<JobClaim>{{300, kToken}});
+  CHECK_FALSE(back.started);
+  in = check_bytes("job_hand_back_started", Kind::kJobHandBack, JobHandBack{{{300, kToken}}, true});
+  REQUIRE(decode(in, back));
+  CHECK(back.started);
   in = check_bytes("job_claims", Kind::kJobClaims,
                    JobClaims{{{300, kToken}, {301, {kToken.life, 10}}}, 0, 4096});
   JobClaims claims;

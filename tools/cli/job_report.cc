@@ -52,7 +52,11 @@ std::string JobNodeNames::of(const NodeId& node) const {
 }
 
 std::string JobNodeNames::worker_of(const JobInfo& job) const {
-  return job.worker.empty() && job.consumer ? of(*job.consumer) : job.worker;
+  if (!job.worker.empty() || !job.consumer) return job.worker;
+  for (const JobDelivery& delivery : job.delivery_log) {
+    if (delivery.node == *job.consumer && !delivery.worker.empty()) return delivery.worker;
+  }
+  return of(*job.consumer);
 }
 
 std::string count_of_jobs(std::uint64_t count) {

@@ -6,6 +6,7 @@
 #include "tools/cli/commands.h"
 #include "tools/cli/job_filter.h"
 #include "tools/cli/job_report.h"
+#include "tools/cli/job_timeline.h"
 #include "tools/cli/json.h"
 #include "tools/cli/reach.h"
 #include "tools/cli/table.h"
@@ -65,7 +66,10 @@ std::string block(const JobInfo& job, const JobNodeNames& names) {
   if (!job.kept.empty()) row("kept", line(to_json(job.kept)));
   if (job.result) row("result", line(to_json(*job.result)));
   if (!job.error.empty()) row("error", printable(job.error));
-  for (const auto& error : job.errors) row("attempt failed", printable(error));
+  // The timeline repeats these errors, but scripts may look for the rows.
+  if (!stdout_is_terminal() || job.delivery_log.empty() || job.delivery_log_dropped > 0) {
+    for (const auto& error : job.errors) row("attempt failed", printable(error));
+  }
   if (job.log_dropped > 0) row("log", "(" + std::to_string(job.log_dropped) + " earlier lines)");
   for (const auto& said : job.log) text("log", said);
   return table(rows);
@@ -75,8 +79,9 @@ std::string block(const JobInfo& job, const JobNodeNames& names) {
 
 int run_job_show(const Arguments& arguments) {
   Options options("job show", "ID [OPTION...]",
-                  "Show everything about one job, on whichever node it is. The first or last four or "
-                  "more digits of the ID are enough, if no other job shares them.");
+                  "Show everything about one job, on whichever node it is, with a timeline of its "
+                  "deliveries. The first or last four or more "
+                  "digits of the ID are enough, if no other job shares them.");
   options.positional("id");
   options.add()("payload", "Print only the job's payload.");
   options.example("headrace job show 3fa1c07e");
@@ -98,7 +103,9 @@ int run_job_show(const Arguments& arguments) {
   if (options.json()) {
     std::cout << line(to_json(*job)) << '\n';
   } else {
-    std::cout << block(*job, JobNodeNames(client->members().value_or(std::vector<Member>())));
+    const JobNodeNames names(client->members().value_or(std::vector<Member>()));
+    std::cout << block(*job, names);
+    if (const auto timeline = job_timeline(*job, names); !timeline.empty()) std::cout << '\n' << timeline;
     if (!job->traceback.empty()) std::cout << '\n' << paragraph(job->traceback);
   }
   return kDone;

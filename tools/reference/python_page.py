@@ -33,7 +33,8 @@ SUBJECTS = {
         Node.offer_evaluator Node.evaluator Event Published Reply Subscription Registration
         RegistrationInfo Evaluator""",
     "Jobs": """Jobs JobOptions JobSpec JobHandle Node.consume Node.consumer Consumer RunningJob
-        Retry HandBack GiveUp Cancel JobInfo Progress JobFilter JobList Tally OwnerInfo""",
+        Retry HandBack GiveUp Cancel JobInfo JobDelivery Progress JobFilter JobList Tally
+        OwnerInfo""",
     "Queues": "Queues Queue QueueReport QueueInfo QueuePart JobFigures QueueConsumer Timing",
     "Schedules": """Schedules ScheduleOptions Node.schedule HandlerOptions Schedule ScheduleInfo
         ScheduleCounts ScheduleOutcome Firing Declarer""",

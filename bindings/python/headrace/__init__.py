@@ -83,6 +83,7 @@ if TYPE_CHECKING:
     from ._job_context import current_job
     from ._outcome import Cancel, GiveUp, HandBack, Retry
     from ._reports import (
+        JobDelivery,
         JobFigures,
         JobList,
         Metric,
@@ -113,7 +114,7 @@ _LAZY = {
     "_job_context": "current_job",
     "_outcome": "Cancel GiveUp HandBack Retry",
     "_reports": (
-        "JobFigures JobList Metric OwnerInfo Progress QueueConsumer "
+        "JobDelivery JobFigures JobList Metric OwnerInfo Progress QueueConsumer "
         "QueueInfo QueuePart QueueReport Tally Timing"
     ),
     "_schedule_info": "Declarer Firing ScheduleCounts ScheduleInfo ScheduleOutcome",
@@ -168,6 +169,7 @@ __all__ = [
     "InUse",
     "Internal",
     "Invalid",
+    "JobDelivery",
     "JobFailed",
     "JobFigures",
     "JobFilter",

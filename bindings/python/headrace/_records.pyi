@@ -3,7 +3,7 @@
 from datetime import datetime
 from typing import Any, final
 
-from ._reports import Progress
+from ._reports import JobDelivery, Progress
 from ._types import JobState, Level, MemberState, Overflow, Payload
 
 @final
@@ -185,12 +185,20 @@ class JobInfo:
     def worker(self) -> str | None:
         """For a job that has failed for good, the name of the node that ran it last."""
 
+    @property
+    def delivery_log(self) -> list[JobDelivery]:
+        """The last 20 deliveries and then the active or successful one, omitted by `find()`."""
+
+    @property
+    def delivery_log_dropped(self) -> int:
+        """The number of older deliveries that are not in `delivery_log`."""
+
     def to_dict(self) -> dict[str, Any]:
         """Returns all attributes as a dict, in the form of `headrace job show --json`.
 
         Unlike the attributes, `progress` is a dict whose `total` is 0 if unknown, and an empty
-        `error`, an empty `traceback` and unlimited `max_attempts` are `None`. Times remain
-        `datetime` objects.
+        `error`, an empty `traceback` and unlimited `max_attempts` are `None`. Each entry of
+        `delivery_log` is a dict. Times remain `datetime` objects.
         """
 
 class Member:

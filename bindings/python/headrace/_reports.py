@@ -36,6 +36,26 @@ class Progress:
 
 
 @dataclass(frozen=True)
+class JobDelivery:
+    """One delivery of a job to a worker, from `JobInfo.delivery_log`."""
+
+    node: str
+    """The ID of the worker's node."""
+    worker: str | None
+    """The name of the worker's node, such as `birch/render`, if it is known."""
+    started: datetime
+    """When the job was dispatched. A prefetched job starts to run later."""
+    ended: datetime | None
+    """When the delivery ended, or `None` while it is active."""
+    outcome: str
+    """How the delivery ended, such as `"failed"` or `"lost"`. See docs/reference/jobs.md."""
+    error: str | None
+    """The attempt's error, or the reason that the delivery ended."""
+    counted: bool
+    """Whether the delivery counted as a failed attempt, against `max_attempts`."""
+
+
+@dataclass(frozen=True)
 class OwnerInfo:
     """A node that stores jobs, with the counts that it last reported."""
 

@@ -122,6 +122,36 @@ struct JobProgress {
   std::optional<WallTime> eta{};      // While the job runs: its expected end at the pace so far.
 };
 
+// How a delivery ended. The numbers are stored and sent, so add new outcomes only at the end.
+enum class DeliveryOutcome : std::uint8_t {
+  kActive = 0,     // The worker still runs the job or has prefetched it.
+  kSucceeded = 1,  // The handler returned a result.
+  kFailed = 2,     // The attempt failed, or the handler gave up.
+  kCancelled = 3,  // The job can never succeed, so it became ERROR.
+  kReturned = 4,   // The job was requeued by its handler, at a shutdown, or for a transfer.
+  kRerouted = 5,   // This worker cannot run the job, so another worker tries.
+  kLost = 6,       // The worker died or lost contact with the owner node.
+  kCrashed = 7,    // The worker was lost while it ran this job in isolation.
+  kStopped = 8,    // The job was stopped or removed while it ran.
+};
+std::string_view to_string(DeliveryOutcome outcome);  // "active", "succeeded" and so on.
+
+// One delivery of a job to a worker. The times are by the owner node's clock.
+struct JobDelivery {
+  NodeId node{};         // The worker's node.
+  std::string worker{};  // That node's name, in the form of JobInfo::worker. Empty if unknown.
+  WallTime started{};    // When the job was dispatched. A prefetched job starts to run later.
+  std::optional<WallTime> ended{};  // Unset while the delivery is active.
+  DeliveryOutcome outcome = DeliveryOutcome::kActive;
+  std::string error{};  // The attempt's error, or the reason that the delivery ended.
+
+  // Whether the delivery counted as a failed attempt, against `max_attempts`.
+  bool counted() const {
+    return outcome == DeliveryOutcome::kFailed || outcome == DeliveryOutcome::kCancelled;
+  }
+  bool operator==(const JobDelivery&) const = default;
+};
+
 // A snapshot of a job. Lists, such as those from find() and search(), omit some large fields.
 struct JobInfo {
   JobId id{};
@@ -174,6 +204,11 @@ struct JobInfo {
   // worker that follows a daemon. The name is stored with the job, so it outlasts the worker. Empty
   // for other jobs, and at an owner of an older release.
   std::string worker{};
+  // The last 20 deliveries, oldest first, and then the active or successful delivery. A worker that
+  // returns a prefetched job unstarted leaves no entry. Empty in lists, and at an owner of an older
+  // release.
+  std::vector<JobDelivery> delivery_log{};
+  std::uint64_t delivery_log_dropped = 0;  // The number of older deliveries that are not listed.
 };
 
 // Selects jobs. A job must match every field that you set.

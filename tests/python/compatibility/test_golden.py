@@ -148,6 +148,7 @@ EXPECTED = {
     "job_done_cannot_run": [[41, LIFE, 9, 300, 3, b"", b"nope", None, b"", 0, 5, b"", 0, True, False]],
     "job_done_ack": [[42, LIFE, [9, 10], [11]]],
     "job_hand_back": [[43, [[300, LIFE, 9]]]],
+    "job_hand_back_started": [[43, [[300, LIFE, 9]], True]],
     "job_claims": [[44, [[300, LIFE, 9], [301, LIFE, 10]], 0, 4096]],
     "job_claims_ack": [[45, []]],
     "event": [[70, 1, TIME, "a.b", 2, b"", b"hi", 0]],

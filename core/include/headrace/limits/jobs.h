@@ -19,6 +19,11 @@ inline constexpr std::size_t kOutputBytes = 16 << 20;       // these, together
 inline constexpr std::size_t kListedParams = 16 << 10;      // larger ones are in no list of jobs
 inline constexpr std::size_t kToldParams = 4 << 10;         // nor in notifications: these stay in memory while their job runs
 
+// The record of deliveries.
+inline constexpr std::size_t kLoggedDeliveries = 20;        // of one job, besides an active or successful delivery
+inline constexpr std::size_t kWorkerNameBytes = 257;        // a host's name, a slash and a node's name
+inline constexpr std::size_t kWorkerNames = 4'096;          // that an owner remembers for its successful jobs
+
 // Workers that fail.
 inline constexpr std::size_t kFailuresBeforePause = 10;     // in a row; fewer happen by chance among a few bad jobs
 inline constexpr std::size_t kTriedWorkers = 64;            // that cannot run one job; its record lists them
