@@ -64,7 +64,8 @@ Routes all_routes();
 // Each subject has one file of routes.
 void add_status_routes(Routes& routes);
 void add_activity_routes(Routes& routes);
-void add_cluster_routes(Routes& routes);
+void add_host_routes(Routes& routes);
+void add_tail_routes(Routes& routes);
 void add_job_routes(Routes& routes);
 void add_durable_routes(Routes& routes);
 void add_schedule_routes(Routes& routes);
