@@ -73,6 +73,7 @@ ROWS = [
     Row("node", f"--data $new {LISTEN}", "name id data listen", until="data", wide=True),
     Row("reload", "", "node file changes omitted"),
     Row("status", "--timeout 20s", STATUS, codes=(1, 2)),  # 2 if this machine's disk is full.
+    Row("console", "--http 0", "url address token", until="token="),
     Row("members", "", MEMBER),
     Row("host drain", "birch", "host draining idle jobs awaited"),
     Row("host resume", "birch", "host was_drained pauses_lifted"),

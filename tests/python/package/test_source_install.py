@@ -22,7 +22,8 @@ def files_in(folder):
 def test_the_sdist_has_the_sources_and_nothing_else_from_the_checkout(tmp_path):
     checkout = tmp_path / "checkout"
     built = shutil.ignore_patterns("__pycache__", "*.so")
-    for folder in ["bindings", "cmake", "core", "nodes", "tools/bench", "tools/cli", "transport"]:
+    tools = ["tools/bench", "tools/cli", "tools/console"]
+    for folder in ["bindings", "cmake", "core", "nodes", *tools, "transport"]:
         shutil.copytree(ROOT / folder, checkout / folder, ignore=built)
     for file in [
         "CMakeLists.txt",
@@ -60,6 +61,8 @@ def packages_asked_for(tmp_path, hidden, *options):
     for path in Path("/usr/include").iterdir():
         if path.name not in hidden:
             (system / "usr/include" / path.name).symlink_to(path)
+    if "javascript" not in hidden:
+        (system / "usr/share").symlink_to("/usr/share")
     command = ["cmake", "-G", "Ninja", "-S", ROOT, "-B", tmp_path / "build", "-DSKBUILD=2"]
     command += [f"-DPython_INCLUDE_DIR={sysconfig.get_path('include')}", *options]
     command += [f"-DCMAKE_FIND_ROOT_PATH={system}", "-DCMAKE_FIND_ROOT_PATH_MODE_INCLUDE=ONLY"]
@@ -72,8 +75,9 @@ def packages_asked_for(tmp_path, hidden, *options):
 
 @on_debian
 def test_one_message_names_all_missing_packages_except_those_for_tests(tmp_path):
-    hidden = ["zmq.hpp", "leveldb", "postgresql", "catch2"]
-    assert packages_asked_for(tmp_path, hidden) == ["cppzmq-dev", "libleveldb-dev", "libpq-dev"]
+    hidden = ["zmq.hpp", "leveldb", "postgresql", "catch2", "javascript"]
+    asked = packages_asked_for(tmp_path, hidden)
+    assert asked == ["cppzmq-dev", "libleveldb-dev", "libjs-chart.js", "libpq-dev"]
 
 
 @on_debian

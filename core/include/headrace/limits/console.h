@@ -10,8 +10,8 @@ namespace headrace::limits {
 
 // A browser opens six connections, and a frozen node holds a thread for some seconds.
 inline constexpr std::size_t kConsoleThreads = 32;
-// The body of a POST. It has room for the IDs of kConsoleFailures jobs.
-inline constexpr std::size_t kConsoleBodyBytes = 1 << 20;
+// The body of a POST. It holds a few names and a filter.
+inline constexpr std::size_t kConsoleBodyBytes = 64 << 10;
 // A token from a file. The shortest token cannot be guessed if it is random.
 inline constexpr std::size_t kConsoleShortestToken = 16;
 inline constexpr std::size_t kConsoleLongestToken = 256;
