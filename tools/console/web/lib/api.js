@@ -1,0 +1,114 @@
+// Calls the console's JSON routes, and keeps the token that they require.
+
+import { redraw } from "./dom.js";
+import { query } from "./links.js";
+
+const TOKEN_KEY = "headrace.token";
+const TIMEOUT_MS = 60_000;
+
+export class ApiError extends Error {
+  /**
+   * @param {number} status The HTTP status, or 0 if the console did not answer.
+   * @param {string} code The error code, as in the command line's JSON errors.
+   * @param {string} message
+   * @param {boolean} [lostNode] Whether the console cannot reach its node.
+   */
+  constructor(status, code, message, lostNode = false) {
+    super(message);
+    this.status = status;
+    this.code = code;
+    this.lostNode = lostNode;
+  }
+}
+
+/** `refused` is true after the console has rejected `token`. */
+export const access = { token: storedToken(), refused: false };
+
+function storedToken() {
+  try {
+    return localStorage.getItem(TOKEN_KEY) ?? "";
+  } catch {
+    return ""; // The browser blocks storage.
+  }
+}
+
+/**
+ * Uses a token from now on, also in new tabs.
+ * @param {string} token
+ */
+export function setToken(token) {
+  // A header cannot hold other characters, and no valid token has them.
+  Object.assign(access, { token, refused: !/^[!-~]+$/.test(token) });
+  try {
+    localStorage.setItem(TOKEN_KEY, token);
+  } catch {
+    // The browser blocks storage, so the token lasts until the page is reloaded.
+  }
+}
+
+/**
+ * Like `JSON.parse`, but an integer that a number cannot hold exactly becomes a bigint.
+ * @param {string} text
+ * @returns {any}
+ */
+export function parseJson(text) {
+  if (!/[:,[]\s*-?\d{16}/.test(text)) return JSON.parse(text);
+  const mark = `integer ${crypto.getRandomValues(new Uint32Array(4))} `;
+  const marked = text.replace(/"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g, (token) =>
+    /^-?\d+$/.test(token) && !Number.isSafeInteger(Number(token)) ? `"${mark}${token}"` : token);
+  return JSON.parse(marked, (_, value) =>
+    typeof value === "string" && value.startsWith(mark) ? BigInt(value.slice(mark.length)) : value);
+}
+
+/**
+ * @param {string} path
+ * @param {RequestInit} options
+ * @returns {Promise<any>}
+ */
+async function request(path, options) {
+  const token = access.token;
+  const headers = { ...options.headers, Authorization: `Bearer ${token}` };
+  const timeout = new AbortController();
+  const timer = setTimeout(() => timeout.abort(), TIMEOUT_MS);
+  let status = 0;
+  let answer;
+  try {
+    // The address is relative, so that a proxy can serve the console below any path.
+    const response = await fetch(`.${path}`, { ...options, headers, signal: timeout.signal });
+    status = response.status;
+    answer = parseJson(await response.text());
+    if (response.ok) return answer;
+  } catch {
+    // Either nothing answered, or a proxy answered with an error page of its own.
+  } finally {
+    clearTimeout(timer);
+  }
+  if (status === 401 && token === access.token) {
+    access.refused = true;
+    redraw();
+  }
+  if (answer?.error?.message) {
+    throw new ApiError(status, answer.error.code, answer.error.message, answer.lost_node);
+  }
+  throw new ApiError(0, "unreachable", 'The console does not answer. Check that "headrace ' +
+    'console" is still running.');
+}
+
+/**
+ * Reads a route once. Throws an ApiError. To read a route repeatedly, use `page.poll()`.
+ * @param {string} path For example "/api/status".
+ * @param {import("./links.js").Parameters} [parameters]
+ */
+export function get(path, parameters = {}) {
+  return request(path + query(parameters), { cache: "no-store" });
+}
+
+/**
+ * Sends a change. Throws an ApiError. Call this from the `run` of an `actionButton()`.
+ * @param {string} path
+ * @param {object} [body]
+ */
+export function post(path, body = {}) {
+  const headers = { "Content-Type": "application/json" };
+  return request(path, { method: "POST", headers, body: JSON.stringify(body) });
+}

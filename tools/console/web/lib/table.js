@@ -1,0 +1,50 @@
+// A table. On a narrow screen, each row becomes a small block of labelled values.
+
+import { h } from "./dom.js";
+
+/** @typedef {import("./dom.js").Child} Child */
+
+/**
+ * @template Row
+ * @typedef {object} Column
+ * @property {string} title
+ * @property {(row: Row) => Child} cell
+ * @property {"number" | "text" | "actions"} [kind] A number is aligned to the right. A text is long:
+ *   it takes the spare width and wraps. Actions are buttons, under a hidden title. The first column
+ *   names the row, and wraps if it must. Other columns stay on one line.
+ * @property {boolean} [optional] Whether to leave the column out on a narrow screen.
+ */
+
+/**
+ * @template Row
+ * @param {object} options
+ * @param {string} options.label What the table lists, for screen readers.
+ * @param {Row[]} options.rows
+ * @param {(row: Row) => string} options.key Identifies a row across updates.
+ * @param {(Column<Row> | false)[]} options.columns
+ * @param {Child} [options.empty] Replaces a table without rows. Use `empty()`.
+ * @param {(row: Row) => Child} [options.detail] Content below a row, if the function returns any.
+ * @returns {Child}
+ */
+export function table({ label, rows, key, columns, empty, detail }) {
+  if (rows.length === 0 && empty) return empty;
+  const shown = columns.flatMap((column) => (column ? [column] : []));
+  const classes = shown.map(({ kind, optional }) => [kind, optional && "optional"]
+    .filter(Boolean).join(" "));
+  const heading = shown.map(({ title, kind }, index) =>
+    h("th", { scope: "col", class: classes[index] },
+      kind === "actions" ? h("span.unseen", null, title) : title));
+  const body = rows.flatMap((row) => {
+    const below = detail?.(row);
+    return [
+      h("tr", { key: `row ${key(row)}` }, shown.map(({ title, cell }, index) =>
+        h("td", { class: classes[index], "data-label": title }, cell(row)))),
+      below && h("tr.detail", { key: `detail ${key(row)}` },
+        h("td", { colspan: shown.length }, below)),
+    ];
+  });
+  return h("div.table", null,
+    h("table", { "aria-label": label },
+      h("thead", null, h("tr", null, heading)),
+      h("tbody", null, body.filter(Boolean))));
+}

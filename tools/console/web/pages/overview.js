@@ -1,0 +1,270 @@
+// The first page: the cluster's troubles, its last hour, its hosts and its queues.
+
+import { button, command } from "../lib/actions.js";
+import { chart } from "../lib/chart.js";
+import { h } from "../lib/dom.js";
+import { NONE, age, count, plural, size } from "../lib/format.js";
+import { icon } from "../lib/icons.js";
+import { href } from "../lib/links.js";
+import { exactTime, figure, link, muted, text } from "../lib/text.js";
+import { table } from "../lib/table.js";
+import {
+  badge, card, columns, disclosure, empty, loaded, meter, notice, pageHeader, stateBadge, stats,
+} from "../lib/ui.js";
+
+/** @typedef {import("../lib/session.js").Status} Status */
+/** @typedef {import("../lib/session.js").Trouble} Trouble */
+/** @typedef {import("../lib/session.js").HostStatus} HostStatus */
+/** @typedef {import("../lib/session.js").QueueStatus} QueueStatus */
+/**
+ * @typedef {object} History
+ * @property {string} start
+ * @property {number} step
+ * @property {(number | null)[]} succeeded
+ * @property {(number | null)[]} failed
+ * @property {(number | null)[]} waiting
+ * @property {{name: string, reason: string}[]} missing
+ * @property {{name: string, since: string}[]} partial
+ */
+
+const FIRST_TROUBLES = 5;
+const MOST_ROWS = 8;
+
+/** @param {import("../lib/page.js").Page} page */
+export default function overview(page) {
+  const history = page.poll("/api/history");
+  const shown = { allTroubles: false };
+  return () => [
+    pageHeader({ title: "Overview", badges: page.status.data && stateBadge(page.status.data.status) }),
+    loaded(page.status, (status) => [
+      troubles(status.troubles, shown),
+      totals(status),
+      loaded(history, lastHour),
+      columns(hosts(status.hosts), queues(status.queues)),
+    ]),
+  ];
+}
+
+/**
+ * The page that shows the cause of a trouble.
+ * @param {Trouble} trouble
+ * @returns {[label: string, address: string]}
+ */
+function cause({ code, subject }) {
+  const [kind] = code.split(".");
+  // The subject of a worker's trouble is HOST/NAME.
+  const [host] = subject.split("/");
+  if (code === "jobs.failed") return ["Failures", href("/failures", { queue: subject })];
+  if (code === "worker.failing") return ["Failures", href("/failures", { worker: host })];
+  if (kind === "jobs" || kind === "queue") return ["Queue", href("/queue", { name: subject })];
+  if (kind === "schedule") return ["Schedule", href("/schedules", { name: subject })];
+  if (kind === "durable") return ["Events", href("/durable", { name: subject })];
+  return ["Host", href("/host", { name: host })];
+}
+
+/** @param {Trouble} trouble */
+function troubleItem(trouble) {
+  const [label, address] = cause(trouble);
+  const { severity, message, remedies } = trouble;
+  return h("li.trouble", { key: `${trouble.code} ${trouble.subject}` },
+    stateBadge(severity),
+    h("a.trouble-link", { href: address },
+      text(message), h("span.trouble-cause", null, label, icon("right"))),
+    remedies.length > 0 && disclosure("What to do",
+      h("dl.remedies", null, remedies.map((remedy) =>
+        [h("dt", null, remedy.purpose), h("dd", null, command(remedy.command))]))));
+}
+
+/**
+ * @param {Trouble[]} all
+ * @param {{allTroubles: boolean}} shown
+ */
+function troubles(all, shown) {
+  if (all.length === 0) {
+    return notice("ok", h("strong", null, "No troubles."),
+      " No host, queue, schedule or durable event needs attention.");
+  }
+  const expanded = shown.allTroubles;
+  const toggle = button(expanded ? `Show the first ${FIRST_TROUBLES}` : `Show all ${all.length}`,
+    () => (shown.allTroubles = !expanded), { expanded });
+  return card(
+    { title: plural(all.length, "trouble"), actions: all.length > FIRST_TROUBLES && toggle },
+    h("ul.troubles.flush", null, (expanded ? all : all.slice(0, FIRST_TROUBLES)).map(troubleItem)));
+}
+
+/**
+ * @template T
+ * @param {T[]} items
+ * @param {(item: T) => number | null} valueOf
+ */
+function sum(items, valueOf) {
+  return items.reduce((total, item) => total + (valueOf(item) ?? 0), 0);
+}
+
+/** @param {Status} status */
+function totals({ hosts: allHosts, queues: all, durable_events: durable, schedules }) {
+  const unreachable = sum(all, (queue) => queue.unreachable);
+  const delayed = sum(all, (queue) => queue.delayed);
+  const failed = sum(all, (queue) => queue.unhandled);
+  const slots = sum(allHosts, (host) => host.slots);
+  const slotsKnown = allHosts.every((host) => host.slots !== null || host.state !== "up");
+  const running = sum(allHosts, (host) => host.running);
+  return stats([
+    {
+      label: "Waiting jobs", value: count(sum(all, waitingJobs)),
+      href: href("/queues"), tone: unreachable > 0 ? "warning" : undefined,
+      note: unreachable > 0 ? `${count(unreachable)} unreachable` : `${count(delayed)} delayed`,
+    },
+    {
+      label: "Running jobs", value: count(running) + (slotsKnown ? "" : "?"), href: href("/cluster"),
+      note: slotsKnown ? `in ${plural(slots, "slot")}` : "some hosts do not say",
+    },
+    {
+      label: "Failed jobs", value: count(failed), href: href("/failures"),
+      tone: failed > 0 ? "critical" : undefined, note: "not yet handled",
+    },
+    {
+      label: "Dead letters", value: count(durable.dead) + (durable.complete ? "" : "?"),
+      href: href("/durable"), tone: durable.dead > 0 ? "critical" : undefined,
+      note: durable.complete ? `${plural(durable.pending, "event")} waiting` : "some hosts do not say",
+    },
+    {
+      label: "Schedules", value: count(schedules?.total), href: href("/schedules"),
+      tone: schedules?.troubled ? "warning" : undefined,
+      note: !schedules ? "not known" : schedules.troubled > 0
+        ? `${count(schedules.troubled)} in trouble`
+        : `${count(schedules.suspended)} suspended`,
+    },
+  ]);
+}
+
+/** @param {History} history */
+function gaps({ missing, partial }) {
+  /** @type {Record<string, string>} */
+  const reasons = { offline: "offline", silent: "no answer", released: "release 0.1 or 0.2" };
+  /** @type {<T>(items: T[], show: (item: T) => import("../lib/dom.js").Child) => any} */
+  const list = (items, show) => [
+    items.slice(0, 3).map((item, index) => [index > 0 && ", ", show(item)]),
+    items.length > 3 && ` and ${items.length - 3} more`,
+  ];
+  return (missing.length > 0 || partial.length > 0) && h("p.muted.small.chart-gaps", null,
+    icon("info"),
+    missing.length > 0 && [" The charts lack the jobs of ",
+      list(missing, ({ name, reason }) => [text(name), ` (${reasons[reason] ?? reason})`]), "."],
+    partial.length > 0 && [" A node's history begins when the node starts: ",
+      list(partial, ({ name, since }) => [text(name), " at ", exactTime(since)]), "."]);
+}
+
+/** @param {History} history */
+function lastHour(history) {
+  const times = history.succeeded.map((_, i) => Date.parse(history.start) + i * history.step * 1000);
+  /**
+   * @param {string} title
+   * @param {"bar" | "line"} type
+   * @param {import("../lib/ui.js").Tone} tone
+   * @param {(number | null)[]} values
+   */
+  const panel = (title, type, tone, values) => {
+    const known = values.some((value) => value !== null);
+    const note = !known ? "no history" : type === "bar"
+      ? `${count(sum(values, (value) => value))} in total`
+      : `${count(values.at(-1))} now`;
+    const series = [{ label: title, tone, values }];
+    return h("div", null,
+      h("div.row", null, h("h3", null, title), h("span.card-note", null, note)),
+      chart({ label: `${title} in the last hour: ${note}`, type, times, series }));
+  };
+  return card({ title: "Jobs in the last hour", note: "one point for each minute" },
+    h("div.charts", null,
+      panel("Succeeded", "bar", "ok", history.succeeded),
+      panel("Failed", "bar", "critical", history.failed),
+      panel("Waiting", "line", "active", history.waiting)),
+    gaps(history));
+}
+
+/**
+ * A link to the page that lists everything, which says how many rows the overview leaves out.
+ * @param {number} total
+ * @param {string} noun
+ * @param {string} path
+ */
+function seeAll(total, noun, path) {
+  return link(total > MOST_ROWS ? `All ${plural(total, noun)}` : `All ${noun}s`, path);
+}
+
+/** @param {HostStatus} host */
+function slotsCell({ running, slots, workers, paused_workers: paused }) {
+  if (running === null || slots === null) return muted("?");
+  if (workers === 0) return muted(NONE);
+  if (paused === workers) return stateBadge("paused");
+  const label = `${running} of ${plural(slots, "slot")} in use`;
+  return h("span.metered", null,
+    meter({ label, max: slots, parts: [{ value: running }] }), `${count(running)}/${count(slots)}`);
+}
+
+/** @param {HostStatus[]} all */
+function hosts(all) {
+  const isWell = (/** @type {HostStatus} */ host) => Number(host.state === "up" && !host.draining);
+  return card({ title: "Hosts", actions: seeAll(all.length, "host", "/cluster") }, table({
+    label: "Hosts",
+    rows: [...all].sort((a, b) => isWell(a) - isWell(b)).slice(0, MOST_ROWS),
+    key: (host) => host.id ?? host.name,
+    empty: empty("No hosts", "A host appears here when its daemon joins the cluster."),
+    columns: [
+      { title: "Host", cell: ({ name }) => link(name, "/host", { name }) },
+      {
+        title: "State",
+        cell: ({ state, draining }) => stateBadge(draining && state === "up" ? "drained" : state),
+      },
+      { title: "Running", cell: slotsCell },
+      {
+        title: "Disk free", kind: "number",
+        cell: (host) => (host.has_store ? size(host.disk_free) : muted(NONE)),
+      },
+    ],
+  }));
+}
+
+/** @param {QueueStatus} queue */
+function waitingJobs(queue) {
+  return queue.queued + queue.delayed + queue.unreachable;
+}
+
+/** @param {QueueStatus} queue */
+function queueBadge(queue) {
+  if (queue.home_offline) return badge("Stalled", "critical");
+  if (queue.draining) return stateBadge("draining");
+  if (queue.suspended) return stateBadge("suspended");
+  return queue.unconsumed > 0 && badge("No worker", "warning");
+}
+
+/** @param {QueueStatus[]} all */
+function queues(all) {
+  const weight = (/** @type {QueueStatus} */ queue) =>
+    queueBadge(queue) || queue.unhandled > 0 ? 2 : Math.sign(waitingJobs(queue) + queue.active);
+  return card({ title: "Queues", actions: seeAll(all.length, "queue", "/queues") }, table({
+    label: "Queues",
+    rows: [...all].sort((a, b) => weight(b) - weight(a)).slice(0, MOST_ROWS),
+    key: (queue) => queue.name,
+    empty: empty("No queues", "A queue appears here when a job is added."),
+    columns: [
+      {
+        title: "Queue",
+        cell: (queue) => [link(queue.name, "/queue", { name: queue.name }), " ", queueBadge(queue)],
+      },
+      {
+        title: "Waiting", kind: "number",
+        cell: (queue) => [figure(waitingJobs(queue)), queue.unreachable > 0 && "?"],
+      },
+      {
+        title: "Oldest", kind: "number",
+        cell: ({ oldest }) => (oldest === null ? muted(NONE) : age(oldest)),
+      },
+      {
+        title: "Failed", kind: "number",
+        cell: ({ name, unhandled }) =>
+          (unhandled > 0 ? link(count(unhandled), "/failures", { queue: name }) : figure(0)),
+      },
+    ],
+  }));
+}
