@@ -110,7 +110,7 @@ class EventLane final {
   // Events for that node that were dropped, and how many of them it was told of.
   std::uint64_t dropped = 0, told = 0;
   bool tell = false;
-  std::uint64_t sent = 0;  // The events that the socket has taken, in all lives of that node.
+  std::uint64_t events_sent = 0;  // The events that the socket has taken, in all lives of that node.
 
   void invariants() const;  // see core/base/invariant.h
 

@@ -291,7 +291,7 @@ void EventSender::count_dropped(EventLane& lane, std::string_view topic, std::ui
 
 void EventSender::count_links(call::LinkTotals& links) const {
   for (const auto& [node, lane] : lanes_) {
-    links[node].events_sent = lane->sent;
+    links[node].events_sent = lane->events_sent;
     links[node].events_dropped = lane->dropped;
   }
 }
@@ -402,7 +402,7 @@ EventLane& EventSender::open_lane(const NodeId& node, Incarnation life) {
   const wire::FrameHead head{
       wire::kProtocolVersion, self_.cluster, self_.node, self_.life, node, life};
   auto lane = std::make_unique<EventLane>(head, spare_);
-  if (const EventLane* earlier = find(node)) lane->sent = earlier->sent;
+  if (const EventLane* earlier = find(node)) lane->events_sent = earlier->events_sent;
   return *(lanes_[node] = std::move(lane));
 }
 
@@ -484,7 +484,7 @@ std::optional<EventFrameOut> EventSender::take(MonoTime now) {
   ready_.pop_front();
   const auto before = lane.bytes();
   auto frame = lane.take();
-  lane.sent += frame.events;
+  lane.events_sent += frame.events;
   queued_ -= before - lane.bytes();
   lane.ready = false;
   set_ready(lane);
@@ -496,7 +496,7 @@ std::optional<EventFrameOut> EventSender::take(MonoTime now) {
 
 void EventSender::put_back(EventFrameOut frame, MonoTime now) {
   EventLane& lane = *find(frame.to);
-  lane.sent -= std::min<std::uint64_t>(lane.sent, frame.events);
+  lane.events_sent -= std::min<std::uint64_t>(lane.events_sent, frame.events);
   if (!lane.open) {
     dropped_ += frame.events;
     return;
