@@ -16,6 +16,7 @@ endif()
 option(HEADRACE_TESTS "Build the tests" ${whole})
 option(HEADRACE_TOOLS "Build the programs headrace and headrace-sim" ${tools})
 set(HEADRACE_SANITIZE "" CACHE STRING "Sanitizers for -fsanitize=, as address,undefined")
+set(HEADRACE_SANITIZE_SKIP "" CACHE STRING "Checks of these sanitizers to leave out, for -fno-sanitize=")
 
 list(APPEND CMAKE_MODULE_PATH ${PROJECT_SOURCE_DIR}/cmake)
 include(debian_packages)  # This check comes first, because the compiler may be missing too.
@@ -44,6 +45,9 @@ endif()
 if(HEADRACE_SANITIZE)
   add_compile_options(-fsanitize=${HEADRACE_SANITIZE} -fno-omit-frame-pointer -fno-sanitize-recover=all)
   add_link_options(-fsanitize=${HEADRACE_SANITIZE})
+  if(HEADRACE_SANITIZE_SKIP)
+    add_compile_options(-fno-sanitize=${HEADRACE_SANITIZE_SKIP})
+  endif()
 endif()
 
 if(PROJECT_IS_TOP_LEVEL)

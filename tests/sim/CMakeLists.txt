@@ -8,9 +8,6 @@ if(TARGET headrace_sim_core)
   set_tests_properties(sim_seeds PROPERTIES LABELS seeds TIMEOUT 1800 COST 500)
 
   headrace_test(sim_members SOURCES members_test.cc LIBRARIES headrace_sim_members SANITIZED "in every scenario sixty*")
-  # A thousand members. The other parts take ten minutes more: docs/internals/membership.md has the command.
-  add_test(NAME sim_members_crashes COMMAND test_sim_members "[members-crashes]")
-  set_tests_properties(sim_members_crashes PROPERTIES LABELS seeds TIMEOUT 900)
   add_test(NAME sim_members_json COMMAND headrace-sim --scenario one-crash --members 20 --json)
   set_tests_properties(sim_members_json PROPERTIES PASS_REGULAR_EXPRESSION "\"trace_hash\": \"[0-9a-f]+\"")
   add_test(NAME sim_members_usage COMMAND headrace-sim --scenario one-crash --members 20000)

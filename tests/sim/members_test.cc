@@ -57,6 +57,10 @@ TEST_CASE("with the fast profile a crash among a hundred is known within eight s
   require_holds(request);
 }
 
+TEST_CASE("a crash and a large advert among a thousand members keep to their figures") {
+  for (const auto* name : {"one-crash", "large-advert"}) require_holds(request_of(name, 1'000, 7));
+}
+
 TEST_CASE("without Lifeguard stalled members have healthy ones declared dead") {
   auto request = request_of("many-stalled", 100, 1);
   CHECK(figure(run(request), kFalseDeaths) == 0);
@@ -127,7 +131,7 @@ TEST_CASE("a thousand: halves apart", "[.][members-halves]") { require_thousand(
 TEST_CASE("a thousand: parts apart", "[.][members-parts]") { require_thousand(4); }
 TEST_CASE("a thousand: joins and restarts", "[.][members-churn]") { require_thousand(5); }
 
-TEST_CASE("without Lifeguard 1 % stalled of a thousand declare thousands dead",
+TEST_CASE("a thousand: without Lifeguard 1 % stalled declare thousands dead",
           "[.][members-crashes]") {
   auto request = request_of("stalled-members", 1'000, 1);
   request.lifeguard = false;

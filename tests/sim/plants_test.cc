@@ -33,7 +33,10 @@ TEST_CASE("a job that runs twice for nothing is caught") {
 }
 
 TEST_CASE("completions that never arrive are caught as jobs that do not end") {
-  REQUIRE(caught("steady", Plant::kSwallowsEnds, Check::kAllDone));
+  Scenario scenario = *find_scenario("steady");
+  scenario.jobs = 3;  // Each job is delivered again and again for hours of virtual time.
+  const auto report = World(scenario, 1, Plant::kSwallowsEnds, nullptr).run();
+  REQUIRE_FALSE(report.broken[static_cast<std::size_t>(Check::kAllDone)].empty());
 }
 
 TEST_CASE("a payload that changes on its way is caught") {
