@@ -268,6 +268,7 @@ def test_to_dict_has_the_values_of_the_attributes(node):
         "traceback": None,
         "max_attempts": None,
         "progress": {"done": 1, "total": 2, "eta": None},
+        "delivery_log": [vars(delivery) for delivery in info.delivery_log],
     }
 
 
@@ -276,6 +277,10 @@ def test_to_dict_has_the_keys_and_values_of_the_command_line(node):
     def as_json(value):
         if isinstance(value, datetime):
             return value.strftime("%Y-%m-%dT%H:%M:%S.%fZ")
+        if isinstance(value, list):
+            return [as_json(item) for item in value]
+        if isinstance(value, dict):
+            return {name: as_json(item) for name, item in value.items()}
         return {"$bytes": "ZG9uZQ=="} if value == b"done" else value
 
     info = finished_job(node)

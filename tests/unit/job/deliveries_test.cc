@@ -97,6 +97,7 @@ TEST_CASE("A delivery that was lost goes on when its worker returns") {
   w.advance(std::chrono::seconds{1});
   w.reopen();
   CHECK(delivery_lines(w, id) == LogLines{"birch lost the owner lost contact with the worker"});
+  worker.deaf = false;
   w.finish(worker);
   w.reopen();
   CHECK(delivery_lines(w, id) == LogLines{"birch succeeded"});

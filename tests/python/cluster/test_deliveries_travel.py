@@ -1,0 +1,24 @@
+"""The record of a job's deliveries moves with the job to another owner."""
+
+from __future__ import annotations
+
+import headrace
+from conftest import wait_for
+from travel_site import Owners
+
+
+def postpone(job):
+    raise headrace.HandBack(after=3600)
+
+
+def test_a_move_keeps_the_deliveries_of_a_job_that_has_no_error(tmp_path):
+    with Owners(tmp_path) as owners:
+        queue = owners.queue()
+        owners.a.consume("work.a", postpone)
+        job = owners.a.jobs.add("work.a")
+        wait_for(lambda: job.info().state == "DELAYED", 60)
+        before = job.info().delivery_log
+        assert [(one.worker, one.outcome) for one in before] == [("a", "returned")]
+        queue.move("b")
+        wait_for(lambda: owners.b.jobs.get(job.id).owner == owners.b.id, 60)
+        assert owners.b.jobs.get(job.id).delivery_log == before
