@@ -1,0 +1,188 @@
+// One job: its timeline, log, parameters and result.
+
+import { copyButton } from "../lib/actions.js";
+import { h } from "../lib/dom.js";
+import { count, duration, json, plural, sentence, size } from "../lib/format.js";
+import { go, href } from "../lib/links.js";
+import { block, chip, code, exactTime, jsonBlock, link, muted, relativeTime, text }
+  from "../lib/text.js";
+import {
+  badge, card, columns, empty, facts, loaded, notice, pageHeader, row, stateBadge, timeline, toneOf,
+} from "../lib/ui.js";
+import {
+  hasFailed, isFinished, jobProgress, removeButton, retryButton, stopButton, workerOf,
+} from "./job_parts.js";
+
+/** @typedef {import("./job_parts.js").Job} Job */
+/** @typedef {Record<string, string>} Names */
+/** @typedef {Parameters<typeof timeline>[0]} Steps */
+
+const PARENT = { label: "Jobs", href: href("/jobs") };
+
+/** @type {Record<string, [string, import("../lib/ui.js").Tone]>} */
+const OUTCOMES = {
+  succeeded: ["Succeeded", "ok"],
+  failed: ["Failed", "critical"],
+  cancelled: ["Cancelled by its handler", "critical"],
+  returned: ["Requeued", "neutral"],
+  rerouted: ["Passed on to another worker", "warning"],
+  lost: ["Lost its worker", "warning"],
+  crashed: ["Lost its worker while it ran in isolation", "critical"],
+  stopped: ["Stopped", "neutral"],
+};
+/** @type {Record<string, string>} */
+const ENDINGS = {
+  SUCCEEDED: "Succeeded", GIVEN_UP: "Given up", ERROR: "Finished with an error",
+  EXPIRED: "Expired", STOPPED: "Stopped", DROPPED: "Dropped",
+};
+
+/** @param {Job} job @param {Names} names @returns {Steps} */
+function deliverySteps(job, names) {
+  return job.delivery_log.flatMap(({ node, worker, started, ended, outcome, error, counted }) => {
+    /** @type {Steps} */
+    const steps = [{
+      time: exactTime(started), tone: "active",
+      title: ["Sent to ", h("strong", null, text(worker ?? names[node] ?? node))],
+    }];
+    if (outcome === "active") return steps;
+    const [words, tone] = OUTCOMES[outcome] ?? [outcome, "neutral"];
+    const uncounted = !counted && outcome !== "succeeded" && outcome !== "stopped";
+    return [...steps, {
+      time: exactTime(ended), tone, detail: error && code(error),
+      title: [
+        words, ended && ` after ${duration((Date.parse(ended) - Date.parse(started)) / 1000)}`,
+        uncounted && muted(" (not counted as an attempt)"),
+      ],
+    }];
+  });
+}
+
+/**
+ * An owner node of an older release keeps only the errors and the last start.
+ * @param {Job} job
+ * @param {Names} names
+ * @returns {Steps}
+ */
+function unrecordedSteps(job, names) {
+  return [
+    { time: "", title: muted("The owner node has no record of this job's deliveries.") },
+    ...job.errors.map((error) => ({ time: "", title: "An attempt failed", detail: code(error) })),
+    { time: exactTime(job.started), title: ["Last sent to ", text(workerOf(job, names))] },
+  ];
+}
+
+/** @param {Job} job @param {Names} names */
+function history(job, names) {
+  const last = job.delivery_log[job.delivery_log.length - 1];
+  /** @type {Steps} */
+  const steps = [{
+    time: exactTime(job.added),
+    title: job.retry_of
+      ? ["Added as a retry of ", link("an earlier job", "/job", { id: job.retry_of })]
+      : ["Added", job.added_by &&
+        [job.by_client ? " by a client of " : " by ", text(names[job.added_by])]],
+  }];
+  if (job.delivery_log_dropped > 0) {
+    const dropped = plural(job.delivery_log_dropped, "earlier delivery", "earlier deliveries");
+    steps.push({ time: "", title: muted(`The record leaves out ${dropped}.`) });
+  }
+  const unrecorded = !last && job.deliveries > job.delivery_log_dropped;
+  steps.push(...(unrecorded ? unrecordedSteps(job, names) : deliverySteps(job, names)));
+  if (job.state === "DELAYED") {
+    const title = ["Due ", relativeTime(job.not_before)];
+    steps.push({ time: exactTime(job.not_before), shape: "waiting", title });
+  } else if (job.state === "QUEUED") {
+    steps.push({ time: "now", shape: "waiting", title: "Waiting for a worker" });
+  } else if (isFinished(job) && last?.outcome !== job.state.toLowerCase()) {
+    steps.push({
+      time: exactTime(job.finished), tone: toneOf(job.state), title: ENDINGS[job.state],
+      detail: job.state !== "SUCCEEDED" && job.error && job.error !== last?.error &&
+        code(job.error),
+    });
+  }
+  return timeline(steps);
+}
+
+/** @param {Job} job @param {Names} names */
+function details(job, names) {
+  const owner = names[job.owner];
+  const tags = job.tags.map((name) => chip(name, href("/tag", { name })));
+  const limit = job.max_attempts === null ? "with no limit" : `of ${count(job.max_attempts)}`;
+  return facts([
+    ["ID", [code(job.id), copyButton(job.id, "the job ID")]],
+    ["Topic", link(job.topic, "/jobs", { topic: job.topic })],
+    ["Queue", link(job.queue, "/queue", { name: job.queue })],
+    ["Tags", tags.length > 0 && row(tags)],
+    ["Owner node", link(owner, "/host", { name: owner })],
+    ["Worker", job.consumer && text(workerOf(job, names))],
+    ["Failed attempts", `${count(job.attempt - (job.state === "ACTIVE" ? 1 : 0))} ${limit}`],
+    ["Crashes", job.crashes > 0 && count(job.crashes)],
+    ["Priority", job.priority],
+    ["Durability", job.level],
+    ["Ordering key", job.key && link(job.key, "/jobs", { key: job.key })],
+    ["Deduplication key", job.unique && code(job.unique)],
+    ["Correlation ID", job.correlation_id && code(job.correlation_id)],
+    ["Expires", job.expires && exactTime(job.expires)],
+    ["Payload", job.payload_bytes > 0 && size(job.payload_bytes)],
+  ]);
+}
+
+/** @param {string} title @param {Record<string, unknown> | null} values */
+function valuesCard(title, values) {
+  const entries = Object.entries(values ?? {});
+  return entries.length > 0 &&
+    card({ title }, facts(entries.map(([name, value]) => [text(name), code(json(value))])));
+}
+
+/** @param {Job} job */
+function logCard(job) {
+  const note = job.log_dropped > 0 && `without ${plural(job.log_dropped, "earlier line")}`;
+  const eta = job.progress?.eta && muted("ends ", relativeTime(job.progress.eta));
+  return card({ title: "Log", note, actions: job.progress && [jobProgress(job), eta] },
+    job.log.length > 0
+      ? block(job.log.join("\n"), { label: "Log", follow: true })
+      : empty("No log lines", "The lines that the job's handler logs appear here."));
+}
+
+/** @param {{job: Job, names: Names}} answer */
+function content({ job, names }) {
+  const actions = !isFinished(job) ? stopButton(job) : [
+    !job.retried_as && retryButton(job, (id) => go("/job", { id })),
+    removeButton(job, () => go(hasFailed(job) ? "/failures" : "/jobs")),
+  ];
+  return [
+    pageHeader({
+      title: job.title ?? job.topic, parent: PARENT, actions,
+      badges: [stateBadge(job.state), job.stopping && badge("Stopping", "warning")],
+    }),
+    job.retried_as && notice("info",
+      "This job was retried as ", link("a new job", "/job", { id: job.retried_as }), "."),
+    job.why && notice("info", "The job is waiting: ", sentence(job.why)),
+    job.probation && notice("warning",
+      "The job has lost its worker twice and may be the cause, so it now runs in isolation."),
+    columns(
+      h("div.stack", null,
+        card({ title: "Timeline" }, history(job, names)),
+        job.result !== null && card({ title: "Result" }, jsonBlock(job.result, "Result"))),
+      h("div.stack", null,
+        valuesCard("Parameters", job.params),
+        valuesCard("Checkpoint", job.kept),
+        card({ title: "Details" }, details(job, names)))),
+    job.traceback && card({ title: "Traceback", note: "of the last failed attempt" },
+      block(job.traceback, { label: "Traceback" })),
+    logCard(job),
+  ];
+}
+
+/** @param {import("../lib/page.js").Page} page */
+export default function job(page) {
+  const id = page.param("id");
+  // A finished job rarely changes, and its result can be large.
+  const every = (/** @type {any} */ answer) => (answer && isFinished(answer.job) ? 10 : 1);
+  const found = page.poll("/api/job", { id }, { every });
+  const search = h("a.button", { href: href("/jobs", { id }) }, "Search for this ID");
+  return () => [
+    !found.data && pageHeader({ title: "Job", parent: PARENT, actions: found.error && search }),
+    loaded(found, content),
+  ];
+}

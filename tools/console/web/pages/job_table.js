@@ -1,0 +1,51 @@
+// The table of jobs that the search and the page of a tag show.
+
+import { table } from "../lib/table.js";
+import { clipped, link, muted, relativeTime, text } from "../lib/text.js";
+import { badge, stateBadge } from "../lib/ui.js";
+import {
+  hasFailed, isFinished, jobCell, jobProgress, retryButton, stopButton, workerOf,
+} from "./job_parts.js";
+
+/** @typedef {import("./job_parts.js").Job} Job */
+
+/** @param {Job} job */
+function latestNews(job) {
+  if (job.state === "ACTIVE") {
+    const line = job.log[job.log.length - 1];
+    return [jobProgress(job), line && muted(clipped(line))];
+  }
+  if (job.state === "DELAYED" && !job.error) return muted("Due ", relativeTime(job.not_before));
+  if (job.state === "SUCCEEDED") return null;
+  return job.error ? clipped(job.error) : job.why && muted(clipped(job.why));
+}
+
+/**
+ * @param {{jobs: Job[], names: Record<string, string>}} answer From /api/jobs.
+ * @param {import("../lib/dom.js").Child} empty
+ */
+export function jobTable({ jobs, names }, empty) {
+  return table({
+    label: "Jobs", rows: jobs, key: (job) => job.id, empty,
+    columns: [
+      { title: "Job", cell: jobCell },
+      {
+        title: "State",
+        cell: (job) => [stateBadge(job.state), job.retried_as && [" ", badge("Retried")]],
+      },
+      {
+        title: "Queue", optional: true,
+        cell: ({ queue }) => link(queue, "/queue", { name: queue }),
+      },
+      { title: "Worker", cell: (job) => job.consumer && text(workerOf(job, names)) },
+      { title: "Added", cell: (job) => relativeTime(job.added) },
+      { title: "Progress or error", kind: "text", cell: latestNews },
+      {
+        title: "Actions", kind: "actions",
+        cell: (job) => (isFinished(job)
+          ? hasFailed(job) && !job.retried_as && retryButton(job)
+          : stopButton(job)),
+      },
+    ],
+  });
+}

@@ -1,0 +1,122 @@
+// One queue: its figures, consumers, topics, owner nodes and options.
+
+import { h } from "../lib/dom.js";
+import { age, count, json, plural, sentence } from "../lib/format.js";
+import { href } from "../lib/links.js";
+import { table } from "../lib/table.js";
+import { clipped, code, figure, link, relativeTime, text } from "../lib/text.js";
+import { badge, card, empty, facts, loaded, notice, pageHeader, row, stats } from "../lib/ui.js";
+import {
+  FIGURE_COLUMNS, median, missingFigures, queueBadges, suspendButton,
+} from "./queue_parts.js";
+
+/** @typedef {import("./queue_parts.js").Figures} Figures */
+
+/** @param {Figures} queue */
+function headline(queue) {
+  const jobsIn = (/** @type {string} */ state) => href("/jobs", { queue: queue.name, state });
+  return stats([
+    {
+      label: "Queued", value: count(queue.queued), href: jobsIn("queued"),
+      note: queue.oldest !== null && `the oldest for ${age(queue.oldest)}`,
+    },
+    { label: "Delayed", value: count(queue.delayed), href: jobsIn("delayed") },
+    { label: "Active", value: count(queue.active), href: jobsIn("active") },
+    {
+      label: "Succeeded", value: count(queue.succeeded), href: jobsIn("succeeded"),
+      note: "since each owner started",
+    },
+    {
+      label: "Failed", value: count(queue.unhandled) + (queue.older_owners.length > 0 ? "?" : ""),
+      href: href("/failures", { queue: queue.name }), note: "not yet retried",
+      tone: queue.unhandled > 0 ? "critical" : undefined,
+    },
+    { label: "Median wait", value: median(queue.wait) },
+    { label: "Median run", value: median(queue.run) },
+  ]);
+}
+
+/** @param {Figures} consumer */
+function remarks({ barred, paused_until: until, failures_in_a_row: failures, last_error: error }) {
+  return [
+    barred && h("div", null,
+      "Gets no jobs, because its node is suspended or drained, or the queue excludes the node."),
+    until && h("div", null, "The pause ends ", relativeTime(until), "."),
+    failures > 0 && clipped(`${plural(failures, "failure")} in a row: ${error}`),
+  ];
+}
+
+/** @param {Figures} queue */
+function consumerTable(queue) {
+  /** @type {Figures[]} */
+  const rows = queue.consumers;
+  // A consumer whose node did not answer has a prefetch limit of 0.
+  /** @param {Figures} one @param {number} value @param {number} most */
+  const load = (one, value, most) => (one.hwm > 0 ? `${count(value)} of ${count(most)}` : "?");
+  return table({
+    label: "Consumers", rows, key: (one) => `${one.node} ${one.topics}`,
+    empty: empty("No consumers", "Start a worker, for example with ",
+      code("headrace job run TOPIC -- COMMAND"), "."),
+    columns: [
+      {
+        title: "Worker",
+        cell: (one) => row(link(one.name, "/jobs", { queue: queue.name, worker: one.node }),
+          one.paused_until && badge("Paused", "warning", "paused")),
+      },
+      { title: "Topics", cell: (one) => text(one.topics) },
+      { title: "Running", kind: "number", cell: (one) => load(one, one.running, one.slots) },
+      { title: "Held", kind: "number", cell: (one) => load(one, one.held, one.hwm) },
+      { title: "Succeeded", kind: "number", cell: (one) => figure(one.succeeded) },
+      { title: "Failed attempts", kind: "number", cell: (one) => figure(one.failed) },
+      { title: "Median run", kind: "number", cell: (one) => median(one.run) },
+      rows.some((one) => remarks(one).some(Boolean)) && {
+        title: "Note", kind: "text", cell: remarks,
+      },
+    ],
+  });
+}
+
+/**
+ * @param {string} title
+ * @param {Figures[]} rows
+ * @param {(part: Figures) => import("../lib/dom.js").Child} cell
+ */
+function partsCard(title, rows, cell) {
+  const label = `${title}s`;
+  const columns = [{ title, cell }, ...FIGURE_COLUMNS];
+  return rows.length > 0 &&
+    card({ title: label }, table({ label, rows, key: (part) => part.name, columns }));
+}
+
+/** @param {Figures} queue */
+function content(queue) {
+  const options = Object.entries({ ...queue.options, type: queue.type });
+  return [
+    missingFigures(queue),
+    queue.why && notice("info", "Jobs are waiting: ", sentence(queue.why)),
+    headline(queue),
+    card({ title: "Consumers" }, consumerTable(queue)),
+    partsCard("Topic", queue.topics, ({ name }) =>
+      (name === "(others)" ? name : link(name, "/jobs", { queue: queue.name, topic: name }))),
+    partsCard("Owner node", queue.owners, ({ name }) => link(name, "/host", { name })),
+    card({ title: "Options", note: "The other options have their defaults." },
+      facts(options.map(([name, value]) =>
+        [text(name), code(typeof value === "string" ? value : json(value))]))),
+  ];
+}
+
+/** @param {import("../lib/page.js").Page} page */
+export default function queue(page) {
+  const name = page.param("name");
+  const found = page.poll("/api/queue", { name });
+  return () => [
+    pageHeader({
+      title: name || "Queue", parent: { label: "Queues", href: href("/queues") },
+      badges: found.data && queueBadges(found.data),
+      subtitle: found.data?.home &&
+        ["Its home node is ", link(found.data.home, "/host", { name: found.data.home })],
+      actions: found.data && suspendButton(found.data),
+    }),
+    loaded(found, content),
+  ];
+}

@@ -1,0 +1,72 @@
+// What the list of queues and the page of one queue share.
+
+import { actionButton } from "../lib/actions.js";
+import { post } from "../lib/api.js";
+import { h } from "../lib/dom.js";
+import { NONE, age, duration } from "../lib/format.js";
+import { figure, muted, text } from "../lib/text.js";
+import { badge, notice, stateBadge } from "../lib/ui.js";
+import { missingOwners } from "./job_parts.js";
+
+/**
+ * A queue, or a part of one, as `headrace queue show --json` prints it.
+ * @typedef {Record<string, any>} Figures
+ */
+
+/** @param {Figures} queue */
+export function queueBadges({ options, unconsumed }) {
+  return [
+    options.suspended && stateBadge("suspended"),
+    options.draining && stateBadge("draining"),
+    unconsumed > 0 && badge("No consumer", "warning"),
+  ];
+}
+
+/** @param {Figures} answer From /api/queues or /api/queue. */
+export function missingFigures({ away, older_owners: older }) {
+  return [
+    missingOwners(away),
+    older.length > 0 && notice("info", "The counts of failed jobs leave out ",
+      text(older.join(", ")), ". Releases 0.1 and 0.2 do not report this count."),
+  ];
+}
+
+/** @param {{count: number, p50: number}} timing */
+export function median(timing) {
+  return timing.count > 0 ? duration(timing.p50) : muted(NONE);
+}
+
+/** @type {import("../lib/table.js").Column<Figures>[]} */
+export const FIGURE_COLUMNS = [
+  { title: "Queued", kind: "number", cell: (part) => figure(part.queued) },
+  { title: "Delayed", kind: "number", cell: (part) => figure(part.delayed) },
+  { title: "Active", kind: "number", cell: (part) => figure(part.active) },
+  {
+    title: "Longest wait", kind: "number",
+    cell: ({ oldest }) => (oldest === null ? muted(NONE) : age(oldest)),
+  },
+  { title: "Median run", kind: "number", optional: true, cell: (part) => median(part.run) },
+  { title: "Succeeded", kind: "number", cell: (part) => figure(part.succeeded) },
+];
+
+/** @param {Figures} queue */
+export function suspendButton({ name, options }) {
+  if (options.suspended || options.draining) {
+    const run = async () => {
+      await post("/api/queue/resume", { name });
+      return `Resumed the queue ${name}.`;
+    };
+    return actionButton({ label: "Resume", subject: name, run });
+  }
+  return actionButton({
+    label: "Suspend", subject: name,
+    confirm: {
+      title: `Suspend the queue ${name}?`, label: "Suspend the queue",
+      body: h("p", null, "The queue starts no jobs until you resume it. Running jobs continue."),
+    },
+    run: async () => {
+      await post("/api/queue/suspend", { name });
+      return `Suspended the queue ${name}.`;
+    },
+  });
+}
