@@ -8,6 +8,12 @@
 namespace headrace::cli {
 namespace {
 
+// For example "2026-11-30T12:00:00Z".
+std::string timeline_time(WallTime at) {
+  const auto exact = format_rfc3339(at);
+  return exact.substr(0, exact.find_first_of(".Z")) + 'Z';
+}
+
 std::string delivery_duration(const JobDelivery& delivery) {
   const auto took =
       std::max(delivery.ended.value_or(delivery.started) - delivery.started, Micros{});
@@ -23,7 +29,7 @@ std::string delivery_end_text(const JobDelivery& delivery, unsigned attempt) {
   } else if (delivery.outcome != DeliveryOutcome::kSucceeded) {
     text += " (no attempt counted)";
   }
-  return delivery.error.empty() ? text : text + ": " + cell(delivery.error);
+  return text;
 }
 
 // The failed attempts that are older than the job's log of deliveries.
@@ -39,8 +45,13 @@ unsigned attempts_before_log(const JobInfo& job) {
 std::string job_timeline(const JobInfo& job, const JobNodeNames& names) {
   if (job.delivery_log.empty() && job.deliveries > 0) return {};
   std::vector<std::vector<std::string>> rows;
-  const auto step = [&rows](WallTime at, std::string text) {
-    rows.push_back({format_rfc3339(std::chrono::floor<std::chrono::seconds>(at)), std::move(text)});
+  const auto step = [&rows](WallTime at, const std::string& text, const std::string& error = {}) {
+    const auto time = timeline_time(at);
+    const auto whole = error.empty() ? text : text + ": " + error;
+    const bool fits =
+        !stdout_is_terminal() || display_width(time + "  " + whole) <= terminal_width();
+    rows.push_back({time, fits || error.empty() ? whole : text + ':'});
+    if (!fits && !error.empty()) rows.push_back({"", error});
   };
   step(job.added, job.added_by ? "added at " + cell(names.of(*job.added_by)) : "added");
   if (const auto dropped = job.delivery_log_dropped; dropped > 0) {
@@ -52,7 +63,9 @@ std::string job_timeline(const JobInfo& job, const JobNodeNames& names) {
     step(delivery.started,
          "sent to " + cell(delivery.worker.empty() ? names.of(delivery.node) : delivery.worker));
     if (delivery.counted()) ++attempt;
-    if (delivery.ended) step(*delivery.ended, delivery_end_text(delivery, attempt));
+    if (delivery.ended) {
+      step(*delivery.ended, delivery_end_text(delivery, attempt), cell(delivery.error));
+    }
   }
   if (job.finished && job.state != JobState::kSucceeded) {
     step(*job.finished, "finished as " + std::string(to_string(job.state)));

@@ -9,9 +9,11 @@ namespace {
 using LogLines = std::vector<std::string>;
 
 TestConsumer& named_worker(OwnerWorld& w, std::uint64_t node, const std::string& name) {
-  auto& consumer = w.consumer(node, "*", {1, 0});
+  auto& consumer = *w.consumers.emplace_back(
+      std::make_unique<TestConsumer>(node_id(node), 1000, 1, Marks{1, 0}));
   w.owner->set_consumers(w.now, consumer.node, consumer.life, {{consumer.number, "*", 1}},
                          {.name = name, .cores = 1});
+  w.settle();
   return consumer;
 }
 
