@@ -63,7 +63,7 @@ function cause({ code, subject }) {
 }
 
 /** @param {Trouble} trouble */
-function troubleItem(trouble) {
+export function troubleItem(trouble) {
   const [label, address] = cause(trouble);
   const { severity, message, remedies } = trouble;
   return h("li.trouble", { key: `${trouble.code} ${trouble.subject}` },

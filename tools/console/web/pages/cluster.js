@@ -1,0 +1,70 @@
+// The page Cluster: a picture of the nodes, the hosts, and the flows between the nodes.
+
+import { NONE, count, plural, size } from "../lib/format.js";
+import { flowTable, hostButtons, missingNodes, presentNodes, tagChips } from "../lib/nodes.js";
+import { table } from "../lib/table.js";
+import { link, muted, text } from "../lib/text.js";
+import { card, loaded, pageHeader, row, stateBadge } from "../lib/ui.js";
+import { Picture } from "./cluster_picture.js";
+
+/** @typedef {import("../lib/nodes.js").Cluster} Cluster */
+
+/** @param {import("../lib/session.js").Status} status @param {Cluster} cluster */
+function hostTable(status, cluster) {
+  /** @param {import("../lib/session.js").HostStatus} host */
+  const tags = ({ id, name }) => {
+    const node = cluster.nodes.find((one) => (id ? one.id === id : one.host === name));
+    return node && tagChips(node);
+  };
+  return table({
+    label: "Hosts",
+    rows: status.hosts,
+    key: ({ id, name }) => id ?? name,
+    columns: [
+      { title: "Host", cell: ({ name }) => link(name, "/host", { name }) },
+      {
+        title: "State",
+        cell: (host) => row(stateBadge(host.state), host.draining && stateBadge("drained"),
+          Boolean(host.paused_workers) && stateBadge("paused")),
+      },
+      {
+        title: "Running",
+        kind: "number",
+        cell: ({ running, slots }) =>
+          slots === 0 ? muted(NONE) : [count(running), slots && muted(` of ${count(slots)}`)],
+      },
+      {
+        title: "Disk free",
+        kind: "number",
+        cell: (host) => (host.has_store ? size(host.disk_free) : muted(NONE)),
+      },
+      { title: "Version", optional: true, cell: ({ version }) => text(version ?? "?") },
+      { title: "Tags", kind: "text", cell: tags },
+      { title: "Actions", kind: "actions", cell: ({ name }) => hostButtons(name, status, cluster) },
+    ],
+  });
+}
+
+/** @param {import("../lib/page.js").Page} page */
+export default function cluster(page) {
+  /** @type {import("../lib/poll.js").Poll<Cluster>} */
+  const poll = page.poll("/api/cluster");
+  const picture = new Picture(page);
+  return () => [
+    pageHeader({ title: "Cluster" }),
+    loaded(poll, (data) => {
+      const nodes = presentNodes(data);
+      return [
+        missingNodes(data.missing),
+        card({
+          title: plural(nodes.length, "node"),
+          note: nodes.length > 1
+            ? "Rates are averages over the last 10 to 20 seconds."
+            : 'To add a node, start it with "--join" and the address of this node.',
+        }, picture.view(data, page.status.data)),
+        card({ title: "Hosts" }, loaded(page.status, (status) => hostTable(status, data))),
+        card({ title: "Flows" }, flowTable(data.links, data.nodes, data.missing.length === 0)),
+      ];
+    }),
+  ];
+}
