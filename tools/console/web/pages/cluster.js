@@ -27,6 +27,7 @@ function hostTable(status, cluster) {
         cell: (host) => row(stateBadge(host.state), host.draining && stateBadge("drained"),
           Boolean(host.paused_workers) && stateBadge("paused")),
       },
+      { title: "Version", optional: true, cell: ({ version }) => text(version ?? "?") },
       {
         title: "Running",
         kind: "number",
@@ -38,7 +39,6 @@ function hostTable(status, cluster) {
         kind: "number",
         cell: (host) => (host.has_store ? size(host.disk_free) : muted(NONE)),
       },
-      { title: "Version", optional: true, cell: ({ version }) => text(version ?? "?") },
       { title: "Tags", kind: "text", cell: tags },
       { title: "Actions", kind: "actions", cell: ({ name }) => hostButtons(name, status, cluster) },
     ],

@@ -88,7 +88,7 @@ export function arrows(all, edges, gutter, chosen) {
   const flows = all.filter(({ from, to }) => edges[from] && edges[to]);
   const ports = placePorts(flows, edges);
   const standsOut = (/** @type {Flow} */ { from, to }) => !chosen || [from, to].includes(chosen);
-  const labelled = gutter > 100 && flows.filter(standsOut).length <= MOST_LABELS;
+  const labelled = gutter > 150 && flows.filter(standsOut).length <= MOST_LABELS;
   /** @type {number[][]} */
   const taken = [];
   const drawn = flows.map((flow, index) => {

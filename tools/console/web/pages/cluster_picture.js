@@ -178,7 +178,8 @@ export class Picture {
         side,
       };
     }
-    const room = sideBySide ? (last.left - first.right) * 0.7 : frame.right - first.right;
+    // An arrow within a column reaches out by at most three quarters of this width.
+    const room = sideBySide ? (last.left - first.right) * 0.7 : (frame.right - first.right) * 1.3;
     const measured = { edges, gutter: Math.round(Math.min(room, 260)) };
     if (JSON.stringify(measured) === JSON.stringify(this.#measured)) return;
     this.#measured = measured;

@@ -137,7 +137,7 @@ function consumerTable(nodes) {
     rows: nodes.flatMap((node) => (node.consumers ?? []).map((one) => ({ ...one, node }))),
     key: ({ node, number }) => `${node.id} ${number}`,
     columns: [
-      { title: "Topics", cell: ({ topics }) => link(topics, "/jobs", { topic: topics }) },
+      { title: "Topics", cell: ({ topics }) => text(topics) },
       { title: "Node", cell: ({ node }) => text(node.display_name) },
       {
         title: "Running",
@@ -170,7 +170,8 @@ function nodeTable(nodes, status) {
       {
         title: "Ping",
         kind: "number",
-        cell: ({ round_trip: ping }) => (ping ? duration(ping) : muted(NONE)),
+        cell: ({ round_trip: ping, state }) =>
+          (ping && state === "alive" ? duration(ping) : muted(NONE)),
       },
       { title: "Endpoint", optional: true, cell: ({ endpoint }) => code(endpoint) },
       { title: "Tags", kind: "text", cell: tagChips },
@@ -225,7 +226,8 @@ export default function host(page) {
       }),
       loaded(poll, (data) => [
         troubles.length > 0 &&
-          card({ title: "Troubles" }, h("ul.troubles.flush", null, troubles.map(troubleItem))),
+          card({ title: "Troubles" },
+            h("ul.troubles.of-host.flush", null, troubles.map(troubleItem))),
         current && status && figures(current, status),
         data.missing.map((message) => notice("warning", sentence(message))),
         data.at_stake.map(atStake),

@@ -149,7 +149,7 @@ function tree(data) {
   /** @param {Branch} branch */
   const dropped = (branch) => branch.figures.lost === 0 ? rateOf(branch, "dropped") :
     h("span.toned", { class: branch.figures.dropped > 0 ? "critical" : "neutral" },
-      `${rate(branch.figures.dropped)} (${count(branch.figures.lost)} in all)`);
+      `${rate(branch.figures.dropped)} (${count(branch.figures.lost)} in total)`);
   return [
     table({
       label: "Topics",
