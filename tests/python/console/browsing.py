@@ -1,0 +1,162 @@
+"""Drives the console's pages in Chromium. A test module imports the fixture `ui`.
+
+The fixture is not in a conftest.py, because tests import their helpers from the module `conftest`,
+and a second file with that name would hide the first.
+"""
+
+from __future__ import annotations
+
+import json
+import os
+import shutil
+import subprocess
+from collections.abc import Iterator
+from contextlib import ExitStack
+from typing import Any
+
+import pytest
+from credentials import PROGRAM
+
+PATIENCE = 60
+WIDE = {"width": 1360, "height": 900}
+NARROW = {"width": 390, "height": 844}
+# If a page took this string for markup, an element <img id=injected> would appear.
+MARKUP = "<img id=injected src=x onerror=alert(1)>"
+CHROMIUM_OPTIONS = [
+    "--disable-gpu",
+    "--disable-quic",
+    "--no-first-run",
+    "--disable-background-networking",
+    "--disable-component-update",
+    "--disable-sync",
+]
+# Pages poll every 2 s. Tests shorten only that wait.
+POLL_OFTEN = """{
+  const wait = window.setTimeout;
+  window.setTimeout = (run, ms) => wait(run, ms === 2000 ? 200 : ms);
+}"""
+
+
+class Console:
+    """The program `headrace console` for the node at `endpoint`. Use it as a context manager."""
+
+    def __init__(self, endpoint: str, *options: str, **popen: Any) -> None:
+        port = () if "--http" in options else ("--http", "0")
+        command = [PROGRAM, "console", "--json", "--node", endpoint, "--timeout", "20s"]
+        self.process = subprocess.Popen(
+            [*command, *port, *options], stdout=subprocess.PIPE, text=True, **popen
+        )
+        printed = json.loads(self.process.stdout.readline())
+        self.url, self.address, self.token = printed["url"], printed["address"], printed["token"]
+
+    def __enter__(self) -> Console:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        with self.process:
+            self.process.kill()
+
+
+class Ui:
+    """Opens pages, and collects their JavaScript errors and violations of the security policy."""
+
+    def __init__(self, browser: Any, cleanup: ExitStack) -> None:
+        from playwright.sync_api import expect  # noqa: PLC0415 - only browser tests need it
+
+        expect.set_options(timeout=PATIENCE * 1000)
+        self.expect = expect
+        self.browser = browser
+        self.cleanup = cleanup
+        self.errors: list[str] = []
+        self.pages: list[Any] = []
+
+    def console(self, endpoint: str, *options: str, **popen: Any) -> Console:
+        """Starts a console that ends with the test."""
+        return self.cleanup.enter_context(Console(endpoint, *options, **popen))
+
+    def blank(self, **options: Any) -> Any:
+        """Returns a Playwright page in a browser profile of its own, which has no token yet."""
+        context = self.browser.new_context(**({"viewport": WIDE} | options))
+        context.set_default_timeout(PATIENCE * 1000)
+        context.add_init_script(POLL_OFTEN)
+        page = context.new_page()
+        page.on("pageerror", lambda error: self.errors.append(f"{error}\n{error.stack}"))
+        page.on("console", self._on_message)
+        self.pages.append(page)
+        return page
+
+    def open(self, console: Any, route: str = "/", **options: Any) -> Any:
+        """Returns a page at `route`. `console` needs the attributes `address` and `token`."""
+        page = self.blank(**options)
+        page.add_init_script(f"localStorage.setItem('headrace.token', '{console.token}')")
+        page.goto(f"{console.address}/#{route}")
+        return page
+
+    def go(self, page: Any, route: str) -> None:
+        """Follows a link to `route`, which is faster than opening another page."""
+        page.evaluate("(route) => { location.hash = route; }", route)
+
+    def confirm(self, page: Any, label: str) -> None:
+        """Presses the dialog's button that has exactly this label."""
+        page.get_by_role("dialog").get_by_role("button", name=label, exact=True).click()
+
+    def shows_as_text(self, page: Any, *texts: str) -> None:
+        """Waits for each text in the page's content, and checks that MARKUP made no element."""
+        for text in texts:
+            self.expect(page.locator("main")).to_contain_text(text)
+        assert page.locator("#injected").count() == 0
+
+    def fits(self, page: Any) -> None:
+        """Checks that the page is no wider than its window."""
+        page.wait_for_function("() => document.documentElement.scrollWidth <= innerWidth")
+
+    def _on_message(self, message: Any) -> None:
+        # Chromium logs every refused request, but pages are expected to handle those of routes.
+        refused = "Failed to load resource" in message.text and "/api/" in message.location["url"]
+        if message.type == "error" and not refused:
+            self.errors.append(f"{message.text} ({message.location['url']})")
+
+
+class SharedBrowser:
+    """One Chromium for all tests of a run."""
+
+    def __init__(self) -> None:
+        self.cleanup = ExitStack()
+        self.browser: Any = None
+
+    def get(self) -> Any:
+        from playwright.sync_api import sync_playwright  # noqa: PLC0415 - as in Ui
+
+        if self.browser is None:
+            playwright = self.cleanup.enter_context(sync_playwright())
+            self.browser = playwright.chromium.launch(
+                executable_path=shutil.which("chromium"), args=CHROMIUM_OPTIONS
+            )
+            self.cleanup.callback(self.browser.close)
+        return self.browser
+
+    def close(self) -> None:
+        self.browser = None
+        self.cleanup.close()
+
+
+BROWSER = SharedBrowser()
+
+
+@pytest.fixture
+def ui(request: pytest.FixtureRequest) -> Iterator[Ui]:
+    """Fails the test if any of its pages logs an error."""
+    if "HEADRACE_BIN" not in os.environ:
+        pytest.skip("HEADRACE_BIN names no folder of programs")
+    if shutil.which("chromium") is None:
+        pytest.skip("chromium is missing; run tools/setup --all")
+    request.config.add_cleanup(BROWSER.close)
+    # Playwright occupies the thread's event loop, which later tests of asyncio need.
+    if request.node is [one for one in request.session.items if "ui" in one.fixturenames][-1]:
+        request.addfinalizer(BROWSER.close)
+    with ExitStack() as cleanup:
+        opened = Ui(BROWSER.get(), cleanup)
+        yield opened
+        for page in opened.pages:
+            page.context.close()
+    assert opened.errors == []
