@@ -43,6 +43,9 @@ TEST_CASE("Calls about durable events have the bytes of the specification") {
   same("call_view_outbox", call::ViewOutbox{"b", RowState::kDead, {}, 3, 9});
   same("call_change_outbox",
        call::ChangeOutbox{false, call::ChangeOutbox::How::kRetry, "b", kEvent});
+  same("call_view_outbox_at", call::ViewOutbox{"b", RowState::kDead, {}, 3, 9, kOne});
+  same("call_change_outbox_at",
+       call::ChangeOutbox{false, call::ChangeOutbox::How::kDiscard, "b", {}, kOne, 7});
 }
 
 }  // namespace headrace::wire

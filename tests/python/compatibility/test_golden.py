@@ -299,6 +299,8 @@ EXPECTED = {
     "call_add_follows": [[91, 5, False, [], False, 4]],
     "call_declare": [[111, 5]],
     "call_view_outbox": [[112, 5, "b", 2, None, 3, 9]],
+    "call_view_outbox_at": [[112, 5, "b", 2, None, 3, 9, ONE]],
+    "call_change_outbox_at": [[113, 5, False, 6, "b", None, ONE, 7]],
     "call_change_outbox": [[113, 5, False, 5, "b", EVENT]],
     "job_fence": [[50, 7, "q"]],
     "call_move_queue": [[114, 5, ONE, "q", TWO, True]],
