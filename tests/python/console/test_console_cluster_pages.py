@@ -1,0 +1,119 @@
+"""The pages Cluster, Host and Topics in a browser."""
+
+# ruff: noqa: F811 - the tests take the imported fixture `ui`
+
+from __future__ import annotations
+
+import re
+import threading
+from pathlib import Path
+from urllib.parse import quote
+
+import headrace
+from browsing import MARKUP, NARROW, PATIENCE, Ui, ui  # noqa: F401
+from conftest import wait_for
+
+# Topics and the names of hosts cannot contain spaces.
+TOPIC = 'x.<img/id="injected"/src=x'
+# A tail polls every second, which the fixture does not shorten.
+TAIL_OFTEN = """() => {
+  const wait = window.setTimeout;
+  window.setTimeout = (run, ms) => wait(run, ms === 1000 ? 50 : ms);
+}"""
+
+
+def test_a_host_is_drawn_shown_as_text_and_drained(ui: Ui, node: headrace.Node) -> None:
+    release = threading.Event()
+
+    def render(job: headrace.RunningJob) -> None:
+        job.log(f"log {MARKUP}")
+        release.wait(10 * PATIENCE)
+
+    host = TOPIC + ">" + "w" * 30
+    tags = {"headrace.host": host, "gpu": MARKUP}
+    with headrace.Node(name="gpu", join=[node.endpoint], tags=tags) as worker:
+        try:
+            worker.consume(TOPIC, render, parallel=1, hwm=6, lwm=3)
+            worker.subscribe("tick", lambda event: None)
+            node.jobs.add(TOPIC, {"scene": MARKUP}, title=f"title {MARKUP}")
+            page = ui.open(ui.console(node.endpoint), "/cluster", viewport=NARROW)
+            picture = page.locator(".picture")
+            window = picture.get_by_role("img", name="Low watermark 3, high watermark 6")
+            ui.expect(window).to_be_visible()
+            # A link is drawn only while it carries traffic.
+            arrow = picture.locator(".flow.events")
+            wait_for(lambda: (node.publish("tick"), arrow.count())[1], PATIENCE)
+            ui.shows_as_text(page, host, f"gpu={MARKUP}", TOPIC)
+            ui.fits(page)
+
+            picture.get_by_role("link", name=host).click()
+            ui.shows_as_text(page, f"title {MARKUP}", f"log {MARKUP}", f"scene={MARKUP}", "3 to 6")
+            ui.fits(page)
+            page.get_by_role("button", name="Drain").click()
+            ui.confirm(page, "Drain the host")
+            ui.shows_as_text(page, "This host gets no new jobs")
+            page.get_by_role("button", name="Resume").click()
+            ui.expect(page.get_by_role("button", name="Drain")).to_be_visible()
+            assert not any(member.draining for member in node.members())
+        finally:
+            release.set()
+
+
+def test_a_viewer_sees_empty_pages_and_an_offline_host(
+    ui: Ui, node: headrace.Node, tmp_path: Path
+) -> None:
+    page = ui.open(ui.console(node.endpoint, "--read-only"), "/cluster")
+    ui.shows_as_text(page, "1 node", "No traffic")
+    ui.expect(page.get_by_role("button", name="Drain")).to_be_disabled()
+    ui.go(page, "/topics")
+    ui.shows_as_text(page, "No topics yet")
+    ui.go(page, "/host?name=alone")
+    ui.shows_as_text(page, "No active jobs", "No consumers")
+    ui.expect(page.get_by_role("button", name="Drain")).to_be_disabled()
+    ui.go(page, f"/host?name={quote(MARKUP)}")
+    ui.shows_as_text(page, "There is no host", MARKUP)
+
+    with headrace.Node(name="cedar", data=tmp_path / "cedar", join=[node.endpoint]) as cedar:
+        cedar.jobs.add_many([{"topic": "unconsumed"}] * 3)
+        wait_for(lambda: "'default': 3" in str(node.settings.get(f"$owner.{cedar.id}")), PATIENCE)
+    ui.go(page, "/host?name=cedar")
+    ui.shows_as_text(page, "3 unfinished jobs will wait", "cedar shut down")
+    ui.expect(page.get_by_role("table", name="Jobs at stake")).to_contain_text("default")
+
+
+def test_a_topic_is_tailed_from_the_tree(ui: Ui, node: headrace.Node) -> None:
+    node.subscribe(TOPIC, lambda event: None, where=f"note <> '{MARKUP}'")
+    page = ui.open(ui.console(node.endpoint, "--read-only"), "/topics", viewport=NARROW)
+    ui.shows_as_text(page, TOPIC, f"'{MARKUP}'")
+    page.evaluate(TAIL_OFTEN)
+    page.get_by_role("button", name="Topics below x").click()
+    ui.expect(page.get_by_role("table", name="Topics")).not_to_contain_text(TOPIC)
+    page.get_by_role("link", name="Tail x", exact=True).click()
+    ui.shows_as_text(page, "Tail of x", "Waiting for events")
+    page.get_by_label("Selector").fill("n > 1")
+    page.get_by_label("Selector").press("Enter")
+    wait_for(lambda: any(one.where == "n > 1" for one in node.registrations()), PATIENCE)
+    lines = page.locator(".tail > li:not(.gap)")
+
+    def publish_until_shown(text: str) -> None:
+        def shown() -> bool:
+            node.publish(TOPIC, {"n": 2**63 - 1, MARKUP: text}, payload=MARKUP.encode())
+            return text in "".join(lines.all_inner_texts())
+
+        wait_for(shown, PATIENCE)
+
+    publish_until_shown("first")
+    node.publish(TOPIC, {"n": 1, "note": "rejected"})
+    publish_until_shown("second")
+    ui.shows_as_text(page, str(2**63 - 1), f"Payload {MARKUP}", f'"{MARKUP}": "second"')
+    assert "rejected" not in "".join(lines.all_inner_texts())
+    ui.fits(page)
+
+    page.get_by_role("button", name="Pause").click()
+    ui.shows_as_text(page, "Paused")
+    frozen = lines.all_inner_texts()
+    counted = page.get_by_text(re.compile(r" [1-9][\d,]* new event"))
+    wait_for(lambda: (node.publish(TOPIC, {"n": 2}), counted.count())[1], PATIENCE)
+    assert lines.all_inner_texts() == frozen
+    page.get_by_role("button", name="Continue").click()
+    publish_until_shown("third")
