@@ -4,17 +4,13 @@ import { h, redraw } from "./dom.js";
 import { clock, count } from "./format.js";
 
 /**
- * @typedef {object} Series
- * @property {string} label
- * @property {import("./ui.js").Tone} tone
- * @property {(number | null)[]} values One for each time. An unknown value is null.
- */
-/**
  * @typedef {object} ChartOptions
  * @property {string} label What the chart shows, with its main figures, for screen readers.
  * @property {"bar" | "line"} type Bars for counts in an interval, lines for levels.
  * @property {number[]} times Evenly spaced, in milliseconds.
- * @property {Series[]} series
+ * @property {(number | null)[]} values One for each time. An unknown value is null.
+ * @property {string} name Stands before a value in the tooltip.
+ * @property {import("./ui.js").Tone} tone
  */
 
 const LIBRARY = "../vendor/chart.js";
@@ -65,18 +61,21 @@ function draw(canvas, options) {
  * @param {ChartOptions} options
  * @param {(name: string) => string} colour
  */
-function data({ type, times, series }, colour) {
+function data({ type, times, values, name, tone }, colour) {
+  /** @type {(value: unknown, index: number) => number} */
+  const dot = (_, index) => (index === times.length - 1 ? 2 : 0);
   return {
     labels: times.map(clock),
-    datasets: series.map(({ label, tone, values }, index) => ({
-      label,
+    datasets: [{
+      label: name,
       data: [...values],
       borderColor: colour(`${tone}-fill`),
       backgroundColor: colour(`${tone}-fill`) + (type === "line" ? "22" : ""),
       ...(type === "line"
-        ? { fill: index === 0, borderWidth: 1.5, pointRadius: 0, borderDash: index ? [4, 3] : [] }
+        // The dot on the newest value keeps a line of one point visible.
+        ? { fill: true, borderWidth: 1.5, pointRadius: values.map(dot), clip: false }
         : { categoryPercentage: 1, barPercentage: 0.75 }),
-    })),
+    }],
   };
 }
 
@@ -84,26 +83,26 @@ function data({ type, times, series }, colour) {
  * @param {ChartOptions} options
  * @param {(name: string) => string} colour
  */
-function appearance({ type, times, series }, colour) {
-  // The first time in each quarter of an hour gets a label.
-  const quarter = (/** @type {number} */ index) => Math.floor(times[index] / 900_000);
+function appearance({ times }, colour) {
+  // The axis has a label every 15 minutes, or every 3 minutes if the chart is short.
+  const period = (times[times.length - 1] - times[0] > 1_200_000 ? 15 : 3) * 60_000;
+  const periodOf = (/** @type {number} */ index) => Math.floor(times[index] / period);
   const timeLabel = (/** @type {number} */ index) =>
-    index > 0 && quarter(index) !== quarter(index - 1)
-      ? clock(quarter(index) * 900_000).slice(0, 5)
+    index > 0 && periodOf(index) !== periodOf(index - 1)
+      ? clock(periodOf(index) * period).slice(0, 5)
       : null;
   const color = colour("muted");
   return {
     animation: false,
     maintainAspectRatio: false,
+    layout: { padding: { right: 4 } },
     interaction: { mode: "index", intersect: false },
     scales: {
       x: {
-        stacked: type === "bar",
         grid: { display: false, borderColor: colour("line-strong") },
         ticks: { color, autoSkip: false, maxRotation: 0, callback: timeLabel },
       },
       y: {
-        stacked: type === "bar",
         beginAtZero: true,
         suggestedMax: 2,
         grid: { color: colour("line"), drawBorder: false, drawTicks: false },
@@ -114,7 +113,7 @@ function appearance({ type, times, series }, colour) {
       },
     },
     plugins: {
-      legend: { display: series.length > 1, align: "end", labels: { color, boxWidth: 14 } },
+      legend: { display: false },
       tooltip: {
         backgroundColor: colour("text"),
         titleColor: colour("surface"),

@@ -35,7 +35,8 @@ function control({ name, placeholder, options, suggestions, wide }, value) {
       id, name, value, placeholder, list, type: "text", class: wide && "mono",
       autocomplete: "off", autocapitalize: "off", spellcheck: "false",
     }),
-    suggestions && h("datalist", { id: list }, suggestions.map((one) => h("option", { value: one }))),
+    suggestions &&
+      h("datalist", { id: list }, suggestions.map((one) => h("option", { value: one }))),
   ];
 }
 

@@ -9,9 +9,9 @@ import { h } from "./dom.js";
  * @typedef {object} Column
  * @property {string} title
  * @property {(row: Row) => Child} cell
- * @property {"number" | "text" | "actions"} [kind] A number is aligned to the right. A text is long:
- *   it takes the spare width and wraps. Actions are buttons, under a hidden title. The first column
- *   names the row, and wraps if it must. Other columns stay on one line.
+ * @property {"number" | "text" | "actions"} [kind] A number is aligned to the right. A text is
+ *   long, so it gets more width and wraps. Actions are buttons, under a hidden title. The first
+ *   column names the row, and wraps if it must. Other columns stay on one line.
  * @property {boolean} [optional] Whether to leave the column out on a narrow screen.
  */
 
@@ -29,8 +29,10 @@ import { h } from "./dom.js";
 export function table({ label, rows, key, columns, empty, detail }) {
   if (rows.length === 0 && empty) return empty;
   const shown = columns.flatMap((column) => (column ? [column] : []));
-  const classes = shown.map(({ kind, optional }) => [kind, optional && "optional"]
-    .filter(Boolean).join(" "));
+  const texts = shown.filter(({ kind }) => kind === "text").length;
+  const classes = shown.map(({ kind, optional }) =>
+    [kind, kind === "text" && texts === 1 && "only", optional && "optional"]
+      .filter(Boolean).join(" "));
   const heading = shown.map(({ title, kind }, index) =>
     h("th", { scope: "col", class: classes[index] },
       kind === "actions" ? h("span.unseen", null, title) : title));

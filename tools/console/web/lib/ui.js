@@ -115,7 +115,7 @@ export function toneOf(state) {
 }
 
 /**
- * The badge for a state of a job, host, queue, schedule or durable event. GIVEN_UP reads "Given up".
+ * The badge for any state that `toneOf()` knows. GIVEN_UP reads "Given up".
  * @param {string} state
  */
 export function stateBadge(state) {
@@ -135,7 +135,8 @@ export function stateBadge(state) {
  */
 export function meter({ label, max, parts, marks = [], large = false }) {
   const share = (/** @type {number} */ value) => `${max > 0 ? Math.min(value / max, 1) * 100 : 0}%`;
-  return h("span.meter", { role: "img", "aria-label": label, title: label, class: large && "large" },
+  return h("span.meter",
+    { role: "img", "aria-label": label, title: label, class: large && "large" },
     h("span.meter-track", null, parts.map(({ value, tone = "active" }) =>
       value > 0 && h("span.meter-part", { class: tone, style: { width: share(value) } }))),
     marks.map((value) => h("span.meter-mark", { style: { left: share(value) } })));

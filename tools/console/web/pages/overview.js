@@ -6,8 +6,9 @@ import { h } from "../lib/dom.js";
 import { NONE, age, count, plural, size } from "../lib/format.js";
 import { icon } from "../lib/icons.js";
 import { href } from "../lib/links.js";
-import { exactTime, figure, link, muted, text } from "../lib/text.js";
+import { lost } from "../lib/session.js";
 import { table } from "../lib/table.js";
+import { exactTime, figure, link, muted, text } from "../lib/text.js";
 import {
   badge, card, columns, disclosure, empty, loaded, meter, notice, pageHeader, stateBadge, stats,
 } from "../lib/ui.js";
@@ -19,7 +20,6 @@ import {
 /**
  * @typedef {object} History
  * @property {string} start
- * @property {number} step
  * @property {(number | null)[]} succeeded
  * @property {(number | null)[]} failed
  * @property {(number | null)[]} waiting
@@ -29,17 +29,22 @@ import {
 
 const FIRST_TROUBLES = 5;
 const MOST_ROWS = 8;
+const STEP_SECONDS = 10;
+const POINTS = 60;
 
 /** @param {import("../lib/page.js").Page} page */
 export default function overview(page) {
-  const history = page.poll("/api/history");
+  const history = page.poll("/api/history", { step: STEP_SECONDS });
   const shown = { allTroubles: false };
   return () => [
-    pageHeader({ title: "Overview", badges: page.status.data && stateBadge(page.status.data.status) }),
+    pageHeader({
+      title: "Overview",
+      badges: page.status.data && !lost() && stateBadge(page.status.data.status),
+    }),
     loaded(page.status, (status) => [
       troubles(status.troubles, shown),
       totals(status),
-      loaded(history, lastHour),
+      loaded(history, charts),
       columns(hosts(status.hosts), queues(status.queues)),
     ]),
   ];
@@ -81,7 +86,7 @@ export function troubleItem(trouble) {
  */
 function troubles(all, shown) {
   if (all.length === 0) {
-    return notice("ok", h("strong", null, "No troubles."),
+    return !lost() && notice("ok", h("strong", null, "No troubles."),
       " No host, queue, schedule or durable event needs attention.");
   }
   const expanded = shown.allTroubles;
@@ -109,6 +114,7 @@ function totals({ hosts: allHosts, queues: all, durable_events: durable, schedul
   const slots = sum(allHosts, (host) => host.slots);
   const slotsKnown = allHosts.every((host) => host.slots !== null || host.state !== "up");
   const running = sum(allHosts, (host) => host.running);
+  const incomplete = "some hosts are missing";
   return stats([
     {
       label: "Waiting jobs", value: count(sum(all, waitingJobs)),
@@ -116,17 +122,17 @@ function totals({ hosts: allHosts, queues: all, durable_events: durable, schedul
       note: unreachable > 0 ? `${count(unreachable)} unreachable` : `${count(delayed)} delayed`,
     },
     {
-      label: "Running jobs", value: count(running) + (slotsKnown ? "" : "?"), href: href("/cluster"),
-      note: slotsKnown ? `in ${plural(slots, "slot")}` : "some hosts do not say",
+      label: "Running jobs", value: count(running) + (slotsKnown ? "" : "?"),
+      href: href("/cluster"), note: slotsKnown ? `in ${plural(slots, "slot")}` : incomplete,
     },
     {
       label: "Failed jobs", value: count(failed), href: href("/failures"),
-      tone: failed > 0 ? "critical" : undefined, note: "not yet handled",
+      tone: failed > 0 ? "critical" : undefined, note: "not yet retried",
     },
     {
       label: "Dead letters", value: count(durable.dead) + (durable.complete ? "" : "?"),
       href: href("/durable"), tone: durable.dead > 0 ? "critical" : undefined,
-      note: durable.complete ? `${plural(durable.pending, "event")} waiting` : "some hosts do not say",
+      note: durable.complete ? `${plural(durable.pending, "event")} waiting` : incomplete,
     },
     {
       label: "Schedules", value: count(schedules?.total), href: href("/schedules"),
@@ -155,9 +161,33 @@ function gaps({ missing, partial }) {
       list(partial, ({ name, since }) => [text(name), " at ", exactTime(since)]), "."]);
 }
 
+/**
+ * Joins the last `POINTS * width` values into POINTS points.
+ * @param {(number | null)[]} values
+ * @param {number} width
+ * @param {number} unfinished How many values the last point still lacks.
+ * @param {(known: number[]) => number} join
+ */
+function joined(values, width, unfinished, join) {
+  const first = values.length + unfinished - POINTS * width;
+  return Array.from({ length: POINTS }, (_, index) => {
+    const part = values.slice(first + index * width, first + (index + 1) * width);
+    const known = part.flatMap((value) => value ?? []);
+    return known.length > 0 ? join(known) : null;
+  });
+}
+
 /** @param {History} history */
-function lastHour(history) {
-  const times = history.succeeded.map((_, i) => Date.parse(history.start) + i * history.step * 1000);
+function charts(history) {
+  // A cluster that has just started would fill only the edge of an hour, so its charts zoom in.
+  const young = history.waiting.slice(0, -POINTS).every((value) => value === null);
+  const [width, span] = young ? [1, "10 minutes"] : [60 / STEP_SECONDS, "hour"];
+  // Points begin at whole minutes, so that the bars keep their height as time passes.
+  const step = STEP_SECONDS * 1000;
+  const end = Math.round(Date.parse(history.start) / step) + history.waiting.length;
+  const unfinished = (width - (end % width)) % width;
+  const times = Array.from({ length: POINTS }, (_, index) =>
+    (end + unfinished - (POINTS - index) * width) * step);
   /**
    * @param {string} title
    * @param {"bar" | "line"} type
@@ -169,12 +199,15 @@ function lastHour(history) {
     const note = !known ? "no history" : type === "bar"
       ? `${count(sum(values, (value) => value))} in total`
       : `${count(values.at(-1))} now`;
-    const series = [{ label: title, tone, values }];
+    const points = joined(values, width, unfinished, (part) =>
+      (type === "bar" ? sum(part, (value) => value) : part[part.length - 1]));
+    const label = `${title} in the last ${span}: ${note}`;
     return h("div", null,
       h("div.row", null, h("h3", null, title), h("span.card-note", null, note)),
-      chart({ label: `${title} in the last hour: ${note}`, type, times, series }));
+      chart({ label, type, times, values: points, name: title, tone }));
   };
-  return card({ title: "Jobs in the last hour", note: "one point for each minute" },
+  const note = `Each bar is ${young ? `${STEP_SECONDS} seconds` : "one minute"}.`;
+  return card({ title: `Jobs in the last ${span}`, note },
     h("div.charts", null,
       panel("Succeeded", "bar", "ok", history.succeeded),
       panel("Failed", "bar", "critical", history.failed),
@@ -199,7 +232,8 @@ function slotsCell({ running, slots, workers, paused_workers: paused }) {
   if (paused === workers) return stateBadge("paused");
   const label = `${running} of ${plural(slots, "slot")} in use`;
   return h("span.metered", null,
-    meter({ label, max: slots, parts: [{ value: running }] }), `${count(running)}/${count(slots)}`);
+    meter({ label, max: slots, parts: [{ value: running }] }),
+    h("span", null, count(running), muted(` of ${count(slots)}`)));
 }
 
 /** @param {HostStatus[]} all */

@@ -1,0 +1,174 @@
+"""What all pages of the console share, and the Overview page, in a real browser."""
+
+# ruff: noqa: F811 - the tests take the imported fixtures `machine` and `ui`
+
+import re
+from datetime import datetime, timezone
+from pathlib import Path
+
+import headrace
+import pytest
+from browsing import MARKUP, NARROW, Console, ui  # noqa: F401
+from sandbox import LOOPBACK, machine, needs_program  # noqa: F401
+
+pytestmark = needs_program
+
+WEB = Path(__file__).resolve().parents[3] / "tools/console/web"
+TONES = ("active", "ok", "warning", "critical", "neutral")
+
+
+@pytest.fixture(scope="module")
+def console(tmp_path_factory):
+    """A console for a node that has one failed job."""
+    with headrace.Node(name="anvil", data=tmp_path_factory.mktemp("anvil")) as node:
+
+        @node.consumer("render")
+        def render(job):
+            raise headrace.GiveUp(MARKUP)
+
+        node.jobs.add("render")
+        with Console(node.endpoint) as started:
+            yield started
+
+
+def contrast(first, second):
+    """The contrast ratio of WCAG 2 for two colours in the form #rrggbb."""
+
+    def luminance(colour):
+        channels = [byte / 255 for byte in bytes.fromhex(colour[1:])]
+        r, g, b = (c / 12.92 if c <= 0.04045 else ((c + 0.055) / 1.055) ** 2.4 for c in channels)
+        return 0.2126 * r + 0.7152 * g + 0.0722 * b
+
+    darker, lighter = sorted(map(luminance, (first, second)))
+    return (lighter + 0.05) / (darker + 0.05)
+
+
+@pytest.mark.parametrize("dark", [False, True])
+def test_the_colours_have_the_contrast_of_wcag_aa(dark):
+    blocks = re.findall(r":root \{(.*?)\}", (WEB / "console.css").read_text(), re.DOTALL)
+    colours = dict(re.findall(r"--([\w-]+): (#\w{6});", "".join(blocks[: 1 + dark])))
+    colours |= {"active": colours["accent"], "neutral": colours["muted"]}
+    grounds = ["page", "surface", "sunken", *(f"{tone}-soft" for tone in TONES)]
+    pairs = [(text, ground, 4.5) for text in ("text", *TONES) for ground in grounds]
+    pairs += [("on-accent", "accent", 4.5), ("on-accent", "critical", 4.5)]
+    pairs += [(fill, "surface", 3) for fill in ("field-line", *(f"{t}-fill" for t in TONES))]
+    assert [(a, b) for a, b, least in pairs if contrast(colours[a], colours[b]) < least] == []
+
+
+def test_a_shared_link_asks_for_the_token_and_the_token_leaves_the_address(ui, console):
+    page = ui.blank()
+    page.goto(f"{console.address}/#/failures")
+    page.get_by_label("Token").fill("wrong")
+    page.keyboard.press("Enter")
+    ui.expect(page.get_by_role("alert")).to_contain_text("did not accept the token")
+    page.get_by_label("Token").fill(console.url)
+    page.keyboard.press("Enter")
+    ui.expect(page.locator("h1")).to_have_text("Failures")
+
+    page.evaluate("localStorage.clear()")
+    page.goto(console.url)
+    ui.expect(page).to_have_url(f"{console.address}/#/")
+    page.reload()
+    ui.expect(page.locator("h1")).to_have_text("Overview")
+
+
+def test_a_trouble_links_to_its_cause_and_every_section_fits_a_phone(ui, console):
+    page = ui.open(console, viewport=NARROW, color_scheme="dark")
+    ui.expect(page.get_by_role("img", name=re.compile("^Failed .*: 1 in total"))).to_be_visible()
+    page.wait_for_function("() => globalThis.Chart && Object.keys(Chart.instances).length === 3")
+    page.get_by_role("link", name="1 job of queue default failed").click()
+    ui.expect(page).to_have_url(f"{console.address}/#/failures?queue=default")
+    ui.shows_as_text(page, MARKUP)
+    assert page.evaluate("Object.keys(Chart.instances)") == []
+
+    sections = ["Overview", "Cluster", "Topics", "Queues", "Jobs", "Durable events", "Schedules"]
+    for section in sections:
+        page.get_by_role("button", name="Menu").click()
+        page.get_by_role("navigation", name="Pages").get_by_text(section).click()
+        ui.expect(page.locator("h1")).to_have_text(section)
+        ui.expect(page.locator(".loading")).to_have_count(0)
+        ui.fits(page)
+    ui.go(page, "/nowhere")
+    ui.expect(page.locator("h1")).to_have_text("Page not found")
+
+
+def test_the_charts_of_an_older_cluster_have_a_point_for_each_minute(ui, console):
+    # The hour ends at 07:00:20, so the last minute has two points of 10 s.
+    history = {"start": "2027-01-01T06:00:20Z", "step": 10, "partial": []}
+    history |= {"succeeded": [1] * 360, "failed": [None] * 360, "waiting": list(range(360))}
+    history["missing"] = [{"name": MARKUP, "reason": "released"}]
+    page = ui.open(console, "/nowhere", timezone_id="UTC")
+    page.route("**/api/history*", lambda route: route.fulfill(json=history))
+    ui.go(page, "/")
+    ui.shows_as_text(page, "Jobs in the last hour", f"{MARKUP} (release 0.1 or 0.2)", "no history")
+    page.wait_for_function("() => globalThis.Chart && Object.keys(Chart.instances).length === 3")
+    succeeded, failed, waiting = page.evaluate(
+        "Object.values(Chart.instances).map(({data}) => [...data.datasets[0].data])"
+    )
+    assert (succeeded, failed) == ([6] * 59 + [2], [None] * 60)
+    assert waiting == [*range(9, 360, 6), 359]
+    labels = page.evaluate("[...Object.values(Chart.instances)[0].data.labels]")
+    assert (labels[0], labels[-1]) == ("06:01:00", "07:00:00")
+
+
+def test_updates_keep_typed_text_and_the_focus(ui, console):
+    page = ui.open(console, "/jobs")
+    field = page.get_by_label("Topic")
+    field.wait_for()
+    page.keyboard.press("/")
+    page.keyboard.type("rend")
+    for _ in range(2):
+        page.wait_for_event("response", lambda response: "/api/status" in response.url)
+    page.keyboard.type("er\n")
+    ui.expect(page).to_have_url(f"{console.address}/#/jobs?topic=render")
+    ui.expect(page.get_by_role("link", name="Clear")).to_be_visible()
+    ui.expect(field).to_be_focused()
+
+
+def test_the_library_keeps_a_moved_row_focused_and_shows_data_exactly(ui, console):
+    page = ui.open(console, "/nowhere")
+    seen = page.evaluate(r"""async () => {
+      const { h, mount, redraw } = await import("./lib/dom.js");
+      const { parseJson } = await import("./lib/api.js");
+      const { json, printable } = await import("./lib/format.js");
+      const root = document.body.appendChild(document.createElement("div"));
+      let keys = "abcd";
+      mount(root, () => [...keys].map((key) => h("button", { key }, key)));
+      root.children[2].focus();
+      const orders = [];
+      for (keys of ["cab", "ebac", "bcea"]) {
+        await redraw();
+        orders.push(`${root.textContent} ${document.activeElement.textContent}`);
+      }
+      const text = '{"n": [-9007199254740993, 0.5], "s": "\\": 9007199254740993"}';
+      return [orders, json(parseJson(text)) === text, printable("a\u202eb\x1b\n")];
+    }""")
+    assert seen == [["cab c", "ebac c", "bcea c"], True, "a\\u202eb\\x1b\n"]
+
+
+def test_ages_follow_the_clock_of_the_cluster(ui, console):
+    page = ui.open(console, "/nowhere")
+    page.clock.set_fixed_time(datetime(2001, 1, 1, tzinfo=timezone.utc))
+    page.reload()
+    ui.go(page, "/failures")
+    ui.expect(page.locator("main time")).to_have_text(re.compile(r"^(now|\d+\s(s|min) ago)$"))
+
+
+def test_a_killed_host_a_lost_node_and_a_lost_console_are_reported(ui, machine):
+    birch = machine.daemon("birch", *LOOPBACK)
+    cedar = machine.daemon("cedar", *LOOPBACK, "--join", birch.endpoint)
+    console = ui.console(birch.endpoint)
+    page = ui.open(console)
+    ui.expect(page.get_by_role("row", name="cedar")).to_contain_text("Up")
+    cedar.process.kill()
+    trouble = page.get_by_role("link", name=re.compile("cedar (has been dead|does not answer)"))
+    ui.expect(trouble).to_have_attribute("href", "#/host?name=cedar")
+
+    banner = page.locator(".banner")
+    birch.process.kill()
+    birch.process.wait()
+    ui.expect(banner).to_contain_text("The console has lost its node birch.")
+    machine.daemon("birch", "--listen", birch.endpoint)
+    ui.expect(banner).to_be_empty()
+    console.process.kill()
+    ui.expect(banner).to_contain_text("This page has lost the console.")
