@@ -29,7 +29,7 @@ Result<Json> answer_history(const Request& request) {
     return fail(Code::kInvalid, "invalid parameter step: use 10, 30, 60 or 300 seconds");
   const auto survey = request.survey().value();
   const auto now = activity_time();
-  auto all = ask_members<call::NodeHistory>(*request.target(), *survey, call::ReadHistory{});
+  auto all = ask_members<call::NodeHistory>(request, *survey, call::ReadHistory{});
   HistorySeries series(now, std::chrono::floor<std::chrono::seconds>(step));
   Json partial = Json::array();
   for (const auto& [member, history] : all.answers) {
@@ -125,9 +125,9 @@ Result<Json> answer_cluster(const Request& request) {
     members.push_back(&node.member);
     if (!is_live(node.member) || node.silent || node.member.version == "0.1") continue;
     const call::ViewQueues call{call::ViewQueues::Part::kConsumers, node.member.id};
-    windows.try_emplace(node.member.id, *target, call, kCallTimeout);
+    windows.try_emplace(node.member.id, *target, call, request.session().survey_timeout);
   }
-  auto all = ask_members<call::NodeActivity>(*target, *survey, call::ReadActivity{});
+  auto all = ask_members<call::NodeActivity>(request, *survey, call::ReadActivity{});
   std::ranges::sort(members, {}, [](const Member* member) {
     return std::tie(member->host, member->name, member->id);
   });
@@ -202,8 +202,7 @@ bool serves_durable_registration(const RegistrationInfo& registration, const Row
 
 Result<Json> answer_topics(const Request& request) {
   const auto survey = request.survey().value();
-  auto all = ask_members<call::NodeActivity>(*request.target(), *survey,
-                                             call::ReadActivity{.topics = true});
+  auto all = ask_members<call::NodeActivity>(request, *survey, call::ReadActivity{.topics = true});
   auto durable = durable_registration_rows(*survey);
   std::map<std::string, TopicRates> rates;
   RowsByTopic registrations;

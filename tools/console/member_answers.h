@@ -25,12 +25,14 @@ void note_unanswered(Json& missing, const Member& member, const Error& error);
 
 // `call` has a field `node`, and its answer is an encoded Body.
 template <typename Body, typename Call>
-MemberAnswers<Body> ask_members(CallTarget& target, const status::Survey& survey, Call call) {
+MemberAnswers<Body> ask_members(const Request& request, const status::Survey& survey, Call call) {
+  const auto target = request.target();
   std::vector<std::pair<const Member*, status::Question<Call>>> asked;
   for (const status::SurveyedNode& node : survey.nodes) {
     if (!node.report) continue;
     call.node = node.member.id;
-    asked.emplace_back(&node.member, status::Question(target, call, kCallTimeout));
+    asked.emplace_back(&node.member,
+                       status::Question(*target, call, request.session().survey_timeout));
   }
   MemberAnswers<Body> all;
   all.missing = unasked_members(survey);
