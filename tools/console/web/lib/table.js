@@ -29,9 +29,9 @@ import { h } from "./dom.js";
 export function table({ label, rows, key, columns, empty, detail }) {
   if (rows.length === 0 && empty) return empty;
   const shown = columns.flatMap((column) => (column ? [column] : []));
-  const texts = shown.filter(({ kind }) => kind === "text").length;
+  const roomy = shown.length <= 6 && shown.filter(({ kind }) => kind === "text").length === 1;
   const classes = shown.map(({ kind, optional }) =>
-    [kind, kind === "text" && texts === 1 && "only", optional && "optional"]
+    [kind, kind === "text" && roomy && "roomy", optional && "optional"]
       .filter(Boolean).join(" "));
   const heading = shown.map(({ title, kind }, index) =>
     h("th", { scope: "col", class: classes[index] },
