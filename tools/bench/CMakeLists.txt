@@ -1,5 +1,6 @@
 # The measurements behind `headrace bench`, and that command.
 find_package(nlohmann_json REQUIRED)
+pkg_check_modules(libcurl REQUIRED IMPORTED_TARGET libcurl>=7.85)
 
 file(GLOB sources CONFIGURE_DEPENDS *.cc)
 set(command_sources ${sources})
@@ -26,4 +27,4 @@ target_link_libraries(headrace_bench
 add_library(headrace_bench_command STATIC ${command_sources})
 headrace_groups(headrace_bench_command KIND cold)
 target_link_libraries(headrace_bench_command
-  PUBLIC headrace_bench headrace_cli_parts PRIVATE headrace_warnings)
+  PUBLIC headrace_bench headrace_cli_parts PRIVATE PkgConfig::libcurl headrace_warnings)

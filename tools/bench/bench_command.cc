@@ -5,6 +5,7 @@
 #include <nlohmann/json.hpp>
 
 #include "tools/bench/backlog.h"
+#include "tools/bench/bench_console.h"
 #include "tools/bench/bench_report.h"
 #include "tools/bench/bench_scrape.h"
 #include "tools/bench/compare.h"
@@ -421,6 +422,25 @@ int run_scrape(const cli::Arguments& arguments) {
   return finish(options, reader, checked(given), measure_scrape);
 }
 
+int run_console_bench(const cli::Arguments& arguments) {
+  Options options("bench console", "[OPTION...]",
+                  "Measure how soon the web console serves its first page, and how much its open "
+                  "pages slow jobs.");
+  ConsoleOptions given;
+  add_number(options, "waiting", given.waiting, "Jobs that wait during the whole measurement.");
+  add_number(options, "pages", given.pages, "Open pages.");
+  add_number(options, "rounds", given.rounds, "Rounds of 2 s with the pages and 2 s without.");
+  add_directory(options);
+  options.example("headrace bench console --rounds 30");
+  if (const auto code = options.parse(arguments)) return *code;
+  Reader reader(options);
+  reader.number("waiting", given.waiting);
+  reader.number("pages", given.pages);
+  reader.number("rounds", given.rounds);
+  given.directory = options.text("dir");
+  return finish(options, reader, checked(given), measure_console);
+}
+
 constexpr std::string_view kHowToReadRestart =
     "restart_gone_ms: from the kill of the first node until all others knew. restart_back_ms:\n"
     "from its new start until all knew all. Each of jobs_added has one outcome, else this had\n"
@@ -541,6 +561,7 @@ const std::vector<cli::Command>& benches() {
       {"relay", "rows per second from SQLite and PostgreSQL", run_relay},
       {"idle", "the memory and CPU use of an idle node", run_idle},
       {"scrape", "the cost of a scrape of the metrics", run_scrape},
+      {"console", "the cost of the web console", run_console_bench},
       {"mesh", "the cost of a cluster with many nodes", run_mesh},
       {"join", "how long a node needs to join a cluster", run_joining},
       {"compare", "Headrace beside libzmq, LevelDB and the disk alone", run_compare}};

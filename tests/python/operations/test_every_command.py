@@ -160,7 +160,7 @@ ROWS = [
 # These print as the two benchmarks above do, but together they take too long. Only their errors are
 # tested here. tests/system/bench and cli/test_bench.py check their reports.
 SLOW_BENCHMARKS = """limits events jobs tasks backlog travel schedules turns outbox idle scrape mesh
-    join compare"""
+    console join compare"""
 ALL_ROWS = ROWS + [Row(f"bench {name}", "", "") for name in SLOW_BENCHMARKS.split()]
 KEY_COMMANDS = {"pair", "keygen", "keys", "revoke"}
 # These take --node, but a missing node is not an immediate error for them.

@@ -159,6 +159,14 @@ def backlog():
     in_scratch(check)
 
 
+def console():
+    def check(folder):
+        report = measure("console", "--waiting", "1000", "--rounds", "1", "--dir", folder)
+        expect(report, {"waiting": 1000, "pages": 10, "requests": 23}, ["first_page_ms"])
+        assert report["jobs_per_s"] + report["jobs_with_pages_per_s"] > 0
+    in_scratch(check)
+
+
 def turns():
     def check(folder):
         report = measure("turns", "--topics", "20", "--patterns", "2", "--consumers", "3", "--dir", folder)
@@ -343,5 +351,5 @@ def bad_input():
 CHECKS = {check.__name__: check
           for check in (limits, events, stall, stall_in_the_background, killed, latency, jobs, jobs_by_client,
                         jobs_standing, backlog, turns, outbox, relay, travel, schedules, idle, mesh, mesh_restart,
-                        compare, table, bad_input, join, secure, compare_secure, user_credentials)}
+                        compare, table, bad_input, join, secure, compare_secure, user_credentials, console)}
 CHECKS[sys.argv[2]]()
