@@ -1,0 +1,50 @@
+// The bytes of one connection to an HttpServer on loopback, which answers or closes.
+#include <arpa/inet.h>
+#include <sys/socket.h>
+
+#include <array>
+#include <string>
+
+#include "core/base/check.h"
+#include "nodes/daemon/http_server.h"
+#include "transport/tcp.h"
+
+namespace {
+
+constexpr std::size_t kMostBodyBytes = 64;
+
+headrace::daemon::HttpResponse check_http_request(const headrace::daemon::HttpRequest& request) {
+  HEADRACE_CHECK(request.body.size() <= (request.is_post ? kMostBodyBytes : 0));
+  return {};
+}
+
+sockaddr_in address_of_http_server() {
+  using headrace::daemon::HttpServer;
+  static const auto kServer =
+      HttpServer::start(headrace::daemon::parse_http_address("0").value(), check_http_request,
+                        {.threads = 1, .body_bytes = kMostBodyBytes, .compress = false});
+  const std::string url = kServer.value()->url();
+  sockaddr_in address{};
+  address.sin_family = AF_INET;
+  address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
+  address.sin_port = htons(static_cast<std::uint16_t>(std::stoi(url.substr(url.rfind(':') + 1))));
+  return address;
+}
+
+}  // namespace
+
+extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
+  static const sockaddr_in kAddress = address_of_http_server();
+  const headrace::transport::Descriptor socket(::socket(AF_INET, SOCK_STREAM, 0));
+  HEADRACE_CHECK(
+      ::connect(socket.get(), reinterpret_cast<const sockaddr*>(&kAddress), sizeof kAddress) == 0);
+  ::send(socket.get(), data, size, MSG_NOSIGNAL);
+  ::shutdown(socket.get(), SHUT_WR);
+  std::string response;
+  std::array<char, 4096> chunk{};
+  for (ssize_t got = 0; (got = ::recv(socket.get(), chunk.data(), chunk.size(), 0)) > 0;) {
+    response.append(chunk.data(), static_cast<std::size_t>(got));
+  }
+  HEADRACE_CHECK(response.empty() || response.starts_with("HTTP/1.1 "));
+  return 0;
+}
