@@ -6,7 +6,8 @@ import { h } from "../lib/dom.js";
 import { NONE, count, json, plural, size } from "../lib/format.js";
 import { href } from "../lib/links.js";
 import { table } from "../lib/table.js";
-import { block, clipped, code, jsonBlock, muted, relativeTime, text } from "../lib/text.js";
+import { block, clipped, code, figure, jsonBlock, muted, relativeTime, text }
+  from "../lib/text.js";
 import { card, empty, facts, loaded, row, tabs } from "../lib/ui.js";
 
 /**
@@ -31,14 +32,25 @@ export function addressOf(/** @type {Destination} */ one) {
   return { node: one.holder, destination: one.inbox ? one.label : `${one.name}@${one.node}` };
 }
 
+/**
+ * A figure that may lack the share of a node.
+ * @param {number} value
+ * @param {boolean} complete
+ */
+export function atLeast(value, complete) {
+  if (complete) return figure(value);
+  return value > 0 ? `${count(value)}+` : "?";
+}
+
 /** @param {Destination} one */
 function keyOf(one) {
   return one.inbox ? one.holder : `${one.holder}-${one.node}`;
 }
 
 /** @param {Destination} one */
-function placeOf(one) {
-  return one.inbox ? `Inbox at ${one.holder_name}` : `${one.holder_name} to ${one.node_name}`;
+export function placeOf(one) {
+  if (one.inbox) return `Inbox at ${one.holder_name}`;
+  return `Stream from ${one.holder_name} to ${one.node_name}`;
 }
 
 /** Shows a payload as text if it is UTF-8, and otherwise as Base64. */
@@ -146,7 +158,7 @@ export class StoredEvents {
       label,
       href: href("/durable", { name, state: of }),
       current: of === state,
-      count: count(this.#all.reduce((sum, one) => sum + one[of], 0)),
+      count: atLeast(this.#all.reduce((sum, one) => sum + one[of], 0), complete),
     });
     const where = complete ? "" : " at the nodes that answered";
     return [
@@ -187,9 +199,9 @@ export class StoredEvents {
         columns: [
           { title: "Topic", cell: (one) => text(one.topic) },
           { title: "Parameters", kind: "text", cell: (one) => clipped(json(one.params)) },
-          { title: "Last error", kind: "text",
+          rows.some((/** @type {Row} */ one) => one.error) && { title: "Last error", kind: "text",
             cell: (one) => one.error ? clipped(one.error) : muted(NONE) },
-          { title: "Attempts", kind: "number", cell: (one) => count(one.attempts) },
+          { title: "Attempts", kind: "number", cell: (one) => figure(one.attempts) },
           { title: "Published", cell: (one) => relativeTime(one.time) },
           { title: "Actions", kind: "actions", cell: (one) => row(
             button("Details", () => this.#toggle(from, one),

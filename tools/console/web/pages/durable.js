@@ -3,12 +3,12 @@
 import { actionButton, command } from "../lib/actions.js";
 import { post } from "../lib/api.js";
 import { h } from "../lib/dom.js";
-import { NONE, age, count, plural, sentence, size } from "../lib/format.js";
+import { NONE, age, plural, size } from "../lib/format.js";
 import { href } from "../lib/links.js";
 import { table } from "../lib/table.js";
 import { clipped, code, figure, link, muted, text } from "../lib/text.js";
 import { badge, card, empty, loaded, notice, pageHeader, stateBadge, stats } from "../lib/ui.js";
-import { StoredEvents, addressOf } from "./durable-rows.js";
+import { StoredEvents, addressOf, atLeast, placeOf } from "./durable-rows.js";
 
 /** @typedef {import("./durable-rows.js").Destination} Destination */
 /** @typedef {{node: string, name: string, outbox: any, error: string | null}} NodeOutbox */
@@ -35,16 +35,6 @@ function oldest(all) {
   return ages.length > 0 ? age(ages.reduce((a, b) => Math.max(a, b))) : muted(NONE);
 }
 
-/**
- * A figure that may lack the share of a node.
- * @param {number} value
- * @param {boolean} complete
- */
-function atLeast(value, complete) {
-  if (complete) return figure(value);
-  return value > 0 ? `${count(value)}+` : "?";
-}
-
 /** @param {Destination[]} all */
 function deliveryBadge(all) {
   if (all.every((one) => !one.topic)) return badge("Removed");
@@ -56,14 +46,14 @@ function deliveryBadge(all) {
 
 /** @param {Destination[]} all */
 function reasons(all) {
-  return clipped([...new Set(all.map((one) => one.why).filter(Boolean))].join("; "));
+  return [...new Set(all.map((one) => one.why).filter(Boolean))].join("; ");
 }
 
 /** @param {NodeOutbox} node */
 function nodeNotices({ node, name, outbox, error }) {
   if (!outbox) {
-    return notice("warning", "The durable events stored at ", text(name), " are missing below. ",
-      text(sentence(error ?? "")));
+    return notice("warning", "The durable events stored at ", text(name), " are missing below: ",
+      text(error ?? ""), ".");
   }
   const start = async () => {
     await post("/api/durable/start", { node });
@@ -88,7 +78,8 @@ function headline(all, complete) {
       note: total(all, "pending") > 0 && size(total(all, "pending_bytes")) },
     { label: "Oldest waiting", value: oldest(all) },
     { label: "Dead letters", value: atLeast(dead, complete), tone: dead ? "critical" : undefined },
-    { label: "Dropped", value: atLeast(dropped, complete), note: "expired or deleted" },
+    { label: "Dropped", value: atLeast(dropped, complete),
+      note: dropped > 0 && "expired or deleted" },
   ]);
 }
 
@@ -118,7 +109,7 @@ function registrationList(nodes) {
       columns: [
         { title: "Name", cell: ([one]) => link(one.name, "/durable", { name: one.name }) },
         { title: "State", cell: (group) => inbox(group) || !group[0].topic
-          ? deliveryBadge(group) : badge("Receiver offline", "critical") },
+          ? deliveryBadge(group) : badge("Receiver unreachable", "critical") },
         { title: "Receiver", cell: ([one]) => text(one.node_name) },
         { title: "Topic", cell: ([one]) => one.topic ? code(one.topic) : muted(NONE) },
         { title: "Waiting", kind: "number",
@@ -128,8 +119,8 @@ function registrationList(nodes) {
           cell: (group) => atLeast(total(group, "dead"), complete || Boolean(inbox(group))) },
         { title: "Handled", kind: "number", optional: true,
           cell: (group) => figure(inbox(group)?.sent) },
-        { title: "Note", kind: "text",
-          cell: (group) => group.some((one) => one.why) && reasons(group) },
+        all.some((one) => one.why) && { title: "Note", kind: "text",
+          cell: (group) => reasons(group) && clipped(reasons(group)) },
       ],
       empty: empty(complete ? "No durable registrations" : "No durable registrations are known",
         "A durable registration keeps events until its receiver has handled them. ",
@@ -162,9 +153,7 @@ function deliveryTable(all) {
       rows: all,
       key: (one) => JSON.stringify(addressOf(one)),
       columns: [
-        { title: "Stage", cell: (one) => one.inbox
-          ? h("strong", null, "Inbox at ", text(one.holder_name))
-          : [text(one.holder_name), muted(" to "), text(one.node_name)] },
+        { title: "Stage", cell: (one) => text(placeOf(one)) },
         { title: "State", cell: (one) => deliveryBadge([one]) },
         { title: "Waiting", kind: "number", cell: (one) => figure(one.pending) },
         { title: "Oldest", kind: "number", cell: (one) => oldest([one]) },
@@ -172,7 +161,8 @@ function deliveryTable(all) {
         { title: "Delivered", kind: "number", cell: (one) => figure(one.sent) },
         { title: "Dropped", kind: "number", cell: (one) => figure(one.dropped) },
         lost && { title: "Lost", kind: "number", cell: (one) => figure(one.lost) },
-        { title: "Note", kind: "text", cell: (one) => one.why && clipped(one.why) },
+        all.some((one) => one.why) &&
+          { title: "Note", kind: "text", cell: (one) => one.why && clipped(one.why) },
         { title: "Actions", kind: "actions", cell: pauseButton },
       ],
     }));
@@ -193,7 +183,15 @@ export default function durable(page) {
   const registration = (nodes) => {
     const all = named(nodes);
     const complete = nodes.every((node) => node.outbox);
-    if (all.length > 0) return [headline(all, complete), events.view(complete), deliveryTable(all)];
+    const why = reasons(all.filter((one) => one.pending > 0));
+    if (all.length > 0) {
+      return [
+        why && notice("warning", "Delivery is stalled: ", text(why), "."),
+        headline(all, complete),
+        events.view(complete),
+        deliveryTable(all),
+      ];
+    }
     return card({}, empty("No such durable registration",
       "No node that answered knows this name. To list the names in a shell, run ",
       command("headrace outbox list --everywhere")));

@@ -178,6 +178,7 @@ function definitionCard(schedule) {
 /** @param {Schedule} schedule */
 function scheduleDetails(schedule) {
   const { counts, last_firing: last } = schedule;
+  const lost = counts.missed + counts.refused;
   return [
     schedule.remark && notice(schedule.state === "waiting" || counts.refused ? "warning" : "info",
       text(sentence(schedule.remark))),
@@ -188,10 +189,10 @@ function scheduleDetails(schedule) {
       { label: "Last run", value: relativeTime(last?.at), note: last && lastOutcome(schedule) },
       { label: "Fired", value: figure(counts.fired),
         note: counts.caught_up > 0 && `${count(counts.caught_up)} caught up` },
-      { label: "Skipped", value: figure(counts.skipped), note: "previous job unfinished" },
-      { label: "Missed", value: figure(counts.missed), note: "no node could fire" },
-      { label: "Refused", value: figure(counts.refused), note: "by the queue",
-        tone: counts.refused > 0 ? "warning" : undefined },
+      { label: "Skipped", value: figure(counts.skipped),
+        note: counts.skipped > 0 && "the previous job was unfinished" },
+      { label: "Missed or refused", value: figure(lost), tone: lost > 0 ? "warning" : undefined,
+        note: lost > 0 && `${count(counts.missed)} missed, ${count(counts.refused)} refused` },
     ]),
     columns(definitionCard(schedule), nextTimesCard(schedule)),
   ];
