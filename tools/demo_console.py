@@ -81,6 +81,7 @@ def start_farm(processes: Processes, program: str, folder: Path) -> tuple[dict[s
     for host, tag in HOSTS.items():
         command = [program, "node", "--name", host, "--data", str(folder / host), "--tag", tag]
         command += ["--listen", "tcp://127.0.0.1:0", "--private", "--log-level", "error"]
+        command += ["--cluster", "farm"]
         if endpoints:
             command += ["--join", endpoints["anvil"]]
         pid, ready = processes.start_until_ready(host, *command)

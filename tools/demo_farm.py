@@ -120,7 +120,9 @@ def main() -> None:
     logging.disable()
     sys.unraisablehook = lambda _: None
     tags = {"headrace.host": args.host} if args.host else {}
-    with headrace.Node(name=args.program, join=args.join, tags=tags, data=args.data) as node:
+    with headrace.Node(
+        name=args.program, cluster="farm", join=args.join, tags=tags, data=args.data
+    ) as node:
         if args.program == "office":
             run_office(node)
         elif args.program == "render":
