@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "core/base/utf8.h"
 #include "core/base/words.h"
 #include "tools/cli/table.h"
 
@@ -64,7 +65,7 @@ std::string job_timeline(const JobInfo& job, const JobNodeNames& names) {
          "sent to " + cell(delivery.worker.empty() ? names.of(delivery.node) : delivery.worker));
     if (delivery.counted()) ++attempt;
     if (delivery.ended) {
-      step(*delivery.ended, delivery_end_text(delivery, attempt), cell(delivery.error));
+      step(*delivery.ended, delivery_end_text(delivery, attempt), printable(delivery.error));
     }
   }
   if (job.finished && job.state != JobState::kSucceeded) {

@@ -184,7 +184,7 @@ void OwnerWorld::receive(TestConsumer& consumer, const TurnLog::Sent& sent) {
     REQUIRE(decode(in, ack));
     ++consumer.claims_answered;
     for (const auto& claim : ack.refused) consumer.claims_refused.push_back(claim);
-  } else if (kind != wire::Kind::kJobOrder) {  // which it does not know, as release 0.1
+  } else if (kind != wire::Kind::kJobOrder && kind != wire::Kind::kJobRecall) {  // which it does not know, as release 0.1
     REQUIRE(kind == wire::Kind::kBlob);
     wire::BlobPiece piece;
     REQUIRE(decode(in, piece));
