@@ -155,12 +155,13 @@ Result<void> lay_console_backlog(Producer& producer, std::uint64_t count) {
   return state ? finished : state;
 }
 
-// Adds jobs as fast as they run, for one period. Returns the jobs that ran in each second.
+// Adds jobs as fast as they run, for one period. Returns the jobs that ran in each second. If the
+// workers have stalled, the period lasts until a job has run.
 Result<double> run_for_period(const JobsBoard& board, Pipeline& pipeline, std::uint64_t& added) {
   const JobsOptions plain;
   const auto began = now_ns();
   const auto before = board.ran();
-  while (now_ns() - began < Nanos(kPagePeriod).count()) {
+  while (now_ns() - began < Nanos(board.ran() == before ? kStart : kPagePeriod).count()) {
     const auto allowed = board.ran() + kStandingAhead;
     if (added >= allowed) std::this_thread::sleep_for(Millis{1});
     for (; added < allowed; ++added) {

@@ -63,15 +63,14 @@ Result<void> read_console_rights(const Options& options, const ClientOptions& li
   return {};
 }
 
-Result<console::Session> open_console_session(const Options& options, const ClientOptions& link) {
+Result<console::Session> open_console_session(const Options& options, const ClientOptions& link,
+                                              Millis timeout) {
   console::Session session;
   session.endpoint = link.endpoint;
   auto criteria = status_criteria(options);
   if (!criteria) return fail(criteria.error());
   session.criteria = std::move(*criteria);
-  const auto timeout = status_timeout(options);
-  if (!timeout) return fail(timeout.error());
-  session.survey_timeout = *timeout;
+  session.survey_timeout = timeout;
   if (auto rights = read_console_rights(options, link, session); !rights)
     return fail(rights.error());
   auto connected = Client::connect(link);
@@ -100,9 +99,12 @@ void print_console_address(const Options& options, std::string address,
 Result<void> serve_console(const Options& options) {
   const auto access = read_console_access(options);
   if (!access) return fail(access.error());
-  const auto link_options = client_options(options, node_to_reach(options));
+  const auto timeout = status_timeout(options);
+  if (!timeout) return fail(timeout.error());
+  const auto link_options =
+      client_options(options, node_to_reach(options), std::max(*timeout, ClientOptions{}.timeout));
   if (!link_options) return fail(link_options.error());
-  auto session = open_console_session(options, *link_options);
+  auto session = open_console_session(options, *link_options, *timeout);
   if (!session) return fail(session.error());
   auto probe = client::connect_on_demand(*link_options, false);
   if (!probe) return fail(probe.error());

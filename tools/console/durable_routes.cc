@@ -59,7 +59,7 @@ Result<Json> list_outboxes(const Request& request) {
     if (!node.member.has_store) continue;
     const auto read = [&](const OutboxAddress& address) -> Result<OutboxInfo> {
       if (!address.released) return node.outbox;
-      return control::outbox_info({request.target(), kCallTimeout}, address.at, {});
+      return control::outbox_info({request.target(), request.timeout()}, address.at, {});
     };
     all.push_back({node.member, outbox_address(*survey, node).and_then(read)});
   }
@@ -90,7 +90,7 @@ Result<Json> list_outbox_rows(const Request& request) {
   const auto limit = request.number("limit", 25, 1, limits::kConsoleOutboxRows).value();
   filter.limit = limit + 1;  // The extra row shows whether another page follows.
   const auto at = requested_outbox(request).value().at;
-  auto rows = control::outbox_rows({request.target(), kCallTimeout}, at, filter).value();
+  auto rows = control::outbox_rows({request.target(), request.timeout()}, at, filter).value();
   const bool more = rows.size() > limit;
   if (more) rows.pop_back();
   Json listed = Json::array();

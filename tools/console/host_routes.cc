@@ -39,7 +39,7 @@ Result<Scanned<JobPage>> active_jobs_of_host(const Request& request, const statu
       return request.client().jobs().search(filter, kLongCallTimeout);
     });
   }
-  return request.client().jobs().search(filter, kCallTimeout).map([](JobPage page) {
+  return request.client().jobs().search(filter, request.timeout()).map([](JobPage page) {
     return Scanned<JobPage>{std::make_shared<const JobPage>(std::move(page))};
   });
 }

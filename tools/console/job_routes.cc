@@ -53,7 +53,8 @@ Result<Json> count_matching_jobs(const Request& request) {
 }
 
 Result<Json> show_one_job(const Request& request) {
-  const auto job = request.client().get(requested_job_id(request).value(), kCallTimeout).value();
+  const auto job =
+      request.client().get(requested_job_id(request).value(), request.timeout()).value();
   Json named = Json::object();
   name_nodes_of(job, member_names(request), named);
   return Json{{"job", cli::to_json(job)}, {"names", std::move(named)}};
@@ -93,7 +94,8 @@ Result<JobFilter> requested_job_filter(const Request& request) {
 }
 
 cli::JobNodeNames member_names(const Request& request) {
-  return cli::JobNodeNames(request.client().members(kCallTimeout).value_or(std::vector<Member>()));
+  return cli::JobNodeNames(
+      request.client().members(request.timeout()).value_or(std::vector<Member>()));
 }
 
 void add_job_routes(Routes& routes) {

@@ -15,14 +15,15 @@ Json owners_of_older_releases(const Request& request) {
 }
 
 Result<Json> list_all_queues(const Request& request) {
-  auto json = cli::to_json(to_value(request.client().queues().list(kCallTimeout).value()));
+  auto json = cli::to_json(to_value(request.client().queues().list(request.timeout()).value()));
   json["older_owners"] = owners_of_older_releases(request);
   return json;
 }
 
 Result<Json> show_one_queue(const Request& request) {
   const auto name = request.required("name").value();
-  auto report = cli::to_json(to_value(request.client().queues().show(name, kCallTimeout).value()));
+  auto report =
+      cli::to_json(to_value(request.client().queues().show(name, request.timeout()).value()));
   auto json = std::move(report["queues"][0]);
   json["away"] = std::move(report["away"]);
   json["older_owners"] = owners_of_older_releases(request);

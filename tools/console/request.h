@@ -20,8 +20,6 @@ namespace headrace::console {
 
 using daemon::Json;
 
-// The timeout of a call that costs a node little. A frozen node delays an answer by this time.
-inline constexpr Millis kCallTimeout{2'000};
 // The timeout of a call that makes a node look at each job, and of a change.
 inline constexpr Millis kLongCallTimeout{60'000};
 
@@ -32,7 +30,7 @@ struct Session {
   std::string role;           // Empty without a credential.
   std::string why_read_only;  // Empty if the console may change something.
   status::Criteria criteria;
-  Millis survey_timeout = kCallTimeout;  // A node that takes longer is reported as silent.
+  Millis survey_timeout{};  // A node that takes longer is reported as silent.
 };
 
 class Request final {
@@ -64,6 +62,8 @@ class Request final {
   std::shared_ptr<CallTarget> target() const;
   const Session& session() const { return *session_; }
   Cache& cache() const { return *cache_; }
+  // The timeout of a call that costs a node little. A frozen node delays an answer by this time.
+  Millis timeout() const { return session_->survey_timeout; }
 
   // All routes and pages share one survey. The status is assessed from that survey.
   Result<std::shared_ptr<const status::Survey>> survey() const;

@@ -29,7 +29,7 @@ void add_schedule_routes(Routes& routes) {
   routes.get("/api/schedules", {}, list_all_schedules);
   routes.get("/api/schedule", {"name"}, [](const Request& request) {
     return schedule_answer(
-        request.client().schedules().show(request.required("name").value(), kCallTimeout));
+        request.client().schedules().show(request.required("name").value(), request.timeout()));
   });
   routes.post("/api/schedule/run", {"name"}, [](const Request& request) {
     const auto run = request.client().schedules().run(request.required("name").value());

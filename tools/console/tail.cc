@@ -49,8 +49,9 @@ std::uint64_t first_tail_cursor() {
 }  // namespace
 
 Result<std::shared_ptr<Tail>> Tail::open(std::shared_ptr<Client> client, std::string topic,
-                                         std::string where, Millis keep) {
-  auto tail = std::make_shared<Tail>(std::move(client), std::move(topic), std::move(where));
+                                         std::string where, Millis keep, Millis timeout) {
+  auto tail =
+      std::make_shared<Tail>(std::move(client), std::move(topic), std::move(where), timeout);
   auto events = tail->subscribe();
   if (!events) return fail(events.error());
   tail->extend(keep);
@@ -60,10 +61,11 @@ Result<std::shared_ptr<Tail>> Tail::open(std::shared_ptr<Client> client, std::st
   return tail;
 }
 
-Tail::Tail(std::shared_ptr<Client> client, std::string topic, std::string where)
+Tail::Tail(std::shared_ptr<Client> client, std::string topic, std::string where, Millis timeout)
     : client_(std::move(client)),
       topic_(std::move(topic)),
       where_(std::move(where)),
+      timeout_(timeout),
       first_cursor_(first_tail_cursor()),
       cursor_(first_cursor_) {}
 
@@ -97,8 +99,7 @@ Json Tail::read(std::uint64_t after) const {
 
 Result<ClientSubscription> Tail::subscribe() const {
   // Publishers wait for a full buffer only if that buffer would drop the newest event.
-  return client_->subscribe(topic_, {.where = where_, .overflow = Overflow::kDropOldest},
-                            kCallTimeout);
+  return client_->subscribe(topic_, {.where = where_, .overflow = Overflow::kDropOldest}, timeout_);
 }
 
 void Tail::run(const std::stop_token& stop, ClientSubscription first) {

@@ -23,10 +23,10 @@ namespace headrace::console {
 class Tail final {
  public:
   // Blocks until the node has the subscription. The tail ends after `keep`, unless extend() is
-  // called. Fails as Client::subscribe() does.
+  // called. Fails as Client::subscribe() does with `timeout`.
   static Result<std::shared_ptr<Tail>> open(std::shared_ptr<Client> client, std::string topic,
-                                            std::string where, Millis keep);
-  Tail(std::shared_ptr<Client> client, std::string topic, std::string where);
+                                            std::string where, Millis keep, Millis timeout);
+  Tail(std::shared_ptr<Client> client, std::string topic, std::string where, Millis timeout);
 
   // Makes the tail last for at least `keep` from now. Returns false if the tail has ended.
   bool extend(Millis keep);
@@ -47,6 +47,7 @@ class Tail final {
 
   const std::shared_ptr<Client> client_;
   const std::string topic_, where_;
+  const Millis timeout_;
   // Entries are numbered from the tail's start in microseconds, so two tails share no cursor.
   const std::uint64_t first_cursor_;
 

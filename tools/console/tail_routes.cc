@@ -19,7 +19,8 @@ class TailTable final {
   // A new client, or a new start of the node, gets a new tail. So the reader learns of the gap.
   Result<std::shared_ptr<Tail>> find_or_open(const std::shared_ptr<Client>& client,
                                              Incarnation incarnation, const std::string& topic,
-                                             const std::string& where, Millis keep) {
+                                             const std::string& where, Millis keep,
+                                             Millis timeout) {
     const Key key{client, incarnation, topic, where};
     const transport::MutexLock lock(mutex_);
     if (const auto found = tails_.find(key); found != tails_.end()) {
@@ -31,7 +32,7 @@ class TailTable final {
                                    " tails, which is the limit; stop another tail, and wait a few "
                                    "seconds");
     }
-    auto tail = Tail::open(client, topic, where, keep);
+    auto tail = Tail::open(client, topic, where, keep, timeout);
     if (tail) tails_.emplace(key, *tail);
     return tail;
   }
@@ -75,12 +76,14 @@ Result<Json> read_tail(TailTable& tails, const Request& request) {
                                     ", but the limit is " +
                                     format_duration(limits::kConsoleTailLongestKeep));
   }
-  const auto list_members = [&request] { return request.client().members(kCallTimeout); };
+  const auto list_members = [&request] { return request.client().members(request.timeout()); };
   const auto members =
       request.cache().get<std::vector<Member>>("tail members", list_members).value();
   const auto own = check_tail_claims_nothing(request.client(), *members).value();
-  const auto tail =
-      tails.find_or_open(request.session().client, own.incarnation, topic, where, keep).value();
+  const auto tail = tails
+                        .find_or_open(request.session().client, own.incarnation, topic, where, keep,
+                                      request.timeout())
+                        .value();
 
   Json answer = tail->read(after);
   Json names = Json::object();

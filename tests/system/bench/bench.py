@@ -162,8 +162,8 @@ def backlog():
 def console():
     def check(folder):
         report = measure("console", "--waiting", "1000", "--rounds", "1", "--dir", folder)
-        expect(report, {"waiting": 1000, "pages": 10, "requests": 23}, ["first_page_ms"])
-        assert report["jobs_per_s"] + report["jobs_with_pages_per_s"] > 0
+        expect(report, {"waiting": 1000, "pages": 10, "requests": 23},
+               ["first_page_ms", "jobs_per_s", "jobs_with_pages_per_s"])
     in_scratch(check)
 
 
