@@ -172,16 +172,20 @@ void explain_no_match(Client& client, const JobFilter& filter) {
              did_you_mean(filter.worker, names));
 }
 
+Json tally_json(const JobTally& tally, bool with_ids) {
+  Json json{{"count", tally.count},
+            {"refused", tally.refused},
+            {"why", tally.why},
+            {"away", cli::to_json(to_value(tally.away))}};
+  if (with_ids) json["ids"] = Json::array();
+  for (const auto& id : tally.ids) json["ids"].push_back(id.hex());
+  return json;
+}
+
 int tell_tally(const Options& options, const Result<JobTally>& tally, std::string_view done) {
   if (!tally) return ended(options, tally.error());
   if (options.json()) {
-    Json json{{"count", tally->count},
-              {"refused", tally->refused},
-              {"why", tally->why},
-              {"away", cli::to_json(to_value(tally->away))}};
-    if (done == "retried") json["ids"] = Json::array();
-    for (const auto& id : tally->ids) json["ids"].push_back(id.hex());
-    std::cout << line(json) << '\n';
+    std::cout << line(tally_json(*tally, done == "retried")) << '\n';
   } else {
     std::cout << done << (done.empty() ? "" : " ") << tally->count << '\n';
     if (stdout_is_terminal()) {  // Scripts read the count as the only line.

@@ -1,6 +1,7 @@
 // How commands name jobs: by an id or a part of it, or by the options of a filter; and how they tell of many.
 #pragma once
 
+#include "tools/cli/json.h"
 #include "tools/cli/reach.h"
 
 namespace headrace::cli {
@@ -25,6 +26,8 @@ void tell_away(const std::vector<OwnerInfo>& away);
 void tell_partial(bool partial);
 // Prints hints about likely slips in a filter that has selected no job.
 void explain_no_match(Client& client, const JobFilter& filter);
+// If `with_ids` is true, the key "ids" is present even without new jobs.
+Json tally_json(const JobTally& tally, bool with_ids);
 // `done`: "stopped"; empty for a count. The exit code, which is a failure if some were refused or out of reach.
 int tell_tally(const Options& options, const Result<JobTally>& tally, std::string_view done);
 

@@ -30,9 +30,13 @@ struct Cache::State {
     std::optional<Erased> result;
     CacheClock::time_point began, finished;  // Of the computation of `result`.
     CacheClock::time_point asked, queued;
+    // The shorter of the last two computations. A frozen node can make one scan slow.
+    CacheClock::duration cost{};
     bool is_scan = false;
     bool busy = false;  // A computation is queued or running.
     Compute waiting;    // A scan that no thread has taken yet.
+
+    std::size_t bytes() const { return result && *result ? (*result)->bytes : 0; }
   };
 
   transport::Mutex mutex;
@@ -57,11 +61,29 @@ struct Cache::State {
     return entry;
   }
 
+  // The largest results go first, so that a few large answers do not make all scans run again.
+  void make_room_for(const Entry& kept) HEADRACE_REQUIRES(mutex) {
+    const auto spare_bytes = [&kept](const auto& one) {
+      return one.second.get() == &kept ? 0 : one.second->bytes();
+    };
+    std::size_t spare = 0;
+    for (const auto& one : entries) spare += spare_bytes(one);
+    while (spare > 0 && spare + kept.bytes() > limits::kConsoleCacheBytes) {
+      const auto largest = std::ranges::max_element(entries, {}, spare_bytes);
+      spare -= spare_bytes(*largest);
+      entries.erase(largest);
+    }
+  }
+
   void store(Entry& entry, Erased result, CacheClock::time_point began) HEADRACE_REQUIRES(mutex) {
+    const auto now = CacheClock::now();
+    const bool is_first = entry.finished == CacheClock::time_point{};
+    entry.cost = is_first ? now - began : std::min(now - began, entry.finished - entry.began);
     entry.result = std::move(result);
     entry.began = began;
-    entry.finished = CacheClock::now();
+    entry.finished = now;
     entry.busy = false;
+    make_room_for(entry);
     finished.notify_all();
   }
 
@@ -72,7 +94,7 @@ struct Cache::State {
     const auto wanted = std::ranges::count_if(entries, [now](const auto& one) {
       return one.second->is_scan && now - one.second->asked < kInterestTime;
     });
-    const auto pause = (scan.finished - scan.began) * limits::kConsoleScanPauseFactor * wanted;
+    const auto pause = scan.cost * limits::kConsoleScanPauseFactor * wanted;
     const auto longest = *scan.result ? limits::kConsoleLongestScanPause : kLongestPauseAfterError;
     return now - scan.finished >=
            std::clamp<CacheClock::duration>(pause, limits::kConsoleAnswerAge, longest);
@@ -170,7 +192,7 @@ Result<Scanned<void>> Cache::scan_erased(const std::string& key, Compute compute
   if (!entry->result) return Scanned<void>{};
   const Erased& result = *entry->result;
   if (!result) return fail(result.error());
-  return Scanned<void>{*result, std::chrono::floor<Millis>(CacheClock::now() - entry->began)};
+  return Scanned<void>{result->value, std::chrono::floor<Millis>(CacheClock::now() - entry->began)};
 }
 
 void Cache::clear() {

@@ -4,11 +4,13 @@
 // Any thread. A key must always be used with the same type and the same function. Keys that begin
 // with '/' belong to the routes. Errors are cached like values. The cache holds up to
 // limits::kConsoleCacheEntries results, and drops the least recently used result first.
+// Results that are strings are also limited to limits::kConsoleCacheBytes, or to one larger result.
 #pragma once
 
 #include <functional>
 #include <memory>
 #include <string>
+#include <type_traits>
 #include <utility>
 
 #include "headrace/error.h"
@@ -36,7 +38,7 @@ class Cache final {
   Result<std::shared_ptr<const T>> get(const std::string& key, std::function<Result<T>()> compute) {
     const auto found = get_erased(key, erased(std::move(compute)));
     if (!found) return fail(found.error());
-    return std::static_pointer_cast<const T>(*found);
+    return std::static_pointer_cast<const T>(found->value);
   }
 
   // For work that makes a node look at each job. `compute` runs on a thread of the cache, so it
@@ -55,7 +57,11 @@ class Cache final {
   void clear();
 
  private:
-  using Erased = Result<std::shared_ptr<const void>>;
+  struct Stored {
+    std::shared_ptr<const void> value;
+    std::size_t bytes = 0;
+  };
+  using Erased = Result<Stored>;
   using Compute = std::function<Erased()>;
   struct State;
 
@@ -64,7 +70,10 @@ class Cache final {
     return [compute = std::move(compute)]() -> Erased {
       auto made = compute();
       if (!made) return fail(made.error());
-      return std::shared_ptr<const void>(std::make_shared<const T>(std::move(*made)));
+      Stored stored;
+      if constexpr (std::is_same_v<T, std::string>) stored.bytes = made->size();
+      stored.value = std::make_shared<const T>(std::move(*made));
+      return stored;
     };
   }
   Erased get_erased(const std::string& key, const Compute& compute);

@@ -2,14 +2,29 @@
 #include <algorithm>
 #include <chrono>
 
+#include "core/base/utf8.h"
 #include "headrace/limits/console.h"
 #include "headrace/limits/fields.h"
 #include "nodes/control/owners.h"
+#include "tools/cli/job_filter.h"
 #include "tools/console/failure_groups.h"
 #include "tools/console/job_routes.h"
 
 namespace headrace::console {
 namespace {
+
+Parameters failure_filter_names() { return {"queue", "worker", "topic", "tag", "since", "search"}; }
+
+// The routes append this suffix to a group's ID, so that a change can tell which filter listed the
+// group. With another filter, the group would have other jobs.
+std::string failure_filter_suffix(const Request& request) {
+  return '-' +
+         std::to_string(std::hash<std::string>{}(request.fingerprint(failure_filter_names())));
+}
+
+FailureGroup requested_failure_group(const Failures& failures, const std::string& id) {
+  return find_failure_group(failures.jobs, id.substr(0, id.find('-')));
+}
 
 Result<Failures> requested_failures(const Request& request) {
   FailureFilter filter{.jobs = requested_job_filter(request).value(),
@@ -32,10 +47,10 @@ Json frequent_values(const FailureGroup& group, std::string JobInfo::*field) {
   return values;
 }
 
-Json failure_group_json(const FailureGroup& group) {
+Json failure_group_json(const Request& request, const FailureGroup& group) {
   const JobInfo& latest = *group.jobs.front();
   const auto same = std::ranges::count(group.jobs, latest.error, &JobInfo::error);
-  return {{"group", group.id},
+  return {{"group", group.id + failure_filter_suffix(request)},
           {"key", group.key},
           {"count", group.jobs.size()},
           {"error", latest.error},
@@ -46,11 +61,11 @@ Json failure_group_json(const FailureGroup& group) {
           {"workers", frequent_values(group, &JobInfo::worker)}};
 }
 
-Json largest_failure_groups(const Failures& failures, GroupBy by) {
+Json largest_failure_groups(const Request& request, const Failures& failures, GroupBy by) {
   auto groups = group_failures(failures.jobs, by);
   groups.resize(std::min(groups.size(), limits::kConsoleFailureGroups));
   Json json = Json::array();
-  for (const auto& group : groups) json.push_back(failure_group_json(group));
+  for (const auto& group : groups) json.push_back(failure_group_json(request, group));
   return json;
 }
 
@@ -58,39 +73,46 @@ Result<Json> list_failure_groups(const Request& request) {
   const auto failures = requested_failures(request).value();
   return Json{{"count", failures.jobs.size()},
               {"unread", failures.unread},
-              {"by_error", largest_failure_groups(failures, GroupBy::kError)},
-              {"by_worker", largest_failure_groups(failures, GroupBy::kWorker)},
+              {"by_error", largest_failure_groups(request, failures, GroupBy::kError)},
+              {"by_worker", largest_failure_groups(request, failures, GroupBy::kWorker)},
               {"away", cli::to_json(to_value(failures.away))}};
 }
 
 Result<Json> show_failure_group(const Request& request) {
   const auto id = request.required("group").value();
   const auto failures = requested_failures(request).value();
-  const auto group = find_failure_group(failures.jobs, id);
+  const auto group = requested_failure_group(failures, id);
   Json jobs = Json::array();
   for (const auto* job : group.jobs) {
     if (jobs.size() == limits::kConsoleListedJobs) break;
     jobs.push_back(cli::to_json(*job));
   }
-  return Json{{"group", group.jobs.empty() ? Json(nullptr) : failure_group_json(group)},
+  return Json{{"group", group.jobs.empty() ? Json(nullptr) : failure_group_json(request, group)},
               {"jobs", std::move(jobs)},
               {"unread", failures.unread},
               {"away", cli::to_json(to_value(failures.away))}};
 }
 
-// Jobs may have joined the group since the user confirmed the change. The time of the group's last
-// failure excludes them, and the count does so even if the owner nodes' clocks differ.
+// The group may have gained jobs since the user confirmed the change: new failures, and old failures
+// that the console had not read. The times of the group's first and last failure exclude those
+// jobs. The count limits the change even if the owner nodes' clocks differ.
 Result<Json> change_failure_group(const Request& request, control::Choose choose) {
-  const auto id = request.required("group").value();
-  request.required("count").value();
-  request.required("last").value();
+  for (const char* name : {"group", "count", "first", "last"}) request.required(name).value();
+  const auto id = request.text("group");
+  if (!id.ends_with(failure_filter_suffix(request))) {
+    return fail(Code::kInvalid, "the group " + shown(id) +
+                                    " was not listed with this filter, so nothing was changed; "
+                                    "send the same filter as for GET /api/failures");
+  }
   auto left = request.number("count", 0, 1, limits::kConsoleFailures).value();
+  const auto first = request.time("first").value();
   const auto last = request.time("last").value();
   const auto failures = requested_failures(request).value();
-  auto group = find_failure_group(failures.jobs, id);
+  auto group = requested_failure_group(failures, id);
   std::ranges::reverse(group.jobs);
   std::map<NodeId, std::vector<std::vector<JobInfo>>> pages_by_owner;
   for (const auto* job : group.jobs) {
+    if (failed_at(*job) < first) continue;
     if (failed_at(*job) > last || left-- == 0) break;
     auto& pages = pages_by_owner[job->owner];
     if (pages.empty() || pages.back().size() == limits::kChangedJobs) pages.emplace_back();
@@ -108,13 +130,8 @@ Result<Json> change_failure_group(const Request& request, control::Choose choose
                                              changed.error().message);
     }
   }
-  Json ids = Json::array();
-  for (const auto& copy : tally.ids) ids.push_back(copy.hex());
-  return Json{{"count", tally.count},
-              {"refused", tally.refused},
-              {"why", tally.why},
-              {"away", cli::to_json(to_value(failures.away))},
-              {"ids", std::move(ids)}};
+  tally.away = failures.away;
+  return cli::tally_json(tally, true);
 }
 
 template <control::How kHow>
@@ -125,11 +142,11 @@ Result<Json> change_failures_by(const Request& request) {
 }  // namespace
 
 void add_failure_routes(Routes& routes) {
-  Parameters names{"queue", "worker", "topic", "tag", "since", "search"};
+  Parameters names = failure_filter_names();
   routes.scan("/api/failures", names, list_failure_groups);
   names.emplace_back("group");
   routes.scan("/api/failures/group", names, show_failure_group);
-  names.insert(names.end(), {"count", "last"});
+  names.insert(names.end(), {"count", "first", "last"});
   routes.post("/api/failures/retry", names, change_failures_by<control::How::kRetry>);
   routes.post("/api/failures/remove", names, change_failures_by<control::How::kErase>);
 }

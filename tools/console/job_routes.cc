@@ -88,9 +88,10 @@ Result<JobFilter> requested_job_filter(const Request& request) {
                    .id_part = request.text("id"),
                    .everywhere = true,
                    .worker = request.text("worker")};
-  return cli::read_states(request.texts("state"), filter)
-      .and_then([&] { return check_filter(filter); })
-      .map([&] { return filter; });
+  std::vector<std::string> states;
+  if (request.has("state")) states.push_back(request.text("state"));
+  const auto good = cli::read_states(states, filter).and_then([&] { return check_filter(filter); });
+  return good.map([&] { return filter; });
 }
 
 cli::JobNodeNames member_names(const Request& request) {

@@ -15,21 +15,10 @@ tl::unexpected<Error> invalid_parameter(const std::string& name, const std::stri
 
 }  // namespace
 
-std::vector<std::string> Request::texts(const std::string& name) const {
-  std::vector<std::string> all;
-  const auto found = parameters_.find(name);
-  if (found == parameters_.end()) return all;
-  // The range of a value that is not an array is the value itself.
-  for (const Json& value : found->is_object() ? Json::array({*found}) : *found) {
-    auto one = value.is_string() ? value.get<std::string>() : daemon::line(value);
-    if (!value.is_null() && !one.empty()) all.push_back(std::move(one));
-  }
-  return all;
-}
-
 std::string Request::text(const std::string& name) const {
-  const auto all = texts(name);
-  return all.empty() ? "" : all.back();
+  const auto found = parameters_.find(name);
+  if (found == parameters_.end() || found->is_null()) return "";
+  return found->is_string() ? found->get<std::string>() : daemon::line(*found);
 }
 
 Result<std::string> Request::required(const std::string& name) const {
@@ -68,6 +57,15 @@ Result<std::optional<WallTime>> Request::time(const std::string& name) const {
   const auto parsed = parse_time(text(name));
   if (!parsed) return invalid_parameter(name, parsed.error().message);
   return *parsed;
+}
+
+std::string Request::fingerprint(const std::vector<std::string>& names) const {
+  std::string all;
+  for (const auto& name : names) {
+    const auto value = text(name);
+    all += '&' + std::to_string(value.size()) + ':' + value;
+  }
+  return all;
 }
 
 std::shared_ptr<CallTarget> Request::target() const { return client::connection_of(client()); }

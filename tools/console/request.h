@@ -35,17 +35,16 @@ struct Session {
 
 class Request final {
  public:
-  // `parameters` is an object. A name that the query repeats has an array.
+  // `parameters` is an object without arrays or further objects.
   Request(Json parameters, std::shared_ptr<const Session> session, Cache& cache)
       : parameters_(std::move(parameters)), session_(std::move(session)), cache_(&cache) {}
 
   // A parameter that is null or an empty string counts as absent. Each function that returns a
   // Result fails with kInvalid and names the parameter.
-  bool has(const std::string& name) const { return !texts(name).empty(); }
-  // Empty if the parameter is absent. Of several values, the last one counts.
+  bool has(const std::string& name) const { return !text(name).empty(); }
+  // Empty if the parameter is absent.
   std::string text(const std::string& name) const;
   Result<std::string> required(const std::string& name) const;
-  std::vector<std::string> texts(const std::string& name) const;
   // Returns `fallback` if the parameter is absent. Both bounds are included.
   Result<std::uint64_t> number(const std::string& name, std::uint64_t fallback, std::uint64_t low,
                                std::uint64_t high) const;
@@ -54,7 +53,8 @@ class Request final {
   // Accepts seconds, or a duration with a unit such as "24h".
   Result<std::optional<Millis>> duration(const std::string& name) const;
   Result<std::optional<WallTime>> time(const std::string& name) const;
-  const Json& parameters() const { return parameters_; }
+  // Returns a string that is equal for two requests only if they agree in these parameters.
+  std::string fingerprint(const std::vector<std::string>& names) const;
 
   // The console replaces its client after it has lost its node. To keep a subscription beyond the
   // request, also keep session().client, which reconnects by itself.

@@ -107,17 +107,15 @@ Result<Json> parameters_for(const Route& route, const HttpRequest& http) {
     return fail(Code::kInvalid, "unknown parameter " + shown(item.key()) + "; " + http.path +
                                     " takes " + (known.empty() ? "no parameters" : names));
   }
-  return given;
-}
-
-// Requests that differ only in the order of their parameters, or in empty ones, have one key.
-std::string answer_key(const std::string& path, const Route& route, const Request& request) {
-  std::string key = path;
-  for (const auto& name : route.parameters) {
-    key += '&';
-    for (const auto& value : request.texts(name)) key += std::to_string(value.size()) + ':' + value;
+  for (const auto& item : given->items()) {
+    const auto parameter = "the parameter " + shown(item.key());
+    if (item.value().is_structured())
+      return fail(Code::kInvalid, parameter + " takes one value; give one string or number");
+    // A script's variable that is empty by mistake must not widen a change.
+    if (http.is_post && item.value() == "")
+      return fail(Code::kInvalid, parameter + " is empty; give a value, or leave it out");
   }
-  return key;
+  return given;
 }
 
 // `text` is a JSON object.
@@ -132,14 +130,16 @@ Result<HttpResponse> run_route(const std::string& path, const Route& route,
     return guarded([&] { return route.handler(request); }).map(daemon::line);
   };
   Cache& cache = request.cache();
+  const auto key = path + request.fingerprint(route.parameters);
   if (route.kind == Route::Kind::kShared) {
-    return cache.get<std::string>(answer_key(path, route, request), compute)
-        .map([](const auto& text) { return json_response(200, *text); });
+    return cache.get<std::string>(key, compute).map([](const auto& text) {
+      return json_response(200, *text);
+    });
   }
   if (route.kind == Route::Kind::kScan) {
     const auto fresh = request.flag("fresh");
     if (!fresh) return fail(fresh.error());
-    const auto scanned = cache.scan<std::string>(answer_key(path, route, request), compute, *fresh);
+    const auto scanned = cache.scan<std::string>(key, compute, *fresh);
     if (!scanned) return fail(scanned.error());
     if (!scanned->value) return json_response(202, R"({"pending":true})");
     return json_response(200, with_answer_age(*scanned->value, scanned->age));

@@ -75,6 +75,11 @@ bool Tail::extend(Millis keep) {
   return !ended_;
 }
 
+void Tail::expire() {
+  const transport::MutexLock lock(mutex_);
+  ends_at_ = {};
+}
+
 bool Tail::has_ended() const {
   const transport::MutexLock lock(mutex_);
   return ended_;

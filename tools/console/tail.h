@@ -30,6 +30,8 @@ class Tail final {
 
   // Makes the tail last for at least `keep` from now. Returns false if the tail has ended.
   bool extend(Millis keep);
+  // Makes the tail end soon, unless extend() is called. Does not block.
+  void expire();
   bool has_ended() const;
   // Returns "entries" and "cursor", as docs/reference/console-api.md describes them. `after` is the
   // cursor of an earlier answer, also of another tail, or 0.

@@ -21,20 +21,16 @@ class TailTable final {
                                              Incarnation incarnation, const std::string& topic,
                                              const std::string& where, Millis keep,
                                              Millis timeout) {
-    const Key key{client, incarnation, topic, where};
+    const Key key{{client, incarnation}, topic, where};
+    if (auto found = find_or_add(key, keep, nullptr); !found || *found) return found;
+    // A frozen node delays this call, so the mutex must not be held.
+    const auto opened = Tail::open(client, topic, where, keep, timeout);
+    return opened ? find_or_add(key, keep, *opened) : opened;
+  }
+
+  void expire_all() {
     const transport::MutexLock lock(mutex_);
-    if (const auto found = tails_.find(key); found != tails_.end()) {
-      if (found->second->extend(keep)) return found->second;
-      tails_.erase(found);
-    }
-    if (tails_.size() >= limits::kConsoleTails) {
-      return fail(Code::kFull, "this console already has " + std::to_string(limits::kConsoleTails) +
-                                   " tails, which is the limit; stop another tail, and wait a few "
-                                   "seconds");
-    }
-    auto tail = Tail::open(client, topic, where, keep, timeout);
-    if (tail) tails_.emplace(key, *tail);
-    return tail;
+    for (const auto& [key, tail] : tails_) tail->expire();
   }
 
   void remove_ended() {
@@ -43,7 +39,33 @@ class TailTable final {
   }
 
  private:
-  using Key = std::tuple<std::shared_ptr<Client>, Incarnation, std::string, std::string>;
+  using Source = std::pair<std::shared_ptr<Client>, Incarnation>;
+  using Key = std::tuple<Source, std::string, std::string>;
+
+  // Returns the running tail of `key`. If there is none, returns `opened`, which may be null.
+  Result<std::shared_ptr<Tail>> find_or_add(const Key& key, Millis keep,
+                                            const std::shared_ptr<Tail>& opened) {
+    const transport::MutexLock lock(mutex_);
+    if (const auto found = tails_.find(key); found != tails_.end()) {
+      if (found->second->extend(keep)) return found->second;
+      tails_.erase(found);
+    }
+    std::size_t readable = 0;
+    for (const auto& [other, tail] : tails_) {
+      if (std::get<Source>(other) == std::get<Source>(key)) {
+        ++readable;
+      } else {
+        tail->expire();
+      }
+    }
+    if (readable >= limits::kConsoleTails) {
+      return fail(Code::kFull, "this console already has " + std::to_string(limits::kConsoleTails) +
+                                   " tails, which is the limit; stop another tail, and wait a few "
+                                   "seconds");
+    }
+    if (opened) tails_.emplace(key, opened);
+    return opened;
+  }
 
   transport::Mutex mutex_;
   std::map<Key, std::shared_ptr<Tail>> tails_ HEADRACE_GUARDED_BY(mutex_);
@@ -79,10 +101,14 @@ Result<Json> read_tail(TailTable& tails, const Request& request) {
   const auto list_members = [&request] { return request.client().members(request.timeout()); };
   const auto members =
       request.cache().get<std::vector<Member>>("tail members", list_members).value();
-  const auto own = check_tail_claims_nothing(request.client(), *members).value();
+  const auto own = check_tail_claims_nothing(request.client(), *members);
+  if (!own) {
+    tails.expire_all();
+    return fail(own.error());
+  }
   const auto tail = tails
-                        .find_or_open(request.session().client, own.incarnation, topic, where, keep,
-                                      request.timeout())
+                        .find_or_open(request.session().client, own->incarnation, topic, where,
+                                      keep, request.timeout())
                         .value();
 
   Json answer = tail->read(after);

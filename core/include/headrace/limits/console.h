@@ -18,6 +18,7 @@ inline constexpr std::size_t kConsoleLongestToken = 256;
 
 // The answers that all pages share, and their age. Pages ask every 2 s.
 inline constexpr std::size_t kConsoleCacheEntries = 256;
+inline constexpr std::size_t kConsoleCacheBytes = 32 << 20;
 inline constexpr Millis kConsoleAnswerAge{1'000};
 // A scan makes a node look at each job. With two threads, one long scan does not block the others.
 inline constexpr std::size_t kConsoleScanThreads = 2;

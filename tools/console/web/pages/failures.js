@@ -50,7 +50,7 @@ function variety(group) {
 }
 
 /**
- * The request repeats the count and the time that the question was based on.
+ * The request repeats the count and the times that the question was based on.
  * @param {Group} group
  * @param {Filter} filter
  */
@@ -67,8 +67,10 @@ function groupButtons(group, filter) {
       body: [h("p", null, effect, " Jobs that fail from now on are not affected."), which],
     },
     run: async () => {
+      const given = Object.fromEntries(Object.entries(filter).filter(([, value]) => value));
+      const { first, last } = group;
       const tally = await post(`/api/failures/${verb.toLowerCase()}`,
-        { ...filter, group: group.group, count: group.count, last: group.last });
+        { ...given, group: group.group, count: group.count, first, last });
       if (tally.count === group.count) return `${done} ${jobs}.`;
       const why = tally.refused > 0
         ? sentence(tally.why)
