@@ -163,11 +163,19 @@ void DurableService::serve(Ticket ticket, call::ChangeOutbox& call) {
   if (call.how == call::ChangeOutbox::How::kRemove)
     return parts_.waiting.add(Awaits::kRecords, ticket, std::move(call));
   desk_.set_deadline(ticket, kNever);
-  parts_.relay->change(turn_, call, [this, ticket](Turn& turn, const Result<std::uint64_t>& count) {
+  const auto answer = [this, ticket](Turn& turn, const Result<std::uint64_t>& count) {
     meta::set_format_version(turn.batch(Level::kDisk),
                              meta::kFormatVersion);  // so that there is a sync to wait for
     router_.close_call(ticket, count.map(counted), turn.after(Level::kDisk));
-  });
+  };
+  // A second sweep would take further rows. The refusal also waits for the sync, so it cannot
+  // overtake the answer to the first call.
+  if (call.repeat && call.most > 0) {
+    return answer(turn_, fail(Code::kOutcomeUnknown,
+                              "the dead letters may or may not have been changed, because a "
+                              "message was lost; list them again before you repeat the change"));
+  }
+  parts_.relay->change(turn_, call, answer);
 }
 
 void DurableService::make_change(Ticket ticket, const call::ChangeOutbox& call) {

@@ -68,6 +68,19 @@ TEST_CASE("A lone node changes settings at once and routes after half a second")
   CHECK(w.hub.notes.empty());
 }
 
+TEST_CASE("A change of a number of dead letters is not made again when its call is repeated") {
+  StartWorld w;
+  w.declare(w.hub);
+  call::ChangeOutbox change{.how = call::ChangeOutbox::How::kDiscard, .most = 2};
+  CHECK(w.call(w.hub, change));
+  change.repeat = true;
+  const auto repeated = w.call(w.hub, change);
+  REQUIRE_FALSE(repeated);
+  CHECK(repeated.error().code == Code::kOutcomeUnknown);
+  change.most = 0;
+  CHECK(w.call(w.hub, change));
+}
+
 TEST_CASE("One up-to-date store is enough, without any wait for absent ones") {
   StartWorld w;
   TestPeer& away = w.add(2, true);
