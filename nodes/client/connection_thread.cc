@@ -183,6 +183,15 @@ void Connection::on_hello(const Greeting& hello) {
       end_sent([](const Request& request) { return call::changes(request.call); },
                "another node has taken over " + dialing_.node.text(), ended);
     }
+    // A released node would ignore these calls, or would apply an outbox call to its own outbox.
+    for (auto at = pending_.begin(); !hello.has_metrics && at != pending_.end();) {
+      const auto here = at++;
+      const char* lack = call::released_lack(here->second.request.call);
+      if (lack == nullptr) continue;
+      auto why = call::needs_upgrade(hello.name, lack);
+      if (here->second.sent) why = given_up(here->second, why.message);
+      ended.emplace_back(remove(here).request.done, std::move(why));
+    }
     hello_ = hello;
     online_ = true;
     hello_deadline_.reset();

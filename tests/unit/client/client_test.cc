@@ -9,6 +9,7 @@
 #include "fake_node.h"
 #include "headrace/limits/clients.h"
 #include "headrace/limits/messages.h"
+#include "nodes/client/connection.h"
 
 using namespace headrace;
 using headrace::test::FakeNode;
@@ -65,6 +66,17 @@ TEST_CASE("a released node has no revocations, and does not tell how it listens"
   const auto done = client.revoke({Bytes(100, 'r')});
   REQUIRE_FALSE(done.has_value());
   CHECK_THAT(done.error().message, Catch::Contains("runs release 0.1 or 0.2"));
+}
+
+TEST_CASE("a call for another node's outbox that was made offline never reaches a released node") {
+  FakeNode node({}, answer_all);
+  const auto offline = client::connect_on_demand({.endpoint = node.endpoint(), .timeout = kDeadline}, false);
+  REQUIRE(offline.has_value());
+  const call::ChangeOutbox discard{.how = call::ChangeOutbox::How::kDiscard, .at = NodeId::from_halves(7, 2)};
+  const auto done = client::connection_of(*offline)->ask(discard, kDeadline);
+  REQUIRE_FALSE(done.has_value());
+  CHECK_THAT(done.error().message, Catch::Contains("cannot reach the outbox of another node"));
+  CHECK(node.seen(call::ChangeOutbox::kKind).empty());
 }
 
 TEST_CASE("a list of revocations that no node could read is refused") {
