@@ -16,6 +16,10 @@ namespace {
 constexpr Millis kAskSilent{1000};
 constexpr std::chrono::seconds kDoubt{60};  // for which a lone run may be out of touch
 
+// Whether the job's dispatch had lapsed and was resumed. It was then counted as a delivery, and its entry has left
+// the log. If the worker does not have a run after all, the entry must return.
+bool was_resumed(const Job& job) { return job.course->lapsed.token == job.dispatch->token; }
+
 }  // namespace
 
 void JobOwner::take_back(Turn& turn, std::uint64_t number) {
@@ -58,7 +62,7 @@ void JobOwner::lose(Turn& turn, std::uint64_t number, Proof proof) {
   const Dispatch dispatch = *job->dispatch;
   const bool reports = active.window == nullptr || active.window->takes_orders;  // release 0.1 does not
   // A dispatch that has lapsed before was counted then.
-  const bool is_free = active.will_be_killed || job->course->lapsed.token == dispatch.token;
+  const bool is_free = active.will_be_killed || was_resumed(*job);
   log_lost(turn, active, proof, !is_free && job->course->alone);
   is_free ? take_back(turn, number) : charge(turn, job);
   if (may_still_run && !limited && reports && waits(*job)) remember_lapsed(turn, job, dispatch);
@@ -137,7 +141,11 @@ void JobOwner::on_hand_back(Turn& turn, const NodeId& from, const wire::JobHandB
     const Active* active = current(claim);
     if (active == nullptr || active->job->dispatch->consumer != from) continue;
     if (active->window != nullptr) Dispatcher::handed_back(*active->window, turn.mono);
-    if (back.started) log_interrupted(turn, *active->job, DeliveryOutcome::kReturned, "the worker interrupted the run");
+    if (back.started) {
+      log_interrupted(turn, *active->job, DeliveryOutcome::kReturned, "the worker interrupted the run");
+    } else if (was_resumed(*active->job)) {
+      log_lost(turn, *active, Proof::kNone, false);
+    }
     take_back(turn, claim.job_number);
   }
 }
@@ -168,6 +176,7 @@ void JobOwner::on_claims(Turn& turn, const NodeId& from, Incarnation life, const
     } else if (number >= claims.first && number <= claims.last) {  // else another message speaks for it
       // A later life of the consumer can't know what became of it; the same life says that it does not run it.
       const bool same = active_.at(number).job->dispatch->consumer_incarnation == life;
+      if (same && was_resumed(*active_.at(number).job)) log_lost(turn, active_.at(number), Proof::kNone, false);
       same ? take_back(turn, number) : lose(turn, number, Proof::kRestarted);
     }
   }

@@ -107,6 +107,28 @@ TEST_CASE("A delivery that was lost goes on when its worker returns") {
   CHECK(w.info(id)->delivery_log_dropped == 0);
 }
 
+TEST_CASE("A delivery stays lost if its worker returns without a run") {
+  OwnerWorld w;
+  auto& worker = named_worker(w, 2, "birch");
+  const auto id = w.add(spec());
+  const wire::JobClaim claim{worker.job().item.job_number, worker.job().item.token};
+  worker.deaf = true;
+  w.owner->on_dead(w.now, worker.node);
+  w.settle();
+  w.reopen();
+  w.owner->on_alive(w.now, worker.node);
+  w.settle();
+  REQUIRE(delivery_lines(w, id) == LogLines{"birch active"});
+  if (GENERATE(false, true)) {
+    w.owner->on_hand_back(w.now, worker.node, {{claim}});
+  } else {
+    w.owner->on_claims(w.now, worker.node, worker.life, {{}, 0, UINT64_MAX});
+  }
+  w.settle();
+  CHECK(delivery_lines(w, id) == LogLines{"birch lost the owner lost contact with the worker"});
+  CHECK(w.info(id)->delivery_log_dropped == 0);
+}
+
 TEST_CASE("The log keeps the newest deliveries, and counts the others") {
   OwnerWorld w;
   auto& worker = named_worker(w, 2, "birch");
