@@ -283,8 +283,7 @@ void EventSender::settle(EventLane& lane, const EventWaiting& event) {
 }
 
 void EventSender::count_dropped(EventLane& lane, std::string_view topic, std::uint64_t events) {
-  topics_.of(topic).dropped += events;
-  dropped_ += events;
+  count_lost(topic, events);
   lane.dropped += events;
   slow_.dropped(lane.node(), events);
 }
@@ -409,7 +408,7 @@ EventLane& EventSender::open_lane(const NodeId& node, Incarnation life) {
 void EventSender::close_lane(EventLane& lane) {
   drop_waiting(lane, Dropped::kAll);
   queued_ -= lane.bytes();
-  dropped_ += lane.clear();
+  count_lost({}, lane.clear());
   lane.on_room();
   lane.open = lane.ready = lane.due = false;
   std::erase(ready_, &lane);
@@ -497,10 +496,7 @@ std::optional<EventFrameOut> EventSender::take(MonoTime now) {
 void EventSender::put_back(EventFrameOut frame, MonoTime now) {
   EventLane& lane = *find(frame.to);
   lane.events_sent -= std::min<std::uint64_t>(lane.events_sent, frame.events);
-  if (!lane.open) {
-    dropped_ += frame.events;
-    return;
-  }
+  if (!lane.open) return count_lost({}, frame.events);
   queued_ += frame.bytes.size();
   lane.put_back(std::move(frame), now);
   if (lane.ready) std::erase(ready_, &lane);

@@ -177,6 +177,11 @@ class EventSender final {
   void drop_waiting(EventLane& lane, Dropped which);
   bool drop_stalled(const EventLane& wanting);
   void count_dropped(EventLane& lane, std::string_view topic, std::uint64_t events = 1);
+  // Blames no node for being slow. The topic is empty if it is not known.
+  void count_lost(std::string_view topic, std::uint64_t events) {
+    topics_.of(topic).dropped += events;
+    dropped_ += events;
+  }
   void collect(EventLane& lane, std::vector<std::pair<NodeId, Bytes>>& out);
   void on_period(MonoTime now);
   void note_latest(EventLane& lane, const RegistrationAdvert& advert);

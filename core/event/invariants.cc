@@ -44,6 +44,8 @@ void EventSender::invariants() const {
     waiting += lane->waits() ? 1U : 0U;
   }
   HEADRACE_INVARIANT(queued_ == queued, "The sender counts the bytes of the frames of all lanes.");
+  HEADRACE_INVARIANT(topics_.sum().dropped >= dropped_,
+                     "The counts by topic include each event that the sender has dropped.");
   HEADRACE_INVARIANT(held_ <= held && (held_ == 0) == (held == 0),
                      "The sender counts a payload once, however many lanes have taken it over.");
   HEADRACE_INVARIANT(held_ <= limits::kEventBacklogBytes,
