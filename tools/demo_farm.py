@@ -51,14 +51,14 @@ def run_renderer(node: headrace.Node, host: str) -> None:
             work(job, seconds / TILES)
             job.progress(tile, of=TILES)
             job.log(f"Tile {tile}/{TILES}, {job.params['samples']} samples")
-            node.try_publish(f"preview.{host}.tile", {"shot": shot, "frame": frame, "tile": tile})
+            node.publish(f"preview.{host}.tile", {"shot": shot, "frame": frame, "tile": tile})
         job.publish("frame.done", {"shot": shot, "frame": frame, "seconds": round(seconds, 1)})
         job.add("thumbnail.make", {"shot": shot, "frame": frame, "width": 320})
         return {"file": f"/renders/{shot}/{frame:04}.exr", "seconds": round(seconds, 1)}
 
     while True:
-        node.try_publish(f"sensor.{host}.gpu", {"celsius": round(random.gauss(71, 5), 1)})
-        node.try_publish(f"sensor.{host}.fan", {"rpm": random.randint(1800, 2600)})
+        node.publish(f"sensor.{host}.gpu", {"celsius": round(random.gauss(71, 5), 1)})
+        node.publish(f"sensor.{host}.fan", {"rpm": random.randint(1800, 2600)})
         time.sleep(0.5)
 
 
