@@ -62,6 +62,15 @@ def closed_port() -> int:
     return holder.getsockname()[1]
 
 
+def reserved_endpoint() -> str:
+    """A loopback endpoint for a node that restarts. No other test gets its port in between."""
+    holder = socket.socket()
+    atexit.register(holder.close)
+    holder.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+    holder.bind(("127.0.0.1", 0))
+    return f"tcp://127.0.0.1:{holder.getsockname()[1]}"
+
+
 @pytest.fixture
 def node(tmp_path: Path) -> Iterator[headrace.Node]:
     """A node with a store, alone."""

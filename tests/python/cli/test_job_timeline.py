@@ -87,12 +87,12 @@ def test_a_shutdown_and_a_stop_end_a_delivery_without_counting_an_attempt(tmp_pa
 
     with headrace.Node(data=tmp_path, name="anvil") as owner:
         job = owner.jobs.add("render")
-        worker = headrace.Node(name="birch", join=[owner.endpoint])
-        worker.consume("render", until_stopped)
-        assert running.acquire(timeout=PATIENCE)
-        assert deliveries(job.info()) == [("birch", "active", None, False)]
-        assert job.info().delivery_log[0].ended is None
-        worker.close(drain=PATIENCE)
+        with headrace.Node(name="birch", join=[owner.endpoint]) as worker:
+            worker.consume("render", until_stopped)
+            assert running.acquire(timeout=PATIENCE)
+            assert deliveries(job.info()) == [("birch", "active", None, False)]
+            assert job.info().delivery_log[0].ended is None
+            worker.close(drain=PATIENCE)
         owner.consume("render", until_stopped)
         assert running.acquire(timeout=PATIENCE)
         owner.jobs.stop(job.id)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import headrace
 from conftest import wait_for
-from travel_site import Owners
+from travel_site import Owners, holds
 
 
 def postpone(job):
@@ -20,5 +20,7 @@ def test_a_move_keeps_the_deliveries_of_a_job_that_has_no_error(tmp_path):
         before = job.info().delivery_log
         assert [(one.worker, one.outcome) for one in before] == [("a", "returned")]
         queue.move("b")
-        wait_for(lambda: owners.b.jobs.get(job.id).owner == owners.b.id, 60)
-        assert owners.b.jobs.get(job.id).delivery_log == before
+        holds(owners.b, 1)
+        holds(owners.a, 0)
+        moved = owners.b.jobs.get(job.id)
+        assert (moved.owner, moved.delivery_log) == (owners.b.id, before)

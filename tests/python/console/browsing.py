@@ -6,18 +6,16 @@ and a second file with that name would hide the first.
 
 from __future__ import annotations
 
-import json
 import os
+import re
 import shutil
-import subprocess
 from collections.abc import Iterator
 from contextlib import ExitStack
 from typing import Any
 
 import pytest
-from credentials import PROGRAM
+from consoles import PATIENCE, Server
 
-PATIENCE = 60
 WIDE = {"width": 1360, "height": 900}
 NARROW = {"width": 390, "height": 844}
 # If a page took this string for markup, an element <img id=injected> would appear.
@@ -30,31 +28,25 @@ CHROMIUM_OPTIONS = [
     "--disable-component-update",
     "--disable-sync",
 ]
-# Pages poll every 2 s. Tests shorten only that wait.
-POLL_OFTEN = """{
-  const wait = window.setTimeout;
-  window.setTimeout = (run, ms) => wait(run, ms === 2000 ? 200 : ms);
+# Pages poll every 1 or 2 s, which tests shorten. On a loaded machine, the console also keeps the
+# result of a slow scan for minutes, so the page does what the button Refresh does.
+HURRY = """{
+  const { setTimeout, fetch } = window;
+  window.setTimeout = (run, ms) => setTimeout(run, ms === 1000 || ms === 2000 ? ms / 10 : ms);
+  window.fetch = async (url, options) => {
+    const response = await fetch(url, options);
+    const age = /^{"answer_age":([0-9.]+)/.exec(await response.clone().text())?.[1] ?? 0;
+    if (age < 10 || url.includes("fresh=")) return response;
+    return fetch(`${url}${url.includes("?") ? "&" : "?"}fresh=1`, options);
+  };
 }"""
-
-
-class Console:
-    """The program `headrace console` for the node at `endpoint`. Use it as a context manager."""
-
-    def __init__(self, endpoint: str, *options: str, **popen: Any) -> None:
-        port = () if "--http" in options else ("--http", "0")
-        command = [PROGRAM, "console", "--json", "--node", endpoint, "--timeout", "20s"]
-        self.process = subprocess.Popen(
-            [*command, *port, *options], stdout=subprocess.PIPE, text=True, **popen
-        )
-        printed = json.loads(self.process.stdout.readline())
-        self.url, self.address, self.token = printed["url"], printed["address"], printed["token"]
-
-    def __enter__(self) -> Console:
-        return self
-
-    def __exit__(self, *_: object) -> None:
-        with self.process:
-            self.process.kill()
+# The page's own listener runs first, and removes the previous page.
+FOLLOW_LINK = """(route) => new Promise((resolve) => {
+  const before = location.hash;
+  addEventListener("hashchange", () => resolve(), { once: true });
+  location.hash = route;
+  if (location.hash === before) resolve();
+})"""
 
 
 class Ui:
@@ -70,15 +62,15 @@ class Ui:
         self.errors: list[str] = []
         self.pages: list[Any] = []
 
-    def console(self, endpoint: str, *options: str, **popen: Any) -> Console:
+    def console(self, endpoint: str, *options: str, **popen: Any) -> Server:
         """Starts a console that ends with the test."""
-        return self.cleanup.enter_context(Console(endpoint, *options, **popen))
+        return self.cleanup.enter_context(Server(endpoint, *options, **popen))
 
     def blank(self, **options: Any) -> Any:
         """Returns a Playwright page in a browser profile of its own, which has no token yet."""
         context = self.browser.new_context(**({"viewport": WIDE} | options))
         context.set_default_timeout(PATIENCE * 1000)
-        context.add_init_script(POLL_OFTEN)
+        context.add_init_script(HURRY)
         page = context.new_page()
         page.on("pageerror", lambda error: self.errors.append(f"{error}\n{error.stack}"))
         page.on("console", self._on_message)
@@ -94,11 +86,17 @@ class Ui:
 
     def go(self, page: Any, route: str) -> None:
         """Follows a link to `route`, which is faster than opening another page."""
-        page.evaluate("(route) => { location.hash = route; }", route)
+        page.evaluate(FOLLOW_LINK, route)
 
     def confirm(self, page: Any, label: str) -> None:
-        """Presses the dialog's button that has exactly this label."""
-        page.get_by_role("dialog").get_by_role("button", name=label, exact=True).click()
+        """Presses the dialog's button that has exactly this label, and waits for the change."""
+        with page.expect_response(lambda response: response.request.method == "POST"):
+            page.get_by_role("dialog").get_by_role("button", name=label, exact=True).click()
+
+    def is_read_only(self, button: Any) -> None:
+        """Checks the reason too, because every button is disabled while the page connects."""
+        self.expect(button).to_have_attribute("title", re.compile("can change nothing"))
+        self.expect(button).to_be_disabled()
 
     def shows_as_text(self, page: Any, *texts: str) -> None:
         """Waits for each text in the page's content, and checks that MARKUP made no element."""
@@ -130,7 +128,9 @@ class SharedBrowser:
         if self.browser is None:
             playwright = self.cleanup.enter_context(sync_playwright())
             self.browser = playwright.chromium.launch(
-                executable_path=shutil.which("chromium"), args=CHROMIUM_OPTIONS
+                executable_path=shutil.which("chromium"),
+                args=CHROMIUM_OPTIONS,
+                timeout=3 * PATIENCE * 1000,
             )
             self.cleanup.callback(self.browser.close)
         return self.browser
@@ -149,6 +149,7 @@ def ui(request: pytest.FixtureRequest) -> Iterator[Ui]:
     if "HEADRACE_BIN" not in os.environ:
         pytest.skip("HEADRACE_BIN names no folder of programs")
     if shutil.which("chromium") is None:
+        assert not os.environ.get("HEADRACE_NEEDS_BROWSER"), "chromium is not on PATH"
         pytest.skip("chromium is missing; run tools/setup --all")
     request.config.add_cleanup(BROWSER.close)
     # Playwright occupies the thread's event loop, which later tests of asyncio need.
@@ -158,5 +159,6 @@ def ui(request: pytest.FixtureRequest) -> Iterator[Ui]:
         opened = Ui(BROWSER.get(), cleanup)
         yield opened
         for page in opened.pages:
+            page.unroute_all(behavior="ignoreErrors")
             page.context.close()
     assert opened.errors == []

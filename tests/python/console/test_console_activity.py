@@ -5,18 +5,13 @@ tests/unit/peer/activity_test.cc covers what takes an hour or several periods.
 
 # ruff: noqa: F811 - the tests take the imported fixture `machine`
 
-import json
-import os
 import signal
-import subprocess
-import sys
 import threading
-import urllib.error
-import urllib.request
 
 import headrace
 import pytest
 from conftest import wait_for
+from consoles import Server, await_report, first_that, released_node
 from sandbox import DEADLINE, LOOPBACK, machine, needs_program  # noqa: F401
 
 pytestmark = needs_program
@@ -24,42 +19,8 @@ pytestmark = needs_program
 COUNTERS = ("succeeded", "failed", "retried", "published", "delivered", "dropped")
 
 
-class Routes:
-    """A console for the node at `endpoint`."""
-
-    def __init__(self, machine, endpoint, timeout="20s"):
-        options = ("--node", endpoint, "--http", "0", "--timeout", timeout, "--json")
-        console = machine.start("console", "console", *options)
-        self.started = json.loads(console.process.stdout.readline())
-
-    def get(self, route):
-        request = urllib.request.Request(
-            f"{self.started['address']}/api/{route}",
-            headers={"Authorization": f"Bearer {self.started['token']}"},
-        )
-        opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
-        with opener.open(request, timeout=DEADLINE) as response:
-            return json.load(response)
-
-    def wait(self, route, holds, meanwhile=lambda: None):
-        """Returns the first answer for which `holds` is true."""
-        seen = [None]
-
-        def look():
-            meanwhile()
-            try:
-                seen[0] = self.get(route)
-            except urllib.error.HTTPError as error:
-                if error.code not in (503, 504):  # A loaded machine makes calls time out.
-                    raise
-                return False
-            return holds(seen[0])
-
-        try:
-            wait_for(look, DEADLINE)
-        except AssertionError:
-            pytest.fail(f"the last answer was {seen[0]}")
-        return seen[0]
+def console(machine, node, **options):
+    return machine.cleanup.enter_context(Server(node, **options))
 
 
 def sums(history):
@@ -88,19 +49,19 @@ def test_the_history_covers_the_time_before_the_console_started(machine, pair):
         worker.publish("unheard")
     wait_for(lambda: owner.jobs.count(state="SUCCEEDED") == 8, DEADLINE)
 
-    routes = Routes(machine, worker.endpoint)
+    routes = console(machine, worker.endpoint)
     expected = dict(zip(COUNTERS, (8, 2, 1, 3, 0, 0), strict=True))
-    for query, points in (("", 60), ("?step=10", 360)):
-        history = routes.wait(f"history{query}", lambda h: sums(h) == expected and not h["missing"])
+    for query, points in (({}, 60), ({"step": 10}, 360)):
+        history = routes.wait(
+            "history", lambda h: sums(h) == expected and not h["missing"], **query
+        )
         assert {len(history[name]) for name in (*COUNTERS, "waiting", "running")} == {points}
         assert (history["waiting"][-1], history["running"][-1]) == (4, 0)
         assert history["succeeded"][0] is None
         assert [node["name"] for node in history["partial"]] == ["owner"]
 
-    with pytest.raises(urllib.error.HTTPError) as refused:
-        routes.get("history?step=7")
-    assert refused.value.code == 400
-    assert "10, 30, 60 or 300" in json.load(refused.value)["error"]["message"]
+    status, message = routes.refusal("/api/history?step=7")
+    assert (status, "10, 30, 60 or 300" in message) == (400, True)
 
 
 def test_the_cluster_has_links_and_windows(machine, pair, tmp_path):
@@ -109,15 +70,16 @@ def test_the_cluster_has_links_and_windows(machine, pair, tmp_path):
     worker.consume("slow", lambda job: release.wait(), parallel=2, hwm=5, lwm=3)
     worker.consume("quick", lambda job: None)
     worker.subscribe("tick", lambda event: None)
-    routes = Routes(machine, owner.endpoint)
+    routes = console(machine, owner.endpoint)
     with headrace.Node(name="bank", data=tmp_path / "bank", join=[owner.endpoint]) as bank:
         bank.register("paid", lambda event: None, durable="ledger")
         bank.queues["far"].set(topics=["far"], scope="cluster")
 
-        def traffic():
+        def during_traffic():
             owner.publish("tick")
             owner.publish("paid", durable=True)
             owner.jobs.add_many([{"topic": "quick"}, {"topic": "far"}])
+            return routes.get("cluster")
 
         def flows(cluster):
             kinds = ("events", "durable_events", "jobs", "moved_jobs")
@@ -138,10 +100,9 @@ def test_the_cluster_has_links_and_windows(machine, pair, tmp_path):
         }
         try:
             owner.jobs.add_many([{"topic": "slow"}] * 9)
-            cluster = routes.wait(
-                "cluster",
+            cluster = first_that(
                 lambda c: flows(c) == expected and ("slow", 2, 5, 2, 3, 5) in windows(c),
-                traffic,
+                during_traffic,
             )
         finally:
             release.set()
@@ -182,7 +143,7 @@ def test_topics_count_each_copy_and_list_the_registrations(machine, pair):
             stuck = published == delivered + dropped == 5 and dropped >= 3
             return stuck and counted == expected and topics["durable_registrations"]
 
-        routes = Routes(machine, worker.endpoint)
+        routes = console(machine, worker.endpoint)
         topics = routes.wait("topics", is_complete)
     finally:
         release.set()
@@ -195,10 +156,10 @@ def test_topics_count_each_copy_and_list_the_registrations(machine, pair):
     assert [(one["name"], one["topic"]) for one in topics["durable_registrations"]] == [
         ("ledger", "order")
     ]
-    routes.wait(
-        "topics",
+    # A rate covers only the last seconds.
+    first_that(
         lambda t: any(row["topic"] == "unheard" and row["published"] > 0 for row in t["topics"]),
-        lambda: worker.publish("unheard"),
+        lambda: (worker.publish("unheard"), routes.get("topics"))[1],
     )
 
 
@@ -207,9 +168,13 @@ def test_topics_count_each_copy_and_list_the_registrations(machine, pair):
 )
 def test_many_topics_and_registrations_are_cut_off(machine, node, where, listed):
     for number in range(257):
-        node.publish(f"user.{number}")
         node.subscribe(f"other.{number}", lambda event: None, where=where)
-    topics = Routes(machine, node.endpoint).wait("topics", lambda t: not t["missing"])
+    # The table fills at once, because a full table drops the topics that were silent for 10 s.
+    for number in range(257):
+        node.publish(f"user.{number}")
+    topics = console(machine, node.endpoint).wait(
+        "topics", lambda t: t["others"] and not t["missing"]
+    )
     assert len(topics["topics"]) == 256
     assert topics["others"]["totals"]["published"] == 1
     assert len(topics["registrations"]) == listed
@@ -222,42 +187,23 @@ def reasons(answer):
 
 def test_a_frozen_or_dead_owner_is_named_as_missing(machine, node):
     anvil = machine.daemon("anvil", *LOOPBACK, "--join", node.endpoint)
-    routes = Routes(machine, node.endpoint, timeout="500ms")
+    routes = console(machine, node.endpoint, timeout="500ms")
     routes.wait("history", lambda history: len(history["partial"]) == 2)
+    await_report(node, "anvil", unfinished=0)
     anvil.process.send_signal(signal.SIGSTOP)
     routes.wait("history", lambda history: "anvil" in reasons(history))
     anvil.process.kill()
     for route in ("history", "topics", "cluster"):
-        answer = routes.wait(route, lambda answer: reasons(answer) == {"anvil": "offline"})
-    assert {node["name"]: node["consumers"] for node in answer["nodes"]} == {
-        "alone": [],
-        "anvil": None,
-    }
-
-
-RELEASED_NODE = """
-import sys, headrace
-with headrace.Node(name="old", data=sys.argv[1], join=[sys.argv[2]]) as node:
-    node.consume("work", lambda job: None, hwm=6, lwm=3)
-    print(node.endpoint, flush=True)
-    sys.stdin.read()
-"""
+        routes.wait(route, lambda answer: reasons(answer) == {"anvil": "offline"})
+    consumers = {"alone": [], "anvil": None}
+    routes.wait("cluster", lambda c: {n["name"]: n["consumers"] for n in c["nodes"]} == consumers)
 
 
 @pytest.mark.parametrize("release", ["0_1", "0_2"])
 def test_a_node_of_an_earlier_release_is_named_as_missing(machine, node, tmp_path, release):
-    package = os.environ.get(f"HEADRACE_RELEASED_{release}")
-    if not package:
-        pytest.skip("tools/test-released runs this test")
-    with subprocess.Popen(
-        [sys.executable, "-c", RELEASED_NODE, tmp_path / "old", node.endpoint],
-        stdin=subprocess.PIPE,
-        stdout=subprocess.PIPE,
-        text=True,
-        env=os.environ | {"PYTHONPATH": package},
-    ) as old:
-        endpoint = old.stdout.readline().strip()
-        routes = Routes(machine, node.endpoint)
+    consume = 'node.consume("work", lambda job: None, hwm=6, lwm=3)'
+    with released_node(release, tmp_path, node, consume) as endpoint:
+        routes = console(machine, node)
         for route in ("history", "topics", "cluster"):
             routes.wait(route, lambda answer: reasons(answer) == {"old": "released"})
         watermarks = [6] if release == "0_2" else []
@@ -266,5 +212,5 @@ def test_a_node_of_an_earlier_release_is_named_as_missing(machine, node, tmp_pat
             lambda c: [one["hwm"] for one in c["nodes"][1]["consumers"] or ()] == watermarks,
         )
         both = {"alone": "released", "old": "released"}
-        through_old = Routes(machine, endpoint).wait("history", lambda h: reasons(h) == both)
+        through_old = console(machine, endpoint).wait("history", lambda h: reasons(h) == both)
         assert set(through_old["succeeded"]) == {None}

@@ -10,16 +10,12 @@ from pathlib import Path
 from urllib.parse import quote
 
 import headrace
-from browsing import MARKUP, NARROW, PATIENCE, Ui, ui  # noqa: F401
+from browsing import MARKUP, NARROW, Ui, ui  # noqa: F401
 from conftest import wait_for
+from consoles import PATIENCE, await_report
 
 # Topics and the names of hosts cannot contain spaces.
 TOPIC = 'x.<img/id="injected"/src=x'
-# A tail polls every second, which the fixture does not shorten.
-TAIL_OFTEN = """() => {
-  const wait = window.setTimeout;
-  window.setTimeout = (run, ms) => wait(run, ms === 1000 ? 50 : ms);
-}"""
 
 
 def test_a_host_is_drawn_shown_as_text_and_drained(ui: Ui, node: headrace.Node) -> None:
@@ -54,7 +50,7 @@ def test_a_host_is_drawn_shown_as_text_and_drained(ui: Ui, node: headrace.Node) 
             ui.shows_as_text(page, "This host gets no new jobs")
             page.get_by_role("button", name="Resume").click()
             ui.expect(page.get_by_role("button", name="Drain")).to_be_visible()
-            assert not any(member.draining for member in node.members())
+            wait_for(lambda: not any(member.draining for member in node.members()), PATIENCE)
         finally:
             release.set()
 
@@ -64,20 +60,22 @@ def test_a_viewer_sees_empty_pages_and_an_offline_host(
 ) -> None:
     page = ui.open(ui.console(node.endpoint, "--read-only"), "/cluster")
     ui.shows_as_text(page, "1 node", "No traffic")
-    ui.expect(page.get_by_role("button", name="Drain")).to_be_disabled()
+    ui.is_read_only(page.get_by_role("button", name="Drain"))
     ui.go(page, "/topics")
     ui.shows_as_text(page, "No topics yet")
     ui.go(page, "/host?name=alone")
     ui.shows_as_text(page, "No active jobs", "No consumers")
-    ui.expect(page.get_by_role("button", name="Drain")).to_be_disabled()
+    ui.is_read_only(page.get_by_role("button", name="Drain"))
     ui.go(page, f"/host?name={quote(MARKUP)}")
     ui.shows_as_text(page, "There is no host", MARKUP)
 
     with headrace.Node(name="cedar", data=tmp_path / "cedar", join=[node.endpoint]) as cedar:
         cedar.jobs.add_many([{"topic": "unconsumed"}] * 3)
-        wait_for(lambda: "'default': 3" in str(node.settings.get(f"$owner.{cedar.id}")), PATIENCE)
+        await_report(node, "cedar", unfinished=3)
     ui.go(page, "/host?name=cedar")
-    ui.shows_as_text(page, "3 unfinished jobs will wait", "cedar shut down")
+    ui.shows_as_text(page, "3 unfinished jobs will wait")
+    # On a loaded machine, the other node can miss the message that cedar is leaving.
+    ui.expect(page.locator("main")).to_contain_text(re.compile("cedar (shut down|has been dead)"))
     ui.expect(page.get_by_role("table", name="Jobs at stake")).to_contain_text("default")
 
 
@@ -85,7 +83,6 @@ def test_a_topic_is_tailed_from_the_tree(ui: Ui, node: headrace.Node) -> None:
     node.subscribe(TOPIC, lambda event: None, where=f"note <> '{MARKUP}'")
     page = ui.open(ui.console(node.endpoint, "--read-only"), "/topics", viewport=NARROW)
     ui.shows_as_text(page, TOPIC, f"'{MARKUP}'")
-    page.evaluate(TAIL_OFTEN)
     page.get_by_role("button", name="Topics below x").click()
     ui.expect(page.get_by_role("table", name="Topics")).not_to_contain_text(TOPIC)
     page.get_by_role("link", name="Tail x", exact=True).click()

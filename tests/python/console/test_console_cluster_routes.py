@@ -3,11 +3,8 @@
 from __future__ import annotations
 
 import json
-import os
-import subprocess
-import sys
 import threading
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 from urllib.parse import urlencode
@@ -15,9 +12,8 @@ from urllib.parse import urlencode
 import headrace
 import pytest
 from conftest import wait_for
+from consoles import PATIENCE, Server, await_report, released_node
 from test_cli import pytestmark  # noqa: F401
-from test_console_activity import RELEASED_NODE
-from test_console_server import PATIENCE, Server
 
 
 @pytest.fixture(scope="module")
@@ -30,17 +26,6 @@ def anvil(tmp_path_factory: pytest.TempPathFactory) -> Iterator[headrace.Node]:
 def server(anvil: headrace.Node) -> Iterator[Server]:
     with Server(anvil) as started:
         yield started
-
-
-def host_when(server: Server, name: str, holds: Callable[[Any], object]) -> Any:
-    answers = []
-
-    def look() -> object:
-        answers.append(server.answer(f"/api/host?{urlencode({'name': name})}"))
-        return holds(answers[-1])
-
-    wait_for(look, PATIENCE)
-    return answers[-1]
 
 
 class Reader:
@@ -80,12 +65,15 @@ def test_a_host_lists_only_its_own_active_jobs(anvil: headrace.Node, server: Ser
         try:
             job = anvil.jobs.add("render")
             wait_for(lambda: len(job.info().log) == 2, PATIENCE)
-            host = host_when(server, "birch/gpu", lambda one: (one["active"] or {}).get("jobs"))
+            host = server.wait(
+                "host", lambda one: (one["active"] or {}).get("jobs"), name="birch/gpu"
+            )
             (active,) = host["active"]["jobs"]
             assert (host["host"], host["at_stake"]) == ("birch", [])
             assert (active["id"], active["log_dropped"]) == (str(job.id), 1)
             assert active["log"] == job.info().log[1:]
-            assert host_when(server, "anvil", lambda one: one["active"])["active"]["jobs"] == []
+            idle = server.wait("host", lambda one: one["active"], name="anvil")
+            assert idle["active"]["jobs"] == []
         finally:
             release.set()
 
@@ -105,9 +93,8 @@ def test_an_offline_host_has_its_jobs_at_stake(node: headrace.Node, tmp_path: Pa
     with Server(node) as server:
         with headrace.Node(name="cedar", data=tmp_path / "cedar", join=[node.endpoint]) as cedar:
             cedar.jobs.add_many([{"topic": "unconsumed"}] * 3)
-            record = f"$owner.{cedar.id}"
-            wait_for(lambda: "'default': 3" in str(node.settings.get(record)), PATIENCE)
-        (losses,) = host_when(server, "cedar", lambda host: host["at_stake"])["at_stake"]
+            await_report(node, "cedar", unfinished=3)
+        (losses,) = server.wait("host", lambda host: host["at_stake"], name="cedar")["at_stake"]
     assert (losses["unfinished"], losses["queues"]) == (3, {"default": 3})
 
 
@@ -182,23 +169,13 @@ def test_tails_are_limited_and_let_the_console_exit(node: headrace.Node) -> None
             Reader(server, "many", where=f"n = {number}")
         assert server.refusal("/api/tail?topic=many")[0] == 429
         assert tails_at(node, "many") == 16
-        server.process.terminate()
-        assert server.process.wait(PATIENCE) == 0
+        assert server.end() == 0
 
 
 def test_no_tail_runs_beside_release_0_1(node: headrace.Node, tmp_path: Path) -> None:
-    package = os.environ.get("HEADRACE_RELEASED_0_1")
-    if not package:
-        pytest.skip("tools/test-released runs this test")
-    with subprocess.Popen(
-        [sys.executable, "-c", RELEASED_NODE, tmp_path / "old", node.endpoint],
-        env=os.environ | {"PYTHONPATH": package},
-        stdin=subprocess.PIPE,
-        stdout=subprocess.PIPE,
-        cwd=tmp_path,
-    ):
+    with released_node("0_1", tmp_path, node):
         wait_for(lambda: any(one.version == "0.1" for one in node.members()), PATIENCE)
         with Server(node) as server:
-            host = host_when(server, "old", lambda one: one["active"] or one["missing"])
+            host = server.wait("host", lambda one: one["active"] or one["missing"], name="old")
             assert host["missing"] or host["active"]["jobs"] == []
             assert "old runs release 0.1" in server.refusal("/api/tail?topic=a")[1]

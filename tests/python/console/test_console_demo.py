@@ -13,9 +13,9 @@ from pathlib import Path
 import headrace
 import pytest
 from conftest import wait_for
+from consoles import PATIENCE, ROOT
 from credentials import PROGRAM
 from test_cli import pytestmark  # noqa: F401
-from test_console_server import PATIENCE, ROOT
 
 
 def test_the_demo_serves_a_busy_farm_and_cleans_up_at_ctrl_c(tmp_path: Path) -> None:

@@ -9,10 +9,10 @@ from pathlib import Path
 from urllib.parse import quote
 
 import headrace
-from browsing import MARKUP, NARROW, PATIENCE, Ui, ui  # noqa: F401
+from browsing import MARKUP, NARROW, Ui, ui  # noqa: F401
 from conftest import wait_for
+from consoles import PATIENCE, Receiver
 from durable_site import callbacks_raise
-from test_console_durable_routes import Receiver
 
 # Topics and the names of nodes cannot contain spaces.
 WORD = '<img/id="injected"/src=x'
@@ -78,13 +78,13 @@ def test_a_viewer_sees_empty_pages_and_an_offline_receiver(
     ui.shows_as_text(page, "No schedules")
     node.schedules.set("report", "yearly 03-01 03:00", job="report.make")
     for label in ["Run now", "Suspend"]:
-        ui.expect(page.get_by_role("button", name=label)).to_be_disabled()
+        ui.is_read_only(page.get_by_role("button", name=label))
 
     with headrace.Node(name="office", data=tmp_path / "office", join=node.endpoint) as office:
         Receiver(office, "billing").fail(1)
         ui.go(page, "/durable?name=billing/inbox")  # A trouble links to this address.
         for label in ["Retry", "Discard", "Retry all", "Discard all", "Pause"]:
-            ui.expect(page.get_by_role("button", name=label, exact=True).first).to_be_disabled()
+            ui.is_read_only(page.get_by_role("button", name=label, exact=True).first)
         ui.shows_as_text(page, "Stream from alone to office")
     with node.transaction() as transaction:
         for n in range(26):

@@ -4,9 +4,7 @@ from __future__ import annotations
 
 import base64
 import json
-import os
 import subprocess
-import sys
 from collections.abc import Callable, Iterator
 from pathlib import Path
 from types import SimpleNamespace
@@ -16,61 +14,22 @@ from urllib.parse import urlencode
 import headrace
 import pytest
 from conftest import wait_for
+from consoles import PATIENCE, Receiver, Server, released_node
 from credentials import PROGRAM
 from durable_site import callbacks_raise
 from test_cli import pytestmark  # noqa: F401
-from test_console_server import PATIENCE, Server
 
 
-class Receiver:
-    """A durable registration whose events become dead letters while `broken` is true."""
-
-    def __init__(self, node: headrace.Node, name: str, topic: str = "", error: str = "no") -> None:
-        self.node, self.name, self.topic, self.error = node, name, topic or name, error
-        self.broken = True
-        self.handled: list[int] = []
-        node.subscribe(self.topic, self._handle, durable=headrace.Durable(name, max_attempts=1))
-
-    def _handle(self, event: headrace.Event) -> None:
-        if self.broken:
-            raise ValueError(self.error)
-        self.handled.append(event.params["n"])
-
-    def dead(self) -> list[int]:
-        return [row.params["n"] for row in self.node.outbox.rows(self.name, limit=1000)]
-
-    def fail(self, *numbers: int, params: Any = None, **options: Any) -> list[str]:
-        """Returns the IDs of new dead letters."""
-        publish = self.node.publish
-        stored = [
-            publish(self.topic, {"n": n} | (params or {}), durable=True, require=1, **options)
-            for n in numbers
-        ]
-        wait_for(lambda: numbers[-1] in self.dead(), PATIENCE)
-        return [one.id for one in stored]
+def outbox_node(answer: Any, name: str) -> Any:
+    return next((one for one in answer["nodes"] if one["name"] == name), {})
 
 
-class Api:
-    def __init__(self, server: Server) -> None:
-        self.server = server
+def await_outbox(server: Server, name: str, holds: Callable[[Any], object] = bool) -> None:
+    def ready(answer: Any) -> object:
+        outbox = outbox_node(answer, name).get("outbox")
+        return outbox and holds(outbox)
 
-    def get(self, path: str, **parameters: Any) -> Any:
-        return self.server.answer(f"/api/{path}?{urlencode(parameters)}")
-
-    def post(self, path: str, **body: Any) -> Any:
-        status, answer = self.server.ask(f"/api/{path}", json.dumps(body))
-        assert status == 200, answer
-        return answer
-
-    def outboxes(self) -> dict[str, Any]:
-        return {one["name"]: one for one in self.get("durable")["nodes"]}
-
-    def await_outbox(self, name: str, holds: Callable[[Any], object] = bool) -> None:
-        def ready() -> object:
-            outbox = self.outboxes().get(name, {}).get("outbox")
-            return outbox and holds(outbox)
-
-        wait_for(ready, PATIENCE)
+    server.wait("durable", ready)
 
 
 def destination(outbox: Any, label: str) -> Any:
@@ -86,26 +45,27 @@ def farm(tmp_path_factory: pytest.TempPathFactory) -> Iterator[SimpleNamespace]:
         headrace.Node(name="office", data=data / "office", join=anvil.endpoint) as office,
         Server(anvil) as server,
     ):
-        api = Api(server)
-        api.await_outbox("office")
-        yield SimpleNamespace(anvil=anvil, office=office, api=api)
+        await_outbox(server, "office")
+        yield SimpleNamespace(anvil=anvil, office=office, server=server)
 
 
 @callbacks_raise
 def test_the_dead_letters_of_another_node_are_listed_in_pages(farm: Any) -> None:
     ids = Receiver(farm.office, "listed").fail(1, 2, 2**63 - 1, payload=b"\xff\x00")
-    farm.api.await_outbox("office", lambda box: destination(box, "listed/inbox").get("dead") == 3)
+    await_outbox(
+        farm.server, "office", lambda box: destination(box, "listed/inbox").get("dead") == 3
+    )
     inbox = {"node": "office", "destination": "listed/inbox"}
-    first = farm.api.get("durable/rows", **inbox, limit=2)
-    rest = farm.api.get("durable/rows", **inbox, limit=100, after=first["next"])
+    first = farm.server.get("durable/rows", **inbox, limit=2)
+    rest = farm.server.get("durable/rows", **inbox, limit=100, after=first["next"])
     assert [row["params"]["n"] for row in first["rows"] + rest["rows"]] == [1, 2, 2**63 - 1]
     assert rest["next"] is None
-    assert farm.api.get("durable/rows", **inbox, limit=3)["next"] is None
-    row = farm.api.get("durable/row", **inbox, number=first["rows"][1]["number"])
+    assert farm.server.get("durable/rows", **inbox, limit=3)["next"] is None
+    row = farm.server.get("durable/row", **inbox, number=first["rows"][1]["number"])
     assert base64.b64decode(row["payload"]["$bytes"]) == b"\xff\x00"
     show = [PROGRAM, "outbox", "show", ids[1], "--json", "--node", farm.office.endpoint]
     assert row == json.loads(subprocess.check_output(show, timeout=2 * PATIENCE))
-    assert farm.api.server.ask(f"/api/durable/row?{urlencode(inbox)}&number=9")[0] == 404
+    assert farm.server.ask(f"/api/durable/row?{urlencode(inbox)}&number=9")[0] == 404
 
 
 @callbacks_raise
@@ -114,29 +74,29 @@ def test_no_more_dead_letters_change_than_were_confirmed(farm: Any) -> None:
     ids = receiver.fail(*range(1, 8))
     receiver.broken = False
     inbox = {"node": farm.office.id, "destination": "counted/inbox"}
-    assert farm.api.post("durable/discard", **inbox, count=2) == {"discarded": 2}
-    assert farm.api.post("durable/retry", **inbox, id=ids[5]) == {"retried": 1}
-    assert farm.api.post("durable/retry", **inbox, count=2) == {"retried": 2}
-    assert farm.api.post("durable/discard", **inbox, id=ids[6]) == {"discarded": 1}
+    assert farm.server.post("durable/discard", **inbox, count=2) == {"discarded": 2}
+    assert farm.server.post("durable/retry", **inbox, id=ids[5]) == {"retried": 1}
+    assert farm.server.post("durable/retry", **inbox, count=2) == {"retried": 2}
+    assert farm.server.post("durable/discard", **inbox, id=ids[6]) == {"discarded": 1}
     wait_for(lambda: receiver.handled == [6, 3, 4], PATIENCE)
     assert receiver.dead() == [5]
-    assert farm.api.post("durable/discard", **inbox, count=9) == {"discarded": 1}
+    assert farm.server.post("durable/discard", **inbox, count=9) == {"discarded": 1}
 
 
 def test_a_backlog_waits_until_delivery_is_resumed_and_started(farm: Any) -> None:
     receiver = Receiver(farm.office, "slow")
     receiver.broken = False
-    farm.api.await_outbox("anvil", lambda box: destination(box, "slow@office"))
+    await_outbox(farm.server, "anvil", lambda box: destination(box, "slow@office"))
     stream = {"node": "anvil", "destination": "slow@office"}
-    assert farm.api.post("durable/pause", **stream) == {"paused": True}
+    assert farm.server.post("durable/pause", **stream) == {"paused": True}
     farm.anvil.publish("slow", {"n": 1}, durable=True, require=1)
-    (row,) = farm.api.get("durable/rows", **stream, state="pending")["rows"]
+    (row,) = farm.server.get("durable/rows", **stream, state="pending")["rows"]
     assert (row["state"], row["params"]) == ("PENDING", {"n": 1})
     farm.anvil.outbox.stop()
-    farm.api.post("durable/resume", **stream)
-    farm.api.await_outbox("anvil", lambda box: not box["running"])
+    farm.server.post("durable/resume", **stream)
+    await_outbox(farm.server, "anvil", lambda box: not box["running"])
     assert receiver.handled == []
-    assert farm.api.post("durable/start", node="anvil") == {"started": True}
+    assert farm.server.post("durable/start", node="anvil") == {"started": True}
     wait_for(lambda: receiver.handled == [1], PATIENCE)
 
 
@@ -159,7 +119,7 @@ def test_a_wrong_request_says_why(farm: Any, path: str, body: Any, status: int, 
     request = (f"/api/{path}", body and json.dumps(body))
 
     def refused() -> bool:
-        found, message = farm.api.server.refusal(*request)
+        found, message = farm.server.refusal(*request)
         return found == status and words in message
 
     wait_for(refused, PATIENCE)
@@ -167,53 +127,37 @@ def test_a_wrong_request_says_why(farm: Any, path: str, body: Any, status: int, 
 
 def test_a_schedule_is_listed_run_suspended_and_resumed(farm: Any) -> None:
     farm.anvil.schedules.set("yearly", "yearly 03-01 03:00", job="report.unconsumed")
-    assert farm.api.post("schedule/suspend", name="yearly")["state"] == "suspended"
-    assert farm.api.post("schedule/resume", name="yearly")["state"] == "active"
-    run = farm.api.post("schedule/run", name="yearly")
+    assert farm.server.post("schedule/suspend", name="yearly")["state"] == "suspended"
+    assert farm.server.post("schedule/resume", name="yearly")["state"] == "active"
+    run = farm.server.post("schedule/run", name="yearly")
     assert farm.anvil.jobs.handle(run["id"]).info().topic == "report.unconsumed"
-    assert farm.api.post("schedule/run", name="yearly") == run | {"skipped": True}
-    shown = farm.api.get("schedule", name="yearly")
+    assert farm.server.post("schedule/run", name="yearly") == run | {"skipped": True}
+    shown = farm.server.get("schedule", name="yearly")
     assert (len(shown["next"]), shown["last_firing"]["id"]) == (12, run["id"])
-    (listed,) = farm.api.get("schedules")["schedules"]
+    (listed,) = farm.server.get("schedules")["schedules"]
     assert (listed["name"], listed["next"][0]) == ("yearly", shown["next"][0])
 
 
 RELEASED_RECEIVER = """
-import sys, headrace
-with headrace.Node(name="old", data=sys.argv[1], join=[sys.argv[2]]) as node:
-    node.subscribe("order", lambda event: 1 / 0, durable=headrace.Durable("old", max_attempts=1))
-    for n in range(3):
-        node.publish("order", {"n": n}, durable=True, require=1)
-    print(node.endpoint, flush=True)
-    sys.stdin.read()
+node.subscribe("order", lambda event: 1 / 0, durable=headrace.Durable("old", max_attempts=1))
+for n in range(3):
+    node.publish("order", {"n": n}, durable=True, require=1)
 """
 
 
 def test_the_dead_letters_of_a_node_of_release_0_2_are_reached(node: Any, tmp_path: Path) -> None:
-    package = os.environ.get("HEADRACE_RELEASED_0_2")
-    if not package:
-        pytest.skip("tools/test-released runs this test")
-    with subprocess.Popen(
-        [sys.executable, "-c", RELEASED_RECEIVER, tmp_path / "old", node.endpoint],
-        stdin=subprocess.PIPE,
-        stdout=subprocess.PIPE,
-        text=True,
-        env=os.environ | {"PYTHONPATH": package},
-    ) as old:
-        endpoint = old.stdout.readline().strip()
+    with released_node("0_2", tmp_path, node, RELEASED_RECEIVER) as endpoint:
         inbox = {"node": "old", "destination": "old/inbox"}
-        with Server(SimpleNamespace(endpoint=endpoint)) as server:
-            api = Api(server)
-            api.await_outbox("old", lambda box: destination(box, "old/inbox").get("dead") == 3)
+        with Server(endpoint) as server:
+            await_outbox(server, "old", lambda box: destination(box, "old/inbox").get("dead") == 3)
             # That node would answer with its own outbox, whichever node the call names.
-            wait_for(
-                lambda: "upgrade" in api.outboxes().get("alone", {}).get("error", ""), PATIENCE
+            server.wait(
+                "durable", lambda one: "upgrade" in outbox_node(one, "alone").get("error", "")
             )
         with Server(node) as server:
-            api = Api(server)
-            assert len(api.get("durable/rows", **inbox)["rows"]) == 3
+            assert len(server.get("durable/rows", **inbox)["rows"]) == 3
             status, message = server.refusal(
                 "/api/durable/discard", json.dumps(inbox | {"count": 2})
             )
             assert (status, "now has 3" in message) == (409, True)
-            assert api.post("durable/discard", **inbox, count=3) == {"discarded": 3}
+            assert server.post("durable/discard", **inbox, count=3) == {"discarded": 3}

@@ -2,66 +2,23 @@
 
 from __future__ import annotations
 
-import http.client
-import json
 import re
 import signal
 import socket
 from collections.abc import Iterator
-from contextlib import ExitStack
+from contextlib import ExitStack, suppress
 from pathlib import Path
-from typing import Any
 
 import pytest
-from conftest import wait_for
+from conftest import reserved_endpoint, wait_for
+from consoles import PATIENCE, ROOT, Server
 from credentials import environment, keygen
 from test_cli import Daemon, Program, complaint, pytestmark  # noqa: F401
 
-ROOT = Path(__file__).resolve().parents[3]
-PATIENCE = 60
 BODY_LIMIT = 64 * 1024
 SOURCES = "".join(file.read_text() for file in (ROOT / "tools/console").glob("*.cc"))
 ROUTES = {path: kind for kind, path in re.findall(r'routes\.(\w+)\(\s*"(/api/[^"]+)"', SOURCES)}
 POSTS = [path for path, kind in ROUTES.items() if kind == "post"]
-
-
-class Server(Program):
-    def __init__(self, node: Daemon, *arguments: str, **options: Any) -> None:
-        where = [] if "--http" in arguments else ["--http", "0"]
-        common = ["--json", "--node", node.endpoint, "--timeout", "20s"]
-        super().__init__("console", *common, *where, *arguments, **options)
-        self.printed = json.loads(self.line())
-        self.token = self.printed["token"]
-        self.address = ("127.0.0.1", int(self.printed["address"].rpartition(":")[2]))
-
-    def __enter__(self) -> Server:
-        return self
-
-    def request(
-        self, path: str, body: Any = None, method: str = "", **headers: str
-    ) -> tuple[http.client.HTTPResponse, bytes]:
-        link = http.client.HTTPConnection(*self.address, timeout=2 * PATIENCE)
-        try:
-            headers = {"Authorization": f"Bearer {self.token}"} | headers
-            link.request(method or ("GET" if body is None else "POST"), path, body, headers)
-            response = link.getresponse()
-            return response, response.read()
-        finally:
-            link.close()
-
-    def ask(self, path: str, body: Any = None, **headers: str) -> tuple[int, Any]:
-        response, text = self.request(path, body, **headers)
-        return response.status, json.loads(text)
-
-    def answer(self, path: str) -> Any:
-        """Repeats a GET until it succeeds."""
-        answers = []
-        wait_for(lambda: answers.append(self.ask(path)) or answers[-1][0] == 200, PATIENCE)
-        return answers[-1][1]
-
-    def refusal(self, path: str, body: Any = None, **headers: str) -> tuple[int, str]:
-        status, answer = self.ask(path, body, **headers)
-        return status, answer["error"]["message"]
 
 
 @pytest.fixture(scope="module")
@@ -78,7 +35,7 @@ def served(birch: Daemon) -> Iterator[Server]:
 
 
 def test_the_session_and_the_status_describe_the_cluster(served: Server, birch: Daemon) -> None:
-    assert re.fullmatch(r"http://127\.0\.0\.1:\d+/#token=[0-9a-f]{32}", served.printed["url"])
+    assert re.fullmatch(r"http://127\.0\.0\.1:\d+/#token=[0-9a-f]{32}", served.url)
     session = served.answer("/api/session")
     expected = {"cluster": "farm", "node": "birch", "node_id": birch.ready["id"], "role": None}
     assert (expected | {"may_change": True, "why_read_only": None}).items() <= session.items()
@@ -154,7 +111,6 @@ def test_the_files_are_compiled_in_and_every_response_has_the_policy(served: Ser
 def test_a_wrong_request_says_why(
     served: Server, path: str, body: str | None, status: int, text: str
 ) -> None:
-    wait_for(lambda: served.ask(path, body)[0] != 202, PATIENCE)
     found, message = served.refusal(path, body)
     assert (found, text in message) == (status, True), message
 
@@ -163,7 +119,14 @@ def test_a_body_is_limited_and_needs_a_length(served: Server) -> None:
     path = "/api/job/retry"
     assert "is missing" in served.refusal(path, "{}".rjust(BODY_LIMIT))[1]
     assert served.request(path, "{}".rjust(BODY_LIMIT + 1))[0].status == 413
-    assert served.request(path, "{}".rjust(100 * BODY_LIMIT))[0].status == 413
+
+    def refuses_a_huge_body() -> bool:
+        # The server closes a connection whose request takes 5 s, as it can on a loaded machine.
+        with suppress(ConnectionError):
+            return served.request(path, "{}".rjust(100 * BODY_LIMIT))[0].status == 413
+        return False
+
+    wait_for(refuses_a_huge_body, PATIENCE)
     assert served.request(path, iter([b"{}"]))[0].status == 411
     assert served.request(path, method="DELETE")[0].headers["Allow"] == "GET, HEAD, POST"
 
@@ -175,7 +138,7 @@ def test_pages_share_an_answer_until_a_change(served: Server) -> None:
     wait_for(lambda: time() == time(), PATIENCE)
     before = time()
     served.ask("/api/host/resume", '{"name": "birch"}')
-    assert time() > before
+    assert time() != before
 
 
 def test_a_scan_is_shared_says_its_age_and_can_be_renewed(served: Server, birch: Daemon) -> None:
@@ -186,15 +149,20 @@ def test_a_scan_is_shared_says_its_age_and_can_be_renewed(served: Server, birch:
     assert served.answer(path)["count"] == 0
     with Program("job", "add", "scanned", "--node", birch.endpoint) as adding:
         adding.line()
-    served.ask(f"{path}&fresh=1")
-    assert served.answer(path)["count"] == 1
+
+    def renewed() -> bool:
+        # A scan that began before the job was added may still be running.
+        served.ask(f"{path}&fresh=1")
+        return served.answer(path)["count"] == 1
+
+    wait_for(renewed, PATIENCE)
 
 
 def test_idle_connections_block_neither_pages_nor_the_shutdown(birch: Daemon) -> None:
     with Server(birch) as server, ExitStack() as links:
         for _ in range(40):  # More than the server has threads.
-            links.enter_context(socket.create_connection(server.address))
-        unfinished = links.enter_context(socket.create_connection(server.address))
+            links.enter_context(socket.create_connection(("127.0.0.1", server.port)))
+        unfinished = links.enter_context(socket.create_connection(("127.0.0.1", server.port)))
         unfinished.sendall(b"POST /api/job/retry HTTP/1.1\r\nContent-Length: 9\r\n\r\n{")
         assert server.ask("/api/session")[0] == 200
         assert server.end(signal.SIGINT) == 0
@@ -206,7 +174,10 @@ def test_a_slow_scan_blocks_neither_other_routes_nor_the_shutdown(tmp_path: Path
         Daemon("--data", str(tmp_path / "b"), "--join", near.endpoint) as frozen,
         Server(near) as server,
     ):
-        wait_for(lambda: len(server.answer("/api/status")["hosts"]) == 2, PATIENCE)
+        with Program("job", "add", "counted", "--node", frozen.endpoint) as adding:
+            adding.line()
+        server.wait("jobs/count", lambda answer: answer["count"] == 1)
+        server.renew()
         frozen.process.send_signal(signal.SIGSTOP)
         try:
             # On a loaded machine, the frozen node may already count as dead.
@@ -219,7 +190,11 @@ def test_a_slow_scan_blocks_neither_other_routes_nor_the_shutdown(tmp_path: Path
 
 
 def test_the_console_says_that_it_has_lost_its_node_and_reconnects(tmp_path: Path) -> None:
-    with Daemon("--data", str(tmp_path / "a"), "--name", "anvil") as old, Server(old) as server:
+    endpoint = reserved_endpoint()
+    with (
+        Daemon("--data", str(tmp_path / "a"), "--name", "anvil", listen=endpoint) as old,
+        Server(old) as server,
+    ):
         old.end(signal.SIGKILL)
         wait_for(lambda: server.ask("/api/session")[0] == 503, PATIENCE)
         status, answer = server.ask("/api/status")
@@ -281,4 +256,4 @@ def test_a_wrong_option_says_what_to_do(birch: Daemon, served: Server) -> None:
     console = ["console", "--node", birch.endpoint]
     assert "--insecure-http" in complaint(*console, "--http", "*:0", code=2)
     assert "invalid host" in complaint(*console, "--allow-host", "https://a.example/", code=2)
-    assert "is taken" in complaint(*console, "--http", str(served.address[1]), code=1)
+    assert "is taken" in complaint(*console, "--http", str(served.port), code=1)

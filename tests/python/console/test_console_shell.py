@@ -4,16 +4,18 @@
 
 import re
 from datetime import datetime, timezone
-from pathlib import Path
 
 import headrace
 import pytest
-from browsing import MARKUP, NARROW, Console, ui  # noqa: F401
+from browsing import MARKUP, NARROW, ui  # noqa: F401
+from conftest import reserved_endpoint, wait_for
+from consoles import PATIENCE, ROOT, Server
+from credentials import keygen
 from sandbox import LOOPBACK, machine, needs_program  # noqa: F401
 
 pytestmark = needs_program
 
-WEB = Path(__file__).resolve().parents[3] / "tools/console/web"
+WEB = ROOT / "tools/console/web"
 TONES = ("active", "ok", "warning", "critical", "neutral")
 
 
@@ -26,9 +28,14 @@ def console(tmp_path_factory):
         def render(job):
             raise headrace.GiveUp(MARKUP)
 
-        node.jobs.add("render")
-        with Console(node.endpoint) as started:
+        job = node.jobs.add("render")
+        wait_for(lambda: job.info().finished, PATIENCE)
+        with Server(node) as started:
             yield started
+
+
+def await_charts(page):
+    page.wait_for_function("() => globalThis.Chart && Object.keys(Chart.instances).length === 3")
 
 
 def contrast(first, second):
@@ -68,6 +75,7 @@ def test_a_shared_link_asks_for_the_token_and_the_token_leaves_the_address(ui, c
     page.evaluate("localStorage.clear()")
     page.goto(console.url)
     ui.expect(page).to_have_url(f"{console.address}/#/")
+    await_charts(page)  # A reload would abort the loading of the library, which logs an error.
     page.reload()
     ui.expect(page.locator("h1")).to_have_text("Overview")
 
@@ -75,7 +83,7 @@ def test_a_shared_link_asks_for_the_token_and_the_token_leaves_the_address(ui, c
 def test_a_trouble_links_to_its_cause_and_every_section_fits_a_phone(ui, console):
     page = ui.open(console, viewport=NARROW, color_scheme="dark")
     ui.expect(page.get_by_role("img", name=re.compile("^Failed .*: 1 in total"))).to_be_visible()
-    page.wait_for_function("() => globalThis.Chart && Object.keys(Chart.instances).length === 3")
+    await_charts(page)
     page.get_by_role("link", name="1 job of queue default failed").click()
     ui.expect(page).to_have_url(f"{console.address}/#/failures?queue=default")
     ui.shows_as_text(page, MARKUP)
@@ -101,7 +109,7 @@ def test_the_charts_of_an_older_cluster_have_a_point_for_each_minute(ui, console
     page.route("**/api/history*", lambda route: route.fulfill(json=history))
     ui.go(page, "/")
     ui.shows_as_text(page, "Jobs in the last hour", f"{MARKUP} (release 0.1 or 0.2)", "no history")
-    page.wait_for_function("() => globalThis.Chart && Object.keys(Chart.instances).length === 3")
+    await_charts(page)
     succeeded, failed, waiting = page.evaluate(
         "Object.values(Chart.instances).map(({data}) => [...data.datasets[0].data])"
     )
@@ -154,15 +162,30 @@ def test_ages_follow_the_clock_of_the_cluster(ui, console):
     ui.expect(page.locator("main time")).to_have_text(re.compile(r"^(now|\d+\s(s|min) ago)$"))
 
 
-def test_a_killed_host_a_lost_node_and_a_lost_console_are_reported(ui, machine):
+def test_the_credential_of_a_viewer_changes_nothing(ui, machine):
+    viewer = keygen(machine.home(), "viewer", role="viewer")
     birch = machine.daemon("birch", *LOOPBACK)
+    console = ui.console(birch.endpoint, "--credential", viewer)
+    page = ui.open(console, "/host?name=birch")
+    ui.is_read_only(page.get_by_role("button", name="Drain"))
+    status = page.evaluate("""async () => {
+      const { post } = await import("./lib/api.js");
+      return post("/api/host/drain", { name: "birch" }).catch((error) => error.status);
+    }""")
+    assert status == 403
+    assert not machine.members("--node", birch.endpoint)["birch"]["draining"]
+
+
+def test_a_killed_host_a_lost_node_and_a_lost_console_are_reported(ui, machine):
+    birch = machine.daemon("birch", "--listen", reserved_endpoint())
     cedar = machine.daemon("cedar", *LOOPBACK, "--join", birch.endpoint)
     console = ui.console(birch.endpoint)
     page = ui.open(console)
     ui.expect(page.get_by_role("row", name="cedar")).to_contain_text("Up")
+    await_charts(page)
     cedar.process.kill()
     trouble = page.get_by_role("link", name=re.compile("cedar (has been dead|does not answer)"))
-    ui.expect(trouble).to_have_attribute("href", "#/host?name=cedar")
+    ui.expect(trouble.first).to_have_attribute("href", "#/host?name=cedar")
 
     banner = page.locator(".banner")
     birch.process.kill()

@@ -1,0 +1,175 @@
+"""Runs `headrace console`, and calls its routes over plain HTTP."""
+
+from __future__ import annotations
+
+import http.client
+import json
+import os
+import signal
+import subprocess
+import sys
+import time
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from pathlib import Path
+from typing import Any
+from urllib.parse import urlencode
+
+import headrace
+import pytest
+from conftest import wait_for
+from credentials import PROGRAM
+
+ROOT = Path(__file__).resolve().parents[3]
+PATIENCE = 60
+
+
+def first_that(holds: Callable[[Any], object], look: Callable[[], Any]) -> Any:
+    """Returns the first result of `look` for which `holds` is true. A failure shows the last."""
+    deadline = time.monotonic() + PATIENCE
+    while not holds(seen := look()):
+        assert time.monotonic() < deadline, f"the last answer was {seen}"
+        time.sleep(0.02)
+    return seen
+
+
+class Server:
+    """A console for a node, or for an endpoint. Use it as a context manager."""
+
+    def __init__(self, node: Any, *options: str, timeout: str = "20s", **popen: Any) -> None:
+        endpoint = getattr(node, "endpoint", node)
+        port = () if "--http" in options else ("--http", "0")
+        command = [PROGRAM, "console", "--json", "--node", endpoint, "--timeout", timeout]
+        self.process = subprocess.Popen(
+            [*command, *port, *options], stdout=subprocess.PIPE, text=True, **popen
+        )
+        try:
+            printed = json.loads(self.process.stdout.readline())
+            assert "url" in printed, printed
+        except BaseException:
+            self.__exit__()
+            raise
+        self.url, self.address, self.token = printed["url"], printed["address"], printed["token"]
+        self.port = int(self.address.rpartition(":")[2])
+
+    def __enter__(self) -> Server:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        with self.process:
+            self.process.kill()
+
+    def end(self, number: int = signal.SIGTERM) -> int:
+        """Sends a signal, and returns the exit code."""
+        self.process.send_signal(number)
+        return self.process.wait(PATIENCE)
+
+    def request(
+        self, path: str, body: Any = None, method: str = "", **headers: str
+    ) -> tuple[http.client.HTTPResponse, bytes]:
+        link = http.client.HTTPConnection("127.0.0.1", self.port, timeout=2 * PATIENCE)
+        try:
+            headers = {"Authorization": f"Bearer {self.token}"} | headers
+            link.request(method or ("GET" if body is None else "POST"), path, body, headers)
+            response = link.getresponse()
+            return response, response.read()
+        finally:
+            link.close()
+
+    def ask(self, path: str, body: Any = None, **headers: str) -> tuple[int, Any]:
+        response, text = self.request(path, body, **headers)
+        return response.status, json.loads(text)
+
+    def answer(self, path: str) -> Any:
+        """Repeats a GET while it is pending or names an unknown node. The answer may be cached."""
+        status, answer = first_that(lambda one: one[0] in (200, 400, 500), lambda: self.ask(path))
+        assert status == 200, answer
+        return answer
+
+    def refusal(self, path: str, body: Any = None, **headers: str) -> tuple[int, str]:
+        status, answer = first_that(
+            lambda one: one[0] != 202, lambda: self.ask(path, body, **headers)
+        )
+        return status, answer["error"]["message"]
+
+    def renew(self) -> None:
+        """Empties the cache, as even a failed change does. A read-only console keeps its cache."""
+        self.ask("/api/job/stop", "{}")
+
+    def get(self, route: str, **parameters: Any) -> Any:
+        """Returns a new answer, because the cache keeps a slow scan for up to ten minutes."""
+        self.renew()
+        return self.answer(f"/api/{route}?{urlencode(parameters)}")
+
+    def wait(self, route: str, holds: Callable[[Any], object], **parameters: Any) -> Any:
+        """Returns the first answer for which `holds` is true."""
+        return first_that(holds, lambda: self.get(route, **parameters))
+
+    def post(self, route: str, **body: Any) -> Any:
+        status, answer = self.ask(f"/api/{route}", json.dumps(body))
+        assert status == 200, answer
+        return answer
+
+
+def await_report(node: headrace.Node, owner: str, unfinished: int) -> None:
+    """Waits until `node` has the report by which it remembers `owner` when `owner` is offline."""
+
+    def reports() -> list[Any]:
+        ids = [member.id for member in node.members() if member.name == owner]
+        return [node.settings.get(f"$owner.{one}") or {} for one in ids]
+
+    first_that(lambda found: any(one.get("unfinished") == unfinished for one in found), reports)
+
+
+RELEASED_NODE = """
+import sys, headrace
+with headrace.Node(name="old", data=sys.argv[1], join=[sys.argv[2]]) as node:
+    exec(sys.argv[3])
+    print(node.endpoint, flush=True)
+    sys.stdin.read()
+"""
+
+
+@contextmanager
+def released_node(release: str, folder: Path, seed: headrace.Node, code: str = "") -> Iterator[str]:
+    """Runs the node `old` of a release such as "0_2", and yields its endpoint after `code`."""
+    package = os.environ.get(f"HEADRACE_RELEASED_{release}")
+    if not package:
+        pytest.skip("tools/test-released runs this test")
+    with subprocess.Popen(
+        [sys.executable, "-c", RELEASED_NODE, folder / "old", seed.endpoint, code],
+        stdin=subprocess.PIPE,
+        stdout=subprocess.PIPE,
+        text=True,
+        env=os.environ | {"PYTHONPATH": package},
+        cwd=folder,
+    ) as old:
+        yield old.stdout.readline().strip()
+
+
+class Receiver:
+    """A durable registration whose events become dead letters while `broken` is true."""
+
+    def __init__(self, node: headrace.Node, name: str, topic: str = "", error: str = "no") -> None:
+        self.node, self.name, self.topic, self.error = node, name, topic or name, error
+        self.broken = True
+        self.handled: list[int] = []
+        node.subscribe(self.topic, self._handle, durable=headrace.Durable(name, max_attempts=1))
+
+    def _handle(self, event: headrace.Event) -> None:
+        if self.broken:
+            raise ValueError(self.error)
+        self.handled.append(event.params["n"])
+
+    def dead(self) -> list[int]:
+        return [row.params["n"] for row in self.node.outbox.rows(self.name, limit=1000)]
+
+    def fail(self, *numbers: int, params: Any = None, **options: Any) -> list[str]:
+        """Returns the IDs of new dead letters."""
+        publish = self.node.publish
+        stored = [
+            publish(self.topic, {"n": n} | (params or {}), durable=True, require=1, **options)
+            for n in numbers
+        ]
+        wait_for(lambda: set(numbers) <= set(self.dead()), PATIENCE)
+        return [one.id for one in stored]
