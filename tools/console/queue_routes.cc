@@ -22,10 +22,15 @@ Result<Json> list_all_queues(const Request& request) {
 
 Result<Json> show_one_queue(const Request& request) {
   const auto name = request.required("name").value();
-  auto report =
-      cli::to_json(to_value(request.client().queues().show(name, request.timeout()).value()));
+  const auto found = request.client().queues().show(name, request.timeout()).value();
+  auto report = cli::to_json(to_value(found));
   auto json = std::move(report["queues"][0]);
   json["away"] = std::move(report["away"]);
+  json["names"] = Json::object();
+  const auto names = member_names(request);
+  for (const auto& consumer : found.queues.front().consumers) {
+    json["names"][consumer.node.hex()] = names.of(consumer.node);
+  }
   json["older_owners"] = owners_of_older_releases(request);
   return json;
 }

@@ -92,6 +92,8 @@ def test_a_queue_is_listed_suspended_and_resumed(farm: Farm) -> None:
     farm.post("queue/suspend", name="images")
     queue = farm.get("queue", name="images")
     assert (queue["queued"], queue["options"]["suspended"], queue["older_owners"]) == (1, True, [])
+    farm.fail("queue", ["no disk"])
+    assert list(farm.get("queue", name="default")["names"].values()) == ["anvil"]
     farm.post("queue/resume", name="images")
     (listed,) = [one for one in farm.get("queues")["queues"] if one["name"] == "images"]
     assert not listed["options"].get("suspended")

@@ -76,7 +76,7 @@ function history(job, names) {
   const last = job.delivery_log[job.delivery_log.length - 1];
   /** @type {Steps} */
   const steps = [{
-    time: exactTime(job.added),
+    time: exactTime(job.added), shape: "jobs",
     title: job.retry_of
       ? ["Added as a retry of ", link("an earlier job", "/job", { id: job.retry_of })]
       : ["Added", job.added_by &&

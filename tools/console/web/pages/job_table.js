@@ -16,7 +16,7 @@ function latestNews(job) {
     return [jobProgress(job), line && muted(clipped(line))];
   }
   if (job.state === "DELAYED" && !job.error) return muted("Due ", relativeTime(job.not_before));
-  if (job.state === "SUCCEEDED") return null;
+  if (job.state === "SUCCEEDED") return muted("Finished ", relativeTime(job.finished));
   return job.error ? clipped(job.error) : job.why && muted(clipped(job.why));
 }
 

@@ -21,7 +21,10 @@ function headline(queue) {
       note: queue.oldest !== null && `the oldest for ${age(queue.oldest)}`,
     },
     { label: "Delayed", value: count(queue.delayed), href: jobsIn("delayed") },
-    { label: "Active", value: count(queue.active), href: jobsIn("active") },
+    {
+      label: "Active", value: count(queue.active), href: jobsIn("active"),
+      note: "running or prefetched",
+    },
     {
       label: "Succeeded", value: count(queue.succeeded), href: jobsIn("succeeded"),
       note: "since each owner started",
@@ -31,8 +34,6 @@ function headline(queue) {
       href: href("/failures", { queue: queue.name }), note: "not yet retried",
       tone: queue.unhandled > 0 ? "critical" : undefined,
     },
-    { label: "Median wait", value: median(queue.wait) },
-    { label: "Median run", value: median(queue.run) },
   ]);
 }
 
@@ -60,7 +61,8 @@ function consumerTable(queue) {
     columns: [
       {
         title: "Worker",
-        cell: (one) => row(link(one.name, "/jobs", { queue: queue.name, worker: one.node }),
+        cell: (one) => row(
+          link(queue.names[one.node], "/jobs", { queue: queue.name, worker: one.node }),
           one.paused_until && badge("Paused", "warning", "paused")),
       },
       { title: "Topics", cell: (one) => text(one.topics) },
@@ -78,12 +80,13 @@ function consumerTable(queue) {
 
 /**
  * @param {string} title
- * @param {Figures[]} rows
+ * @param {Figures[]} parts
  * @param {(part: Figures) => import("../lib/dom.js").Child} cell
  */
-function partsCard(title, rows, cell) {
+function partsCard(title, parts, cell) {
   const label = `${title}s`;
   const columns = [{ title, cell }, ...FIGURE_COLUMNS];
+  const rows = [...parts].sort((a, b) => a.name.localeCompare(b.name));
   return rows.length > 0 &&
     card({ title: label }, table({ label, rows, key: (part) => part.name, columns }));
 }
@@ -114,7 +117,7 @@ export default function queue(page) {
       title: name || "Queue", parent: { label: "Queues", href: href("/queues") },
       badges: found.data && queueBadges(found.data),
       subtitle: found.data?.home &&
-        ["Its home node is ", link(found.data.home, "/host", { name: found.data.home })],
+        ["Home node: ", link(found.data.home, "/host", { name: found.data.home })],
       actions: found.data && suspendButton(found.data),
     }),
     loaded(found, content),

@@ -45,6 +45,7 @@ export const FIGURE_COLUMNS = [
     title: "Longest wait", kind: "number",
     cell: ({ oldest }) => (oldest === null ? muted(NONE) : age(oldest)),
   },
+  { title: "Median wait", kind: "number", optional: true, cell: (part) => median(part.wait) },
   { title: "Median run", kind: "number", optional: true, cell: (part) => median(part.run) },
   { title: "Succeeded", kind: "number", cell: (part) => figure(part.succeeded) },
 ];

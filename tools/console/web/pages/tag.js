@@ -54,7 +54,10 @@ export default function tag(page) {
       ],
       unfinished > 0 && card({
         title: "Active jobs", actions: answerAge(active),
-        note: active.data?.cursor && `the oldest ${active.data.jobs.length}`,
+        note: [
+          "running, or prefetched by a worker",
+          active.data?.cursor && ` (the oldest ${active.data.jobs.length})`,
+        ],
       }, loaded(active, (answer) =>
         jobTable(answer, empty("No active jobs", "No worker holds a job with this tag.")))),
     ];
