@@ -3,6 +3,7 @@
 #include <sys/socket.h>
 
 #include <array>
+#include <cerrno>
 #include <string>
 
 #include "core/base/check.h"
@@ -36,8 +37,10 @@ sockaddr_in address_of_http_server() {
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   static const sockaddr_in kAddress = address_of_http_server();
   const headrace::transport::Descriptor socket(::socket(AF_INET, SOCK_STREAM, 0));
-  HEADRACE_CHECK(
-      ::connect(socket.get(), reinterpret_cast<const sockaddr*>(&kAddress), sizeof kAddress) == 0);
+  if (::connect(socket.get(), reinterpret_cast<const sockaddr*>(&kAddress), sizeof kAddress) != 0) {
+    HEADRACE_CHECK(errno == EINTR);  // The fuzzer's timer raises a signal now and then.
+    return 0;
+  }
   ::send(socket.get(), data, size, MSG_NOSIGNAL);
   ::shutdown(socket.get(), SHUT_WR);
   std::string response;
