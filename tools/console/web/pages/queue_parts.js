@@ -42,7 +42,7 @@ export const FIGURE_COLUMNS = [
   { title: "Delayed", kind: "number", cell: (part) => figure(part.delayed) },
   { title: "Active", kind: "number", cell: (part) => figure(part.active) },
   {
-    title: "Longest wait", kind: "number",
+    title: "Oldest waiting", kind: "number",
     cell: ({ oldest }) => (oldest === null ? muted(NONE) : age(oldest)),
   },
   { title: "Median wait", kind: "number", optional: true, cell: (part) => median(part.wait) },
