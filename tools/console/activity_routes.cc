@@ -171,7 +171,7 @@ struct TopicRates {
 
 using RowsByTopic = std::multimap<std::string, Json>;
 
-Json rows_by_topic_json(RowsByTopic rows) {
+Json rows_by_topic_json(RowsByTopic&& rows) {
   Json list = Json::array();
   for (auto& [topic, row] : rows) list.push_back(std::move(row));
   return list;
