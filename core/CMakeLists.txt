@@ -1,4 +1,4 @@
-foreach(part base wire value rows calendar selector topic trust queue flow store call turn member event job_store job outbox settings schedule context router engine peer)
+foreach(part base wire value rows calendar selector topic trust queue flow store call turn replica member event job_store job outbox settings schedule context router engine peer)
   if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${part}/CMakeLists.txt)
     add_subdirectory(${part})
   endif()

@@ -36,6 +36,7 @@ enum class Space : char {
   kQuarantine = 'q',  // the key of what could not be read
   kSetting = 's',     // name of a shared record
   kRegistration = 'R',  // number; 0: the last one given
+  kReplica = 'z',       // see core/replica/local_rows.h; no space may come after this one
 };
 
 class Key final {

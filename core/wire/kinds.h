@@ -27,6 +27,9 @@ enum class Kind : std::uint8_t {
   // Between nodes with a credential, control lane: core/peer/revocation_exchange.h.
   kRevocations = 16,
 
+  // Between the hosts of a replica set: core/replica/messages.h.
+  kReplica = 17,
+
   // Windows of job queues.
   kAnnounce = 20,     // owner to consumer, control
   kWindowState = 21,  // consumer to owner, control

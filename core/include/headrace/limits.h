@@ -17,6 +17,7 @@
 #include "headrace/limits/metrics.h"
 #include "headrace/limits/node.h"
 #include "headrace/limits/queues.h"
+#include "headrace/limits/replicas.h"
 #include "headrace/limits/schedules.h"
 #include "headrace/limits/security.h"
 #include "headrace/limits/selectors.h"

@@ -1,0 +1,74 @@
+// Context: the state that the parts of one Replica share.
+#pragma once
+
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "core/base/random.h"
+#include "core/replica/log.h"
+#include "core/replica/messages.h"
+#include "core/replica/options.h"
+
+namespace headrace::replica {
+
+struct Context {
+  explicit Context(Options given) : options(std::move(given)), random(options.seed) {}
+
+  // A blank replica has no store and no log. It never votes, and waits for a copy.
+  bool is_blank() const { return blank.has_value(); }
+  const Config& config() const { return blank ? *blank : log.config(); }
+  bool is_voter() const { return !blank && config().is_voter(options.host, ballot.id); }
+  bool is_sole_voter() const { return is_voter() && config().voters() == 1; }
+  // A primary may hold a lease that rests on this replica.
+  bool hears_primary() const { return turn.mono < heard_at + limits::kReplicaSilence; }
+
+  void save_ballot() {
+    if (!blank) put_row(turn.batch(Level::kDisk), ballot);
+  }
+  void enter_term(Term term, const ReplicaId& vote = {}) {
+    ballot.term = term;
+    ballot.vote = vote;
+    primary = {};
+    save_ballot();
+  }
+
+  Send message_to(const NodeId& host, const ReplicaId& to, Body body) const {
+    const auto lane = lane_of(body);
+    const Head head{config().set, config().generation, ballot.term, ballot.id, to};
+    return {host, lane, encode({head, std::move(body)})};
+  }
+  void send(const NodeId& host, const ReplicaId& to, Body body) {
+    output.sends.push_back(message_to(host, to, std::move(body)));
+  }
+  // Sends the message once the ballot and the log are on disk as they are now.
+  void promise(const NodeId& host, const ReplicaId& to, Body body) {
+    promises.push_back(message_to(host, to, std::move(body)));
+  }
+  void note(LogCode code, const std::string& text) {
+    output.notes.push_back({code, "replica set " + config().name + ": " + text});
+  }
+  void end(Ending::Why why, std::string text) {
+    if (!ending) ending = Ending{why, std::move(text)};
+  }
+
+  Options options;
+  Random random;
+  Turn turn;
+  BallotRow ballot;
+  Log log;
+  std::optional<Config> blank;  // What a blank replica knows of its set, which may be nothing.
+
+  NodeId primary;       // Of this term, if known.
+  MonoTime heard_at{};  // When a primary was last heard, or else when this replica started.
+  bool room = true;
+  // What has reached the disk. The synced index counts only in the term of that entry.
+  BaseRow synced;
+  Index readable = 0;  // The highest applied index that a snapshot shows.
+
+  Output output;
+  std::vector<Send> promises;  // Of this turn.
+  std::optional<Ending> ending;
+};
+
+}  // namespace headrace::replica

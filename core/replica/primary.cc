@@ -1,0 +1,284 @@
+#include "core/replica/primary.h"
+
+#include <algorithm>
+
+namespace headrace::replica {
+namespace {
+
+constexpr Millis kTransferWithin{2'000};
+constexpr Millis kDisbandFor{600};  // Long enough to repeat the news a few times.
+constexpr Millis kTellFormerEvery{2'000};
+
+}  // namespace
+
+Primary::Primary(Context& context)
+    : self_(context),
+      term_(context.ballot.term),
+      elected_at_(context.turn.mono),
+      beat_at_(elected_at_),
+      tell_former_at_(elected_at_) {
+  self_.primary = self_.options.host;
+  follow_config();
+  first_ = propose({});
+}
+
+Index Primary::append(Entry entry) {
+  self_.log.append(self_.turn.batch(Level::kDisk), std::move(entry));
+  return self_.log.last();
+}
+
+const Feed* Primary::feed_of(const NodeId& host) const {
+  const auto at = feeds_.find(host);
+  return at != feeds_.end() ? &at->second : nullptr;
+}
+
+void Primary::on_reply(const NodeId& from, const Head& head, const Body& reply) {
+  const auto at = feeds_.find(from);
+  if (at == feeds_.end()) return;
+  Feed& feed = at->second;
+  const bool is_member = head.from == feed.replica();
+  if (is_member && head.term > term_) return self_.enter_term(head.term);
+  if (is_member && head.term < term_) return;
+  if (const auto* beat = std::get_if<HeartbeatReply>(&reply)) return feed.on_reply(head, *beat);
+  if (!is_member) return;
+  if (const auto* appended = std::get_if<AppendReply>(&reply)) feed.on_reply(*appended);
+  if (const auto* copied = std::get_if<CopyProgress>(&reply)) feed.on_reply(*copied);
+}
+
+void Primary::on_vote_request(const NodeId& from, const Head& head) {
+  if (may_change() && self_.config().find(from) == nullptr)
+    self_.send(from, head.from, Dismissal{Dismissal::Why::kRemoved});
+}
+
+// --- Each turn.
+
+void Primary::end_turn() {
+  advance_commit();
+  if (may_change()) tend_members();
+  if (self_.turn.mono >= beat_at_) beat();
+  if (disbanded_at_ != kNever) return;
+  for (auto& [host, feed] : feeds_) feed.pump();
+  if (!transfer_ || transfer_->told) return;
+  const Feed& heir = feeds_.at(transfer_->to);
+  transfer_->told = heir.match() == self_.log.last();
+  if (transfer_->told) self_.send(transfer_->to, heir.replica(), TakeOver{});
+}
+
+MonoTime Primary::next_timer() const {
+  return std::min(beat_at_, std::max(lease_end(), elected_at_ + limits::kReplicaLease));
+}
+
+void Primary::advance_commit() {
+  const auto index = self_.config().reached_by_quorum<Index>([this](const Member& member) {
+    if (!is_self(member)) return feeds_.at(member.host).match();
+    return self_.synced.term == term_ ? self_.synced.index : 0;
+  });
+  // An entry of an earlier term could still be overwritten, even if a quorum has that entry.
+  if (index >= first_) self_.log.commit(index);
+}
+
+void Primary::beat() {
+  const MonoTime now = self_.turn.mono;
+  beat_at_ = now + limits::kReplicaHeartbeat;
+  if (disbanded_at_ != kNever) {
+    for (const auto& [host, feed] : feeds_)
+      self_.send(host, feed.replica(), Dismissal{Dismissal::Why::kDissolved});
+    if (now >= disbanded_at_) self_.end(Ending::Why::kDissolved, "the set has been dissolved");
+    return;
+  }
+  Log& log = self_.log;
+  const Index limit = log.index_keeping(self_.options.log_bytes);
+  Index trim = log.applied();
+  for (const auto& [host, feed] : feeds_) trim = std::min(trim, feed.may_trim(limit));
+  log.trim(self_.turn.batch(Level::kOs), trim);
+  for (auto& [host, feed] : feeds_) {
+    feed.beat(trim);
+    // A replica ID that has been replaced never becomes a member again.
+    if (const auto& other = feed.stranger(); other && !other->blank && may_change())
+      self_.send(host, other->replica, Dismissal{Dismissal::Why::kReplaced});
+  }
+  if (now < tell_former_at_) return;
+  tell_former_at_ = now + kTellFormerEvery;
+  for (const NodeId& host : self_.config().former)
+    self_.send(host, {}, Dismissal{Dismissal::Why::kSuperseded});
+}
+
+Index Primary::matched_by_all() const {
+  Index index = self_.log.last();
+  for (const auto& [host, feed] : feeds_) {
+    if (feed.in_touch()) index = std::min(index, feed.match());
+  }
+  return index;
+}
+
+// --- The lease.
+
+MonoTime Primary::lease_end() const {
+  const auto confirmed = self_.config().reached_by_quorum<MonoTime>([this](const Member& member) {
+    return is_self(member) ? kNever : feeds_.at(member.host).confirmed_at();
+  });
+  return confirmed == kNever ? kNever : confirmed + limits::kReplicaLease;
+}
+
+std::optional<Lease> Primary::lease() const {
+  const MonoTime until = lease_end();
+  if (transfer_ || disbanded_at_ != kNever || self_.readable < first_ || self_.turn.mono >= until)
+    return {};
+  return Lease{term_, until};
+}
+
+std::optional<std::string> Primary::why_over() const {
+  const MonoTime now = self_.turn.mono;
+  if (self_.ballot.term != term_) return "another replica has begun a later term";
+  if (disbanded_at_ != kNever) return {};
+  if (transfer_ && transfer_->told) return "another host takes over";
+  if (transfer_ && now >= transfer_->until) return "its successor did not catch up in time";
+  const bool has_served = self_.readable >= first_;
+  if (now < lease_end() || (!has_served && now < elected_at_ + limits::kReplicaLease)) return {};
+  return "it has lost contact with a quorum";
+}
+
+bool Primary::quorum_has_room() const {
+  return self_.config().has_quorum([this](const Member& member) {
+    if (is_self(member)) return self_.room;
+    const Feed& feed = feeds_.at(member.host);
+    return feed.has_room() && feed.in_touch();
+  });
+}
+
+Result<void> Primary::transfer(const NodeId& host) {
+  if (host == self_.options.host && !transfer_) return {};
+  if (transfer_ && (host.is_zero() || host == transfer_->to)) return {};
+  if (transfer_) return fail(Code::kFull, "the primary is already handing over to another host");
+  const Feed* best = nullptr;
+  NodeId to;
+  for (const auto& [id, feed] : feeds_) {
+    const bool wanted = host.is_zero() || host == id;
+    if (!wanted || !self_.config().is_voter(id, feed.replica()) || !feed.has_caught_up()) continue;
+    const auto rank = [](const Feed& one) { return std::pair(one.has_room(), one.match()); };
+    if (best != nullptr && rank(feed) <= rank(*best)) continue;
+    best = &feed;
+    to = id;
+  }
+  if (best == nullptr) {
+    const Member* member = self_.config().find(host);
+    return fail(Code::kUnreachable,
+                member != nullptr
+                    ? "node " + member->name + " is offline, or its replica is not up to date"
+                    : "no such host has an up-to-date replica");
+  }
+  transfer_ = Transfer{to, self_.turn.mono + kTransferWithin};
+  return {};
+}
+
+void Primary::disband() {
+  disbanded_at_ = std::min(disbanded_at_, self_.turn.mono + kDisbandFor);
+  beat_at_ = self_.turn.mono;
+}
+
+// --- Members.
+
+// Any two majorities overlap only if one change is committed before the next one begins. That
+// includes a change of an earlier term, which the first entry of this term settles.
+Result<void> Primary::may_change() const {
+  if (lease() && !self_.log.is_changing()) return {};
+  return fail(Code::kFull, "another change of the replica set is in progress");
+}
+
+void Primary::change(Config config) {
+  append(Entry(term_, std::move(config)));
+  follow_config();
+  beat_at_ = self_.turn.mono;
+}
+
+void Primary::follow_config() {
+  const Config& config = self_.config();
+  std::erase_if(feeds_, [&](const auto& one) {
+    const Member* member = config.find(one.first);
+    return member == nullptr || member->replica != one.second.replica();
+  });
+  for (const Member& member : config.members) {
+    if (!is_self(member)) feeds_.try_emplace(member.host, self_, member);
+  }
+}
+
+void Primary::tend_members() {
+  if (const auto gone = std::exchange(removed_, std::nullopt))
+    self_.send(gone->host, gone->replica, Dismissal{Dismissal::Why::kRemoved});
+  if (!self_.room && quorum_has_room() && transfer({})) {
+    return self_.note(LogCode::warning("replica.primary_full"),
+                      "the disk of this host is full, so another host becomes the primary");
+  }
+  const Config& now = self_.config();
+  for (std::size_t i = 0; i < now.members.size(); ++i) {
+    const Member& member = now.members[i];
+    const Feed* feed = feed_of(member.host);
+    if (feed == nullptr) continue;
+    const auto& other = feed->stranger();
+    const bool is_new = other && other->blank;
+    if (!is_new && (member.voter || !feed->has_caught_up())) continue;
+    if (is_new && member.voter) {
+      self_.note(LogCode::warning("replica.replaced"),
+                 "node " + member.name + " has lost its replica, which will be rebuilt");
+    }
+    Config next = now;
+    next.members[i].voter = !is_new;
+    if (is_new) next.members[i].replica = other->replica;
+    return change(std::move(next));
+  }
+  if (now.phase == Phase::kForming && now.voters() == now.members.size())
+    static_cast<void>(set_phase(Phase::kActive, {}));
+}
+
+Result<void> Primary::add(const NodeId& host, const std::string& name) {
+  Config next = self_.config();
+  if (next.find(host) != nullptr) return {};
+  if (next.members.size() == limits::kReplicaHosts) {
+    return fail(Code::kInvalid, "a replica set has at most " +
+                                    std::to_string(limits::kReplicaHosts) +
+                                    " hosts: remove a host first");
+  }
+  if (auto may = may_change(); !may) return may;
+  next.members.push_back({host, name});
+  std::erase(next.former, host);
+  change(std::move(next));
+  return {};
+}
+
+Result<void> Primary::remove(const NodeId& host) {
+  const Member* member = self_.config().find(host);
+  if (member == nullptr) return {};
+  if (auto may = may_change(); !may) return may;
+  Config next = self_.config();
+  std::erase(next.members, *member);
+  const auto answers = [this](const Member& one) {
+    return is_self(one) || feeds_.at(one.host).in_touch();
+  };
+  if (!next.has_quorum(answers)) {
+    return fail(Code::kInvalid, "node " + member->name + " cannot be removed, because the " +
+                                    "hosts that are online would no longer be a quorum");
+  }
+  if (is_self(*member)) {
+    static_cast<void>(transfer({}));
+    return fail(Code::kFull, "the primary is handing over to another host first");
+  }
+  removed_ = *member;
+  change(std::move(next));
+  return {};
+}
+
+Result<void> Primary::set_phase(Phase phase, const NodeId& heir) {
+  Config next = self_.config();
+  if (next.phase == phase && next.heir == heir) return {};
+  if (auto may = may_change(); !may) return may;
+  next.phase = phase;
+  next.heir = heir;
+  change(std::move(next));
+  return {};
+}
+
+void Primary::describe(call::ReplicaView::Host& host) const {
+  if (const Feed* feed = feed_of(host.id)) feed->describe(host);
+}
+
+}  // namespace headrace::replica

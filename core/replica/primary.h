@@ -1,0 +1,71 @@
+// Primary: the replica that appends to the log, for the length of one term.
+//
+// The primary sends heartbeats, decides what is committed, and changes the members one at a time.
+// It replaces a replica that has lost its files, and makes a learner a voter when the learner has
+// caught up. It never removes itself, but transfers its office first.
+#pragma once
+
+#include <map>
+#include <optional>
+
+#include "core/replica/context.h"
+#include "core/replica/feed.h"
+
+namespace headrace::replica {
+
+class Primary final {
+ public:
+  explicit Primary(Context& context);
+
+  void on_reply(const NodeId& from, const Head& head, const Body& reply);
+  // A replica hears no primary. If it is no member, it is told so.
+  void on_vote_request(const NodeId& from, const Head& head);
+  void end_turn();
+  MonoTime next_timer() const;
+
+  // replica.h describes the following functions.
+  std::optional<Lease> lease() const;
+  Index propose(const WriteBatch& rows) { return append(Entry(term_, rows)); }
+  bool has_room() const { return self_.room && quorum_has_room(); }
+  Result<void> add(const NodeId& host, const std::string& name);
+  Result<void> remove(const NodeId& host);
+  Result<void> set_phase(Phase phase, const NodeId& heir);
+  Result<void> transfer(const NodeId& host);
+  void disband();
+
+  // Why this replica must step down now, if it must.
+  std::optional<std::string> why_over() const;
+  Index matched_by_all() const;
+  void describe(call::ReplicaView::Host& host) const;
+
+ private:
+  struct Transfer {
+    NodeId to{};
+    MonoTime until{};
+    bool told = false;
+  };
+
+  Index append(Entry entry);
+  void change(Config config);
+  Result<void> may_change() const;
+  void follow_config();
+  void advance_commit();
+  void tend_members();
+  void beat();
+  MonoTime lease_end() const;
+  bool quorum_has_room() const;
+  const Feed* feed_of(const NodeId& host) const;
+  bool is_self(const Member& member) const { return member.host == self_.options.host; }
+
+  Context& self_;
+  const Term term_;
+  const MonoTime elected_at_;
+  Index first_ = 0;  // The first entry of this term.
+  std::map<NodeId, Feed> feeds_;
+  MonoTime beat_at_, tell_former_at_;
+  std::optional<Member> removed_;  // To be told, once its removal is committed.
+  std::optional<Transfer> transfer_;
+  MonoTime disbanded_at_ = kNever;
+};
+
+}  // namespace headrace::replica

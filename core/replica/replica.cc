@@ -1,0 +1,310 @@
+#include "core/replica/replica.h"
+
+#include <algorithm>
+
+#include "core/base/random_id.h"
+
+namespace headrace::replica {
+namespace {
+
+constexpr Millis kAbstainFor{10'000};
+constexpr Millis kSoleVoterRetry{1'000};
+
+}  // namespace
+
+Result<void> Replica::open(const Now& now, const Snapshot& store) {
+  self_.heard_at = self_.turn.at(now).mono;
+  auto ballot = get_row<BallotRow>(store);
+  if (!ballot) return fail(ballot.error());
+  const Options& options = self_.options;
+  if (ballot->host != options.host) return fail(Code::kStore, "it belongs to another node");
+  if (!ballot->place.empty() && !options.place.empty() && ballot->place != options.place)
+    return fail(Code::kStore, "it has been copied or restored, so it may be out of date");
+  if (auto opened = self_.log.open(store); !opened) return opened;
+  self_.ballot = std::move(*ballot);
+  if (!options.place.empty()) self_.ballot.place = options.place;
+  self_.save_ballot();  // Also syncs what has been found, before anything is promised.
+  election_.wait();
+  return {};
+}
+
+void Replica::open_blank(const Now& now, std::optional<Config> remembered) {
+  self_.heard_at = self_.turn.at(now).mono;
+  self_.blank = std::move(remembered).value_or(Config{});
+  self_.ballot = {.id = random_id<ReplicaId>(self_.random), .host = self_.options.host};
+  election_.wait();
+}
+
+// A lease that has run out must end before an input can renew it.
+Turn& Replica::at(const Now& now) {
+  self_.turn.at(now);
+  review_office();
+  return self_.turn;
+}
+
+// --- Messages.
+
+void Replica::receive(const Now& now, const NodeId& from, wire::Reader& in) {
+  at(now);
+  auto message = decode(in);
+  if (!message || is_over() || from == self_.options.host) return;
+  if (is_of_this_set(from, *message)) take(from, *message);
+  review_office();
+}
+
+bool Replica::is_of_this_set(const NodeId& from, const Message& message) {
+  const Head& head = message.head;
+  const auto* heartbeat = std::get_if<Heartbeat>(&message.body);
+  const Config& own = self_.config();
+  if (head.set.is_zero()) return false;
+  if (head.set == own.set && head.generation == own.generation) return true;
+
+  const bool is_newer = head.set == own.set && head.generation > own.generation;
+  if (config() == nullptr) {
+    if (heartbeat == nullptr || !(own.set.is_zero() || is_newer || !self_.hears_primary()))
+      return false;
+    self_.blank = Config{head.set, heartbeat->name, head.generation};
+    self_.ballot = {.id = random_id<ReplicaId>(self_.random), .host = self_.options.host};
+    return true;
+  }
+  if (is_newer) {
+    self_.end(Ending::Why::kSuperseded, "the set has been recovered at another host");
+  } else if (head.set == own.set) {
+    if (!std::holds_alternative<Dismissal>(message.body))
+      self_.send(from, head.from, Dismissal{Dismissal::Why::kSuperseded});
+  } else if (heartbeat != nullptr) {
+    const Head back{head.set, head.generation, head.term, self_.ballot.id, head.from};
+    const HeartbeatReply refusal{.addressed = head.to, .other_set = own.name};
+    self_.output.sends.push_back({from, wire::Lane::kControl, encode({back, refusal})});
+  }
+  return false;
+}
+
+void Replica::take(const NodeId& from, Message& message) {
+  const Head& head = message.head;
+  Body& body = message.body;
+  const bool for_me = head.to == self_.ballot.id;
+  if (const auto* heartbeat = std::get_if<Heartbeat>(&body)) {
+    if (for_me && follows(from, head)) return backup_.on_heartbeat(from, head, *heartbeat);
+    if (self_.is_blank()) self_.heard_at = self_.turn.mono;
+    return backup_.answer(from, head, *heartbeat);
+  }
+  if (const auto* dismissal = std::get_if<Dismissal>(&body))
+    return on_dismissal(head, dismissal->why);
+  if (const auto* request = std::get_if<VoteRequest>(&body)) {
+    if (primary_) primary_->on_vote_request(from, head);
+    if (for_me && !self_.is_blank())
+      election_.on_request(from, head, *request, primary_.has_value());
+    return;
+  }
+  if (!for_me) return;
+  if (const auto* vote = std::get_if<VoteReply>(&body)) {
+    election_.on_reply(from, head, *vote);
+  } else if (auto* append = std::get_if<Append>(&body)) {
+    if (follows(from, head)) backup_.on_append(from, head, std::move(*append));
+  } else if (auto* piece = std::get_if<CopyPiece>(&body)) {
+    if (follows(from, head)) backup_.copy().on_piece(from, head, std::move(*piece));
+  } else if (std::holds_alternative<TakeOver>(body)) {
+    if (follows(from, head) && self_.is_voter()) election_.take_over();
+  } else if (primary_) {
+    primary_->on_reply(from, head, body);
+  }
+}
+
+// Whether the sender is the primary of the latest term. If so, this replica becomes its backup.
+bool Replica::follows(const NodeId& from, const Head& head) {
+  if (head.term < self_.ballot.term || (head.term == self_.ballot.term && primary_)) return false;
+  if (head.term > self_.ballot.term) self_.enter_term(head.term);
+  if (primary_) leave_office("another replica has become the primary");
+  self_.primary = from;
+  self_.heard_at = self_.turn.mono;
+  election_.wait();
+  return true;
+}
+
+void Replica::on_dismissal(const Head& head, Dismissal::Why why) {
+  using enum Dismissal::Why;
+  if (why == kDissolved) return self_.end(Ending::Why::kDissolved, "the set has been dissolved");
+  if (head.to != self_.ballot.id) return;
+  if (why == kRemoved) self_.end(Ending::Why::kRemoved, "this host has been removed from the set");
+  if (why == kReplaced)
+    self_.end(Ending::Why::kDamaged, "the set has replaced it with another one");
+}
+
+// --- The office of the primary.
+
+void Replica::review_office() {
+  if (!primary_ && election_.has_won() && !is_over()) {
+    primary_.emplace(self_);
+    self_.note(LogCode::info("replica.elected"),
+               "this host is the primary in term " + std::to_string(self_.ballot.term));
+  }
+  if (!primary_) return;
+  if (const auto why = primary_->why_over()) return leave_office(*why);
+  const bool hangs =
+      !writes_.empty() && self_.turn.mono >= writes_.front().since + limits::kReplicaDiskHang;
+  if (hangs && !self_.is_sole_voter() && abstain_ == Millis{0}) {
+    abstain_ = kAbstainFor;
+    self_.note(LogCode::warning("replica.disk_hangs"),
+               "the disk of this host does not answer, so another host becomes the primary");
+    if (!primary_->transfer({})) leave_office("its disk does not answer");
+  }
+}
+
+void Replica::leave_office(const std::string& why) {
+  primary_.reset();
+  if (self_.primary == self_.options.host) self_.primary = {};
+  election_.wait(std::exchange(abstain_, Millis{0}));
+  self_.note(LogCode::info("replica.stepped_down"),
+             "this host is no longer the primary, because " + why);
+}
+
+std::optional<Lease> Replica::lease() const {
+  return primary_ && !is_over() ? primary_->lease() : std::nullopt;
+}
+
+Index Replica::propose(const Now& now, const WriteBatch& rows) {
+  at(now);
+  return primary_ && lease() ? primary_->propose(rows) : 0;
+}
+
+template <typename Use>
+Result<void> Replica::as_primary(const Now& now, const Use& use) {
+  at(now);
+  if (primary_ && !is_over()) return use(*primary_);
+  return fail(Code::kFull, "this host is not the primary of its replica set");
+}
+
+Result<void> Replica::add(const Now& now, const NodeId& host, const std::string& name) {
+  return as_primary(now, [&](Primary& primary) { return primary.add(host, name); });
+}
+
+Result<void> Replica::remove(const Now& now, const NodeId& host) {
+  return as_primary(now, [&](Primary& primary) { return primary.remove(host); });
+}
+
+Result<void> Replica::set_phase(const Now& now, Phase phase, const NodeId& heir) {
+  return as_primary(now, [&](Primary& primary) { return primary.set_phase(phase, heir); });
+}
+
+Result<void> Replica::transfer(const Now& now, const NodeId& host) {
+  return as_primary(now, [&](Primary& primary) { return primary.transfer(host); });
+}
+
+Result<void> Replica::disband(const Now& now) {
+  return as_primary(now, [](Primary& primary) {
+    primary.disband();
+    return Result<void>();
+  });
+}
+
+void Replica::step_down(const Now& now, const std::string& why) {
+  at(now);
+  if (!primary_) return;
+  abstain_ = self_.is_sole_voter() ? kSoleVoterRetry : kAbstainFor;
+  if (!primary_->transfer({})) leave_office(why);
+}
+
+// --- The disk.
+
+void Replica::on_commit(const Now& now, CommitNumber written, CommitNumber synced) {
+  written_ = std::max(written_, written);
+  synced_ = std::max(synced_, synced);
+  for (const Write& write : writes_) {
+    if (write.number > written_) break;
+    self_.readable = std::max(self_.readable, write.applied);
+    if (write.number <= synced_) self_.synced = write.last;
+  }
+  const auto is_done = [this](const Write& write) {
+    return write.number <= (write.level == Level::kDisk ? synced_ : written_);
+  };
+  while (!writes_.empty() && is_done(writes_.front())) writes_.pop_front();
+  at(now);
+}
+
+void Replica::on_copied(const Now& now) {
+  at(now);
+  if (!is_over()) backup_.copy().on_written();
+}
+
+Output Replica::end_turn(const Now& now) {
+  at(now);
+  Log& log = self_.log;
+  const Index applied = log.applied();
+  if (!is_over()) {
+    if (!primary_) election_.tick(synced_ < last_to_sync_);
+    review_office();
+    if (primary_) primary_->end_turn();
+    review_office();
+    log.apply(self_.turn.batch(Level::kOs));
+    // A backup that lags by more than a window is served from the disk.
+    log.evict(!primary_ ? log.last()
+                        : std::max(primary_->matched_by_all(),
+                                   log.index_keeping(2 * self_.options.window_bytes)));
+  }
+  hand_out_writes(log.applied() > applied);
+  Output& output = self_.output;
+  for (; !promises_.empty() && promises_.front().first <= synced_; promises_.pop_front())
+    output.sends.push_back(std::move(promises_.front().second));
+  for (; !reads_.empty() && reads_.front().after <= written_; reads_.pop_front())
+    output.reads.push_back(std::move(reads_.front().task));
+  return std::exchange(output, {});
+}
+
+void Replica::hand_out_writes(bool applied) {
+  const Log& log = self_.log;
+  auto turn = self_.turn.end();
+  for (Commit& commit : turn.commits) {
+    commit.early = applied && primary_;  // The set's node need not wait for the next entry's sync.
+    if (commit.level == Level::kDisk) last_to_sync_ = commit.number;
+    writes_.push_back({commit.number, commit.level, self_.turn.mono,
+                       BaseRow{log.last(), log.last_term()}, log.applied()});
+  }
+  self_.output.commits = std::move(turn.commits);
+  for (Read& read : turn.reads) reads_.push_back(std::move(read));
+  for (Send& promise : std::exchange(self_.promises, {}))
+    promises_.emplace_back(last_to_sync_, std::move(promise));
+}
+
+MonoTime Replica::next_timer() const {
+  if (is_over()) return kNever;
+  return primary_ ? primary_->next_timer() : election_.next_timer();
+}
+
+// --- What it knows.
+
+const Config* Replica::config() const {
+  const Config& known = self_.blank ? *self_.blank : self_.log.applied_config();
+  return known.members.empty() ? nullptr : &known;
+}
+
+call::ReplicaView Replica::view() const {
+  using State = call::ReplicaView::State;
+  if (config() == nullptr && (self_.config().set.is_zero() || !self_.hears_primary())) return {};
+  const Config& latest = self_.config();
+  const NodeId primary = primary_ || self_.hears_primary() ? self_.primary : NodeId{};
+  call::ReplicaView view{.set = latest.set,
+                         .name = latest.name,
+                         .generation = latest.generation,
+                         .phase = latest.phase,
+                         .term = self_.ballot.term,
+                         .last_index = self_.log.last(),
+                         .primary = primary,
+                         .changing = self_.log.is_changing()};
+  view.state = primary.is_zero() ? State::kElecting : State::kBackup;
+  if (self_.is_blank()) view.state = State::kEmpty;
+  if (backup_.copy().is_active()) view.state = State::kCopying;
+  if (primary_) view.state = State::kPrimary;
+  for (const Member& member : latest.members) {
+    const bool is_self = member.host == self_.options.host;
+    call::ReplicaView::Host host{.id = member.host, .name = member.name, .voter = member.voter};
+    host.in_touch =
+        is_self ? !self_.is_blank() : member.host == primary || election_.has_heard(member.host);
+    host.full = is_self && !self_.room;
+    if (primary_) primary_->describe(host);
+    view.hosts.push_back(std::move(host));
+  }
+  return view;
+}
+
+}  // namespace headrace::replica
