@@ -46,6 +46,9 @@ struct Greeting {
   bool lan = false;
   std::string security = "plain";
   std::vector<std::uint32_t> admitted_users{};
+  // The node that stores the jobs which are added here. Zero if that is not known yet. A client may
+  // repeat an add at another node that names the same owner.
+  NodeId owner{};
 
   template <typename Fields>
   void fields(Fields& f) {
@@ -56,6 +59,7 @@ struct Greeting {
     f.text(listen_host, limits::kEndpointBytes).flag(lan).text(security, limits::kNameBytes);
     f.numbers(admitted_users, limits::kAllowedUsers + 2,
               UINT32_MAX);  // With its own user and root.
+    f.later(owner, NodeId{});
   }
 };
 

@@ -28,6 +28,7 @@
 #include "core/call/job_calls.h"
 #include "core/call/node_calls.h"
 #include "core/call/queue_calls.h"
+#include "core/call/replica_calls.h"
 #include "core/call/report_calls.h"
 #include "core/call/schedule_calls.h"
 #include "core/wire/frame.h"
@@ -41,7 +42,8 @@ using Any = std::variant<Hello, AddJobs, AddPart, GetJob, FindJobs, WaitJob, Cha
                          ListKept, RemoveKept, ReadDurable, Transact, Declare, ViewOutbox,
                          ChangeOutbox, MoveQueue, HandOver, ChangeSchedule, ViewSchedules, FindIds,
                          ResumeWorkers, ReadMetrics, ReadReport, ReadQueueMetrics, Revoke, Reload,
-                         PreviewReload, RetireDaemon, ViewDaemon, ReadHistory, ReadActivity>;
+                         PreviewReload, RetireDaemon, ViewDaemon, ReadHistory, ReadActivity,
+                         ViewReplica, ChangeReplicas>;
 
 // A node of release 0.1 would leave it without an answer; and what its caller is told instead.
 bool needs_queues(const Any& call);

@@ -12,6 +12,7 @@
 #include "core/base/metric_list.h"
 #include "core/calendar/zone.h"
 #include "core/call/report_calls.h"
+#include "core/context/replica_port.h"
 #include "core/job/owner_options.h"
 #include "core/job/supervision.h"
 #include "core/schedule/declared.h"
@@ -69,6 +70,10 @@ struct PeerConfig {
   bool lan = false;
   std::vector<std::uint32_t> admitted_users{};  // Its own user among them. Empty: not private.
   std::string version{};                        // The release that the node reports to the others.
+
+  bool is_replica_set = false;        // This is the node of a replica set.
+  ReplicaPort* replicas = nullptr;    // Null if the node cannot host a set. Outlives the Peer.
+  std::optional<HostedSet> hosted{};  // See Peer::set_hosted().
 };
 
 }  // namespace headrace

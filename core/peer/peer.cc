@@ -45,6 +45,11 @@ void Peer::set_room(bool room) {
   if (engine_) engine_->set_room(room);
 }
 
+void Peer::set_hosted(const Now&, std::optional<HostedSet> set) {
+  node_.config.hosted = std::move(set);
+  node_.renew_advert();
+}
+
 void Peer::on_read(const Now& now, const Continuation& continuation) { continuation(at(now)); }
 
 void Peer::on_job_ended(const Now& now, job::RunId run, JobEnd end, Nanos took) {

@@ -63,6 +63,8 @@ class Peer final : private NodePort {
   void on_client_gone(const Now& now, BytesView client);
   void held_up(const Now& now, Nanos duration);
   void set_room(bool room);  // the store takes new work
+  // The replica set that this node hosts, while that set is active. The node keeps its jobs there.
+  void set_hosted(const Now& now, std::optional<HostedSet> set);
   void tick(const Now& now);
 
   // A call of this node's own program. Answered once by AnswerCall, at `deadline` at the latest; kNever: the answer
@@ -156,6 +158,8 @@ class Peer final : private NodePort {
   Result<Answer> answer(const Caller& caller, call::ReadMetrics& call) const;
   Result<Answer> answer(const Caller& caller, call::ReadReport& call) const;
   Result<Answer> answer(const Caller& caller, call::ViewQueues& call) const;
+  Result<Answer> answer(const Caller& caller, call::ViewReplica& call) const;
+  Result<Answer> answer(const Caller& caller, call::ChangeReplicas& call);
   Result<Answer> answer(const Caller& caller, call::Revoke& call);
   Result<Answer> answer(const Caller& caller, call::Subscribe& call);
   Result<Answer> answer(const Caller& caller, call::Unsubscribe& call);

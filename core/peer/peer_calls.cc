@@ -79,6 +79,18 @@ Result<Answer> Peer::answer(const Caller&, call::ViewQueues&) const {
   return QueueView{.consumers = intake_.loads()};
 }
 
+Result<Answer> Peer::answer(const Caller&, call::ViewReplica&) const {
+  const ReplicaPort* replicas = node_.config.replicas;
+  return call::to_bytes(replicas != nullptr ? replicas->view() : call::ReplicaView{});
+}
+
+Result<Answer> Peer::answer(const Caller&, call::ChangeReplicas& call) {
+  const PeerConfig& config = node_.config;
+  if (config.replicas != nullptr) return config.replicas->change(call).map([] { return Bytes{}; });
+  return fail(Code::kNoStore, "node " + config.name +
+                                  " cannot host a replica set, because it has no data directory");
+}
+
 Result<Answer> Peer::answer(const Caller&, call::Revoke& call) {
   return revocations_.revoke(call.revocations).map([] { return Nothing{}; });
 }

@@ -84,6 +84,10 @@ bool Peer::on_node_mail(const NodeId& from, Incarnation life, wire::Kind kind, w
     revocations_.receive(from, in);
     return true;
   }
+  if (kind == wire::Kind::kReplica) {
+    if (node_.config.replicas != nullptr) node_.config.replicas->receive(from, in);
+    return true;
+  }
   if (StoreEngine::takes(kind)) return !engine_ || engine_->receive(from, life, kind, in);
   if (!is_call_kind(kind)) return on_job_mail(from, life, kind, in);
   follow_listening();

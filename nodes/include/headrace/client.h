@@ -60,6 +60,8 @@ struct ClientOptions {
   // with one of these two options. $HEADRACE_MIGRATE=1 sets `migrate`.
   bool migrate = false;
   bool insecure = false;
+  // Further nodes of the same cluster, which the client uses while `endpoint` does not answer.
+  std::vector<std::string> fallbacks{};
 };
 
 // How a node listens. A worker uses these values to listen like the node that it joins.
@@ -136,6 +138,7 @@ class Client {
   JobControl jobs() const;
   Queues queues() const;
   Schedules schedules() const;
+  Replicas replicas() const;
   Outbox outbox() const;
   // Returns the current state of a job, like Jobs::get().
   Result<JobInfo> get(JobId id, Millis timeout = Millis{5000});

@@ -39,6 +39,7 @@
 #include "headrace/note_level.h"
 #include "headrace/outbox.h"
 #include "headrace/queues.h"
+#include "headrace/replicas.h"
 #include "headrace/schedules.h"
 #include "headrace/settings.h"
 #include "headrace/subscription.h"
@@ -127,6 +128,10 @@ struct NodeOptions {
   std::vector<std::string> allow_users{};
   // A plain node refuses all users of this machine but its own, root and `allow_users`.
   bool is_private = false;
+
+  // The endpoint on which the node of a replica set listens while this node is the set's primary.
+  // Empty: a free port on the same addresses as `listen`. See docs/guides/replication.md.
+  std::string replica_listen{};
 };
 
 // The options of Node::hand_over().
@@ -289,6 +294,7 @@ class Node {
   Jobs& jobs();
   Queues queues() const;
   Schedules schedules() const;
+  Replicas replicas() const;
   Outbox outbox() const;
   Settings& settings();
 
