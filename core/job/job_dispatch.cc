@@ -177,6 +177,7 @@ void JobOwner::load_payload(Turn& turn, const Job& job) {
       if (active == nullptr) return;
       active->job->payload = std::move(into->payload);
       if (read) return leave(later, *active);
+      later.found_damage();
       const JobPtr unread = end_dispatch(into->number, Next::kElsewhere);
       if (read.error().code == Code::kNotFound) {
         later.note(LogCode::warning("job.payload_lost"), read.error().message);

@@ -78,7 +78,10 @@ void JobOwner::restore(Turn& turn, JobReader& reader, const Standing& job) {
   if (lane == nullptr || job.dispatch || lapsed) {
     auto read = reader.job(job.number);
     // One that cannot be read must not stop the others.
-    if (!read) turn.note(LogCode::warning("job.record_unreadable"), read.error().message);
+    if (!read) {
+      turn.found_damage();
+      turn.note(LogCode::warning("job.record_unreadable"), read.error().message);
+    }
     whole = read.value_or(nullptr);
   }
   if (lane == nullptr) {

@@ -106,6 +106,7 @@ void JobOwner::pack(Turn& turn, Packing wanted, Packed done) {
              done = std::move(done)](const Snapshot& store) -> Continuation {
     return [this, packing, done, read = packing->read(store, chapters, view)](Turn& later) {
       const auto changed = *std::exchange(changed_while_packing_, {});
+      if (!read) later.found_damage();
       if (!read) return done(later, fail(read.error()));
       std::erase_if(packing->jobs, [&](const PackedJob& one) {
         return changed.contains(one.job->number) || !waits(*one.job) ||
@@ -151,7 +152,9 @@ void JobOwner::begin_listed(Packing& packing, const Viewpoint& view) {
 
 void JobOwner::end_damaged(Turn& turn, std::uint64_t number) {
   seize(turn, number, false, [this](Turn& later, const Result<JobPtr>& job) {
-    if (job && waits(**job)) end_waiting(later, *job, JobState::kError, "its payload is damaged");
+    if (!job || !waits(**job)) return;
+    later.found_damage();
+    end_waiting(later, *job, JobState::kError, "its payload is damaged");
   });
 }
 

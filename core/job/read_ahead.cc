@@ -137,6 +137,7 @@ void ReadAhead::end_turn(Turn& turn) {
 }
 
 void ReadAhead::tell(Turn& turn, const Error& why) {
+  turn.found_damage();
   if (turn.mono < tell_at_) return;
   tell_at_ = turn.mono + kTellAgain;
   turn.note(LogCode::warning("job.read_failed"),

@@ -161,8 +161,10 @@ Result<void> JobReader::errors(Job& job) const {
   if (!sealed) return fail(sealed.error());
   const auto opened = record::open(*sealed ? **sealed : BytesView{});
   // It can run and end without them.
-  if (!opened || !decode_errors(opened->body, job))
+  if (!opened || !decode_errors(opened->body, job)) {
+    job.damaged = true;
     job.error = damaged("the error history of this job").value().message;
+  }
   return {};
 }
 
@@ -171,6 +173,7 @@ Result<void> JobReader::notes(Job& job) const {
   const auto sealed = snapshot_.get(keys::notes(job.number));
   if (!sealed) return fail(sealed.error());
   if (!call::from_bytes(body_of(*sealed ? **sealed : BytesView{}).rest(), job.notes.edit())) {
+    job.damaged = true;
     job.notes.edit() = {
         .log = {damaged("the log, progress and checkpoint data of this job").value().message}};
   }

@@ -138,6 +138,7 @@ void ChapterIndex::fold_some(Turn& turn, StoreTime now) {
 
 void ChapterIndex::folded(Turn& turn, std::uint64_t number, const Result<Folded>& result) {
   if (!result) {
+    turn.found_damage();
     if (unreadable_.empty())
       turn.note(LogCode::warning("job.cleanup_failed"),
                 "cannot clean up finished jobs, will retry: " + result.error().message);

@@ -80,6 +80,7 @@ Result<void> Journal::read_chapters(Turn& turn, const Snapshot& snapshot, const 
     });
     if (auto status = cursor->status(); !status) return status;
     if (chapter.fault()) {
+      turn.found_damage();
       const auto rows = mend_chapter(turn, snapshot, first->chapter);
       if (!rows) return fail(rows.error());
       turn.note(LogCode::warning("job.records_quarantined"),
@@ -204,6 +205,7 @@ void Journal::put_errors(Job& job) {
 
 void Journal::put_standing(Turn& turn, const Job& job) {
   turn.batch(job.level);
+  if (job.damaged) turn.found_damage();
   Bytes& row = standings_[chapter_of(job.number)];
   const auto before = row.size();
   if (row.empty()) {

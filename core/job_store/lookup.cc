@@ -72,6 +72,7 @@ void Lookups::end_turn(Turn& turn, const Viewpoint& from) {
       reading_ = false;
       settled_ -= answers->size();
       for (auto& answer : *answers) {
+        if (!answer || (answer->job && answer->job->damaged)) later.found_damage();
         const auto done = std::move(asked_.front().second);
         asked_.pop_front();
         done(later, std::move(answer));

@@ -164,6 +164,7 @@ struct Job : Standing {
   Level level = Level::kDisk;
   Adder adder;
   bool params_dropped = false;     // from memory, for their size
+  bool damaged = false;            // its errors or notes could not be read
   std::uint32_t max_attempts = 0;  // 0: as its queue says
   WallTime added{};
   Bytes params;

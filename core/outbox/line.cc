@@ -149,6 +149,7 @@ void Line::read_ahead(Turn& turn) {
         for (Chunk& chunk : **read) keep(std::move(chunk));
         return unread_.clear();
       }
+      later.found_damage();
       read_at_ = later.mono + kReadAgain;
       const auto why = fit_text("its stored events cannot be read: " + read->error().message,
                                 limits::kErrorBytes);
@@ -250,7 +251,10 @@ void Line::shed(Turn& turn) {
     shedding_ = why != nullptr;
     if (!shedding_) return;
     const auto count = chunk.readable() ? 1 : chunk.last - head_.done;
-    if (!chunk.readable()) head_.counts.unreadable += count;
+    if (!chunk.readable()) {
+      turn.found_damage();
+      head_.counts.unreadable += count;
+    }
     if (!chunk.damaged.empty()) {
       quarantine(lines_.closing_, name_.key(LineName::Part::kChunk, chunk.last), chunk.damaged,
                  "rows of " + label_ + " are damaged");

@@ -28,6 +28,7 @@ Result<void> Relay::open(Turn& turn, const Snapshot& store) {
   FoundLine unrouted;
   for (const FoundLine& found : *lines) {
     if (found.rebuilt) {
+      turn.found_damage();
       turn.note(
           LogCode::warning("durable.state_damaged"),
           "the delivery state of the durable events for '" + found.name.name +

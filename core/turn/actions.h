@@ -44,6 +44,7 @@ struct Commit {
   Level level = Level::kDisk;  // kDisk: synced; kOs: written, synced with the next kDisk, at the latest after a second
   WriteBatch batch;
   bool early = false;  // kDisk, and something waits for its being written alone: report that, too
+  bool damage = false;  // see Turn::found_damage(); the batch may be empty
 };
 
 // Read once every commit up to `after` has been written (and synced, if of level kDisk). Report the continuation

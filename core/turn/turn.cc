@@ -40,9 +40,10 @@ void Turn::reuse(Output&& done) {
 Turn::Output Turn::end() {
   Output output{
       {}, std::exchange(reads_, {}), std::exchange(actions_, {}), std::exchange(later_, {})};
-  if (!batch_.empty()) full_.push_back(std::exchange(batch_, {}));
+  const bool damage = std::exchange(damage_, false);
+  if (!batch_.empty() || (damage && full_.empty())) full_.push_back(std::exchange(batch_, {}));
   for (auto& batch : full_)
-    output.commits.push_back({++last_commit_, Level::kOs, std::move(batch)});
+    output.commits.push_back({++last_commit_, Level::kOs, std::move(batch), false, damage});
   full_.clear();
   Commit* last = output.commits.empty() ? nullptr : &output.commits.back();
   if (last != nullptr) {

@@ -42,6 +42,10 @@ class Turn final : public Now {
   // a later turn, whose batch it would mean.
   After after(Level level) const;
 
+  // A stored row was unreadable or missing. Sets Commit::damage on this turn's commits, of which there is at
+  // least one. A replicated store refuses them, because they could overwrite the good copies of the row.
+  void found_damage() { damage_ = true; }
+
   // What a read has seen: a batch may be visible before it is synced.
   After visible() const { return {.synced = last_synced_}; }
 
@@ -92,6 +96,7 @@ class Turn final : public Now {
   std::vector<WriteBatch> full_;
   WriteBatch batch_;
   Level level_ = Level::kOs;
+  bool damage_ = false;
   std::vector<Read> reads_;
   std::vector<std::pair<After, Action>> actions_;
   std::vector<std::pair<After, Continuation>> later_;
