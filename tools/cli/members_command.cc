@@ -52,6 +52,7 @@ std::vector<std::string> suspended_nodes(const Client& client, const std::vector
 
 std::string marks_of(const Member& member, const std::vector<std::string>& suspended) {
   std::string marks = member.has_store ? ",owner" : "";
+  if (member.tags.contains("replica_set")) marks += ",replicated";
   if (member.draining) marks += ",drained";
   const auto names_it = [&](const auto& one) { return one == member.name || one == member.id.hex(); };
   if (std::ranges::any_of(suspended, names_it)) marks += ",suspended";

@@ -1,26 +1,10 @@
-// A replica set as `headrace replicas list --json`, `headrace status --json` and the console show it.
+// The JSON form of a replica set, which the commands share with the status.
 #pragma once
 
-#include "headrace/replicas.h"
-#include "tools/cli/json.h"
+#include "nodes/daemon/replica_json.h"
 
 namespace headrace::cli {
 
-inline Json replica_set_json(const ReplicaSetInfo& set) {
-  auto hosts = Json::array();
-  for (const ReplicaInfo& host : set.hosts) {
-    hosts.push_back({{"id", host.id.hex()},
-                     {"name", host.name},
-                     {"state", host.state},
-                     {"voter", host.voter},
-                     {"lag_entries", host.lag_entries ? Json(*host.lag_entries) : Json()},
-                     {"lag_bytes", host.lag_bytes ? Json(*host.lag_bytes) : Json()},
-                     {"trouble", host.trouble.empty() ? Json() : Json(host.trouble)}});
-  }
-  return {{"id", set.id.hex()},       {"name", set.name},
-          {"state", set.state},       {"primary", set.primary.empty() ? Json() : Json(set.primary)},
-          {"survives", set.survives}, {"term", set.term},
-          {"hosts", hosts},           {"warnings", set.warnings}};
-}
+using daemon::replica_set_json;
 
 }  // namespace headrace::cli
