@@ -25,3 +25,13 @@ endfunction()
 headrace_security_checks(joining.py pairing outsiders plain_listeners)
 headrace_security_checks(under_load.py revocation upgrade)
 headrace_security_checks(tampering.py plain_recording secure_recording altered stalled)
+
+# A replica set on a network that fails.
+foreach(check replica_link replica_partition)
+  add_test(NAME netns_${check}
+           COMMAND ${PROJECT_SOURCE_DIR}/tests/fault/run ${CMAKE_CURRENT_SOURCE_DIR}/replicas.py ${check}
+           WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
+  set_tests_properties(netns_${check} PROPERTIES LABELS netns TIMEOUT 300 SKIP_RETURN_CODE 77
+                       ENVIRONMENT HEADRACE_BIN=${PROJECT_BINARY_DIR}/bin)
+endforeach()
+set_tests_properties(netns_replica_partition PROPERTIES LABELS soak)

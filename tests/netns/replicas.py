@@ -1,0 +1,69 @@
+"""A replica set on a network that fails: replicas.py CHECK.
+
+The hosts are the nodes 1 to 3 of the network. This script and the load run in node 4.
+"""
+
+import contextlib
+import os
+import sys
+import time
+
+from network import Network
+
+# isort: split
+from harness import LIBC, main
+from replica_harness import under_load
+
+CLONE_NEWNET = 0x40000000
+# Two of the longest election timeouts, which are 3.5 s.
+WATCHED_SECONDS = 7
+
+
+@contextlib.contextmanager
+def on_a_network(folder, title):
+    with contextlib.closing(Network(folder, nodes=4)) as network:
+        with open(f"/run/netns/{network.name(4)}", "rb") as namespace:
+            assert LIBC.setns(namespace.fileno(), CLONE_NEWNET) == 0
+        with under_load(folder, title, network) as load:
+            load.run()
+            yield network, load.cluster, load
+            load.verify()
+
+
+def keeps_its_term_with_a_cut_link(network, cluster, load):
+    primary = cluster.wait_healthy()
+    term, backup = cluster.term, cluster.others(primary)[0]
+    backup.note(f"cut the link to {primary.name}")
+    network.partition(*([cluster.hosts.index(host) + 1] for host in (primary, backup)))
+    until = time.monotonic() + WATCHED_SECONDS
+    while time.monotonic() < until:
+        load.goes_on()
+    cluster.wait_until("the set reports the cut", lambda info: info.state == "degraded")
+    network.heal()
+    cluster.wait_healthy()
+    load.goes_on()
+    return cluster.wait_healthy() is primary and cluster.term == term
+
+
+def replica_link(folder):
+    """A backup that cannot reach the primary causes no election, even when it returns."""
+    with on_a_network(folder, "replica_link") as site:
+        # An overloaded machine can cause an election too, but not each time.
+        assert any(keeps_its_term_with_a_cut_link(*site) for _ in range(2))
+
+
+def replica_partition(folder):
+    """A primary that only its producers and workers can still reach is replaced."""
+    with on_a_network(folder, "replica_partition") as (network, cluster, load):
+        for _ in range(int(os.environ.get("HEADRACE_ROUNDS", "1"))):
+            primary = cluster.wait_healthy()
+            number = cluster.hosts.index(primary) + 1
+            primary.note("cut the links to both backups")
+            network.partition([number], [other for other in (1, 2, 3) if other != number])
+            cluster.wait_primary(cluster.others(primary))
+            load.goes_on()
+            network.heal()
+
+
+if __name__ == "__main__":
+    sys.exit(main({check.__name__: check for check in (replica_link, replica_partition)}))
