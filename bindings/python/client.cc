@@ -14,6 +14,7 @@
 #include "bindings/python/schedules.h"
 #include "bindings/python/settings.h"
 #include "nodes/client/default_node.h"
+#include "nodes/client/endpoint_list.h"
 #include "transport/endpoint.h"
 
 namespace headrace::python {
@@ -32,16 +33,25 @@ Result<std::string> checked_endpoint(const std::string& text) {
   return endpoint->text();
 }
 
-// Returns nothing if neither the argument nor the environment names a node.
+// Returns a comma-separated list. Empty if neither the argument nor the environment names a node.
 std::optional<std::string> named_endpoint(const py::object& node) {
   std::string text = text_or_empty(node, "node");
   const bool given = !text.empty();
   // NOLINTNEXTLINE(concurrency-mt-unsafe): Python changes the environment only under the GIL.
   if (const char* named = std::getenv("HEADRACE_NODE"); !given && named != nullptr) text = named;
   if (text.empty()) return std::nullopt;
-  auto endpoint = checked_endpoint(text);
-  if (!endpoint) raise_invalid((given ? "node: " : "$HEADRACE_NODE: ") + endpoint.error().message);
-  return std::move(*endpoint);
+  const std::string source = given ? "node: " : "$HEADRACE_NODE: ";
+  auto endpoints = client::split_endpoints(text);
+  for (auto& endpoint : endpoints) {
+    auto checked = checked_endpoint(endpoint);
+    if (!checked) raise_invalid(source + checked.error().message);
+    endpoint = std::move(*checked);
+  }
+  text = client::join_endpoints(endpoints);
+  if (const auto all = client::endpoints_of({.endpoint = text}); !all) {
+    raise_invalid(source + all.error().message);
+  }
+  return text;
 }
 
 std::shared_ptr<OpenClient> open_client(const py::object& node, const py::object& cluster,

@@ -49,7 +49,7 @@ NodeObject open(const py::object& name, const std::optional<std::filesystem::pat
                 const py::object& cluster, const py::object& tags, bool insecure, bool lan,
                 bool beacon, const py::object& keep_results, const py::object& keep_results_count,
                 const py::object& parallel, bool moved, const py::object& credential, bool migrate,
-                bool is_private, const py::object& allow_users) {
+                bool is_private, const py::object& allow_users, const py::object& replica_listen) {
   NodeOptions options;
   options.credential = to_credential(credential);
   options.migrate = migrate;
@@ -59,6 +59,7 @@ NodeObject open(const py::object& name, const std::optional<std::filesystem::pat
   options.name = text_or_empty(name, "name");
   if (data) options.data = *data;
   options.listen = text_or_empty(listen, "listen");
+  options.replica_listen = text_or_empty(replica_listen, "replica_listen");
   options.join = one_or_more_texts(join, "join");
   options.owner = text_or_empty(owner, "owner");
   options.cluster = to_text(cluster, "cluster");
@@ -255,7 +256,8 @@ void bind_life(NodeClass& node) {
            py::arg("insecure") = false, py::arg("lan") = false, py::arg("beacon") = true,
            py::arg("keep_results") = 86'400, py::arg("keep_results_count") = 250'000, py::arg("parallel") = py::none(),
            py::arg("moved") = false, py::arg("credential") = py::none(), py::arg("migrate") = false,
-           py::arg("private") = false, py::arg("allow_users") = py::tuple())
+           py::arg("private") = false, py::arg("allow_users") = py::tuple(),
+           py::arg("replica_listen") = py::none())
       .def(
           "close", close_node, py::arg("drain") = 5.0, py::kw_only(), py::arg("hand_over").noconvert() = false,
           py::arg("retire").noconvert() = false)

@@ -8,6 +8,7 @@
 #include "core/settings/settings_table.h"
 #include "headrace/limits/security.h"
 #include "nodes/client/connection.h"
+#include "nodes/client/endpoint_list.h"
 #include "nodes/control/job_failure.h"
 #include "nodes/control/metrics.h"
 #include "nodes/control/on_options.h"
@@ -23,15 +24,14 @@ using client::malformed_answer;
 
 Result<std::shared_ptr<client::Connection>> open_connection(const ClientOptions& options, bool on_demand,
                                                             bool is_default = false) {
-  const auto endpoint = transport::Endpoint::parse(options.endpoint);
-  if (!endpoint) return fail(endpoint.error());
-  if (auto good = check_dialable(*endpoint); !good) return fail(good.error());
+  auto nodes = client::endpoints_of(options);
+  if (!nodes) return fail(nodes.error());
   auto protection = runtime::protect_client(options);
   if (!protection) return fail(protection.error());
   for (const auto& warning : protection->warnings)  // A client has no log.
     std::fputs(("headrace: warning: " + warning.text + '\n').c_str(), stderr);
   return client::Connection::open(
-      {*endpoint, options.cluster, time_to_answer(options.timeout), on_demand, is_default},
+      {std::move(*nodes), options.cluster, time_to_answer(options.timeout), on_demand, is_default},
       std::move(protection->security));
 }
 

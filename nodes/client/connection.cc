@@ -47,16 +47,19 @@ Error parents() {
 
 }  // namespace
 
-Connection::Connection(transport::ClientChannel channel, Dialing dialing)
-    : channel_(std::move(channel)),
-      dialing_(std::move(dialing)),
+Connection::Connection(Dialing dialing, transport::Security security)
+    : dialing_(std::move(dialing)),
+      security_(std::move(security)),
       user_(user_at_host()),
       id_half_(random_number()),
       blobs_(kBlobs, kBlobBytes),
       lanes_{wire::FrameBuilder({}), wire::FrameBuilder({})},
       last_job_(random_number()) {}
 
-Connection::~Connection() { close(); }
+Connection::~Connection() {
+  close();
+  if (!is_ours()) static_cast<void>(search_.release());  // Its threads are the parent's.
+}
 
 void Connection::drain(MonoTime deadline) {
   if (!is_ours()) return;
@@ -77,7 +80,7 @@ void Connection::close(MonoTime callbacks_deadline) {
   }
   room_.notify_all();
   if (!thread_.joinable()) return;
-  channel_.wake();
+  if (is_ours()) channel_.wake();
   thread_.join();
   if (is_ours()) callbacks_->finish(callbacks_deadline);
 }
@@ -109,7 +112,7 @@ bool Connection::has_room(std::size_t bytes) const {
 }
 
 Error Connection::no_room() const {
-  return {Code::kFull, "the node at " + dialing_.node.text() +
+  return {Code::kFull, "the node at " + node().text() +
                            " has answered none of the calls in progress in the time given: try again later"};
 }
 
@@ -257,7 +260,13 @@ void Connection::unsubscribe(std::uint64_t number) {
 }
 
 void Connection::send(std::uint64_t number, Pending& pending) {
-  pending.lane = send(number, pending.request.call, std::exchange(pending.sent, true));
+  const bool sent_before = std::exchange(pending.sent, true);
+  if (!sent_before) pending.owner = hello_.owner;
+  // A paused node may pass an add on to the owner long after another node has passed on its repeat.
+  // So the owner must look for the IDs even at the first try.
+  const bool may_come_late =
+      has_fallbacks() && hello_.owner != hello_.id && call::adds(pending.request.call);
+  pending.lane = send(number, pending.request.call, sent_before || may_come_late);
 }
 
 wire::Lane Connection::send(std::uint64_t number, call::Any& call, bool repeat) {
@@ -290,6 +299,7 @@ void Connection::send_subscription(std::uint64_t number, const Subscribed& subsc
 void Connection::say_hello(Steady::time_point now) {
   hello_at_ = now;
   hello_call_ = ++last_call_;
+  if (!unheard_since_) unheard_since_ = now;
   auto& control = lane(wire::Lane::kControl);
   const auto head = control.head();
   control.set_head({});  // to whoever is there

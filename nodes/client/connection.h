@@ -7,6 +7,10 @@
 // broke, or calls stay unanswered, the client says hello again; if another life of the node
 // answers, everything that is open is asked again. Calls that were never answered are repeated each
 // second until their deadline. Adds are repeated in their order (core/call/add_order.h).
+//
+// With several endpoints, the client says hello each second, which also keeps Greeting::owner
+// fresh. When the connection breaks or the node stays silent, a NodeSearch finds another node.
+// Everything that is open is asked again there, but a change only if the same owner will get it.
 #pragma once
 
 #include <atomic>
@@ -31,6 +35,8 @@
 #include "headrace/event_queue.h"
 #include "headrace/node.h"
 #include "nodes/client/callback_thread.h"
+#include "nodes/client/channel_slot.h"
+#include "nodes/client/node_search.h"
 #include "nodes/client/request.h"
 #include "nodes/control/call_target.h"
 #include "nodes/threads/signal_mask.h"
@@ -41,7 +47,7 @@
 namespace headrace::client {
 
 struct Dialing {
-  transport::Endpoint node;
+  std::vector<transport::Endpoint> nodes;  // At least one, in the order of preference.
   std::string cluster;  // Empty: any.
   Millis timeout;       // For the node's first answer.
   // open() does not wait for the node. Instead, a call that finds the client offline makes it dial,
@@ -61,6 +67,8 @@ class Connection final : public CallTarget, public std::enable_shared_from_this<
 
   // As the node said at open(). Empty for a connection on demand.
   const Greeting& greeting() const { return first_; }
+  // The endpoint that is in use, or that was used last.
+  const transport::Endpoint& node() const { return dialing_.nodes[at_]; }
 
   // Waits for a place, up to the deadline. After an error `done` is not called; else it will be,
   // once.
@@ -99,6 +107,7 @@ class Connection final : public CallTarget, public std::enable_shared_from_this<
     std::size_t bytes = 0;
     wire::Lane lane = wire::Lane::kControl;  // where it was sent
     bool sent = false;  // it may have reached the node
+    NodeId owner{};  // As the node named it when the call was first sent.
     unsigned put_off = 0;  // repeats, for a large answer that comes
     std::string wait_cause{};  // as the node has last told
     Steady::time_point due{};  // of its newest entry in due_
@@ -114,7 +123,19 @@ class Connection final : public CallTarget, public std::enable_shared_from_this<
   // Between two hellos, repeats of a call, signs of life.
   static constexpr Millis kRepeat{1000};
 
-  Connection(transport::ClientChannel channel, Dialing dialing);
+  Connection(Dialing dialing, transport::Security security);
+
+  bool has_fallbacks() const { return dialing_.nodes.size() > 1; }
+  // Whether a hello is due each second. With several endpoints, the search greets while offline.
+  bool says_hello() const { return has_fallbacks() ? online_ : !online_; }
+  Result<void> greet_any();
+  Steady::time_point next_search() const;
+  void keep_a_node();
+  void begin_search();
+  void move_to(NodeSearch::Found found);
+  void end_changes_for_other_owners(const Greeting& hello, Ended& ended);
+  void follow_owner(const NodeId& owner);
+  std::string why_late() const;
 
   Result<void> greet();
   Result<void> connect(const std::function<bool()>& give_up);
@@ -164,7 +185,8 @@ class Connection final : public CallTarget, public std::enable_shared_from_this<
   void send_adds();
   void send_all_again();
   void look_at(Steady::time_point now, std::uint64_t number, bool& silent, Ended& ended);
-  void end_sent(bool (*which)(const Request&), const std::string& why, Ended& ended);
+  void end_sent(const std::function<bool(const Pending&)>& which, const std::string& why,
+                Ended& ended);
   void set_due(std::uint64_t number, Pending& pending, Steady::time_point due);
   bool begin_next_round(std::uint64_t number, Pending& pending, const Result<Answer>& answer);
   void end_wait_at_node(std::uint64_t number, const Pending& pending);
@@ -174,8 +196,10 @@ class Connection final : public CallTarget, public std::enable_shared_from_this<
   Pending remove(std::unordered_map<std::uint64_t, Pending>::iterator at);
   Error given_up(const Pending& pending, const std::string& why) const;
 
-  transport::ClientChannel channel_;
+  ChannelSlot channel_;
   const Dialing dialing_;
+  const transport::Security security_;
+  std::atomic<std::size_t> at_{0};  // The index of node().
   const std::string user_;
   Greeting first_;
   const std::uint64_t id_half_;  // of the ids of this client's jobs
@@ -187,6 +211,14 @@ class Connection final : public CallTarget, public std::enable_shared_from_this<
   std::optional<Steady::time_point> hello_deadline_;  // likewise: set while a dial awaits the hello
   const std::shared_ptr<CallbackThread> callbacks_ = std::make_shared<CallbackThread>();
   std::atomic<std::size_t> waits_{0};  // pending calls in rounds
+
+  // For several endpoints, on the client's thread.
+  std::unique_ptr<NodeSearch> search_;
+  bool search_is_complete_ = false;  // The search tries all endpoints.
+  std::uint64_t calls_before_search_ = 0;
+  Steady::time_point search_again_at_{};
+  std::optional<Steady::time_point> unheard_since_;  // The first hello since the node's last frame.
+  std::size_t at_before_ = 0;
 
   std::mutex mutex_;
   std::condition_variable room_;

@@ -12,11 +12,16 @@ namespace headrace::client {
 
 Result<std::shared_ptr<Connection>> Connection::open(Dialing dialing,
                                                      transport::Security security) {
-  auto channel = transport::ClientChannel::open(dialing.node, {}, std::move(security));
-  if (!channel) return fail(channel.error());
-  std::shared_ptr<Connection> connection(new Connection(std::move(*channel), std::move(dialing)));
+  std::shared_ptr<Connection> connection(new Connection(std::move(dialing), std::move(security)));
+  const bool has_fallbacks = connection->has_fallbacks();
+  if (!has_fallbacks) {
+    auto channel = transport::ClientChannel::open(connection->node(), {}, connection->security_);
+    if (!channel) return fail(channel.error());
+    connection->channel_.exchange(std::make_unique<transport::ClientChannel>(std::move(*channel)));
+  }
   if (!connection->dialing_.on_demand) {
-    if (auto greeted = connection->greet(); !greeted) return fail(greeted.error());
+    const auto greeted = has_fallbacks ? connection->greet_any() : connection->greet();
+    if (!greeted) return fail(greeted.error());
   }
   auto thread = transport::start_thread("hr-client", [raw = connection.get()] { raw->run(); });
   if (!thread) return fail(thread.error());
@@ -25,7 +30,7 @@ Result<std::shared_ptr<Connection>> Connection::open(Dialing dialing,
 }
 
 Error Connection::nobody_there() const {
-  const auto node = dialing_.node.text();
+  const auto node = this->node().text();
   const auto advice =
       dialing_.on_demand
           ? "`headrace node --data DIR --listen " + node +
@@ -38,13 +43,13 @@ Error Connection::nobody_there() const {
 // The connection was not refused, so starting another node would not help.
 Error Connection::silent_node() const {
   return {Code::kUnreachable,
-          "no answer from " + dialing_.node.text() +
+          "no answer from " + node().text() +
               ": the node may be frozen or overloaded, or its host may be down or behind a "
               "firewall; check the host and the node's process"};
 }
 
 Result<void> Connection::connect(const std::function<bool()>& give_up) {
-  auto there = channel_.connect(dialing_.timeout, give_up);
+  auto there = channel_->connect(dialing_.timeout, give_up);
   if (there || there.error().code == Code::kForbidden) return there;
   const auto code = there.error().code;
   if (code == Code::kTimeout) return fail(silent_node());
@@ -54,7 +59,7 @@ Result<void> Connection::connect(const std::function<bool()>& give_up) {
 
 Result<void> Connection::check_cluster(const Greeting& node) const {
   if (dialing_.cluster.empty() || dialing_.cluster == node.cluster) return {};
-  return fail(Code::kForbidden, "the node at " + dialing_.node.text() + " belongs to cluster '" +
+  return fail(Code::kForbidden, "the node at " + this->node().text() + " belongs to cluster '" +
                                     node.cluster + "', not '" + dialing_.cluster +
                                     "'; change the cluster name, or connect to another node");
 }
@@ -87,7 +92,7 @@ void Connection::dial_on_demand() {
     if (!in_use || (!has_unsent() && Steady::now() - dialled_at_ < kRepeat)) return;
     calls_before = last_call_;
   }
-  channel_.redial();
+  channel_->redial();
   bool gave_up = false;
   const auto there = connect([&] {
     on_time();
@@ -100,7 +105,7 @@ void Connection::dial_on_demand() {
     channel_.wake();  // A call that came during this dial gets a dial of its own.
     return end_unsent(there.error(), calls_before);
   }
-  if (dialing_.is_default) warn_of_another_users_node(dialing_.node, "node=");
+  if (dialing_.is_default) warn_of_another_users_node(node(), "node=");
   hello_deadline_ = end_of(dialing_.timeout);
   const std::lock_guard lock(mutex_);
   say_hello(dialled_at_);

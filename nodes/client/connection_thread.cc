@@ -32,7 +32,11 @@ Result<Answer> answer_to(const call::Any& call, BytesView body) {
 
 void Connection::run() {
   for (;;) {
-    if (dialing_.on_demand) dial_on_demand();
+    if (has_fallbacks()) {
+      keep_a_node();
+    } else if (dialing_.on_demand) {
+      dial_on_demand();
+    }
     const bool all = flush();
     const auto wait = all || !(online_ || hello_deadline_) ? until_due() : kBlocked;
     {
@@ -45,15 +49,17 @@ void Connection::run() {
     } else if (*frame) {
       take(**frame);
     }
-    if (const auto* why = channel_.refusal()) on_refused(*why);
+    if (const auto* why = has_fallbacks() ? nullptr : channel_->refusal()) on_refused(*why);
     if (hello_deadline_ && Steady::now() >= *hello_deadline_) end_unsent(silent_node());
     on_time();
   }
   on_end();
+  search_.reset();
 }
 
 // False if a lane is full.
 bool Connection::flush() {
+  if (!channel_) return true;
   bool all = true;
   for (const auto which : {wire::Lane::kControl, wire::Lane::kData}) {
     for (;;) {
@@ -63,7 +69,7 @@ bool Connection::flush() {
         if (lane(which).empty()) break;
         frame = lane(which).take();
       }
-      if (channel_.send(which, frame, Millis{0})) continue;
+      if (channel_->send(which, frame, Millis{0})) continue;
       const std::lock_guard lock(mutex_);
       lane(which).put_back(std::move(frame));
       all = false;
@@ -77,9 +83,12 @@ Millis Connection::until_due() {
   const std::lock_guard lock(mutex_);
   auto next = Steady::now() + kLongest;
   if (!due_.empty()) next = std::min(next, due_.top().first);
-  if (!online_) next = std::min(next, hello_at_ + kRepeat);
+  if (says_hello()) next = std::min(next, hello_at_ + kRepeat);
+  if (has_fallbacks() && !search_) next = std::min(next, next_search());
   if (adds_.repeat_at() < to_mono(next)) next = Steady::time_point{adds_.repeat_at().time_since_epoch()};
-  if (!pending_.empty() || !subscriptions_.empty()) next = std::min(next, alive_at_ + kRepeat);
+  if (!pending_.empty() || !subscriptions_.empty()) {
+    next = std::min(next, (online_ ? alive_at_ : Steady::now()) + kRepeat);
+  }
   return std::max(Millis{0}, std::chrono::ceil<Millis>(next - Steady::now()));
 }
 
@@ -87,6 +96,7 @@ void Connection::take(const transport::Frame& frame) {
   wire::FrameReader reader(frame.bytes());
   if (reader.head().version != wire::kProtocolVersion) return;
   const bool from_node = online_ && reader.head().sender == hello_.id;
+  if (from_node) unheard_since_.reset();
   while (const auto message = reader.next()) {
     wire::Reader in(*message);
     in.array(UINT32_MAX);
@@ -174,15 +184,13 @@ void Connection::on_hello(const Greeting& hello) {
   {
     const std::lock_guard lock(mutex_);
     hello_call_ = 0;
-    if (online_ && hello.id == hello_.id && hello.incarnation == hello_.incarnation) return;
+    if (online_ && hello.id == hello_.id && hello.incarnation == hello_.incarnation) {
+      return follow_owner(hello.owner);
+    }
     // Its two ROUTERs are bound to one interface: it is reached for data where it was for control.
     const auto told = transport::Endpoint::parse(hello.data_endpoint);
-    if (!told || !channel_.set_data_endpoint({dialing_.node.host, told->port})) return;
-    if (hello.id != hello_.id) {
-      // Its store knows nothing of what was sent to the other.
-      end_sent([](const Request& request) { return call::changes(request.call); },
-               "another node has taken over " + dialing_.node.text(), ended);
-    }
+    if (!told || !channel_->set_data_endpoint({node().host, told->port})) return;
+    if (hello.id != hello_.id) end_changes_for_other_owners(hello, ended);
     // A released node would ignore these calls, or would apply an outbox call to its own outbox.
     for (auto at = pending_.begin(); !hello.has_metrics && at != pending_.end();) {
       const auto here = at++;
@@ -223,7 +231,8 @@ void Connection::send_all_again() {
   for (const auto number : numbers) send(number, pending_.at(number));
 }
 
-// The connection is gone, and with it what was under way. The channel dials on by itself.
+// The connection is gone, and with it what was under way. The channel to a single endpoint dials
+// on by itself.
 void Connection::on_broken() {
   if (hello_deadline_) end_unsent(nobody_there());
   Ended ended;
@@ -233,10 +242,11 @@ void Connection::on_broken() {
     hello_at_ = {};
     drained_.notify_all();
     for (auto& builder : lanes_) builder.clear();
-    end_sent([](const Request& request) { return !request.repeatable(); },
-             "the connection to the node at " + dialing_.node.text() + " broke", ended);
+    end_sent([](const Pending& pending) { return !pending.request.repeatable(); },
+             "the connection to the node at " + node().text() + " broke", ended);
   }
   finish(ended);
+  if (has_fallbacks()) channel_.exchange(nullptr);
 }
 
 // Waiting would not help, for example after the credential has been revoked. The channel keeps
@@ -271,7 +281,7 @@ void Connection::on_time() {
       lane(wire::Lane::kData).empty() ? adds_.time_out() : adds_.keep_waiting(to_mono(now));
     }
     send_adds();
-    if ((!online_ || silent) && now - hello_at_ >= kRepeat) say_hello(now);
+    if ((says_hello() || silent) && now - hello_at_ >= kRepeat) say_hello(now);
     if (online_ && now - alive_at_ >= kRepeat) say_alive(now);
   }
   finish(ended);
@@ -284,10 +294,8 @@ void Connection::look_at(Steady::time_point now, std::uint64_t number, bool& sil
   Pending& pending = at->second;
   const auto& request = pending.request;
   if (now >= request.deadline) {
-    const auto why = "the node at " + dialing_.node.text() +
-                     (online_ ? " did not answer in the time given"
-                              : " disconnected and did not reconnect before the timeout") +
-                     (online_ && !pending.wait_cause.empty() ? ": " + pending.wait_cause : "");
+    const auto why =
+        why_late() + (online_ && !pending.wait_cause.empty() ? ": " + pending.wait_cause : "");
     ended.emplace_back(request.done, given_up(pending, why));
     remove(at);
     return;
@@ -306,10 +314,22 @@ void Connection::look_at(Steady::time_point now, std::uint64_t number, bool& sil
   set_due(number, pending, now + kRepeat + request.patience);
 }
 
-void Connection::end_sent(bool (*which)(const Request&), const std::string& why, Ended& ended) {
+std::string Connection::why_late() const {
+  if (has_fallbacks() && (!online_ || search_)) {
+    std::string all;
+    for (const auto& one : dialing_.nodes) all += (all.empty() ? "" : ", ") + one.text();
+    return "none of the nodes at " + all + " answered in the time given";
+  }
+  return "the node at " + node().text() +
+         (online_ ? " did not answer in the time given"
+                  : " disconnected and did not reconnect before the timeout");
+}
+
+void Connection::end_sent(const std::function<bool(const Pending&)>& which, const std::string& why,
+                          Ended& ended) {
   for (auto at = pending_.begin(); at != pending_.end();) {
     const auto here = at++;
-    if (!here->second.sent || !which(here->second.request)) continue;
+    if (!here->second.sent || !which(here->second)) continue;
     ended.emplace_back(here->second.request.done, given_up(here->second, why));
     remove(here);
   }

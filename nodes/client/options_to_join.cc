@@ -9,6 +9,8 @@
 #include <utility>
 
 #include "headrace/client.h"
+#include "nodes/client/connection.h"
+#include "nodes/client/endpoint_list.h"
 #include "nodes/client/follow_node.h"
 #include "nodes/trust/credential_files.h"
 #include "nodes/trust/protection.h"
@@ -83,8 +85,8 @@ Result<client::FollowedNode> describe_node(Client& client, const ClientOptions& 
     return node;
   }
   // A link-local address is usable only with the name of this machine's interface.
-  const auto dialled = transport::Endpoint::parse(via.endpoint);
-  auto own = own_address_towards(dialled && dialled->is_link_local() ? *dialled : *announced);
+  const auto& dialled = client::connection_of(client)->node();
+  auto own = own_address_towards(dialled.is_link_local() ? dialled : *announced);
   if (!own) return fail(own.error());
   host = std::move(*own);
   return node;
@@ -121,7 +123,12 @@ Result<NodeOptions> options_to_join(std::string endpoint, NodeOptions options) {
   const auto migrate = runtime::wants_migration(options.migrate);
   if (!migrate) return fail(migrate.error());
   options.migrate = *migrate;
-  options.join.insert(options.join.begin(), via.endpoint);
+  // The node that has answered comes first.
+  auto seeds = client::split_endpoints(via.endpoint);
+  std::ranges::stable_partition(seeds, [&](const std::string& seed) {
+    return transport::Endpoint::parse(seed) == client::connection_of(*client)->node();
+  });
+  options.join.insert(options.join.begin(), seeds.begin(), seeds.end());
   options.cluster = client->cluster();
   return client::follow_node(*node, std::move(options));
 }

@@ -46,11 +46,17 @@ void declare_node(Options& options) {
   storage("keep-results", text_value("DURATION")->default_value("86400", "24h"),
           "Keep finished jobs and their results for this long.");
   storage("keep-results-count", number_value(250'000), "Keep at most N finished jobs.");
+  storage("owner", text_value("NAME"),
+          "Store the jobs that are added through this daemon in the replica set or node with this "
+          "name. Default: the replica set that the daemon hosts, or else the daemon itself.");
 
   auto network = options.group("Network");
   network("listen", text_value("ENDPOINT"),
           "The address or interface to listen on. Default: tcp://127.0.0.1:7420, or a free port if "
           "that is taken.");
+  network("replica-listen", text_value("ENDPOINT"),
+          "The address on which the node of a replica set listens while this daemon is the set's "
+          "primary. Default: a free port on the same addresses as --listen.");
   network("lan", "Listen on all interfaces, and discover nodes on the LAN.");
   network("join", texts_value("ENDPOINT"),
           "Join the cluster through this node, for example anvil or anvil:7420. May be repeated.");
@@ -146,6 +152,8 @@ Result<NodeOptions> node_options(const Options& options) {
   auto listen = listen_endpoint(options);
   if (!listen) return fail(listen.error());
   node.listen = listen->text();
+  node.replica_listen = listen_option(options, "replica-listen");
+  node.owner = options.text_or_empty("owner");
   return node;
 }
 

@@ -19,6 +19,19 @@ std::string node_in_environment() {
   return named != nullptr ? named : "";
 }
 
+// Turns `--node A --node B` into `--node A,B`.
+void merge_node_options(std::vector<po::option>& options) {
+  const auto is_node = [](const po::option& one) {
+    return one.string_key == "node" && one.value.size() == 1;
+  };
+  const auto first = std::ranges::find_if(options, is_node);
+  if (first == options.end()) return;
+  for (auto other = std::next(first); other != options.end(); ++other) {
+    if (is_node(*other)) first->value.front() += ',' + other->value.front();
+  }
+  options.erase(std::remove_if(std::next(first), options.end(), is_node), options.end());
+}
+
 // "-p" and "--priority" as they were given, for messages.
 std::string dashed(const std::string& name) {
   return name.starts_with('-') ? name : (name.size() == 1 ? "-" : "--") + name;
@@ -93,7 +106,8 @@ void Options::reaches_node() {
   if (node.empty()) node = kDefaultEndpoint;
   group(kConnectionOptions)(
       "node", po::value<std::string>()->default_value(node)->value_name("ENDPOINT"),
-      "The running node to use, as HOST:PORT or as the name of a member. Default: "
+      "The running node to use, as HOST:PORT or as the name of a member. With several nodes, "
+      "repeated or separated by commas, the command uses the first that answers. Default: "
       "$HEADRACE_NODE, or else 127.0.0.1:7420.");
   declare_link_security(*this, kConnectionOptions);
 }
@@ -164,6 +178,7 @@ void Options::store(const Arguments& arguments) {
       bad_numbers_[option.string_key] = std::exchange(option.value.front(), "-1");
     }
   }
+  merge_node_options(parsed.options);
   po::store(parsed, values_);
   po::notify(values_);
 }

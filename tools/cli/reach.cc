@@ -6,6 +6,7 @@
 #include "core/base/words.h"
 #include "core/rows/hosts.h"
 #include "nodes/client/default_node.h"
+#include "nodes/client/endpoint_list.h"
 #include "tools/cli/security_options.h"
 
 namespace headrace::cli {
@@ -27,24 +28,29 @@ std::string complete_endpoint(std::string_view typed) {
   return (rest.starts_with(':') && colons == 1 ? "tcp://127.0.0.1" : "tcp://") + rest;
 }
 
-std::string listen_option(const Options& options) {
-  const auto typed = options.text_or_empty("listen");
+std::string complete_endpoints(std::string_view typed) {
+  auto endpoints = client::split_endpoints(typed);
+  for (auto& endpoint : endpoints) endpoint = complete_endpoint(endpoint);
+  return client::join_endpoints(endpoints);
+}
+
+std::string listen_option(const Options& options, const std::string& name) {
+  const auto typed = options.text_or_empty(name);
   const bool has_port = typed.find(':') != std::string::npos;
   return has_port && typed.find("://") == std::string::npos ? complete_endpoint(typed) : typed;
 }
 
 namespace {
 
-// Empty if --node does not name a member, or if no node answers at the default endpoint.
-std::string endpoint_of_named_member(const Options& options) {
-  const auto name = options.text("node");
+// Empty if `name` from --node is no member, or if no node answers at the default endpoint.
+std::string endpoint_of_named_member(const Options& options, const std::string& name) {
   const bool is_address = name == "localhost" || name.find(':') != std::string::npos ||
                           (name.size() < 8 && name.find_first_not_of("0123456789") == std::string::npos) ||
                           transport::Endpoint{name}.is_numeric();
   if (!options.given("node") || is_address) return "";
   const char* named = std::getenv("HEADRACE_NODE");
   const bool is_default = named == nullptr || *named == '\0';
-  const auto usual = complete_endpoint(is_default ? kDefaultEndpoint : named);
+  const auto usual = complete_endpoints(is_default ? kDefaultEndpoint : named);
   if (is_default) {
     client::warn_of_another_users_node(transport::Endpoint::parse(usual).value(), "--node");
   }
@@ -58,8 +64,12 @@ std::string endpoint_of_named_member(const Options& options) {
 }  // namespace
 
 std::string node_to_reach(const Options& options) {
-  if (auto member = endpoint_of_named_member(options); !member.empty()) return member;
-  auto endpoint = complete_endpoint(options.text("node"));
+  auto nodes = client::split_endpoints(options.text("node"));
+  for (auto& node : nodes) {
+    const auto member = endpoint_of_named_member(options, node);
+    node = member.empty() ? complete_endpoint(node) : member;
+  }
+  auto endpoint = client::join_endpoints(nodes);
   if (!options.names_node()) {
     client::warn_of_another_users_node(transport::Endpoint::parse(endpoint).value(), "--node");
   }

@@ -2,6 +2,8 @@
 #include <iostream>
 
 #include "core/base/utf8.h"
+#include "nodes/client/connection.h"
+#include "nodes/client/endpoint_list.h"
 #include "nodes/trust/credential_files.h"
 #include "tools/cli/authority_folder.h"
 #include "tools/cli/commands.h"
@@ -44,11 +46,14 @@ Result<RecordedRevocation> record_revocation(const Options& options) {
   return RecordedRevocation{*newest, folder->revocations().all()};
 }
 
-Result<void> send_revocations(const Options& options, const std::string& node,
-                              const std::vector<Bytes>& revocations) {
+// Returns the endpoint of the node that has confirmed.
+Result<std::string> send_revocations(const Options& options, const std::string& node,
+                                     const std::vector<Bytes>& revocations) {
   auto client = reach_at(options, node);
   if (!client) return fail(client.error());
-  return client->revoke(revocations);
+  return client->revoke(revocations).map([&] {
+    return client::connection_of(*client)->node().text();
+  });
 }
 
 }  // namespace
@@ -63,12 +68,13 @@ int run_revoke(const Arguments& arguments) {
   options.reaches_node();
   if (const auto code = options.parse(arguments)) return *code;
   const auto node = node_to_reach(options);
-  if (const auto endpoint = transport::Endpoint::parse(node); !endpoint)
+  if (const auto endpoint = client::endpoints_of({.endpoint = node}); !endpoint)
     return options.wrong(endpoint.error().message);
   const auto recorded = record_revocation(options);
   if (!recorded) return failure(recorded.error());
   const auto name = shown(recorded->certificate.name);
-  if (const auto sent = send_revocations(options, node, recorded->all); !sent) {
+  const auto sent = send_revocations(options, node, recorded->all);
+  if (!sent) {
     const int code = failure(sent.error());
     std::cerr
         << "The revocation of " << name
@@ -80,10 +86,10 @@ int run_revoke(const Arguments& arguments) {
   }
   if (options.json()) {
     auto json = certificate_json(recorded->certificate);
-    json["node"] = node;
+    json["node"] = *sent;
     std::cout << line(json) << '\n';
   } else {
-    std::cout << "Revoked " << name << ".\nThe node at " << node
+    std::cout << "Revoked " << name << ".\nThe node at " << *sent
               << " passes the revocation on to all members.\n";
   }
   if (recorded->certificate.role == trust::Role::kNode) {

@@ -84,9 +84,9 @@ Arguments with_complete_endpoints(Arguments words) {
     const auto option = words[i].substr(0, equals);
     if (option != "--node" && option != "--join") continue;
     if (equals != std::string::npos) {
-      words[i] = option + '=' + complete_endpoint(words[i].substr(equals + 1));
+      words[i] = option + '=' + complete_endpoints(words[i].substr(equals + 1));
     } else if (i + 1 < words.size() && !words[i + 1].starts_with('-')) {
-      words[i + 1] = complete_endpoint(words[i + 1]);
+      words[i + 1] = complete_endpoints(words[i + 1]);
     }
   }
   return words;
@@ -100,7 +100,7 @@ int run_worker(const Arguments& arguments) {
     return kDone;
   }
   if (const char* node = std::getenv("HEADRACE_NODE")) {
-    ::setenv("HEADRACE_NODE", complete_endpoint(node).c_str(), 1);
+    ::setenv("HEADRACE_NODE", complete_endpoints(node).c_str(), 1);
   }
   std::string tried;
   for (const auto& python : python_interpreters()) {

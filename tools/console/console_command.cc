@@ -2,6 +2,7 @@
 #include <iostream>
 
 #include "core/base/utf8.h"
+#include "nodes/client/connection.h"
 #include "nodes/trust/private_file.h"
 #include "nodes/trust/protection.h"
 #include "tools/cli/commands.h"
@@ -66,7 +67,6 @@ Result<void> read_console_rights(const Options& options, const ClientOptions& li
 Result<console::Session> open_console_session(const Options& options, const ClientOptions& link,
                                               Millis timeout) {
   console::Session session;
-  session.endpoint = link.endpoint;
   auto criteria = status_criteria(options);
   if (!criteria) return fail(criteria.error());
   session.criteria = std::move(*criteria);
@@ -76,6 +76,7 @@ Result<console::Session> open_console_session(const Options& options, const Clie
   auto connected = Client::connect(link);
   if (!connected) return fail(connected.error());
   session.client = std::make_shared<Client>(std::move(*connected));
+  session.endpoint = client::connection_of(*session.client)->node().text();
   return session;
 }
 

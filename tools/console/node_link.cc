@@ -3,8 +3,23 @@
 #include <utility>
 
 #include "nodes/client/connection.h"
+#include "nodes/client/endpoint_list.h"
 
 namespace headrace::console {
+namespace {
+
+// The session must use the node that the probe watches, even if an earlier endpoint answers again.
+ClientOptions with_first(ClientOptions options, const transport::Endpoint& first) {
+  const auto all = client::endpoints_of(options).value();
+  options.endpoint = first.text();
+  options.fallbacks.clear();
+  for (const auto& node : all) {
+    if (node != first) options.fallbacks.push_back(node.text());
+  }
+  return options;
+}
+
+}  // namespace
 
 NodeLink::NodeLink(ClientOptions options, Session first, Client probe, Cache& cache)
     : options_(std::move(options)),
@@ -27,12 +42,13 @@ Result<Session> NodeLink::check() {
 
   // The old client would redial only after some seconds, and would still report the old node.
   lock.unlock();
-  auto connected = Client::connect(options_);
+  auto connected = Client::connect(with_first(options_, client::connection_of(probe_)->node()));
   lock.lock();
   if (closed_) return fail(lost({Code::kClosed, ""}));
   if (!connected) return fail(lost(connected.error()));
   was_lost_ = false;
   session_.client = std::make_shared<Client>(std::move(*connected));
+  session_.endpoint = client::connection_of(*session_.client)->node().text();
   std::erase_if(clients_, [](const auto& one) { return one.expired(); });
   clients_.push_back(session_.client);
   cache_.clear();
@@ -42,7 +58,8 @@ Result<Session> NodeLink::check() {
 Error NodeLink::lost(const Error& why) {
   was_lost_ = true;
   if (closed_) return {Code::kClosed, "the console is shutting down"};
-  if (why.code == Code::kForbidden) return why;
+  const bool has_fallbacks = client::endpoints_of(options_).value().size() > 1;
+  if (why.code == Code::kForbidden || has_fallbacks) return why;
   return {Code::kUnreachable, "the console's node " + session_.client->node_name() + " at " +
                                   options_.endpoint +
                                   " does not answer; check that node, or start the console again "

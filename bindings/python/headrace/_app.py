@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 import os
-from collections.abc import AsyncIterator, Callable, Coroutine, Iterator, Mapping
+from collections.abc import AsyncIterator, Callable, Coroutine, Iterator, Mapping, Sequence
 from contextlib import AsyncExitStack, ExitStack, asynccontextmanager, contextmanager
 from types import MappingProxyType
 from typing import TYPE_CHECKING, Any, ClassVar, ParamSpec, Protocol, TypeVar, overload
 
 from . import _headrace
-from ._connect import connect
+from ._connect import connect, endpoint_list
 from ._headrace import Invalid, Node, RunningJob
 from ._hooks import Hook
 from ._job_context import has_failed, running
@@ -63,8 +63,8 @@ class App:
 
     Args:
         name: The prefix of the tasks' topics.
-        node: The endpoint of the daemon or worker that stores the jobs. By default,
-            `HEADRACE_NODE`, or else `tcp://127.0.0.1:7420`.
+        node: The endpoint of the daemon or worker that stores the jobs, or a list of endpoints
+            for failover. By default, `HEADRACE_NODE`, or else `tcp://127.0.0.1:7420`.
         table: The outbox table that `db=` uses.
         cluster: The cluster name, as for `connect()`.
         credential: The path or the text of a credential, as for `connect()`.
@@ -78,7 +78,7 @@ class App:
     name: str
     """The prefix of the tasks' topics."""
     endpoint: str | None
-    """The `node` that was passed to the constructor."""
+    """The `node` that was passed to the constructor. A list becomes a comma-separated string."""
     table: str
     """The outbox table that `db=` uses."""
     connect_options: Mapping[str, Any]
@@ -90,7 +90,7 @@ class App:
         self,
         name: str,
         *,
-        node: str | None = None,
+        node: str | Sequence[str] | None = None,
         table: str = "headrace_outbox",
         cluster: str | None = None,
         credential: str | os.PathLike[str] | None = None,
@@ -100,7 +100,7 @@ class App:
     ) -> None:
         _check_topic(name, "the app's name")
         self.name = name
-        self.endpoint = node
+        self.endpoint = endpoint_list(node)
         self.table = table
         options = {
             "cluster": cluster,

@@ -25,6 +25,11 @@ class Client:
 
     A call raises `Unreachable` within a second if nothing listens at the endpoint. It raises
     `Forbidden` if the node belongs to another cluster or refuses the credential.
+
+    With several endpoints, the client uses the first node that answers. It moves to another node
+    when the connection breaks, or when the node is silent for 2 to 3 s. An unanswered add or other
+    change is repeated there only if both nodes use the same owner node, such as a replica set.
+    Otherwise the call raises `OutcomeUnknown`.
     """
 
     def __enter__(self) -> Self: ...
@@ -44,7 +49,7 @@ class Client:
 
     @property
     def endpoint(self) -> str:
-        """The endpoint of the node."""
+        """The endpoint of the node, or several endpoints with commas between them."""
 
     @property
     def jobs(self) -> Jobs:

@@ -2,17 +2,30 @@
 
 from __future__ import annotations
 
-from ._headrace import Client, _open_client
+from ._headrace import Client, Invalid, _open_client
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
     import os
+    from collections.abc import Sequence
 
     from ._types import Seconds
 
 
+def endpoint_list(node: str | Sequence[str] | None) -> str | None:
+    """Turns a list of endpoints into one comma-separated string."""
+    if node is None or isinstance(node, (str, bytes)) or not hasattr(node, "__iter__"):
+        return node  # The binding reports a wrong type.
+    endpoints = list(node)
+    if not all(isinstance(endpoint, str) for endpoint in endpoints):
+        raise TypeError(f"node: each endpoint must be a str, but the list is {endpoints!r}")
+    if not any(endpoints):
+        raise Invalid("node: the list has no endpoint; give at least one, or None for the default")
+    return ",".join(endpoints)
+
+
 def connect(
-    node: str | None = None,
+    node: str | Sequence[str] | None = None,
     *,
     cluster: str | None = None,
     credential: str | os.PathLike[str] | None = None,
@@ -26,9 +39,10 @@ def connect(
     a web server forks.
 
     Args:
-        node: The node's endpoint, as `tcp://HOST:PORT` or `HOST:PORT`. By default,
-            `HEADRACE_NODE`, or else `tcp://127.0.0.1:7420`. If that last address belongs to
-            another ordinary user, the client warns on standard error.
+        node: The node's endpoint, as `tcp://HOST:PORT` or `HOST:PORT`. For failover, a list of up
+            to 16 nodes of one cluster, or a comma-separated string. By default, `HEADRACE_NODE`,
+            or else `tcp://127.0.0.1:7420`. If that last address belongs to another ordinary user,
+            the client warns on standard error.
         cluster: The cluster that the node must belong to. By default, any cluster.
         credential: The path or the text of a credential. By default, `HEADRACE_CREDENTIAL`, or else
             the credential that `headrace pair` has stored.
@@ -40,4 +54,4 @@ def connect(
     Raises:
         Invalid: The endpoint is malformed.
     """
-    return _open_client(node, cluster, credential, migrate, insecure, timeout)
+    return _open_client(endpoint_list(node), cluster, credential, migrate, insecure, timeout)

@@ -98,7 +98,9 @@ class Node:
             node stores this node's jobs and durable events.
         listen: The endpoint to listen on. By default, a free port on loopback.
         join: The endpoints of nodes to join through (seeds).
-        owner: The endpoint of the owner node. By default, the first seed that has a store.
+        owner: The name of the replica set or node that stores this node's jobs and durable events.
+            A node without a store may give an endpoint instead. By default, the replica set that
+            this node hosts, or else this node if it has a store, or else the first seed with one.
         cluster: The cluster name. Nodes of other clusters are ignored.
         tags: Labels that other nodes see, and that a queue's `nodes` option selects by.
         insecure: Listens in plain text on any address, without authentication or encryption.
@@ -117,6 +119,8 @@ class Node:
         private: Makes a node that listens in plain text refuse the other users of this machine,
             except root and `allow_users`.
         allow_users: The names or numeric IDs of other users to admit. Implies `private`.
+        replica_listen: The endpoint on which the node of a replica set listens while this node is
+            the set's primary. By default, a free port on the same addresses as `listen`.
 
     Raises:
         InUse: The port or the data directory is in use.
@@ -146,6 +150,7 @@ class Node:
         migrate: bool = False,
         private: bool = False,
         allow_users: str | Iterable[str] = (),
+        replica_listen: str | None = None,
     ) -> None: ...
     def __enter__(self) -> Self: ...
     def __exit__(

@@ -8,6 +8,10 @@
 // - Retries: an unanswered call is sent again every second, even across a restart of the node.
 //   Subscriptions are renewed too. The client gives each job an ID, so a retry cannot create a
 //   second job. A best-effort event or a request is never sent again.
+// - Failover: with several endpoints, the client uses the first node that answers. It moves to
+//   another node when the connection breaks, or when the node is silent for 2 to 3 s. An unanswered
+//   add or other change is sent again there only if both nodes use the same owner node, such as a
+//   replica set. Otherwise it fails with kOutcomeUnknown.
 // - Errors: functions return a Result and do not throw. Besides the node's own errors, expect
 //   kUnreachable (the node cannot be reached), kTimeout (it did not answer), kClosed (the Client
 //   was destroyed) and kOutcomeUnknown (the add, publish or change may have happened). After
@@ -50,7 +54,7 @@ Subscription to_shared(ClientSubscription subscription);
 inline constexpr std::string_view kDefaultEndpoint = "tcp://127.0.0.1:7420";
 
 struct ClientOptions {
-  std::string endpoint{kDefaultEndpoint};  // The endpoint of the node.
+  std::string endpoint{kDefaultEndpoint};  // The node's endpoint, or a comma-separated list.
   std::string cluster{};                   // The cluster that the node must be in. Empty: any.
   Millis timeout{5000};                    // How long connect() waits for the node's first answer.
   // The path or the text of a credential. Empty: $HEADRACE_CREDENTIAL, or else the credential that
@@ -215,6 +219,8 @@ class Client {
 
 // Completes `options` for a worker that joins the running node at `endpoint`. Pass the result to
 // Node::open(). The function asks that node, so it blocks and fails as Client::connect() does.
+// `endpoint` may be a comma-separated list. The worker then follows the first node that answers,
+// and joins through all of them.
 //
 // The worker joins the node's cluster and listens as the node does: on loopback, on one address or
 // on all interfaces, and securely or in plain text. It migrates if the node does, and admits the

@@ -11,6 +11,7 @@ from collections.abc import Callable
 
 from .. import _log
 from .._app import App
+from .._connect import connect
 from .._headrace import Error, Invalid, Node
 from . import logs
 from .channel import Assignment
@@ -98,7 +99,9 @@ def _run(options: Options, app: App, prepare: Callable[[Node], None]) -> None:
 def _client_environment(options: Options, app: App, endpoint: str) -> dict[str, str]:
     """Points the clients in a child, such as those of other apps and of forks, at the same node."""
     environment = {}
-    if options.node is not None or (options.data is not None and app.endpoint is None):
+    if options.node is not None:
+        environment["HEADRACE_NODE"] = connect(options.node).endpoint
+    elif options.data is not None and app.endpoint is None:
         environment["HEADRACE_NODE"] = endpoint
     if options.credential is not None:
         environment["HEADRACE_CREDENTIAL"] = os.path.abspath(options.credential)

@@ -24,7 +24,7 @@ def open_node(options: Options, app: App) -> tuple[Node, dict[str, Any]]:
     cluster = options.cluster or app.connect_options.get("cluster")
     if options.data is None:
         return _join(options, named, cluster)
-    return _open_store(options, named or _DEFAULT_ENDPOINT, cluster)
+    return _open_store(options, (named or _DEFAULT_ENDPOINT).partition(",")[0].strip(), cluster)
 
 
 def _join(options: Options, named: str | None, cluster: str | None) -> tuple[Node, dict[str, Any]]:
@@ -75,7 +75,7 @@ def _open_store(
     options: Options, client_endpoint: str, cluster: str | None
 ) -> tuple[Node, dict[str, Any]]:
     shared = _shared_keywords(options)
-    keywords = shared | _own_keywords(options)
+    keywords = shared | _own_keywords(options) | {"replica_listen": options.replica_listen}
     keywords |= {"listen": _listen_endpoint(options, client_endpoint), "private": True}
     try:
         node = Node(data=options.data, cluster=cluster or "default", **keywords)
@@ -117,7 +117,8 @@ def _shared_keywords(options: Options) -> dict[str, Any]:
     tags = {key: text if sign else "true" for key, sign, text in pairs}
     if options.queues:
         tags[_QUEUES_TAG] = ",".join(options.queues)
-    return _link_keywords(options) | {"tags": tags, "beacon": not options.no_beacon}
+    shared = {"tags": tags, "beacon": not options.no_beacon, "owner": options.owner}
+    return _link_keywords(options) | shared
 
 
 def _own_keywords(options: Options) -> dict[str, Any]:

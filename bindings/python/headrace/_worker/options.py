@@ -34,11 +34,13 @@ class Options:
     drain: float
     log_level: str | None
     node: str | None
+    owner: str | None
     data: str | None
     database: list[str]
     database_password_file: str | None
     name: str | None
     listen: str | None
+    replica_listen: str | None
     lan: bool
     join: list[str]
     cluster: str | None
@@ -70,12 +72,17 @@ def parse(argv: list[str]) -> Options:
 
 def from_values(values: Mapping[str, Any]) -> Options:
     """Returns the options among the values that a parser has read, or raises `UsageError`."""
-    options = Options(**{field.name: values[field.name] for field in fields(Options)})
+    given = {field.name: values[field.name] for field in fields(Options)}
+    if isinstance(given["node"], list):
+        given["node"] = ",".join(given["node"])
+    options = Options(**given)
     if options.data is not None and options.node is not None:
         raise UsageError(
             "--data stores the jobs in this worker, but --node takes them from another node; "
             "leave out one of them, or join a cluster with --data and --join"
         )
+    if options.replica_listen is not None and options.data is None:
+        raise UsageError("--replica-listen needs --data, because a host stores its replica there")
     if options.database_password_file is not None and not any(map(is_postgresql, options.database)):
         raise UsageError("--database-password-file needs a PostgreSQL URL in --database")
     return options
@@ -176,9 +183,12 @@ def _add_node_options(add: Callable[..., object]) -> None:
     repeated = partial(add, action="append", default=[])
     add(
         "--node",
+        action="append",
         metavar="ENDPOINT",
-        help="The node to join. Default: the app's node, $HEADRACE_NODE or tcp://127.0.0.1:7420.",
+        help="The node to join. For failover, repeat the option or separate endpoints with commas. "
+        "Default: the app's node, $HEADRACE_NODE or tcp://127.0.0.1:7420.",
     )
+    add("--owner", metavar="NAME", help="The replica set or node that stores the added jobs.")
     add("--data", type=_path, metavar="DIR", help="Store the jobs here, so no daemon is needed.")
     repeated("--database", metavar="URL", help="Relay an outbox: sqlite:FILE or postgresql://...")
     add(
@@ -192,6 +202,12 @@ def _add_node_options(add: Callable[..., object]) -> None:
         metavar="ENDPOINT",
         help="The address to listen on. Default: with --data, where the app's clients connect, and "
         "otherwise as the joined node does.",
+    )
+    add(
+        "--replica-listen",
+        metavar="ENDPOINT",
+        help="With --data, the address of a replica set's node while this worker is the set's "
+        "primary. Default: a free port.",
     )
     flag("--lan", help="Listen on all interfaces, and discover nodes on the LAN.")
     repeated("--join", metavar="ENDPOINT", help="Join the cluster through this node too.")

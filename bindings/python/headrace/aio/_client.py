@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
 from .. import _connect, _headrace
@@ -50,7 +51,7 @@ class Client(Common, ClientEvents):
 
 
 def connect(
-    node: str | None = None,
+    node: str | Sequence[str] | None = None,
     *,
     cluster: str | None = None,
     credential: str | os.PathLike[str] | None = None,

@@ -55,6 +55,7 @@ class NodeOptions(TypedDict, total=False):
     migrate: bool
     private: bool
     allow_users: str | Iterable[str]
+    replica_listen: str | None
 
 
 class Node(Common, NodeEvents):

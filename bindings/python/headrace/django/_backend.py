@@ -16,6 +16,7 @@ from django.db import DEFAULT_DB_ALIAS, connections
 
 from .. import outbox
 from .._app import App
+from .._connect import endpoint_list
 from .._headrace import Error, JobInfo, NotFound
 from . import _calls, _checks, _results
 from ._declarations import declaration, declared_tasks, import_tasks, options_of, without_schedule
@@ -50,7 +51,8 @@ class Backend(BaseTaskBackend):
     @property
     def app(self) -> App:
         """The app that holds the connection to the node."""
-        return _shared_app(self.prefix, self.options.get("NODE"), self.options.get("CREDENTIAL"))
+        node = endpoint_list(self.options.get("NODE"))
+        return _shared_app(self.prefix, node, self.options.get("CREDENTIAL"))
 
     def topic(self, task: Any) -> str:
         """Returns the topic of a task's jobs."""

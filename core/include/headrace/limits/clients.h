@@ -10,6 +10,7 @@ inline constexpr std::size_t kClientCalls = 16'384;         // of one client, no
 inline constexpr std::size_t kClientCallBytes = 64 << 20;   // payloads of these; one payload always fits
 inline constexpr std::size_t kClientSubscriptions = 4'096;  // of one client
 inline constexpr std::size_t kClientEventBytes = 16 << 20;  // of one subscription, waiting to be taken
+inline constexpr std::size_t kClientEndpoints = 16;         // of one client, which may try all of them at once
 
 // The topics to which a caller's identity is limited. They travel with each forwarded call.
 inline constexpr std::size_t kIdentityTopics = 16;

@@ -1,0 +1,23 @@
+// The endpoints of a client. Wherever a program names a node, it may name several, with commas
+// between them. Pure functions; any thread.
+#pragma once
+
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "headrace/client.h"
+#include "transport/endpoint.h"
+
+namespace headrace::client {
+
+// Splits at commas, and drops the spaces around each item. Returns at least one item.
+std::vector<std::string> split_endpoints(std::string_view list);
+std::string join_endpoints(std::span<const std::string> endpoints);
+
+// `endpoint` and `fallbacks` in their order, each endpoint once. kInvalid: an endpoint cannot be
+// dialled, or there are too many.
+Result<std::vector<transport::Endpoint>> endpoints_of(const ClientOptions& options);
+
+}  // namespace headrace::client
