@@ -419,6 +419,7 @@ Result<std::vector<Metric>> Node::metrics(std::string_view node, Millis timeout)
 Jobs& Node::jobs() { return *jobs_; }
 Queues Node::queues() const { return Queues(runtime_); }
 Schedules Node::schedules() const { return Schedules(runtime_); }
+Replicas Node::replicas() const { return Replicas(runtime_); }
 Outbox Node::outbox() const { return Outbox(runtime_); }
 Settings& Node::settings() { return *settings_; }
 

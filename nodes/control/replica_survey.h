@@ -1,16 +1,49 @@
 // Finds the replica sets of a cluster by asking their hosts. Any thread except the node's loop.
 #pragma once
 
+#include <map>
+#include <string>
+#include <string_view>
 #include <vector>
 
+#include "headrace/member.h"
 #include "headrace/replicas.h"
 #include "nodes/control/call_target.h"
 
 namespace headrace::control {
 
-// The sets, sorted by name. All live members with a store are asked at once, and a member that does
-// not answer within 1.5 s counts as offline. Fails only if the node of `target` does not answer
+// A member that does not answer within this time counts as offline.
+inline constexpr Millis kReplicaAnswersWithin{1'500};
+
+struct SurveyedSet {
+  ReplicaSetInfo info{};
+  call::ReplicaView view{};  // The most recent view. Its state is kNone if no host has answered.
+
+  bool has_primary() const { return view.state == call::ReplicaView::State::kPrimary; }
+};
+
+struct ReplicaSurvey {
+  std::vector<Member> members{};
+  std::map<NodeId, call::ReplicaView> views{};  // Of each node that has answered.
+  std::vector<SurveyedSet> sets{};              // Sorted by name.
+
+  // Each of these returns null if there is none.
+  const Member* member(const NodeId& id) const;
+  const call::ReplicaView* view(const NodeId& node) const;
+  const call::ReplicaView* view(const NodeId& host, const NodeId& set) const;
+  const SurveyedSet* set(const NodeId& id) const;
+};
+
+// Whether the member is the node of a replica set.
+bool is_set_node(const Member& member);
+bool predates_replicas(const Member& member);
+// "a", "a and b", or "a, b and c".
+std::string listed_names(const std::vector<std::string>& names);
+
+// Asks all live members with a store at once. Fails only if the node of `target` does not answer
 // within `timeout`, or refuses the caller.
+Result<ReplicaSurvey> survey_replicas(CallTarget& target, Millis timeout);
+// The sets of such a survey.
 Result<std::vector<ReplicaSetInfo>> list_replica_sets(CallTarget& target, Millis timeout);
 
 }  // namespace headrace::control

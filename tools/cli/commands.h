@@ -36,6 +36,7 @@ int run_register_list(const Arguments& arguments);
 int run_register_remove(const Arguments& arguments);
 int run_settings(const Arguments& arguments);
 int run_store(const Arguments& arguments);
+int run_replicas(const Arguments& arguments);
 int run_pair(const Arguments& arguments);
 int run_keygen(const Arguments& arguments);
 int run_keys(const Arguments& arguments);

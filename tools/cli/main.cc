@@ -35,6 +35,7 @@ int run_program(const Arguments& arguments) {
        {"console", "serve the web console", run_console},
        {"members", "list the nodes of the cluster", run_members},
        {"host", "drain, resume, retire or forget a host", run_host},
+       {"replicas", "keep jobs on several machines", run_replicas, {"replica"}},
        {"metrics", "print the counters and gauges of a node", run_metrics},
        {"settings", "read and change the settings that all nodes share", run_settings},
        {"store", "back up, restore, check or repair a data directory", run_store},

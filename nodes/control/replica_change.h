@@ -1,0 +1,64 @@
+// ReplicaChange: carries out one change of a replica set. It surveys the hosts, asks for the next
+// step, and repeats that until the survey shows the change. So a failover in between does no harm.
+//
+// headrace/replicas.h describes the operations. Each blocks the caller's thread, which must not be
+// the node's loop. Use an object for one operation only.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <optional>
+
+#include "nodes/control/replica_survey.h"
+
+namespace headrace::control {
+
+class ReplicaChange final {
+ public:
+  // Is told after each survey what the change waits for.
+  using Progress = std::function<void(const std::string&)>;
+
+  ReplicaChange(std::weak_ptr<CallTarget> target, Millis timeout, Progress progress = {});
+
+  Result<ReplicaSetInfo> create(const std::string& name, const std::vector<std::string>& hosts);
+  Result<ReplicaSetInfo> add(const std::string& name, const std::string& host);
+  Result<ReplicaSetInfo> remove(const std::string& name, const std::string& host, bool force);
+  Result<ReplicaSetInfo> promote(const std::string& name, const std::string& host);
+  Result<ReplicaSetInfo> recover(const std::string& name, const std::string& host);
+  Result<void> dissolve(const std::string& name, const std::string& heir);
+
+ private:
+  using How = call::ChangeReplicas::How;
+  using Host = call::ChangeReplicas::Host;
+  // Why the change is not complete yet. With the code kTimeout, the change is making progress. Any
+  // other error is returned to the caller if it lasts longer than an election can.
+  using Pending = std::optional<Error>;
+  // An error ends the change at once, and an empty Pending completes it.
+  using Step = Result<Pending>;
+
+  Result<void> look();
+  Result<void> begin(const std::string& name);
+  Result<ReplicaSetInfo> repeat(const std::function<Step()>& step);
+  Step send(const NodeId& node, How how, std::vector<Host> hosts, const std::string& awaited);
+  Step ask_primary(How how, const Host& host, const std::string& awaited);
+  Pending until_served();
+
+  Result<std::vector<Host>> founders(const std::vector<std::string>& names);
+  Step found(const std::vector<Host>& hosts);
+  Pending until_replicated(const NodeId& host) const;
+  Result<Host> host_to_remove(const std::string& name) const;
+  Step leave(const Host& host);
+  Result<Host> survivor(const std::string& name) const;
+  Step begin_recovery(const std::string& name, Host& host);
+
+  std::weak_ptr<CallTarget> target_;
+  Millis timeout_;
+  MonoTime started_;
+  Progress progress_;
+  ReplicaSurvey survey_;
+  SurveyedSet set_;               // As of the last survey that found the set.
+  std::uint64_t generation_ = 0;  // That a recovery ends.
+  bool accepted_ = false;         // A host has accepted the call that begins the change.
+};
+
+}  // namespace headrace::control

@@ -1,0 +1,260 @@
+#include "nodes/control/replica_survey.h"
+
+#include <algorithm>
+#include <future>
+#include <tuple>
+
+#include "core/base/shell_word.h"
+#include "core/rows/hosts.h"
+#include "nodes/threads/interrupt.h"
+
+namespace headrace::control {
+namespace {
+
+using call::ReplicaView;
+using ViewState = ReplicaView::State;
+
+constexpr const char* kSetNodeTag = "replica_set";
+constexpr Millis kHostClocksAgreeWithin{2'000};
+// A backup under load trails by up to one window.
+constexpr std::uint64_t kBackupIsBehindBytes = 2 * limits::kReplicaWindowBytes;
+
+std::future<Result<Answer>> begin_view(CallTarget& target, const NodeId& node, Millis timeout) {
+  const call::ViewReplica call{node};
+  // A node reports the answers to try_ask() on its worker threads, which may all be busy.
+  if (target.is_node()) {
+    return std::async(std::launch::async,
+                      [&target, call, timeout] { return target.ask(call, timeout); });
+  }
+  const auto promise = std::make_shared<std::promise<Result<Answer>>>();
+  auto future = promise->get_future();
+  const auto done = [promise](Result<Answer> answer) { promise->set_value(std::move(answer)); };
+  if (!target.try_ask(call, timeout, done).value_or(false)) done(fail(Code::kFull, ""));
+  return future;
+}
+
+void collect_views(CallTarget& target, ReplicaSurvey& survey, Millis timeout) {
+  const auto deadline = std::chrono::steady_clock::now() + timeout;
+  std::map<NodeId, std::future<Result<Answer>>> asked;
+  for (const Member& member : survey.members) {
+    if (is_live(member) && member.has_store && !is_set_node(member) && !predates_replicas(member))
+      asked.emplace(member.id, begin_view(target, member.id, timeout));
+  }
+  for (auto& [node, future] : asked) {
+    runtime::let_go_to_wait();
+    if (future.wait_until(deadline) != std::future_status::ready) continue;
+    const auto answer = future.get();
+    if (ReplicaView view; answer && call::from_bytes(std::get<Bytes>(*answer), view))
+      survey.views.emplace(node, std::move(view));
+  }
+}
+
+auto recency_of(const ReplicaView& view) {
+  return std::tuple(view.generation, view.term, view.state == ViewState::kPrimary, view.last_index);
+}
+
+const char* state_of_host(const ReplicaView& latest, const ReplicaView::Host& host,
+                          const ReplicaView& own) {
+  if (own.set != latest.set || own.generation != latest.generation) return "joining";
+  switch (own.state) {
+    case ViewState::kPrimary: return own.term == latest.term ? "primary" : "electing";
+    case ViewState::kBackup: return host.voter ? "backup" : "joining";
+    case ViewState::kElecting: return "electing";
+    case ViewState::kCopying: return "copying";
+    case ViewState::kFailing: return "damaged";
+    case ViewState::kRecovering: return "recovering";
+    case ViewState::kEmpty: return own.trouble.empty() ? "joining" : "damaged";
+    case ViewState::kNone: break;
+  }
+  return "joining";
+}
+
+std::string trouble_of_offline_host(const ReplicaSurvey& survey, const std::string& set,
+                                    const ReplicaView::Host& host) {
+  const bool has_successor = std::ranges::any_of(survey.members, [&](const Member& member) {
+    return member.name == host.name && member.id != host.id && member.has_store && is_live(member);
+  });
+  if (!has_successor) return {};
+  const auto words = shell_word(set) + ' ' + shell_word(host.name);
+  return "a node with this name runs with a new data directory; to replace the old host, run "
+         "`headrace replicas remove " +
+         words + "` and then `headrace replicas add " + words + "`";
+}
+
+// What only the primary can tell about a host that has answered.
+std::string trouble_seen_by_primary(const ReplicaView& primary, const ReplicaView::Host& host) {
+  if (!host.other_set.empty()) return "it hosts the replica set " + host.other_set + " instead";
+  if (host.full) return "its disk is full";
+  if (host.id == primary.primary) {
+    const bool should_run = primary.phase == call::SetPhase::kActive;
+    return should_run && !primary.open ? "it has not started the set's node yet" : "";
+  }
+  if (!host.in_touch) return "the primary does not reach it";
+  return host.lag_bytes > kBackupIsBehindBytes ? "it is far behind the primary" : "";
+}
+
+ReplicaInfo describe_set_host(const ReplicaSurvey& survey, const SurveyedSet& set,
+                              const ReplicaView::Host& host) {
+  ReplicaInfo info{host.id, host.name, "offline", host.voter};
+  if (const ReplicaView* own = survey.view(host.id)) {
+    info.state = state_of_host(set.view, host, *own);
+    info.trouble = own->trouble;
+    if (info.trouble.empty() && set.has_primary())
+      info.trouble = trouble_seen_by_primary(set.view, host);
+  } else {
+    info.trouble = trouble_of_offline_host(survey, set.view.name, host);
+  }
+  if (set.has_primary() && host.voter && !host.copying && info.state != "damaged") {
+    info.lag_entries = host.lag_entries;
+    info.lag_bytes = host.lag_bytes;
+  }
+  return info;
+}
+
+void warn_of_shared_machines(const ReplicaSurvey& survey, ReplicaSetInfo& info) {
+  std::map<std::string, std::vector<std::string>> by_address;
+  for (const ReplicaInfo& host : info.hosts) {
+    if (const Member* member = survey.member(host.id))
+      by_address[member->endpoint.substr(0, member->endpoint.rfind(':'))].push_back(host.name);
+  }
+  for (const auto& [address, names] : by_address) {
+    if (names.size() < 2) continue;
+    info.warnings.push_back("hosts " + listed_names(names) +
+                            " run on one machine, so they can fail together");
+  }
+}
+
+void warn_of_clock_skew(const ReplicaSurvey& survey, ReplicaSetInfo& info) {
+  std::multimap<Micros, std::string> clocks;
+  for (const ReplicaInfo& host : info.hosts) {
+    const Member* member = survey.member(host.id);
+    // The node that lists the members reports no skew for itself.
+    if (member != nullptr && host.state != "offline")
+      clocks.emplace(member->clock_skew.value_or(Micros{0}), host.name);
+  }
+  if (clocks.empty()) return;
+  const auto skew = clocks.rbegin()->first - clocks.begin()->first;
+  if (skew <= kHostClocksAgreeWithin) return;
+  info.warnings.push_back("the clock of " + clocks.rbegin()->second + " is " +
+                          format_duration(std::chrono::round<std::chrono::seconds>(skew)) +
+                          " ahead of the clock of " + clocks.begin()->second +
+                          ", so a failover shifts delays and schedules; synchronize the clocks");
+}
+
+const char* state_of_set(const SurveyedSet& set) {
+  if (!set.has_primary()) return "unavailable";
+  if (set.view.phase == call::SetPhase::kForming) return "forming";
+  if (set.view.phase == call::SetPhase::kDissolving) return "dissolving";
+  const bool well = std::ranges::all_of(set.info.hosts, [](const ReplicaInfo& host) {
+    return (host.state == "primary" || host.state == "backup") && host.trouble.empty();
+  });
+  return well ? "healthy" : "degraded";
+}
+
+SurveyedSet describe_set(const ReplicaSurvey& survey, const ReplicaView& latest) {
+  SurveyedSet set{{.id = latest.set, .name = latest.name, .term = latest.term}, latest};
+  ReplicaSetInfo& info = set.info;
+  unsigned voters = 0;
+  unsigned working = 0;
+  for (const ReplicaView::Host& host : latest.hosts) {
+    const auto& state = info.hosts.emplace_back(describe_set_host(survey, set, host)).state;
+    if (state == "primary") info.primary = host.name;
+    if (host.voter) ++voters;
+    if (host.in_touch && (state == "primary" || state == "backup")) ++working;
+  }
+  std::ranges::stable_sort(info.hosts, {}, &ReplicaInfo::name);
+  const unsigned quorum = voters / 2 + 1;
+  if (set.has_primary() && working > quorum) info.survives = working - quorum;
+  info.state = state_of_set(set);
+  if (info.hosts.size() == 1) {
+    info.warnings.emplace_back("the set has one host, so it keeps no second copy; add two hosts");
+  } else if (info.hosts.size() == 2) {
+    info.warnings.emplace_back(
+        "two hosts give a second copy but no failover, because the set stops when either host is "
+        "offline; add a third host");
+  }
+  warn_of_shared_machines(survey, info);
+  warn_of_clock_skew(survey, info);
+  return set;
+}
+
+// The node of a dissolved set stays in the list of members for a while, but is no longer an owner.
+void add_sets_without_hosts(CallTarget& target, ReplicaSurvey& survey, Millis timeout) {
+  std::optional<Result<QueueView>> known;
+  for (const Member& member : survey.members) {
+    if (!is_set_node(member) || survey.set(member.id) != nullptr) continue;
+    if (!known) known = ask(target, call::ViewQueues{}, timeout);
+    const bool exists = *known ? std::ranges::count((*known)->owners, member.id, &OwnerInfo::id) > 0
+                               : member.state != "left";
+    if (!exists) continue;
+    survey.sets.push_back({{.id = member.id,
+                            .name = member.name,
+                            .state = "unavailable",
+                            .warnings = {"none of the set's hosts answers; start the hosts"}}});
+  }
+}
+
+}  // namespace
+
+const Member* ReplicaSurvey::member(const NodeId& id) const {
+  const auto at = std::ranges::find(members, id, &Member::id);
+  return at != members.end() ? &*at : nullptr;
+}
+
+const ReplicaView* ReplicaSurvey::view(const NodeId& node) const {
+  const auto at = views.find(node);
+  return at != views.end() ? &at->second : nullptr;
+}
+
+const ReplicaView* ReplicaSurvey::view(const NodeId& host, const NodeId& set) const {
+  const ReplicaView* own = view(host);
+  return own != nullptr && own->state != ViewState::kNone && own->set == set ? own : nullptr;
+}
+
+const SurveyedSet* ReplicaSurvey::set(const NodeId& id) const {
+  const auto at = std::ranges::find(sets, id, [](const SurveyedSet& one) { return one.info.id; });
+  return at != sets.end() ? &*at : nullptr;
+}
+
+bool is_set_node(const Member& member) { return member.tags.contains(kSetNodeTag); }
+
+bool predates_replicas(const Member& member) {
+  return member.version == "0.1" || member.version == "0.2";
+}
+
+std::string listed_names(const std::vector<std::string>& names) {
+  std::string text;
+  for (const std::string& name : names) {
+    if (!text.empty()) text += &name == &names.back() ? " and " : ", ";
+    text += name;
+  }
+  return text;
+}
+
+Result<ReplicaSurvey> survey_replicas(CallTarget& target, Millis timeout) {
+  auto members = ask(target, call::ListMembers{}, timeout);
+  if (!members) return fail(members.error());
+  ReplicaSurvey survey{std::move(*members)};
+  timeout = std::min(timeout, kReplicaAnswersWithin);
+  collect_views(target, survey, timeout);
+  std::map<NodeId, const ReplicaView*> latest;
+  for (const auto& [node, view] : survey.views) {
+    if (view.state == ViewState::kNone || view.set.is_zero()) continue;
+    const ReplicaView*& best = latest[view.set];
+    if (best == nullptr || recency_of(view) > recency_of(*best)) best = &view;
+  }
+  for (const auto& [id, view] : latest) survey.sets.push_back(describe_set(survey, *view));
+  add_sets_without_hosts(target, survey, timeout);
+  std::ranges::stable_sort(survey.sets, {}, [](const SurveyedSet& set) { return set.info.name; });
+  return survey;
+}
+
+Result<std::vector<ReplicaSetInfo>> list_replica_sets(CallTarget& target, Millis timeout) {
+  auto survey = survey_replicas(target, timeout);
+  if (!survey) return fail(survey.error());
+  std::vector<ReplicaSetInfo> sets;
+  for (SurveyedSet& set : survey->sets) sets.push_back(std::move(set.info));
+  return sets;
+}
+
+}  // namespace headrace::control

@@ -1,0 +1,42 @@
+#include "headrace/replicas.h"
+
+#include "nodes/control/replica_change.h"
+
+namespace headrace {
+
+Result<ReplicaSetInfo> Replicas::create(const std::string& name,
+                                        const std::vector<std::string>& hosts, Millis timeout) {
+  return control::ReplicaChange(target_, timeout).create(name, hosts);
+}
+
+Result<std::vector<ReplicaSetInfo>> Replicas::list(Millis timeout) const {
+  const auto target = target_.lock();
+  if (!target) return fail(Code::kClosed, "the node is closed");
+  return control::list_replica_sets(*target, timeout);
+}
+
+Result<ReplicaSetInfo> Replicas::add(const std::string& name, const std::string& host,
+                                     Millis timeout) {
+  return control::ReplicaChange(target_, timeout).add(name, host);
+}
+
+Result<ReplicaSetInfo> Replicas::remove(const std::string& name, const std::string& host,
+                                        bool force, Millis timeout) {
+  return control::ReplicaChange(target_, timeout).remove(name, host, force);
+}
+
+Result<ReplicaSetInfo> Replicas::promote(const std::string& name, const std::string& host,
+                                         Millis timeout) {
+  return control::ReplicaChange(target_, timeout).promote(name, host);
+}
+
+Result<ReplicaSetInfo> Replicas::recover(const std::string& name, const std::string& host,
+                                         Millis timeout) {
+  return control::ReplicaChange(target_, timeout).recover(name, host);
+}
+
+Result<void> Replicas::dissolve(const std::string& name, const std::string& heir, Millis timeout) {
+  return control::ReplicaChange(target_, timeout).dissolve(name, heir);
+}
+
+}  // namespace headrace
