@@ -27,6 +27,12 @@ import headrace
 ROOT = Path(__file__).resolve().parent.parent
 INFO = Path("/var/lib/dpkg/info")
 LOG = Path("/var/log/dpkg.log")
+# The default input. It keeps the tour short on a machine with many packages or a slow disk.
+MOST_PACKAGES = 1000
+MOST_FILES = 10_000
+MOST_BYTES = 200_000_000
+# Jobs that take no time would all be done before the second worker starts and the first is killed.
+SHORTEST_RUN_SECONDS = 6.0
 
 
 class Failed(Exception):
@@ -127,7 +133,43 @@ def package_lists() -> dict[str, bytes]:
     return lists
 
 
-def start_worker(number: int, endpoint: str, folder: Path) -> Process:
+def size_of(line: bytes) -> int:
+    """The size of the file that a line of a package's list names, or 0 if it cannot be found."""
+    try:
+        return os.stat(b"/" + line.rstrip(b"\n").partition(b"  ")[2]).st_size
+    except OSError:
+        return 0
+
+
+def sample(lists: dict[str, bytes]) -> dict[str, bytes]:
+    """Shortens the lists to the limits. Each package gets an equal share of files and bytes."""
+    packages = list(lists)[:MOST_PACKAGES]
+    chosen = {}
+    for package in packages:
+        room = MOST_BYTES // len(packages)
+        chosen[package] = b""
+        for line in lists[package].splitlines(keepends=True)[: MOST_FILES // len(packages)]:
+            if (size := size_of(line)) <= room:
+                room -= size
+                chosen[package] += line
+    return chosen
+
+
+def choose_input(everything: bool) -> dict[str, bytes]:
+    lists = package_lists()
+    if everything:
+        return lists
+    chosen = sample(lists)
+    files, all_files = (sum(one.count(b"\n") for one in part.values()) for part in (chosen, lists))
+    say(
+        f"The tour verifies {files} of {all_files} installed files, at most"
+        f" {MOST_BYTES // 1_000_000} MB. --all verifies every file.\n"
+        "Its workers pause between small jobs, so that you can watch one of them being killed."
+    )
+    return chosen
+
+
+def start_worker(number: int, endpoint: str, folder: Path, jobs: int) -> Process:
     command = [
         sys.executable,
         str(ROOT / "tools" / "demo_worker.py"),
@@ -135,6 +177,8 @@ def start_worker(number: int, endpoint: str, folder: Path) -> Process:
         endpoint,
         "--name",
         f"worker-{number}",
+        "--pace",
+        str(SHORTEST_RUN_SECONDS / jobs),
     ]
     return Process(f"worker-{number}", command, folder / f"worker-{number}.log")
 
@@ -305,7 +349,7 @@ def summarise(
 
 
 def run(args: argparse.Namespace, folder: Path) -> None:
-    lists = package_lists()
+    lists = choose_input(args.all)
     started: list[Process] = []
     try:
         say(f"1. a node that owns the jobs, and a worker   ({folder})")
@@ -319,7 +363,7 @@ def run(args: argparse.Namespace, folder: Path) -> None:
         if ready is None:
             raise Failed(f"the owner did not start: {(folder / 'owner.log').read_text().strip()}")
         endpoint = dict(word.split("=", 1) for word in ready.split()[1:])["listen"]
-        workers = [start_worker(1, endpoint, folder)]
+        workers = [start_worker(1, endpoint, folder, len(lists))]
         started += workers
         names = {str(workers[0].event("ready")["id"]): "worker-1"}
 
@@ -336,7 +380,7 @@ def run(args: argparse.Namespace, folder: Path) -> None:
             deadline = time.monotonic() + args.timeout
             bar = Bar("packages verified", total)
             wait_until(node, max(1, int(total * min(0.1, args.kill_at / 2))), bar, deadline)
-            workers.append(start_worker(2, endpoint, folder))
+            workers.append(start_worker(2, endpoint, folder, len(lists)))
             started.append(workers[-1])
             joined = workers[-1].event("ready")
             names[str(joined["id"])] = "worker-2"
@@ -346,7 +390,7 @@ def run(args: argparse.Namespace, folder: Path) -> None:
             wait_until(node, int(total * args.kill_at), bar, deadline)
             workers[0].process.kill()
             kill = Kill("worker-1", datetime.now(timezone.utc))
-            workers.append(start_worker(3, endpoint, folder))
+            workers.append(start_worker(3, endpoint, folder, len(lists)))
             started.append(workers[-1])
             names[str(workers[-1].event("ready")["id"])] = "worker-3"
             wait_until(node, total, bar, deadline)
@@ -366,6 +410,12 @@ def run(args: argparse.Namespace, folder: Path) -> None:
 
 def main() -> int:
     parser = argparse.ArgumentParser(prog="tools/demo", description=__doc__.split("\n\n")[0])
+    parser.add_argument(
+        "--all",
+        action="store_true",
+        help="verify every file of every package, which can take minutes"
+        f" (default: at most {MOST_FILES} files and {MOST_BYTES // 1_000_000} MB)",
+    )
     parser.add_argument(
         "--kill-at",
         type=float,

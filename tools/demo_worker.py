@@ -57,6 +57,7 @@ def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--join", required=True)
     parser.add_argument("--name", required=True)
+    parser.add_argument("--pace", type=float, default=0, help="the least seconds for one job")
     args = parser.parse_args()
     with headrace.Node(name=args.name, join=[args.join]) as node:
         first = True
@@ -67,7 +68,10 @@ def main() -> int:
             if first:
                 say("first", package=job.params["package"])
                 first = False
-            return verify(bytes(job.payload))
+            earliest_end = time.monotonic() + args.pace
+            result = verify(bytes(job.payload))
+            time.sleep(max(0, earliest_end - time.monotonic()))
+            return result
 
         say("ready", id=str(node.id))
         node.run()
