@@ -9,7 +9,7 @@
 namespace headrace::daemon {
 namespace {
 
-// For each call. Prometheus waits 10 s by default, and a scrape makes two calls.
+// For each call. Prometheus waits 10 s by default, and a scrape waits for up to three calls.
 constexpr Millis kMonitorTimeout{3000};
 
 HttpResponse unavailable(const std::string& why) { return {503, why + '\n'}; }

@@ -1,5 +1,6 @@
 #include "nodes/daemon/scrape.h"
 
+#include <algorithm>
 #include <array>
 #include <future>
 #include <memory>
@@ -7,6 +8,7 @@
 #include <utility>
 
 #include "core/base/words.h"
+#include "nodes/daemon/question.h"
 
 namespace headrace::daemon {
 namespace {
@@ -126,17 +128,80 @@ class PrometheusText final {
   std::string name_;
 };
 
-void write_queue_series(PrometheusText& out, const std::vector<QueueRow>& queues) {
+std::string set_label(const Scrape& scrape) {
+  return scrape.replica_set.empty() ? "" : prometheus_label("replica_set", scrape.replica_set);
+}
+
+// The samples of one family must stand together.
+void write_node_series(PrometheusText& out, const Scrape& scrape) {
+  const std::string of_set = set_label(scrape);
+  for (const Metric& metric : scrape.metrics) {
+    out.family(prometheus_escaped(metric.name, false),
+               metric.kind == MetricKind::kCounter ? "counter" : "gauge", metric.help);
+    out.sample(metric.name.starts_with("headrace_replica_") ? of_set : "",
+               std::to_string(metric.value));
+    if (!scrape.set) continue;
+    const auto same = std::ranges::find(scrape.set->metrics, metric.name, &Metric::name);
+    if (same != scrape.set->metrics.end()) out.sample(of_set, std::to_string(same->value));
+  }
+}
+
+void write_queue_series(PrometheusText& out, const Scrape& scrape) {
+  std::vector<std::pair<std::string, const QueueRow*>> queues;
+  const auto add = [&](const call::QueueMetrics& metrics, const std::string& more_labels) {
+    for (const QueueRow& queue : metrics.queues)
+      queues.emplace_back(prometheus_label("queue", queue.name) + more_labels, &queue);
+  };
+  if (scrape.queues) add(*scrape.queues, "");
+  if (scrape.set) add(scrape.set->queues, ',' + set_label(scrape));
+  if (queues.empty()) return;
   for (const QueueSeries& series : kQueueSeries) {
     out.family(series.name, series.type, series.help);
-    for (const QueueRow& queue : queues)
-      out.sample(prometheus_label("queue", queue.name), series.value(queue));
+    for (const auto& [labels, queue] : queues) out.sample(labels, series.value(*queue));
   }
   for (const QueueHistogram& series : kQueueHistograms) {
     out.family(series.name, "histogram", series.help);
-    for (const QueueRow& queue : queues)
-      out.histogram(prometheus_label("queue", queue.name), queue.totals.*series.of);
+    for (const auto& [labels, queue] : queues) out.histogram(labels, queue->totals.*series.of);
   }
+}
+
+// The host already reports the disk, the network and the members.
+bool is_about_work(const Metric& metric) {
+  const std::string& name = metric.name;
+  return name.starts_with("headrace_job") || name.starts_with("headrace_durable_") ||
+         name.starts_with("headrace_schedule") || name == "headrace_store_held";
+}
+
+// The questions to the node of a replica set, which run beside the question to its host.
+class SetQuestions final {
+ public:
+  SetQuestions(CallTarget& target, const NodeId& set, Millis timeout)
+      : metrics_(target, call::ReadMetrics{set}, timeout),
+        queues_(target, call::ReadQueueMetrics{set}, timeout) {}
+
+  std::optional<SetScrape> get() {
+    SetScrape set;
+    const auto metrics = metrics_.get();
+    const auto body = queues_.get();
+    if (!metrics || !body || !call::from_bytes(*body, set.queues)) return std::nullopt;
+    std::ranges::copy_if(*metrics, std::back_inserter(set.metrics), is_about_work);
+    return set;
+  }
+
+ private:
+  status::Question<call::ReadMetrics> metrics_;
+  status::Question<call::ReadQueueMetrics> queues_;
+};
+
+Result<call::ReplicaView> read_hosted_set(CallTarget& target, const Scrape& scrape,
+                                          Millis timeout) {
+  call::ReplicaView view;
+  if (std::ranges::count(scrape.metrics, "headrace_replica_hosts", &Metric::name) == 0) return view;
+  const auto body = status::Question(target, call::ViewReplica{scrape.id}, timeout).get();
+  if (!body) return fail(body.error());
+  if (!call::from_bytes(*body, view))
+    return fail(Code::kInternal, "the node's description of its replica set is malformed");
+  return view;
 }
 
 }  // namespace
@@ -160,12 +225,18 @@ Result<Scrape> read_scrape(CallTarget& target, const Member& member, Millis time
   if (!metrics) return fail(metrics.error());
   Scrape scrape{member.id, member.name, member.version,
                 std::get<std::vector<Metric>>(std::move(*metrics))};
-  call::QueueMetrics queues;
+  const auto hosted = read_hosted_set(target, scrape, timeout);
+  if (!hosted) return fail(hosted.error());
+  scrape.replica_set = hosted->name;
+  scrape.runs_set = hosted->open;
+  std::optional<SetQuestions> of_set;
+  if (hosted->open) of_set.emplace(target, hosted->set, timeout);
+  scrape.queues.emplace();
   if (member.has_store) {
-    const auto body = ask_without_hanging(target, call::ReadQueueMetrics{member.id}, timeout);
-    if (!body || !call::from_bytes(std::get<Bytes>(*body), queues)) return scrape;
+    const auto body = status::Question(target, call::ReadQueueMetrics{member.id}, timeout).get();
+    if (!body || !call::from_bytes(*body, *scrape.queues)) scrape.queues.reset();
   }
-  scrape.queues = std::move(queues);
+  if (of_set) scrape.set = of_set->get();
   return scrape;
 }
 
@@ -177,14 +248,9 @@ std::string prometheus_text(const Scrape& scrape) {
              "1");
   out.family("headrace_scrape_complete", "gauge",
              "0 if the metrics of the queues are missing because they came too late, otherwise 1.");
-  out.sample("", scrape.queues ? "1" : "0");
-  for (const Metric& metric : scrape.metrics) {
-    out.family(prometheus_escaped(metric.name, false),
-               metric.kind == MetricKind::kCounter ? "counter" : "gauge", metric.help);
-    out.sample("", std::to_string(metric.value));
-  }
-  if (scrape.queues && !scrape.queues->queues.empty())
-    write_queue_series(out, scrape.queues->queues);
+  out.sample("", scrape.queues && (scrape.set || !scrape.runs_set) ? "1" : "0");
+  write_node_series(out, scrape);
+  write_queue_series(out, scrape);
   return out.take();
 }
 

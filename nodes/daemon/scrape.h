@@ -12,6 +12,12 @@
 
 namespace headrace::daemon {
 
+// The node of a replica set has no HTTP port, so the scrape of its primary includes its work.
+struct SetScrape {
+  std::vector<Metric> metrics{};  // Only those about jobs, durable events and schedules.
+  call::QueueMetrics queues{};
+};
+
 struct Scrape {
   NodeId id{};
   std::string name{};
@@ -20,13 +26,16 @@ struct Scrape {
   // Nothing if the node did not answer in time. These metrics need the disk, and the others are
   // most valuable when the disk is in trouble.
   std::optional<call::QueueMetrics> queues{};
+  std::string replica_set{};  // The name of the set that the node hosts, if any.
+  bool runs_set = false;      // The set's node runs here. If `set` is empty, it did not answer.
+  std::optional<SetScrape> set{};
 };
 
 // Like CallTarget::ask(), but also returns kTimeout if the event loop of the target is stuck.
 Result<Answer> ask_without_hanging(CallTarget& target, call::Any call, Millis timeout);
 
 // Asks `member` through `target`. Of the member, only id, name, version and has_store are used.
-// Blocks for two calls, each for up to `timeout`. Any thread.
+// Blocks for up to two times `timeout`, or three times for a host of a replica set. Any thread.
 Result<Scrape> read_scrape(CallTarget& target, const Member& member, Millis timeout);
 
 // Version 0.0.4 of the text format.

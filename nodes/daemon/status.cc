@@ -79,12 +79,15 @@ HostStatus& row_of(const Survey& survey, const SurveyedNode& node, std::vector<H
 }
 
 // Programs that neither store nor consume jobs are left out, so that the hosts fit on a screen.
+// The node of a replica set is left out because it is not a machine.
 std::vector<HostStatus> hosts_of(const Survey& survey) {
   std::vector<HostStatus> hosts;
-  for (const OwnerInfo& owner : survey.owners) hosts.push_back(host_of_owner(survey, owner));
+  for (const OwnerInfo& owner : survey.owners) {
+    if (!is_replica_set(survey, owner.id)) hosts.push_back(host_of_owner(survey, owner));
+  }
   const auto paused = paused_nodes(survey);
   for (const SurveyedNode& node : survey.nodes) {
-    if (!is_live(node.member)) continue;
+    if (!is_live(node.member) || is_replica_set(survey, node.member.id)) continue;
     if (node.report && node.report->consumers.empty() && node.member.id != survey.asked) continue;
     HostStatus& host = row_of(survey, node, hosts);
     host.workers_known &= node.report.has_value();
@@ -98,6 +101,16 @@ std::vector<HostStatus> hosts_of(const Survey& survey) {
   }
   std::ranges::stable_sort(hosts, {}, &HostStatus::name);
   return hosts;
+}
+
+std::vector<ReplicaSetStatus> replica_sets_of(const Survey& survey) {
+  std::vector<ReplicaSetStatus> sets;
+  for (const ReplicaSetInfo& info : survey.replica_sets) {
+    const auto owner = std::ranges::find(survey.owners, info.id, &OwnerInfo::id);
+    const auto row = owner == survey.owners.end() ? HostStatus{} : host_of_owner(survey, *owner);
+    sets.push_back({info, row.owns, row.last_known});
+  }
+  return sets;
 }
 
 std::vector<QueueStatus> queues_of(const Survey& survey) {
@@ -176,6 +189,7 @@ Status assess(const Survey& survey, const Criteria& criteria) {
   if (const SurveyedNode* asked = find_node(survey, survey.asked))
     status.asked = asked->member.name;
   status.hosts = hosts_of(survey);
+  status.replica_sets = replica_sets_of(survey);
   status.queues = queues_of(survey);
   count_durable_events(survey, status);
   status.troubles = find_troubles(survey, status.queues, criteria);

@@ -1,4 +1,4 @@
-// The status of a cluster: its troubles, hosts, queues, schedules and durable events.
+// The status of a cluster: its troubles, hosts, replica sets, queues, schedules and durable events.
 //
 // assess() is a pure function of a survey. docs/operations/monitoring.md lists the troubles. Texts
 // contain users' names and errors as they are, so a printer must escape them.
@@ -60,6 +60,12 @@ struct QueueStatus {
   bool idle() const;
 };
 
+struct ReplicaSetStatus {
+  ReplicaSetInfo info{};
+  std::optional<std::uint64_t> owns{};  // Unfinished jobs. Empty if the number is not known.
+  bool last_known = false;              // `owns` is from an earlier report.
+};
+
 struct ScheduleTotals {
   std::uint64_t total = 0, troubled = 0, suspended = 0;
 };
@@ -72,6 +78,7 @@ struct Status {
   std::vector<Trouble> troubles{};    // The critical ones come first.
   std::vector<HostStatus> hosts{};    // Sorted by name.
   std::vector<QueueStatus> queues{};  // Sorted by name.
+  std::vector<ReplicaSetStatus> replica_sets{};
   std::optional<ScheduleTotals> schedules{};
   std::uint64_t durable_pending = 0, durable_dead = 0;
   bool durable_known = true;  // If not set, an owner is missing from the two counts.

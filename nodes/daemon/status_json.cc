@@ -1,5 +1,7 @@
 #include "nodes/daemon/status_json.h"
 
+#include "nodes/daemon/replica_json.h"
+
 namespace headrace::status {
 namespace {
 
@@ -63,6 +65,13 @@ Json json_of(const QueueStatus& queue) {
           {"draining", queue.draining}};
 }
 
+Json json_of(const ReplicaSetStatus& set) {
+  Json json = daemon::replica_set_json(set.info);
+  json["owns"] = value_if(set.owns.has_value(), set.owns.value_or(0));
+  json["last_known"] = set.last_known;
+  return json;
+}
+
 template <typename T>
 Json json_list(const std::vector<T>& rows) {
   Json list = Json::array();
@@ -78,18 +87,20 @@ Json status_json(const Status& status) {
     schedules = {
         {"total", totals->total}, {"troubled", totals->troubled}, {"suspended", totals->suspended}};
   }
-  return {{"status", to_string(status.severity)},
-          {"cluster", status.cluster},
-          {"node", status.asked},
-          {"time", format_rfc3339(status.time)},
-          {"troubles", json_list(status.troubles)},
-          {"hosts", json_list(status.hosts)},
-          {"queues", json_list(status.queues)},
-          {"schedules", std::move(schedules)},
-          {"durable_events",
-           {{"pending", status.durable_pending},
-            {"dead", status.durable_dead},
-            {"complete", status.durable_known}}}};
+  Json json{{"status", to_string(status.severity)},
+            {"cluster", status.cluster},
+            {"node", status.asked},
+            {"time", format_rfc3339(status.time)},
+            {"troubles", json_list(status.troubles)},
+            {"hosts", json_list(status.hosts)},
+            {"queues", json_list(status.queues)},
+            {"schedules", std::move(schedules)},
+            {"durable_events",
+             {{"pending", status.durable_pending},
+              {"dead", status.durable_dead},
+              {"complete", status.durable_known}}}};
+  if (!status.replica_sets.empty()) json["replica_sets"] = json_list(status.replica_sets);
+  return json;
 }
 
 }  // namespace headrace::status

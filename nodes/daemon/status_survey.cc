@@ -5,6 +5,7 @@
 
 #include "core/rows/hosts.h"
 #include "headrace/schedules.h"
+#include "nodes/control/replica_survey.h"
 #include "nodes/daemon/question.h"
 
 namespace headrace::status {
@@ -113,6 +114,8 @@ Result<Survey> take_survey(const std::shared_ptr<CallTarget>& target, Millis tim
     if (member.has_store)
       asked.back().queues.emplace(*target, call::ViewQueues{ViewPart::kQueues, member.id}, timeout);
   }
+  if (auto sets = control::list_replica_sets(*target, timeout))
+    survey.replica_sets = std::move(*sets);
   if (survey.owners.empty()) {
     survey.schedules.emplace();
   } else if (owners) {

@@ -15,6 +15,7 @@
 #include "headrace/durable.h"
 #include "headrace/member.h"
 #include "headrace/queue.h"
+#include "headrace/replicas.h"
 #include "headrace/schedule.h"
 
 namespace headrace {
@@ -52,6 +53,8 @@ struct Survey {
   std::vector<OwnerInfo> owners{};  // Includes offline owners that are no longer members.
   std::optional<std::vector<ScheduleInfo>> schedules{};  // Empty if no node listed them.
   QueueHomes homes{};
+  // The node of each set is also among `owners`. A set whose hosts are all offline lists no hosts.
+  std::vector<ReplicaSetInfo> replica_sets{};
 };
 
 // Fails only if the node of `target` does not answer within `timeout`, or refuses the caller.

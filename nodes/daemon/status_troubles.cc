@@ -8,6 +8,8 @@
 #include "core/base/words.h"
 #include "core/rows/hosts.h"
 #include "headrace/limits/jobs.h"
+#include "nodes/control/replica_survey.h"
+#include "nodes/daemon/status_replicas.h"
 
 namespace headrace::status {
 namespace {
@@ -36,6 +38,7 @@ class TroubleFinder final {
       : survey_(survey), queues_(queues), criteria_(criteria) {}
 
   std::vector<Trouble> find() && {
+    for (const ReplicaSetInfo& set : survey_.replica_sets) check_replica_set(set);
     for (const OwnerInfo& owner : survey_.owners) check_owner(owner);
     for (const SurveyedNode& node : survey_.nodes) check_node(node);
     check_workers();
@@ -58,10 +61,13 @@ class TroubleFinder final {
         {code, severity, std::move(subject), std::move(message), std::move(remedies)});
   }
 
+  std::string node_option() const {
+    return criteria_.node.empty() ? "" : " --node " + shell_word(criteria_.node);
+  }
+
   // A command that any node can serve.
   std::string command(const std::string& words) const {
-    return "headrace " + words +
-           (criteria_.node.empty() ? "" : " --node " + shell_word(criteria_.node));
+    return "headrace " + words + node_option();
   }
 
   // The name of an owner for a command, or its ID if another node has the same name.
@@ -111,7 +117,7 @@ class TroubleFinder final {
 
   void check_owner(const OwnerInfo& owner) {
     const SurveyedNode* node = find_node(survey_, owner.id);
-    if (node != nullptr && is_live(node->member)) return;
+    if ((node != nullptr && is_live(node->member)) || is_replica_set(survey_, owner.id)) return;
     std::string message = owner.name + " is offline. ";
     if (node != nullptr) {
       const auto age = format_age(std::max(survey_.time - node->member.since, Micros{0}));
@@ -139,9 +145,26 @@ class TroubleFinder final {
         message + ' ' + last_backup_sentence(owner.last_backup), std::move(remedies));
   }
 
+  void check_replica_set(const ReplicaSetInfo& set) {
+    const SurveyedNode* node = find_node(survey_, set.id);
+    const auto owner = std::ranges::find(survey_.owners, set.id, &OwnerInfo::id);
+    ReplicaSetFacts facts{.answers = node != nullptr && node->queues.has_value()};
+    if (owner != survey_.owners.end()) {
+      facts.at_stake = backlog_sentence(*owner);
+      for (const QueueStatus& queue : queues_) {
+        if (queue.home_offline && is_home_of(*owner, queue.name, queue.home, survey_.homes))
+          facts.at_stake += " It is the home of queue " + queue.name + ", which is stalled.";
+      }
+    }
+    facts.node_option = node_option();
+    for (Trouble& trouble : replica_troubles(survey_, set, facts))
+      troubles_.push_back(std::move(trouble));
+  }
+
   void check_node(const SurveyedNode& node) {
     const Member& member = node.member;
-    if (!is_live(member)) return;
+    // The hosts of a replica set stand for its disk and its clock.
+    if (!is_live(member) || is_replica_set(survey_, member.id)) return;
     const auto name = display_name(member);
     if (node.silent) {
       add("node.silent", member.has_store ? kCritical : kWarning, name,
@@ -405,6 +428,12 @@ const SurveyedNode* find_node(const Survey& survey, const NodeId& id) {
   const auto at =
       std::ranges::find(survey.nodes, id, [](const SurveyedNode& node) { return node.member.id; });
   return at == survey.nodes.end() ? nullptr : &*at;
+}
+
+bool is_replica_set(const Survey& survey, const NodeId& id) {
+  const SurveyedNode* node = find_node(survey, id);
+  return std::ranges::count(survey.replica_sets, id, &ReplicaSetInfo::id) > 0 ||
+         (node != nullptr && control::is_set_node(node->member));
 }
 
 job::QueueSpec spec_of(const QueueInfo& queue) {

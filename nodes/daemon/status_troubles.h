@@ -12,6 +12,7 @@ std::vector<Trouble> find_troubles(const Survey& survey, const std::vector<Queue
                                    const Criteria& criteria);
 
 const SurveyedNode* find_node(const Survey& survey, const NodeId& id);  // Null: not a member.
+bool is_replica_set(const Survey& survey, const NodeId& id);
 job::QueueSpec spec_of(const QueueInfo& queue);
 
 // Calls use(owner, queue) for each queue of each owner that answered.

@@ -105,6 +105,31 @@ std::string hosts_text(const std::vector<HostStatus>& hosts, bool wide) {
   return table.text(wide);
 }
 
+std::string set_hosts_cell(const ReplicaSetInfo& set) {
+  std::string text;
+  for (const ReplicaInfo& host : set.hosts) {
+    text += (text.empty() ? "" : ", ") + cell(host.name);
+    if (host.state != "primary" && host.state != "backup") text += " (" + host.state + ')';
+  }
+  return text.empty() ? "?" : text;
+}
+
+std::string replica_sets_text(const std::vector<status::ReplicaSetStatus>& sets, bool wide) {
+  Table table({{"REPLICA SET", Fit::kShrink},
+               {"STATE"},
+               {"PRIMARY", Fit::kShrink},
+               {"SURVIVES", Fit::kKeep, Align::kRight},
+               {"OWNS", Fit::kKeep, Align::kRight},
+               {"HOSTS", Fit::kShrink}});
+  for (const auto& [set, owns, last_known] : sets) {
+    table.add({cell(set.name), set.state, set.primary.empty() ? "-" : cell(set.primary),
+               set.primary.empty() ? "-" : std::to_string(set.survives),
+               (owns ? std::to_string(*owns) : "") + (last_known || !owns ? "?" : ""),
+               set_hosts_cell(set)});
+  }
+  return table.text(wide);
+}
+
 std::string queue_note_cell(const QueueStatus& queue) {
   if (queue.home_offline) return "home " + cell(queue.home) + " is unreachable";
   if (queue.draining) return "draining";
@@ -170,7 +195,9 @@ std::string skew_text(const std::optional<Micros>& skew) {
 std::string status_text(const status::Status& status, bool wide) {
   auto text = status_headline(status) + '\n';
   if (!status.troubles.empty()) text += troubles_text(status.troubles, wide) + '\n';
-  text += hosts_text(status.hosts, wide) + '\n' + queues_text(status.queues, wide);
+  text += hosts_text(status.hosts, wide) + '\n';
+  if (!status.replica_sets.empty()) text += replica_sets_text(status.replica_sets, wide) + '\n';
+  text += queues_text(status.queues, wide);
   return text + schedules_sentence(status.schedules) + '\n' + durable_sentence(status) + '\n';
 }
 

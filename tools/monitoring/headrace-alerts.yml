@@ -56,6 +56,48 @@ groups:
           summary: The last backup of {{ $labels.instance }} is more than two days old.
           description: Check the job that runs `headrace store backup`.
 
+  - name: headrace-replicas
+    rules:
+      - alert: HeadraceReplicaSetUnavailable
+        expr: max by (job, replica_set) (headrace_replica_has_primary) == 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: The replica set {{ $labels.replica_set }} has no primary.
+          description: It accepts and starts no jobs. Run `headrace status` to see which hosts are missing.
+
+      # Only the primary knows the state of every host.
+      - alert: HeadraceReplicaSetDegraded
+        expr: >-
+          max by (job, replica_set)
+          (headrace_replica_hosts - headrace_replica_hosts_healthy and headrace_replica_primary == 1) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: The replica set {{ $labels.replica_set }} lacks some of its hosts ({{ $value }}).
+          description: It survives fewer failures than it should. Run `headrace replicas list`.
+
+      # The other hosts rebuild a damaged replica, often within seconds, so the rule looks back.
+      - alert: HeadraceReplicaDamaged
+        expr: max_over_time(headrace_replica_damaged[15m]) == 1
+        labels:
+          severity: warning
+        annotations:
+          summary: The replica at {{ $labels.instance }} was damaged or lost.
+          description: Check the disk of that host. `headrace replicas list` shows whether the replica is rebuilt.
+
+      # At 256 MiB, the primary gives up on the log and sends a whole copy.
+      - alert: HeadraceReplicaLagging
+        expr: max by (job, replica_set) (headrace_replica_lag_bytes) > 64 * 1024 * 1024
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: A host of the replica set {{ $labels.replica_set }} is far behind the primary.
+          description: Run `headrace replicas list` to find the host, and check its disk and its network.
+
   - name: headrace-jobs
     rules:
       - alert: HeadraceJobsFailed

@@ -201,3 +201,73 @@ tests:
         eval_time: 35m
         exp_samples:
           - {labels: '{instance="a", severity="warning"}', value: 1}
+
+  - name: A failover and one host that is cut off raise no alert, and a lost quorum raises one
+    interval: 1m
+    input_series:
+      - series: headrace_replica_has_primary{job="headrace", instance="a", replica_set="main"}
+        values: 1 0 1 1 1 1 0x4
+      - series: headrace_replica_has_primary{job="headrace", instance="b", replica_set="main"}
+        values: 1 0 0x9
+    alert_rule_test:
+      - {eval_time: 1m, alertname: HeadraceReplicaSetUnavailable, exp_alerts: []}
+      - {eval_time: 2m, alertname: HeadraceReplicaSetUnavailable, exp_alerts: []}
+      - {eval_time: 5m, alertname: HeadraceReplicaSetUnavailable, exp_alerts: []}
+    promql_expr_test:
+      - expr: sum by (replica_set, severity) (ALERTS{alertname="HeadraceReplicaSetUnavailable", alertstate="firing"})
+        eval_time: 7m
+        exp_samples:
+          - {labels: '{replica_set="main", severity="critical"}', value: 1}
+
+  - name: A set is degraded if its primary lacks a host, also after a failover
+    interval: 1m
+    input_series:
+      - series: headrace_replica_hosts{job="headrace", instance="a", replica_set="main"}
+        values: 3x20
+      - series: headrace_replica_hosts{job="headrace", instance="b", replica_set="main"}
+        values: 3x20
+      - series: headrace_replica_hosts_healthy{job="headrace", instance="a", replica_set="main"}
+        values: 3x7 2 2 2 0x9
+      - series: headrace_replica_hosts_healthy{job="headrace", instance="b", replica_set="main"}
+        values: 0x10 2x9
+      - series: headrace_replica_primary{job="headrace", instance="a", replica_set="main"}
+        values: 1x10 0x9
+      - series: headrace_replica_primary{job="headrace", instance="b", replica_set="main"}
+        values: 0x10 1x9
+    alert_rule_test:
+      - {eval_time: 7m, alertname: HeadraceReplicaSetDegraded, exp_alerts: []}
+      - {eval_time: 12m, alertname: HeadraceReplicaSetDegraded, exp_alerts: []}
+    promql_expr_test:
+      - expr: sum by (replica_set, severity) (ALERTS{alertname="HeadraceReplicaSetDegraded", alertstate="firing"})
+        eval_time: 13m
+        exp_samples:
+          - {labels: '{replica_set="main", severity="warning"}', value: 1}
+
+  - name: The alert for a damaged replica outlasts the repair
+    interval: 1m
+    input_series:
+      - series: headrace_replica_damaged{job="headrace", instance="a", replica_set="main"}
+        values: 0 0 1 0x20
+    alert_rule_test:
+      - {eval_time: 1m, alertname: HeadraceReplicaDamaged, exp_alerts: []}
+      - {eval_time: 19m, alertname: HeadraceReplicaDamaged, exp_alerts: []}
+    promql_expr_test:
+      - expr: sum by (instance, severity) (ALERTS{alertname="HeadraceReplicaDamaged", alertstate="firing"})
+        eval_time: 10m
+        exp_samples:
+          - {labels: '{instance="a", severity="warning"}', value: 1}
+
+  - name: A short lag raises no alert, and a lasting lag does
+    interval: 1m
+    input_series:
+      - series: headrace_replica_lag_bytes{job="headrace", instance="a", replica_set="main"}
+        values: 0 100000000 1000x7 100000000x9
+    alert_rule_test:
+      - {eval_time: 2m, alertname: HeadraceReplicaLagging, exp_alerts: []}
+      - {eval_time: 9m, alertname: HeadraceReplicaLagging, exp_alerts: []}
+      - {eval_time: 14m, alertname: HeadraceReplicaLagging, exp_alerts: []}
+    promql_expr_test:
+      - expr: sum by (replica_set, severity) (ALERTS{alertname="HeadraceReplicaLagging", alertstate="firing"})
+        eval_time: 15m
+        exp_samples:
+          - {labels: '{replica_set="main", severity="warning"}', value: 1}

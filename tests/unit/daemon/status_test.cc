@@ -45,6 +45,52 @@ TEST_CASE("A silent owner is critical and shows its last report") {
   CHECK_FALSE(status.durable_known);
 }
 
+// The hosts a, b and c, and the node of their set, which is the last member.
+Survey survey_with_set() {
+  Survey survey;
+  ReplicaSetInfo set{.name = "main", .state = "healthy", .primary = "a", .survives = 1};
+  for (const std::string name : {"a", "b", "c"})
+    set.hosts.push_back({add_owner(survey, name).member.id, name, "backup", true});
+  set.hosts.front().state = "primary";
+  Member& member = add_owner(survey, "main").member;
+  member.tags = {{"replica_set", "main"}};
+  set.id = member.id;
+  survey.replica_sets = {set};
+  return survey;
+}
+
+TEST_CASE("The node of a replica set is no host, and has no disk, clock or backup of its own") {
+  Survey survey = survey_with_set();
+  survey.nodes.back().report->disk.full = true;
+  survey.nodes.back().member.clock_skew = Millis{60'000};
+  const Status status = assess(survey, {.max_backup_age = Millis{1}});
+  CHECK(status.hosts.size() == 3);
+  REQUIRE(status.troubles.size() == 3);
+  for (const Trouble& trouble : status.troubles) CHECK(trouble.subject != "main");
+}
+
+TEST_CASE("A recovery is suggested only for a replica set without a quorum") {
+  Survey survey = survey_with_set();
+  const auto suggests_recovery = [&] {
+    return assess(survey, {}).troubles.at(0).remedies.back().command ==
+           "headrace replicas recover main --force";
+  };
+  survey.nodes.back() = {survey.nodes.back().member, true};
+  CHECK(codes_of(survey) == "replicas.unavailable ");
+  CHECK_FALSE(suggests_recovery());
+
+  ReplicaSetInfo& set = survey.replica_sets.front();
+  set.state = "unavailable";
+  set.primary.clear();
+  set.hosts[0].state = "damaged";
+  set.hosts[1].state = set.hosts[2].state = "electing";
+  CHECK(codes_of(survey) == "replicas.unavailable replicas.damaged ");
+  CHECK_FALSE(suggests_recovery());
+
+  set.hosts[1].state = "offline";
+  CHECK(suggests_recovery());
+}
+
 TEST_CASE("A silent worker is a warning, and leaves the counts of its host unknown") {
   Survey survey;
   add_owner(survey, "birch");

@@ -49,6 +49,18 @@ import { Poll } from "./poll.js";
  * @property {boolean} draining
  */
 /**
+ * @typedef {object} ReplicaSet
+ * @property {string} id
+ * @property {string} name
+ * @property {string} state
+ * @property {string | null} primary
+ * @property {number} survives
+ * @property {{id: string, name: string, state: string}[]} hosts
+ * @property {string[]} warnings
+ * @property {number | null} owns
+ * @property {boolean} last_known
+ */
+/**
  * @typedef {object} Status
  * @property {string} status
  * @property {string} cluster
@@ -56,6 +68,7 @@ import { Poll } from "./poll.js";
  * @property {string} time
  * @property {Trouble[]} troubles
  * @property {HostStatus[]} hosts
+ * @property {ReplicaSet[]} [replica_sets]
  * @property {QueueStatus[]} queues
  * @property {{total: number, troubled: number, suspended: number} | null} schedules
  * @property {{pending: number, dead: number, complete: boolean}} durable_events

@@ -104,6 +104,10 @@ const STATES = {
   critical: ["critical"], dead: ["critical"], offline: ["critical"], silent: ["critical"],
   duplicate: ["critical"], failed: ["critical"], given_up: ["critical"], error: ["critical"],
   expired: ["critical"],
+  healthy: ["ok"], primary: ["ok"], backup: ["ok"],
+  forming: ["active"], dissolving: ["active"], joining: ["active"], copying: ["active"],
+  recovering: ["active"],
+  degraded: ["warning"], electing: ["warning"], unavailable: ["critical"], damaged: ["critical"],
 };
 
 /**

@@ -2,6 +2,7 @@
 
 import { NONE, count, plural, size } from "../lib/format.js";
 import { flowTable, hostButtons, missingNodes, presentNodes, tagChips } from "../lib/nodes.js";
+import { replicaSets } from "../lib/replicas.js";
 import { table } from "../lib/table.js";
 import { link, muted, text } from "../lib/text.js";
 import { card, loaded, pageHeader, row, stateBadge } from "../lib/ui.js";
@@ -63,6 +64,7 @@ export default function cluster(page) {
             : 'To add a node, start it with "--join" and the address of this node.',
         }, picture.view(data, page.status.data)),
         card({ title: "Hosts" }, loaded(page.status, (status) => hostTable(status, data))),
+        replicaSets(page.status.data?.replica_sets),
         card({ title: "Flows" }, flowTable(data.links, data.nodes, data.missing.length === 0)),
       ];
     }),

@@ -130,11 +130,13 @@ export class Picture {
     const daemon = daemons.find((node) => node.state === "alive") ?? daemons[0];
     const row = status?.hosts.find((one) => (daemon ? one.id === daemon.id : one.name === name));
     const state = daemon ? stateOfNode(daemon, status) : row?.has_store ? row.state : "";
+    const set = status?.replica_sets?.find((one) => one.id === daemon?.id);
     const title = [
       h("strong.one-line", { title: printable(name) }, link(name, "/host", { name })),
       state && state !== "up" && stateBadge(state),
       isDrained(name, cluster) && stateBadge("drained"),
       row?.has_store && h("span.owns.muted", null, `owns ${plural(row.owns, "job")}`),
+      set && h("span.owns.muted", null, `replica set, owns ${plural(set.owns, "job")}`),
     ];
     return h("div.host", { key: name, class: state && state !== "up" && `ailing ${toneOf(state)}` },
       daemon ? this.#node(daemon, title) : h("div.node", null, h("div.node-title", null, title)),

@@ -1,5 +1,5 @@
 // The page of one host: its troubles, its active jobs, its nodes, and what is at stake if it is
-// offline.
+// offline. The node of a replica set gets the same page, without the parts about a machine.
 
 import { h } from "../lib/dom.js";
 import { NONE, age, count, duration, plural, sentence, size } from "../lib/format.js";
@@ -7,6 +7,7 @@ import { href } from "../lib/links.js";
 import {
   flowTable, hostButtons, isDrained, missingNodes, presentNodes, stateOfNode, tagChips, windowMeter,
 } from "../lib/nodes.js";
+import { replicaSets } from "../lib/replicas.js";
 import { table } from "../lib/table.js";
 import { clipped, code, link, muted, relativeTime, text } from "../lib/text.js";
 import {
@@ -198,7 +199,7 @@ function details(data, cluster, status) {
 
 /** @param {import("../lib/session.js").Trouble} trouble @param {string} host */
 function concerns({ code, subject }, host) {
-  return /^(owner|node|worker|disk|backup|clock)\./.test(code) &&
+  return /^(owner|node|worker|disk|backup|clock|replicas)\./.test(code) &&
     (subject === host || subject.startsWith(`${host}/`));
 }
 
@@ -215,14 +216,18 @@ export default function host(page) {
     const rows = status?.hosts.filter((one) => one.name === name) ?? [];
     const current = rows.find(({ state }) => state === "up") ?? rows[0];
     const troubles = status?.troubles.filter((one) => concerns(one, name)) ?? [];
+    const sets = status?.replica_sets ?? [];
+    const set = sets.find((one) => one.name === name);
+    const hosted = sets.filter(({ hosts }) => hosts.some((one) => one.name === name));
     const drained = isDrained(name, cluster.data);
     return [
       pageHeader({
         title: name || "Host",
         parent: { label: "Cluster", href: href("/cluster") },
-        badges: [current && stateBadge(current.state), drained && stateBadge("drained")],
+        badges: [current && stateBadge(current.state), set && stateBadge(set.state),
+          drained && stateBadge("drained")],
         subtitle: drained && "This host gets no new jobs until you resume it.",
-        actions: poll.data && hostButtons(name, status, cluster.data),
+        actions: poll.data && !set && hostButtons(name, status, cluster.data),
       }),
       loaded(poll, (data) => [
         troubles.length > 0 &&
@@ -230,8 +235,9 @@ export default function host(page) {
             h("ul.troubles.of-host.flush", null, troubles.map(troubleItem))),
         current && status && figures(current, status),
         data.missing.map((message) => notice("warning", sentence(message))),
-        data.at_stake.map(atStake),
-        loaded(cluster, (nodes) => details(data, nodes, status)),
+        replicaSets(set ? [set] : hosted),
+        !set && data.at_stake.map(atStake),
+        !set && loaded(cluster, (nodes) => details(data, nodes, status)),
       ]),
     ];
   };

@@ -6,6 +6,7 @@ import { h } from "../lib/dom.js";
 import { NONE, age, count, plural, size } from "../lib/format.js";
 import { icon } from "../lib/icons.js";
 import { href } from "../lib/links.js";
+import { replicaSets } from "../lib/replicas.js";
 import { lost } from "../lib/session.js";
 import { table } from "../lib/table.js";
 import { exactTime, figure, link, muted, text } from "../lib/text.js";
@@ -45,6 +46,7 @@ export default function overview(page) {
       troubles(status.troubles, shown),
       totals(status),
       loaded(history, charts),
+      replicaSets(status.replica_sets),
       columns(hosts(status.hosts), queues(status.queues)),
     ]),
   ];
@@ -64,6 +66,9 @@ function cause({ code, subject }) {
   if (kind === "jobs" || kind === "queue") return ["Queue", href("/queue", { name: subject })];
   if (kind === "schedule") return ["Schedule", href("/schedules", { name: subject })];
   if (kind === "durable") return ["Events", href("/durable", { name: subject })];
+  if (kind === "replicas" && code !== "replicas.damaged") {
+    return ["Replica set", href("/host", { name: subject })];
+  }
   return ["Host", href("/host", { name: host })];
 }
 
