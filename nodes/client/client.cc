@@ -106,6 +106,7 @@ Result<std::vector<Client::AddedJob>> Client::add_many(std::vector<JobSpec> spec
 JobControl Client::jobs() const { return JobControl(connection_); }
 Queues Client::queues() const { return Queues(connection_); }
 Schedules Client::schedules() const { return Schedules(connection_); }
+Replicas Client::replicas() const { return Replicas(connection_); }
 Outbox Client::outbox() const { return Outbox(connection_); }
 Result<Transaction> Client::transaction() { return Transaction::begin(connection_); }
 
