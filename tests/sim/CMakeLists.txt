@@ -1,7 +1,7 @@
 # The program test_sim: the ordinary list of seeds, that each checker can fail, and, when asked for
 # by its tag, a longer list.
 if(TARGET headrace_sim_core)
-  set(sim_sources durable_test.cc durable_start_test.cc ledger_test.cc plants_test.cc scenarios_test.cc schedules_test.cc travel_test.cc)
+  set(sim_sources durable_test.cc durable_start_test.cc ledger_test.cc plants_test.cc replica_sets_test.cc scenarios_test.cc schedules_test.cc travel_test.cc)
   headrace_test(sim SOURCES ${sim_sources} LIBRARIES headrace_sim_core TIMEOUT 900
                 SANITIZED "every promise holds in every scenario")
   add_test(NAME sim_seeds COMMAND test_sim "[seeds]")

@@ -6,7 +6,7 @@ namespace headrace::sim {
 void DurablePrograms::plan_faults() {
   sometimes(scenario_.outbox_operations, [this] { some_operation(); });
   sometimes(scenario_.full_disks, [this] {
-    const auto at = some_store();
+    const auto at = std::max(some_store(), scenario_.first_program());
     machine(at).set_room(false);
     world_.events.after(up_to(4000), [this, at] { machine(at).set_room(true); });
   });

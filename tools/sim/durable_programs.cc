@@ -31,8 +31,9 @@ DurablePrograms::DurablePrograms(Surroundings world, const Scenario& scenario,
   for (unsigned i = 0; i < kStaying + kFickle; ++i) {
     // Each name stands at two nodes. The first takes all, so that every event leaves a row.
     // With latecomers the first store has none, and always runs.
+    // The node of a replica set has none either.
     const auto hosts = scenario_.owners - scenario_.latecomers;
-    const auto at = scenario_.latecomers > 0 ? 1 + (first + i) % (hosts - 1) : (first + i) % hosts;
+    const auto at = scenario_.latecomers > 0 || scenario_.has_set() ? 1 + (first + i) % (hosts - 1) : (first + i) % hosts;
     Destination to{at, "r" + std::to_string(i / 2), {}, i >= kStaying};
     to.record.wanted = {i == 0 || random.chance(0.5) ? "order.>" : kDurableTopics[random.below(2)],
                         true};
@@ -196,7 +197,7 @@ Bundle& DurablePrograms::make_bundle(MachineNumber caller, std::uint64_t events,
   Random& random = world_.random;
   const auto& named = machine(caller).plan().owner;
   Bundle bundle{.caller = caller,
-                .owner = named.empty() ? caller : machine_at(named),
+                .owner = scenario_.has_set() ? 0 : named.empty() ? caller : machine_at(named),
                 .born = world_.events.now()};
   bundle.at_latecomer = is_latecomer(bundle.owner);
   while (bundle.events.size() < events) {
@@ -257,6 +258,7 @@ Bytes DurablePrograms::outputs(const job::HeldJob& job, bool succeeds) {
 
 void DurablePrograms::publish(MachineNumber caller, std::uint64_t jobs) {
   if (world_.calm || !machine(caller).up() || machine(caller).paused()) return;
+  if (machine(caller).plan().is_set) return;
   Bundle& bundle =
       make_bundle(caller, world_.random.chance(0.8) ? 1 : 2 + world_.random.below(4), jobs);
   if (jobs == 0 && world_.random.chance(0.2)) bundle.level = Level::kOs;

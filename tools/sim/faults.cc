@@ -1,6 +1,7 @@
 // What happens to a simulated world.
 #include <algorithm>
 
+#include "tools/sim/replica_set.h"
 #include "tools/sim/schedule_programs.h"
 #include "tools/sim/world.h"
 
@@ -9,6 +10,8 @@ namespace headrace::sim {
 MachineNumber World::some(MachineNumber from, MachineNumber to) {
   return static_cast<MachineNumber>(random_.between(from, to));
 }
+
+MachineNumber World::site_of(MachineNumber number) const { return set_ ? set_->site_of(number) : number; }
 
 void World::plan_faults() {
   const auto plan = [this](unsigned times, auto what) {
@@ -24,7 +27,7 @@ void World::plan_faults() {
   plan(scenario_.power_cuts, [this] { end(some(0, scenario_.owners - 1), true); });
   plan(scenario_.cuts, [this] { cut(); });
   plan(scenario_.pauses, [this] { pause(); });
-  plan(scenario_.clock_jumps, [this, last] { jump_clock(some(0, last)); });
+  plan(scenario_.clock_jumps, [this, last] { jump_clock(site_of(some(0, last))); });
   // The last one stays, so that there is somebody to take over.
   plan(scenario_.hand_backs, [this, last] { hand_back(some(scenario_.owners, last - 1)); });
   retry_adds();
@@ -40,6 +43,7 @@ void World::retry_adds() {
 // Whoever was connected to a killed process is refused when he dials again; a machine without power
 // says nothing.
 void World::end(MachineNumber number, bool power) {
+  number = site_of(number);
   Machine& victim = machine(number);
   if (!victim.up() || gone_[number]) return;
   if (power)
@@ -63,6 +67,7 @@ void World::jump_clock(MachineNumber number) {
   const Millis by{random_.between(-60'000, 60'000)};
   trace_.detail(events_.now(), "the clock of m" + std::to_string(number) + " jumps by " + std::to_string(by.count()) + " ms");
   if (schedules_) schedules_->clock_jumps(number);
+  if (schedules_ && set_) schedules_->clock_jumps(0);
   machine(number).set_clock(by);
 }
 
@@ -72,10 +77,10 @@ void World::cut() {
   const auto kind = random_.below(3);
   const auto all = static_cast<MachineNumber>(machines_.size());
   if (kind == 2) {
-    const auto from = some(0, all - 1), to = some(0, all - 1);
+    const auto from = site_of(some(0, all - 1)), to = site_of(some(0, all - 1));
     if (from != to) ways.emplace_back(from, to);
   } else {
-    const auto alone = some(0, all - 1);
+    const auto alone = site_of(some(0, all - 1));
     std::vector<bool> there(all);
     for (MachineNumber i = 0; i < all; ++i) there[i] = kind == 0 ? i == alone : random_.chance(0.5);
     for (MachineNumber i = 0; i < all; ++i) {
@@ -98,7 +103,7 @@ void World::cut() {
 }
 
 void World::pause() {
-  const auto number = some(0, scenario_.nodes - 1);
+  const auto number = site_of(some(0, scenario_.nodes - 1));
   machine(number).pause();
   const Millis time{random_.chance(0.6) ? random_.between(20, 3000)
                                         : random_.between(3000, 45'000)};

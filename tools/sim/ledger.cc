@@ -49,7 +49,11 @@ const char* name_of(Check check) {
                                                               "a time fires when it may",
                                                               "no time is missing",
                                                               "invariants hold after each turn",
-                                                              "a broken worker ruins no job"};
+                                                              "a broken worker ruins no job",
+                                                              "a replica set has one primary",
+                                                              "a quorum keeps the set running",
+                                                              "an active job has a worker",
+                                                              "replicas are equal at rest"};
   return kNames.at(static_cast<std::size_t>(check));
 }
 
@@ -60,6 +64,11 @@ void Ledger::add_machine(const Shadow* shadow, NodeId id) {
 
 MachineNumber Ledger::machine_of(const NodeId& id) const {
   return static_cast<MachineNumber>(std::find(ids_.begin(), ids_.end(), id) - ids_.begin());
+}
+
+std::optional<MachineNumber> Ledger::worker_of(const wire::Token& token) const {
+  const auto at = dispatches_.find(token);
+  return at == dispatches_.end() ? std::nullopt : std::optional(machine_of(at->second.to));
 }
 
 Ledger::Tracked& Ledger::track(JobPlan plan) {

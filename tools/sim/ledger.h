@@ -53,8 +53,12 @@ enum class Check : unsigned {
   kFiresAll,      // ... and one wherever that wants one; all are counted
   kInvariants,    // the invariants() of each node hold after each of its turns
   kBrokenWorkers,  // a broken worker ruins no job and tries none twice, and no other worker is paused
+  kOnePrimary,     // the node of a replica set runs at one host at a time
+  kSetServes,      // that node runs while the set has a quorum, and the set becomes whole again
+  kHasWorker,      // no job of the set stays ACTIVE without a worker
+  kReplicasEqual,  // all replicas have the same rows at rest
 };
-inline constexpr std::size_t kChecks = 33;
+inline constexpr std::size_t kChecks = 37;
 const char* name_of(Check check);
 
 class Ledger final {
@@ -89,6 +93,7 @@ class Ledger final {
 
   void add_machine(const Shadow* shadow, NodeId id);
   MachineNumber machine_of(const NodeId& id) const;
+  std::optional<MachineNumber> worker_of(const wire::Token& token) const;  // once the job was sent
   Tracked& track(JobPlan plan);
   Tracked& job(Tag tag) { return jobs_.at(tag - 1); }
   std::vector<Tracked>& jobs() { return jobs_; }

@@ -58,7 +58,7 @@ std::string Machine::named() const { return "m" + std::to_string(plan_.number); 
 Now Machine::now() const {
   const auto mono = world_.events.now();
   const auto since = std::chrono::duration_cast<Micros>(mono.time_since_epoch());
-  return {mono, kEpoch + since + plan_.clock_offset};
+  return {mono, kEpoch + since + (host_ != nullptr ? host_ : this)->plan_.clock_offset};
 }
 
 // --- The process.
@@ -77,19 +77,23 @@ Incarnation Machine::next_incarnation() {
 
 void Machine::start() {
   HEADRACE_CHECK(!up());
-  if (has_retired()) return;
+  if (plan_.is_set || has_retired()) return;
+  incarnation_ = next_incarnation();
+  begin_process();
+}
+
+void Machine::begin_process() {
   ++life_;
   paused_ = leaving_ = false;
-  incarnation_ = next_incarnation();
   process_ = std::make_unique<Process>();
   world_.trace.line(world_.events.now(), named() + " starts as " + std::to_string(incarnation_));
   PeerConfig config;
   config.id = id_;
   config.incarnation = incarnation_;
   config.seed = world_.random.next();
-  config.name = named();
-  config.control_endpoint = control_endpoint(plan_.number);
-  config.data_endpoint = data_endpoint(plan_.number);
+  config.name = plan_.is_set ? kSetName : named();
+  config.control_endpoint = control_endpoint(address_);
+  config.data_endpoint = data_endpoint(address_);
   config.seeds = plan_.seeds;
   config.owner = plan_.owner;
   config.has_store = store_ != nullptr;
@@ -98,6 +102,10 @@ void Machine::start() {
   config.reopened = reopened_;
   config.place = std::to_string(place_);
   config.moved = moved_;
+  config.is_replica_set = plan_.is_set;
+  if (plan_.is_set) config.tags["replica_set"] = kSetName;
+  config.replicas = tenant_;
+  if (tenant_ != nullptr) config.hosted = tenant_->hosted();
   std::unique_ptr<Snapshot> snapshot;
   if (store_) {
     HEADRACE_CHECK(job::renumber_if_moved(*store_, config.place, config.moved, world_.random));
@@ -127,6 +135,7 @@ void Machine::start() {
     }
   }
   if (store_ && !store_->room()) process_->peer->set_room(false);
+  if (tenant_ != nullptr) tenant_->started();
   if (program_ != nullptr) program_->started(plan_.number);
   wake();
 }
@@ -140,6 +149,8 @@ void Machine::end_process(bool power) {
   ++life_;
   process_.reset();
   paused_ = false;
+  if (plan_.is_set) return;  // open_at() does the rest
+  if (tenant_ != nullptr) tenant_->ended(power);
   if (store_ && power) {
     store_->crash(world_.random);
     shadow_.rebuild(*store_->snapshot().value());
@@ -150,8 +161,9 @@ void Machine::end_process(bool power) {
   if (program_ != nullptr) program_->ended(plan_.number, power);
 }
 
-void Machine::kill() { end_process(false); }
-void Machine::lose_power() { end_process(true); }
+void Machine::crash(bool power) { plan_.is_set && up() ? lodging_->crash(power) : end_process(power); }
+void Machine::kill() { crash(false); }
+void Machine::lose_power() { crash(true); }
 
 void Machine::pause() {
   if (!up() || paused_) return;
@@ -159,6 +171,7 @@ void Machine::pause() {
   world_.ledger.stands_still(plan_.number);
   paused_ = true;
   process_->paused_at = world_.events.now();
+  if (tenant_ != nullptr) tenant_->paused();
 }
 
 void Machine::resume(bool told) {
@@ -172,6 +185,7 @@ void Machine::resume(bool told) {
     if (run.due) due.push_back(number);
   }
   for (const auto number : due) end_run(number);
+  if (tenant_ != nullptr) tenant_->resumed(told);
   wake();
 }
 
@@ -229,7 +243,7 @@ void Machine::wake() {
   world_.events.after(kTurn, [this, life = life_] {
     if (life != life_ || !up()) return;
     process_->turn_due = false;
-    if (!paused_) turn();
+    if (!paused_ && (!plan_.is_set || lodging_->has_lease())) turn();
   });
 }
 
@@ -252,7 +266,7 @@ void Machine::turn() {
   process.inputs.clear();
   for (auto& what : inputs) what(peer, at);
   watch_for_spin(!inputs.empty() || !own[0].empty() || !own[1].empty());
-  if (at.mono >= peer.next_timer(at)) peer.tick(at);
+  if (at.mono >= peer.next_timer(at) && !misses_timers()) peer.tick(at);
   flush_events();
   if (world_.plant == Plant::kTalksAtRest) last_job_mail_ = at.mono;
   const auto life = life_;
@@ -273,9 +287,14 @@ void Machine::watch_for_spin(bool had_input) {
   }
 }
 
+bool Machine::misses_timers() const {
+  // The first jobs show that the set has formed.
+  return world_.plant == Plant::kMissesTimers && plan_.is_set && !world_.calm && world_.ledger.dispatches() > 0;
+}
+
 void Machine::set_timer() {
   const auto next = std::min(process_->peer->next_timer(now()), process_->plane->next_timer());
-  if (next == kNever) return;
+  if (next == kNever || misses_timers()) return;
   const auto number = ++process_->timer;
   world_.events.at(next, [this, life = life_, number] {
     if (life == life_ && up() && process_->timer == number) wake();

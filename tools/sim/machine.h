@@ -18,6 +18,7 @@
 #include "core/store/memory_store.h"
 #include "tools/sim/event_ledger.h"
 #include "tools/sim/events.h"
+#include "tools/sim/hosting.h"
 #include "tools/sim/ledger.h"
 #include "tools/sim/network.h"
 #include "tools/sim/plane.h"
@@ -69,6 +70,11 @@ enum class Plant : std::uint8_t {
   kAlwaysCatchesUp,   // ... or all
   kAlwaysFailsOver,   // all are stood in for
   kMiscountsBundles,  // a count that the owner of jobs keeps for a queue is wrong
+  kSkipsQuorum,       // the commits of a replica set are reported before they are committed
+  kIgnoresLease,      // the set's node goes on without a lease
+  kWaitsForCalm,      // the set's node does not open again until faults are over
+  kMissesTimers,      // ... or misses its timers until then
+  kSpoilsReplica,     // one replica has a row that the others lack
 };
 
 struct Disk {
@@ -97,7 +103,10 @@ struct MachinePlan {
   std::function<void()> crash{};  // its process, by a job
   bool pausable = false;          // its consumers
   bool broken = false;            // it can run no job
+  bool is_set = false;            // it is the node of the replica set
 };
+
+inline constexpr const char* kSetName = "main";
 
 std::string control_endpoint(MachineNumber machine);
 std::string data_endpoint(MachineNumber machine);
@@ -169,6 +178,25 @@ class Machine final {
   std::unique_ptr<Snapshot> snapshot() const;        // null right after a failed write
   void restore(const WriteBatch& rows, bool moved);  // ends the process; its store has these alone
 
+  // --- As the host of a replica set: machine_hosted.cc
+  void set_tenant(Tenant& tenant) { tenant_ = &tenant; }  // before its first start
+  void send(std::vector<Send> sends);
+  void set_hosted(const std::optional<HostedSet>& set);
+  bool has_room() const { return store_->room(); }
+
+  // --- As the node of that set. start() does nothing, and kill() and lose_power() strike its host.
+  struct Place {
+    const Machine* host = nullptr;
+    Lodging* lodging = nullptr;
+    MachineNumber address = 0;
+    std::shared_ptr<MemoryStore> store;  // of the host's replica
+  };
+  void open_at(const Place& place, Incarnation incarnation);
+  void close() { end_process(false); }
+  void committed(CommitNumber number);
+  const Machine* host() const { return host_; }  // where it runs or last ran
+  MachineNumber address() const { return address_; }
+
   const MachinePlan& plan() const { return plan_; }
   NodeId id() const { return id_; }
   Incarnation incarnation() const { return incarnation_; }
@@ -185,7 +213,9 @@ class Machine final {
   using Input = std::function<void(Peer& peer, const Now& now)>;
 
   // machine.cc
+  void begin_process();
   void end_process(bool power);
+  void crash(bool power);
   Incarnation next_incarnation();
   void input(Input input);
   void input_soon(Nanos delay, Input input);  // unless the process ends before
@@ -193,6 +223,7 @@ class Machine final {
   void turn();
   void watch_for_spin(bool had_input);
   void set_timer();
+  bool misses_timers() const;
   void check_marks();
   void check_invariants();
 
@@ -253,7 +284,11 @@ class Machine final {
   Surroundings world_;
   MachinePlan plan_;
   NodeId id_;
-  std::unique_ptr<MemoryStore> store_;
+  MachineNumber address_ = plan_.number;
+  std::shared_ptr<MemoryStore> store_;
+  Tenant* tenant_ = nullptr;
+  Lodging* lodging_ = nullptr;
+  const Machine* host_ = nullptr;
   Shadow shadow_;
   Incarnation incarnation_ = 0;
   bool consumes_ = true;

@@ -93,7 +93,7 @@ void Machine::act(SendEndpoint& action) {
   wire::FrameBuilder frame(
       {wire::kProtocolVersion, wire::cluster_hash("default"), id_, incarnation_, {}, 0});
   frame.append(action.message);
-  world_.network.send(plan_.number, machine_at(action.endpoint), wire::Lane::kControl,
+  world_.network.send(address_, machine_at(action.endpoint), wire::Lane::kControl,
                       frame.take());
 }
 
@@ -141,7 +141,7 @@ void Machine::flush_links() {
       auto& frames = link.lanes[lane];
       const auto& endpoint = lane == 0 ? link.reach.control : link.reach.data;
       while (!frames.empty()) {
-        world_.network.send(plan_.number, machine_at(endpoint), static_cast<wire::Lane>(lane),
+        world_.network.send(address_, machine_at(endpoint), static_cast<wire::Lane>(lane),
                             frames.take());
       }
     }

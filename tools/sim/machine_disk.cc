@@ -47,8 +47,10 @@ void Machine::submit(Commit commit) {
   if (world_.plant == Plant::kCommitsTooSoon) {
     input([n = commit.number](Peer& peer, const Now& at) { peer.on_commit(at, n, n); });
   }
+  // A replica set would give up a sound replica.
+  if (commit.damage) world_.ledger.broken(Check::kWhole, named() + " finds damage in a sound store");
   process_->pending.push_back(std::move(commit));
-  begin_commit();
+  plan_.is_set ? lodging_->propose(process_->pending.back()) : begin_commit();
 }
 
 // Takes all that waits: one write, and one sync if any of it asks for one.

@@ -18,6 +18,8 @@
 namespace headrace::sim {
 
 using MachineNumber = unsigned;
+// A machine's number is also its address. Adding a multiple of this gives another port of that machine.
+inline constexpr MachineNumber kPortStep = 1000;
 
 struct Weather {
   Nanos delay{Micros{50}};
@@ -41,7 +43,9 @@ class Network final {
   void cut(MachineNumber from, MachineNumber to) { cuts_.emplace(from, to); }
   void heal(MachineNumber from, MachineNumber to) { cuts_.erase({from, to}); }
   void heal_all() { cuts_.clear(); }
-  bool reaches(MachineNumber from, MachineNumber to) const { return !cuts_.contains({from, to}); }
+  bool reaches(MachineNumber from, MachineNumber to) const {
+    return !cuts_.contains({from % kPortStep, to % kPortStep});
+  }
 
   std::uint64_t frames() const { return frames_; }
   std::uint64_t lost() const { return lost_; }

@@ -395,15 +395,20 @@ Scenario schedules_apart() {
   return s;
 }
 
+std::vector<Scenario> and_replica_sets(std::vector<Scenario> all) {
+  for (const Scenario& one : replica_set_scenarios()) all.push_back(one);
+  return all;
+}
+
 }  // namespace
 
 const std::vector<Scenario>& scenarios() {
-  static const std::vector<Scenario> all = {
+  static const std::vector<Scenario> all = and_replica_sets({
       steady(),    lossy(),  consumer_crash(), owner_crash(), power_loss(), late_joiner(),
       partition(), stalls(), retries(),        hand_back(),   levels(),     storeless_producer(),
       settings(),  events(), upgrade(),      slow_disk(),   chaos(),      poison(),
       queues(),    durable(), durable_restore(), durable_start(), homes(), homes_undone(), homes_forced(),
-      schedules(), schedules_apart(), broken_workers(), broken_queues(), broken_homes()};
+      schedules(), schedules_apart(), broken_workers(), broken_queues(), broken_homes()});
   return all;
 }
 

@@ -55,6 +55,12 @@ struct Scenario {
   };
   std::optional<Crash> crash_at;
 
+  // A replica set, which begins with this many hosts. See replica_set.h.
+  unsigned least_hosts = 0, most_hosts = 0;
+  unsigned lost_replicas = 0, member_changes = 0, promotions = 0;
+  bool has_set() const { return most_hosts > 0; }
+  MachineNumber first_program() const { return has_set() ? 1 : 0; }  // the set's node has none
+
   // The faults, how often each happens to some machine.
   unsigned late = 0;  // machines that start later
   unsigned broken = 0;  // machines that can run no job, just before the last; with these, some jobs run nowhere
@@ -62,6 +68,7 @@ struct Scenario {
   unsigned cuts = 0, pauses = 0, hand_backs = 0, clock_jumps = 0;
 };
 
+std::vector<Scenario> replica_set_scenarios();
 const std::vector<Scenario>& scenarios();
 const Scenario* find_scenario(std::string_view name);
 

@@ -95,6 +95,9 @@ void ScheduleLedger::made(MachineNumber at, Time& time) {
   };
   if (at != time.plan->home && !rules.failover)
     broken(Check::kFiresOnce, ", which is not its home");
+  const auto& stored = machines_[at]->shadow().synced();
+  if (machines_[at]->plan().is_set && stored.find(schedule::firing_id(time.plan->name, time.due)))
+    broken(Check::kFiresOnce, " again");
   if (in_touch_ && was_known_elsewhere(at, time))
     broken(Check::kFiresOnce, ", though another could have told it");
   if (sites_[at].highest < time.due) broken(Check::kFiresInTime, " before its time");

@@ -38,8 +38,8 @@ SchedulePlan SchedulePrograms::plan_schedule(unsigned number) {
                     .catch_up = strict ? CatchUp::kAll : static_cast<CatchUp>(random.below(3)),
                     .overlap = strict ? Overlap::kAllow : static_cast<Overlap>(random.below(4)),
                     .jitter = Millis{random.chance(0.3) ? random.below(1500) : 0},
-                    .failover = number % 2 == 0};
-  const auto home = static_cast<MachineNumber>(strict ? 0 : random.below(scenario_.owners));
+                    .failover = number % 2 == 0 && !scenario_.has_set()};
+  const auto home = static_cast<MachineNumber>(strict || scenario_.has_set() ? 0 : random.below(scenario_.owners));
   return {"s" + std::to_string(number), home, every, to_definition(std::move(spec)).value()};
 }
 
@@ -52,7 +52,8 @@ void SchedulePrograms::ask(MachineNumber at, How how, const SchedulePlan& plan) 
                             plan.definition};
   if (world_.plant == Plant::kForgetsCatchUp) call.definition.catch_up = CatchUp::kOne;
   if (world_.plant == Plant::kAlwaysCatchesUp) call.definition.catch_up = CatchUp::kAll;
-  if (world_.plant == Plant::kAlwaysFailsOver) call.definition.failover = true;
+  // A replica set must turn `failover` off by itself.
+  if (world_.plant == Plant::kAlwaysFailsOver || scenario_.has_set()) call.definition.failover = true;
   machines_[at]->request(std::move(call), [](const Result<Answer>&) {});
 }
 
@@ -71,7 +72,7 @@ void SchedulePrograms::ask_until_all_know(How how, SchedulePlan& plan) {
        !std::ranges::all_of(machines_, knows);) {
     if (world_.events.now() > latest)
       return world_.ledger.broken(Check::kRecordsAgree, "not all hear of " + plan.name);
-    ask(plan.home, how, plan);
+    ask(std::max(plan.home, scenario_.first_program()), how, plan);
     world_.events.run_until(world_.events.now() + Millis{200});
   }
 }

@@ -84,7 +84,7 @@ void World::plan_adds() {
     left -= group;
     const bool elsewhere = scenario_.through_owner && random_.chance(0.6);
     const auto adder =
-        elsewhere ? some(scenario_.owners, scenario_.nodes - 1) : some(0, scenario_.owners - 1);
+        elsewhere ? some(scenario_.owners, scenario_.nodes - 1) : some(scenario_.first_program(), scenario_.owners - 1);
     std::vector<Tag> tags;
     for (unsigned i = 0; i < group; ++i) {
       auto plan = plan_job();
@@ -142,7 +142,7 @@ void World::answered(const std::vector<Tag>& tags, MachineNumber adder, bool loo
         ledger_.refused(tags[i]);
         continue;
       }
-      ledger_.added(tags[i], added.ids[i], added.level, !machine(adder).plan().has_store);
+      ledger_.added(tags[i], added.ids[i], added.level, set_ || !machine(adder).plan().has_store);
       if (random_.chance(0.15)) wait_for(tags[i], adder);
     }
     return;

@@ -31,7 +31,7 @@ void World::prepare_travel() {
     return !one->plan().has_store ||
            (one->up() && one->peer()->owner()->queues().find(kSharedQueue) != nullptr);
   };
-  Machine& first = machine(some(0, scenario_.owners - 1));
+  Machine& first = machine(set_ && random_.chance(0.7) ? 0 : some(0, scenario_.owners - 1));
   while (!std::ranges::all_of(machines_, knows)) {
     if (first.up())
       first.request(call::ChangeQueue{{}, {}, kSharedQueue, options}, [](const auto&) {});

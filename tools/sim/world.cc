@@ -5,6 +5,7 @@
 #include "core/job/job_owner.h"
 #include "headrace/limits/fields.h"
 #include "tools/sim/durable_programs.h"
+#include "tools/sim/replica_set.h"
 #include "tools/sim/schedule_programs.h"
 
 namespace headrace::sim {
@@ -39,7 +40,8 @@ World::World(const Scenario& scenario, std::uint64_t seed, Plant plant, std::ost
       network_(events_, random_,
                [this](MachineNumber to, wire::Lane lane, const auto& frame) {
                  if (plant_ == Plant::kDeafMachine && to + 1 == scenario_.nodes) return;
-                 machine(to).receive(lane, frame);
+                 Machine& at = machine(to < kPortStep ? to : 0);
+                 if (at.address() == to) at.receive(lane, frame);
                }),
       ledger_(scenario.exact),
       event_ledger_(ledger_) {
@@ -51,6 +53,10 @@ World::World(const Scenario& scenario, std::uint64_t seed, Plant plant, std::ost
     machines_.push_back(std::make_unique<Machine>(around, plan_machine(i)));
   }
   gone_.resize(machines_.size());
+  if (scenario_.has_set()) {
+    set_ = std::make_unique<ReplicaSet>(around, scenario_, machines_,
+                                        [this](MachineNumber at, bool power) { end(at, power); });
+  }
   if (scenario_.schedules > 0) {
     schedules_ = std::make_unique<SchedulePrograms>(around, scenario_, machines_,
                                                     [this](MachineNumber at, bool power) { end(at, power); });
@@ -83,7 +89,8 @@ MachinePlan World::plan_machine(MachineNumber number) {
     if (!plan.has_store) plan.owner = control_endpoint(0);  // which stays
     plan.jobs.early_dispatch = false;                       // by which an order may begin anew after a crash
   }
-  if (plan.has_store && !scenario_.owners_consume) return plan;
+  if (scenario_.has_set()) plan_for_set(plan);
+  if (plan.is_set || (plan.has_store && !scenario_.owners_consume)) return plan;
   // The last machine takes everything, so that no job is left without a consumer.
   static constexpr const char* kTopics[] = {"work.>", "work.*", "work.a", "work.b.c", "*"};
   const bool all = number + 1 == scenario_.nodes;
@@ -101,6 +108,22 @@ MachinePlan World::plan_machine(MachineNumber number) {
   return plan;
 }
 
+// A node uses the set as a host, through a host, or by the set's name.
+void World::plan_for_set(MachinePlan& plan) {
+  const auto permanent = ReplicaSet::last_permanent(scenario_);
+  plan.is_set = plan.number == 0;
+  plan.seeds = {control_endpoint(1), control_endpoint(2)};
+  if (plan.is_set) plan.jobs.early_dispatch = false;
+  if (plan.number <= permanent) return;
+  if (!plan.has_store) {
+    plan.owner = random_.chance(0.5) ? kSetName : control_endpoint(some(1, permanent));
+    return;
+  }
+  // A store that joins the set hands its own jobs over, which only the checkers of travel allow.
+  const bool may_own = travels() || scenario_.member_changes == 0;
+  if (!may_own || random_.chance(0.2)) plan.owner = kSetName;
+}
+
 MonoTime World::moment() {
   const Nanos span = scenario_.span;
   return events_.now() + Nanos{random_.between(span.count() / 20, span.count())};
@@ -116,6 +139,7 @@ Report World::run() {
       if (!machine(i).up()) machine(i).start();
     });
   }
+  if (set_) set_->form();
   if (durable_) durable_->prepare();
   if (schedules_) schedules_->prepare();
   if (travels()) prepare_travel();
@@ -125,8 +149,10 @@ Report World::run() {
   plan_operations();
   plan_faults();
   plan_events();
+  if (set_) set_->plan();
   events_.run_until(events_.now() + scenario_.span);
   calm();
+  if (set_) set_->settle();
   if (durable_) durable_->drain();
   if (schedules_) schedules_->stop();
   settle();
@@ -136,6 +162,7 @@ Report World::run() {
   check_events();
   finish();
   if (durable_) durable_->finish();
+  if (set_) set_->finish();
   return report();
 }
 
@@ -271,6 +298,7 @@ Report World::report() const {
   figures.runs = ledger_.total_runs();
   figures.callbacks = event_ledger_.deliveries();
   figures.durable = durable_ ? durable_->seen() : schedules_ ? schedules_->seen() : ledger_.travelled();
+  if (set_) figures.durable.insert(set_->seen().begin(), set_->seen().end());
   figures.seconds = static_cast<double>((events_.now() - EventQueue{}.now()).count()) / 1e9;
   report.hash = trace_.hash();
   return report;

@@ -14,6 +14,7 @@
 namespace headrace::sim {
 
 class DurablePrograms;
+class ReplicaSet;
 class SchedulePrograms;
 
 struct Figures {
@@ -42,6 +43,7 @@ class World final {
  private:
   // world.cc
   MachinePlan plan_machine(MachineNumber number);
+  void plan_for_set(MachinePlan& plan);
   Machine& machine(MachineNumber number) { return *machines_.at(number); }
   MonoTime moment();  // some time in the span
   void calm();
@@ -101,6 +103,7 @@ class World final {
   void plan_faults();
   void retry_adds();
   MachineNumber some(MachineNumber from, MachineNumber to);
+  MachineNumber site_of(MachineNumber number) const;  // faults of the set's node strike its host
   void end(MachineNumber number, bool power);
   void jump_clock(MachineNumber number);
   void cut();
@@ -121,6 +124,7 @@ class World final {
   std::vector<std::unique_ptr<Machine>> machines_;
   std::unique_ptr<DurablePrograms> durable_;  // if the scenario has any
   std::unique_ptr<SchedulePrograms> schedules_;  // likewise
+  std::unique_ptr<ReplicaSet> set_;              // likewise
   std::vector<bool> gone_;  // left for good
   unsigned adds_waiting_ = 0;
 };
