@@ -12,6 +12,7 @@
 #include "bindings/python/node.h"
 #include "bindings/python/open_client.h"
 #include "bindings/python/queues.h"
+#include "bindings/python/replicas.h"
 #include "nodes/control/metrics.h"
 #include "nodes/control/try_calls.h"
 
@@ -126,6 +127,8 @@ void bind_host_methods(py::handle type) {
   add_property(type, "outbox", [](const py::object& self) { return to_outbox(host_of(self)); });
   add_property(type, "queues",
                [](const py::object& self) { return py::cast(QueuesObject{host_of(self)}); });
+  add_property(type, "replicas",
+               [](const py::object& self) { return py::cast(ReplicasObject{host_of(self)}); });
 }
 
 }  // namespace headrace::python

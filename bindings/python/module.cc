@@ -15,6 +15,7 @@
 #include "bindings/python/open_node.h"
 #include "bindings/python/queues.h"
 #include "bindings/python/refusals.h"
+#include "bindings/python/replicas.h"
 #include "bindings/python/settings.h"
 #include "bindings/python/supervised_node.h"
 
@@ -48,6 +49,7 @@ PYBIND11_MODULE(_headrace, module) {
   bind_job_inbox(module);
   bind_jobs(module);
   bind_queues(module);
+  bind_replicas(module);
   bind_settings(module);
   bind_node(module);
   bind_client(module);

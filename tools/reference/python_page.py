@@ -43,9 +43,10 @@ SUBJECTS = {
     "Database outbox": """schema create publish add lookup first_time purge acreate apublish aadd
         alookup afirst_time apurge JobStatus Node.relay Relay TABLE""",
     "Settings": "Settings",
+    "Replica sets": "Replicas ReplicaSetInfo ReplicaInfo",
     "asyncio": """aio.Node aio.NodeOptions aio.connect aio.Client aio.Subscription aio.Registration
         aio.Jobs aio.JobHandle aio.RunningJob aio.current_job aio.Queues aio.Queue aio.Schedules
-        aio.Schedule aio.Transaction aio.Outbox aio.Relay aio.Settings""",
+        aio.Schedule aio.Transaction aio.Outbox aio.Relay aio.Settings aio.Replicas""",
     "Errors": """Error Closed Forbidden Full Internal InUse Invalid JobFailed NoStore NotFound
         OutcomeUnknown Protocol RequestFailed Store Timeout Unreachable""",
     "Types": "Ext JobState __version__",

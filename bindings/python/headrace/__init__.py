@@ -51,6 +51,7 @@ from ._headrace import (
     Queues,
     Registration,
     RegistrationInfo,
+    Replicas,
     Reply,
     RequestFailed,
     RunningJob,
@@ -82,6 +83,7 @@ if TYPE_CHECKING:
     from ._evaluator import Evaluator
     from ._job_context import current_job
     from ._outcome import Cancel, GiveUp, HandBack, Retry
+    from ._replica_info import ReplicaInfo, ReplicaSetInfo
     from ._reports import (
         JobDelivery,
         JobFigures,
@@ -113,6 +115,7 @@ _LAZY = {
     "_evaluator": "Evaluator",
     "_job_context": "current_job",
     "_outcome": "Cancel GiveUp HandBack Retry",
+    "_replica_info": "ReplicaInfo ReplicaSetInfo",
     "_reports": (
         "JobDelivery JobFigures JobList Metric OwnerInfo Progress QueueConsumer "
         "QueueInfo QueuePart QueueReport Tally Timing"
@@ -201,6 +204,9 @@ __all__ = [
     "Queues",
     "Registration",
     "RegistrationInfo",
+    "ReplicaInfo",
+    "ReplicaSetInfo",
+    "Replicas",
     "Reply",
     "RequestFailed",
     "Retry",

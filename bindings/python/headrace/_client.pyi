@@ -11,6 +11,7 @@ from ._events import Reply, Subscription
 from ._jobs import Jobs, Queues
 from ._outbox import Outbox
 from ._records import Member, Published
+from ._replicas import Replicas
 from ._reports import Metric
 from ._schedules import Schedules
 from ._settings import Settings
@@ -58,6 +59,10 @@ class Client:
     @property
     def queues(self) -> Queues:
         """The job queues of the cluster."""
+
+    @property
+    def replicas(self) -> Replicas:
+        """The replica sets of the cluster."""
 
     @property
     def schedules(self) -> Schedules:

@@ -47,6 +47,7 @@ from ._records import JobInfo as JobInfo
 from ._records import Member as Member
 from ._records import Published as Published
 from ._records import RegistrationInfo as RegistrationInfo
+from ._replicas import Replicas as Replicas
 from ._reports import Metric
 from ._schedule_spec import HandlerOptions, Whens
 from ._schedules import Schedules
@@ -224,6 +225,10 @@ class Node:
     @property
     def queues(self) -> Queues:
         """The job queues of the cluster."""
+
+    @property
+    def replicas(self) -> Replicas:
+        """The replica sets of the cluster."""
 
     @property
     def schedules(self) -> Schedules:

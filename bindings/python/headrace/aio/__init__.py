@@ -24,6 +24,7 @@ from ._node import Node, NodeOptions
 from ._outbox import Outbox, Relay, Transaction
 from ._queues import Queue, Queues
 from ._registration import Registration
+from ._replicas import Replicas
 from ._schedules import Schedule, Schedules
 from ._settings import Settings
 from ._subscription import Subscription
@@ -39,6 +40,7 @@ __all__ = [
     "Queues",
     "Registration",
     "Relay",
+    "Replicas",
     "RunningJob",
     "Schedule",
     "Schedules",

@@ -10,6 +10,7 @@ from ._calls import blocking
 from ._jobs import Jobs
 from ._outbox import Outbox, Transaction
 from ._queues import Queues
+from ._replicas import Replicas
 from ._schedules import Schedules
 from ._settings import Settings
 
@@ -36,6 +37,11 @@ class Common:
     def queues(self) -> Queues:
         """The job queues of the cluster."""
         return Queues(self._sync.queues)
+
+    @property
+    def replicas(self) -> Replicas:
+        """The replica sets of the cluster."""
+        return Replicas(self._sync.replicas)
 
     @property
     def schedules(self) -> Schedules:
