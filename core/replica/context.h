@@ -64,7 +64,8 @@ struct Context {
   bool room = true;
   // What has reached the disk. The synced index counts only in the term of that entry.
   BaseRow synced;
-  Index readable = 0;  // The highest applied index that a snapshot shows.
+  Term synced_term = 0;  // Of the ballot.
+  Index readable = 0;    // The highest applied index that a snapshot shows.
 
   Output output;
   std::vector<Send> promises;  // Of this turn.

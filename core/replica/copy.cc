@@ -103,6 +103,11 @@ void CopySender::cut(const Entry& entry, Index end) {
   }
 }
 
+// A blank replica that turns to another set or generation takes a new ID, and its terms begin again.
+CopyProgress CopyReceiver::progress() const {
+  return term_ == self_.ballot.term && receiver_ == self_.ballot.id ? progress_ : CopyProgress{};
+}
+
 bool CopyReceiver::is_active() const {
   return complete_ ||
          (progress().copy != 0 && self_.turn.mono < received_at_ + limits::kReplicaCopyStall);
@@ -113,6 +118,7 @@ void CopyReceiver::on_piece(const NodeId& from, const Head& head, CopyPiece piec
     term_ = head.term;
     host_ = from;
     sender_ = head.from;
+    receiver_ = head.to;
     progress_ = {.copy = piece.copy};
     entry_.clear();
     begun_ = false;

@@ -65,7 +65,7 @@ class CopyReceiver final {
   void on_piece(const NodeId& from, const Head& head, CopyPiece piece);
   void on_written();
   // The progress of a copy from the primary of this term.
-  CopyProgress progress() const { return term_ == self_.ballot.term ? progress_ : CopyProgress{}; }
+  CopyProgress progress() const;
   bool is_active() const;
   // The last write has been handed out. The new store has today's term and vote, so this replica
   // must do nothing more.
@@ -78,7 +78,7 @@ class CopyReceiver final {
   Context& self_;
   Term term_ = 0;
   NodeId host_;
-  ReplicaId sender_;
+  ReplicaId sender_, receiver_;
   CopyProgress progress_;
   MonoTime received_at_ = MonoTime::min();
   Bytes entry_;  // As much as has arrived.

@@ -65,6 +65,7 @@ void Primary::end_turn() {
 }
 
 MonoTime Primary::next_timer() const {
+  if (disbanded_at_ != kNever) return beat_at_;
   return std::min(beat_at_, std::max(lease_end(), elected_at_ + limits::kReplicaLease));
 }
 

@@ -134,7 +134,9 @@ void Replica::on_dismissal(const Head& head, Dismissal::Why why) {
 // --- The office of the primary.
 
 void Replica::review_office() {
-  if (!primary_ && election_.has_won() && !is_over()) {
+  // A sole voter wins before its own vote is on disk. If it sent entries in that term, it could win
+  // the same term again after a power loss, and send other entries under the same numbers.
+  if (!primary_ && election_.has_won() && self_.synced_term == self_.ballot.term && !is_over()) {
     primary_.emplace(self_);
     self_.note(LogCode::info("replica.elected"),
                "this host is the primary in term " + std::to_string(self_.ballot.term));
@@ -213,7 +215,9 @@ void Replica::on_commit(const Now& now, CommitNumber written, CommitNumber synce
   for (const Write& write : writes_) {
     if (write.number > written_) break;
     self_.readable = std::max(self_.readable, write.applied);
-    if (write.number <= synced_) self_.synced = write.last;
+    if (write.number > synced_) continue;
+    self_.synced = write.last;
+    self_.synced_term = write.term;
   }
   const auto is_done = [this](const Write& write) {
     return write.number <= (write.level == Level::kDisk ? synced_ : written_);
@@ -258,7 +262,7 @@ void Replica::hand_out_writes(bool applied) {
     commit.early = applied && primary_;  // The set's node need not wait for the next entry's sync.
     if (commit.level == Level::kDisk) last_to_sync_ = commit.number;
     writes_.push_back({commit.number, commit.level, self_.turn.mono,
-                       BaseRow{log.last(), log.last_term()}, log.applied()});
+                       BaseRow{log.last(), log.last_term()}, log.applied(), self_.ballot.term});
   }
   self_.output.commits = std::move(turn.commits);
   for (Read& read : turn.reads) reads_.push_back(std::move(read));

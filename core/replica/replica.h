@@ -86,6 +86,7 @@ class Replica final {
     MonoTime since{};
     BaseRow last{};
     Index applied = 0;
+    Term term = 0;  // Of the ballot.
   };
 
   Turn& at(const Now& now);
