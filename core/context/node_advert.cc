@@ -7,13 +7,40 @@
 #include "headrace/limits/jobs.h"
 #include "headrace/limits/messages.h"
 #include "headrace/limits/node.h"
+#include "headrace/limits/replicas.h"
 
 namespace headrace {
+namespace {
+
+constexpr std::size_t kRoleFields = 6;
+
+void write_role(wire::Writer& out, const OwnerRole& role) {
+  out.array(kRoleFields).boolean(role.is_set).id(role.uses).boolean(role.handed_over);
+  out.id(role.hosts).text(role.set_name).array(role.missing.size());
+  for (const auto& name : role.missing) out.text(name);
+}
+
+OwnerRole read_role(wire::Reader& in) {
+  auto fields = in.array(16);
+  if (fields < kRoleFields) in.fail();
+  OwnerRole role;
+  role.is_set = in.boolean();
+  role.uses = in.id<NodeId>();
+  role.handed_over = in.boolean();
+  role.hosts = in.id<NodeId>();
+  role.set_name = in.text(limits::kNameBytes);
+  for (auto left = in.array(limits::kReplicaHosts); left > 0 && in.ok(); --left)
+    role.missing.emplace_back(in.text(limits::kNameBytes));
+  for (; fields > kRoleFields && in.ok(); --fields) in.skip();
+  return role;
+}
+
+}  // namespace
 
 Bytes encode_advert(const NodeAdvert& advert) {
   Bytes bytes;
   wire::Writer out(bytes);
-  const std::size_t parts = advert.cores == 0 ? 2 : !advert.version.empty() ? 11 : !advert.credential.empty() ? 10 : !advert.durables.empty() ? 9 : !advert.declared_hashes.empty() ? 8 : !advert.declared.empty() ? 7 : advert.jobs_travel || !advert.succeeds.empty() ? 6 : 4;
+  const std::size_t parts = advert.cores == 0 ? 2 : advert.role != OwnerRole{} ? 12 : !advert.version.empty() ? 11 : !advert.credential.empty() ? 10 : !advert.durables.empty() ? 9 : !advert.declared_hashes.empty() ? 8 : !advert.declared.empty() ? 7 : advert.jobs_travel || !advert.succeeds.empty() ? 6 : 4;
   out.array(parts).array(advert.consumers.size());
   for (const auto& consumer : advert.consumers) {
     out.array(3).u64(consumer.number).text(consumer.topics).u64(consumer.parallel);
@@ -28,6 +55,7 @@ Bytes encode_advert(const NodeAdvert& advert) {
   if (parts > 8) out.bin(advert.durables);
   if (parts > 9) out.array(2).text(advert.credential).u64(static_cast<std::uint64_t>(advert.security));
   if (parts > 10) out.text(advert.version);
+  if (parts > 11) write_role(out, advert.role);
   return bytes;
 }
 
@@ -64,6 +92,7 @@ Result<NodeAdvert> decode_advert(BytesView bytes) {
     advert.security = static_cast<trust::Mode>(std::min(in.u64(), static_cast<std::uint64_t>(trust::Mode::kSecure)));
   }
   if (parts >= 11) advert.version = in.text(limits::kNameBytes);
+  if (parts >= 12) advert.role = read_role(in);
   if (!in.ok()) return fail(Code::kProtocol, "the node metadata cannot be read");
   return advert;
 }

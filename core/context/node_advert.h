@@ -4,6 +4,7 @@
 
 #include <vector>
 
+#include "core/context/owner_directory.h"
 #include "core/job/job_intake.h"
 #include "core/trust/mode.h"
 #include "headrace/bytes.h"
@@ -24,6 +25,7 @@ struct NodeAdvert {
   BytesView credential{};          // The name of its credential. If empty, `security` is not sent.
   trust::Mode security = trust::Mode::kPlain;
   BytesView version{};  // The node's release. Releases 0.1 and 0.2 do not send it.
+  OwnerRole role{};
 };
 
 Bytes encode_advert(const NodeAdvert& advert);

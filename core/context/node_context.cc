@@ -1,6 +1,7 @@
 #include "core/context/node_context.h"
 
 #include "core/context/node_advert.h"
+#include "core/context/owner_name.h"
 
 namespace headrace {
 namespace {
@@ -18,7 +19,7 @@ MembershipOptions membership_options(const PeerConfig& config) {
   options.about.has_store = config.has_store;
   options.about.reopened = config.reopened;
   options.seeds = config.seeds;
-  if (!config.has_store) options.owner = config.owner;
+  if (!config.has_store && !is_node_name(config.owner)) options.owner = config.owner;
   options.remembered = config.remembered;
   return options;
 }

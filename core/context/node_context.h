@@ -6,6 +6,7 @@
 
 #include "core/base/random.h"
 #include "core/context/event_port.h"
+#include "core/context/owner_directory.h"
 #include "core/context/peer_config.h"
 #include "core/member/membership.h"
 #include "core/schedule/declared.h"
@@ -27,6 +28,7 @@ struct NodeContext {
   EventPort& events;
   Random random;
   Membership membership;
+  OwnerDirectory owners{membership};
   schedule::Declared declared;
   Turn turn;
 

@@ -39,7 +39,8 @@ struct PeerConfig {
   std::map<std::string, std::string> tags;
   std::vector<std::string> seeds;       // control endpoints to join through
   std::vector<std::string> remembered;  // of an earlier start
-  // without a store: who takes durable calls; empty: the first seed that has one
+  // Who takes durable calls: see is_node_name(). A node with a store ignores an endpoint. Empty:
+  // the node's own store, or else the first seed that has one.
   std::string owner;
   bool has_store = false;
   bool reopened = false;  // by this process, after a failed write

@@ -24,8 +24,9 @@ std::uint64_t recorded_generation(const SharedSettings& settings, const std::str
 }  // namespace
 
 Result<void> GenerationService::open(const Snapshot& store) {
+  // A set's node need not ask whether its store is current, because a quorum has just said so.
   const StoreGeneration::Start start{node_.config.place, node_.config.moved,
-                                     settings_.knows_keepers()};
+                                     settings_.knows_keepers() && !node_.config.is_replica_set};
   if (auto opened = parts_.generation.open(turn_, store, start); !opened) return opened;
   parts_.records.subscribe_each(
       kGenerationRecords, [this](const std::string& name) { follow_generation_record(name); });

@@ -9,16 +9,6 @@
 #include "headrace/limits/node.h"
 
 namespace headrace {
-namespace {
-
-// The answer to a part of an add.
-Bytes jobs_here(std::size_t count) {
-  Bytes body;
-  wire::Writer(body).u64(count);
-  return body;
-}
-
-}  // namespace
 
 Result<void> JobService::open(const Snapshot& store, job::QueueTablePtr queues) {
   const PeerConfig& config = node_.config;
@@ -51,11 +41,7 @@ void JobService::serve(Ticket ticket, call::AddJobs& call) {
     parts_.for_adds.hand_on(open->bytes);
     if (!added) return router_.close_call(ticket, fail(added.error()));
     const auto after = turn_.after(added->level);
-    if (!open->last_part) return router_.close_call(ticket, std::move(*added), after);
-    router_.close_call(
-        ticket,
-        jobs_here(added->ids.size()) + (added->existing.empty() ? "" : call::to_bytes(*added)),
-        after);
+    router_.close_call(ticket, std::move(*added), after);
   };
   parts_.owner->add(turn_, std::move(call.jobs), call.repeat, admitted, adder_of(entry.caller));
 }
@@ -67,11 +53,12 @@ void JobService::serve(Ticket ticket, call::AddPart& call) {
   if (!here) return router_.close_call(ticket, fail(here.error()));
   // "None" must not overtake the "all" of an add whose last part was repeated while it waited for its sync.
   if (*here < call.total)
-    return router_.close_call(ticket, jobs_here(*here),
+    return router_.close_call(ticket, part_answer(*here),
                               *here == 0 ? turn_.after(Level::kDisk) : After{});
   desk_.at(ticket).last_part = true;
-  call::AddJobs whole{call.look_up, std::move(call.jobs)};
-  serve(ticket, whole);
+  call::Any whole = call::AddJobs{call.look_up, std::move(call.jobs)};
+  if (router_.forwards_adds()) return router_.dispatch(ticket, whole);
+  serve(ticket, std::get<call::AddJobs>(whole));
 }
 
 void JobService::serve(Ticket ticket, call::GetJob& call) {
@@ -160,7 +147,7 @@ void JobService::look_at(Ticket ticket, const JobId& id, bool payload) {
       return;
     if (info) return router_.close_call(ticket, std::move(*info), turn_.visible());
     if (info.error().code != Code::kNotFound || call->caller.kind == Caller::Kind::kNode ||
-        (parts_.owner->made(id) && !node_.jobs_travel)) {
+        (parts_.owner->made(id) && !node_.jobs_travel && !router_.forwards_adds())) {
       return router_.close_call(ticket, fail(info.error()));
     }
     call::Any question = call::GetJob{.id = id, .payload = payload};

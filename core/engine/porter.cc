@@ -46,7 +46,8 @@ void Porter::end_turn(Turn& turn) {
 
 void Porter::advance(Turn& turn, const std::string& queue, Route& route) {
   using Step = job::PackOrder::Step;
-  if (!route.open || route.queue->running > 0 || under_way_.contains(route.aim.to)) return;
+  if (!route.open || under_way_.contains(route.aim.to)) return;
+  if (route.queue->running > 0 && !may_pass_runs(turn, route)) return;
   if (turn.mono < route.retry_at) return void(send_at_ = std::min(send_at_, route.retry_at));
   if (route.aim.purpose == Purpose::kMove) {
     // From here on, undoing the move means bringing jobs back.
@@ -62,6 +63,10 @@ void Porter::advance(Turn& turn, const std::string& queue, Route& route) {
     step == Step::kSort ? sort_places(turn, route) : pack(turn, route);
   } else if (route.aim.purpose == Purpose::kMove) {
     finish_move(turn, queue, route);
+  } else if (route.queue->running < route.passed_runs) {
+    route.order = {};  // A job that was passed while it ran may be waiting again.
+    route.passed_runs = 0;
+    send_at_ = turn.mono;
   }
 }
 

@@ -46,9 +46,16 @@ class Porter final : private outbox::Relay::Carrier {
   Result<void> give_home(const std::string& queue);
   Result<Headway> move(const call::MoveQueue& call);
   Result<Headway> hand_over(Turn& turn, const call::HandOver& call);
-  bool has_heir() const { return !heir().is_zero(); }
+  bool has_heir() const { return leaving_ && leaving_->begun; }
   // A hand-over is sending its last jobs, and new ones must wait for its end.
   bool holds_adds() const { return attempt_ && attempt_->holds_adds; }
+
+  // porter_standing.cc. Once a turn: the other node that takes this node's jobs, or zero.
+  void keep_jobs_at(const NodeId& owner);
+  // At the end of each turn. True once, when new jobs can no longer overtake earlier ones.
+  bool end_first_hand_over();
+  bool has_handed_over(const NodeId& owner) const;
+  std::string why_not_handed_over() const;
 
   void invariants() const;  // see core/base/invariant.h
 
@@ -71,6 +78,14 @@ class Porter final : private outbox::Relay::Carrier {
     std::string trouble{};
     Millis pause{};
     MonoTime retry_at{};
+    MonoTime passes_at = kNever;    // from when its jobs leave although others still run
+    std::uint64_t passed_runs = 0;  // the most that ran while `order` went on
+  };
+  struct StandingHandOver {
+    NodeId owner{};
+    std::uint64_t records = 0;  // up to which it must have them
+    bool shared = false;        // it has them
+    bool done = false;          // the first jobs have left
   };
   struct UnderWay {
     job::ParcelLabel label;
@@ -99,7 +114,7 @@ class Porter final : private outbox::Relay::Carrier {
   };
 
   // porter_plan.cc
-  NodeId heir() const { return leaving_ && leaving_->begun ? leaving_->heir : NodeId{}; }
+  NodeId heir() const { return has_heir() ? leaving_->heir : standing_heir(); }
   bool must_await_leases(const Now& now);
   Home mend_home(Turn& turn, const job::QueueSpec& queue);
   void set_home(Turn& turn, const std::string& queue, const Home& home);
@@ -127,6 +142,12 @@ class Porter final : private outbox::Relay::Carrier {
             std::vector<job::TravellingKey> keys = {});
   void put_off(const Now& now, Route& route, std::string why);
 
+  // porter_standing.cc
+  NodeId standing_heir() const;
+  void prepare_standing(Turn& turn);
+  bool is_standing(const Aim& aim) const;
+  bool may_pass_runs(const Now& now, Route& route);
+
   // porter_wishes.cc
   Result<void> begin_move(const job::QueueSpec& queue, const Home& home,
                           const call::MoveQueue& call);
@@ -151,6 +172,7 @@ class Porter final : private outbox::Relay::Carrier {
   std::map<std::string, Until> fenced_, leases_;  // by queue
   std::optional<Leaving> leaving_;
   std::optional<Attempt> attempt_;
+  StandingHandOver standing_;
   std::set<std::string> bequeathed_;  // queues whose moves were begun for a hand-over
   std::uint64_t handed_over_ = 0;
   std::string served_;  // the queue that was packed last

@@ -46,6 +46,7 @@ void Porter::plan(Turn& turn) {
   // If the record cannot be written, other nodes learn of a full disk from refused parcels.
   if (conditions.view && !conditions.held && where().is_full(self_) == conditions.room)
     static_cast<void>(parts_.where.set_full(!conditions.room));
+  prepare_standing(turn);
   for (const auto& [name, queue] : parts_.owner.queues().all()) follow(turn, queue);
 }
 
@@ -67,7 +68,8 @@ void Porter::follow(Turn& turn, const job::QueueSpec& queue) {
     const auto end = aim.purpose == Purpose::kMove ? parts_.owner.next_number() : UINT64_MAX;
     at = routes_.try_emplace(queue.name, Route{aim, &parts_.owner.queue(queue), end}).first;
     const auto& conditions = parts_.relay.conditions();
-    at->second.open = trouble.empty() && conditions.view && !conditions.held;
+    at->second.open = trouble.empty() && conditions.view && !conditions.held &&
+                      (standing_.shared || !is_standing(aim));
     if (trouble.empty()) trouble = at->second.trouble;
   } else if (trouble.empty() && where().is_there(aim.to)) {
     trouble = "the disk of node " + where().name_of(aim.to) + " is full";
@@ -128,7 +130,8 @@ Home Porter::mend_home(Turn& turn, const job::QueueSpec& queue) {
 // Its target has no room, or it was part of a hand-over that has failed or has another heir now.
 bool Porter::move_has_failed(const std::string& queue, const Home& home) const {
   if (!may_undo(home)) return false;
-  const bool abandoned = !leaving_ || (!leaving_->heir.is_zero() && leaving_->heir != home.next);
+  const bool abandoned = leaving_ ? !leaving_->heir.is_zero() && leaving_->heir != home.next
+                                  : standing_heir() != home.next;
   return where().is_full(home.next) || (abandoned && bequeathed_.contains(queue));
 }
 
@@ -140,7 +143,7 @@ Porter::Aim Porter::aim_of(const Now& now, const job::QueueSpec& queue, const Ho
     return {"queue " + queue.name + (home.undo_rank != 0 ? " moves back here" : " moves here") +
             " from node " + home.name};
   }
-  if (has_heir() ? where().takes_jobs(home.node) : where().is_there(home.node)) {
+  if (!heir().is_zero() ? where().takes_jobs(home.node) : where().is_there(home.node)) {
     if (home.takes_jobs_in()) return {"its jobs are being sent to " + its_home, home.node};
     return {"queue " + queue.name + " moves to node " + where().name_of(home.next)};
   }

@@ -50,6 +50,12 @@ Result<Headway> Porter::move(const call::MoveQueue& call) {
                    Move::kUndone};
   }
   const bool arrived = home.node == call.to && home.next.is_zero();
+  if (const NodeId used = where().used_by(call.to); !arrived && !used.is_zero()) {
+    return fail(Code::kInvalid, "queue " + call.name + " cannot move to node " +
+                                    where().name_of(call.to) + ", which keeps its jobs at " +
+                                    where().name_of(used) + ": move the queue to " +
+                                    where().name_of(used) + " instead");
+  }
   Result<void> changed;
   if (!arrived && (call.force || (at_rest && !home.waits))) {
     if (call.to != self_ && where().is_full(call.to))
@@ -163,7 +169,8 @@ void Porter::count_handed_over(const std::vector<job::JobPtr>& jobs) {
 Result<std::string> Porter::choose_heir(const call::HandOver& call) {
   if (where().may_inherit(leaving_->heir)) return "";
   const NodeId last = leaving_->heir;
-  leaving_.emplace(Leaving{where().find_heir(call.heir)});
+  const NodeId standing = call.heir.empty() ? standing_heir() : NodeId{};
+  leaving_.emplace(Leaving{where().find_heir(standing.is_zero() ? call.heir : standing.hex())});
   if (leaving_->heir.is_zero()) {
     auto none = "no other node with a data directory" +
                 (call.heir.empty() ? "" : " and the name or id " + shown(call.heir)) +

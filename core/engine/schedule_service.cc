@@ -49,15 +49,20 @@ schedule::Port ScheduleService::make_port() {
   port.successor = [this](const NodeId& node) { return parts_.porter->where().successor(node); };
   port.name_of = [this](const NodeId& node) {
     const auto* member = node_.membership.find(node);
-    return node == node_.config.id ? node_.config.name
-           : member != nullptr     ? member->about().name
-                                   : "";
+    return member != nullptr || node_.owners.is_set(node) ? node_.owners.name_of(node) : "";
   };
   port.has_queue = [this](const std::string& name) {
     return parts_.owner->queues().find(name) != nullptr;
   };
   port.has_consumer = [this](const std::string& topic) { return has_consumer(topic); };
   port.find_zone = node_.config.find_zone;
+  port.new_home = [this] {
+    const NodeId owner = router_.owner_of_new_jobs();
+    return owner.is_zero() ? node_.config.id : owner;
+  };
+  port.is_set = [this](const NodeId& node) {
+    return node == node_.config.id ? node_.config.is_replica_set : node_.owners.is_set(node);
+  };
   return port;
 }
 

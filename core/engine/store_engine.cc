@@ -167,6 +167,7 @@ void StoreEngine::on_advert(const NodeId& member, const NodeAdvert& advert) {
   const auto& known = *node_.membership.find(member);
   const auto& about = known.about();
   schedules_.follow_member(member);
+  if (advert.role != OwnerRole{}) parts_.porter->reconsider();
   parts_.owner->set_consumers(turn_, member, known.life->incarnation, advert.consumers,
                               {about.name, about.tags, advert.cores});
   parts_.owner->set_listening(member, advert.hears_jobs);
@@ -227,6 +228,7 @@ void StoreEngine::end_turn(bool can_send) {
   if (!parts_.scheduler->holds_jobs()) parts_.porter->plan(turn_);
   // Jobs are dispatched, and everything is written.
   parts_.writer->end_turn(*parts_.porter, *parts_.scheduler);
+  if (parts_.porter->end_first_hand_over()) node_.renew_advert();
   parts_.for_adds.end_turn(turn_);
   jobs_.end_turn();
   parts_.settings.end_turn(turn_);

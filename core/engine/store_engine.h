@@ -37,6 +37,16 @@ class StoreEngine final : public StorePort {
   void look_at(Ticket ticket, const JobId& job) override { jobs_.look_at(ticket, job); }
   bool has_room_for_adds() const override { return !parts_.for_adds.used_up(); }
   bool is_superseded() const override { return parts_.generation.is_superseded(); }
+  bool has_added_lately(const JobId& job) const override {
+    return parts_.owner->has_added_lately(job);
+  }
+  bool has_handed_over(const NodeId& owner) const override {
+    return parts_.porter->has_handed_over(owner);
+  }
+  std::string why_not_handed_over() const override { return parts_.porter->why_not_handed_over(); }
+  NodeId successor(const NodeId& node) const override {
+    return parts_.porter->where().successor(node);
+  }
   std::string why_not_ready() const override { return parts_.settings.why_incomplete(); }
   void describe_owners(std::map<NodeId, OwnerInfo>& owners) const override;
 
@@ -54,6 +64,7 @@ class StoreEngine final : public StorePort {
 
   // --- This node.
   void set_room(bool room);
+  void report_retired_set() { transfer_.report_retired_set(); }
   void held_up(Nanos duration);
   void tick();
   // Once after the inputs of a turn. `can_send`: the first commit is synced, so messages leave.

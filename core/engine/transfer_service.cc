@@ -21,7 +21,8 @@ Result<void> TransferService::open(const Snapshot& store) {
   parts_.porter = std::make_unique<Porter>(
       node_.config.id,
       Porter::Parts{*parts_.owner, parts_.intake, *parts_.relay, settings_,
-                    Whereabouts(node_.config.id, settings_, node_.membership, node_.random),
+                    Whereabouts(node_.config.id, settings_, node_.membership, node_.owners,
+                                node_.random),
                     [this](const job::Job& job, const NodeId& to) { left(job, to); }, ask});
   const auto retired = meta::retired(store);
   if (!retired || !retired->empty()) return fail(retired ? has_retired() : retired.error());
@@ -30,13 +31,19 @@ Result<void> TransferService::open(const Snapshot& store) {
   return parts_.porter->open(store);
 }
 
-Error TransferService::has_retired() const {
-  return {Code::kForbidden, "node " + node_.config.name +
-                                " has retired and handed its jobs over to other nodes: start with "
-                                "an empty data directory"};
+Error TransferService::has_retired() const { return retired_error(node_.config.name); }
+
+void TransferService::report_retired_set() {
+  ReplicaPort* replicas = node_.config.replicas;
+  if (replicas == nullptr) return;
+  // A host has stopped using a set by the time that the set retires, but it still has the replica.
+  const NodeId set = node_.config.hosted ? node_.config.hosted->id : replicas->view().set;
+  if (set.is_zero() || !settings_.has_retired_itself(set)) return;
+  turn_.when(settings_.stored(turn_), [replicas, set](Turn&) { replicas->on_retired(set); });
 }
 
 void TransferService::follow_whereabouts() {
+  whereabouts_changed_ = true;
   parts_.porter->reconsider();
   if (!node_.jobs_travel && parts_.porter->where().jobs_travel()) {
     node_.jobs_travel = true;
@@ -79,6 +86,15 @@ bool TransferService::hold_add(Ticket ticket, call::Any& call) {
 }
 
 void TransferService::follow_hand_over(const StorePort& store) {
+  if (std::exchange(whereabouts_changed_, false)) {
+    report_retired_set();
+    if (router_.forwards_adds()) {
+      router_.review_owner();
+      node_.renew_advert();  // This also brings the turn in which the router acts.
+    }
+  }
+  const NodeId owner = router_.owner_of_new_jobs();
+  parts_.porter->keep_jobs_at(owner == node_.config.id ? NodeId{} : owner);
   const bool holds = parts_.porter->holds_adds() || (node_.closing && parts_.porter->has_heir());
   if (!std::exchange(holds_adds_, holds) || holds) return;
   for (auto& held : held_adds_.release()) {

@@ -21,6 +21,8 @@ class TransferService final : public Service {
   bool hold_add(Ticket ticket, call::Any& call);
 
   void follow_whereabouts();
+  // Tells the replica of this node if its set has retired.
+  void report_retired_set();
   // Once a turn, before jobs are dispatched. `store` is asked again about the adds that were held.
   void follow_hand_over(const StorePort& store);
   // Logs a warning if the node closes with jobs that other nodes would run.
@@ -36,6 +38,7 @@ class TransferService final : public Service {
 
   bool holds_adds_ = false;  // for a hand-over
   HeldAdds held_adds_;
+  bool whereabouts_changed_ = false;  // in this turn
   std::vector<NodeId> succeeds_;
 };
 

@@ -49,10 +49,7 @@ bool Whereabouts::jobs_travel() const {
   return false;
 }
 
-std::string Whereabouts::name_of(const NodeId& node) const {
-  const auto* member = members_.find(node);
-  return member != nullptr ? member->about().name : node.hex();
-}
+std::string Whereabouts::name_of(const NodeId& node) const { return owners_.name_of(node); }
 
 bool Whereabouts::is_there(const NodeId& node) const {
   const auto* member = members_.find(node);
@@ -86,15 +83,26 @@ bool Whereabouts::may_inherit(const NodeId& node) const {
   if (node == self_ || !takes_jobs(node)) return false;
   const auto advert = decode_advert(members_.advert(node));
   const bool as_released = !advert || advert->cores == 0;
-  return !as_released && read(kHeirRecords, node.hex()).get<std::uint64_t>("leaving") !=
-                             members_.find(node)->life->incarnation;
+  return !as_released && !is_leaving(node);
+}
+
+bool Whereabouts::is_leaving(const NodeId& node) const {
+  const auto* member = members_.find(node);
+  return member != nullptr && read(kHeirRecords, node.hex()).get<std::uint64_t>("leaving") ==
+                                  member->life->incarnation;
+}
+
+NodeId Whereabouts::used_by(const NodeId& node) const {
+  const NodeId uses = successor(owners_.role(node).uses);
+  return uses == node ? NodeId{} : uses;
 }
 
 NodeId Whereabouts::find_heir(const std::string& wanted) const {
   std::pair<Incarnation, NodeId> best{UINT64_MAX, {}};
   for (const auto& member : members_.members()) {
     const bool meant =
-        wanted.empty() || member.about().name == wanted || NodeId::parse(wanted) == member.id();
+        wanted.empty() ? !owners_.is_set(member.id()) && used_by(member.id()) != self_
+                       : member.about().name == wanted || NodeId::parse(wanted) == member.id();
     if (meant && may_inherit(member.id()))
       best = std::min(best, {member.life->incarnation, member.id()});
   }

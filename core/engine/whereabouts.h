@@ -2,6 +2,7 @@
 // jobs to whom, and who has retired. It keeps nothing itself. One thread.
 #pragma once
 
+#include "core/context/owner_directory.h"
 #include "core/member/membership.h"
 #include "core/settings/shared_settings.h"
 
@@ -27,8 +28,9 @@ struct Home {
 
 class Whereabouts final {
  public:
-  Whereabouts(NodeId self, SharedSettings& settings, const Membership& members, Random& random)
-      : self_(self), settings_(settings), members_(members), random_(random) {}
+  Whereabouts(NodeId self, SharedSettings& settings, const Membership& members,
+              const OwnerDirectory& owners, Random& random)
+      : self_(self), settings_(settings), members_(members), owners_(owners), random_(random) {}
 
   static bool concerns(std::string_view record);
   bool jobs_travel() const;  // or ever have, in this cluster
@@ -38,9 +40,13 @@ class Whereabouts final {
   bool is_retired(const NodeId& node) const { return settings_.is_retired(node); }
   bool is_full(const NodeId& node) const;  // its disk, as that node has last said
   bool takes_jobs(const NodeId& node) const { return is_there(node) && !is_full(node); }
+  bool is_leaving(const NodeId& node) const;  // in its present life
   bool may_inherit(const NodeId& node) const;
+  // The node that takes the new jobs of `node`. Zero if `node` keeps them itself.
+  NodeId used_by(const NodeId& node) const;
   std::vector<NodeId> other_owners() const;  // there or away, and not retired
   // Of those that may: the one with that name or id, or if empty the one that has run longest.
+  // That is neither a replica set, which may inherit through a host, nor a node that uses this one.
   NodeId find_heir(const std::string& wanted) const;
 
   Home home(const std::string& queue) const;
@@ -63,6 +69,7 @@ class Whereabouts final {
   const NodeId self_;
   SharedSettings& settings_;
   const Membership& members_;
+  const OwnerDirectory& owners_;
   Random& random_;
 };
 

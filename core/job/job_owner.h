@@ -178,6 +178,8 @@ class JobOwner final {
   void find(Turn& turn, Search search);
   // True only if it runs; false may be wrong.
   bool surely_runs(const JobId& id) const;
+  // Whether a caller has given this id to one of the newest jobs. It reads nothing.
+  bool has_added_lately(const JobId& id) const { return ids_.may_be_recent(id); }
   std::vector<JobInfo> find_in_memory(const Now& now, const JobFilter& filter) const;
   StoreTime time(const Now& now) const { return journal_.time(now); }
   Viewpoint viewpoint(const Now& now) const {

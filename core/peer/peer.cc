@@ -45,9 +45,12 @@ void Peer::set_room(bool room) {
   if (engine_) engine_->set_room(room);
 }
 
-void Peer::set_hosted(const Now&, std::optional<HostedSet> set) {
+void Peer::set_hosted(const Now& now, std::optional<HostedSet> set) {
+  at(now);
   node_.config.hosted = std::move(set);
   node_.renew_advert();
+  router_.review_owner();
+  if (engine_) engine_->report_retired_set();
 }
 
 void Peer::on_read(const Now& now, const Continuation& continuation) { continuation(at(now)); }
@@ -180,6 +183,7 @@ TurnOutput Peer::end_turn(const Now& now) {
   at(now);
   resume();
   follow_listening();
+  host_report_.end_turn();
   const bool advert_due = now.mono >= node_.advert_at;
   if (advert_due) publish_advert();
   follow_membership();
@@ -230,7 +234,9 @@ const StoreParts* Peer::store() const { return engine_ ? &engine_->parts() : nul
 
 const job::JobOwner* Peer::owner() const { return engine_ ? store()->owner.get() : nullptr; }
 
-bool Peer::queues_refuse_adds() const { return owner()->queues().shapes_adds(); }
+bool Peer::queues_refuse_adds() const {
+  return router_.forwards_adds() || owner()->queues().shapes_adds();
+}
 
 void Peer::metrics(MetricList& out) const {
   out.counter("headrace_frames_malformed_total", bad_frames_,

@@ -21,6 +21,7 @@
 #include "core/job/job_intake.h"
 #include "core/peer/activity_log.h"
 #include "core/peer/commit_gate.h"
+#include "core/peer/host_report.h"
 #include "core/peer/member_security.h"
 #include "core/peer/loopback_warning.h"
 #include "core/peer/ping_figures.h"
@@ -114,7 +115,9 @@ class Peer final : private NodePort {
   std::size_t live_members() const { return node_.membership.live(); }  // this one included
   std::vector<Member> members(const Now& now) const;
   void metrics(MetricList& out) const;  // of the whole node
-  bool queues_refuse_adds() const;  // some may, with a store
+  // With a store: adds must not be joined into one call, because a queue may refuse some of them,
+  // or because they go to another node.
+  bool queues_refuse_adds() const;
   const PeerConfig& config() const { return node_.config; }
   const job::JobIntake& intake() const { return intake_; }
   // Both are null without a store.
@@ -152,7 +155,7 @@ class Peer final : private NodePort {
 
   // peer_calls.cc: the calls of Server::kNode.
   void serve(Ticket ticket, call::Any& call) override;
-  Result<Answer> answer(const Caller& caller, call::Hello& call) const;
+  Result<Answer> answer(const Caller& caller, call::Hello& call);
   Result<Answer> answer(const Caller& caller, call::ListMembers& call) const;
   Result<Answer> answer(const Caller& caller, call::ListRegistrations& call) const;
   Result<Answer> answer(const Caller& caller, call::ReadMetrics& call) const;
@@ -179,6 +182,7 @@ class Peer final : private NodePort {
   ScheduleDeclarations declarations_{node_, router_};
   RevocationExchange revocations_{node_};
   MemberSecurity member_security_{node_};
+  HostReport host_report_{node_};
   TopicListWarning topic_list_warning_{node_, router_};
   CommitGate gate_;
   ActivityLog activity_;

@@ -31,7 +31,7 @@ void Peer::serve(Ticket ticket, call::Any& call) {
   std::visit(serve_call, call);
 }
 
-Result<Answer> Peer::answer(const Caller&, call::Hello&) const {
+Result<Answer> Peer::answer(const Caller&, call::Hello&) {
   const PeerConfig& config = node_.config;
   return Greeting{config.id,
                   config.incarnation,
@@ -45,7 +45,8 @@ Result<Answer> Peer::answer(const Caller&, call::Hello&) const {
                   config.listen_host,
                   config.lan,
                   std::string(trust::mode_name(config.security)),
-                  config.admitted_users};
+                  config.admitted_users,
+                  router_.choose_owner()};
 }
 
 Result<Answer> Peer::answer(const Caller&, call::ListMembers&) const { return members(turn_); }

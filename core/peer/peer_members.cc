@@ -94,6 +94,7 @@ void Peer::follow(const MemberChanged& change) {
   } else if (liveness == Liveness::kForgotten) {
     pings_.erase(id);
     versions_.erase(id);
+    node_.owners.forget(id);
     member_security_.forget(id);
     router_.on_forgotten(id);
     intake_.forget(turn_, id);
@@ -132,6 +133,7 @@ void Peer::follow(const AdvertChanged& change) {
   node_.declared.set(change.id, advert->declared, advert->declared_hashes);
   versions_[change.id] = !advert->version.empty() ? advert->version : advert->cores == 0 ? "0.1" : "0.2";
   member_security_.on_advert(*member, *advert);
+  node_.owners.set(change.id, advert->role);
   router_.on_advert(change.id, *advert);
   if (engine_) engine_->on_advert(change.id, *advert);
   node_.events.set_member(change.id, member->life->incarnation, advert->registrations);
@@ -144,7 +146,15 @@ void Peer::publish_advert() {
   const auto durables = engine_ ? advertise_durables(store()->settings, config.id) : Bytes{};
   NodeAdvert advert{intake_.adverts(), registrations_, config.cores, node_.hears_jobs, node_.jobs_travel, {}, declared, hashes, durables,
                     config.credential, config.security, config.version};
-  if (engine_) advert.succeeds = engine_->succeeds();
+  if (engine_) {
+    advert.succeeds = engine_->succeeds();
+    advert.role.is_set = config.is_replica_set;
+    advert.role.uses = router_.wanted_owner();
+    advert.role.handed_over = engine_->has_handed_over(router_.owner_of_new_jobs());
+    host_report_.describe(advert.role);
+    node_.owners.set(config.id, advert.role);
+    router_.on_advert(config.id, advert);
+  }
   node_.membership.set_advert(turn_.mono, encode_advert(advert));
   if (!engine_) return;
   engine_->parts().owner->set_consumers(turn_, config.id, config.incarnation, advert.consumers, {config.name, config.tags, config.cores});

@@ -65,6 +65,16 @@ call::AddPart part_of(const call::AddJobs& add, std::size_t first) {
           {jobs + first, jobs + end_of_part(add.jobs, first, kPartBytes)}};
 }
 
+Bytes part_answer(std::size_t count) {
+  Bytes body;
+  wire::Writer(body).u64(count);
+  return body;
+}
+
+Bytes whole_add_answer(const Added& added) {
+  return part_answer(added.ids.size()) + (added.existing.empty() ? "" : call::to_bytes(added));
+}
+
 Result<std::size_t> AddParts::take(MonoTime now, const Caller& caller, call::AddPart& part) {
   if (part.jobs.empty() || part.first + part.jobs.size() > part.total) {
     return fail(Code::kInvalid,

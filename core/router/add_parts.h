@@ -15,6 +15,9 @@ namespace headrace {
 // `wrapper_bytes` is the size of what is sent around the call.
 bool needs_parts(const call::AddJobs& add, std::size_t wrapper_bytes = 0);
 call::AddPart part_of(const call::AddJobs& add, std::size_t first);
+// The answer to a part while `count` jobs of the add have arrived, and the answer to the last part.
+Bytes part_answer(std::size_t count);
+Bytes whole_add_answer(const Added& added);
 
 class AddParts final {
  public:

@@ -16,6 +16,8 @@ namespace {
 
 constexpr Millis kTellDeclaredAfter{100};  // a program may declare thousands, one by one
 constexpr Millis kHelloWait{30'000};
+// A store always answers in the end, so callers give it no deadline. Another node may not answer.
+constexpr Millis kOwnerAnswers{30'000};
 
 template <typename Call>
 NodeId addressee_of(const Call& call) {
@@ -62,7 +64,7 @@ Result<void> CallRouter::prepare(Desk::Entry& open, call::AddJobs& call) {
   if (call.jobs.empty()) return fail(Code::kInvalid, "the list of jobs to add is empty");
   open.adds = true;
   for (auto& job : call.jobs) {
-    if (!job.id && store_ == nullptr) job.id = random_id<JobId>(node_.random);
+    if (!job.id && forwards_adds()) job.id = random_id<JobId>(node_.random);
     if (job.id) open.ids.push_back(*job.id);
   }
   return {};
@@ -149,7 +151,7 @@ template <>
 void CallRouter::pass_on(Ticket ticket, call::Transact& call, const NodeId&) {
   if (auto items = read_items(call.items, limits::kTransactionItems); !items)
     return close_call(ticket, fail(items.error()));
-  call.announced = new_durables_.announce(turn_.mono);
+  if (call.announced.empty()) call.announced = new_durables_.announce(turn_.mono);
   forward(ticket, std::move(call));
 }
 
@@ -188,8 +190,13 @@ void CallRouter::dispatch(Ticket ticket, call::Any& call) {
     const NodeId to = addressee_of(which);
     const bool here = to.is_zero() || to == node_.config.id;
     if (here && server == call::Server::kNode) return server_.serve(ticket, call);
-    if (here && store_ != nullptr) return store_->serve(ticket, call);
-    const NodeId next = to.is_zero() && server == call::Server::kAnyStore ? any_owner() : to;
+    if (here && store_ != nullptr) {
+      const Desk::Entry& open = desk_.at(ticket);
+      if (!to.is_zero() || !goes_to_owner(open.caller, call)) return store_->serve(ticket, call);
+      if (open.deadline == kNever) desk_.set_deadline(ticket, turn_.mono + kOwnerAnswers);
+      return pass_on(ticket, which, to);
+    }
+    const NodeId next = to.is_zero() && server == call::Server::kAnyStore ? any_owner(call) : to;
     if constexpr (!kReleasedServes<std::decay_t<decltype(which)>>) {
       if (const char* lack = call::released_lack(call)) refuse_if_released(ticket, next, lack);
     }

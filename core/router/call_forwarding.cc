@@ -1,6 +1,7 @@
 // Calls that another node answers: the owner of a node without a store, or the one that has the job.
 #include <algorithm>
 
+#include "core/base/utf8.h"
 #include "core/context/node_advert.h"
 #include "core/router/add_parts.h"
 #include "core/router/call_router.h"
@@ -17,22 +18,28 @@ constexpr Millis kOwnerWait{20'000};  // then it is asked again
 }  // namespace
 
 // For what each of them knows: zero, this node's own, unless another can answer and that can't.
-NodeId CallRouter::any_owner() {
+NodeId CallRouter::any_owner(const call::Any& call) {
   const auto own = owner_choice_.choose();
   if (!own || (node_.is_live(*own) && !node_.is_as_released(*own))) return {};
+  // A new schedule gets its home from the store that records it, so that store must use the set.
+  const bool needs_user =
+      std::holds_alternative<call::ChangeSchedule>(call) && node_.owners.is_set(*own);
+  if (needs_user && is_schedule_by_hand(call)) return {};
   for (const auto& member : node_.membership.members()) {
+    if (needs_user && node_.owners.role(member.id()).uses != *own) continue;
     if (member.live() && member.about().has_store && !node_.is_as_released(member.id()))
       return member.id();
   }
   return {};
 }
 
-// Only clients are passed on: a node asks one that has a store.
+// A node asks one that has a store, which passes the call on only to its own owner.
 void CallRouter::forward(Ticket ticket, call::Any question, const NodeId& to) {
   Desk::Entry& call = desk_.at(ticket);
-  if (call.caller.kind == Caller::Kind::kNode) return close_call(ticket, fail(has_no_store()));
+  if (call.caller.kind == Caller::Kind::kNode && (store_ == nullptr || !to.is_zero()))
+    return close_call(ticket, fail(has_no_store()));
   if (to.is_zero() && !owner_choice_.choose() && !owner_choice_.may_find_owner()) {
-    return close_call(ticket, fail(why_not_asked()));
+    return close_call(ticket, fail(why_not_asked(call)));
   }
   call.question = std::make_unique<call::Any>(std::move(question));
   call.state = Desk::State::kToAsk;
@@ -46,7 +53,11 @@ void CallRouter::forward(Ticket ticket, call::Any question, const NodeId& to) {
   ask_owner(ticket);
 }
 
-Error CallRouter::why_not_asked() const {
+Error CallRouter::why_not_asked(const Desk::Entry& call) const {
+  if (const auto trouble = owner_trouble(call); !trouble.empty()) {
+    return {Code::kUnreachable,
+            fit_text("the call was not sent, because " + trouble, limits::kErrorBytes)};
+  }
   if (owner_choice_.knows_nobody()) {
     return {Code::kNoStore,
             "this node has no data directory and knows no node that has one: "
@@ -69,6 +80,7 @@ Error CallRouter::why_not_asked() const {
 // The node that a call names.
 void CallRouter::is_away(Ticket ticket) {
   const Desk::Entry& call = desk_.at(ticket);
+  if (waits_for_set(call)) return;
   const auto* member = node_.membership.find(call.to);
   const auto why =
       "node " + (member != nullptr ? member->about().name : call.to.hex()) + " is offline";
@@ -84,7 +96,7 @@ void CallRouter::is_away(Ticket ticket) {
 
 void CallRouter::send_adds() {
   const auto& owner = owner_choice_.chosen();
-  if (!owner || !node_.is_live(*owner)) return;
+  if (!owner || !node_.is_live(*owner) || awaits_hand_over()) return;
   while (const auto next = desk_.adds().next(turn_.mono)) {
     *call::follows_of(*desk_.at(next->number).question) = next->follows;
     send_call(next->number);
@@ -92,14 +104,13 @@ void CallRouter::send_adds() {
 }
 
 void CallRouter::on_advert(const NodeId& node, const NodeAdvert& advert) {
-  if (owner_choice_.follow_successor(node, advert.succeeds)) on_reachable(node);
-  if (store_ != nullptr) return;  // A store learns the rest from the shared records.
-  node_.jobs_travel |= advert.jobs_travel;
-  new_durables_.heard(turn_.mono, node, advert.durables);
+  // A store learns this from the shared records.
+  if (store_ == nullptr) node_.jobs_travel |= advert.jobs_travel;
+  if (forwards_adds()) new_durables_.heard(turn_.mono, node, advert.durables);
 }
 
 void CallRouter::note_known_by(const NodeId& sender, Incarnation life) {
-  const auto* member = store_ != nullptr ? nullptr : node_.membership.find(sender);
+  const auto* member = forwards_adds() ? node_.membership.find(sender) : nullptr;
   if (member != nullptr && member->about().has_store && owner_choice_.is_known_by(sender, life))
     on_reachable(sender);
 }
@@ -110,6 +121,10 @@ void CallRouter::end_turn(bool members_changed) {
   const bool more_is_known =
       discovered || members_changed ||
       std::exchange(had_view_, node_.membership.has_view()) != node_.membership.has_view();
+  if (more_is_known) review_owner();
+  if (owner_choice_.next()) change_owner();
+  if (std::exchange(awaited_hand_over_, awaits_hand_over()) && !awaited_hand_over_)
+    on_reachable(owner_of_new_jobs());
   const bool may_choose = more_is_known && store_ == nullptr && !owner_choice_.chosen();
   if (may_choose || !newly_reachable_.empty()) resume_calls();
   if (!desk_.adds().empty()) send_adds();
@@ -127,7 +142,7 @@ void CallRouter::resume_calls() {
     if (call == nullptr || call->seeks_anew) continue;
     const NodeId to = call->to.is_zero() ? owner.value_or(NodeId{}) : call->to;
     if (to.is_zero() && !owner_choice_.may_find_owner()) {
-      close_call(ticket, fail(why_not_asked()));
+      close_call(ticket, fail(why_not_asked(*call)));
     } else if (reachable.contains(to) && node_.is_live(to) && !desk_.adds().has(ticket)) {
       ask_owner(ticket);
     }
@@ -139,8 +154,15 @@ void CallRouter::ask_owner(Ticket ticket) {
   send_call(ticket);
 }
 
+// Such a call leaves when the owner is reported as reachable again.
+bool CallRouter::is_held_back(const Desk::Entry& call) const {
+  if (!call.to.is_zero() || !call.changes || call.state != Desk::State::kToAsk) return false;
+  return owner_choice_.is_changing() || (call::adds(*call.question) && awaits_hand_over());
+}
+
 void CallRouter::send_call(Ticket ticket) {
   Desk::Entry& call = desk_.at(ticket);
+  if (is_held_back(call)) return;
   const auto owner = call.to.is_zero() ? owner_choice_.choose() : call.to;
   // Its own is not met, or away: asked again until the deadline.
   if (!owner || !node_.is_live(*owner)) return call.to.is_zero() ? void() : is_away(ticket);
@@ -191,11 +213,15 @@ void CallRouter::ask_again(Ticket ticket) {
   if (std::exchange(call.seeks_anew, false)) {
     return seek_on(ticket, {Code::kNotFound, "no owner has job " + job_of(*call.question).hex()});
   }
+  if (store_ != nullptr && call.to.is_zero() && !owner_is_alive() &&
+      (!call.changes || call.state == Desk::State::kToAsk) &&
+      route_of(call.caller, *call.question) == Route::kOwnerIfAlive)
+    return serve_here(ticket);
   const auto owner = call.to.is_zero() ? owner_choice_.chosen() : call.to;
   const bool comes =
       owner && !call.adds && payloads_.is_arriving(Bytes(owner->raw()), turn_.mono - kAskAgain);
   const bool guessed = call.searched && !call.waits && !call.to.is_zero() &&
-                       !has_made(call.to, job_of(*call.question));
+                       !has_made(call.to, job_of(*call.question)) && !is_undissolved_set(call.to);
   if (guessed && !comes && ++call.asked >= kAskInSearch) {
     call.searched->insert(call.to);
     return seek_on(ticket,
@@ -230,6 +256,13 @@ void CallRouter::on_reply(wire::Reader& in, const Bytes& source) {
   if (call->searched && reply.code == static_cast<std::uint8_t>(Code::kNotFound)) {
     call->searched->insert(from);
     return seek_on(reply.call, {Code::kNotFound, std::string(reply.message)});
+  }
+  if (reply.code != 0 && call->to.is_zero() && node_.owners.is_set(from) &&
+      reply.message == retired_error(node_.owners.name_of(from)).message) {
+    // The set has been dissolved and has not done the call, which waits for the successor.
+    call->state = Desk::State::kToAsk;
+    if (call->part) call->part = 0;
+    return owner_choice_.await_successor();
   }
   if (reply.code != 0) {
     desk_.adds().answered(turn_.mono, reply.call);

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "core/base/utf8.h"
+#include "core/router/add_parts.h"
 #include "core/router/authorize.h"
 #include "headrace/limits/messages.h"
 #include "headrace/limits/node.h"
@@ -27,15 +28,11 @@ void demand_id_lookup(call::Any& call) {
 
 }  // namespace
 
-CallRouter::CallRouter(NodeContext& node, NodePort& server)
-    : node_(node),
-      server_(server),
-      owner_choice_(node.membership, node.config.owner, node.config.seeds) {}
+CallRouter::CallRouter(NodeContext& node, NodePort& server) : node_(node), server_(server) {}
 
 void CallRouter::open(StorePort* store) {
   store_ = store;
-  if (store == nullptr && node_.config.discovery > Millis{0})
-    owner_choice_.discover_until(turn_.mono + node_.config.discovery);
+  owner_choice_.open(store, turn_.mono);
 }
 
 void CallRouter::ask(CallNumber number, call::Any call, MonoTime deadline) {
@@ -93,10 +90,8 @@ bool CallRouter::on_call(Caller caller, wire::Kind kind, wire::Reader& in, const
   caller.call = in.u64();
   if (!in.ok()) return true;
   const auto asked = desk_.repeated(caller);
-  if (asked && kind != call::WaitJob::kKind) {
-    tell_wait_cause(desk_.at(*asked));
-    return true;
-  }
+  if (asked) tell_wait_cause(desk_.at(*asked));
+  if (asked && kind != call::WaitJob::kKind) return true;
   if (const Error* why = desk_.refused(caller)) {
     reply(caller, fail(*why));
     return true;
@@ -160,6 +155,8 @@ void CallRouter::close_call(Ticket ticket, Result<Answer> answer, const After& a
     ++calls_refused_;
     answer = fail(allowed.error());
   }
+  if (const auto* added = answer && call->last_part ? std::get_if<Added>(&*answer) : nullptr)
+    answer = whole_add_answer(*added);
   changes_.end(ticket, answer, after);
   if (call->then) {
     if (answer)
@@ -244,11 +241,13 @@ void CallRouter::metrics(MetricList& out) const {
 void CallRouter::overdue(Ticket ticket) {
   const Desk::Entry& call = desk_.at(ticket);
   const bool asked = call.state == Desk::State::kAsked;
-  if (call.state == Desk::State::kToAsk) return close_call(ticket, fail(why_not_asked()));
+  if (call.state == Desk::State::kToAsk) return close_call(ticket, fail(why_not_asked(call)));
   if (call.adds) return close_call(ticket, fail(unknown_outcome(call.ids, no_answer(call))));
   if (asked && call.changes) {
     return close_call(ticket, fail(unknown_change(no_answer(call))));
   }
+  if (!owner_trouble(call).empty())
+    return close_call(ticket, fail(Code::kUnreachable, no_answer(call)));
   if (!call.waits) return close_call(ticket, fail(Code::kTimeout, no_answer(call)));
   const auto job = *call.waits;
   if (call.caller.kind == Caller::Kind::kProgram) {
@@ -280,7 +279,10 @@ void CallRouter::abandon(const Error& why, std::vector<AnswerCall>& answers) {
 // answered with the cause.
 
 std::string CallRouter::wait_cause(const Desk::Entry& call) const {
-  if (call.state != Desk::State::kHere) return call.wait_cause;
+  if (call.state != Desk::State::kHere) {
+    const auto trouble = owner_trouble(call);
+    return trouble.empty() ? call.wait_cause : fit_text(trouble, limits::kErrorBytes / 2);
+  }
   const auto why = store_ != nullptr && call.changes ? store_->why_not_ready() : std::string();
   if (why.empty()) return {};
   // Half of the limit is left for the error that quotes the cause.

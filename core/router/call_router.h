@@ -59,6 +59,16 @@ class CallRouter final {
   std::vector<OwnerInfo> owners() const;
   void metrics(MetricList& out) const;
 
+  // --- The node's owner. Implemented in owner_routing.cc.
+  // Call when the hosted set or the retired stores have changed.
+  void review_owner();
+  bool forwards_adds() const { return owner_choice_.is_elsewhere(); }
+  // The node that this node's store has been told to use, or zero.
+  NodeId wanted_owner() const { return owner_choice_.wanted(); }
+  // The node that stores the jobs which are added here from now on. Zero if that is not known yet.
+  NodeId owner_of_new_jobs() const;
+  NodeId choose_owner();  // The same, but it chooses an owner first if it can.
+
   Desk& desk() { return desk_; }
   const Desk& desk() const { return desk_; }
   LargePayloads& payloads() { return payloads_; }
@@ -67,7 +77,7 @@ class CallRouter final {
   // --- What membership finds out.
   void on_reachable(const NodeId& node) { newly_reachable_.insert(node); }
   void on_forgotten(const NodeId& node) { owner_choice_.forget(node); }
-  void on_advert(const NodeId& node, const NodeAdvert& advert);
+  void on_advert(const NodeId& node, const NodeAdvert& advert);  // also the own store's
   // A message from `sender` was addressed to this very life, so `sender` knows this node.
   void note_known_by(const NodeId& sender, Incarnation life);
 
@@ -102,16 +112,32 @@ class CallRouter final {
 
   // call_forwarding.cc
   void forward(Ticket ticket, call::Any question, const NodeId& to = {});
-  NodeId any_owner();
-  Error why_not_asked() const;
+  NodeId any_owner(const call::Any& call);
+  Error why_not_asked(const Desk::Entry& call) const;
   void send_adds();
   void resume_calls();
   void ask_owner(Ticket ticket);
+  bool is_held_back(const Desk::Entry& call) const;
   void send_call(Ticket ticket);
   void is_away(Ticket ticket);
   void ask_again(Ticket ticket);
   void part_arrived(Ticket ticket, BytesView body);
   void on_reply(wire::Reader& in, const Bytes& source);
+
+  // owner_routing.cc
+  enum class Route : std::uint8_t { kOwnStore, kOwner, kOwnerIfAlive };
+  Route route_of(const Caller& caller, const call::Any& call) const;
+  static bool is_schedule_by_hand(const call::Any& call);
+  bool has_stored_any(const std::vector<NewJob>& jobs) const;
+  bool goes_to_owner(const Caller& caller, const call::Any& call) const;
+  bool owner_is_alive() const;
+  bool awaits_hand_over() const;
+  void change_owner();
+  void serve_forwarded_calls_here();
+  void serve_here(Ticket ticket);
+  bool waits_for_set(const Desk::Entry& call) const;
+  bool is_undissolved_set(const NodeId& node) const;
+  std::string owner_trouble(const Desk::Entry& call) const;
 
   // job_lookup.cc
   static const JobId& job_of(const call::Any& question);
@@ -130,10 +156,11 @@ class CallRouter final {
   ChangeLog changes_{node_};
   LargePayloads payloads_;
   ClientSubscriptions subscriptions_{turn_, payloads_};
-  OwnerChoice owner_choice_;
-  NewDurables new_durables_;          // without a store
+  OwnerChoice owner_choice_{node_};
+  NewDurables new_durables_;          // for publishes that go to an owner
   std::set<NodeId> newly_reachable_;  // in this turn: calls to them are sent again
   bool had_view_ = false;
+  bool awaited_hand_over_ = false;  // at the end of the last turn
   std::uint64_t calls_refused_ = 0;  // by authorize() and authorize_job()
 };
 

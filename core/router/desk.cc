@@ -141,7 +141,7 @@ void Desk::set_deadline(Ticket ticket, MonoTime deadline) {
 
 void Desk::ask_at(Ticket ticket, MonoTime when) {
   at(ticket).ask_at = when;
-  asks_.emplace(when, ticket);
+  if (when != kNever) asks_.emplace(when, ticket);
 }
 
 std::vector<Ticket> Desk::take(Times& times, MonoTime now, MonoTime Entry::*when) {

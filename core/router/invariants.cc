@@ -9,8 +9,9 @@ void Desk::invariants() const {
     HEADRACE_INVARIANT(ticket <= last_, "A ticket is never given twice.");
     HEADRACE_INVARIANT(call.state == State::kHere || call.question != nullptr,
                        "A forwarded call keeps its question, so that it can be repeated.");
-    HEADRACE_INVARIANT(call.state == State::kHere || call.caller.kind != Caller::Kind::kNode,
-                       "The call of another node is never forwarded again.");
+    HEADRACE_INVARIANT(call.state == State::kHere || call.caller.kind != Caller::Kind::kNode ||
+                           call.to.is_zero(),
+                       "The call of another node is forwarded only to this node's owner.");
     HEADRACE_INVARIANT(call.deadline == kNever || deadlines_.contains(call.deadline),
                        "Each deadline has a timer.");
     HEADRACE_INVARIANT(call.ask_at == kNever || asks_.contains(call.ask_at),
@@ -50,8 +51,10 @@ void ClientSubscriptions::invariants() const {
 void CallRouter::invariants() const {
   desk_.invariants();
   subscriptions_.invariants();
-  HEADRACE_INVARIANT(store_ == nullptr || !owner_choice_.chosen(),
-                     "A node with a store uses no other node as its owner.");
+  HEADRACE_INVARIANT(!node_.config.is_replica_set || !forwards_adds(),
+                     "A replica set uses no other node as its owner.");
+  HEADRACE_INVARIANT(owner_choice_.chosen() != node_.config.id,
+                     "A node forwards no call to itself.");
 }
 
 }  // namespace headrace

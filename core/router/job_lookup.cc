@@ -88,6 +88,12 @@ void CallRouter::seek_on(Ticket ticket, const Error& not_found) {
   const auto others = std::stable_partition(
       left.begin(), left.end(), [&](const OwnerInfo& one) { return has_made(one.id, job); });
   if (others != left.begin() && !node_.jobs_travel) left.erase(others, left.end());
+  // A set, or the owner of a node with a store, has most jobs and is asked first. If it is away,
+  // the call waits for it after all other owners have been asked.
+  const NodeId own = owner_choice_.chosen().value_or(NodeId{});
+  const bool asks_own = !own.is_zero() && (store_ != nullptr || node_.owners.is_set(own)) &&
+                        !call.searched->contains(own);
+  if (asks_own && node_.is_live(own)) return forward(ticket, std::move(*call.question));
   std::string away;
   const OwnerInfo* likely = nullptr;
   for (const auto& owner : left) {
@@ -95,6 +101,13 @@ void CallRouter::seek_on(Ticket ticket, const Error& not_found) {
     if (!owner.away) return forward(ticket, std::move(*call.question), owner.id);
     if (node_.jobs_travel || has_made(owner.id, job)) likely = &owner;
     away += (away.empty() ? "; it may be stored at an owner that is offline: " : ", ") + owner.name;
+  }
+  if ((asks_own && is_undissolved_set(own)) || (store_ != nullptr && owner_choice_.awaits_name()))
+    return forward(ticket, std::move(*call.question));
+  for (const auto& owner : left) {
+    if (owner.away && !call.searched->contains(owner.id) && is_undissolved_set(owner.id) &&
+        (node_.jobs_travel || has_made(owner.id, job)))
+      return forward(ticket, std::move(*call.question), owner.id);
   }
   if (node_.jobs_travel &&
       !std::exchange(call.last_round, true)) {  // it may have gone to one that had been asked

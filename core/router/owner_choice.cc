@@ -4,6 +4,8 @@
 #include <utility>
 
 #include "core/context/node_advert.h"
+#include "core/context/owner_name.h"
+#include "headrace/limits/fields.h"
 
 namespace headrace {
 namespace {
@@ -12,6 +14,18 @@ bool is_live_store(const MemberRecord& member) { return member.live() && member.
 
 }  // namespace
 
+void OwnerChoice::open(const StorePort* store, MonoTime now) {
+  store_ = store;
+  const PeerConfig& config = node_.config;
+  if (is_node_name(config.owner) && !config.is_replica_set) name_ = config.owner;
+  if (store == nullptr && config.discovery > Millis{0}) discovery_ends_ = now + config.discovery;
+  review();
+}
+
+bool OwnerChoice::knows_nobody() const {
+  return !chosen_ && node_.config.owner.empty() && node_.config.seeds.empty();
+}
+
 bool OwnerChoice::end_discovery(MonoTime now) {
   if (now < discovery_ends_) return false;
   discovery_ends_ = kNever;
@@ -19,16 +33,18 @@ bool OwnerChoice::end_discovery(MonoTime now) {
 }
 
 const std::optional<NodeId>& OwnerChoice::choose() {
-  if (chosen_) return chosen_;
+  if (chosen_ || store_ != nullptr) return chosen_;
+  find_named();
   const auto found = find();
   // The advert tells which calls the owner's release understands.
-  if (found && (members_.has_view() || !members_.advert(*found).empty())) chosen_ = found;
+  if (found && (members_.has_view() || !members_.advert(*found).empty())) chosen_ = resolve(*found);
   return chosen_;
 }
 
 std::optional<NodeId> OwnerChoice::find() const {
-  if (!owner_.empty()) return store_at(owner_);
-  for (const auto& seed : seeds_) {
+  if (!name_.empty()) return named_.is_zero() ? std::nullopt : std::optional(named_);
+  if (!node_.config.owner.empty()) return store_at(node_.config.owner);
+  for (const auto& seed : node_.config.seeds) {
     if (const auto store = store_at(seed)) return store;
     // The first seed with a store is the owner, even if a later seed answers sooner.
     if (!members_.ready() && members_.met_at(seed).is_zero()) return {};
@@ -37,7 +53,9 @@ std::optional<NodeId> OwnerChoice::find() const {
   if (!members_.ready() || (discovery_ends_ != kNever && !members_.has_view())) return {};
   std::optional<NodeId> lowest;
   for (const auto& member : members_.members()) {
-    if (is_live_store(member) && (!lowest || member.id() < *lowest)) lowest = member.id();
+    // A set counts through its hosts, so that its random ID does not change anybody's choice.
+    if (!is_live_store(member) || node_.owners.is_set(member.id())) continue;
+    if (!lowest || member.id() < *lowest) lowest = member.id();
   }
   return lowest ? successor_of(*lowest).value_or(*lowest) : lowest;
 }
@@ -55,6 +73,10 @@ std::optional<NodeId> OwnerChoice::store_at(const std::string& endpoint) const {
 }
 
 std::optional<NodeId> OwnerChoice::successor_of(const NodeId& node) const {
+  if (store_ != nullptr) {
+    const NodeId last = store_->successor(node);
+    return last == node ? std::nullopt : std::optional(last);
+  }
   for (const auto& member : members_.members()) {
     if (!is_live_store(member)) continue;
     const auto advert = decode_advert(members_.advert(member.id()));
@@ -63,10 +85,64 @@ std::optional<NodeId> OwnerChoice::successor_of(const NodeId& node) const {
   return {};
 }
 
-bool OwnerChoice::follow_successor(const NodeId& store, const std::vector<NodeId>& succeeded) {
-  if (!chosen_ || std::ranges::count(succeeded, *chosen_) == 0) return false;
-  chosen_ = store;
-  return true;
+// A set comes before a node of the same name. A node that is offline may have been replaced by
+// another of its name, so only an ID finds such a node.
+void OwnerChoice::find_named() {
+  if (!awaits_name()) return;
+  named_ = node_.owners.find_set(name_);
+  if (!named_.is_zero()) return;
+  const auto id = NodeId::parse(name_);
+  for (const auto& member : members_.members()) {
+    if (!member.about().has_store) continue;
+    const bool meant = id == member.id() || (member.live() && member.about().name == name_);
+    if (meant && (named_.is_zero() || member.id() < named_)) named_ = member.id();
+  }
+  if (named_.is_zero() && id && successor_of(*id)) named_ = *id;
+}
+
+// Follows successors and the owners that stores use. If stores name each other in a circle, the
+// one with the lowest ID keeps the jobs.
+NodeId OwnerChoice::resolve(NodeId node) const {
+  std::vector<NodeId> path;
+  while (path.size() < limits::kMembers) {
+    node = successor_of(node).value_or(node);
+    if (const auto at = std::ranges::find(path, node); at != path.end())
+      return *std::min_element(at, path.end());
+    const NodeId uses = node == node_.config.id ? wanted() : node_.owners.role(node).uses;
+    if (uses.is_zero()) break;
+    path.push_back(std::exchange(node, uses));
+  }
+  return node;
+}
+
+NodeId OwnerChoice::wanted() const {
+  if (store_ == nullptr) return {};
+  if (!name_.empty()) return named_;
+  return node_.config.hosted ? node_.config.hosted->id : NodeId{};
+}
+
+void OwnerChoice::review() {
+  if (store_ == nullptr && !chosen_) return;
+  find_named();
+  const NodeId self = node_.config.id;
+  const NodeId target = resolve(store_ != nullptr ? self : *chosen_);
+  next_.reset();
+  if (target == chosen_.value_or(self)) return;
+  if (!chosen_) {
+    chosen_ = target;
+    return;
+  }
+  // The jobs that this node has added at a store must reach the store's own owner first.
+  const OwnerRole& role = node_.owners.role(*chosen_);
+  const bool has_earlier_jobs = !role.uses.is_zero() && !role.handed_over &&
+                                node_.is_live(*chosen_) && !successor_of(*chosen_);
+  if (!has_earlier_jobs || target == self) next_ = target;
+}
+
+void OwnerChoice::end_change() {
+  chosen_ = std::exchange(next_, {});
+  if (chosen_ == node_.config.id) chosen_.reset();
+  awaits_successor_ = false;
 }
 
 bool OwnerChoice::is_known_by(const NodeId& store, Incarnation incarnation) {

@@ -1,9 +1,14 @@
-// Which node with a store takes the calls of a node without one.
+// Which other node takes this node's new jobs.
 //
-// A node keeps one owner for as long as it runs, because an add that is repeated at another node
-// would be a second job. It changes only to a store whose advert says that it succeeds the owner.
+// A node without a store always needs such an owner. A node with a store has one only if it hosts
+// a replica set, or if its program has named an owner. If the node that is found keeps its own jobs
+// elsewhere, as a host does, the choice follows it there.
 //
-// Owned by the CallRouter and called by its thread. `members` must outlive this object.
+// An add that is repeated at another node could become a second job. So the owner changes only to
+// the node that continues the old owner's work, and in two steps. First the change is pending, and
+// no new call is sent. When the old owner has answered the open calls, the router ends the change.
+//
+// Owned by the CallRouter and called by its thread. `node` must outlive this object.
 #pragma once
 
 #include <map>
@@ -11,32 +16,46 @@
 #include <string>
 #include <vector>
 
-#include "core/member/membership.h"
+#include "core/context/node_context.h"
+#include "core/router/ports.h"
 
 namespace headrace {
 
 class OwnerChoice final {
  public:
-  // `owner` is the endpoint that the program has named, or empty.
-  OwnerChoice(const Membership& members, std::string owner, std::vector<std::string> seeds)
-      : members_(members), owner_(std::move(owner)), seeds_(std::move(seeds)) {}
+  explicit OwnerChoice(const NodeContext& node) : node_(node) {}
+  // Once, first. `store` is null if the node has none.
+  void open(const StorePort* store, MonoTime now);
 
-  // Beacons may bring news of a store until then.
-  void discover_until(MonoTime end) { discovery_ends_ = end; }
-  // True once, when that time has come.
+  // True once, when beacons can bring no more news of a store.
   bool end_discovery(MonoTime now);
   MonoTime next_timer() const { return discovery_ends_; }
 
-  // Returns the owner. Chooses it first, if there is none yet and enough is known.
+  // Returns the owner. A node without a store chooses it first, if enough is known.
   const std::optional<NodeId>& choose();
   const std::optional<NodeId>& chosen() const { return chosen_; }
+  // False if the node's own store takes the jobs.
+  bool is_elsewhere() const { return store_ == nullptr || chosen_ || awaits_name(); }
+  // The program has named an owner by its name or ID, and no such node has been found.
+  bool awaits_name() const { return !name_.empty() && named_.is_zero(); }
   // The program has named no node, and no store has been found.
-  bool knows_nobody() const { return !chosen_ && owner_.empty() && seeds_.empty(); }
+  bool knows_nobody() const;
   // Only then is it worth waiting for an owner.
   bool may_find_owner() const { return !knows_nobody() || discovery_ends_ != kNever; }
 
-  // The advert of `store` lists the nodes that it succeeds. True if it becomes the owner.
-  bool follow_successor(const NodeId& store, const std::vector<NodeId>& succeeded);
+  // Call when the members, their adverts or the hosted set have changed.
+  void review();
+  // For a node with a store: the node that it has been told to use, or zero.
+  NodeId wanted() const;
+  // The owner after the pending change, which is this node if its own store is next.
+  const std::optional<NodeId>& next() const { return next_; }
+  void end_change();
+  // The owner has refused a call because it has retired. Its successor is not known yet.
+  void await_successor() { awaits_successor_ = true; }
+  // No call may be sent for the first time.
+  bool is_changing() const { return next_ || awaits_successor_; }
+  // The node that a retired store's callers turn to.
+  std::optional<NodeId> successor_of(const NodeId& node) const;
 
   // A frame shows that `store` knows this node, whose calls it has ignored before. True the first
   // time for each incarnation of `store`.
@@ -46,13 +65,17 @@ class OwnerChoice final {
  private:
   std::optional<NodeId> find() const;
   std::optional<NodeId> store_at(const std::string& endpoint) const;
-  std::optional<NodeId> successor_of(const NodeId& node) const;
+  void find_named();
+  NodeId resolve(NodeId node) const;
 
-  const Membership& members_;
-  const std::string owner_;
-  const std::vector<std::string> seeds_;
+  const NodeContext& node_;
+  const Membership& members_ = node_.membership;
+  const StorePort* store_ = nullptr;
+  std::string name_;  // PeerConfig::owner, unless that is an endpoint.
+  NodeId named_;
   MonoTime discovery_ends_ = kNever;  // kNever: it is over, or there is no beacon.
-  std::optional<NodeId> chosen_;
+  std::optional<NodeId> chosen_, next_;
+  bool awaits_successor_ = false;
   std::map<NodeId, Incarnation> known_by_;
 };
 

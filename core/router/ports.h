@@ -19,6 +19,13 @@ class NodePort {
   virtual void serve(Ticket ticket, call::Any& call) = 0;
 };
 
+// The answer of a store that has retired to every change.
+inline Error retired_error(const std::string& node) {
+  return {Code::kForbidden, "node " + node +
+                                " has retired and handed its jobs over to other nodes: start with "
+                                "an empty data directory"};
+}
+
 // Serves the calls that need a store. Implemented by the StoreEngine.
 class StorePort {
  public:
@@ -36,6 +43,13 @@ class StorePort {
   // False while too many bytes of other callers' adds wait for the disk.
   virtual bool has_room_for_adds() const = 0;
   virtual bool is_superseded() const = 0;
+  // Whether one of the newest jobs that were added here has this ID.
+  virtual bool has_added_lately(const JobId& job) const = 0;
+  // Whether the jobs that the store had when `owner` became its owner node have left.
+  virtual bool has_handed_over(const NodeId& owner) const = 0;
+  virtual std::string why_not_handed_over() const = 0;
+  // The last successor of a node that has retired, or else the node itself.
+  virtual NodeId successor(const NodeId& node) const = 0;
   // What the store's shared records wait for. Empty if they are complete.
   virtual std::string why_not_ready() const = 0;
   // Adds what the shared records say about owners, including owners that are no members now.

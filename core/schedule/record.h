@@ -31,12 +31,20 @@ struct Record {
   std::optional<Ended> ended{};
   // How far it had come before it was given a new `born`. Times up to here may have fired already.
   WallTime reached{};
+  // The definition asks for failover, but it is stored without, because the home is a replica set.
+  bool failover_withheld = false;
+
+  ScheduleDefinition as_declared() const {
+    ScheduleDefinition declared = definition;
+    declared.failover |= failover_withheld;
+    return declared;
+  }
 
   void fields(auto& f) {
     f.one(definition).one(declarer).id(home).text(home_name, limits::kNameBytes).number(born);
     f.time(since).flag(suspended).maybe(ended);
     auto micros = static_cast<std::uint64_t>(reached.time_since_epoch().count());
-    f.later(micros, std::uint64_t{0});
+    f.later(micros, std::uint64_t{0}).later(failover_withheld, false);
     reached = WallTime{Micros{std::min<std::uint64_t>(micros, INT64_MAX)}};
   }
 };

@@ -74,7 +74,7 @@ void Scheduler::follow(Turn& turn, const std::string& name, bool made_here) {
   Entry& entry = entries_[name];
   if (!is_new) count(entry, false);
   entry.version = version;
-  entry.definition = definition_hash(record.definition);
+  entry.definition = definition_hash(record.as_declared());
   entry.mark = &marks_.of(name, record.born);
   entry.times = Times::make(name, record.definition, port_.find_zone);
   entry.record = std::move(record);
@@ -142,7 +142,8 @@ NodeId Scheduler::who_fires(const Record& record) const {
   const auto home = port_.successor(record.home);
   const bool gone = settings_.is_retired(home);
   if (!gone && (home == self_ || exchange_.is_there(home))) return home;
-  if (!gone && !(record.definition.failover && away_.contains(home))) return {};
+  if (!gone && !(record.definition.failover && away_.contains(home) && !port_.is_set(home)))
+    return {};
   const auto lowest = exchange_.lowest();
   if (settings_.is_retired(self_)) return lowest.value_or(NodeId{});
   return std::min(self_, lowest.value_or(self_));
@@ -161,6 +162,8 @@ void Scheduler::assign(const Now& now, Entry& entry) {
   const auto role = entry.record.ended || who_fires(entry.record) != self_ ? Role::kNone
                     : home == self_                                        ? Role::kHome
                                                                            : Role::kStandIn;
+  if (role == Role::kHome && entry.record.definition.failover && port_.is_set(self_))
+    to_mend_.insert(entry.name());
   if (std::exchange(entry.role, role) != role) {
     entry.informed = false;
     wants_round_ |= role != Role::kNone;
@@ -227,6 +230,7 @@ void Scheduler::fire_due(Turn& turn, Conditions conditions) {
     assign_at_ = kNever;
     for (auto& [name, entry] : entries_) assign(turn, entry);
   }
+  if (conditions.view && !to_mend_.empty()) mend_failover(turn);
   follow_clock(turn);
   if (conditions.view && std::exchange(wants_round_, false)) exchange_.begin_round(turn.mono);
   if (digest_ == 0) holds_jobs_ = false;

@@ -41,6 +41,8 @@ struct Port {
   std::function<bool(const std::string& name)> has_queue;
   std::function<bool(const std::string& topic)> has_consumer;  // at any node that runs
   calendar::FindZone find_zone;
+  std::function<NodeId()> new_home;  // of a schedule that is created here
+  std::function<bool(const NodeId& node)> is_set;
 };
 
 class Scheduler final {
@@ -135,7 +137,9 @@ class Scheduler final {
   Result<ScheduleAnswer> prune(Turn& turn, const call::ChangeSchedule& call);
   void run(Turn& turn, const call::ChangeSchedule& call, const Answered& answered);
   Record begin_anew(Record record, WallTime now);
-  Result<void> put(Turn& turn, const std::string& name, const std::optional<Record>& record,
+  void withhold_failover(Record& record) const;
+  void mend_failover(Turn& turn);
+  Result<void> put(Turn& turn, const std::string& name, std::optional<Record> record,
                    const wire::ChangeId& change);
   Result<void> end(Turn& turn, const std::string& name, const call::ChangeSchedule& call);
   std::string warning_for(const Record& before, const call::ChangeSchedule& call,
@@ -172,6 +176,7 @@ class Scheduler final {
   std::set<NodeId> away_;              // those whose time has come
   MonoTime assign_at_ = kNever;
   bool wants_round_ = false;
+  std::set<std::string> to_mend_;  // this set is their home, and their records allow failover
   std::uint64_t doubts_ = 0;  // so far: what was decided before the last is decided again
   bool holds_jobs_ = false, holding_ = false;
   std::size_t dropping_ = 0;

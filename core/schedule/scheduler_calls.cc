@@ -29,6 +29,7 @@ void redefine(Record& record, const ScheduleDefinition& to, const Times& times, 
     set_suspended(record, to.suspended == Suspended::kYes, now);
   if (was.first != to.first && record.since == now) record.since = times.since_for_first(now);
   record.definition = to;
+  record.failover_withheld &= to.failover;
 }
 
 }  // namespace
@@ -45,8 +46,28 @@ void Scheduler::change(Turn& turn, const call::ChangeSchedule& call, bool room,
   answered(std::move(answer), settings_.stored(turn));
 }
 
-Result<void> Scheduler::put(Turn& turn, const std::string& name,
-                            const std::optional<Record>& record, const wire::ChangeId& change) {
+// A set fails over by itself, and a stand-in could fire a time twice. The stored definition says
+// so, because nodes of earlier releases know nothing of sets.
+void Scheduler::withhold_failover(Record& record) const {
+  const NodeId home = port_.successor(record.home);
+  const bool was_withheld = record.failover_withheld && home == record.home;
+  record.definition = record.as_declared();
+  record.failover_withheld = record.definition.failover && (was_withheld || port_.is_set(home));
+  if (record.failover_withheld) record.definition.failover = false;
+}
+
+// The set has inherited these schedules, or a node of an earlier release has stored them.
+void Scheduler::mend_failover(Turn& turn) {
+  for (const auto& name : std::exchange(to_mend_, {})) {
+    const auto at = entries_.find(name);
+    if (at == entries_.end() || !at->second.record.definition.failover) continue;
+    static_cast<void>(put(turn, name, at->second.record, random_id<wire::ChangeId>(random_)));
+  }
+}
+
+Result<void> Scheduler::put(Turn& turn, const std::string& name, std::optional<Record> record,
+                            const wire::ChangeId& change) {
+  if (record) withhold_failover(*record);
   const auto record_name = std::string(kRecords) + name;
   const auto bytes = record ? std::optional(call::to_bytes(*record)) : std::nullopt;
   if (const StoredSetting* stored = settings_.find(record_name);
@@ -58,10 +79,11 @@ Result<void> Scheduler::put(Turn& turn, const std::string& name,
 }
 
 Record Scheduler::begin_anew(Record record, WallTime now) {
-  return {.definition = std::move(record.definition),
+  const NodeId home = port_.new_home();
+  return {.definition = record.as_declared(),
           .declarer = std::move(record.declarer),
-          .home = self_,
-          .home_name = port_.name_of(self_),
+          .home = home,
+          .home_name = port_.name_of(home),
           .born = random_.next(),
           .since = now,
           .reached = record.reached};
@@ -122,7 +144,7 @@ Result<ScheduleAnswer> Scheduler::set(Turn& turn, const call::ChangeSchedule& ca
   definition.tz = times->zone();
   const auto at = entries_.find(call.name);
   const bool known = at != entries_.end();
-  const bool changes = !known || at->second.record.definition != definition;
+  const bool changes = !known || at->second.record.as_declared() != definition;
   if (changes && !room) return fail(no_room());
   auto warning = known ? warning_for(at->second.record, call, changes) : "";
   if (!known || !stays_removed(at->second.record, call.by, changes)) {
@@ -136,7 +158,7 @@ Result<ScheduleAnswer> Scheduler::set(Turn& turn, const call::ChangeSchedule& ca
         (first.kind != DeclaredBy::kPerson && call.by.kind != DeclaredBy::kPerson &&
          first.node != call.by.node && declared_.at(first.node, name_hash(call.name)));
     const bool is_vague = first.source == kSomeSource && first.node == call.by.node;
-    if (record.definition != definition || !stays || is_vague) record.declarer = call.by;
+    if (record.as_declared() != definition || !stays || is_vague) record.declarer = call.by;
     redefine(record, definition, *times, call.time);
     if (auto kept = put(turn, call.name, record, call.change); !kept) return fail(kept.error());
   }

@@ -62,7 +62,9 @@ ScheduleRow Scheduler::row_of(const Now& now, const Entry& entry) const {
     return is(
         ScheduleState::kWaiting,
         "its home node " + info.home_name +
-            (record.definition.failover
+            (record.failover_withheld || port_.is_set(info.home)
+                 ? " is a replica set without a primary; `headrace replicas list` shows its hosts"
+             : record.definition.failover
                  ? " is offline; another node with a data directory takes over in a few seconds"
                  : " is offline; if that node will not return, remove the schedule and then resume "
                    "it"));
@@ -98,7 +100,9 @@ Result<ScheduleAnswer> Scheduler::view(const Now& now, const call::ViewSchedules
     if (call.outdated && !declared_.is_outdated(caller, name_hash(entry.name()), entry.definition,
                                                 entry.record.declarer))
       continue;
-    bytes += kRowBytes + answer.rows.emplace_back(row_of(now, entry)).definition.item.size();
+    ScheduleRow& row = answer.rows.emplace_back(row_of(now, entry));
+    if (call.outdated) row.definition = entry.record.as_declared();  // The caller compares it.
+    bytes += kRowBytes + row.definition.item.size();
   }
   answer.more = at != entries_.end();
   return answer;

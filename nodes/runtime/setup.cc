@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "core/base/utf8.h"
+#include "core/context/owner_name.h"
 #include "core/rows/hosts.h"
 #include "core/wire/frame.h"
 #include "headrace/limits/membership.h"
@@ -81,7 +82,9 @@ Result<void> check_peers(const NodeOptions& options) {
   for (const auto& endpoint : options.join) {
     if (auto good = check_dialled("join", endpoint); !good) return good;
   }
-  return options.owner.empty() ? Result<void>{} : check_dialled("owner", options.owner);
+  if (options.owner.empty()) return {};
+  return is_node_name(options.owner) ? check_word("the owner", options.owner)
+                                     : check_dialled("owner", options.owner);
 }
 
 Result<void> check_kept(const NodeOptions& options) {

@@ -1,0 +1,74 @@
+#include "core/context/owner_directory.h"
+
+#include <algorithm>
+
+namespace headrace {
+
+bool OwnerDirectory::set(const NodeId& node, const OwnerRole& role) {
+  if (role == this->role(node)) return false;
+  if (role == ordinary_) {
+    roles_.erase(node);
+  } else {
+    roles_[node] = role;
+  }
+  return true;
+}
+
+const OwnerRole& OwnerDirectory::role(const NodeId& node) const {
+  const auto at = roles_.find(node);
+  return at == roles_.end() ? ordinary_ : at->second;
+}
+
+bool OwnerDirectory::is_set(const NodeId& node) const {
+  if (node.is_zero()) return false;
+  return role(node).is_set ||
+         std::ranges::any_of(roles_, [&](const auto& one) { return one.second.hosts == node; });
+}
+
+NodeId OwnerDirectory::find_set(const std::string& name) const {
+  const auto id = NodeId::parse(name);
+  NodeId found;
+  for (const auto& [host, role] : roles_) {
+    if (role.hosts.is_zero() || (role.set_name != name && id != role.hosts)) continue;
+    const auto* member = members_.find(host);
+    if (member != nullptr && member->live()) return role.hosts;
+    found = role.hosts;
+  }
+  return found;
+}
+
+std::string OwnerDirectory::name_of(const NodeId& node) const {
+  if (const auto* member = members_.find(node)) return member->about().name;
+  for (const auto& [host, role] : roles_) {
+    if (role.hosts == node) return role.set_name;
+  }
+  return node.hex();
+}
+
+std::set<std::string> OwnerDirectory::missing_hosts(const NodeId& set) const {
+  std::set<std::string> names;
+  for (const auto& [host, role] : roles_) {
+    const auto* member = role.hosts == set ? members_.find(host) : nullptr;
+    if (member == nullptr) continue;
+    if (member->state == MemberState::kAlive) {
+      names.insert(role.missing.begin(), role.missing.end());
+    } else {
+      names.insert(member->about().name);
+    }
+  }
+  return names;
+}
+
+std::string OwnerDirectory::trouble_of(const NodeId& node) const {
+  if (!is_set(node)) return {};
+  const auto* member = members_.find(node);
+  const bool runs = member != nullptr && member->state == MemberState::kAlive;
+  std::string names;
+  for (const auto& name : missing_hosts(node)) names += (names.empty() ? "" : ", ") + name;
+  if (runs && names.empty()) return {};
+  return "the replica set " + name_of(node) + (runs ? " does not answer" : " has no primary") +
+         (names.empty() ? "" : " (missing hosts: " + names + ")") +
+         "; a set needs a majority of its hosts, and `headrace replicas list` shows their state";
+}
+
+}  // namespace headrace

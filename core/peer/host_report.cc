@@ -1,0 +1,43 @@
+#include "core/peer/host_report.h"
+
+#include <utility>
+
+namespace headrace {
+
+void HostReport::end_turn() {
+  constexpr Millis kLookEvery{1'000};
+  if (!node_.config.hosted || node_.config.replicas == nullptr || node_.turn.mono < look_at_)
+    return;
+  look_at_ = node_.turn.mono + kLookEvery;
+  const auto missing = find_missing();
+  if (std::exchange(missing_, missing) != missing) node_.renew_advert();
+}
+
+void HostReport::describe(OwnerRole& role) const {
+  if (!node_.config.hosted) return;
+  role.hosts = node_.config.hosted->id;
+  role.set_name = node_.config.hosted->name;
+  role.missing = missing_;
+}
+
+// Only a primary hears all replicas, so the other hosts judge by membership.
+std::vector<std::string> HostReport::find_missing() const {
+  using State = call::ReplicaView::State;
+  const call::ReplicaView view = node_.config.replicas->view();
+  const auto takes_part = [&](const call::ReplicaView::Host& host) {
+    if (host.id == node_.config.id) {
+      return view.state == State::kPrimary || view.state == State::kBackup ||
+             view.state == State::kElecting;
+    }
+    if (view.state == State::kPrimary) return host.in_touch;
+    const auto* member = node_.membership.find(host.id);
+    return member != nullptr && member->state == MemberState::kAlive;
+  };
+  std::vector<std::string> names;
+  for (const auto& host : view.hosts) {
+    if (!takes_part(host)) names.push_back(host.name);
+  }
+  return names;
+}
+
+}  // namespace headrace
