@@ -7,12 +7,13 @@ set(command_sources ${sources})
 list(FILTER command_sources INCLUDE REGEX "/bench_[a-z]+\\.cc$")
 list(REMOVE_ITEM sources ${command_sources})
 
-# The programs of `--python` are part of the binary, as C++ strings.
-foreach(name events_python jobs_python tasks_python)
-  file(READ ${name}.py program)
+# The programs of `--python` and `--jetstream` are part of the binary, as C++ strings.
+foreach(source events_python.py jobs_python.py tasks_python.py jetstream_queue.c)
+  get_filename_component(name ${source} NAME_WE)
+  file(READ ${source} program)
   file(CONFIGURE OUTPUT generated/tools/bench/${name}_program.h @ONLY CONTENT
        "namespace @name@ {\ninline constexpr const char* kProgram = R\"python(@program@)python\";\n}\n")
-  set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${name}.py)
+  set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${source})
 endforeach()
 
 add_library(headrace_bench STATIC ${sources})

@@ -6,6 +6,7 @@
 
 #include "tools/bench/backlog.h"
 #include "tools/bench/bench_console.h"
+#include "tools/bench/bench_replicas.h"
 #include "tools/bench/bench_report.h"
 #include "tools/bench/bench_scrape.h"
 #include "tools/bench/compare.h"
@@ -555,6 +556,7 @@ const std::vector<cli::Command>& benches() {
       {"tasks", "Python tasks per second", run_tasks},
       {"backlog", "the cost of many waiting jobs", run_backlog},
       {"travel", "jobs that move between owner nodes", run_travel},
+      {"replicas", "the speed of a replica set, and its failover", run_replicas_bench},
       {"schedules", "the cost of many schedules, and how late they fire", run_schedules},
       {"turns", "the cost of many job topics and consumers", run_turns},
       {"outbox", "durable events per second", run_outbox},

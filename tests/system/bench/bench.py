@@ -314,6 +314,17 @@ def table():
     assert "events" in done.stderr
 
 
+def replicas():
+    def check(folder):
+        report = measure("replicas", "--only", "rate", "--only", "failover", "--only", "copy", "--count", "500",
+                         "--waiting", "300", "--rounds", "1", "--copy-mb", "1", "--load", "200", "--dir", folder)
+        expect(report, {"count": 500, "waiting": 300, "rounds": 1, "copy_mb": 1, "lost": 0},
+               ["jobs_per_s", "jobs_per_s_unreplicated", "failover_p50_s", "copy_s"])
+        assert "promote_p50_s" not in report
+
+    in_scratch(check)
+
+
 def bad_input():
     for arguments, words in [
         (["evnets"], ["evnets", "did you mean 'events'"]),
@@ -336,6 +347,8 @@ def bad_input():
         (["jobs", "--size", "7"], ["size 7"]),
         (["jobs", "--dir", "/nowhere/at/all"], ["/nowhere/at/all"]),
         (["idle", "--seconds", "soon"], ["soon"]),
+        (["replicas", "--only", "speed"], ["speed", "failover"]),
+        (["replicas", "--rounds", "0"], ["rounds 0"]),
         (["mesh", "--nodes", "1"], ["nodes 1"]),
         (["mesh", "--nodes", "501"], ["nodes 501"]),
         (["mesh", "--restart", "--away", "21"], ["away"]),
@@ -351,5 +364,6 @@ def bad_input():
 CHECKS = {check.__name__: check
           for check in (limits, events, stall, stall_in_the_background, killed, latency, jobs, jobs_by_client,
                         jobs_standing, backlog, turns, outbox, relay, travel, schedules, idle, mesh, mesh_restart,
-                        compare, table, bad_input, join, secure, compare_secure, user_credentials, console)}
+                        compare, table, bad_input, join, secure, compare_secure, user_credentials, console,
+                        replicas)}
 CHECKS[sys.argv[2]]()
