@@ -14,6 +14,7 @@
 #include "nodes/control/transaction.h"
 #include "nodes/events/event_access.h"
 #include "nodes/control/try_calls.h"
+#include "nodes/replica/make_host.h"
 #include "nodes/runtime/runtime.h"
 #include "nodes/threads/clock.h"
 
@@ -242,6 +243,7 @@ Node::~Node() {
 Result<Node> Node::open(NodeOptions options) { return runtime::open_node(std::move(options), {}); }
 
 Result<Node> runtime::open_node(NodeOptions options, InternalOptions internal) {
+  if (!options.data.empty() && !internal.set) internal.make_hosting = hosting::make_host;
   auto runtime = Runtime::open(std::move(options), std::move(internal));
   if (!runtime) return fail(runtime.error());
   return Node(std::move(*runtime));

@@ -45,6 +45,17 @@ Result<NodeId> owner_named(const control::Line& ask, const std::string& name) {
   return fail(Code::kInvalid, "several nodes are called " + shown(name) + ": give an id");
 }
 
+// Other failures are left to the hand-over, which meets them too.
+Result<void> check_hosts_no_set(const control::Line& ask) {
+  const auto body = ask(call::ViewReplica{});
+  call::ReplicaView view;
+  if (!body || !call::from_bytes(*body, view) || view.name.empty()) return {};
+  return fail(Code::kInUse, "cannot retire this node, because it hosts the replica set " + view.name +
+                                "; first run `headrace replicas remove " + view.name +
+                                " NODE`, or `headrace replicas dissolve " + view.name +
+                                " --heir NODE` if this node is the last host");
+}
+
 Error home_cannot_be_asked(const std::string& queue, const Error& why) {
   return {
       Code::kUnreachable,
@@ -132,6 +143,9 @@ Result<std::uint64_t> Node::hand_over(const HandOverOptions& options) {
                     ". The hand-over has ended. Transferred jobs stay with the successor node, and "
                     "queues that were moving return to this node");
   };
+  if (options.retire) {
+    if (auto free = check_hosts_no_set(ask); !free) return fail(free.error());
+  }
   auto since = drained;
   for (std::uint64_t jobs = 0;;) {
     const auto step = runtime::mono_now() < drained ? Step::kGo : Step::kPress;

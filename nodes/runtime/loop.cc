@@ -34,6 +34,12 @@ Loop::~Loop() { join(Millis{0}); }
 
 Result<void> Loop::open(std::unique_ptr<Storage> storage, Incarnation incarnation) {
   storage_ = std::move(storage);
+  if (const auto make_hosting = parts_.setup.internal.make_hosting; make_hosting != nullptr) {
+    hosting_ = make_hosting({parts_.setup, parts_.board, parts_.note, [this](std::function<void()> task) {
+                               post([task = std::move(task)](Loop&) { task(); });
+                             }});
+    hosted_ = hosting_->hosted();
+  }
   now_ = now();
   if (auto begun = begin_life(incarnation); !begun) return begun;
   show_members();  // nobody finds a node that does not know itself
@@ -129,14 +135,24 @@ void Loop::wait_for_input() {
 
 void Loop::see_to_input() {
   if (std::exchange(lent_, false)) parts_.plane.after_sleep();
+  if (is_fenced()) {
+    ending_ = true;
+    return;
+  }
   take_own_frames();
   begin_later();
   take_inbox();
   if (!more_ || ++ticks_put_off_ >= kTicksPutOff) tick();
   parts_.plane.flush(emit_, parts_.transport.take_spare());
+  if (hosting_) end_hosting_turn();
   if (peer_) {
     if (storage_) peer_->set_room(storage_->store().room());
-    carry_out(peer_->end_turn(now_));
+    auto output = peer_->end_turn(now_);
+    if (!is_fenced()) carry_out(std::move(output));
+  }
+  if (is_fenced()) {
+    ending_ = true;
+    return;
   }
   flush();
   if (peer_ && peer_->intake().overrun()) follow_overrun(*peer_->intake().overrun());
@@ -154,6 +170,7 @@ void Loop::send_events() {
 MonoTime Loop::next_deadline() const {
   auto next = std::min({parts_.plane.next_timer(), open_again_at_, discovery_.next(), look_at_});
   if (peer_) next = std::min({next, peer_->next_timer(now_), peer_->next_sample(), links_->next_sweep()});
+  if (hosting_) next = std::min(next, hosting_->next_timer());
   if (!conditions_.empty()) next = std::min(next, now_.mono + kConditionEvery);
   for (const auto& call : later_) next = std::min(next, call.waiter.begin_at);
   return next;
@@ -185,7 +202,7 @@ void Loop::on_frame(wire::Lane lane, const transport::RoutingId& from, transport
 
 void Loop::on_room(transport::LinkId link, wire::Lane lane) {
   woke_up();
-  if (!links_) return;
+  if (!links_ || is_fenced()) return;
   if (const auto node = links_->on_room(link, lane)) parts_.plane.on_room(*node);
 }
 
@@ -315,6 +332,7 @@ void Loop::metrics(MetricList& out) const {
   discovery_.metrics(out);
   links_->metrics(out);
   if (storage_) storage_->metrics(out);
+  if (hosting_) hosting_->metrics(out);
   if (const auto& of_daemon = parts_.setup.internal.service.metrics) of_daemon(out);
 }
 
@@ -342,6 +360,7 @@ void Loop::finish() {
   calls_.end(peer_ ? peer_->abandon(closed) : std::vector<AnswerCall>{}, closed);
   calls_.flush();
   discovery_.stop();
+  if (hosting_) hosting_->close();
   parts_.transport.close(last_flush_);
   clients_.reset();
   peer_.reset();
@@ -369,6 +388,10 @@ void Loop::follow_overrun(const job::Overrun& overrun) {
 void Loop::stop_consuming() { runs_.stop_consuming(now_, peer_.get()); }
 
 void Loop::stop_running() { runs_.stop_all(StopReason::kClosing); }
+
+void Loop::resign() {
+  if (hosting_) hosting_->resign();
+}
 
 void Loop::leave() {
   discovery_.stop();

@@ -33,6 +33,7 @@
 #include "nodes/runtime/calls.h"
 #include "nodes/runtime/client_identities.h"
 #include "nodes/runtime/discovery.h"
+#include "nodes/runtime/hosting.h"
 #include "nodes/runtime/links.h"
 #include "nodes/runtime/member_news.h"
 #include "nodes/runtime/setup.h"
@@ -56,6 +57,9 @@ struct LoopParts {
   DurableCallbacks& durables;
   Workers& callbacks;
 };
+
+// For each life of a node that keeps anything. As LevelDbStore::open.
+Result<std::unique_ptr<Storage>> open_storage(const Setup& setup);
 
 class Loop final : private transport::TransportEvents {
  public:
@@ -97,6 +101,8 @@ class Loop final : private transport::TransportEvents {
   void job_has_notes(std::uint64_t era, job::RunId run);
   void follow_durable(const std::string& name);  // whether it has a callback
   void shut_events() { parts_.plane.refuse_events(); }
+  void resign();  // as the primary of a replica set
+  bool has_resigned() const { return !hosting_ || hosting_->has_resigned(); }
   void leave();
   bool jobs_idle() const { return !peer_ || (runs_.idle() && peer_->idle()); }  // and answered
   // Also waits until the node can tell whether it strands jobs.
@@ -144,6 +150,8 @@ class Loop final : private transport::TransportEvents {
   void wait_for_input();
   void see_to_input();
   MonoTime next_deadline() const;
+  // The node of a replica set has lost its lease. It ends at once, and in silence.
+  bool is_fenced() const { return set_access_ != nullptr && !set_access_->holds(); }
   void woke_up();
   void take_inbox();
   void take(Submission& call);
@@ -177,6 +185,7 @@ class Loop final : private transport::TransportEvents {
   void carry_out(TurnOutput output);
   void follow_overrun(const job::Overrun& overrun);
   void submit_reads();
+  void end_hosting_turn();
   void act(Send& action);
   void act(SendEndpoint& action);
   void act(SendClient& action);
@@ -219,14 +228,17 @@ class Loop final : private transport::TransportEvents {
 
   const LoopParts parts_;
   const EventPlane::Emit emit_ = [this](const NodeId& to, Bytes& frame) {
-    return !links_ || links_->emit(to, frame);
+    return !links_ || is_fenced() || links_->emit(to, frame);
   };
+  SetAccess* const set_access_ = parts_.setup.internal.set ? parts_.setup.internal.set->access.get() : nullptr;
   Inbox<Item> inbox_;
   std::array<std::thread, 2> threads_;
   Lead lead_;
   std::mutex turn_;  // guards all that follows; hr-loop has it, but while it waits
   bool ending_ = false;
   Millis last_flush_{0};
+  std::unique_ptr<Hosting> hosting_;  // with a data directory
+  std::optional<HostedSet> hosted_;   // as the Peer knows it
 
   // One life of the Peer. All of it is void while the store is being opened again.
   std::uint64_t era_ = 0;

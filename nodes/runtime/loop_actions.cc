@@ -23,10 +23,10 @@ void Loop::carry_out(TurnOutput output) {
     // A single job is on its way before the thread that writes takes a processor.
     if (constexpr std::size_t kFew = 4; output.actions.size() <= kFew) {
       act_all();
-      links_->flush(gone_clients_);
+      if (!is_fenced()) links_->flush(gone_clients_);
     }
     submitted_ = output.commits.back().number;
-    storage_->commits().submit(std::move(output.commits));
+    storage_->submit(std::move(output.commits));
   }
   for (auto& read : output.reads) waiting_reads_.push_back(std::move(read));
   submit_reads();
@@ -41,6 +41,18 @@ void Loop::submit_reads() {
     (read.search ? storage_->searches() : storage_->reads()).submit(std::move(read.task));
   }
   std::erase_if(waiting_reads_, [&](const Read& read) { return read.after <= through_; });
+}
+
+// The replica's messages reveal nothing of this node's own store, so they pass no gate.
+void Loop::end_hosting_turn() {
+  auto output = hosting_->end_turn(now_.mono);
+  for (const Send& send : output.sends) {
+    if (links_) links_->append(send.to, send.lane, send.message);
+  }
+  for (auto& event : output.events) act(event);
+  if (hosted_ == hosting_->hosted()) return;
+  hosted_ = hosting_->hosted();
+  if (peer_) peer_->set_hosted(now_, hosted_);
 }
 
 void Loop::act(Send& action) {

@@ -11,6 +11,7 @@
 #include "core/job_store/upgrade.h"
 #include "nodes/runtime/loop.h"
 #include "nodes/storage/incarnation.h"
+#include "nodes/storage/local_storage.h"
 #include "nodes/storage/place.h"
 #include "nodes/storage/remembered.h"
 #include "nodes/threads/clock.h"
@@ -32,6 +33,11 @@ unsigned usable_cores() {
 }
 
 }  // namespace
+
+Result<std::unique_ptr<Storage>> open_storage(const Setup& setup) {
+  if (setup.internal.set) return setup.internal.set->access->open_storage();
+  return LocalStorage::open(setup.options.data, setup.internal.store);
+}
 
 std::uint64_t Loop::new_seed() {
   std::uint64_t seed = 0;
@@ -115,6 +121,14 @@ PeerConfig Loop::peer_config(Incarnation incarnation) const {
   config.version = kLibraryVersion;
   config.lan = setup.options.lan;
   config.admitted_users = security.admitted_users;
+  config.replicas = hosting_.get();
+  config.hosted = hosted_;
+  if (const auto& set = setup.internal.set) {
+    config.is_replica_set = true;
+    config.place = set->place;
+    config.remembered = set->members;
+    config.jobs.early_dispatch = false;
+  }
   return config;
 }
 
@@ -144,7 +158,7 @@ Result<void> Loop::begin_life(Incarnation incarnation) {
     auto taken = storage_->store().snapshot();
     if (!taken) return fail(taken.error());
     snapshot = std::move(*taken);
-    config.remembered = remembered_peers(*snapshot);
+    if (!config.is_replica_set) config.remembered = remembered_peers(*snapshot);
   }
   const auto& setup = parts_.setup;
   if (snapshot && era_ == 1 && setup.internal.service.load) {
@@ -233,7 +247,7 @@ Result<void> Loop::open_again() {
   const auto& setup = parts_.setup;
   Result<Incarnation> incarnation = begin_incarnation(now_.wall, above_);
   if (setup.keeps()) {
-    auto storage = Storage::open(setup.options.data, setup.internal.store);
+    auto storage = open_storage(setup);
     if (!storage) return fail(storage.error());
     storage_ = std::move(*storage);
     incarnation = begin_incarnation(storage_->store(), now_.wall, above_);

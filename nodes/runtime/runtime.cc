@@ -28,6 +28,7 @@ namespace {
 constexpr Millis kLinger{200};         // for what was said last
 constexpr Millis kReturnWithin{300};   // of callbacks whose calls end with the node
 constexpr Millis kInboxesWithin{1'000};  // what is left in them is kept
+constexpr Millis kResignWithin{2'000};  // of the primary of a replica set
 constexpr Millis kFlushWithin{5'000};  // of a disk, or of subscribers, that answer at all
 
 }  // namespace
@@ -65,7 +66,7 @@ Result<void> Runtime::bring_up() {
   std::unique_ptr<Storage> storage;
   if (setup_.keeps()) {
     setup_.internal.store.note = log();
-    auto opened = Storage::open(setup_.options.data, setup_.internal.store);
+    auto opened = open_storage(setup_);
     if (!opened) return fail(opened.error());
     storage = std::move(*opened);
   }
@@ -81,10 +82,12 @@ Result<void> Runtime::bring_up() {
 
 Result<Incarnation> Runtime::make_identity_and_name(Storage* storage) {
   const auto& supervisor = setup_.internal.supervisor;
-  auto identity = storage != nullptr ? keep_identity(setup_.options.data)
-                  : supervisor       ? identity_from_key(supervisor->secret_key)
-                                     : make_identity();
+  const auto& set = setup_.internal.set;
+  auto identity = storage != nullptr && !set ? keep_identity(setup_.options.data)
+                  : supervisor               ? identity_from_key(supervisor->secret_key)
+                                             : make_identity();
   if (!identity) return fail(identity.error());
+  if (set) identity->id = set->id;
   setup_.identity = std::move(*identity);
   if (setup_.options.name.empty()) {
     const auto words = name_of(setup_.identity.id);
@@ -260,6 +263,8 @@ void Runtime::wind_down(MonoTime drained_by) {
   loop_->wait_until([](Loop& loop) { return loop.ends_told(); }, mono_now() + kLinger);
   loop_->wait_until([this](Loop& loop) { return plane_->all_arrived() && loop.relayed(); }, mono_now() + kFlushWithin);
   loop_->wait_until([](Loop& loop) { return loop.commits_idle(); }, mono_now() + kFlushWithin);
+  loop_->post([](Loop& loop) { loop.resign(); });
+  loop_->wait_until([](Loop& loop) { return loop.has_resigned(); }, mono_now() + kResignWithin);
   loop_->post([](Loop& loop) { loop.leave(); });
   loop_->wait_until([](Loop& loop) { return loop.links_idle(); }, mono_now() + kLinger);
 }

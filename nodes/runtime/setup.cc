@@ -13,6 +13,7 @@
 #include "core/wire/frame.h"
 #include "headrace/limits/membership.h"
 #include "headrace/limits/messages.h"
+#include "nodes/runtime/hosting.h"
 #include "nodes/storage/data_directory.h"
 #include "transport/beacon.h"
 #include "transport/interfaces.h"
@@ -95,7 +96,7 @@ Result<void> check_kept(const NodeOptions& options) {
 }
 
 // The address of an interface that is named; IPv4 if it has that.
-Result<std::string> number_of(const std::string& host) {
+Result<std::string> number_of(const std::string& option, const std::string& host) {
   if (::strcasecmp(host.c_str(), "localhost") == 0) return "127.0.0.1";
   std::string number;
   std::set<std::string> names;
@@ -110,19 +111,37 @@ Result<std::string> number_of(const std::string& host) {
   if (best > 0) return number;
   std::string all;
   for (const auto& name : names) all += (all.empty() ? "" : ", ") + name;
-  return invalid("listen", "no interface " + shown(host) +
+  return invalid(option, "no interface " + shown(host) +
                                " has an address; interfaces with an address: " +
                                (all.empty() ? "none" : all));
 }
 
-Result<transport::Endpoint> check_listen(const NodeOptions& options) {
-  if (options.listen.empty()) return transport::Endpoint{options.lan ? "*" : "127.0.0.1", 0};
-  auto endpoint = transport::Endpoint::parse(options.listen);
-  if (!endpoint) return fail(endpoint.error().code, "listen: " + endpoint.error().message);
+Result<transport::Endpoint> in_numbers(const std::string& option, const std::string& text) {
+  auto endpoint = transport::Endpoint::parse(text);
+  if (!endpoint) return fail(endpoint.error().code, option + ": " + endpoint.error().message);
   if (endpoint->is_numeric() || endpoint->is_wildcard()) return endpoint;
-  auto number = number_of(endpoint->host);
+  auto number = number_of(option, endpoint->host);
   if (!number) return fail(number.error());
   endpoint->host = std::move(*number);
+  return endpoint;
+}
+
+Result<transport::Endpoint> check_listen(const NodeOptions& options) {
+  if (options.listen.empty()) return transport::Endpoint{options.lan ? "*" : "127.0.0.1", 0};
+  return in_numbers("listen", options.listen);
+}
+
+// The node of a replica set has its host's protection, which was chosen for `listen`.
+Result<transport::Endpoint> check_replica_listen(const NodeOptions& options,
+                                                 const transport::Endpoint& listen) {
+  if (options.replica_listen.empty()) return transport::Endpoint{listen.host, 0};
+  auto endpoint = in_numbers("replica_listen", options.replica_listen);
+  if (!endpoint) return endpoint;
+  const auto what = "replica_listen " + endpoint->text();
+  if (listen.is_loopback() && !endpoint->is_loopback())
+    return invalid(what, "this node listens on loopback only; give a loopback address, or change `listen`");
+  if (endpoint->port != 0 && endpoint->port == listen.port && endpoint->host == listen.host)
+    return invalid(what, "this node itself listens there; give another port");
   return endpoint;
 }
 
@@ -164,17 +183,22 @@ Result<Setup> make_setup(NodeOptions options, InternalOptions internal) {
   if (auto good = check_reach(options, *listen); !good) return fail(good.error());
   const auto beacon = beacon_port(options, *listen);
   if (!beacon) return fail(beacon.error());
-  auto protection = protect_node(options, *listen);
+  auto replica_listen = check_replica_listen(options, *listen);
+  if (!replica_listen) return fail(replica_listen.error());
+  auto protection = internal.set ? Result<Protection>(internal.set->protection) : protect_node(options, *listen);
   if (!protection) return fail(protection.error());
   Setup setup;
   setup.protection = std::move(*protection);
   setup.beacon_port = *beacon;
   setup.cluster = wire::cluster_hash(options.cluster);
   setup.listen = std::move(*listen);
+  setup.replica_listen = std::move(*replica_listen);
   setup.options = std::move(options);
   setup.internal = std::move(internal);
   return setup;
 }
+
+Result<void> check_node_name(std::string_view name) { return check_word("the name", name); }
 
 const std::filesystem::path& credential_path(const Node& node) {
   return setup_of(node).protection.credential_path;

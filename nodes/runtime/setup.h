@@ -6,6 +6,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 
 #include "core/store/leveldb_store.h"
 #include "core/wire/member.h"
@@ -21,6 +22,10 @@
 
 namespace headrace::runtime {
 
+class Hosting;  // These three are in hosting.h.
+struct HostParts;
+struct SetNodeOptions;
+
 // What only the programs and tests of Headrace itself ask for.
 struct InternalOptions {
   unsigned callback_threads = 2;  // for events and the answers of add_async
@@ -31,6 +36,9 @@ struct InternalOptions {
   SignalMask signals{};  // of callbacks: that of the thread which makes this
   LogSink log{};         // If set, replaces NodeOptions::note.
   std::optional<Supervisor> supervisor{};  // of a child process of `headrace worker`
+  // For a node with a data directory. open_node() fills this in.
+  std::unique_ptr<Hosting> (*make_hosting)(HostParts parts) = nullptr;
+  std::shared_ptr<const SetNodeOptions> set{};  // of the node of a replica set
 };
 
 // As Node::open, for those programs.
@@ -48,6 +56,7 @@ struct Setup {
   InternalOptions internal;
   Identity identity;
   transport::Endpoint listen;  // as asked for, in numbers
+  transport::Endpoint replica_listen;  // for the node of a replica set, in numbers
   wire::Description place;     // where others reached it at its start, see place_of()
   std::uint64_t cluster = 0;      // wire::cluster_hash
   std::uint16_t beacon_port = 0;  // 0: none
@@ -59,6 +68,9 @@ struct Setup {
 // Checks `options` and fills in what needs no store and no socket. kInvalid, kForbidden, naming the
 // value and the way out.
 Result<Setup> make_setup(NodeOptions options, InternalOptions internal);
+
+// kInvalid unless a node may have this name.
+Result<void> check_node_name(std::string_view name);
 
 // Where others reach a node whose sockets are bound there: the same, or if that means all interfaces,
 // this machine's addresses as they are now. Only what a Description says of that is filled in.

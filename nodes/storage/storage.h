@@ -1,20 +1,20 @@
 // Storage: the store of a node from one opening to its end, with the threads that work on it.
+// It is either a LocalStorage, or the replicated store of a replica set (nodes/replica).
 //
 // Owned by the loop, which also makes and ends it. Opening and ending block on the disk. The
-// reports come on the storage's threads; after the destructor none comes any more.
+// reports come on other threads; after the destructor none comes any more.
 #pragma once
 
-#include <filesystem>
-#include <memory>
+#include <vector>
 
-#include "core/store/leveldb_store.h"
+#include "core/base/metric_list.h"
+#include "core/store/store.h"
 #include "nodes/storage/commit_thread.h"
 #include "nodes/storage/read_thread.h"
-#include "transport/forks.h"
 
 namespace headrace::runtime {
 
-class Storage final {
+class Storage {
  public:
   struct Reports {
     CommitThread::Report committed;
@@ -22,29 +22,16 @@ class Storage final {
     ReadThread::Failed failed;  // nothing can be read
   };
 
-  // As LevelDbStore::open.
-  static Result<std::unique_ptr<Storage>> open(const std::filesystem::path& directory,
-                                               LevelDbOptions options);
+  virtual ~Storage() = default;
 
-  // Once, when the reports can be taken.
-  Result<void> start(Reports reports);
+  // Once, when the reports can be taken. Until then the store may be written directly.
+  virtual Result<void> start(Reports reports) = 0;
 
-  Store& store() { return *store_; }
-  void metrics(MetricList& out) const { store_->metrics(out); }
-  CommitThread& commits() { return *commits_; }
-  ReadThread& reads() { return *reads_; }
-  ReadThread& searches() { return *searches_; }  // what takes long, so that no job waits for it
-
- private:
-  explicit Storage(std::unique_ptr<LevelDbStore> store)
-      : store_(std::move(store)),
-        not_for_children_(transport::NotForChildren::descriptor(store_->hold().fd())) {}
-
-  std::unique_ptr<LevelDbStore> store_;  // outlives its threads
-  transport::NotForChildren not_for_children_;
-  std::unique_ptr<CommitThread> commits_;
-  std::unique_ptr<ReadThread> reads_;
-  std::unique_ptr<ReadThread> searches_;
+  virtual Store& store() = 0;
+  virtual void metrics(MetricList& out) const = 0;
+  virtual void submit(std::vector<Commit> commits) = 0;
+  virtual ReadThread& reads() = 0;
+  virtual ReadThread& searches() = 0;  // what takes long, so that no job waits for it
 };
 
 }  // namespace headrace::runtime

@@ -1,17 +1,17 @@
-#include "nodes/storage/storage.h"
+#include "nodes/storage/local_storage.h"
 
 #include <utility>
 
 namespace headrace::runtime {
 
-Result<std::unique_ptr<Storage>> Storage::open(const std::filesystem::path& directory,
-                                               LevelDbOptions options) {
+Result<std::unique_ptr<Storage>> LocalStorage::open(const std::filesystem::path& directory,
+                                                    LevelDbOptions options) {
   auto store = LevelDbStore::open(directory, std::move(options));
   if (!store) return fail(store.error());
-  return std::unique_ptr<Storage>(new Storage(std::move(*store)));
+  return std::make_unique<LocalStorage>(std::move(*store));
 }
 
-Result<void> Storage::start(Reports reports) {
+Result<void> LocalStorage::start(Reports reports) {
   commits_ = std::make_unique<CommitThread>(*store_, std::move(reports.committed),
                                             [this] { store_->look_at_disk(); });
   reads_ = std::make_unique<ReadThread>(*store_, reports.read, reports.failed);

@@ -1,0 +1,150 @@
+#include "nodes/replica/directory.h"
+
+#include <fcntl.h>
+#include <sys/stat.h>
+
+#include <algorithm>
+#include <array>
+#include <fstream>
+#include <system_error>
+
+#include "core/store/files.h"
+#include "core/store/record.h"
+#include "nodes/threads/clock.h"
+#include "nodes/trust/private_file.h"
+
+namespace headrace::hosting {
+namespace {
+
+constexpr std::uint8_t kConfigFileVersion = 1;
+
+tl::unexpected<Error> cannot(const char* what, const std::filesystem::path& path,
+                             const std::error_code& error) {
+  return fail(Code::kStore,
+              std::string("cannot ") + what + " " + path.string() + ": " + error.message());
+}
+
+Result<bool> is_there(const std::filesystem::path& path) {
+  std::error_code error;
+  const bool there = std::filesystem::exists(path, error);
+  if (error) return cannot("look at", path, error);
+  return there;
+}
+
+Result<void> delete_tree(const std::filesystem::path& path) {
+  std::error_code error;
+  std::filesystem::remove_all(path, error);
+  if (error) return cannot("delete", path, error);
+  return {};
+}
+
+}  // namespace
+
+bool Directory::is_used() const {
+  return std::ranges::any_of(std::array{replica(), staging(), complete(), old()},
+                             [](const auto& path) { return is_there(path).value_or(true); });
+}
+
+Result<bool> Directory::has_replica() const { return is_there(replica()); }
+
+// Without the machine's ID, which changes when a disk moves or a container is made again.
+Bytes Directory::place() const {
+  struct statx about {};
+  if (::statx(AT_FDCWD, (replica() / "db").c_str(), 0, STATX_INO | STATX_BTIME, &about) != 0)
+    return {};
+  if ((about.stx_mask & STATX_BTIME) == 0) about.stx_btime = {};
+  return std::to_string(about.stx_ino) + ' ' + std::to_string(about.stx_btime.tv_sec) + '.' +
+         std::to_string(about.stx_btime.tv_nsec);
+}
+
+std::optional<replica::Config> Directory::remembered() const {
+  const auto sealed = read_file(config_file());
+  if (!sealed) return {};
+  const auto opened = record::open(*sealed);
+  replica::Config config;
+  if (!opened || opened->version != kConfigFileVersion || !call::from_bytes(opened->body, config))
+    return {};
+  return config;
+}
+
+Result<void> Directory::remember(const replica::Config& config) const {
+  return runtime::replace_private_file(config_file(),
+                                       record::seal(kConfigFileVersion, call::to_bytes(config)));
+}
+
+Result<void> Directory::forget() const {
+  return delete_tree(config_file()).and_then([this] { return runtime::sync_folder(data_); });
+}
+
+// An empty marker counts too, so a full disk only loses the reason.
+Result<void> Directory::mark_damaged(const std::string& why) const {
+  const auto there = has_replica();
+  if (!there || !*there) return there.map([](bool) {});
+  auto file = runtime::PrivateFile::open(marker(), O_WRONLY | O_CREAT | O_TRUNC);
+  if (!file) return fail(file.error());
+  static_cast<void>(file->write(why + '\n'));
+  return runtime::sync_folder(replica());
+}
+
+std::optional<std::string> Directory::damage() const {
+  if (!is_there(marker()).value_or(false)) return {};
+  std::string why;
+  std::ifstream file(marker());
+  std::getline(file, why);
+  return why.empty() ? "it was marked as damaged" : why;
+}
+
+Result<void> Directory::discard_staging() const {
+  auto unfinished = staging();
+  unfinished += ".unfinished";  // Of a repair.
+  return delete_tree(unfinished).and_then([this] { return delete_tree(staging()); });
+}
+
+Result<void> Directory::move_if_there(const std::filesystem::path& from,
+                                      const std::filesystem::path& to) const {
+  std::error_code error;
+  std::filesystem::rename(from, to, error);
+  if (error == std::errc::no_such_file_or_directory) return {};
+  if (error) return cannot("rename", from, error);
+  return runtime::sync_folder(data_);
+}
+
+// The first rename decides the swap. After a crash, settle() does the rest.
+Result<void> Directory::swap_in(bool keep) const {
+  if (auto moved = move_if_there(staging(), complete()); !moved) return moved;
+  if (keep) {
+    if (auto kept = set_aside(); !kept) return fail(kept.error());
+  }
+  return settle();
+}
+
+Result<void> Directory::settle() const {
+  const auto swapping = is_there(complete());
+  if (!swapping) return fail(swapping.error());
+  if (*swapping) {
+    if (has_replica().value_or(true)) {
+      if (auto deleted = delete_tree(old()); !deleted) return deleted;
+      if (auto moved = move_if_there(replica(), old()); !moved) return moved;
+    }
+    if (auto moved = move_if_there(complete(), replica()); !moved) return moved;
+  }
+  return delete_tree(old()).and_then([this] { return discard_staging(); });
+}
+
+Result<std::filesystem::path> Directory::set_aside() const {
+  const auto there = has_replica();
+  if (!there) return fail(there.error());
+  if (!*there) return std::filesystem::path();
+  const auto millis = std::chrono::duration_cast<Millis>(runtime::wall_now().time_since_epoch());
+  auto kept = data_ / ("replica.kept-" + std::to_string(millis.count()));
+  return move_if_there(replica(), kept).map([&] { return kept; });
+}
+
+// A replica that is half deleted must not look like a damaged one.
+Result<void> Directory::remove() const {
+  return delete_tree(old())
+      .and_then([this] { return move_if_there(replica(), old()); })
+      .and_then([this] { return delete_tree(old()); });
+}
+
+}  // namespace headrace::hosting

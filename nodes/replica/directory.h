@@ -1,0 +1,57 @@
+// Directory: the files that a replica has in its host's data directory. docs/internals/store.md
+// lists them. The functions block on the disk, fail with kStore, and may be repeated after a crash.
+// No store may be open in a directory that they rename or delete.
+#pragma once
+
+#include <filesystem>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "core/replica/members.h"
+
+namespace headrace::hosting {
+
+class Directory final {
+ public:
+  explicit Directory(std::filesystem::path data) : data_(std::move(data)) {}
+
+  std::filesystem::path replica() const { return data_ / "replica"; }
+  std::filesystem::path staging() const { return data_ / "replica.new"; }
+
+  // Whether there is anything to open or to tidy up.
+  bool is_used() const;
+  Result<bool> has_replica() const;
+  Bytes place() const;  // For replica::Options.
+
+  // Returns nothing if the file is missing or damaged.
+  std::optional<replica::Config> remembered() const;
+  Result<void> remember(const replica::Config& config) const;
+  Result<void> forget() const;
+
+  // The marker is inside the replica, so it goes away with the damaged files.
+  Result<void> mark_damaged(const std::string& why) const;
+  std::optional<std::string> damage() const;
+
+  Result<void> discard_staging() const;
+  // Replaces the replica by the staging directory, which is complete and synced. With `keep`, the
+  // old replica is set aside.
+  Result<void> swap_in(bool keep) const;
+  // Finishes a swap or a deletion that was interrupted, and discards an incomplete copy.
+  Result<void> settle() const;
+  // Returns the new path, which is empty if there was no replica.
+  Result<std::filesystem::path> set_aside() const;
+  Result<void> remove() const;
+
+ private:
+  std::filesystem::path complete() const { return data_ / "replica.complete"; }
+  std::filesystem::path old() const { return data_ / "replica.old"; }
+  std::filesystem::path config_file() const { return data_ / "replica.config"; }
+  std::filesystem::path marker() const { return replica() / "damaged"; }
+  Result<void> move_if_there(const std::filesystem::path& from,
+                             const std::filesystem::path& to) const;
+
+  std::filesystem::path data_;
+};
+
+}  // namespace headrace::hosting

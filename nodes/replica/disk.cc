@@ -1,0 +1,154 @@
+#include "nodes/replica/disk.h"
+
+#include <sodium.h>
+
+#include <string_view>
+
+#include "core/job_store/mend.h"
+#include "core/replica/founding.h"
+#include "core/store/file_check.h"
+#include "core/store/repair.h"
+#include "nodes/replica/boot_clock.h"
+
+namespace headrace::hosting {
+
+// All failures of a store have one code, so only the text tells them apart.
+std::optional<std::string> damage_in(const Error& error) {
+  const std::string& text = error.message;
+  // The advice does not apply to a replica.
+  if (const auto advice = text.find(kAfterDamage); advice != std::string::npos)
+    return text.substr(0, advice);
+  for (const std::string_view sign : {"cannot be opened: the stored ", "data of another program"}) {
+    if (text.find(sign) != std::string::npos) return text;
+  }
+  return {};
+}
+
+std::uint64_t random_seed() {
+  std::uint64_t seed = 0;
+  randombytes_buf(&seed, sizeof seed);
+  return seed;
+}
+
+Result<void> Disk::open_store(const std::filesystem::path& path,
+                              std::optional<HeldStore>& held) const {
+  auto store = LevelDbStore::open(path, options_);
+  if (!store) return fail(store.error());
+  held.emplace(std::move(*store));
+  return {};
+}
+
+Result<Disk::Opened> Disk::open(const runtime::Storage::Reports& reports) {
+  if (auto settled = directory_.settle(); !settled) return fail(settled.error());
+  const auto there = directory_.has_replica();
+  if (!there) return fail(there.error());
+  if (!*there) return Opened{};
+  if (auto damage = directory_.damage()) return Opened{.damage = std::move(*damage)};
+  auto opened = open_replica(reports);
+  if (opened) return opened;
+  close();
+  const auto damage = damage_in(opened.error());
+  return damage ? damaged(*damage) : opened;
+}
+
+Result<Disk::Opened> Disk::open_replica(const runtime::Storage::Reports& reports) {
+  if (auto held = open_store(directory_.replica(), replica_); !held) return fail(held.error());
+  LevelDbStore& store = *replica_.value().store;
+  auto machine = std::make_shared<replica::Replica>(
+      replica::Options{.host = host_, .place = directory_.place(), .seed = random_seed()});
+  const auto loaded =
+      store.snapshot().and_then([&](const auto& rows) { return machine->open(boot_now(), *rows); });
+  if (!loaded) {
+    const Error& error = loaded.error();
+    if (error.message.find("IO error") != std::string::npos) return fail(error);
+    return damaged(damage_in(error).value_or(error.message));
+  }
+  auto& commits = commits_.emplace(store, reports.committed, [&store] { store.look_at_disk(); });
+  auto& reads = reads_.emplace(store, reports.read, reports.failed);
+  return commits.start().and_then([&] { return reads.start(); }).map([&] {
+    return Opened{std::move(machine), &store, &commits, &reads};
+  });
+}
+
+Result<Disk::Opened> Disk::damaged(const std::string& why) {
+  close();
+  return directory_.mark_damaged(why).map([&] { return Opened{.damage = why}; });
+}
+
+void Disk::close() {
+  reads_.reset();
+  commits_.reset();
+  replica_.reset();
+  staging_.reset();
+}
+
+Result<void> Disk::write_copy(const replica::CopyWrite& write) {
+  if (write.first) {
+    discard_copy();
+    if (auto empty = directory_.discard_staging(); !empty) return empty;
+    if (auto opened = open_store(directory_.staging(), staging_); !opened) return opened;
+  }
+  if (!staging_) return fail(Code::kStore, "an earlier write of the copy has failed");
+  LevelDbStore& store = *staging_->store;
+  auto written = store.write(write.batch, write.last);
+  // A copy must not use up the reserve, which the host's own store needs too.
+  if (written && !store.room()) written = fail(Code::kFull, "the disk is full");
+  if (!written) discard_copy();
+  copy_is_complete_ = written && write.last;
+  return written;
+}
+
+void Disk::discard_copy() {
+  staging_.reset();
+  copy_is_complete_ = false;
+  static_cast<void>(directory_.discard_staging());  // The next opening tries again.
+}
+
+Result<void> Disk::finish_copy() {
+  if (std::exchange(copy_is_complete_, false)) return directory_.swap_in(false);
+  return fail(Code::kStore, "the copy could not be written");
+}
+
+Result<void> Disk::found(const std::string& name, std::vector<replica::Member> hosts) {
+  if (auto settled = directory_.settle(); !settled) return settled;
+  if (auto opened = open_store(directory_.staging(), staging_); !opened) return opened;
+  Random random(random_seed());
+  const auto config = replica::found_set(*staging_.value().store, random, name, std::move(hosts));
+  close();
+  if (!config) return fail(config.error());
+  return directory_.swap_in(true);
+}
+
+Result<std::string> Disk::recover(const replica::Member& host,
+                                  const std::optional<replica::Config>& remembered) {
+  if (auto settled = directory_.settle(); !settled) return fail(settled.error());
+  Random random(random_seed());
+  const auto restart = [&](Store& store) {
+    return replica::recover_set(store, random, host, runtime::wall_now(), remembered)
+        .map([](const replica::Config&) {});
+  };
+  const auto found = survey(directory_.replica());
+  if (!found) return fail(found.error());
+  if (found->sound() && !directory_.damage()) {
+    const auto done = open_store(directory_.replica(), replica_).and_then([&] {
+      return restart(*replica_.value().store);
+    });
+    close();
+    return done.map([] { return std::string(); });
+  }
+  // The entries of the log were made for the rows as they were, so the mending comes last.
+  job::Mended jobs;
+  const auto repaired = repair(directory_.replica(), directory_.staging(), false, [&](Store& copy) {
+    return restart(copy)
+        .and_then([&] { return job::mend_copy(copy); })
+        .map([&](const auto& counts) { jobs = counts; });
+  });
+  if (!repaired) return fail(repaired.error());
+  return directory_.swap_in(true).map([&] {
+    return "the replica was repaired first: it has " + std::to_string(jobs.unfinished) +
+           " unfinished jobs, of which " + std::to_string(jobs.without_payload) +
+           " have no payload, and at least " + std::to_string(jobs.lost) + " jobs are lost";
+  });
+}
+
+}  // namespace headrace::hosting

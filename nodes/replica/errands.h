@@ -1,0 +1,47 @@
+// Errands: hr-replica, the thread that does for a host whatever may block. It runs its tasks in
+// order. So a task that ends the set's node is done before a later task closes the node's store.
+//
+// The host's loop calls it. The thread starts with the first task.
+#pragma once
+
+#include <condition_variable>
+#include <deque>
+#include <functional>
+#include <memory>
+#include <mutex>
+#include <thread>
+
+#include "headrace/error.h"
+#include "headrace/time.h"
+
+namespace headrace::hosting {
+
+class Errands final {
+ public:
+  Errands() = default;
+  ~Errands() { close(Millis{0}); }
+  Errands(const Errands&) = delete;
+  Errands& operator=(const Errands&) = delete;
+
+  // A task must own all that it uses, because the thread may outlive the host.
+  void add(std::function<void()> task);
+  // Starts the thread if tasks wait for one. kFull: call again later.
+  Result<void> start();
+  // Waits for all tasks. Returns false, and leaves the thread behind, if they take too long.
+  bool close(Millis patience);
+
+ private:
+  struct Queue {
+    std::mutex mutex;
+    std::condition_variable changed;
+    std::deque<std::function<void()>> tasks;
+    bool closing = false;
+    bool ended = false;
+  };
+  static void run(Queue& queue);
+
+  std::shared_ptr<Queue> queue_;
+  std::thread thread_;
+};
+
+}  // namespace headrace::hosting

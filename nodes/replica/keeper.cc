@@ -1,0 +1,272 @@
+#include "nodes/replica/keeper.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace headrace::hosting {
+namespace {
+
+constexpr Millis kFirstReopenPause{100};  // Doubles with each failure in a row.
+constexpr Millis kLongestReopenPause{10'000};
+constexpr Millis kFailuresInARow{30'000};
+
+LevelDbOptions replica_store_options(const Shared& shared) {
+  LevelDbOptions options = shared.setup.internal.store;
+  options.note = [mailbox = shared.mailbox](LogCode code, const std::string& text) {
+    mailbox->note(code, "this host's replica: " + text);
+  };
+  return options;
+}
+
+}  // namespace
+
+Keeper::Keeper(Shared& shared, Memory& memory, std::function<void()> end_node)
+    : shared_(shared),
+      memory_(memory),
+      end_node_(std::move(end_node)),
+      disk_(std::make_shared<Disk>(Directory(shared.setup.options.data),
+                                   replica_store_options(shared), shared.host())) {
+  if (memory.config() || disk_->directory().is_used()) reopen(State::kElecting, {});
+}
+
+call::ReplicaView Keeper::view() const {
+  call::ReplicaView view;
+  if (open_.replica) {
+    view = open_.replica->view();
+    if (is_damaged()) view.trouble = "its replica is damaged: " + open_.damage;
+    return view;
+  }
+  view.state = meanwhile_;
+  view.trouble = trouble_;
+  if (meanwhile_ != State::kNone) view.name = shared_.set_name;
+  if (const auto& config = memory_.config()) {
+    view.set = config->set;
+    view.generation = config->generation;
+    view.phase = config->phase;
+    for (const auto& member : config->members)
+      view.hosts.push_back({.id = member.host, .name = member.name, .voter = member.voter});
+  }
+  return view;
+}
+
+// --- Turns.
+
+void Keeper::receive(const NodeId& from, wire::Reader& in) {
+  if (is_idle()) open_blank();
+  if (open_.replica) open_.replica->receive(boot_now(), from, in);
+}
+
+std::vector<Send> Keeper::end_turn(const Now& now) {
+  if (now.mono >= reopen_at_) reopen(meanwhile_, owed_);
+  if (now.mono >= discard_copy_at_) {
+    discard_copy_at_ = kNever;
+    shared_.errands.add([disk = disk_] { disk->discard_copy(); });
+  }
+  const auto machine = open_.replica;
+  if (!machine) return {};
+  if (open_.store != nullptr) machine->set_room(open_.store->room());
+  auto output = machine->end_turn(now);
+  for (Note& note : output.notes) shared_.mailbox->note(note.code, std::move(note.text));
+  if (open_.store != nullptr) {
+    if (!output.commits.empty()) open_.commits->submit(std::move(output.commits));
+    for (ReadTask& read : output.reads) open_.reads->submit(std::move(read));
+  }
+  if (const auto& ending = machine->ending()) {
+    on_ending(*ending);
+  } else {
+    for (auto& write : output.copy) write_copy(now, std::move(write));
+  }
+  return std::move(output.sends);
+}
+
+MonoTime Keeper::next_timer() const {
+  return std::min(
+      {reopen_at_, discard_copy_at_, open_.replica ? open_.replica->next_timer() : kNever});
+}
+
+void Keeper::write_copy(const Now& now, replica::CopyWrite write) {
+  const bool last = write.last;
+  discard_copy_at_ = now.mono + 3 * limits::kReplicaCopyStall;
+  shared_.errands.add(
+      [this, epoch = epoch_, disk = disk_, mailbox = shared_.mailbox, write = std::move(write)] {
+        mailbox->post([this, epoch, written = disk->write_copy(write)] {
+          if (epoch != epoch_) return;
+          if (written) return open_.replica->on_copied(boot_now());
+          try_again_later("cannot write a copy of the set's data: " + written.error().message);
+        });
+      });
+  if (!last) return;
+  const auto swap = [mailbox = shared_.mailbox](Disk& disk) {
+    return disk.finish_copy().map([&] {
+      mailbox->note(LogCode::info("replica.copy_received"),
+                    "this host has received a complete copy of its replica set's data");
+    });
+  };
+  reopen(State::kCopying, {swap, "cannot use the copy of the set's data"});
+}
+
+void Keeper::on_ending(const replica::Ending& ending) {
+  switch (ending.why) {
+    case replica::Ending::Why::kDamaged: return mark_damaged(ending.text);
+    case replica::Ending::Why::kRemoved:
+      return leave(LogCode::info("replica.left"), ending.text, is_damaged());
+    case replica::Ending::Why::kDissolved:
+      return leave(LogCode::info("replica.left"), ending.text, false);
+    case replica::Ending::Why::kSuperseded:
+      return leave(LogCode::error("replica.superseded"),
+                   ending.text + ", so this host has left the set; work that only this host had " +
+                       "is not in the set; to use this host again, run `headrace replicas add`",
+                   true);
+  }
+}
+
+// --- The steps.
+
+void Keeper::found(const std::string& name, std::vector<replica::Member> hosts) {
+  shared_.set_name = name;
+  reopen(State::kElecting,
+         {[name, hosts = std::move(hosts)](Disk& disk) { return disk.found(name, hosts); },
+          "cannot create the set"});
+}
+
+Result<void> Keeper::recover() {
+  if (open_.replica && open_.store == nullptr && !is_damaged()) {
+    return fail(Code::kInvalid, "node " + shared_.setup.options.name +
+                                    " has no replica; recover the set at another host");
+  }
+  const auto step = [host = replica::Member{shared_.host(), shared_.setup.options.name},
+                     remembered = memory_.config(), name = shared_.set_name,
+                     mailbox = shared_.mailbox](Disk& disk) {
+    return disk.recover(host, remembered).map([&](const std::string& repair) {
+      mailbox->note(LogCode::warning("replica.recovered"),
+                    about_set(name, "recovered with this node as its only host" +
+                                        (repair.empty() ? "" : "; " + repair) +
+                                        "; add further hosts with `headrace replicas add`"));
+    });
+  };
+  reopen(State::kRecovering, {step, "cannot recover the set"});
+  return {};
+}
+
+// The marker comes before the blank replica, so that the old files never vote after the new ID has
+// been announced.
+void Keeper::mark_damaged(const std::string& why) {
+  reopen(State::kEmpty, {[why](Disk& disk) { return disk.directory().mark_damaged(why); }});
+}
+
+void Keeper::leave(LogCode code, const std::string& why, bool keep_files) {
+  const auto step = [code, text = about_set(shared_.set_name, why), keep_files,
+                     mailbox = shared_.mailbox](Disk& disk) -> Result<void> {
+    const Directory& directory = disk.directory();
+    if (auto settled = directory.settle(); !settled) return settled;
+    const auto kept = keep_files ? directory.set_aside()
+                                 : directory.remove().map([] { return std::filesystem::path(); });
+    if (!kept) return fail(kept.error());
+    mailbox->note(code, text + (kept->empty() ? "" : "; its files are kept in " + kept->string()));
+    return directory.forget();
+  };
+  memory_.clear();
+  reopen(State::kNone, {step});
+}
+
+void Keeper::close() {
+  if (is_idle()) return;
+  stop();
+}
+
+// --- Closing and opening.
+
+void Keeper::stop() {
+  end_node_();
+  ++epoch_;
+  open_ = {};
+  reopen_at_ = discard_copy_at_ = kNever;
+  shared_.errands.add([disk = disk_] { disk->close(); });
+}
+
+void Keeper::reopen(State meanwhile, Step step) {
+  stop();
+  busy_ = true;
+  meanwhile_ = meanwhile;
+  owed_ = step.failure.empty() ? step : Step{};
+  shared_.errands.add([this, epoch = epoch_, disk = disk_, mailbox = shared_.mailbox,
+                       step = std::move(step), reports = reports()] {
+    const auto done = step.run ? step.run(*disk) : Result<void>{};
+    const bool is_owed = !done && step.failure.empty();
+    auto opened = is_owed ? Result<Disk::Opened>(fail(done.error())) : disk->open(reports);
+    mailbox->post([this, epoch, done, is_owed, failure = step.failure, opened = std::move(opened)] {
+      if (epoch != epoch_) return;
+      if (!is_owed) owed_ = {};
+      if (!done && !is_owed) {
+        shared_.operation_failed(failure + ": " + done.error().message);
+        shared_.note(LogCode::error("replica.change_failed"), shared_.failure);
+      }
+      on_opened(opened);
+    });
+  });
+}
+
+runtime::Storage::Reports Keeper::reports() {
+  const auto on_loop = [this, epoch = epoch_, mailbox = shared_.mailbox](Mailbox::Task task) {
+    mailbox->post([this, epoch, task = std::move(task)] {
+      if (epoch == epoch_ && open_.replica) task();
+    });
+  };
+  return {[this, on_loop](const runtime::CommitReport& report) {
+            on_loop([this, report] { on_committed(report); });
+          },
+          [this, on_loop](std::vector<Continuation> reads) {
+            on_loop([this, reads = std::move(reads)] {
+              for (const auto& read : reads) open_.replica->on_read(boot_now(), read);
+            });
+          },
+          [this, on_loop](const Error& error) { on_loop([this, error] { on_failure(error); }); }};
+}
+
+void Keeper::on_opened(Result<Disk::Opened> opened) {
+  busy_ = false;
+  if (!opened) return try_again_later(opened.error().message);
+  open_ = std::move(*opened);
+  meanwhile_ = State::kNone;
+  if (!std::exchange(trouble_, {}).empty() && open_.replica)
+    shared_.note(LogCode::info("replica.reopened"), "this host has opened its replica again");
+  if (open_.replica) return;
+  if (!memory_.config()) shared_.set_name.clear();
+  if (!memory_.config() && !is_damaged()) return;
+  open_blank();
+  shared_.note(LogCode::error("replica.damaged"),
+               (is_damaged() ? "this host's replica cannot be used: " + open_.damage
+                             : "this host's replica is missing") +
+                   "; the primary will send a new copy; if no host has a usable replica, run "
+                   "`headrace replicas recover`");
+}
+
+void Keeper::open_blank() {
+  open_.replica = std::make_shared<replica::Replica>(
+      replica::Options{.host = shared_.host(), .seed = random_seed()});
+  open_.replica->open_blank(boot_now(), memory_.config());
+}
+
+void Keeper::on_committed(const runtime::CommitReport& report) {
+  if (report.failed) return on_failure(*report.failed);
+  open_.replica->on_commit(boot_now(), report.written, report.synced);
+}
+
+void Keeper::on_failure(const Error& error) {
+  if (const auto damage = damage_in(error)) return mark_damaged(*damage);
+  try_again_later(error.message);
+}
+
+void Keeper::try_again_later(const std::string& why) {
+  stop();
+  const MonoTime now = boot_time();
+  if (now > std::exchange(failed_at_, now) + kFailuresInARow) pause_ = Millis{0};
+  pause_ = std::clamp(2 * pause_, kFirstReopenPause, kLongestReopenPause);
+  reopen_at_ = now + pause_;
+  meanwhile_ = State::kFailing;
+  trouble_ = why;
+  shared_.note(LogCode::warning("replica.failing"),
+               why + "; trying again in " + std::to_string(pause_.count()) + " ms");
+}
+
+}  // namespace headrace::hosting

@@ -1,0 +1,82 @@
+// Keeper: keeps a host's Replica running on its disk. Whatever replaces the Replica takes the same
+// path: hr-replica closes the store, does one step such as swapping a copy in, and opens what is
+// there then. Meanwhile there is no Replica, and its mail is dropped.
+//
+// Only the host's loop calls it, and only the constructor blocks.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "nodes/replica/disk.h"
+#include "nodes/replica/memory.h"
+#include "nodes/replica/shared.h"
+
+namespace headrace::hosting {
+
+class Keeper final {
+ public:
+  using State = call::ReplicaView::State;
+
+  // `end_node` must queue the end of the set's node, which reads the store that is about to close.
+  Keeper(Shared& shared, Memory& memory, std::function<void()> end_node);
+
+  // True at a node that has nothing to do with any set.
+  bool is_idle() const { return !open_.replica && meanwhile_ == State::kNone && !busy_; }
+  bool is_busy() const { return busy_; }  // It is being reopened.
+  bool is_damaged() const { return !open_.damage.empty(); }
+  replica::Replica* replica() const { return open_.replica.get(); }
+  Store* store() const { return open_.store; }
+  call::ReplicaView view() const;
+
+  void receive(const NodeId& from, wire::Reader& in);
+  std::vector<Send> end_turn(const Now& now);
+  MonoTime next_timer() const;
+
+  void found(const std::string& name, std::vector<replica::Member> hosts);
+  Result<void> recover();
+  void mark_damaged(const std::string& why);
+  // Leaves the set. `code` and `why` make the log message.
+  void leave(LogCode code, const std::string& why, bool keep_files);
+  void close();
+
+ private:
+  // Runs on hr-replica while the replica is closed.
+  struct Step {
+    std::function<Result<void>(Disk&)> run{};
+    // If set, a failure is reported with this text, and the replica opens as it was. Otherwise the
+    // step is repeated until it succeeds.
+    std::string failure{};
+  };
+
+  void stop();
+  void reopen(State meanwhile, Step step);
+  runtime::Storage::Reports reports();
+  void on_opened(Result<Disk::Opened> opened);
+  void on_committed(const runtime::CommitReport& report);
+  void on_failure(const Error& error);
+  void try_again_later(const std::string& why);
+  void open_blank();
+  void write_copy(const Now& now, replica::CopyWrite write);
+  void on_ending(const replica::Ending& ending);
+
+  Shared& shared_;
+  Memory& memory_;
+  const std::function<void()> end_node_;
+  const std::shared_ptr<Disk> disk_;
+  Disk::Opened open_;
+  std::uint64_t epoch_ = 0;  // Counts the Replicas, so that reports for an earlier one are dropped.
+  bool busy_ = false;
+  State meanwhile_ = State::kNone;  // What the view says while there is no Replica.
+  Step owed_;                       // The step that has not succeeded yet.
+  std::string trouble_;             // Of State::kFailing.
+  MonoTime reopen_at_ = kNever;
+  MonoTime failed_at_{};
+  Millis pause_{0};
+  MonoTime discard_copy_at_ = kNever;
+};
+
+}  // namespace headrace::hosting

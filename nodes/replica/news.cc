@@ -1,0 +1,98 @@
+#include "nodes/replica/news.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "core/value/value_codec.h"
+
+namespace headrace::hosting {
+namespace {
+
+// Both are longer than a failover or a restart should take.
+constexpr Millis kNoQuorumAfter{6'000};
+constexpr Millis kDegradedAfter{3'000};
+
+std::string joined_hosts(const std::vector<std::string>& names) {
+  std::string text;
+  for (const auto& name : names) text += (text.empty() ? "" : ", ") + name;
+  return text;
+}
+
+}  // namespace
+
+std::vector<SystemEvent> News::look(MonoTime now, const call::ReplicaView& view) {
+  if (std::exchange(set_, view.set) != view.set || view.phase == call::SetPhase::kForming) {
+    primary_ = {};
+    had_primary_at_ = now;
+    told_no_quorum_ = false;
+    missing_ = told_missing_ = {};
+  }
+  if (view.hosts.empty() || view.phase == call::SetPhase::kForming) return {};
+  std::vector<SystemEvent> events;
+  const auto publish = [&](const char* topic, const ParamSet& params) {
+    events.push_back({topic, encode(params).value_or(Bytes{})});
+  };
+  const auto primary = std::ranges::find(view.hosts, view.primary, &call::ReplicaView::Host::id);
+  if (primary != view.hosts.end() && (primary_ != view.primary || term_ != view.term)) {
+    primary_ = view.primary;
+    term_ = view.term;
+    publish("$sys.replicas.primary",
+            {{"set", view.name}, {"host", primary->name}, {"term", view.term}});
+  }
+  const Names missing = missing_in(view);
+  follow_quorum(now, view, missing);
+  if (has_degraded(now, view, missing)) {
+    publish("$sys.replicas.degraded", {{"set", view.name},
+                                       {"host", shared_.setup.options.name},
+                                       {"missing", Value::Array(missing.begin(), missing.end())}});
+  }
+  return events;
+}
+
+// Only a primary and a candidate hear the other replicas. Other hosts judge by the membership.
+News::Names News::missing_in(const call::ReplicaView& view) const {
+  using State = call::ReplicaView::State;
+  const bool hears_all = view.state == State::kPrimary || view.state == State::kElecting;
+  const auto members = hears_all ? std::vector<Member>() : shared_.board.members();
+  Names missing;
+  for (const auto& host : view.hosts) {
+    const auto member = std::ranges::find(members, host.id, &Member::id);
+    const bool is_alive = member != members.end() && member->state == "alive";
+    const bool is_there = host.in_touch || (host.id != shared_.host() && is_alive);
+    if (!is_there || !host.voter) missing.push_back(host.name);
+  }
+  return missing;
+}
+
+void News::follow_quorum(MonoTime now, const call::ReplicaView& view, const Names& missing) {
+  using State = call::ReplicaView::State;
+  if (!view.primary.is_zero()) {
+    if (std::exchange(told_no_quorum_, false))
+      shared_.note(LogCode::info("replica.quorum_restored"), "the set has a primary again");
+  }
+  // A host without a running replica cannot tell.
+  const bool can_tell = view.state == State::kElecting || view.state == State::kEmpty;
+  if (!view.primary.is_zero() || !can_tell) had_primary_at_ = now;
+  if (now < had_primary_at_ + kNoQuorumAfter || std::exchange(told_no_quorum_, true)) return;
+  shared_.note(LogCode::error("replica.no_quorum"),
+               "the set has no primary, so its jobs wait" +
+                   (missing.empty() ? "" : "; these hosts are missing: " + joined_hosts(missing)) +
+                   "; start the hosts, or run `headrace replicas recover " + view.name +
+                   " --force` if they are lost permanently");
+}
+
+bool News::has_degraded(MonoTime now, const call::ReplicaView& view, const Names& missing) {
+  if (std::exchange(missing_, missing) != missing) missing_since_ = now;
+  if (missing == told_missing_ || now < missing_since_ + kDegradedAfter) return false;
+  told_missing_ = missing;
+  if (view.state != call::ReplicaView::State::kPrimary) return !missing.empty();
+  if (missing.empty()) {
+    shared_.note(LogCode::info("replica.healthy"), "all hosts have a replica again");
+  } else {
+    shared_.note(LogCode::warning("replica.degraded"),
+                 "these hosts are offline or have no complete replica: " + joined_hosts(missing));
+  }
+  return !missing.empty();
+}
+
+}  // namespace headrace::hosting

@@ -1,0 +1,166 @@
+#include "nodes/replica/set_node.h"
+
+#include <string_view>
+#include <utility>
+
+#include "core/store/meta.h"
+#include "headrace/limits/membership.h"
+
+namespace headrace::hosting {
+namespace {
+
+// Its jobs have been handed over, and the primary of that time did not get to disband the set.
+bool store_has_retired(Store& store) {
+  const auto heir =
+      store.snapshot().and_then([](const auto& rows) { return meta::retired(*rows); });
+  return heir && !heir->empty();
+}
+
+}  // namespace
+
+void SetNode::before_turn(const Now& now, replica::Replica& replica) {
+  if (!tenure_) return;
+  tenure_->propose(now, replica);
+  const replica::Config* config = replica.config();
+  switch (stage_) {
+    case Stage::kOpenFailed: end(); return replica.step_down(now, "the set's node does not open");
+    case Stage::kOpen:
+      if (config != nullptr && config->phase == replica::Phase::kDissolving)
+        hand_over(config->heir);
+      return;
+    case Stage::kHandOverFailed:
+      if (config != nullptr && config->phase == replica::Phase::kActive) stage_ = Stage::kOpen;
+      // This fails only while another change is in progress, and the next turn tries again.
+      static_cast<void>(replica.set_phase(now, replica::Phase::kActive));
+      return;
+    case Stage::kRetired: static_cast<void>(replica.disband(now)); return;
+    default: return;
+  }
+}
+
+std::optional<std::string> SetNode::after_turn(const replica::Replica& replica, Store& store,
+                                               bool may_open) {
+  if (tenure_ && !tenure_->follow(replica)) {
+    auto damage = tenure_->damage();
+    end();
+    if (damage) return damage;
+  }
+  const auto lease = replica.lease();
+  const replica::Config* config = replica.config();
+  if (tenure_ || !may_open || !lease || config == nullptr) return {};
+  if (config->phase == replica::Phase::kForming) return {};
+  tenure_ = std::make_shared<Tenure>(lease->term, store, shared_.mailbox);
+  tenure_->follow(replica);
+  open(*config, store);
+  return {};
+}
+
+void SetNode::end() {
+  if (!tenure_) return;
+  std::exchange(tenure_, nullptr)->end();
+  stage_ = Stage::kClosed;
+  shared_.errands.add([slot = std::exchange(slot_, nullptr)] { slot->reset(); });
+}
+
+void SetNode::open(const replica::Config& config, Store& store) {
+  stage_ = Stage::kOpening;
+  slot_ = std::make_shared<Slot>();
+  run([options = options_for(config), internal = internal_options_for(config),
+       &store](Slot& slot) -> Outcome {
+    if (store_has_retired(store)) return {Stage::kRetired};
+    auto node = runtime::open_node(options, internal);
+    if (!node) return {Stage::kOpenFailed, node.error().message};
+    slot.emplace(std::move(*node));
+    return {Stage::kOpen};
+  });
+}
+
+void SetNode::hand_over(const NodeId& heir) {
+  stage_ = Stage::kHandingOver;
+  run([heir](Slot& slot) -> Outcome {
+    const auto jobs = slot.value().hand_over({.to = heir.hex(), .retire = true});
+    if (!jobs) return {Stage::kHandOverFailed, jobs.error().message};
+    slot.reset();  // While the lease lasts, so that the node announces its leave.
+    return {Stage::kRetired};
+  });
+}
+
+// Whatever fails after the tenure's end fails for that reason, and is no news.
+void SetNode::run(std::function<Outcome(Slot&)> task) {
+  shared_.errands.add(
+      [this, task = std::move(task), slot = slot_, tenure = tenure_, mailbox = shared_.mailbox] {
+        if (!tenure->holds()) return;
+        mailbox->post([this, tenure, outcome = task(*slot)] {
+          if (tenure == tenure_ && tenure->holds()) on_outcome(outcome);
+        });
+      });
+}
+
+void SetNode::on_outcome(const Outcome& outcome) {
+  stage_ = outcome.stage;
+  if (stage_ == Stage::kOpen) {
+    if (!std::exchange(last_open_error_, {}).empty()) shared_.failure.clear();
+    shared_.note(LogCode::info("replica.node_opened"), "the set's node runs at this host");
+  } else if (stage_ == Stage::kOpenFailed) {
+    shared_.operation_failed("cannot open the set's node: " + outcome.why);
+    if (std::exchange(last_open_error_, outcome.why) != outcome.why)
+      shared_.note(LogCode::error("replica.node_failed"), shared_.failure);
+  } else if (stage_ == Stage::kHandOverFailed) {
+    shared_.operation_failed("cannot dissolve the set: " + outcome.why);
+    shared_.note(LogCode::error("replica.change_failed"), shared_.failure);
+  }
+}
+
+NodeOptions SetNode::options_for(const replica::Config& config) const {
+  const runtime::Setup& host = shared_.setup;
+  NodeOptions options;
+  options.name = config.name;
+  options.data = host.options.data;
+  options.listen = host.replica_listen.text();
+  options.lan = host.options.lan && host.replica_listen.is_wildcard();
+  options.join = {shared_.board.members().front().endpoint};
+  options.cluster = host.options.cluster;
+  options.tags = {{"replica_set", config.name}};
+  options.beacon = false;
+  options.keep_results = host.options.keep_results;
+  options.keep_results_count = host.options.keep_results_count;
+  options.moved = true;
+  return options;
+}
+
+runtime::InternalOptions SetNode::internal_options_for(const replica::Config& config) const {
+  const runtime::Setup& host = shared_.setup;
+  runtime::SetNodeOptions set{.id = config.set,
+                              .place = "generation " + std::to_string(config.generation),
+                              .protection = host.protection,
+                              .access = tenure_};
+  set.protection.warnings.clear();
+  if (auto& revocations = set.protection.revocations) {
+    revocations = std::make_shared<trust::Revocations>(*revocations);
+    set.protection.security.revoked = revocations->keys();
+  }
+  for (const Member& member : shared_.board.members()) {
+    const bool helps = member.state == "alive" && member.has_store && member.id != config.set &&
+                       member.id != shared_.host();
+    if (helps && set.members.size() < limits::kSeeds) set.members.push_back(member.endpoint);
+  }
+
+  runtime::InternalOptions internal;
+  internal.callback_threads = 1;
+  internal.callbacks_on_loop = false;
+  internal.store = host.internal.store;
+  internal.set = std::make_shared<const runtime::SetNodeOptions>(std::move(set));
+  const auto& wants = host.internal.log.wants;
+  internal.log.wants = [debug = wants && wants(LogLevel::kDebug)](LogLevel level) {
+    return debug || level != LogLevel::kDebug;
+  };
+  internal.log.write = [name = config.name, mailbox = shared_.mailbox](LogCode code,
+                                                                       const std::string& text) {
+    // The host logs the same changes of the membership.
+    if (!std::string_view(code.name()).starts_with("member."))
+      mailbox->note(code, about_set(name, text));
+  };
+  return internal;
+}
+
+}  // namespace headrace::hosting

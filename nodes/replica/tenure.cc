@@ -1,0 +1,134 @@
+#include "nodes/replica/tenure.h"
+
+#include "core/store/keys.h"
+#include "headrace/limits/node.h"
+#include "nodes/replica/boot_clock.h"
+#include "nodes/replica/replicated_storage.h"
+
+namespace headrace::hosting {
+namespace {
+
+bool writes_to_quarantine(const WriteBatch& rows) {
+  bool found = false;
+  rows.each(
+      [&](BytesView key, BytesView) { found |= keys::in_space(key, keys::Space::kQuarantine); },
+      [](BytesView) {});
+  return found;
+}
+
+}  // namespace
+
+bool Tenure::holds() {
+  if (ended_) return false;
+  if (boot_time() < until_.load()) return true;
+  end();
+  mailbox_->wake();
+  return false;
+}
+
+std::unique_ptr<runtime::Storage> Tenure::open_storage() {
+  return make_replicated_storage(*this, store_);
+}
+
+Result<void> Tenure::write(const WriteBatch& rows) {
+  if (writes_to_quarantine(rows)) found_damage("a stored record cannot be read");
+  std::unique_lock lock(mutex_);
+  const auto serial = ++last_serial_;
+  waiting_.push_back({rows, serial});
+  lock.unlock();
+  mailbox_->wake();
+  lock.lock();
+  progress_.wait(lock, [&] { return ended_ || applied_serial_ >= serial; });
+  if (ended_) return fail(Code::kStore, "this host is no longer the primary");
+  return {};
+}
+
+void Tenure::report_to(runtime::CommitThread::Report report) {
+  const std::lock_guard lock(mutex_);
+  report_ = std::move(report);
+  reported_after_ = last_serial_;
+}
+
+void Tenure::submit(std::vector<Commit> commits) {
+  for (const Commit& commit : commits) {
+    if (!alone_ && (commit.damage || writes_to_quarantine(commit.batch)))
+      found_damage("a stored record is missing or cannot be read");
+  }
+  std::unique_lock lock(mutex_);
+  if (ended_) return;
+  const bool first = waiting_.empty();
+  for (Commit& commit : commits) {
+    const bool joins = !waiting_.empty() && waiting_.back().serial > reported_after_ &&
+                       waiting_.back().rows.bytes() + commit.batch.bytes() <= limits::kCommitBytes;
+    if (joins) {
+      waiting_.back().rows.append(commit.batch);
+      waiting_.back().commit = commit.number;
+    } else {
+      waiting_.push_back({std::move(commit.batch), ++last_serial_, commit.number});
+    }
+  }
+  lock.unlock();
+  if (first) mailbox_->wake();
+}
+
+void Tenure::found_damage(std::string why) {
+  if (alone_) return;
+  {
+    const std::lock_guard lock(mutex_);
+    if (!damage_) damage_ = std::move(why);
+  }
+  end();
+  mailbox_->wake();
+}
+
+bool Tenure::is_leased(const replica::Replica& replica) const {
+  const auto lease = replica.lease();
+  return lease && lease->term == term_;
+}
+
+void Tenure::propose(const Now& now, replica::Replica& replica) {
+  std::vector<Proposal> taken;
+  {
+    const std::lock_guard lock(mutex_);
+    taken.swap(waiting_);
+  }
+  for (const Proposal& proposal : taken) {
+    const auto index = !ended_ && is_leased(replica) ? replica.propose(now, proposal.rows) : 0;
+    if (index == 0) return end();
+    in_flight_.push_back({index, proposal.serial, proposal.commit});
+  }
+}
+
+bool Tenure::follow(const replica::Replica& replica) {
+  const auto lease = replica.lease();
+  if (!lease || lease->term != term_) end();
+  if (!lease || ended_) return false;
+  until_ = lease->until;
+  room_ = replica.has_room();
+  const replica::Config* config = replica.config();
+  alone_ = config != nullptr && config->members.size() == 1;
+
+  InFlight last;
+  for (; !in_flight_.empty() && in_flight_.front().index <= replica.applied();
+       in_flight_.pop_front())
+    last = in_flight_.front();
+  if (last.serial == 0) return true;
+  const std::lock_guard lock(mutex_);
+  applied_serial_ = last.serial;
+  progress_.notify_all();
+  if (report_ && last.serial > reported_after_) report_({last.commit, last.commit, last.commit});
+  return true;
+}
+
+void Tenure::end() {
+  const std::lock_guard lock(mutex_);
+  ended_ = true;
+  progress_.notify_all();
+}
+
+std::optional<std::string> Tenure::damage() {
+  const std::lock_guard lock(mutex_);
+  return damage_;
+}
+
+}  // namespace headrace::hosting

@@ -1,0 +1,82 @@
+// Tenure: connects one run of a set's node to the primary's Replica, for as long as one lease lasts.
+// The node's threads leave proposals here, and the host's loop takes them and reports back.
+//
+// A Tenure that has ended stays ended, even if the lease itself goes on. Only write() blocks.
+#pragma once
+
+#include <atomic>
+#include <condition_variable>
+#include <cstdint>
+#include <deque>
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "core/replica/replica.h"
+#include "nodes/replica/mailbox.h"
+#include "nodes/runtime/hosting.h"
+
+namespace headrace::hosting {
+
+class Tenure final : public runtime::SetAccess {
+ public:
+  // `store` is the replica's, and must stay open until the set's node has ended.
+  Tenure(replica::Term term, Store& store, std::shared_ptr<Mailbox> mailbox)
+      : term_(term), store_(store), mailbox_(std::move(mailbox)) {}
+
+  // --- For the set's node.
+  bool holds() override;
+  std::unique_ptr<runtime::Storage> open_storage() override;
+  bool has_room() const { return room_; }
+  // Returns when the rows are committed and applied. kStore: the tenure has ended.
+  Result<void> write(const WriteBatch& rows);
+  // Commits that are submitted from now on are reported there. Empty: nowhere.
+  void report_to(runtime::CommitThread::Report report);
+  void submit(std::vector<Commit> commits);
+  // Ends the tenure, so that nothing which follows from the damage is replicated. Does nothing at
+  // the only host of a set.
+  void found_damage(std::string why);
+
+  // --- For the host's loop.
+  void propose(const Now& now, replica::Replica& replica);
+  // Call it after each turn of the Replica. Returns false if the tenure has ended.
+  bool follow(const replica::Replica& replica);
+  void end();
+  std::optional<std::string> damage();
+
+ private:
+  struct Proposal {
+    WriteBatch rows;
+    std::uint64_t serial = 0;
+    CommitNumber commit = 0;  // The last one in `rows`. 0 for write().
+  };
+  struct InFlight {
+    replica::Index index = 0;
+    std::uint64_t serial = 0;
+    CommitNumber commit = 0;
+  };
+  bool is_leased(const replica::Replica& replica) const;
+
+  const replica::Term term_;
+  Store& store_;
+  const std::shared_ptr<Mailbox> mailbox_;
+  std::atomic<MonoTime> until_{MonoTime{}};
+  std::atomic<bool> ended_{false};
+  std::atomic<bool> room_{true};
+  std::atomic<bool> alone_{false};
+  std::deque<InFlight> in_flight_;  // Only the host's loop uses it.
+
+  std::mutex mutex_;  // Guards all that follows.
+  std::condition_variable progress_;
+  std::vector<Proposal> waiting_;
+  std::uint64_t last_serial_ = 0;
+  std::uint64_t applied_serial_ = 0;
+  std::uint64_t reported_after_ = 0;  // Earlier proposals belong to an earlier Peer.
+  runtime::CommitThread::Report report_;
+  std::optional<std::string> damage_;
+};
+
+}  // namespace headrace::hosting
