@@ -518,7 +518,7 @@ TEST_CASE(
 TEST_CASE("A call that no owner was met for ends at its deadline, as unreachable") {
   PeerWorld w;
   w.add(1, false);
-  auto& bare = w.add(2, false, "c9");
+  auto& bare = w.add(2, false, "c:9");
   w.meet();
   bare.peer->ask(w.now, 1, call::GetJob{JobId::from_halves(1, 1)}, in(w, 3s));
   bare.peer->ask(w.now, 2, call::AddJobs{false, {new_job()}}, in(w, 3s));
