@@ -30,7 +30,7 @@ Host::Output Host::end_turn(MonoTime loop_time) {
   if (const auto& config = memory_.config(); config && now.mono >= leave_at_) {
     // A node also counts as retired after `headrace host forget`, which hands nothing over.
     const bool keep_files = config->phase != replica::Phase::kDissolving;
-    keeper_.leave(LogCode::info("replica.left"), "the set's node has retired", keep_files);
+    keeper_.leave(LogCode::info("replica.retired"), "the set's node has retired", keep_files);
   }
   if (auto* replica = keeper_.replica()) before_turn(now, *replica);
   Output output{keeper_.end_turn(now), {}};
@@ -47,7 +47,7 @@ Host::Output Host::end_turn(MonoTime loop_time) {
   }
   const auto started = shared_.errands.start();
   if (!std::exchange(lacks_thread_, !started) && !started)
-    shared_.note(LogCode::warning("replica.failing"), started.error().message + "; trying again");
+    shared_.note(LogCode::warning("replica.no_thread"), started.error().message + "; trying again");
   const MonoTime next =
       std::min(keeper_.next_timer(), memory_.config() || lacks_thread_ ? look_at_ : kNever);
   if (next != kNever) due_ = loop_time + (std::max(next, now.mono) - now.mono);

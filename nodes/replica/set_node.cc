@@ -107,7 +107,7 @@ void SetNode::on_outcome(const Outcome& outcome) {
       shared_.note(LogCode::error("replica.node_failed"), shared_.failure);
   } else if (stage_ == Stage::kHandOverFailed) {
     shared_.operation_failed("cannot dissolve the set: " + outcome.why);
-    shared_.note(LogCode::error("replica.change_failed"), shared_.failure);
+    shared_.note(LogCode::error("replica.dissolve_failed"), shared_.failure);
   }
 }
 

@@ -43,10 +43,13 @@ def daemon(programs, tmp_path):
     config.write_text(f'[[relay]]\ndatabase = "sqlite:{tmp_path / "shop.db"}"\n')
     (tmp_path / "shop.db").touch()
     command = [programs / "headrace", "node", "--json", "--data", tmp_path / "data"]
-    command += ["--config", config, "--listen", "tcp://127.0.0.1:*", "--no-beacon"]
+    command += ["--config", config, "--listen", "tcp://127.0.0.1:*", "--no-beacon", "--name", "a"]
     with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as process:
         try:
-            yield json.loads(process.stdout.readline())["listen"]
+            endpoint = json.loads(process.stdout.readline())["listen"]
+            created = run(programs, "replicas", "create", "main", "a", "--node", endpoint)
+            assert created.returncode == 0, created.stderr
+            yield endpoint
         finally:
             process.terminate()
 

@@ -1,0 +1,97 @@
+// Replica sets whose hosts share one process, so that the sanitizers see the threads of the hosts
+// and of the set's node. tests/fault has the tests that kill processes.
+#include <algorithm>
+#include <array>
+#include <filesystem>
+#include <optional>
+
+#include "headrace/replicas.h"
+#include "tests/system/node_support.h"
+
+namespace headrace::test {
+namespace {
+
+// The hosts a, b and c, and a node without a store that adds the jobs.
+class SetHosts {
+ public:
+  SetHosts() {
+    for (const char* name : {"a", "b", "c"}) start(name);
+    REQUIRE(eventually([this] {
+      return std::ranges::all_of(nodes_, [](auto& node) { return node->members().size() == 4; });
+    }));
+  }
+
+  Node& producer() { return producer_; }
+  Node& host(const std::string& name) { return nodes_.at(index(name)).value(); }
+  std::filesystem::path data(const std::string& name) const { return data_.path() / name; }
+  void start(const std::string& name) {
+    nodes_.at(index(name)) = must(Node::open(
+        {.name = name, .data = data(name), .join = {producer_.endpoint()}, .beacon = false}));
+  }
+  void stop(const std::string& name) { nodes_.at(index(name)).reset(); }
+
+  // Waits until the set is in that state, and returns the name of its primary.
+  std::string wait_for(const std::string& state) {
+    ReplicaSetInfo info;
+    const bool reached = eventually([&] {
+      const auto sets = producer_.replicas().list();
+      if (sets && sets->size() == 1) info = sets->front();
+      return info.state == state && !info.primary.empty();
+    });
+    INFO("the set is " << info.state);
+    REQUIRE(reached);
+    return info.primary;
+  }
+
+ private:
+  static std::size_t index(const std::string& name) {
+    return static_cast<std::size_t>(name.front() - 'a');
+  }
+
+  const TemporaryDirectory data_;
+  Node producer_ = must(Node::open({.name = "producer", .owner = "main", .beacon = false}));
+  std::array<std::optional<Node>, 3> nodes_;
+};
+
+}  // namespace
+
+TEST_CASE("A replica set keeps its jobs through a switchover, a rebuild and its dissolution") {
+  SetHosts hosts;
+  auto replicas = hosts.producer().replicas();
+  const NodeId set = must(replicas.create("main", {"a", "b"})).id;
+  std::vector<JobId> jobs;
+  const auto add_job = [&](Node& node) {
+    jobs.push_back(must(node.jobs().add(spec("work", {{"n", jobs.size()}}))).id());
+    CHECK(must(node.jobs().get(jobs.back())).owner == set);
+  };
+  add_job(hosts.producer());
+  must(replicas.add("main", "c"));
+
+  const std::string first = hosts.wait_for("healthy");
+  const auto retired = hosts.host(first).hand_over({.retire = true});
+  REQUIRE(!retired);
+  CHECK(retired.error().code == Code::kInUse);
+  hosts.stop(first);
+  CHECK(hosts.wait_for("degraded") != first);
+  add_job(hosts.producer());
+
+  // The host returns without its replica, uses the set all the same, and gets a copy.
+  std::filesystem::remove_all(hosts.data(first) / "replica");
+  hosts.start(first);
+  add_job(hosts.host(first));
+  hosts.wait_for("healthy");
+  CHECK(must(replicas.promote("main", first)).primary == first);
+  for (const JobId& job : jobs) CHECK(must(hosts.producer().jobs().get(job)).owner == set);
+
+  must(replicas.dissolve("main", "b"));
+  for (const JobId& job : jobs)
+    CHECK(must(hosts.host("b").jobs().get(job)).owner == hosts.host("b").id());
+  for (const char* name : {"a", "b", "c"}) {
+    CHECK(eventually([&] {
+      return !std::filesystem::exists(hosts.data(name) / "replica") &&
+             !std::filesystem::exists(hosts.data(name) / "replica.config");
+    }));
+  }
+}
+
+}  // namespace headrace::test
