@@ -215,7 +215,8 @@ Result<void> finish(const fs::path& data, const fs::path& copy) {
 }  // namespace
 
 Result<BackupInfo> back_up(const fs::path& data, const fs::path& wanted,
-                           const std::function<Result<void>(Store& copy)>& settle) {
+                           const std::function<Result<void>(Store& copy)>& settle,
+                           const AddToCopy& add) {
   std::error_code ignored;
   if (!fs::exists(data / "db" / "CURRENT", ignored)) {
     return fail(Code::kInvalid, "there is no store in " + data.string());
@@ -228,7 +229,7 @@ Result<BackupInfo> back_up(const fs::path& data, const fs::path& wanted,
     const auto read = settle_and_read(to, settle);
     if (!read) return fail(read.error());
     info = *read;
-    return {};
+    return add ? add(to) : Result<void>();
   });
   if (!made) return fail(made.error());
   return info;

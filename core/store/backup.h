@@ -21,12 +21,16 @@ struct BackupInfo {
   std::uint64_t bytes = 0;
 };
 
+// Adds files to a copy of a data directory, after its rows and before it gets its name.
+using AddToCopy = std::function<Result<void>(const std::filesystem::path& copy)>;
+
 // Makes the directory `target`, which appears under that name when it is whole and on the disk: the
 // rows and the identity of the node in `data`, all read once as a check. `settle` may change rows in
 // the copy before. Takes a descriptor for each table. Blocks on the disk.
 // kInvalid: no store there, or `target` is there already. kStore: damaged, or a disk failed.
 Result<BackupInfo> back_up(const std::filesystem::path& data, const std::filesystem::path& target,
-                           const std::function<Result<void>(Store& copy)>& settle);
+                           const std::function<Result<void>(Store& copy)>& settle,
+                           const AddToCopy& add = {});
 
 // The part of that which is not about rows: `fill` puts these into the directory that it is given.
 Result<void> make_copy(const std::filesystem::path& data, const std::filesystem::path& target,

@@ -86,7 +86,8 @@ Result<Survey> survey(const std::filesystem::path& data, const UseRow& use) {
 }
 
 Result<Repaired> repair(const std::filesystem::path& data, const std::filesystem::path& target,
-                        bool with_identity, const std::function<Result<void>(Store&)>& settle) {
+                        bool with_identity, const std::function<Result<void>(Store&)>& settle,
+                        const AddToCopy& add) {
   const auto hold = hold_to_read(data);
   if (!hold) return fail(hold.error());
   if (lies_in(target, data)) {
@@ -107,7 +108,7 @@ Result<Repaired> repair(const std::filesystem::path& data, const std::filesystem
     if (!after) return fail(after.error());
     if (!after->sound()) return fail(Code::kStore, "the copy is damaged, too: try another disk");
     done = {*before, *after};
-    return {};
+    return add ? add(path) : Result<void>();
   });
   if (!made) return fail(made.error());
   return done;

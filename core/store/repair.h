@@ -7,6 +7,7 @@
 
 #include <map>
 
+#include "core/store/backup.h"
 #include "core/store/salvage.h"
 #include "core/store/store.h"
 
@@ -33,6 +34,7 @@ struct Repaired {
 // Makes the directory `target` as back_up() does; unreadable rows are in quarantine there. `settle`
 // makes the others fit each other. A store of a newer format is refused.
 Result<Repaired> repair(const std::filesystem::path& data, const std::filesystem::path& target,
-                        bool with_identity, const std::function<Result<void>(Store&)>& settle);
+                        bool with_identity, const std::function<Result<void>(Store&)>& settle,
+                        const AddToCopy& add = {});
 
 }  // namespace headrace

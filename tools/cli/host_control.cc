@@ -12,6 +12,7 @@
 #include "core/settings/shared_settings.h"
 #include "nodes/client/connection.h"
 #include "nodes/control/owners.h"
+#include "nodes/control/replica_survey.h"
 #include "nodes/daemon/status_survey.h"
 
 namespace headrace::cli {
@@ -122,6 +123,27 @@ Result<OwnerInfo> find_offline_owner(Client& client, const std::string& name) {
   return fail(Code::kInvalid, "several nodes match " + shown(name) + "; use an ID: " + choices);
 }
 
+// A replica set would keep counting a host that has gone. Forgetting a set ends its replicas.
+Result<void> check_no_replica_set_needs(const Client& client, const NodeId& node) {
+  const auto sets = control::list_replica_sets(*client::connection_of(client), kHostAnswersWithin);
+  if (!sets) return fail(sets.error());
+  for (const ReplicaSetInfo& set : *sets) {
+    const auto name = shell_word(set.name);
+    if (set.id == node && !set.hosts.empty()) {
+      return fail(Code::kInUse, printable(set.name) + " is a replica set, and a host with its " +
+                                    "jobs is online; see `headrace replicas list " + name + "`");
+    }
+    const auto host = std::ranges::find(set.hosts, node, &ReplicaInfo::id);
+    if (host == set.hosts.end()) continue;
+    const auto remedy = set.hosts.size() == 1 ? "dissolve " + name + " --heir NODE"
+                                              : "remove " + name + ' ' + shell_word(host->name);
+    return fail(Code::kInUse, printable(host->name) + " is a host of the replica set " +
+                                  printable(set.name) + "; first run `headrace replicas " + remedy +
+                                  "`");
+  }
+  return {};
+}
+
 }  // namespace
 
 std::vector<Member> workers_of(const std::vector<Member>& members, const std::string& host) {
@@ -208,6 +230,8 @@ Result<std::uint64_t> retire_daemon(Client& daemon, const std::string& heir,
                     " cannot retire, because no other node with a data directory is online to take "
                     "its jobs; start another daemon first");
   }
+  if (auto free = check_no_replica_set_needs(daemon, daemon.node()); !free)
+    return fail(free.error());
   if (auto begun = host_line(daemon)(call::RetireDaemon{heir, drain}); !begun)
     return fail(begun.error());
   for (;; std::this_thread::sleep_for(kAskEvery)) {
@@ -228,6 +252,7 @@ Result<std::uint64_t> retire_daemon(Client& daemon, const std::string& heir,
 Result<HostLosses> losses_of_host(Client& client, const std::string& name) {
   auto owner = find_offline_owner(client, name);
   if (!owner) return fail(owner.error());
+  if (auto free = check_no_replica_set_needs(client, owner->id); !free) return fail(free.error());
   HostLosses losses{std::move(*owner)};
   const auto queues = host_line(client)(call::ViewQueues{call::ViewQueues::Part::kQueues});
   if (!queues) return fail(queues.error());

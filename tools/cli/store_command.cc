@@ -13,6 +13,7 @@
 #include "tools/cli/json.h"
 #include "tools/cli/reach.h"
 #include "tools/cli/store_offline.h"
+#include "tools/cli/store_replica.h"
 #include "tools/cli/store_restore.h"
 #include "tools/cli/stored_jobs.h"
 #include "transport/file_limit.h"
@@ -46,7 +47,8 @@ int run_store_backup(const Arguments& arguments) {
   Options options("store backup", "DIR [OPTION...]",
                   "Copy a node's data directory to the new directory DIR. Run this on the node's "
                   "machine, while the node runs or is stopped. The copy holds all jobs, settings "
-                  "and registrations as they were at one moment.\n\n"
+                  "and registrations as they were at one moment. The copy of a replica set's host "
+                  "includes the replica, and so the set's jobs.\n\n"
                   "Name the data directory with --data, --config or --node. The copy includes the "
                   "node's private key and is the same node, so never run both. To use the copy, "
                   "see \"headrace store restore\".");
@@ -61,17 +63,23 @@ int run_store_backup(const Arguments& arguments) {
   if (target.empty()) return options.wrong("DIR must not be empty");
   transport::raise_file_limit();
   const auto began = runtime::wall_now();
-  const auto made = back_up(*data, target, job::renumber_copy);
+  std::optional<BackupInfo> replica;
+  const auto made = back_up(*data, target, job::renumber_copy, [&](const auto& copy) {
+    return back_up_replica(*data, copy).map([&](const auto& info) { replica = info; });
+  });
   if (!made) return ended(options, made.error());
   if (const auto noted = note_backup(*data, began); !noted) {
     print_warning("the backup is complete, but `headrace status` will not know of it: " +
                   noted.error().message);
   }
   if (options.json()) {
-    std::cout << line({{"dir", target.string()}, {"rows", made->rows}, {"bytes", made->bytes}})
-              << '\n';
+    Json json{{"dir", target.string()}, {"rows", made->rows}, {"bytes", made->bytes}};
+    if (replica) json["replica"] = {{"rows", replica->rows}, {"bytes", replica->bytes}};
+    std::cout << line(json) << '\n';
   } else {
     std::cout << target.string() << ": " << made->rows << " rows, " << made->bytes << " bytes\n";
+    if (replica)
+      std::cout << "its replica: " << replica->rows << " rows, " << replica->bytes << " bytes\n";
   }
   return kDone;
 }

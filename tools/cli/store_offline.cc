@@ -11,6 +11,7 @@
 #include "tools/cli/data_option.h"
 #include "tools/cli/json.h"
 #include "tools/cli/reach.h"
+#include "tools/cli/store_replica.h"
 #include "tools/cli/stored_jobs.h"
 #include "tools/cli/table.h"
 #include "transport/file_limit.h"
@@ -68,6 +69,7 @@ const char* what_is_in(char letter) {
     case 'p': return "payloads";
     case 'q': return "quarantine";
     case 's': return "shared records";
+    case 'z': return "log and votes of a replica";
     default: return "-";
   }
 }
@@ -91,6 +93,20 @@ void print_findings(std::ostream& out, const Survey& found) {
   for (const auto& what : found.files.damage) out << "damage: " << what << '\n';
   if (const auto rows = found.total().unreadable) out << "damage: " << rows << " unreadable rows\n";
 }
+
+void print_survey(const Survey& found) {
+  std::vector<std::vector<std::string>> rows{{"SPACE", "ROWS", "BYTES", "UNREADABLE", "WHAT"}};
+  for (const auto& [letter, count] : found.spaces) {
+    rows.push_back({space_name(letter), std::to_string(count.rows), std::to_string(count.bytes),
+                    std::to_string(count.unreadable), what_is_in(letter)});
+  }
+  std::cout << table(rows);
+  print_findings(std::cout, found);
+}
+
+constexpr const char* kAfterReplicaDamage =
+    "When the node runs, the primary of its set rebuilds the replica. If no other\n"
+    "host has an intact replica, `headrace replicas recover` saves what is left.\n";
 
 // Also for what lies in quarantine: a key, and the passwords of actions.
 bool holds_secrets(BytesView key) {
@@ -160,21 +176,30 @@ int run_store_check(const Arguments& arguments) {
   auto found = survey(data);
   if (!found) return ended(options, found.error());
   if (!identity_is_whole(data)) found->files.damage.emplace_back(kNoIdentity);
+  const auto surveyed = survey_replica(data);
+  if (!surveyed) return failure(surveyed.error());
+  const std::optional<Survey>& replica = *surveyed;
+  const bool sound = found->sound() && (!replica || replica->sound());
   if (options.json()) {
-    std::cout << line(survey_json(*found)) << '\n';
-  } else {
-    std::vector<std::vector<std::string>> rows{{"SPACE", "ROWS", "BYTES", "UNREADABLE", "WHAT"}};
-    for (const auto& [letter, count] : found->spaces) {
-      rows.push_back({space_name(letter), std::to_string(count.rows), std::to_string(count.bytes),
-                      std::to_string(count.unreadable), what_is_in(letter)});
-    }
-    std::cout << table(rows);
-    print_findings(std::cout, *found);
-    std::cout << data.string()
-              << (found->sound() ? " is sound\n"
-                                 : " is damaged; `headrace store repair` saves what is left\n");
+    auto json = survey_json(*found);
+    json["sound"] = sound;
+    if (replica) json["replica"] = survey_json(*replica);
+    std::cout << line(json) << '\n';
+    return sound ? kDone : kFailure;
   }
-  return found->sound() ? kDone : kFailure;
+  print_survey(*found);
+  if (replica) {
+    std::cout << "\nThe replica:\n";
+    print_survey(*replica);
+    if (!replica->sound()) std::cout << kAfterReplicaDamage;
+  }
+  std::cout << data.string();
+  if (found->sound()) {
+    std::cout << (sound ? " is sound\n" : " has a damaged replica\n");
+  } else {
+    std::cout << " is damaged; `headrace store repair` saves what is left\n";
+  }
+  return sound ? kDone : kFailure;
 }
 
 int run_store_dump(const Arguments& arguments) {
@@ -183,7 +208,8 @@ int run_store_dump(const Arguments& arguments) {
       "Print a line for each row of a data directory or backup. The exit code is 1 if there is "
       "damage. No node may be using the directory, and nothing is changed.\n\n"
       "With --json, the lines include the values, except for the node's key and the stored "
-      "registrations. To see only the jobs, use \"headrace job list --data DIR\".");
+      "registrations. To see only the jobs, use \"headrace job list --data DIR\". To see "
+      "the rows of a host's replica, name the directory DIR/replica.");
   options.rest("directory");
   options.example("headrace store dump /backup/monday --json");
   std::filesystem::path data;
@@ -218,8 +244,12 @@ int run_store_repair(const Arguments& arguments) {
   transport::raise_file_limit();
   const bool same_node = identity_is_whole(data);
   job::Mended jobs;
-  auto done = repair(data, target, same_node, [&](Store& copy) {
+  const auto mend = [&](Store& copy) {
     return job::mend_copy(copy).map([&](const job::Mended& counts) { jobs = counts; });
+  };
+  std::optional<Survey> replica;
+  auto done = repair(data, target, same_node, mend, [&](const auto& copy) {
+    return repair_replica(data, copy).map([&](const auto& found) { replica = found; });
   });
   if (!done) return ended(options, done.error());
   if (!same_node) done->before.files.damage.emplace_back(kNoIdentity);
@@ -229,13 +259,16 @@ int run_store_repair(const Arguments& arguments) {
                       {"without_payload", jobs.without_payload},
                       {"without_result", jobs.without_result},
                       {"lost", jobs.lost}};
-    std::cout << line({{"dir", target.string()},
-                       {"before", survey_json(done->before)},
-                       {"after", survey_json(done->after)},
-                       {"jobs", counts}})
-              << '\n';
+    Json json{{"dir", target.string()},
+              {"before", survey_json(done->before)},
+              {"after", survey_json(done->after)},
+              {"jobs", counts}};
+    if (replica) json["replica"] = survey_json(*replica);
+    std::cout << line(json) << '\n';
   } else {
     print_repair(*done, jobs);
+    if (replica && !replica->sound())
+      std::cout << "The replica is damaged, so its copy cannot vote.\n" << kAfterReplicaDamage;
     std::cout << target.string() << " is ready to take the place of " << data.string() << '\n';
   }
   return kDone;

@@ -13,11 +13,13 @@
 #include "core/store/backup.h"
 #include "core/store/directory.h"
 #include "core/store/files.h"
+#include "nodes/replica/directory.h"
 #include "nodes/storage/data_directory.h"
 #include "tools/cli/data_option.h"
 #include "tools/cli/job_filter.h"
 #include "tools/cli/json.h"
 #include "tools/cli/reach.h"
+#include "tools/cli/store_replica.h"
 #include "tools/cli/stored_jobs.h"
 #include "transport/file_limit.h"
 
@@ -90,6 +92,15 @@ std::string describe_restore(const RestoreEffects& effects) {
          "Jobs that have finished since then run again.\n";
 }
 
+const char* describe_restore(ReplicaRestore replica) {
+  if (replica == ReplicaRestore::kNone) return "";
+  if (replica == ReplicaRestore::kKept)
+    return "The node keeps its current replica, so its replica set does not change.\n";
+  return "These figures leave out the backup's replica, which is restored but cannot vote.\n"
+         "The set's primary rebuilds it. If the other hosts are lost too, start the node\n"
+         "and run `headrace replicas recover`.\n";
+}
+
 tl::unexpected<Error> restore_failed(const std::filesystem::path& path, const char* what) {
   return fail(Code::kStore, "cannot " + std::string(what) + ' ' + path.string() + ": " +
                                 std::generic_category().message(errno));
@@ -121,29 +132,58 @@ Result<void> exchange_entries(const std::filesystem::path& from, const std::file
   return restore_failed(to, "replace");
 }
 
+// `copy` is the copy of the backup, and receives the files that are replaced.
+Result<void> exchange_replicas(const std::filesystem::path& copy,
+                               const std::filesystem::path& data) {
+  for (const char* entry : {"replica.config", "replica"}) {
+    std::error_code unknown;
+    Result<void> done;
+    if (std::filesystem::exists(copy / entry, unknown)) {
+      done = exchange_entries(copy / entry, data / entry);
+    } else if (std::filesystem::exists(data / entry, unknown)) {
+      done = exchange_entries(data / entry, copy / entry);
+    }
+    if (!done) return done;
+  }
+  return {};
+}
+
 // Works inside `data`, which may be a mount point or lie in a folder that its user cannot write.
 // Returns the directory that holds the replaced store, or an empty path if there was none.
 Result<std::filesystem::path> restore_backup(const std::filesystem::path& backup,
-                                             const std::filesystem::path& data) {
+                                             const std::filesystem::path& data,
+                                             ReplicaRestore replica) {
   std::error_code error;
   const bool existed = std::filesystem::exists(data, error);
   if (auto made = make_directory(data); !made) return fail(made.error());
   const auto hold = DirectoryHold::take(data);
   if (!hold) return fail(hold.error());
   const auto copy = data / "restoring";
-  if (auto copied = back_up(backup, copy, job::renumber_copy); !copied) return fail(copied.error());
+  const bool keeps_replica = replica == ReplicaRestore::kKept;
+  const auto copied = back_up(backup, copy, job::renumber_copy, [&](const auto& to) {
+    if (keeps_replica) return Result<void>();
+    return Result<void>(back_up_replica(backup, to).and_then([&](const auto&) {
+      const hosting::Directory restored(to);
+      return restored.mark_damaged(
+          restored.damage().value_or("it has been restored, so it may be out of date"));
+    }));
+  });
+  if (!copied) return fail(copied.error());
   // A new directory belongs to the owner of the backup, as the copy does.
   if (struct stat owner{}; !existed && ::stat(copy.c_str(), &owner) == 0 &&
                            ::chown(data.c_str(), owner.st_uid, owner.st_gid) != 0) {
     return restore_failed(data, "change the owner of");
   }
   auto done = give_to_owner_of(data, copy);
+  if (done && !keeps_replica) done = hosting::Directory(data).settle();
+  if (done && !keeps_replica) done = exchange_replicas(copy, data);
   for (const char* entry : {"identity.key", "db"}) {
     if (done) done = exchange_entries(copy / entry, data / entry);
   }
   if (!done) return fail(done.error());
   std::filesystem::path replaced;
   if (std::filesystem::exists(copy / "db", error) ||
+      std::filesystem::exists(copy / "replica", error) ||
       std::filesystem::exists(copy / "identity.key", error)) {
     for (unsigned n = 1; replaced.empty() || std::filesystem::exists(replaced, error); ++n) {
       replaced = data / ("replaced-" + std::to_string(n));
@@ -173,7 +213,9 @@ int run_store_restore(const Arguments& arguments) {
       "Put a copy of BACKUP into the data directory of a stopped node. Jobs that were added after "
       "the backup are lost, and jobs that have finished since then run again.\n\n"
       "The command checks the backup, counts these jobs, and asks before it replaces a store. It "
-      "keeps the replaced store in the subdirectory replaced-N, and does not change the backup.");
+      "keeps the replaced store in the subdirectory replaced-N, and does not change the backup.\n\n"
+      "A host of a replica set keeps its current replica if that is intact. Otherwise it gets the "
+      "backup's replica, which the set rebuilds, or from which you can recover the set.");
   options.positional("backup");
   declare_data(options);
   options.add()("yes,y", "Do not ask for confirmation.");
@@ -192,14 +234,20 @@ int run_store_restore(const Arguments& arguments) {
   transport::raise_file_limit();
   const auto effects = compare_with_backup(backup, *data);
   if (!effects) return ended(options, effects.error());
-  if (!options.json()) std::cout << describe_restore(*effects) << std::flush;
+  const auto replica = plan_replica_restore(backup, *data);
+  if (!replica) return failure(replica.error());
+  if (!options.json())
+    std::cout << describe_restore(*effects) << describe_restore(*replica) << std::flush;
   if (effects->replaces && !options.has("yes")) {
     if (const auto code = confirm(options, "replace the store in " + data->string())) return *code;
   }
-  const auto replaced = restore_backup(backup, *data);
+  const auto replaced = restore_backup(backup, *data, *replica);
   if (!replaced) return ended(options, replaced.error());
   if (options.json()) {
-    std::cout << line(restore_json(*data, *replaced, *effects)) << '\n';
+    auto json = restore_json(*data, *replaced, *effects);
+    if (*replica != ReplicaRestore::kNone)
+      json["replica"] = *replica == ReplicaRestore::kKept ? "kept" : "restored";
+    std::cout << line(json) << '\n';
     return kDone;
   }
   std::cout << "Restored " << data->string() << ". You can now start the node.\n";

@@ -60,12 +60,14 @@ REGISTRATION = "number topic action settings values offered acted failed dropped
 STORED_EVENT = """id number destination state topic params headers payload payload_bytes time
     attempts error"""
 CREDENTIAL = "name role topics key"
+REPLICA_SET = "id name state primary survives term hosts warnings"
 
 ADD_JOB = "job add idle.frame frame:=7"
 ADD_STOPPED_JOB = f"{ADD_JOB} --tag $new; job stop $out"
 ADD_QUEUE = "queue set $new topics=$new"
 ADD_SCHEDULE = "schedule set $new 'daily 03:00' --job idle.report"
 ADD_DURABLE = "register add $new null durable=$new"
+ADD_SET = "replicas create main solo --node $replicated"
 LISTEN = f"--listen {ANY_PORT}"
 
 # fmt: off
@@ -80,6 +82,10 @@ ROWS = [
     Row("host retire", "$new --yes", "handed_over retired", spare="running"),
     Row("host forget", "$new --yes", "host id unfinished queues home_of durable_events",
         spare="stopped"),
+    Row("replicas create", "main solo --node $replicated", REPLICA_SET),
+    Row("replicas list", "--node $replicated", REPLICA_SET, codes=(0, 1), before=ADD_SET),
+    Row("replicas add", "main solo --node $replicated", REPLICA_SET, before=ADD_SET),
+    Row("replicas promote", "main solo --node $replicated", REPLICA_SET, before=ADD_SET),
     Row("metrics", "", "name kind value help"),
     Row("settings list", "", SETTING, before="settings set $new=1"),
     Row("settings get", "$new", SETTING, before="settings set $new=1"),
@@ -162,6 +168,13 @@ ROWS = [
 SLOW_BENCHMARKS = """limits events jobs tasks backlog travel schedules turns outbox idle scrape mesh
     console join compare"""
 ALL_ROWS = ROWS + [Row(f"bench {name}", "", "") for name in SLOW_BENCHMARKS.split()]
+# These need a set of several hosts, or end the set. replicas/test_replica_commands.py checks their
+# output.
+ALL_ROWS += [
+    Row("replicas remove", "main solo", ""),
+    Row("replicas recover", "main --force", ""),
+    Row("replicas dissolve", "main --heir solo --yes", ""),
+]
 KEY_COMMANDS = {"pair", "keygen", "keys", "revoke"}
 # These take --node, but a missing node is not an immediate error for them.
 PATIENT_COMMANDS = {"status", "store backup", "worker", "revoke"}
@@ -185,6 +198,7 @@ class Cluster:
     """The daemons anvil and birch, a node that replies, a failed job and a backup.
 
     A third daemon is a secure cluster of its own, for the commands that need credentials.
+    The daemon solo is also alone, and hosts a replica set.
     """
 
     def __init__(self, folder: Path, cleanup: ExitStack) -> None:
@@ -204,6 +218,8 @@ class Cluster:
         self.run("keygen first")
         secure = Daemon("--data", "secure", "--credential", "first.cred", cwd=folder)
         self.values["secure"] = cleanup.enter_context(secure).endpoint
+        solo = Daemon("--name", "solo", "--data", "solo", cwd=folder)
+        self.values["replicated"] = cleanup.enter_context(solo).endpoint
         failed = self.run("job add render.frame scene=the-long-intro frame:=7 --wait", code=1)
         self.values["failed"] = failed.stdout.split()[0]
         self.run("outbox pause billing")
@@ -328,7 +344,8 @@ def test_an_error_is_json(cluster: Cluster, pages: dict[str, str], row: Row) -> 
     if "\n  --node " in pages[row.command] and row.command not in PATIENT_COMMANDS:
         some_id = "1" * 32
         values = {"new": "new", "out": some_id, "id": some_id, "failed": some_id}
-        arguments = Template(row.arguments.replace("--node $birch", "")).substitute(values)
+        arguments = row.arguments.replace("--node $birch", "").replace("--node $replicated", "")
+        arguments = Template(arguments).substitute(values)
         arguments, code, name = f"--node 127.0.0.1:{closed_port()} {arguments}", 1, "Unreachable"
     done = cluster.run(f"{row.command} --json {arguments}", code)
     error = json.loads(done.stderr)["error"]

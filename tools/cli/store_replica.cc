@@ -1,0 +1,98 @@
+#include "tools/cli/store_replica.h"
+
+#include "nodes/replica/directory.h"
+#include "tools/cli/command.h"
+#include "tools/cli/stored_jobs.h"
+
+namespace headrace::cli {
+namespace {
+
+// A copy of a replica must stay byte-equal to the other replicas, so it is not renumbered or mended.
+// A recovery does both.
+Result<void> leave_replica_rows(Store& /*copy*/) { return {}; }
+
+// Returns whether `from` has a replica.
+Result<bool> copy_remembered_set(const hosting::Directory& from, const hosting::Directory& to) {
+  const auto config = from.remembered();
+  return (config ? to.remember(*config) : Result<void>()).and_then([&] {
+    return from.has_replica();
+  });
+}
+
+}  // namespace
+
+Result<std::optional<BackupInfo>> back_up_replica(const std::filesystem::path& data,
+                                                  const std::filesystem::path& copy) {
+  const hosting::Directory from(data);
+  const hosting::Directory to(copy);
+  const auto there = copy_remembered_set(from, to);
+  if (!there) return fail(there.error());
+  if (!*there) return std::nullopt;
+  const auto place = from.place();
+  const auto damage = from.damage();
+  const auto made = back_up(from.replica(), to.replica(), leave_replica_rows);
+  if (from.place() != place)
+    return fail(Code::kStore, "the host replaced its replica during the backup; try again");
+  if (!made && damage) {
+    print_warning("the copy lacks the replica, which is damaged; back up another host of the set");
+    return std::nullopt;
+  }
+  if (!made) return fail(Code::kStore, "cannot copy the replica: " + made.error().message);
+  return (damage ? to.mark_damaged(*damage) : Result<void>()).map([&] {
+    return std::optional(*made);
+  });
+}
+
+Result<std::optional<Survey>> repair_replica(const std::filesystem::path& data,
+                                             const std::filesystem::path& copy) {
+  const hosting::Directory from(data);
+  const hosting::Directory to(copy);
+  const auto there = copy_remembered_set(from, to);
+  if (!there) return fail(there.error());
+  if (!*there) return std::nullopt;
+  const auto done = repair(from.replica(), to.replica(), false, leave_replica_rows);
+  if (!done && done.error().code == Code::kInvalid) return survey_replica(data);  // No files left.
+  if (!done) return fail(done.error());
+  return to.mark_damaged("it has been repaired, so it may lack data").map([&] {
+    return std::optional(done->before);
+  });
+}
+
+Result<std::optional<Survey>> survey_replica(const std::filesystem::path& data) {
+  const hosting::Directory directory(data);
+  const auto there = directory.has_replica();
+  if (!there) return fail(there.error());
+  if (!*there) return std::nullopt;
+  auto found = survey(directory.replica());
+  if (!found && found.error().code != Code::kInvalid) return fail(found.error());
+  if (!found) {
+    Survey empty;
+    empty.files.lost = true;
+    empty.files.damage.push_back(found.error().message);
+    return empty;
+  }
+  if (const auto why = directory.damage())
+    found->files.notes.push_back("its host does not use it: " + *why);
+  return std::move(*found);
+}
+
+Result<ReplicaRestore> plan_replica_restore(const std::filesystem::path& backup,
+                                            const std::filesystem::path& data) {
+  const auto saved = survey_replica(backup);
+  if (!saved) return fail(saved.error());
+  const NodeId owner = owner_of_directory(data);
+  if (owner.is_zero() || owner == owner_of_directory(backup)) {
+    const hosting::Directory directory(data);
+    const auto current = survey_replica(data).value_or(std::nullopt);
+    // An intact replica holds acknowledged work, and the set's quorum may depend on it.
+    if (current && current->sound() && !directory.damage()) return ReplicaRestore::kKept;
+    if (!*saved && (current || directory.remembered())) return ReplicaRestore::kKept;
+  }
+  if (!*saved) return ReplicaRestore::kNone;
+  if ((*saved)->sound()) return ReplicaRestore::kRestored;
+  return fail(Code::kStore, "the replica in the backup " + backup.string() +
+                                " is damaged; `headrace store repair` makes a copy that you can "
+                                "restore");
+}
+
+}  // namespace headrace::cli

@@ -1,0 +1,32 @@
+// What `headrace store` does with the replica in the data directory of a replica set's host. The
+// replica is a store of its own. Every function blocks on the disk, and does nothing without one.
+#pragma once
+
+#include <filesystem>
+#include <optional>
+
+#include "core/store/backup.h"
+#include "core/store/repair.h"
+
+namespace headrace::cli {
+
+// Copies the replica of `data` into the new data directory `copy`, also while its host runs.
+Result<std::optional<BackupInfo>> back_up_replica(const std::filesystem::path& data,
+                                                  const std::filesystem::path& copy);
+// Like back_up_replica(), but copies what can be read, and returns what it found in the original.
+// The copy can never vote. Only a recovery of the set uses its rows.
+Result<std::optional<Survey>> repair_replica(const std::filesystem::path& data,
+                                             const std::filesystem::path& copy);
+Result<std::optional<Survey>> survey_replica(const std::filesystem::path& data);
+
+enum class ReplicaRestore : std::uint8_t {
+  kNone,      // The backup has no replica, and the data directory gets none.
+  kKept,      // The data directory keeps its replica, because the backup has no better one.
+  kRestored,  // The backup's replica is put in place, and can never vote.
+};
+
+// kStore if the replica to restore is damaged.
+Result<ReplicaRestore> plan_replica_restore(const std::filesystem::path& backup,
+                                            const std::filesystem::path& data);
+
+}  // namespace headrace::cli
