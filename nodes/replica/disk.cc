@@ -83,30 +83,38 @@ void Disk::close() {
 }
 
 Result<void> Disk::write_copy(const replica::CopyWrite& write) {
-  if (write.first) {
+  if (!write.first && !copy_is_complete_) return fail(copy_is_complete_.error());
+  auto written = write_staging(write);
+  if (!written) {
     discard_copy();
+    written.error().message.insert(0, "cannot write a copy of the set's data: ");
+  }
+  copy_is_complete_ = written.map([&] { return write.last; });
+  return written;
+}
+
+Result<void> Disk::write_staging(const replica::CopyWrite& write) {
+  if (write.first) {
+    staging_.reset();
     if (auto empty = directory_.discard_staging(); !empty) return empty;
     if (auto opened = open_store(directory_.staging(), staging_); !opened) return opened;
   }
-  if (!staging_) return fail(Code::kStore, "an earlier write of the copy has failed");
+  if (!staging_) return fail(Code::kStore, "the beginning of the copy has been discarded");
   LevelDbStore& store = *staging_->store;
-  auto written = store.write(write.batch, write.last);
+  if (auto written = store.write(write.batch, write.last); !written) return written;
   // A copy must not use up the reserve, which the host's own store needs too.
-  if (written && !store.room()) written = fail(Code::kFull, "the disk is full");
-  if (!written) discard_copy();
-  copy_is_complete_ = written && write.last;
-  return written;
+  return store.room() ? Result<void>{} : fail(Code::kFull, "the disk is full");
 }
 
 void Disk::discard_copy() {
   staging_.reset();
-  copy_is_complete_ = false;
   static_cast<void>(directory_.discard_staging());  // The next opening tries again.
 }
 
-Result<void> Disk::finish_copy() {
-  if (std::exchange(copy_is_complete_, false)) return directory_.swap_in(false);
-  return fail(Code::kStore, "the copy could not be written");
+Result<bool> Disk::finish_copy() {
+  auto complete = std::exchange(copy_is_complete_, false);
+  if (!complete || !*complete) return complete;
+  return directory_.swap_in(false).map([] { return true; });
 }
 
 Result<void> Disk::found(const std::string& name, std::vector<replica::Member> hosts) {

@@ -58,7 +58,8 @@ class Disk final {
   void discard_copy();
 
   // These need a closed replica.
-  Result<void> finish_copy();
+  // Returns whether there was a complete copy to swap in. Reports a failed write of the copy once.
+  Result<bool> finish_copy();
   Result<void> found(const std::string& name, std::vector<replica::Member> hosts);
   // Returns a report if the replica had to be repaired.
   Result<std::string> recover(const replica::Member& host,
@@ -67,6 +68,7 @@ class Disk final {
  private:
   Result<void> open_store(const std::filesystem::path& path, std::optional<HeldStore>& held) const;
   Result<Opened> open_replica(const runtime::Storage::Reports& reports);
+  Result<void> write_staging(const replica::CopyWrite& write);
   Result<Opened> damaged(const std::string& why);
 
   const Directory directory_;
@@ -76,7 +78,7 @@ class Disk final {
   std::optional<runtime::CommitThread> commits_;
   std::optional<runtime::ReadThread> reads_;
   std::optional<HeldStore> staging_;
-  bool copy_is_complete_ = false;
+  Result<bool> copy_is_complete_ = false;
 };
 
 }  // namespace headrace::hosting

@@ -92,17 +92,18 @@ void Keeper::write_copy(const Now& now, replica::CopyWrite write) {
         mailbox->post([this, epoch, written = disk->write_copy(write)] {
           if (epoch != epoch_) return;
           if (written) return open_.replica->on_copied(boot_now());
-          try_again_later("cannot write a copy of the set's data: " + written.error().message);
+          try_again_later(written.error().message);
         });
       });
   if (!last) return;
   const auto swap = [mailbox = shared_.mailbox](Disk& disk) {
-    return disk.finish_copy().map([&] {
+    return disk.finish_copy().map([&](bool swapped) {
+      if (!swapped) return;
       mailbox->note(LogCode::info("replica.copy_received"),
                     "this host has received a complete copy of its replica set's data");
     });
   };
-  reopen(State::kCopying, {swap, "cannot use the copy of the set's data"});
+  reopen(State::kCopying, {swap});
 }
 
 void Keeper::on_ending(const replica::Ending& ending) {

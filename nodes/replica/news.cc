@@ -21,13 +21,14 @@ std::string joined_hosts(const std::vector<std::string>& names) {
 }  // namespace
 
 std::vector<SystemEvent> News::look(MonoTime now, const call::ReplicaView& view) {
-  if (std::exchange(set_, view.set) != view.set || view.phase == call::SetPhase::kForming) {
+  const bool is_member = !view.hosts.empty() && view.phase != call::SetPhase::kForming;
+  if (std::exchange(set_, view.set) != view.set || !is_member) {
     primary_ = {};
-    had_primary_at_ = now;
+    no_primary_since_ = kNever;
     told_no_quorum_ = false;
     missing_ = told_missing_ = {};
   }
-  if (view.hosts.empty() || view.phase == call::SetPhase::kForming) return {};
+  if (!is_member) return {};
   std::vector<SystemEvent> events;
   const auto publish = [&](const char* topic, const ParamSet& params) {
     events.push_back({topic, encode(params).value_or(Bytes{})});
@@ -72,8 +73,9 @@ void News::follow_quorum(MonoTime now, const call::ReplicaView& view, const Name
   }
   // A host without a running replica cannot tell.
   const bool can_tell = view.state == State::kElecting || view.state == State::kEmpty;
-  if (!view.primary.is_zero() || !can_tell) had_primary_at_ = now;
-  if (now < had_primary_at_ + kNoQuorumAfter || std::exchange(told_no_quorum_, true)) return;
+  no_primary_since_ =
+      view.primary.is_zero() && can_tell ? std::min(no_primary_since_, now) : kNever;
+  if (now - kNoQuorumAfter < no_primary_since_ || std::exchange(told_no_quorum_, true)) return;
   shared_.note(LogCode::error("replica.no_quorum"),
                "the set has no primary, so its jobs wait" +
                    (missing.empty() ? "" : "; these hosts are missing: " + joined_hosts(missing)) +

@@ -26,7 +26,7 @@ class News final {
   NodeId set_;  // What follows is about this set.
   NodeId primary_;
   std::uint64_t term_ = 0;
-  MonoTime had_primary_at_{};
+  MonoTime no_primary_since_ = kNever;
   bool told_no_quorum_ = false;
   Names missing_, told_missing_;
   MonoTime missing_since_{};

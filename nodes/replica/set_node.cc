@@ -29,9 +29,12 @@ void SetNode::before_turn(const Now& now, replica::Replica& replica) {
         hand_over(config->heir);
       return;
     case Stage::kHandOverFailed:
-      if (config != nullptr && config->phase == replica::Phase::kActive) stage_ = Stage::kOpen;
-      // This fails only while another change is in progress, and the next turn tries again.
-      static_cast<void>(replica.set_phase(now, replica::Phase::kActive));
+      if (config != nullptr && config->phase == replica::Phase::kActive) {
+        stage_ = Stage::kOpen;
+      } else {
+        // This fails only while another change is in progress, and the next turn tries again.
+        static_cast<void>(replica.set_phase(now, replica::Phase::kActive));
+      }
       return;
     case Stage::kRetired: static_cast<void>(replica.disband(now)); return;
     default: return;
