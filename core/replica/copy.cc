@@ -145,7 +145,7 @@ void CopyReceiver::write(const Entry& entry, Index end) {
   entry.apply(next.batch);
   if (next.last) {
     auto config = entry.config();
-    if (!config) return;
+    if (!config || entry.term() > self_.ballot.term) return;
     // The log may have caught up after all. It then holds entries that must not be given up.
     if (!self_.is_blank() && self_.log.contains(end, entry.term())) return self_.log.commit(end);
     BallotRow ballot = self_.ballot;

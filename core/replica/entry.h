@@ -1,7 +1,7 @@
 // Entry: one entry of the replicated log, which is either a write batch or a Config.
 //
 // The same bytes are stored and sent, so one checksum covers the whole way from the primary's
-// memory to a backup's disk. docs/internals/replication.md describes the bytes. Copies of an Entry
+// memory to a backup's disk. docs/internals/store.md describes the bytes. Copies of an Entry
 // share them.
 #pragma once
 

@@ -5,6 +5,7 @@ add_library(headrace_sim_trace STATIC trace.cc)
 target_include_directories(headrace_sim_trace PUBLIC ${PROJECT_SOURCE_DIR})
 target_link_libraries(headrace_sim_trace PUBLIC headrace_core_base PRIVATE headrace_warnings)
 add_subdirectory(members)
+add_subdirectory(replicas)
 
 file(GLOB sources CONFIGURE_DEPENDS *.cc)
 list(FILTER sources EXCLUDE REGEX "/(main|trace)\\.cc$")
@@ -15,6 +16,6 @@ target_link_libraries(headrace_sim_core PUBLIC headrace_core_peer headrace_core_
 
 add_executable(headrace-sim main.cc)
 headrace_kind(headrace-sim cold)
-target_link_libraries(headrace-sim PRIVATE headrace_sim_core headrace_sim_members headrace_warnings
+target_link_libraries(headrace-sim PRIVATE headrace_sim_core headrace_sim_members headrace_sim_replicas headrace_warnings
                       Boost::program_options nlohmann_json::nlohmann_json)
 target_compile_definitions(headrace-sim PRIVATE HEADRACE_VERSION="${PROJECT_VERSION}")

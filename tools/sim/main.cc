@@ -9,6 +9,7 @@
 #include <sstream>
 
 #include "tools/sim/members/command.h"
+#include "tools/sim/replicas/run.h"
 #include "tools/sim/world.h"
 
 namespace headrace::sim {
@@ -45,6 +46,8 @@ void list() {
   for (const auto& scenario : member_scenarios()) {
     std::cout << "  " << std::setw(20) << scenario.name << scenario.line << '\n';
   }
+  std::cout << "\nThe replicas of a set alone:\n  " << std::setw(20) << raft::kScenario
+            << "one to five hosts, with all faults and changes of members at once\n";
 }
 
 std::string repeat_line(const Request& request, std::uint64_t seed) {
@@ -192,6 +195,14 @@ int main_of(int argc, char** argv) {
     return 0;
   }
   if (name.empty()) return usage("which scenario? --list names them");
+  if (name == raft::kScenario) {
+    for (const std::string other : {"nodes", "jobs", "members", "profile", "without-lifeguard"}) {
+      if (given.contains(other)) return usage("the scenario raft has no option --" + other);
+    }
+    if (request.json) return usage("the scenario raft has no option --json");
+    if (request.seeds < 1) return usage("--seeds must be at least 1");
+    return raft::command(request.seed, request.seeds, request.trace);
+  }
   members.scenario = find_member_scenario(name);
   if (members.scenario != nullptr) {
     members.seed = request.seed;

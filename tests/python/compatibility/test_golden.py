@@ -4,6 +4,7 @@ knows nothing of Headrace, and the page's table of kinds against the code's."""
 from __future__ import annotations
 
 import re
+import zlib
 from pathlib import Path
 
 import pytest
@@ -27,6 +28,16 @@ QUERY = [ONE, 0, 9, [], "", "", "", "", "", None, None, 0, 3, True, 1, "w", [TWO
 FIGURES = [1, 2, 3, 0, None, None, 4, 5, 6, [0, 0, []], [0, 0, []], 7, 8, 9, 10]
 PAUSED = [TWO, "two", 1, "a", 2, False, [0, 0, []], 0, 0, 0, 0, True, 3, 11, 10, b"no", TIME]
 FAILING_QUEUE = ["q", "ordered", PARAMS, "", FIGURES, [], [], False, True, [PAUSED]]
+REPLICA_A, REPLICA_B = b"\x33" * 16, b"\x44" * 16
+REPLICA_HEAD = [ONE, 1, 2, REPLICA_A, REPLICA_B]
+ROWS_ENTRY = b"\2\0\xc4\1k\xc4\1v\xc4\1e\xc0"
+CONFIG_ENTRY = b"\xc4\x10".join(
+    [b"\2\1\x97", ONE + b"\xa1s\1\2", TWO + b"\x91\x94", TWO + b"\xa1h", REPLICA_A + b"\xc3\x91", ONE]
+)
+
+
+def sealed(body: bytes) -> bytes:
+    return b"\1" + zlib.crc32(b"\1" + body).to_bytes(4, "big") + body
 
 
 class Reader:
@@ -329,6 +340,29 @@ EXPECTED = {
     ],
     "failing_queue_body": [[[FAILING_QUEUE], [], [], []]],
     "call_add_extras": [[91, 5, False, [[JOB, "a.b", 4, None, 10, 3, b"", b"", 0, EXTRAS]]]],
+    "replica_heartbeat": [[17, 0, REPLICA_HEAD, "s", 9, 6, 2, 5, 4]],
+    "replica_heartbeat_reply": [[17, 1, REPLICA_HEAD, REPLICA_A, 9, False, True, 5, [7, 4, 3], "t"]],
+    "replica_append": [[17, 2, REPLICA_HEAD, 8, 6, 2, 5, 0, False, [sealed(ROWS_ENTRY)]]],
+    "replica_append_reply": [[17, 3, REPLICA_HEAD, 8, False, 6, 5, 3]],
+    "replica_vote_request": [[17, 4, REPLICA_HEAD, 2, 6, 1]],
+    "replica_vote_reply": [[17, 5, REPLICA_HEAD, False, 2, True]],
+    "replica_take_over": [[17, 6, REPLICA_HEAD]],
+    "replica_dismissal": [[17, 7, REPLICA_HEAD, 3]],
+    "replica_copy_piece": [[17, 8, REPLICA_HEAD, 7, 4, sealed(CONFIG_ENTRY), False, 5]],
+    "replica_copy_progress": [[17, 9, REPLICA_HEAD, 7, 4, 3]],
+    "replica_ballot_body": [[REPLICA_A, ONE, b"p", 2, REPLICA_B]],
+    "replica_base_body": [[4, 2]],
+    "call_view_replica": [[150, 5, ONE]],
+    "call_change_replicas": [[151, 5, ONE, 3, "s", [[TWO, "h"]], 1]],
+    "replica_view_body": [
+        [2, "x", ONE, "s", 3, 1, 4, 6, TWO, False, True, [[TWO, "h", True, False, True, False, 7, 8, "t"]]]
+    ],
+    "hello_with_owner_body": [
+        [ONE, 1000, "one", "default", "d:2", True, True, True, True, "*", True, "secure", [1000], TWO]
+    ],
+    "advert_role_body": [
+        [[], b"", 2, False, False, [], b"", b"", b"", ["", 0], "", [False, ONE, True, TWO, "s", ["h"]]]
+    ],
     "beacon": [["HRB", 1, 0xEBADA5168620C5FE, ONE, b"\x55" * 32, "10.0.0.1", 7420]],
     "user_beacon": [["HRB", 1, 0xEBADA5168620C5FE, ONE, b"\x55" * 32, "127.0.0.1", 7420, 1000]],
 }

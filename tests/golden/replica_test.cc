@@ -1,0 +1,106 @@
+// The bytes of replica sets: their messages, entries, local rows and calls.
+#include "core/call/calls.h"
+#include "core/context/node_advert.h"
+#include "core/replica/entry.h"
+#include "core/replica/local_rows.h"
+#include "core/replica/messages.h"
+#include "tests/golden/golden.h"
+#include "tests/unit/call_bytes.h"
+
+namespace headrace::wire {
+namespace {
+
+const auto kReplicaA = id_of<replica::ReplicaId>(0x33, 0x33);
+const auto kReplicaB = id_of<replica::ReplicaId>(0x44, 0x44);
+
+void check_replica_message(const std::string& name, replica::Body body) {
+  INFO(name);
+  const replica::Head head{kOne, 1, 2, kReplicaA, kReplicaB};
+  CHECK(to_hex(replica::encode({head, std::move(body)})) == to_hex(golden(name)));
+  auto in = behind(name);
+  CHECK(to_hex(replica::encode(replica::decode(in).value())) == to_hex(golden(name)));
+}
+
+template <typename Value>
+void check_replica_body(const std::string& name, Value value) {
+  INFO(name);
+  CHECK(to_hex(call::to_bytes(std::move(value))) == to_hex(golden(name)));
+  Value read;
+  REQUIRE(call::from_bytes(golden(name), read));
+  CHECK(to_hex(call::to_bytes(std::move(read))) == to_hex(golden(name)));
+}
+
+template <typename Call>
+void check_replica_call(const std::string& name, const Call& call) {
+  CHECK(to_hex(test::encoded(5, call)) == to_hex(golden(name)));
+  auto in = behind(name);
+  CHECK(in.u64() == 5);
+  const auto read = std::get<Call>(call::decode(in, Call::kKind, {}).value());
+  CHECK(to_hex(test::encoded(5, read)) == to_hex(golden(name)));
+}
+
+}  // namespace
+
+TEST_CASE("The messages and entries of replicas have the bytes of the specification") {
+  using namespace replica;
+  WriteBatch rows;
+  rows.put("k", "v");
+  rows.erase("e");
+  const Config config{kOne,  "s", 1, Phase::kDissolving, kTwo, {{kTwo, "h", kReplicaA, true}},
+                      {kOne}};
+  check_replica_message("replica_heartbeat", Heartbeat{"s", Nanos{9}, 6, 2, 5, 4});
+  check_replica_message("replica_heartbeat_reply",
+                        HeartbeatReply{kReplicaA, Nanos{9}, false, true, 5, {7, 4, 3}, "t"});
+  check_replica_message("replica_append", Append{8, 6, 2, 5, 0, false, {Entry(2, rows).sealed()}});
+  check_replica_message("replica_append_reply", AppendReply{8, false, 6, 5, 3});
+  check_replica_message("replica_vote_request", VoteRequest{VoteRequest::Why::kTransfer, 6, 1});
+  check_replica_message("replica_vote_reply", VoteReply{false, 2, true});
+  check_replica_message("replica_take_over", TakeOver{});
+  check_replica_message("replica_dismissal", Dismissal{Dismissal::Why::kSuperseded});
+  check_replica_message("replica_copy_piece", CopyPiece{7, 4, Entry(2, config).sealed(), false, 5});
+  check_replica_message("replica_copy_progress", CopyProgress{7, 4, 3});
+  check_replica_body("replica_ballot_body", BallotRow{kReplicaA, kOne, "p", 2, kReplicaB});
+  check_replica_body("replica_base_body", BaseRow{4, 2});
+}
+
+TEST_CASE("The calls, adverts and greetings of replica sets have the bytes of the specification") {
+  using call::ChangeReplicas;
+  using call::ReplicaView;
+  check_replica_call("call_view_replica", call::ViewReplica{kOne});
+  check_replica_call("call_change_replicas",
+                     ChangeReplicas{kOne, ChangeReplicas::How::kPromote, "s", {{kTwo, "h"}}, 1});
+  check_replica_body("replica_view_body",
+                     ReplicaView{ReplicaView::State::kBackup,
+                                 "x",
+                                 kOne,
+                                 "s",
+                                 3,
+                                 call::SetPhase::kActive,
+                                 4,
+                                 6,
+                                 kTwo,
+                                 false,
+                                 true,
+                                 {{kTwo, "h", true, false, true, false, 7, 8, "t"}}});
+  check_replica_body("hello_with_owner_body", Greeting{kOne,
+                                                       1000,
+                                                       "one",
+                                                       "default",
+                                                       "d:2",
+                                                       true,
+                                                       true,
+                                                       true,
+                                                       true,
+                                                       "*",
+                                                       true,
+                                                       "secure",
+                                                       {1000},
+                                                       kTwo});
+
+  NodeAdvert advert{{}, {}, 2};
+  advert.role = {false, kOne, true, kTwo, "s", {"h"}};
+  CHECK(to_hex(encode_advert(advert)) == to_hex(golden("advert_role_body")));
+  CHECK(decode_advert(golden("advert_role_body")).value().role == advert.role);
+}
+
+}  // namespace headrace::wire

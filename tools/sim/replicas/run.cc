@@ -1,0 +1,180 @@
+#include "tools/sim/replicas/run.h"
+
+#include <iostream>
+
+#include "core/base/invariant.h"
+#include "tools/sim/replicas/faults.h"
+
+namespace headrace::sim::raft {
+namespace {
+
+constexpr Millis kFaultsFor{40'000};
+constexpr Millis kLateMessagesFor{13'000};
+constexpr Millis kMendWithin{120'000};
+constexpr Millis kCutFor{6'000};
+
+class Script final {
+ public:
+  Script(Stage& stage, Plant plant) : stage_(stage), world_(stage), faults_(stage, world_) {
+    for (Host& host : world_.hosts()) host.condition.lies = plant == Plant::kLyingDisk;
+  }
+
+  void play() {
+    stage_.run_for(kFaultsFor);
+    faults_.stop();
+    world_.end_faults();
+    stage_.record("world", "the faults end");
+    stage_.run_for(kLateMessagesFor);
+    if (faults_.has_disbanded() || !mend()) return;
+    cut_off_one_backup();
+    rest();
+    if (stage_.random.chance(0.2)) disband();
+    stage_.counts["committed entries"] += world_.ledger().committed();
+  }
+
+ private:
+  void await(const char* guarantee, const std::function<bool()>& holds) {
+    const MonoTime deadline = stage_.now() + kMendWithin;
+    for (; !holds(); stage_.run_for(Millis{250})) require(stage_.now() < deadline, guarantee);
+  }
+
+  bool all_members(const std::function<bool(Host&, const replica::Log&)>& holds) {
+    const replica::Config& config = world_.ledger().config();
+    return std::ranges::all_of(config.members, [&](const replica::Member& member) {
+      Host& host = world_.host(member.host);
+      const auto standing = host.standing();
+      return standing && config.is_voter(member.host, standing->id) &&
+             holds(host, host.replica()->context().log);
+    });
+  }
+
+  bool is_at_rest() {
+    const Index last = world_.ledger().committed();
+    return world_.lease_holder() != nullptr && all_members([&](Host& host, const auto& log) {
+             return log.base() == last && log.last() == last && host.replica()->applied() == last;
+           });
+  }
+
+  // Returns false if the faults have left no replica.
+  bool mend() {
+    bool is_left = true;
+    // With the smallest windows, the workload can be more than a backup can take.
+    const MonoTime work_until = stage_.now() + kMendWithin / 4;
+    await("After the faults, a primary appears and all hosts become voters.", [&] {
+      world_.working = stage_.now() < work_until;
+      is_left = faults_.recover_if_needed();
+      const Index committed = world_.ledger().committed();
+      return !is_left ||
+             (world_.lease_holder() != nullptr &&
+              world_.ledger().config().phase == replica::Phase::kActive &&
+              all_members([&](Host&, const auto& log) { return log.last() >= committed; }));
+    });
+    if (!is_left) stage_.record("world", "no replica is left");
+    return is_left;
+  }
+
+  void settle() {
+    world_.working = false;
+    await("Without work, all replicas apply and trim the whole log.", [&] {
+      faults_.recover_if_needed();
+      return is_at_rest();
+    });
+    world_.working = true;
+  }
+
+  void cut_off_one_backup() {
+    // A write that has been told to fail must be out of the way.
+    for (int round = 0; round < 2; ++round) {
+      settle();
+      world_.lease_holder()->propose({});
+      stage_.run_for(Millis{500});
+    }
+    settle();
+    Host& primary = *world_.lease_holder();
+    const Term term = primary.lease().value().term;
+    const auto members = world_.ledger().config().members;
+    const Host& cut = world_.host(members[stage_.random.below(members.size())].host);
+    if (members.size() >= 3 && &cut != &primary) {
+      stage_.record(cut.name(), "cut off from the primary alone");
+      const auto ways = stage_.one_of({1U, 2U, 3U});
+      if ((ways & 1U) != 0) world_.link(primary, cut).cut_until = kNever;
+      if ((ways & 2U) != 0) world_.link(cut, primary).cut_until = kNever;
+    }
+    const auto acknowledged = primary.acknowledged();
+    world_.working = stage_.random.chance(0.5);  // Without work, the backup's log stays electable.
+    stage_.run_for(kCutFor);
+    primary.propose({});
+    const Index earlier = world_.ledger().committed();
+    stage_.run_for(Millis{1'000});
+    all_members([&](const Host& host, const replica::Log& log) {
+      require(
+          &host == &cut || log.base() >= earlier ||
+              log.bytes_after(log.base()) - log.bytes_after(earlier) <= world_.sizes().log_bytes,
+          "The log stays within its limit while a backup is away.");
+      return true;
+    });
+    require(primary.acknowledged() > acknowledged, "With a quorum, work goes on.");
+    world_.end_faults();
+    stage_.run_for(Millis{1'000});
+    require(primary.lease() && primary.lease().value().term == term,
+            "A cut between the primary and one backup causes no election.");
+  }
+
+  void rest() {
+    settle();
+    const Rows& rows = world_.ledger().rows();
+    require(all_members([&](const Host& host, const auto&) { return host.rows() == rows; }),
+            "At rest, all replicas have the same rows.");
+  }
+
+  void disband() {
+    world_.lease_holder()->input([](replica::Replica& replica, const Now& now) {
+      require(replica.disband(now).has_value(), "The primary can end the set.");
+    });
+    await("When the set ends, every member gives up its replica.", [&] {
+      return std::ranges::none_of(world_.ledger().config().members, [&](const auto& member) {
+        return world_.host(member.host).standing().has_value();
+      });
+    });
+  }
+
+  Stage& stage_;
+  World world_;
+  Faults faults_;
+};
+
+}  // namespace
+
+Outcome run(std::uint64_t seed, Plant plant, std::ostream* trace) {
+  Stage stage(seed, trace);
+  std::string broken;
+  try {
+    Script(stage, plant).play();
+  } catch (const Violation& violation) {
+    broken = violation.what();
+  } catch (const BrokenInvariant& invariant) {
+    broken = invariant.what();
+  }
+  return {broken, stage.counts, stage.trace.hash()};
+}
+
+int command(std::uint64_t first, std::uint64_t seeds, bool trace) {
+  Counts sum;
+  Outcome outcome;
+  std::uint64_t seed = first;
+  for (; seed - first < seeds && outcome.broken.empty(); ++seed) {
+    outcome = run(seed, Plant::kNone, trace ? &std::cout : nullptr);
+    for (const auto& [what, count] : outcome.counts) sum[what] += count;
+  }
+  for (const auto& [what, count] : sum) std::cout << "  " << what << ' ' << count << '\n';
+  std::cout << "trace hash: " << std::hex << outcome.hash << std::dec << '\n';
+  if (outcome.broken.empty()) {
+    std::cout << "holds   every guarantee, in " << seeds << (seeds == 1 ? " seed\n" : " seeds\n");
+    return 0;
+  }
+  std::cout << "BROKEN  " << outcome.broken << "\nrepeat it: headrace-sim --scenario " << kScenario
+            << " --seed " << seed - 1 << " --trace\n";
+  return 1;
+}
+
+}  // namespace headrace::sim::raft
