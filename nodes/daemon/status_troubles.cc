@@ -105,6 +105,12 @@ class TroubleFinder final {
     });
   }
 
+  bool hosts_a_set(const OwnerInfo& owner) const {
+    return std::ranges::any_of(survey_.replica_sets, [&](const ReplicaSetInfo& set) {
+      return std::ranges::count(set.hosts, owner.id, &ReplicaInfo::id) > 0;
+    });
+  }
+
   static std::string backlog_sentence(const OwnerInfo& owner) {
     if (!owner.unfinished) return "It is not known how many jobs it owns.";
     if (*owner.unfinished == 0) return "It last reported no unfinished jobs.";
@@ -140,7 +146,10 @@ class TroubleFinder final {
       message += " It is the home of queue " + queue.name + ", which is stalled.";
       suggest_new_home(queue, remedies);
     }
-    remedies.push_back({"If it is gone for good", command("host forget " + word_for(owner))});
+    remedies.push_back({hosts_a_set(owner)
+                            ? "If it is gone for good, once it is out of its replica set"
+                            : "If it is gone for good",
+                        command("host forget " + word_for(owner))});
     add("owner.offline", is_home || owner.unfinished != 0U ? kCritical : kWarning, owner.name,
         message + ' ' + last_backup_sentence(owner.last_backup), std::move(remedies));
   }
