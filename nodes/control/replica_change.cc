@@ -384,15 +384,17 @@ Result<void> ReplicaChange::dissolve(const std::string& name, const std::string&
   const auto has_left = [&](const ReplicaInfo& host) {
     return survey_.view(host.id) != nullptr && survey_.view(host.id, set_.info.id) == nullptr;
   };
-  const auto awaited = "the jobs to move to " + printable(member->name);
   const auto step = [&]() -> Step {
     if (survey_.set(set_.info.id) == nullptr && std::ranges::any_of(hosts, has_left))
       return Pending();
-    if (!accepted_ || set_.view.phase != call::SetPhase::kDissolving || !set_.has_primary())
-      return ask_primary(How::kDissolve, {member->id, member->name}, awaited);
-    if (set_.view.trouble.empty()) return waiting_for(awaited);
-    return Pending({Code::kUnreachable, "the replica set " + set_.info.name +
-                                            " keeps trying to dissolve: " + set_.view.trouble});
+    if (!set_.has_primary()) return Pending(no_primary_error(set_.info));
+    if (set_.view.phase == call::SetPhase::kDissolving) return waiting_for("the jobs to move");
+    // A set whose hand-over has failed is active again, and its primary reports the reason.
+    if (accepted_ && !set_.view.trouble.empty()) {
+      return fail(Code::kUnreachable,
+                  "the replica set " + set_.info.name + " keeps running: " + set_.view.trouble);
+    }
+    return ask_primary(How::kDissolve, {member->id, member->name}, "the jobs to move");
   };
   return repeat(step).map([](const ReplicaSetInfo&) {});
 }

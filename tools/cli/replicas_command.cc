@@ -254,9 +254,8 @@ int run_replicas_dissolve(const Arguments& arguments) {
   }
   return with_replica_change(options, [&](ReplicaChange& change) -> int {
     if (auto done = change.dissolve(name, heir); !done) return failure(done.error());
-    std::cout << (options.json()
-                      ? line(Json{{"name", name}, {"heir", heir}, {"dissolved", true}})
-                      : "dissolved " + cell(name) + "; " + cell(heir) + " has its unfinished jobs")
+    std::cout << (options.json() ? line(Json{{"name", name}, {"heir", heir}, {"dissolved", true}})
+                                 : "dissolved " + cell(name))
               << '\n';
     return kDone;
   });
