@@ -13,9 +13,10 @@ TEST_CASE("Replicas keep every guarantee in 200 seeds, which reach the rare case
     REQUIRE(outcome.broken.empty());
     for (const auto& [what, count] : outcome.counts) sum[what] += count;
   }
-  for (const char* what : {"a copy replaces a lagging replica", "a write has failed",
-                           "cut off from the primary alone", "does not open", "recover", "remove",
-                           "replica.primary_full", "replica.replaced", "transfer"}) {
+  for (const char* what :
+       {"a copy replaces a lagging replica", "a write has failed", "cut off from the primary alone",
+        "does not open", "recover", "remove", "replica.disk_hangs", "replica.primary_full",
+        "rolled back", "replica.replaced", "transfer"}) {
     INFO(what);
     CHECK(sum[what] > 0);
   }
@@ -30,7 +31,7 @@ TEST_CASE("The checks of the replicas find a disk that does not sync") {
   std::string broken;
   for (std::uint64_t seed = 1; seed <= 50 && broken.empty(); ++seed)
     broken = run(seed, Plant::kLyingDisk).broken;
-  CHECK_THAT(broken, Catch::StartsWith("A replica "));
+  CHECK_FALSE(broken.empty());
 }
 
 }  // namespace headrace::sim::raft

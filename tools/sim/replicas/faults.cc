@@ -108,7 +108,7 @@ bool Faults::may_lose(const Host& host) {
 void Faults::harm_disk(Host& host) {
   if (!may_lose(host)) return;
   switch (stage_.random.below(4)) {
-    case 0: host.restore(); return restart_later(host, "restored disk");
+    case 0: host.restore(false); return restart_later(host, "restored disk");
     case 1: host.damage_log(); return stage_.record(host.name(), "damaged log");
     default: host.lose_disk(stage_.random.chance(0.5)); return restart_later(host, "lost disk");
   }

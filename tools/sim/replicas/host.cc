@@ -141,11 +141,13 @@ void Host::back_up() {
     backup_.put(cursor->key(), cursor->value());
 }
 
-void Host::restore() {
+void Host::restore(bool in_place) {
+  const Bytes place = options_.place;
   lose_disk(false);
   if (backup_.empty()) return;
   replace_store(std::make_unique<MemoryStore>());
   harmed_ = store_->write(backup_, true).has_value();
+  if (in_place) options_.place = place;
 }
 
 void Host::damage_log() {
@@ -171,7 +173,7 @@ void Host::open() {
   }
   if (!store_ || refused_) {
     replica_.emplace(options_).open_blank(clock(), remembered_);
-  } else {
+  } else if (!harmed_) {
     world_.ledger(generation()).on_open(replica_->context());
     world_.ledger(generation()).check_store(*snapshot());
   }

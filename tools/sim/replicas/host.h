@@ -67,7 +67,8 @@ class Host final {
   void fail_next_write();
   void lose_disk(bool with_config);
   void back_up();
-  void restore();     // The last backup, if there is one.
+  // Brings the last backup back, if there is one. `in_place`: the directory looks unchanged.
+  void restore(bool in_place);
   void damage_log();  // One byte of one entry.
 
   void receive(const NodeId& from, Bytes message);

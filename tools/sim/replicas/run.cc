@@ -27,6 +27,10 @@ class Script final {
     stage_.run_for(kLateMessagesFor);
     if (faults_.has_disbanded() || !mend()) return;
     cut_off_one_backup();
+    if (world_.ledger().config().members.size() >= 3) {
+      if (stage_.random.chance(0.3)) roll_back_one_backup();
+      if (stage_.random.chance(0.3)) spoil_disk_of_primary();
+    }
     rest();
     if (stage_.random.chance(0.2)) disband();
     stage_.counts["committed entries"] += world_.ledger().committed();
@@ -118,6 +122,35 @@ class Script final {
     stage_.run_for(Millis{1'000});
     require(primary.lease() && primary.lease().value().term == term,
             "A cut between the primary and one backup causes no election.");
+  }
+
+  // Amid other faults, this one may lose entries. So it comes alone.
+  void roll_back_one_backup() {
+    settle();
+    Host& primary = *world_.lease_holder();
+    const auto members = world_.ledger().config().members;
+    Host& backup = world_.host(members[members[0].host == primary.id() ? 1 : 0].host);
+    backup.back_up();
+    primary.propose({});
+    stage_.run_for(Millis{1'000});
+    stage_.record(backup.name(), "rolled back");
+    backup.restore(true);
+    backup.start();
+    await("A replica that has lost acknowledged entries is rebuilt.",
+          [&] { return !backup.is_harmed(); });
+  }
+
+  void spoil_disk_of_primary() {
+    settle();
+    Host& primary = *world_.lease_holder();
+    const bool hangs = stage_.random.chance(0.5);
+    (hangs ? primary.condition.hung_until : primary.condition.full_until) = kNever;
+    primary.propose({});
+    await("Another host takes over from a primary whose disk is hung or full.", [&] {
+      const Host* holder = world_.lease_holder();
+      return holder != nullptr && holder != &primary && holder->replica()->has_room();
+    });
+    world_.end_faults();
   }
 
   void rest() {

@@ -1,7 +1,7 @@
 // The scenario `raft`: replicas alone, without the nodes that use them.
 //
-// A run has 40 s of faults. Then the set must become whole again, go on working while one backup
-// is cut off, and come to rest with equal stores and empty logs. Ledger checks every turn.
+// A run has 40 s of faults. Then the set must become whole again, get through single faults with a
+// known outcome, and come to rest with equal stores and empty logs. Ledger checks every turn.
 #pragma once
 
 #include <cstdint>
