@@ -1,0 +1,74 @@
+"""Nodes that keep their jobs in a replica set, or at an owner that they name."""
+
+import threading
+
+import headrace
+import pytest
+from conftest import wait_for
+from replica_sets import DEADLINE, cluster  # noqa: F401
+from sandbox import needs_program
+
+pytestmark = needs_program
+
+
+def join(site, **options):
+    return headrace.Node(cluster=site.name, join=site.endpoints, **options)
+
+
+def test_producers_and_a_worker_carry_on_through_a_failover(cluster, tmp_path):  # noqa: F811
+    runs, released = [], threading.Event()
+
+    def work(job):
+        runs.append(job.params["n"])
+        if job.params["n"] == "long":
+            assert released.wait(DEADLINE)
+
+    with (
+        join(cluster) as early,
+        join(cluster, data=tmp_path / "named", owner="main") as named,
+        join(cluster) as worker,
+    ):
+        first = early.jobs.add("work", {"n": 0}, timeout=DEADLINE)
+        set_id = cluster.create()["id"]
+        wait_for(lambda: str(first.info().owner) == set_id, DEADLINE)
+        jobs = [first, early.jobs.add("work", {"n": 1}, timeout=DEADLINE)]
+        jobs.append(named.jobs.add("work", {"n": "long"}, timeout=DEADLINE))
+        worker.consume("work", work)
+        wait_for(lambda: "long" in runs, DEADLINE)
+
+        cluster.primary().kill(wipe=True)
+        for n, producer in enumerate([named, early, named], start=2):
+            jobs.append(producer.jobs.add("work", {"n": n}, timeout=DEADLINE))
+        released.set()
+        for job in jobs:
+            job.result(timeout=DEADLINE)
+        assert runs == [0, 1, "long", 2, 3, 4]
+        assert {str(job.info().owner) for job in jobs} == {set_id}
+
+
+def test_calls_without_a_quorum_name_the_missing_hosts(cluster):  # noqa: F811
+    cluster.create()
+    cluster["b"].kill()
+    cluster["c"].kill()
+    cluster.wait(lambda info: info["state"] == "unavailable")
+
+    def names_hosts(caller):
+        with pytest.raises((headrace.Unreachable, headrace.OutcomeUnknown)) as failure:
+            caller.jobs.add("work", timeout=1.5)
+        return "missing hosts: b, c" in str(failure.value)
+
+    with join(cluster) as node, headrace.connect(cluster["a"].endpoint) as client:
+        wait_for(lambda: names_hosts(node), DEADLINE)
+        wait_for(lambda: names_hosts(client), DEADLINE)
+        cluster["b"].start()
+        job = client.jobs.add("work", timeout=DEADLINE)
+        assert node.jobs.get(job.id).topic == "work"
+
+
+def test_an_owner_is_found_by_its_name_at_a_new_address(tmp_path):
+    with headrace.Node(name="seed") as seed:
+        options = {"join": [seed.endpoint]}
+        with headrace.Node(data=tmp_path / "user", owner="keeper", **options) as user:
+            for _ in range(2):
+                with headrace.Node(name="keeper", data=tmp_path / "keeper", **options) as keeper:
+                    assert user.jobs.add("work", timeout=DEADLINE).info().owner == keeper.id
