@@ -6,6 +6,7 @@ import os
 import shutil
 import signal
 import threading
+import time
 
 import credentials
 import headrace
@@ -105,22 +106,27 @@ def test_a_wiped_host_is_replaced_and_a_lost_quorum_is_recovered(cluster):  # no
     assert "only host" in refusal(cluster, "replicas remove main a")
 
 
-def test_a_set_whose_hosts_are_offline_keeps_its_name(cluster):  # noqa: F811
-    created = cluster.create("c")
-    add_job(cluster, at=cluster["c"])
-    cluster["c"].kill()
-    info = cluster.wait(lambda info: info["state"] == "unavailable")
-    assert (info["id"], info["hosts"]) == (created["id"], [])
-    assert refusal(cluster, "replicas create main a b").startswith("InUse")
-
-
-def test_a_host_leaves_a_set_without_a_primary_by_force(cluster):  # noqa: F811
-    cluster.create("a", "b")
+def test_a_set_without_a_primary_keeps_its_name_and_a_host_can_leave_it(cluster):  # noqa: F811
+    created = cluster.create("a", "b")
+    add_job(cluster)
     cluster["b"].kill()
     cluster.wait(lambda info: info["state"] == "unavailable")
+
+    with headrace.connect(cluster["a"].endpoint) as client:
+        client.members()
+        interrupt = threading.Timer(0.2, os.kill, (os.getpid(), signal.SIGINT))
+        started = time.monotonic()
+        with pytest.raises(KeyboardInterrupt):  # noqa: PT012
+            interrupt.start()
+            client.replicas.promote("main", "a")
+        assert time.monotonic() - started < 11  # The call itself gives up after 12 s.
+
     cluster.run("replicas", "remove", "main", "a", "--force")
     own = next(row["id"] for row in cluster.json("members") if row["name"] == "a")
     assert cluster.json("job", "show", add_job(cluster))["owner"] == own
+    info = cluster.info()
+    assert (info["id"], info["state"], info["hosts"]) == (created["id"], "unavailable", [])
+    assert refusal(cluster, "replicas create main a c").startswith("InUse")
 
 
 @pytest.mark.parametrize(
@@ -172,24 +178,10 @@ def test_python_manages_a_set_of_programs(tmp_path):
         assert a.jobs.get(job.id).owner == a.id
 
 
-def test_ctrl_c_ends_the_wait_for_a_change(tmp_path):
-    with Cluster(tmp_path) as site:
-        site.start("a", "b")
-        site.create()
-        site["b"].kill()
-        site.wait(lambda info: info["state"] == "unavailable")
-        interrupt = threading.Timer(0.2, os.kill, (os.getpid(), signal.SIGINT))
-        with headrace.connect(site["a"].endpoint) as client:
-            interrupt.start()
-            # If the wait ignored the signal, it would end with Unreachable.
-            with pytest.raises(KeyboardInterrupt) as raised:
-                client.replicas.promote("main", "a")
-            assert raised.value.__context__ is None
-
-
 def test_only_the_role_node_changes_a_set_and_no_key_is_replicated(tmp_path):
     with Cluster(tmp_path, secure=True) as site:
         site.start("a", "b")
+        assert {row["security"] for row in site.json("members")} == {"secure"}
         client, viewer = (credentials.keygen(site.home, one, one) for one in ("client", "viewer"))
         for credential in (client, viewer):
             line = f"replicas create main a b --credential {credential}"

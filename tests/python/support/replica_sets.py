@@ -81,8 +81,9 @@ class Cluster:
         self.home = folder / "home"
         self.environment = credentials.environment(self.home) | {"HEADRACE_BEACON": "off"}
         self.environment.pop("HEADRACE_NODE", None)
-        # The first credential of a home also gives its programs a default credential.
         self.credential = credentials.keygen(self.home, "tester") if secure else None
+        if secure:
+            self.environment["HEADRACE_CREDENTIAL"] = str(self.credential)
 
     def __enter__(self):
         return self
