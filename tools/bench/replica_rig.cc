@@ -136,7 +136,11 @@ Result<void> ReplicaRig::be_producer(const Lead& lead) const {
     std::vector<std::string> names(shape_.replicas);
     for (unsigned host = 0; host < shape_.replicas; ++host) names[host] = host_name(host);
     Client client = must(Client::connect({.endpoint = must(board_->hosts[0].point.wait())}));
-    must_reach("the hosts to meet", [&] { return must(client.members()).size() >= shape_.hosts; });
+    must_reach("the hosts to meet", [&] {
+      const auto is_known = [](const Member& member) { return !member.version.empty(); };
+      return std::cmp_greater_equal(std::ranges::count_if(must(client.members()), is_known),
+                                    shape_.hosts);
+    });
     must(client.replicas().create(kRigSet, names));
   }
   board_->consume = 1;
