@@ -153,9 +153,11 @@ Result<std::string> Disk::recover(const replica::Member& host,
   });
   if (!repaired) return fail(repaired.error());
   return directory_.swap_in(true).map([&] {
-    return "the replica was repaired first: it has " + std::to_string(jobs.unfinished) +
-           " unfinished jobs, of which " + std::to_string(jobs.without_payload) +
-           " have no payload, and at least " + std::to_string(jobs.lost) + " jobs are lost";
+    return "the replica was repaired first, so jobs may be missing or run again (unfinished "
+           "jobs: " +
+           std::to_string(jobs.unfinished) +
+           ", without a payload: " + std::to_string(jobs.without_payload) +
+           ", known to be lost: " + std::to_string(jobs.lost) + ")";
   });
 }
 

@@ -75,8 +75,13 @@ void Host::resign() {
 // The successor may need this host's vote.
 bool Host::has_resigned() const {
   if (!awaits_successor_ || keeper_.replica() == nullptr) return true;
-  const NodeId primary = keeper_.view().primary;
-  return !primary.is_zero() && primary != shared_.host();
+  const auto seen = keeper_.view();
+  if (!seen.primary.is_zero() && seen.primary != shared_.host()) return true;
+  // When all hosts close together, nobody is left to take over.
+  return std::ranges::none_of(shared_.board.members(), [&](const Member& member) {
+    return member.id != shared_.host() && member.state != "left" &&
+           std::ranges::count(seen.hosts, member.id, &call::ReplicaView::Host::id) > 0;
+  });
 }
 
 void Host::close() {
