@@ -24,6 +24,10 @@ class ReplicaTroubleFinder final {
       report_unavailable();
     } else if (set_.state == "degraded") {
       report_degraded();
+    } else if (set_.hosts.size() == 1) {
+      add("replicas.single", Severity::kWarning,
+          title_ + " has only one host, so there is no second copy of its jobs.",
+          {{"To add a host", command("add", "NEW_HOST")}});
     }
     for (const ReplicaInfo& host : set_.hosts) {
       if (host.state == "damaged") report_damaged(host);
@@ -115,14 +119,14 @@ class ReplicaTroubleFinder final {
       remedies.push_back({"If the missing hosts are gone for good (this may lose recent work)",
                           command("recover", "--force")});
     } else if (set_.primary.empty()) {
-      message += "primary. An election takes a few seconds, if its hosts can reach each other.";
-      remedies.push_back(show_hosts());
+      message += "primary, and is electing one.";
+      remedies.push_back({"If this lasts, to see which hosts are cut off", command("list")});
     } else {
-      message = title_ + " does not answer. Its primary " + set_.primary +
-                " may be starting it, or a firewall may block the ports of the set.";
+      message = title_ + " does not answer, perhaps because it is starting at " + set_.primary +
+                " or because a firewall blocks its ports.";
       remedies.push_back({"To read the log, on " + set_.primary, "journalctl -u headrace"});
     }
-    add("replicas.unavailable", Severity::kCritical, with_stake(message + host_sentences()),
+    add("replicas.unavailable", Severity::kCritical, with_stake(message) + host_sentences(),
         std::move(remedies));
   }
 

@@ -1,6 +1,7 @@
 """A replica set in `headrace status` and in the scrapes of its hosts."""
 
 import json
+import re
 import shlex
 import shutil
 
@@ -46,8 +47,8 @@ def check_scrapes(cluster):
         return sorted(samples(text).get(queued, -1) for text in texts) == [-1, -1, 1]
 
     wait_for(exported_once, DEADLINE)
-    rules = (ROOT / "tools/monitoring/headrace-alerts.yml").read_text().replace("[", " ")
-    gauges = {word.strip("()") for word in rules.split() if "headrace_replica_" in word}
+    rules = (ROOT / "tools/monitoring/headrace-alerts.yml").read_text()
+    gauges = set(re.findall(r"headrace_replica_\w+", rules))
     assert gauges
     for text in texts:
         assert {f'{name}{{replica_set="main"}}' for name in gauges} <= set(samples(text))
@@ -93,4 +94,5 @@ def test_the_remedies_lead_a_set_through_a_lost_disk_and_a_lost_quorum(tmp_path)
         lost = troubles(status)["replicas.unavailable"]
         assert "Host b is offline." in lost["message"] and "Host c is offline." in lost["message"]
         apply(cluster, lost)
-        assert expect(cluster, "owner.offline")["replica_sets"][0]["owns"] == 1
+        status = expect(cluster, "replicas.single", "owner.offline")
+        assert status["replica_sets"][0]["owns"] == 1
