@@ -18,10 +18,18 @@ using ReplicaState = call::ReplicaView::State;
 constexpr Millis kSurveyEvery{50};
 constexpr Millis kSlowSurveyEvery{500};  // For a change that takes longer than kObstacleLasts.
 constexpr Millis kChangeAnswersWithin{5'000};
+constexpr Millis kNewNodeIsKnownWithin{2'000};
 constexpr Millis kObstacleLasts{12'000};  // Long enough for three elections.
 
 std::optional<Error> waiting_for(const std::string& what) {
   return Error{Code::kTimeout, "waiting for " + what};
+}
+
+Result<void> pause_surveys(Millis time) {
+  runtime::let_go_to_wait();
+  std::this_thread::sleep_for(time);
+  if (runtime::interrupted()) return fail(Code::kTimeout, "the wait was interrupted");
+  return {};
 }
 
 bool may_pass(const Error& error) {
@@ -73,10 +81,25 @@ Result<void> ReplicaChange::look() {
   return {};
 }
 
-Result<void> ReplicaChange::begin(const std::string& name) {
-  return look().and_then([&] { return find_set(survey_, name); }).map([&](const SurveyedSet* set) {
-    set_ = *set;
-  });
+// A script may name nodes that it has only just started.
+Result<void> ReplicaChange::look_for(const std::vector<std::string>& nodes) {
+  const auto is_known = [this](const std::string& name) {
+    const auto member = find_member(survey_.members, name);
+    return member && !member->version.empty();
+  };
+  const MonoTime deadline = started_ + std::min(timeout_, kNewNodeIsKnownWithin);
+  while (true) {
+    auto looked = look();
+    if (!looked || std::ranges::all_of(nodes, is_known) || runtime::mono_now() >= deadline)
+      return looked;
+    if (auto paused = pause_surveys(kSurveyEvery); !paused) return paused;
+  }
+}
+
+Result<void> ReplicaChange::begin(const std::string& name, const std::vector<std::string>& nodes) {
+  return look_for(nodes)
+      .and_then([&] { return find_set(survey_, name); })
+      .map([&](const SurveyedSet* set) { set_ = *set; });
 }
 
 Result<ReplicaSetInfo> ReplicaChange::repeat(const std::function<Step()>& step) {
@@ -99,10 +122,9 @@ Result<ReplicaSetInfo> ReplicaChange::repeat(const std::function<Step()>& step) 
                                       " after " + format_duration(timeout_) +
                                       "; repeat the call to go on waiting");
     }
-    if (progress_) progress_(why.message);
-    runtime::let_go_to_wait();
-    std::this_thread::sleep_for(spent < kObstacleLasts ? kSurveyEvery : kSlowSurveyEvery);
-    if (runtime::interrupted()) return fail(Code::kTimeout, "the wait was interrupted");
+    if (progress_) progress_(why.code == Code::kTimeout ? why.message : "waiting for the hosts");
+    const auto paused = pause_surveys(spent < kObstacleLasts ? kSurveyEvery : kSlowSurveyEvery);
+    if (!paused) return fail(paused.error());
   }
 }
 
@@ -199,7 +221,7 @@ Result<ReplicaSetInfo> ReplicaChange::create(const std::string& name,
                                              const std::vector<std::string>& hosts) {
   if (auto valid = check_new_set(name, hosts); !valid) return fail(valid.error());
   set_.info.name = name;
-  if (auto looked = look(); !looked) return fail(looked.error());
+  if (auto looked = look_for(hosts); !looked) return fail(looked.error());
   std::vector<Host> first;
   if (const auto existing = find_set(survey_, name)) {
     set_ = **existing;
@@ -234,7 +256,7 @@ Result<ReplicaSetInfo> ReplicaChange::create(const std::string& name,
 
 Result<ReplicaSetInfo> ReplicaChange::add(const std::string& name, const std::string& host) {
   const auto member =
-      begin(name).and_then([&] { return find_new_host(survey_, host, set_.info.id); });
+      begin(name, {host}).and_then([&] { return find_new_host(survey_, host, set_.info.id); });
   if (!member) return fail(member.error());
   for (const ReplicaInfo& old : set_.info.hosts) {
     if (old.name != member->name || old.id == member->id || old.state != "offline") continue;
@@ -381,12 +403,13 @@ Result<void> ReplicaChange::dissolve(const std::string& name, const std::string&
                 "a replica set cannot be its own successor; choose a node, such as a host");
   }
   const std::vector<ReplicaInfo> hosts = set_.info.hosts;
-  const auto has_left = [&](const ReplicaInfo& host) {
-    return survey_.view(host.id) != nullptr && survey_.view(host.id, set_.info.id) == nullptr;
+  const auto answers = [&](const ReplicaInfo& host) { return survey_.view(host.id) != nullptr; };
+  const auto stays = [&](const ReplicaInfo& host) {
+    return survey_.view(host.id, set_.info.id) != nullptr;
   };
   const auto step = [&]() -> Step {
-    if (survey_.set(set_.info.id) == nullptr && std::ranges::any_of(hosts, has_left))
-      return Pending();
+    if (survey_.set(set_.info.id) == nullptr && std::ranges::any_of(hosts, answers))
+      return std::ranges::any_of(hosts, stays) ? waiting_for("its hosts to leave") : Pending();
     if (!set_.has_primary()) return Pending(no_primary_error(set_.info));
     if (set_.view.phase == call::SetPhase::kDissolving) return waiting_for("the jobs to move");
     // A set whose hand-over has failed is active again, and its primary reports the reason.

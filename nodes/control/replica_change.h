@@ -37,7 +37,8 @@ class ReplicaChange final {
   using Step = Result<Pending>;
 
   Result<void> look();
-  Result<void> begin(const std::string& name);
+  Result<void> look_for(const std::vector<std::string>& nodes);
+  Result<void> begin(const std::string& name, const std::vector<std::string>& nodes = {});
   Result<ReplicaSetInfo> repeat(const std::function<Step()>& step);
   Step send(const NodeId& node, How how, std::vector<Host> hosts, const std::string& awaited);
   Step ask_primary(How how, const Host& host, const std::string& awaited);

@@ -178,19 +178,26 @@ SurveyedSet describe_set(const ReplicaSurvey& survey, const ReplicaView& latest)
   return set;
 }
 
-// The node of a dissolved set stays in the list of members for a while, but is no longer an owner.
-void add_sets_without_hosts(CallTarget& target, ReplicaSurvey& survey, Millis timeout) {
+// Adds the sets of which no host answers, and drops dissolved sets. The node of a dissolved set stays
+// in the list of members for a while, and a host that has missed the end keeps its view for a while.
+// But that node is no longer an owner.
+void compare_with_set_nodes(CallTarget& target, ReplicaSurvey& survey, Millis timeout) {
   std::optional<Result<QueueView>> known;
   for (const Member& member : survey.members) {
-    if (!is_set_node(member) || survey.set(member.id) != nullptr) continue;
+    if (!is_set_node(member)) continue;
+    const SurveyedSet* set = survey.set(member.id);
+    if (set != nullptr && (set->has_primary() || member.state != "left")) continue;
     if (!known) known = ask(target, call::ViewQueues{}, timeout);
     const bool exists = *known ? std::ranges::count((*known)->owners, member.id, &OwnerInfo::id) > 0
                                : member.state != "left";
-    if (!exists) continue;
-    survey.sets.push_back({{.id = member.id,
-                            .name = member.name,
-                            .state = "unavailable",
-                            .warnings = {"none of the set's hosts answers; start the hosts"}}});
+    if (!exists) {
+      std::erase_if(survey.sets, [&](const SurveyedSet& one) { return one.info.id == member.id; });
+    } else if (set == nullptr) {
+      survey.sets.push_back({{.id = member.id,
+                              .name = member.name,
+                              .state = "unavailable",
+                              .warnings = {"none of the set's hosts answers; start the hosts"}}});
+    }
   }
 }
 
@@ -244,7 +251,7 @@ Result<ReplicaSurvey> survey_replicas(CallTarget& target, Millis timeout) {
     if (best == nullptr || recency_of(view) > recency_of(*best)) best = &view;
   }
   for (const auto& [id, view] : latest) survey.sets.push_back(describe_set(survey, *view));
-  add_sets_without_hosts(target, survey, timeout);
+  compare_with_set_nodes(target, survey, timeout);
   std::ranges::stable_sort(survey.sets, {}, [](const SurveyedSet& set) { return set.info.name; });
   return survey;
 }

@@ -120,6 +120,10 @@ int list_stored_jobs(const Options& options, const JobFilter& filter) {
     std::cout << job_table(page->jobs, JobNodeNames(std::vector<Member>()), options.wide(), false);
   }
   if (!options.has("page")) tell_missing_jobs(*page, filter.limit);
+  if (std::error_code unknown; std::filesystem::exists(data / "replica", unknown)) {
+    print_hint("this node hosts a replica set; to list the set's jobs, pass --data " +
+               (data / "replica").string());
+  }
   if (stored->sound()) return kDone;
   return failure({Code::kStore, data.string() + " is damaged, so jobs may be missing from the " +
                                     "list; `headrace store check` shows the damage"});

@@ -53,7 +53,7 @@ ReplicaChange::Progress replica_progress_printer() {
           current = std::string()](const std::string& step) mutable {
     const auto now = Clock::now();
     if (std::exchange(current, step) != step) due = now + seconds(2);
-    if (now < due || !step.starts_with("waiting")) return;
+    if (now < due) return;
     due = now + seconds(10);
     std::cerr << "headrace: " << cell(step) << " ("
               << format_duration(std::chrono::floor<seconds>(now - start)) << ")\n";

@@ -146,8 +146,9 @@ def test_a_set_without_a_primary_keeps_its_name_and_a_host_can_leave_it(cluster)
 )
 def test_create_refuses_what_cannot_work(pair, name, hosts, error, text):
     _, joined = pair
+    wait_for(lambda: all(member.version for member in joined.members()))
     with pytest.raises(error, match=text):
-        joined.replicas.create(name, hosts)
+        joined.replicas.create(name, hosts, timeout=0.3)
     assert joined.replicas.list() == []
 
 
@@ -158,7 +159,6 @@ def test_python_manages_a_set_of_programs(tmp_path):
         headrace.connect(a.endpoint) as client,
     ):
         b.wait_ready(DEADLINE)
-        wait_for(lambda: any(one.name == "b" and one.has_store for one in a.members()))
         created = a.replicas.create("main", ("a",))
         assert (created.name, created.primary, created.survives) == ("main", "a", 0)
         assert created.hosts == [headrace.ReplicaInfo(a.id, "a", "primary", True, 0, 0, None)]
@@ -216,6 +216,7 @@ def test_a_restored_host_is_rebuilt_and_a_backup_can_recover_the_set(cluster):  
     made = cluster.json("store", "backup", "monday", "--node", cluster["a"].endpoint)
     assert made["replica"]["rows"] > 0
     assert cluster.json("store", "check", "monday")["replica"]["sound"]
+    assert "monday/replica" in cluster.run("job", "list", "--data", "monday").stderr
     later = add_job(cluster)
 
     cluster["a"].stop()
