@@ -4,9 +4,12 @@
 #include <array>
 #include <filesystem>
 #include <optional>
+#include <set>
 
 #include "headrace/replicas.h"
+#include "nodes/runtime/setup.h"
 #include "tests/system/node_support.h"
+#include "tests/unit/store/fault_env.h"
 
 namespace headrace::test {
 namespace {
@@ -92,6 +95,40 @@ TEST_CASE("A replica set keeps its jobs through a switchover, a rebuild and its 
              !std::filesystem::exists(hosts.data(name) / "replica.config");
     }));
   }
+}
+
+TEST_CASE("A host goes on after failed writes to its replica and to its own store") {
+  const TemporaryDirectory data;
+  PreadEnv files;
+  FaultEnv disk(files);
+  Slot<std::set<std::string>> codes;
+  NodeOptions options{.name = "a", .data = data.path(), .beacon = false};
+  options.note = [&](const NodeNote& note) {
+    codes.change([&](auto& all) { all.insert(note.code); });
+  };
+  runtime::InternalOptions internal;
+  internal.store.env = &disk;
+  auto host = must(runtime::open_node(options, std::move(internal)));
+  const NodeId set = must(host.replicas().create("main", {"a"})).id;
+  const JobId before = must(host.jobs().add(spec("work"))).id();
+
+  // Both stores share the disk, so a failure may hit the other store first.
+  const auto fail_until = [&](const std::string& code, const auto& write) {
+    for (int round = 0; round < 10 && !codes.get().contains(code); ++round) {
+      disk.fail_next_sync();
+      write(round);
+      REQUIRE(eventually([&] { return host.jobs().add(spec("work")).has_value(); }));
+    }
+    CHECK(codes.wait([&](const auto& all) { return all.contains(code); }));
+    REQUIRE(eventually([&] { return host.jobs().get(before).has_value(); }));
+    CHECK(must(must(host.jobs().add(spec("work"))).info()).owner == set);
+  };
+  fail_until("replica.failing", [](int) {});
+  fail_until("node.restarting", [&](int round) {
+    static_cast<void>(
+        host.queues().set("q" + std::to_string(round), {{"topics", "t" + std::to_string(round)}}));
+  });
+  CHECK(!codes.get().contains("replica.damaged"));
 }
 
 }  // namespace headrace::test
