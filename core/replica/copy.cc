@@ -113,7 +113,7 @@ bool CopyReceiver::is_active() const {
          (progress().copy != 0 && self_.turn.mono < received_at_ + limits::kReplicaCopyStall);
 }
 
-void CopyReceiver::on_piece(const NodeId& from, const Head& head, CopyPiece piece) {
+void CopyReceiver::on_piece(const NodeId& from, const Head& head, const CopyPiece& piece) {
   if (piece.number == 0 && piece.copy > progress().copy) {
     term_ = head.term;
     host_ = from;

@@ -62,7 +62,7 @@ class CopyReceiver final {
  public:
   explicit CopyReceiver(Context& context) : self_(context) {}
 
-  void on_piece(const NodeId& from, const Head& head, CopyPiece piece);
+  void on_piece(const NodeId& from, const Head& head, const CopyPiece& piece);
   void on_written();
   // The progress of a copy from the primary of this term.
   CopyProgress progress() const;

@@ -102,8 +102,8 @@ void Replica::take(const NodeId& from, Message& message) {
     election_.on_reply(from, head, *vote);
   } else if (auto* append = std::get_if<Append>(&body)) {
     if (follows(from, head)) backup_.on_append(from, head, std::move(*append));
-  } else if (auto* piece = std::get_if<CopyPiece>(&body)) {
-    if (follows(from, head)) backup_.copy().on_piece(from, head, std::move(*piece));
+  } else if (const auto* piece = std::get_if<CopyPiece>(&body)) {
+    if (follows(from, head)) backup_.copy().on_piece(from, head, *piece);
   } else if (std::holds_alternative<TakeOver>(body)) {
     if (follows(from, head) && self_.is_voter()) election_.take_over();
   } else if (primary_) {

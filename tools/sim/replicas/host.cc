@@ -261,7 +261,7 @@ void Host::turn() {
   watch_lease();
 
   for (Send& one : output.sends) send(std::move(one));
-  if (replica_->ending()) return on_ending(*replica_->ending());
+  if (replica_->ending()) return on_ending(replica_->ending()->why);
   for (Commit& commit : output.commits) commits_.push_back(std::move(commit));
   write_commits();
   for (replica::CopyWrite& write : output.copy) {
@@ -323,17 +323,17 @@ void Host::send(Send send) {
   world_.send(*this, std::move(send));
 }
 
-void Host::on_ending(replica::Ending ending) {
+void Host::on_ending(replica::Ending::Why why) {
   using enum replica::Ending::Why;
-  stage_.record(name_, "ends: " + ending.text);
+  stage_.record(name_, "ends: " + replica_->ending()->text);
   const replica::Context& self = replica_->context();
-  if (!self.is_blank() && (ending.why == kRemoved || (ending.why == kDamaged && !harmed_))) {
+  if (!self.is_blank() && (why == kRemoved || (why == kDamaged && !harmed_))) {
     const auto* member = world_.ledger(generation()).config().find(id());
     require(member == nullptr || member->replica != self.ballot.id,
             "An intact replica is given up only when it is no longer a member.");
   }
   close();
-  if (ending.why != kDamaged) {
+  if (why != kDamaged) {
     replace_store(nullptr);
     return remembered_.reset();
   }

@@ -94,7 +94,7 @@ class Host final {
   void turn();
   void watch_lease();
   void send(Send send);
-  void on_ending(replica::Ending ending);
+  void on_ending(replica::Ending::Why why);
   void write_commits();
   void finish_commits(CommitNumber last, bool synced);
   void write_copy();
