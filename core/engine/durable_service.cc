@@ -106,6 +106,7 @@ void DurableService::serve(Ticket ticket, call::Transact& call) {
   if (!items) return router_.close_call(ticket, fail(items.error()));
   if (!call.announced.empty()) {
     NewDurables::expect(settings_, turn_.mono, std::exchange(call.announced, {}));
+    parts_.records.deliver();  // An announced record may have arrived earlier in this turn.
     follow_conditions();
   }
   // An event that requires destinations waits for the view, and all later ones wait behind it.
