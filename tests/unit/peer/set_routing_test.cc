@@ -139,7 +139,9 @@ TEST_CASE("A long run at a new host holds up neither its adds nor its waiting jo
   w.add_at(w.host);
   CHECK(w.unfinished(*w.set) == 4);
   const bool succeeds = GENERATE(true, false);
-  w.finish(worker, 0, {.kind = succeeds ? JobEnd::Kind::kOk : JobEnd::Kind::kFail});
+  JobEnd end;
+  end.kind = succeeds ? JobEnd::Kind::kOk : JobEnd::Kind::kFail;
+  w.finish(worker, 0, end);
   REQUIRE(w.until([&] { return w.unfinished(w.host) == 0; }));
   CHECK(w.info(ids[0]).owner == (succeeds ? w.host.id() : SetWorld::kSet));
 }
@@ -256,6 +258,30 @@ TEST_CASE("Without a quorum, calls name the missing hosts and fall back to no ot
   CHECK(w.unfinished(w.host) == 0);
   CHECK(w.call_at(w.host, durable_publish(true)).has_value());
   CHECK(w.call_at(w.host, call::ChangeQueue{.name = "mail"}).has_value());
+}
+
+TEST_CASE("A host's durable event reaches the registration that the host has just made") {
+  SetWorld w;
+  w.start();
+  // The record is late, or it reaches the set in the same turn as the event.
+  const bool same_turn = GENERATE(false, true);
+  std::vector<Bytes> held;
+  w.blocks = [&](const TestPeer& from, const TestPeer& to, wire::Lane /*lane*/) {
+    if (&from == &w.host && &to == w.set) held.push_back(w.seen.back().second);
+    return &to == w.set;
+  };
+  w.call_at(w.host, call::Declare{"audit", {.wanted = {.topic = "news"}}}).value();
+  const auto records = held.size();
+  const auto publish = w.begin(w.host, durable_publish());
+  w.settle();
+  w.blocks = {};
+  if (!same_turn) held.erase(held.begin(), held.begin() + static_cast<std::ptrdiff_t>(records));
+  w.frame(*w.set, w.framed(w.head(w.host, *w.set), held));
+  REQUIRE(w.until([&] { return w.host.answers.contains(publish); }));
+  CHECK(w.until([&] {
+    const auto outbox = w.host.peer->store()->relay->info(w.now.mono);
+    return outbox.destinations.at(0).pending == 1;
+  }));
 }
 
 TEST_CASE("A set is neither the lowest ID nor a default heir, but its hosts hand over to it") {
