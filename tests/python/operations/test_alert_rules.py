@@ -48,6 +48,8 @@ def test_the_queries_of_the_dashboard_are_valid(tmp_path: Path) -> None:
 @needs_program
 def test_a_daemon_reports_each_metric_that_the_rules_and_the_dashboard_name(tmp_path: Path) -> None:
     named = set(re.findall(r"headrace_\w+", RULES.read_text() + DASHBOARD.read_text()))
+    # Only a host of a replica set has these. test_replica_status.py looks for them.
+    named = {name for name in named if not name.startswith("headrace_replica_")}
     (tmp_path / "shop.db").touch()
     with HttpDaemon(tmp_path / "data", "--database", f"sqlite:{tmp_path / 'shop.db'}") as daemon:
         wait_for(lambda: "headrace_relay_" in daemon.scrape())
