@@ -142,6 +142,12 @@ void CallRouter::begin(Caller caller, call::Any call, MonoTime deadline) {
   if (allowed && store_ != nullptr) allowed = store_->accepts(call);
   if (!allowed) return close_call(ticket, fail(allowed.error()));
   if (store_ == nullptr || !store_->hold(ticket, call)) dispatch(ticket, call);
+  // A client with a short timeout gives up before its first repeat could learn the cause.
+  const auto& owner = owner_choice_.chosen();
+  if (!owner || owner_is_alive() || !node_.owners.is_set(*owner)) return;
+  const Desk::Entry* waiting = desk_.find(ticket);
+  if (waiting != nullptr && waiting->caller.kind == Caller::Kind::kClient)
+    tell_wait_cause(*waiting);
 }
 
 void CallRouter::close_call(Ticket ticket, Result<Answer> answer, const After& after) {
