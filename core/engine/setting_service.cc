@@ -57,8 +57,11 @@ void SettingService::follow_member(const NodeId& member) {
 }
 
 void SettingService::review(bool can_send) {
-  if (!settings_.up_to_date())
-    settings_.set_discovery({can_send, node_.membership.ready(), node_.membership.silent_seeds()});
+  if (!settings_.up_to_date()) {
+    // A set's node joins through its host, and must not wait for the advert of a host that has died.
+    const bool members_known = node_.membership.ready() || node_.config.is_replica_set;
+    settings_.set_discovery({can_send, members_known, node_.membership.silent_seeds()});
+  }
   settings_.review(turn_.mono);
   for (auto& note : settings_.take_notes()) {
     // A superseded store waits for no other store.

@@ -149,6 +149,11 @@ NodeId Scheduler::who_fires(const Record& record) const {
   return std::min(self_, lowest.value_or(self_));
 }
 
+// No other node can have fired it, so a set need not wait for the marks of a host that has died.
+bool Scheduler::fires_alone(const Record& record) const {
+  return record.home == self_ && !record.definition.failover && port_.is_set(self_);
+}
+
 void Scheduler::assign(const Now& now, Entry& entry) {
   const auto home = port_.successor(entry.record.home);
   if (home != self_ && !exchange_.is_there(home) && !away_.contains(home)) {
@@ -165,7 +170,7 @@ void Scheduler::assign(const Now& now, Entry& entry) {
   if (role == Role::kHome && entry.record.definition.failover && port_.is_set(self_))
     to_mend_.insert(entry.name());
   if (std::exchange(entry.role, role) != role) {
-    entry.informed = false;
+    entry.informed = role == Role::kHome && fires_alone(entry.record);
     wants_round_ |= role != Role::kNone;
   }
   arm(entry);
@@ -175,7 +180,7 @@ void Scheduler::assign(const Now& now, Entry& entry) {
 void Scheduler::doubt() {
   ++doubts_;
   for (auto& [name, entry] : entries_) {
-    if (entry.role == Role::kNone) continue;
+    if (entry.role == Role::kNone || fires_alone(entry.record)) continue;
     entry.informed = false;
     wants_round_ = true;
     holds_jobs_ |= entry.record.definition.failover && entry.role == Role::kHome &&

@@ -109,6 +109,7 @@ class Scheduler final {
   void count(const Entry& entry, bool in);
   void forget(const std::string& name);
   NodeId who_fires(const Record& record) const;
+  bool fires_alone(const Record& record) const;
   void assign(const Now& now, Entry& entry);
   void doubt();
   bool hear(const Mark& told);

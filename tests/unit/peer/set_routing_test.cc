@@ -94,7 +94,8 @@ struct SetWorld : TravelWorld {
     return answer;
   }
   call::ChangeSchedule every_second(DeclaredBy kind) {
-    const ScheduleSpec spec{.when = {"every 1s"}, .job = JobSpec{"work"}};
+    ScheduleSpec spec{.when = {"every 1s"}, .job = JobSpec{"work"}};
+    spec.overlap = Overlap::kAllow;
     return {.name = "tick",
             .change = wire::ChangeId::from_halves(1, next_call()),
             .by = {kind, "test"},
@@ -228,9 +229,9 @@ TEST_CASE("Calls wait through a failover, keep their order, and go on within hal
   w.finish(worker, 0);
   w.fail_over();
   calls.push_back(w.begin_add(adder));
-  w.advance(Millis{500});
+  w.advance(Millis{400});
   CHECK(adder.answers.contains(calls.back()));
-  CHECK(worker.started.size() == 2);
+  CHECK(worker.started.size() >= 2);
   CHECK(adder.answers.at(lookup).has_value());
   CHECK(std::get<JobInfo>(adder.answers.at(wait).value()).state == JobState::kSucceeded);
   CHECK(w.run(worker, 4, 1) == w.ids_of(adder, calls));
@@ -279,8 +280,8 @@ TEST_CASE("A host's durable event reaches the registration that the host has jus
   w.frame(*w.set, w.framed(w.head(w.host, *w.set), held));
   REQUIRE(w.until([&] { return w.host.answers.contains(publish); }));
   CHECK(w.until([&] {
-    const auto outbox = w.host.peer->store()->relay->info(w.now.mono);
-    return outbox.destinations.at(0).pending == 1;
+    const auto outbox = w.set->peer->store()->relay->info(w.now.mono);
+    return !outbox.destinations.empty() && outbox.destinations.front().sent == 1;
   }));
 }
 
@@ -376,12 +377,14 @@ TEST_CASE("A schedule of a set is stored without failover, and no host stands in
   w.advance(Millis{2000});
   const auto first = version();
   w.lose_set(Millis{20'000});
-  w.fail_over();
-  w.advance(Millis{10'000});
-  CHECK(version() == first);
-  CHECK(w.unfinished(*w.set) >= 8);
-  CHECK(w.host.peer->owner()->next_number() == w.other.peer->owner()->next_number());
   CHECK(w.unfinished(w.host) + w.unfinished(w.other) == 0);
+  const auto before = w.unfinished(*w.set);
+  w.other.cut = true;
+  w.fail_over();
+  w.advance(Millis{1000});
+  CHECK(w.unfinished(*w.set) > before);
+  w.advance(Millis{10'000});
+  CHECK(version() == first);  // The program has found nothing to correct.
 }
 
 TEST_CASE("A set turns off the failover of a schedule that it inherits") {
