@@ -125,7 +125,9 @@ void OwnerChoice::review() {
   if (store_ == nullptr && !chosen_) return;
   find_named();
   const NodeId self = node_.config.id;
-  const NodeId target = resolve(store_ != nullptr ? self : *chosen_);
+  const NodeId target = store_ == nullptr ? resolve(*chosen_)
+                        : wanted().is_zero() ? self
+                                             : resolve(self);
   next_.reset();
   if (target == chosen_.value_or(self)) return;
   if (!chosen_) {
