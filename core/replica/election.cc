@@ -74,7 +74,8 @@ void Election::on_request(const NodeId& from, const Head& head, const VoteReques
                : head.term == ballot.term && (ballot.vote.is_zero() || ballot.vote == head.from);
   const bool up_to_date = std::pair(request.last_term, request.last) >=
                           std::pair(self_.log.last_term(), self_.log.last());
-  const VoteReply reply{pre_vote, head.term, !protects_lease && is_free && up_to_date};
+  const VoteReply reply{pre_vote, head.term, !protects_lease && is_free && up_to_date,
+                        self_.hears_primary() ? self_.primary : NodeId{}};
   if (pre_vote || !reply.granted) return self_.send(from, head.from, reply);
   ballot.vote = head.from;
   self_.save_ballot();
@@ -86,6 +87,7 @@ void Election::on_reply(const NodeId& from, const Head& head, const VoteReply& r
   const Member* member = self_.config().find(from);
   if (member == nullptr || member->replica != head.from) return;
   answered_at_[from] = self_.turn.mono;
+  ask_unknown_primary(reply.primary);
   if (head.term > self_.ballot.term) {
     self_.enter_term(head.term);
     if (stage_ == Stage::kVote) stage_ = Stage::kWaiting;
@@ -96,6 +98,14 @@ void Election::on_reply(const NodeId& from, const Head& head, const VoteReply& r
   if (!reply.granted || stage != stage_ || reply.asked_in != self_.ballot.term) return;
   granted_.insert(from);
   count();
+}
+
+// Only the primary can tell this host that it has been removed, and that primary may have joined
+// the set after this replica's last Config.
+void Election::ask_unknown_primary(const NodeId& host) {
+  if (host.is_zero() || host == self_.options.host || self_.config().find(host) != nullptr) return;
+  self_.promise(host, {},
+                VoteRequest{VoteRequest::Why::kPreVote, self_.log.last(), self_.log.last_term()});
 }
 
 bool Election::has_heard(const NodeId& host) const {

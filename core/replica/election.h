@@ -35,6 +35,7 @@ class Election final {
 
   void campaign(VoteRequest::Why why);
   void count();
+  void ask_unknown_primary(const NodeId& host);
   Nanos between(Nanos least, Nanos most);
 
   Context& self_;

@@ -105,8 +105,9 @@ struct VoteReply {
   bool pre_vote = false;
   Term asked_in = 0;  // Head::term of the request.
   bool granted = false;
+  NodeId primary{};  // The host whose heartbeats the sender hears, or zero.
 
-  void fields(auto& f) { f.flag(pre_vote).number(asked_in).flag(granted); }
+  void fields(auto& f) { f.flag(pre_vote).number(asked_in).flag(granted).id(primary); }
 };
 
 // The primary has given up its lease, and the receiver is to stand for election at once.

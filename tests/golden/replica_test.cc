@@ -54,7 +54,7 @@ TEST_CASE("The messages and entries of replicas have the bytes of the specificat
   check_replica_message("replica_append", Append{8, 6, 2, 5, 0, false, {Entry(2, rows).sealed()}});
   check_replica_message("replica_append_reply", AppendReply{8, false, 6, 5, 3});
   check_replica_message("replica_vote_request", VoteRequest{VoteRequest::Why::kTransfer, 6, 1});
-  check_replica_message("replica_vote_reply", VoteReply{false, 2, true});
+  check_replica_message("replica_vote_reply", VoteReply{false, 2, true, kTwo});
   check_replica_message("replica_take_over", TakeOver{});
   check_replica_message("replica_dismissal", Dismissal{Dismissal::Why::kSuperseded});
   check_replica_message("replica_copy_piece", CopyPiece{7, 4, Entry(2, config).sealed(), false, 5});

@@ -345,7 +345,7 @@ EXPECTED = {
     "replica_append": [[17, 2, REPLICA_HEAD, 8, 6, 2, 5, 0, False, [sealed(ROWS_ENTRY)]]],
     "replica_append_reply": [[17, 3, REPLICA_HEAD, 8, False, 6, 5, 3]],
     "replica_vote_request": [[17, 4, REPLICA_HEAD, 2, 6, 1]],
-    "replica_vote_reply": [[17, 5, REPLICA_HEAD, False, 2, True]],
+    "replica_vote_reply": [[17, 5, REPLICA_HEAD, False, 2, True, TWO]],
     "replica_take_over": [[17, 6, REPLICA_HEAD]],
     "replica_dismissal": [[17, 7, REPLICA_HEAD, 3]],
     "replica_copy_piece": [[17, 8, REPLICA_HEAD, 7, 4, sealed(CONFIG_ENTRY), False, 5]],
