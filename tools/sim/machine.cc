@@ -100,7 +100,7 @@ void Machine::begin_process() {
   config.jobs = plan_.jobs;
   config.parallel = plan_.parallel;
   config.reopened = reopened_;
-  config.place = std::to_string(place_);
+  config.place = place();
   config.moved = moved_;
   config.is_replica_set = plan_.is_set;
   if (plan_.is_set) config.tags["replica_set"] = kSetName;
@@ -108,7 +108,8 @@ void Machine::begin_process() {
   if (tenant_ != nullptr) config.hosted = tenant_->hosted();
   std::unique_ptr<Snapshot> snapshot;
   if (store_) {
-    HEADRACE_CHECK(job::renumber_if_moved(*store_, config.place, config.moved, world_.random));
+    // The host of a set's node has done that through the log.
+    HEADRACE_CHECK(plan_.is_set || job::renumber_if_moved(*store_, config.place, config.moved, world_.random));
     snapshot = std::move(*store_->snapshot());
     config.remembered = remembered_peers(*snapshot);
   }

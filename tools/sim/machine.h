@@ -185,16 +185,17 @@ class Machine final {
   bool has_room() const { return store_->room(); }
 
   // --- As the node of that set. start() does nothing, and kill() and lose_power() strike its host.
-  struct Place {
+  struct Site {
     const Machine* host = nullptr;
     Lodging* lodging = nullptr;
     MachineNumber address = 0;
     std::shared_ptr<MemoryStore> store;  // of the host's replica
   };
-  void open_at(const Place& place, Incarnation incarnation);
+  void open_at(const Site& site, Incarnation incarnation);
   void close() { end_process(false); }
   void committed(CommitNumber number);
   const Machine* host() const { return host_; }  // where it runs or last ran
+  Bytes place() const { return std::to_string(place_); }  // of its store
   MachineNumber address() const { return address_; }
 
   const MachinePlan& plan() const { return plan_; }

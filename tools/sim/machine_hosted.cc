@@ -12,12 +12,12 @@ void Machine::set_hosted(const std::optional<HostedSet>& set) {
   input([set](Peer& peer, const Now& at) { peer.set_hosted(at, set); });
 }
 
-void Machine::open_at(const Place& place, Incarnation incarnation) {
+void Machine::open_at(const Site& site, Incarnation incarnation) {
   const bool is_first = host_ == nullptr;
-  host_ = place.host;
-  lodging_ = place.lodging;
-  address_ = place.address;
-  store_ = place.store;
+  host_ = site.host;
+  lodging_ = site.lodging;
+  address_ = site.address;
+  store_ = site.store;
   plan_.seeds = {control_endpoint(host_->plan().number)};
   // Only the next primary shows which of the last commits have survived.
   shadow_.rebuild(*snapshot());

@@ -2,10 +2,32 @@
 
 #include "core/base/check.h"
 #include "core/base/invariant.h"
+#include "core/job_store/numbering.h"
 #include "core/replica/founding.h"
 #include "core/store/meta.h"
 
 namespace headrace::sim {
+namespace {
+
+// Reads a store, but collects the writes in a batch for the log.
+class ProposingStore final : public Store {
+ public:
+  ProposingStore(Store& store, WriteBatch& batch) : store_(store), batch_(batch) {}
+
+  Result<void> write(const WriteBatch& batch, bool /*sync*/) override {
+    batch_.append(batch);
+    return {};
+  }
+  Result<std::unique_ptr<Snapshot>> snapshot() override { return store_.snapshot(); }
+  Result<StoreStats> stats() override { return store_.stats(); }
+  bool room() const override { return store_.room(); }
+
+ private:
+  Store& store_;
+  WriteBatch& batch_;
+};
+
+}  // namespace
 
 ReplicaHost::ReplicaHost(const Surroundings& world, Machine& machine, Machine& node, Hooks hooks)
     : world_(world),
@@ -218,6 +240,8 @@ void ReplicaHost::open_node() {
     const auto next = meta::next_incarnation(std::max(last, node_.incarnation()), now.wall);
     WriteBatch batch;
     meta::set_last_incarnation(batch, next);
+    ProposingStore log(*store(), batch);
+    HEADRACE_CHECK(job::renumber_if_moved(log, node_.place(), true, world_.random));
     if (const auto index = replica_->propose(now, batch)) opening_ = {index, next};
     return wake();
   }
