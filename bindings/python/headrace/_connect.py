@@ -15,7 +15,7 @@ if TYPE_CHECKING:
 def endpoint_list(node: str | Sequence[str] | None) -> str | None:
     """Turns a list of endpoints into one comma-separated string."""
     if node is None or isinstance(node, (str, bytes)) or not hasattr(node, "__iter__"):
-        return node  # The binding reports a wrong type.
+        return node  # type: ignore[return-value]  # The binding reports a wrong type.
     endpoints = list(node)
     if not all(isinstance(endpoint, str) for endpoint in endpoints):
         raise TypeError(f"node: each endpoint must be a str, but the list is {endpoints!r}")

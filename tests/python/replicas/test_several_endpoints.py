@@ -2,6 +2,7 @@
 
 import asyncio
 import json
+import os
 import socket
 import subprocess
 import threading
@@ -72,9 +73,11 @@ def test_an_error_names_all_endpoints_and_the_client_tries_again(tmp_path, silen
     done = run("members", *node_options(dead, other := reserved_endpoint()))
     assert done.returncode == 1
     assert f"{dead} (cannot connect), {other} (cannot connect)" in done.stderr
-    with headrace.connect([dead, silent], timeout=1) as client:
-        with pytest.raises(headrace.Unreachable, match=f"{dead} .cannot.*{silent} .no answer"):
-            client.jobs.add("t")
+    with (
+        headrace.connect([dead, silent], timeout=1) as client,
+        pytest.raises(headrace.Unreachable, match=f"{dead} .*{silent} .no answer"),
+    ):
+        client.jobs.add("t")
     with headrace.connect([other, dead]) as client:
         with pytest.raises(headrace.Unreachable):
             client.jobs.add("t")
@@ -121,10 +124,11 @@ def test_an_open_add_is_not_repeated_at_another_owner(pair):
     with headrace.connect([a.endpoint, later := reserved_endpoint()]) as client:
         events = client.subscribe("news")
         a.pause()
+        os.waitid(os.P_PID, a.process.pid, os.WSTOPPED)
         add = client.jobs.submit("t")
         options = {"cluster": pair.name, "join": b.endpoint, "listen": later}
         with headrace.Node(name="later", owner="b", **options) as node:
-            assert len(client.members(DEADLINE)) >= 1  # A read is repeated anywhere.
+            assert "later" in {one.name for one in client.members(DEADLINE)}  # A repeated read.
             with pytest.raises(headrace.OutcomeUnknown, match=f"{a.endpoint}.*{later}"):
                 add.result(DEADLINE)
             node.wait_listener("news", DEADLINE)

@@ -75,7 +75,8 @@ def _open_store(
     options: Options, client_endpoint: str, cluster: str | None
 ) -> tuple[Node, dict[str, Any]]:
     shared = _shared_keywords(options)
-    keywords = shared | _own_keywords(options) | {"replica_listen": options.replica_listen}
+    keywords = shared | _own_keywords(options)
+    keywords["replica_listen"] = options.replica_listen
     keywords |= {"listen": _listen_endpoint(options, client_endpoint), "private": True}
     try:
         node = Node(data=options.data, cluster=cluster or "default", **keywords)
