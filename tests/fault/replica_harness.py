@@ -160,7 +160,8 @@ class Host:
 class Cluster:
     """The three hosts of a set, and `node`, through which the test uses the set.
 
-    With `network`, the hosts are its nodes 1 to 3 and have no shim. The caller is in node 4.
+    With `network`, the hosts are its nodes 1 to 3 and have no shim. The caller is in node 4, and
+    the load's client uses only the first host.
     """
 
     def __init__(self, folder, title, network=None):
@@ -178,6 +179,7 @@ class Cluster:
         ]
         self.endpoints = [host.endpoint for host in self.hosts]
         self.options = {"cluster": self.name, "join": self.endpoints}
+        self.client_endpoints = self.endpoints[:1] if network else self.endpoints
         if network:
             self.options.update(insecure=True, listen=f"tcp://{network.address(4)}:*")
             for host in self.hosts:
@@ -282,7 +284,7 @@ class Load:
         for name in ("worker-1", "worker-2"):
             self.launch("work", name, package=self.released)
         self.launch("produce", "producer-node", owner=SET)
-        self.launch("produce", "producer-client", node=cluster.endpoints)
+        self.launch("produce", "producer-client", node=cluster.client_endpoints)
         queue = node.queues["ordered"]
         queue.set(topics="load.ordered", type="ordered", scope="cluster")
         queue.move(SET, timeout=PATIENCE)

@@ -15,7 +15,7 @@ from concurrent.futures import ThreadPoolExecutor
 import headrace
 import pytest
 from harness import seeded, wait_for
-from replica_harness import PATIENCE, all_jobs, set_endpoint, under_load
+from replica_harness import PATIENCE, SET, all_jobs, set_endpoint, under_load
 from replica_journal import Reader
 from replica_ledger import Ledger
 
@@ -256,6 +256,18 @@ def test_a_damaged_replica_is_rebuilt_and_spreads_no_damage(cluster, load, files
     load.verify()
 
 
+@pytest.mark.parametrize("damage", [slow_case(flip), slow_case(truncate)])
+def test_a_host_whose_remembered_configuration_is_damaged_stays_in_the_set(cluster, load, damage):
+    victim = cluster.others(cluster.wait_healthy())[0]
+    victim.kill()
+    victim.note(f"{damage.__name__} replica.config")
+    damage(victim.data / "replica.config")
+    victim.start()
+    cluster.wait_healthy()
+    cluster.promote(victim)
+    load.verify()
+
+
 @slow
 def test_a_replica_that_was_restored_from_a_copy_is_rebuilt(cluster, load, tmp_path):
     victim = cluster.others(cluster.wait_healthy())[0]
@@ -285,6 +297,12 @@ def test_without_a_quorum_nothing_is_acknowledged_but_events_go_on(cluster, load
         # The first add reaches a primary whose lease has not ended yet.
         with pytest.raises(NO_QUORUM):
             client.jobs.add("idle.refused", timeout=2.5)
+
+        def noticed():
+            members = [*client.members(), *cluster.node.members()]
+            return all(member.state != "alive" for member in members if member.name == SET)
+
+        wait_for("the set's node is missed", noticed, PATIENCE)
         calls = [
             pool.submit(call, "idle.refused", timeout=1, **options)
             for caller in (client, cluster.node)
@@ -292,7 +310,7 @@ def test_without_a_quorum_nothing_is_acknowledged_but_events_go_on(cluster, load
         ]
         cluster.node.wait_listener("plain", PATIENCE)
         cluster.node.publish("plain", {"n": 1})
-        assert events.get(PATIENCE).params == {"n": 1}
+        assert events.next(PATIENCE).params == {"n": 1}
         for call in calls:
             with pytest.raises(NO_QUORUM) as raised:
                 call.result()
@@ -500,14 +518,14 @@ def test_disk_use_stays_bounded_with_a_dead_host_and_a_job_that_never_runs(clust
     dead = cluster.others(cluster.wait_healthy())[0]
     dead.kill()
     waiting = cluster.node.jobs.add("idle.forever", None, b"still here")
-    most = 0
+    used = []
     with large_jobs(cluster) as add:
         for _ in range(128):  # 2 GiB, which each host writes once to the log and once as rows.
             add()
-            most = max(most, *(host.megabytes() for host in cluster.others(dead)))
-    print(f"the largest data directory had {most:.0f} MiB")
+            used.append(round(max(host.megabytes() for host in cluster.others(dead))))
+    print(f"MiB in the largest data directory, after each 64 MiB of jobs: {used[3::4]}")
     # The log keeps 256 MiB, and a busy store lets erased rows reach twice the size of live rows.
-    assert most < 1280
+    assert max(used) < 1280
     dead.start()
     cluster.wait_healthy()
 

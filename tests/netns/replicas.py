@@ -1,6 +1,8 @@
 """A replica set on a network that fails: replicas.py CHECK.
 
-The hosts are the nodes 1 to 3 of the network. This script and the load run in node 4.
+The hosts are the nodes 1 to 3 of the network. This script and the load run in node 4. A client does
+not leave a host that answers but is cut off from the set. So the host of the client, node 1, always
+keeps its link to the primary that has a quorum.
 """
 
 import contextlib
@@ -30,11 +32,17 @@ def on_a_network(folder, title):
             load.verify()
 
 
+def make_primary(cluster, number):
+    cluster.wait_healthy()
+    cluster.promote(cluster.hosts[number - 1])
+    return cluster.wait_healthy()
+
+
 def keeps_its_term_with_a_cut_link(network, cluster, load):
-    primary = cluster.wait_healthy()
-    term, backup = cluster.term, cluster.others(primary)[0]
-    backup.note(f"cut the link to {primary.name}")
-    network.partition(*([cluster.hosts.index(host) + 1] for host in (primary, backup)))
+    primary = make_primary(cluster, 2)
+    term = cluster.term
+    cluster.hosts[2].note(f"cut the link to {primary.name}")
+    network.partition([2], [3])
     until = time.monotonic() + WATCHED_SECONDS
     while time.monotonic() < until:
         load.goes_on()
@@ -56,10 +64,9 @@ def replica_partition(folder):
     """A primary that only its producers and workers can still reach is replaced."""
     with on_a_network(folder, "replica_partition") as (network, cluster, load):
         for _ in range(int(os.environ.get("HEADRACE_ROUNDS", "1"))):
-            primary = cluster.wait_healthy()
-            number = cluster.hosts.index(primary) + 1
+            primary = make_primary(cluster, 2)
             primary.note("cut the links to both backups")
-            network.partition([number], [other for other in (1, 2, 3) if other != number])
+            network.partition([2], [1, 3])
             cluster.wait_primary(cluster.others(primary))
             load.goes_on()
             network.heal()
