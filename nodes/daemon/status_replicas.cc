@@ -163,15 +163,15 @@ class ReplicaTroubleFinder final {
   }
 
   void report_damaged(const ReplicaInfo& host) {
-    troubles_.push_back({"replicas.damaged",
-                         Severity::kWarning,
-                         host.name,
-                         host.name + " cannot use its replica of " + set_.name +
-                             (host.trouble.empty() ? "" : ": " + host.trouble) +
-                             ". The primary rebuilds the replica, if the disk of " + host.name +
-                             " works.",
-                         {{"To look for disk errors, on " + host.name, "journalctl -k -p warning"},
-                          {"To follow the repair", command("list")}}});
+    troubles_.push_back(
+        {"replicas.damaged",
+         Severity::kWarning,
+         host.name,
+         host.name + " cannot use its replica of " + set_.name +
+             ". A primary rebuilds the replica, if the host's disk works." +
+             (host.trouble.empty() ? "" : " The host reports: " + host.trouble + '.'),
+         {{"To look for disk errors, on " + host.name, "journalctl -k -p warning"},
+          {"To follow the repair", command("list")}}});
   }
 
   const Survey& survey_;
