@@ -56,6 +56,18 @@ class SetHosts {
   std::array<std::optional<Node>, 3> nodes_;
 };
 
+// Lets a host's replica and the host's own store fail separately.
+struct TwoDisks final : leveldb::EnvWrapper {
+  explicit TwoDisks(PreadEnv& files) : EnvWrapper(&files), own(files), replica(files) {}
+
+  leveldb::Status NewWritableFile(const std::string& name, leveldb::WritableFile** file) override {
+    return (name.find("/replica/") == std::string::npos ? own : replica)
+        .NewWritableFile(name, file);
+  }
+
+  FaultEnv own, replica;
+};
+
 }  // namespace
 
 TEST_CASE("A replica set keeps its jobs through a switchover, a rebuild and its dissolution") {
@@ -100,7 +112,7 @@ TEST_CASE("A replica set keeps its jobs through a switchover, a rebuild and its 
 TEST_CASE("A host goes on after failed writes to its replica and to its own store") {
   const TemporaryDirectory data;
   PreadEnv files;
-  FaultEnv disk(files);
+  TwoDisks disk(files);
   Slot<std::set<std::string>> codes;
   NodeOptions options{.name = "a", .data = data.path(), .beacon = false};
   options.note = [&](const NodeNote& note) {
@@ -112,22 +124,19 @@ TEST_CASE("A host goes on after failed writes to its replica and to its own stor
   const NodeId set = must(host.replicas().create("main", {"a"})).id;
   const JobId before = must(host.jobs().add(spec("work"))).id();
 
-  // Both stores share the disk, so a failure may hit the other store first.
-  const auto fail_until = [&](const std::string& code, const auto& write) {
-    for (int round = 0; round < 10 && !codes.get().contains(code); ++round) {
-      disk.fail_next_sync();
-      write(round);
-      REQUIRE(eventually([&] { return host.jobs().add(spec("work")).has_value(); }));
-    }
+  const auto goes_on_after = [&](const std::string& code) {
     CHECK(codes.wait([&](const auto& all) { return all.contains(code); }));
     REQUIRE(eventually([&] { return host.jobs().get(before).has_value(); }));
     CHECK(must(must(host.jobs().add(spec("work"))).info()).owner == set);
   };
-  fail_until("replica.failing", [](int) {});
-  fail_until("node.restarting", [&](int round) {
-    static_cast<void>(
-        host.queues().set("q" + std::to_string(round), {{"topics", "t" + std::to_string(round)}}));
-  });
+  disk.replica.fail_next_sync();
+  must(host.jobs().add(spec("work")));
+  goes_on_after("replica.failing");
+
+  // Every store keeps the queue's options. The host may restart before the call is answered.
+  disk.own.fail_next_sync();
+  static_cast<void>(host.queues().set("other", {{"topics", "other"}}));
+  goes_on_after("node.restarting");
   CHECK(!codes.get().contains("replica.damaged"));
 }
 
