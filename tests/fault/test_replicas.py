@@ -36,9 +36,9 @@ def shared(tmp_path_factory):
     with contextlib.ExitStack() as stack:
         load = None
 
-        def get(title):
+        def get(title, new=False):
             nonlocal load
-            if not load or not load.verified or load.cluster.spent:
+            if new or not load or not load.verified or load.cluster.spent:
                 stack.close()
                 load = stack.enter_context(under_load(tmp_path_factory.mktemp("set"), title))
             return load
@@ -514,7 +514,10 @@ def test_a_backup_that_needs_a_copy_completes_the_quorum(cluster, load):
 
 
 @slow
-def test_disk_use_stays_bounded_with_a_dead_host_and_a_job_that_never_runs(cluster, load):
+def test_disk_use_stays_bounded_with_a_dead_host_and_a_job_that_never_runs(shared, request):
+    load = shared(request.node.originalname, new=True)  # Rows of other tests would raise the bound.
+    cluster = load.cluster
+    load.run()
     dead = cluster.others(cluster.wait_healthy())[0]
     dead.kill()
     waiting = cluster.node.jobs.add("idle.forever", None, b"still here")
