@@ -9,6 +9,7 @@
 #include "core/store/file_check.h"
 #include "core/store/repair.h"
 #include "nodes/replica/boot_clock.h"
+#include "nodes/replica/gaps.h"
 
 namespace headrace::hosting {
 
@@ -147,7 +148,10 @@ Result<std::string> Disk::recover(const replica::Member& host,
   // The entries of the log were made for the rows as they were, so the mending comes last.
   job::Mended jobs;
   const auto repaired = repair(directory_.replica(), directory_.staging(), false, [&](Store& copy) {
+    WriteBatch gaps;
+    allow_gaps(gaps);
     return restart(copy)
+        .and_then([&] { return copy.write(gaps, true); })
         .and_then([&] { return job::mend_copy(copy); })
         .map([&](const auto& counts) { jobs = counts; });
   });

@@ -3,6 +3,7 @@
 #include "core/store/keys.h"
 #include "headrace/limits/node.h"
 #include "nodes/replica/boot_clock.h"
+#include "nodes/replica/gaps.h"
 #include "nodes/replica/replicated_storage.h"
 
 namespace headrace::hosting {
@@ -27,11 +28,12 @@ bool Tenure::holds() {
 }
 
 std::unique_ptr<runtime::Storage> Tenure::open_storage() {
+  if (allows_gaps(store_)) has_gaps_ = true;
   return make_replicated_storage(*this, store_);
 }
 
 Result<void> Tenure::write(const WriteBatch& rows) {
-  if (writes_to_quarantine(rows)) found_damage("a stored record cannot be read");
+  if (!has_gaps_ && writes_to_quarantine(rows)) found_damage("a stored record cannot be read");
   std::unique_lock lock(mutex_);
   const auto serial = ++last_serial_;
   waiting_.push_back({rows, serial});
@@ -50,9 +52,15 @@ void Tenure::report_to(runtime::CommitThread::Report report) {
 }
 
 void Tenure::submit(std::vector<Commit> commits) {
-  for (const Commit& commit : commits) {
-    if (!alone_ && (commit.damage || writes_to_quarantine(commit.batch)))
+  for (Commit& commit : commits) {
+    if (has_gaps_ || !(commit.damage || writes_to_quarantine(commit.batch))) continue;
+    if (alone_) {
+      // No other replica has the row, and the hosts that are added later copy the gap.
+      allow_gaps(commit.batch);
+      has_gaps_ = true;
+    } else {
       found_damage("a stored record is missing or cannot be read");
+    }
   }
   std::unique_lock lock(mutex_);
   if (ended_) return;

@@ -67,7 +67,8 @@ class Tenure final : public runtime::SetAccess {
   std::atomic<bool> ended_{false};
   std::atomic<bool> room_{true};
   std::atomic<bool> alone_{false};
-  std::deque<InFlight> in_flight_;  // Only the host's loop uses it.
+  std::atomic<bool> has_gaps_{false};  // See gaps.h.
+  std::deque<InFlight> in_flight_;     // Only the host's loop uses it.
 
   std::mutex mutex_;  // Guards all that follows.
   std::condition_variable progress_;
