@@ -55,6 +55,16 @@ const ReplicaInfo* host_in(const ReplicaSetInfo& set, const NodeId& id) {
   return at != set.hosts.end() ? &*at : nullptr;
 }
 
+// The primary checks this too, but it counts a host that has just died as online for a moment.
+Result<void> check_quorum_without(const SurveyedSet& set, const NodeId& host) {
+  ReplicaSetInfo rest = set.info;
+  std::erase_if(rest.hosts, [&](const ReplicaInfo& one) { return one.id == host; });
+  if (!set.has_primary() || has_quorum_online(rest)) return {};
+  return fail(Code::kInvalid, "node " + printable(host_in(set.info, host)->name) +
+                                  " cannot be removed, because the hosts that are online would "
+                                  "no longer be a quorum; start or remove the other hosts first");
+}
+
 std::string replicas_command(const char* verb, const std::string& set, const std::string& host) {
   return std::string("headrace replicas ") + verb + ' ' + shell_word(set) + ' ' + shell_word(host);
 }
@@ -304,8 +314,10 @@ Result<ReplicaSetInfo> ReplicaChange::remove(const std::string& name, const std:
                                     "dissolve " + shell_word(set_.info.name) + " --heir NODE`");
   }
   return repeat([&]() -> Step {
-    if (host_in(set_.info, gone->id) != nullptr)
+    if (host_in(set_.info, gone->id) != nullptr) {
+      if (auto safe = check_quorum_without(set_, gone->id); !safe) return fail(safe.error());
       return ask_primary(How::kRemove, *gone, "the primary to remove the host");
+    }
     if (auto pending = until_served()) return pending;
     if (survey_.view(gone->id, set_.info.id) == nullptr) return Pending();
     // The set has confirmed the removal, so a host that has missed the news can safely be told.
