@@ -43,7 +43,7 @@ def run_tool(*arguments: str, cwd: pathlib.Path) -> None:
 
 # The stubs of the extension module are split into modules that exist only for type checkers.
 # stubtest checks a class in the module that defines it, so each of these names gets an alias.
-PARTS = "client|errors|events|jobs|outbox|records|settings"
+PARTS = "client|errors|events|jobs|outbox|records|replicas|settings"
 STUBTEST = f"""
 import sys
 from headrace import _headrace
