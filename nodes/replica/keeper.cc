@@ -9,6 +9,7 @@ namespace {
 constexpr Millis kFirstReopenPause{100};  // Doubles with each failure in a row.
 constexpr Millis kLongestReopenPause{10'000};
 constexpr Millis kFailuresInARow{30'000};
+constexpr std::size_t kMostUnwrittenCopyBytes = 4 * limits::kReplicaWindowBytes;
 
 LevelDbOptions replica_store_options(const Shared& shared) {
   LevelDbOptions options = shared.setup.internal.store;
@@ -73,6 +74,10 @@ std::vector<Send> Keeper::end_turn(const Now& now) {
   }
   if (const auto& ending = machine->ending()) {
     on_ending(*ending);
+  } else if (unwritten_copy_bytes_ > kMostUnwrittenCopyBytes &&
+             std::ranges::any_of(output.copy, &replica::CopyWrite::first)) {
+    // A stalled copy starts again and again. The replica reopens only after the queued writes.
+    try_again_later("cannot write a copy of the set's data, because the disk does not answer");
   } else {
     for (auto& write : output.copy) write_copy(now, std::move(write));
   }
@@ -86,15 +91,17 @@ MonoTime Keeper::next_timer() const {
 
 void Keeper::write_copy(const Now& now, replica::CopyWrite write) {
   const bool last = write.last;
+  unwritten_copy_bytes_ += write.batch.bytes();
   discard_copy_at_ = now.mono + 3 * limits::kReplicaCopyStall;
-  shared_.errands.add(
-      [this, epoch = epoch_, disk = disk_, mailbox = shared_.mailbox, write = std::move(write)] {
-        mailbox->post([this, epoch, written = disk->write_copy(write)] {
-          if (epoch != epoch_) return;
-          if (written) return open_.replica->on_copied(boot_now());
-          try_again_later(written.error().message);
-        });
-      });
+  shared_.errands.add([this, epoch = epoch_, disk = disk_, mailbox = shared_.mailbox,
+                       write = std::move(write)] {
+    mailbox->post([this, epoch, bytes = write.batch.bytes(), written = disk->write_copy(write)] {
+      if (epoch != epoch_) return;
+      unwritten_copy_bytes_ -= bytes;
+      if (written) return open_.replica->on_copied(boot_now());
+      try_again_later(written.error().message);
+    });
+  });
   if (!last) return;
   const auto swap = [mailbox = shared_.mailbox](Disk& disk) {
     return disk.finish_copy().map([&](bool swapped) {
@@ -181,6 +188,7 @@ void Keeper::stop() {
   end_node_();
   ++epoch_;
   open_ = {};
+  unwritten_copy_bytes_ = 0;
   reopen_at_ = discard_copy_at_ = kNever;
   shared_.errands.add([disk = disk_] { disk->close(); });
 }

@@ -77,6 +77,7 @@ class Keeper final {
   MonoTime failed_at_{};
   Millis pause_{0};
   MonoTime discard_copy_at_ = kNever;
+  std::size_t unwritten_copy_bytes_ = 0;  // Of this epoch.
 };
 
 }  // namespace headrace::hosting
