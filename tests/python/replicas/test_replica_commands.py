@@ -257,3 +257,34 @@ def test_a_repaired_replica_does_not_pass_for_an_intact_one(tmp_path):
         assert site.wait(lambda info: states(info)["a"] == "damaged")["state"] == "unavailable"
         site.run("replicas", "recover", "main", "--force")
         assert set() < waiting_jobs(site) <= jobs
+
+
+def test_a_gap_that_a_repair_has_left_does_not_stop_the_set(tmp_path):
+    with Cluster(tmp_path) as site:
+        site.start("a")
+        site.create()
+        for letter in (b"x", b"y", b"z"):
+            (tmp_path / "payload").write_bytes(letter * 200_000)
+            site.run("job", "add", "work", "--payload", "payload")
+        # The restart moves the rows into a table, where the second payload has a block of its own.
+        site["a"].stop()
+        site["a"].start()
+        site.wait_healthy()
+        site["a"].stop()
+        for table in (site["a"].data / "replica/db").glob("*.ldb"):
+            table.write_bytes(table.read_bytes().replace(b"y" * 1000, b"Y" * 1000))
+
+        site.run("store", "repair", "repaired", "--data", "a")
+        shutil.rmtree(site["a"].data)
+        site.run("store", "restore", "repaired", "--data", "a")
+        site["a"].start("--moved")
+        site.wait(lambda info: states(info)["a"] == "damaged")
+        site.run("replicas", "recover", "main", "--force")
+        site.start("b")
+        site.run("replicas", "add", "main", "b")
+
+        with headrace.Node(cluster=site.name, join=site.endpoints) as worker:
+            worker.consume("work", lambda job: None)
+            wait_for(lambda: len(worker.jobs.find(state="SUCCEEDED")) == 2, DEADLINE)
+            wait_for(lambda: len(worker.jobs.find(state="ERROR")) == 1, DEADLINE)
+        site.wait_healthy()
