@@ -128,7 +128,7 @@ class CallRouter final {
   enum class Route : std::uint8_t { kOwnStore, kOwner, kOwnerIfAlive };
   Route route_of(const Caller& caller, const call::Any& call) const;
   static bool is_schedule_by_hand(const call::Any& call);
-  bool has_stored_any(const std::vector<NewJob>& jobs) const;
+  bool has_stored_all(const std::vector<NewJob>& jobs) const;
   bool goes_to_owner(const Caller& caller, const call::Any& call) const;
   bool owner_is_alive() const;
   bool awaits_hand_over() const;

@@ -10,12 +10,12 @@ namespace headrace {
 // The one place that decides it. `call` has no addressee.
 CallRouter::Route CallRouter::route_of(const Caller& caller, const call::Any& call) const {
   if (const auto* add = std::get_if<call::AddJobs>(&call))
-    return add->repeat && has_stored_any(add->jobs) ? Route::kOwnStore : Route::kOwner;
+    return add->repeat && has_stored_all(add->jobs) ? Route::kOwnStore : Route::kOwner;
   if (const auto* transaction = std::get_if<call::Transact>(&call)) {
     if (has_local_event(transaction->items)) return Route::kOwnStore;
     if (!transaction->repeat) return Route::kOwner;
     const auto items = read_items(transaction->items, limits::kTransactionItems);
-    return items && has_stored_any(items->jobs) ? Route::kOwnStore : Route::kOwner;
+    return items && has_stored_all(items->jobs) ? Route::kOwnStore : Route::kOwner;
   }
   if (std::holds_alternative<call::FindJobs>(call)) return Route::kOwner;
   if (is_schedule_by_hand(call)) return Route::kOwner;
@@ -39,10 +39,12 @@ bool CallRouter::is_schedule_by_hand(const call::Any& call) {
          change->by.kind == DeclaredBy::kPerson;
 }
 
-// Such a job was added before this node had an owner, and may have finished here.
-bool CallRouter::has_stored_any(const std::vector<NewJob>& jobs) const {
-  return std::ranges::any_of(
-      jobs, [this](const NewJob& job) { return job.id && store_->has_added_lately(*job.id); });
+// Such jobs were added before this node had an owner, and may have finished here. A call that also
+// has new jobs goes to the owner, so that no new job is acknowledged on this node's disk alone.
+bool CallRouter::has_stored_all(const std::vector<NewJob>& jobs) const {
+  return !jobs.empty() && std::ranges::all_of(jobs, [this](const NewJob& job) {
+    return job.id && store_->has_added_lately(*job.id);
+  });
 }
 
 bool CallRouter::goes_to_owner(const Caller& caller, const call::Any& call) const {

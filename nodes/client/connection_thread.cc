@@ -190,7 +190,16 @@ void Connection::on_hello(const Greeting& hello) {
     // Its two ROUTERs are bound to one interface: it is reached for data where it was for control.
     const auto told = transport::Endpoint::parse(hello.data_endpoint);
     if (!told || !channel_->set_data_endpoint({node().host, told->port})) return;
-    if (hello.id != hello_.id) end_changes_for_other_owners(hello, ended);
+    if (hello.id != hello_.id) {
+      end_changes_for_other_owners(hello, ended);
+    } else if (!hello.owner.is_zero()) {
+      // The node has restarted. It knows its own store, but not what an earlier owner has got.
+      const auto went_elsewhere = [&](const Pending& pending) {
+        return call::changes(pending.request.call) && !pending.owner.is_zero() &&
+               pending.owner != hello.id && pending.owner != hello.owner;
+      };
+      end_sent(went_elsewhere, "node " + hello.name + " has restarted with another owner", ended);
+    }
     // A released node would ignore these calls, or would apply an outbox call to its own outbox.
     for (auto at = pending_.begin(); !hello.has_metrics && at != pending_.end();) {
       const auto here = at++;
