@@ -49,6 +49,7 @@ struct Greeting {
   // The node that stores the jobs which are added here. Zero if that is not known yet. A client may
   // repeat an add at another node that names the same owner.
   NodeId owner{};
+  bool owner_away = false;  // That owner is a replica set, which the node does not reach at present.
 
   template <typename Fields>
   void fields(Fields& f) {
@@ -59,7 +60,7 @@ struct Greeting {
     f.text(listen_host, limits::kEndpointBytes).flag(lan).text(security, limits::kNameBytes);
     f.numbers(admitted_users, limits::kAllowedUsers + 2,
               UINT32_MAX);  // With its own user and root.
-    f.later(owner, NodeId{});
+    f.later(owner, NodeId{}).later(owner_away, false);
   }
 };
 

@@ -33,6 +33,8 @@ void Peer::serve(Ticket ticket, call::Any& call) {
 
 Result<Answer> Peer::answer(const Caller&, call::Hello&) {
   const PeerConfig& config = node_.config;
+  const NodeId owner = router_.choose_owner();
+  const bool owner_away = owner != config.id && node_.owners.is_set(owner) && !node_.is_live(owner);
   return Greeting{config.id,
                   config.incarnation,
                   config.name,
@@ -46,7 +48,8 @@ Result<Answer> Peer::answer(const Caller&, call::Hello&) {
                   config.lan,
                   std::string(trust::mode_name(config.security)),
                   config.admitted_users,
-                  router_.choose_owner()};
+                  owner,
+                  owner_away};
 }
 
 Result<Answer> Peer::answer(const Caller&, call::ListMembers&) const { return members(turn_); }

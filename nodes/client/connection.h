@@ -134,7 +134,7 @@ class Connection final : public CallTarget, public std::enable_shared_from_this<
   void begin_search();
   void move_to(NodeSearch::Found found);
   void end_changes_for_other_owners(const Greeting& hello, Ended& ended);
-  void follow_owner(const NodeId& owner);
+  void follow_owner(const Greeting& hello);
   std::string why_late() const;
 
   Result<void> greet();
@@ -218,6 +218,8 @@ class Connection final : public CallTarget, public std::enable_shared_from_this<
   std::uint64_t calls_before_search_ = 0;
   Steady::time_point search_again_at_{};
   std::optional<Steady::time_point> unheard_since_;  // The first hello since the node's last frame.
+  std::optional<Steady::time_point> owner_away_since_;  // See Greeting::owner_away.
+  std::size_t rotations_ = 0;  // Of the endpoints, for the searches during that time.
   std::size_t at_before_ = 0;
 
   std::mutex mutex_;

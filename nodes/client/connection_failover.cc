@@ -10,6 +10,7 @@ namespace {
 
 constexpr Millis kNodeIsSilent{2000};  // Without any frame after a hello.
 constexpr Millis kSearchAgain{250};
+constexpr Millis kNodeIsCutOff{4000};  // From its replica set. That is longer than a failover.
 
 // Whether the call concerns the state of the node that got it, rather than an owner's jobs.
 bool stays_at_its_node(const call::Any& call) {
@@ -41,13 +42,17 @@ Result<void> Connection::greet_any() {
 Steady::time_point Connection::next_search() const {
   constexpr auto kNotDue = Steady::time_point::max();
   if (online_) {
-    return unheard_since_ ? std::max(*unheard_since_ + kNodeIsSilent, search_again_at_) : kNotDue;
+    auto due = unheard_since_ ? *unheard_since_ + kNodeIsSilent : kNotDue;
+    if (owner_away_since_ && !pending_.empty())
+      due = std::min(due, *owner_away_since_ + kNodeIsCutOff);
+    return std::max(due, search_again_at_);
   }
   if (pending_.empty() && subscriptions_.empty()) return kNotDue;
   return dialing_.on_demand && has_unsent() ? Steady::time_point{} : search_again_at_;
 }
 
-// A silent node stays in use until another node has answered, because it may only be slow.
+// A silent node stays in use until another node has answered, because it may only be slow. A
+// node that is cut off from its replica set stays in use until another node reaches that set.
 void Connection::keep_a_node() {
   if (!search_) {
     const auto now = Steady::now();
@@ -55,11 +60,20 @@ void Connection::keep_a_node() {
     if (!closing_ && next_search() <= now) begin_search();
     return;
   }
-  if (online_ && !unheard_since_) return search_.reset();
+  if (online_ && !unheard_since_ && !owner_away_since_) return search_.reset();
   auto found = search_->take();
   if (!found) return;
   const auto ended = std::move(search_);  // Its threads are joined after the calls have left.
   search_again_at_ = Steady::now() + kSearchAgain;
+  const bool answers =
+      online_ && (!unheard_since_ || Steady::now() < *unheard_since_ + kNodeIsSilent);
+  if (answers) {
+    const bool helps =
+        *found && (*found)->greeting.owner == hello_.owner && !(*found)->greeting.owner_away;
+    if (helps) return move_to(std::move(**found));
+    if (owner_away_since_) owner_away_since_ = Steady::now() - kNodeIsCutOff + kRepeat;
+    return;
+  }
   if (*found) return move_to(std::move(**found));
   // A search that began while the node was only silent has not tried that node.
   if (!search_is_complete_) return;
@@ -74,6 +88,10 @@ void Connection::begin_search() {
     std::erase(nodes, node());
     if (!online_) nodes.push_back(node());
   }
+  // The first node that answers may be cut off too, so each of the others gets its chance.
+  if (online_ && owner_away_since_ && !nodes.empty())
+    std::rotate(nodes.begin(), nodes.begin() + std::ptrdiff_t(++rotations_ % nodes.size()),
+                nodes.end());
   search_is_complete_ = !online_;
   calls_before_search_ = last_call_;
   const auto& cluster = hello_.id.is_zero() ? dialing_.cluster : hello_.cluster;
@@ -124,8 +142,14 @@ void Connection::end_changes_for_other_owners(const Greeting& hello, Ended& ende
       why, ended);
 }
 
-// The node in use names `owner` now. With mutex_ held.
-void Connection::follow_owner(const NodeId& owner) {
+// The node in use has answered another hello. With mutex_ held.
+void Connection::follow_owner(const Greeting& hello) {
+  if (!hello.owner_away) {
+    owner_away_since_.reset();
+  } else if (!owner_away_since_) {
+    owner_away_since_ = Steady::now();
+  }
+  const NodeId& owner = hello.owner;
   if (std::exchange(hello_.owner, owner) == owner) return;
   // A node that knew no owner has held its calls back. Calls that another owner may have got keep
   // that owner.

@@ -185,7 +185,7 @@ void Connection::on_hello(const Greeting& hello) {
     const std::lock_guard lock(mutex_);
     hello_call_ = 0;
     if (online_ && hello.id == hello_.id && hello.incarnation == hello_.incarnation) {
-      return follow_owner(hello.owner);
+      return follow_owner(hello);
     }
     // Its two ROUTERs are bound to one interface: it is reached for data where it was for control.
     const auto told = transport::Endpoint::parse(hello.data_endpoint);
@@ -210,6 +210,7 @@ void Connection::on_hello(const Greeting& hello) {
       ended.emplace_back(remove(here).request.done, std::move(why));
     }
     hello_ = hello;
+    owner_away_since_.reset();
     online_ = true;
     hello_deadline_.reset();
     for (auto& builder : lanes_) {

@@ -1,8 +1,7 @@
 """A replica set on a network that fails: replicas.py CHECK.
 
-The hosts are the nodes 1 to 3 of the network. This script and the load run in node 4. A client does
-not leave a host that answers but is cut off from the set. So the host of the client, node 1, always
-keeps its link to the primary that has a quorum.
+The hosts are the nodes 1 to 3 of the network. This script and the load run in node 4. The client
+begins at node 1.
 """
 
 import contextlib
@@ -61,12 +60,16 @@ def replica_link(folder):
 
 
 def replica_partition(folder):
-    """A primary that only its producers and workers can still reach is replaced."""
+    """A primary that only its producers and workers can still reach is replaced.
+
+    The client is at that host too, and must move on although the host answers.
+    """
     with on_a_network(folder, "replica_partition") as (network, cluster, load):
-        for _ in range(int(os.environ.get("HEADRACE_ROUNDS", "1"))):
-            primary = make_primary(cluster, 2)
+        for round in range(int(os.environ.get("HEADRACE_ROUNDS", "1"))):
+            cut = round % 3 + 1
+            primary = make_primary(cluster, cut)
             primary.note("cut the links to both backups")
-            network.partition([2], [1, 3])
+            network.partition([cut], [other for other in (1, 2, 3) if other != cut])
             cluster.wait_primary(cluster.others(primary))
             load.goes_on()
             network.heal()
