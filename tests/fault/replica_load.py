@@ -7,6 +7,7 @@ replica_journal.py describes what the programs do and record.
 
 import itertools
 import json
+import os
 import random
 import sys
 import threading
@@ -132,8 +133,10 @@ def work(node, journal):
         run, due = uuid.uuid4().hex, job.params.get("$due")
         about = {"topic": job.topic, "n": job.params.get("n"), "due": due and due.timestamp()}
         journal.write("begin", id=job.id, run=run, **about)
-        # Some handlers are running whenever a host fails.
-        if job.topic != "load.ordered":
+        # Some handlers are running whenever a host fails, and some outlast the whole failover.
+        if job.topic == "load.plain" and about["n"] % 50 == 0 and "HEADRACE_ROUNDS" in os.environ:
+            time.sleep(5)
+        elif job.topic != "load.ordered":
             time.sleep(random.choices((0, 0.05, 0.5), (80, 18, 2))[0])
         journal.write("end", id=job.id, run=run)
         return {"run": run}

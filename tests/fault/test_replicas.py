@@ -15,6 +15,7 @@ from concurrent.futures import ThreadPoolExecutor
 import headrace
 import pytest
 from harness import seeded, wait_for
+from replica_audit import audit
 from replica_harness import PATIENCE, SET, all_jobs, set_endpoint, under_load
 from replica_journal import Reader
 from replica_ledger import Ledger
@@ -80,6 +81,7 @@ def test_nothing_is_lost_when_the_primary_is_killed_and_its_disk_deleted(cluster
             primary.start()
         load.goes_on()
     load.verify()
+    assert audit(cluster.journals) == []  # The second checker, which shares no code with the first.
 
 
 def planted_mistakes(records):
@@ -362,8 +364,8 @@ DISKS = {
     ("disk", "role"),
     [
         ("hung", "backup"),
-        ("slow", "primary"),
         ("full", "primary"),
+        slow_case("slow", "primary"),
         slow_case("slow", "backup"),
         slow_case("full", "backup"),
         slow_case("failing", "backup"),
@@ -386,7 +388,7 @@ def test_the_set_works_around_a_bad_disk_and_needs_no_restart(cluster, load, dis
     load.verify()
 
 
-@pytest.mark.parametrize("items", [32, slow_case(100_000)])
+@pytest.mark.parametrize("items", [slow_case(32), slow_case(100_000)])
 def test_the_largest_event_and_transaction_cross_a_failover(cluster, load, chance, tmp_path, items):
     node, topic = cluster.node, f"large.n{items}"
     payload = chance.randbytes(16 * MIB)
