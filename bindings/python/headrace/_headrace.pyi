@@ -120,8 +120,7 @@ class Node:
         private: Makes a node that listens in plain text refuse the other users of this machine,
             except root and `allow_users`.
         allow_users: The names or numeric IDs of other users to admit. Implies `private`.
-        replica_listen: The endpoint on which the node of a replica set listens while this node is
-            the set's primary. By default, a free port on the same addresses as `listen`.
+        replica_listen: A fixed endpoint for the replica set, while this node is its primary.
 
     Raises:
         InUse: The port or the data directory is in use.
