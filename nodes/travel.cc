@@ -50,8 +50,8 @@ Result<void> check_hosts_no_set(const control::Line& ask) {
   const auto body = ask(call::ViewReplica{});
   call::ReplicaView view;
   if (!body || !call::from_bytes(*body, view) || view.name.empty()) return {};
-  return fail(Code::kInUse, "cannot retire this node, because it hosts the replica set " + view.name +
-                                "; first run `headrace replicas remove " + view.name +
+  return fail(Code::kInUse, "cannot retire this node, because it hosts the replica set " +
+                                view.name + "; first run `headrace replicas remove " + view.name +
                                 " NODE`, or `headrace replicas dissolve " + view.name +
                                 " --heir NODE` if this node is the last host");
 }

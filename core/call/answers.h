@@ -49,7 +49,8 @@ struct Greeting {
   // The node that stores the jobs which are added here. Zero if that is not known yet. A client may
   // repeat an add at another node that names the same owner.
   NodeId owner{};
-  bool owner_away = false;  // That owner is a replica set, which the node does not reach at present.
+  bool owner_away =
+      false;  // That owner is a replica set, which the node does not reach at present.
 
   template <typename Fields>
   void fields(Fields& f) {

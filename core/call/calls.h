@@ -36,14 +36,14 @@
 namespace headrace::call {
 
 // All of them: who passes calls on, or answers them, sees from here what there is.
-using Any = std::variant<Hello, AddJobs, AddPart, GetJob, FindJobs, WaitJob, ChangeJobs,
-                         ChangeQueue, ViewQueues, ListMembers, ListRegistrations, Publish,
-                         Subscribe, Unsubscribe, ChangeSetting, ReadSettings, KeepRegistration,
-                         ListKept, RemoveKept, ReadDurable, Transact, Declare, ViewOutbox,
-                         ChangeOutbox, MoveQueue, HandOver, ChangeSchedule, ViewSchedules, FindIds,
-                         ResumeWorkers, ReadMetrics, ReadReport, ReadQueueMetrics, Revoke, Reload,
-                         PreviewReload, RetireDaemon, ViewDaemon, ReadHistory, ReadActivity,
-                         ViewReplica, ChangeReplicas>;
+using Any =
+    std::variant<Hello, AddJobs, AddPart, GetJob, FindJobs, WaitJob, ChangeJobs, ChangeQueue,
+                 ViewQueues, ListMembers, ListRegistrations, Publish, Subscribe, Unsubscribe,
+                 ChangeSetting, ReadSettings, KeepRegistration, ListKept, RemoveKept, ReadDurable,
+                 Transact, Declare, ViewOutbox, ChangeOutbox, MoveQueue, HandOver, ChangeSchedule,
+                 ViewSchedules, FindIds, ResumeWorkers, ReadMetrics, ReadReport, ReadQueueMetrics,
+                 Revoke, Reload, PreviewReload, RetireDaemon, ViewDaemon, ReadHistory, ReadActivity,
+                 ViewReplica, ChangeReplicas>;
 
 // A node of release 0.1 would leave it without an answer; and what its caller is told instead.
 bool needs_queues(const Any& call);

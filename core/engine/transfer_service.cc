@@ -20,10 +20,10 @@ Result<void> TransferService::open(const Snapshot& store) {
   };
   parts_.porter = std::make_unique<Porter>(
       node_.config.id,
-      Porter::Parts{*parts_.owner, parts_.intake, *parts_.relay, settings_,
-                    Whereabouts(node_.config.id, settings_, node_.membership, node_.owners,
-                                node_.random),
-                    [this](const job::Job& job, const NodeId& to) { left(job, to); }, ask});
+      Porter::Parts{
+          *parts_.owner, parts_.intake, *parts_.relay, settings_,
+          Whereabouts(node_.config.id, settings_, node_.membership, node_.owners, node_.random),
+          [this](const job::Job& job, const NodeId& to) { left(job, to); }, ask});
   const auto retired = meta::retired(store);
   if (!retired || !retired->empty()) return fail(retired ? has_retired() : retired.error());
   parts_.records.subscribe(Whereabouts::concerns, [this] { follow_whereabouts(); });

@@ -88,8 +88,8 @@ bool Whereabouts::may_inherit(const NodeId& node) const {
 
 bool Whereabouts::is_leaving(const NodeId& node) const {
   const auto* member = members_.find(node);
-  return member != nullptr && read(kHeirRecords, node.hex()).get<std::uint64_t>("leaving") ==
-                                  member->life->incarnation;
+  return member != nullptr &&
+         read(kHeirRecords, node.hex()).get<std::uint64_t>("leaving") == member->life->incarnation;
 }
 
 NodeId Whereabouts::used_by(const NodeId& node) const {
@@ -100,9 +100,9 @@ NodeId Whereabouts::used_by(const NodeId& node) const {
 NodeId Whereabouts::find_heir(const std::string& wanted) const {
   std::pair<Incarnation, NodeId> best{UINT64_MAX, {}};
   for (const auto& member : members_.members()) {
-    const bool meant =
-        wanted.empty() ? !owners_.is_set(member.id()) && used_by(member.id()) != self_
-                       : member.about().name == wanted || NodeId::parse(wanted) == member.id();
+    const bool meant = wanted.empty()
+                           ? !owners_.is_set(member.id()) && used_by(member.id()) != self_
+                           : member.about().name == wanted || NodeId::parse(wanted) == member.id();
     if (meant && may_inherit(member.id()))
       best = std::min(best, {member.life->incarnation, member.id()});
   }

@@ -160,7 +160,7 @@ class CallRouter final {
   NewDurables new_durables_;          // for publishes that go to an owner
   std::set<NodeId> newly_reachable_;  // in this turn: calls to them are sent again
   bool had_view_ = false;
-  bool awaited_hand_over_ = false;  // at the end of the last turn
+  bool awaited_hand_over_ = false;   // at the end of the last turn
   std::uint64_t calls_refused_ = 0;  // by authorize() and authorize_job()
 };
 

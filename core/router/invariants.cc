@@ -9,9 +9,9 @@ void Desk::invariants() const {
     HEADRACE_INVARIANT(ticket <= last_, "A ticket is never given twice.");
     HEADRACE_INVARIANT(call.state == State::kHere || call.question != nullptr,
                        "A forwarded call keeps its question, so that it can be repeated.");
-    HEADRACE_INVARIANT(call.state == State::kHere || call.caller.kind != Caller::Kind::kNode ||
-                           call.to.is_zero(),
-                       "The call of another node is forwarded only to this node's owner.");
+    HEADRACE_INVARIANT(
+        call.state == State::kHere || call.caller.kind != Caller::Kind::kNode || call.to.is_zero(),
+        "The call of another node is forwarded only to this node's owner.");
     HEADRACE_INVARIANT(call.deadline == kNever || deadlines_.contains(call.deadline),
                        "Each deadline has a timer.");
     HEADRACE_INVARIANT(call.ask_at == kNever || asks_.contains(call.ask_at),

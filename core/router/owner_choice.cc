@@ -125,7 +125,7 @@ void OwnerChoice::review() {
   if (store_ == nullptr && !chosen_) return;
   find_named();
   const NodeId self = node_.config.id;
-  const NodeId target = store_ == nullptr ? resolve(*chosen_)
+  const NodeId target = store_ == nullptr    ? resolve(*chosen_)
                         : wanted().is_zero() ? self
                                              : resolve(self);
   next_.reset();

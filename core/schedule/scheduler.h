@@ -178,7 +178,7 @@ class Scheduler final {
   MonoTime assign_at_ = kNever;
   bool wants_round_ = false;
   std::set<std::string> to_mend_;  // this set is their home, and their records allow failover
-  std::uint64_t doubts_ = 0;  // so far: what was decided before the last is decided again
+  std::uint64_t doubts_ = 0;       // so far: what was decided before the last is decided again
   bool holds_jobs_ = false, holding_ = false;
   std::size_t dropping_ = 0;
   std::map<std::string, std::uint64_t> stood_in_;  // the serial of its mark, when it last did

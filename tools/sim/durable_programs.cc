@@ -33,7 +33,8 @@ DurablePrograms::DurablePrograms(Surroundings world, const Scenario& scenario,
     // With latecomers the first store has none, and always runs.
     // The node of a replica set has none either.
     const auto hosts = scenario_.owners - scenario_.latecomers;
-    const auto at = scenario_.latecomers > 0 || scenario_.has_set() ? 1 + (first + i) % (hosts - 1) : (first + i) % hosts;
+    const auto at = scenario_.latecomers > 0 || scenario_.has_set() ? 1 + (first + i) % (hosts - 1)
+                                                                    : (first + i) % hosts;
     Destination to{at, "r" + std::to_string(i / 2), {}, i >= kStaying};
     to.record.wanted = {i == 0 || random.chance(0.5) ? "order.>" : kDurableTopics[random.below(2)],
                         true};
@@ -197,7 +198,9 @@ Bundle& DurablePrograms::make_bundle(MachineNumber caller, std::uint64_t events,
   Random& random = world_.random;
   const auto& named = machine(caller).plan().owner;
   Bundle bundle{.caller = caller,
-                .owner = scenario_.has_set() ? 0 : named.empty() ? caller : machine_at(named),
+                .owner = scenario_.has_set() ? 0
+                         : named.empty()     ? caller
+                                             : machine_at(named),
                 .born = world_.events.now()};
   bundle.at_latecomer = is_latecomer(bundle.owner);
   while (bundle.events.size() < events) {

@@ -39,7 +39,8 @@ SchedulePlan SchedulePrograms::plan_schedule(unsigned number) {
                     .overlap = strict ? Overlap::kAllow : static_cast<Overlap>(random.below(4)),
                     .jitter = Millis{random.chance(0.3) ? random.below(1500) : 0},
                     .failover = number % 2 == 0 && !scenario_.has_set()};
-  const auto home = static_cast<MachineNumber>(strict || scenario_.has_set() ? 0 : random.below(scenario_.owners));
+  const auto home = static_cast<MachineNumber>(
+      strict || scenario_.has_set() ? 0 : random.below(scenario_.owners));
   return {"s" + std::to_string(number), home, every, to_definition(std::move(spec)).value()};
 }
 
@@ -53,7 +54,8 @@ void SchedulePrograms::ask(MachineNumber at, How how, const SchedulePlan& plan) 
   if (world_.plant == Plant::kForgetsCatchUp) call.definition.catch_up = CatchUp::kOne;
   if (world_.plant == Plant::kAlwaysCatchesUp) call.definition.catch_up = CatchUp::kAll;
   // A replica set must turn `failover` off by itself.
-  if (world_.plant == Plant::kAlwaysFailsOver || scenario_.has_set()) call.definition.failover = true;
+  if (world_.plant == Plant::kAlwaysFailsOver || scenario_.has_set())
+    call.definition.failover = true;
   machines_[at]->request(std::move(call), [](const Result<Answer>&) {});
 }
 
