@@ -24,13 +24,14 @@ SET = "main"
 PATIENCE = 90
 STREAMS = ("plain", "again", "client", "ordered", "event")
 PRODUCERS = ("producer-node", "producer-client")
+PORTS = iter(random.SystemRandom().sample(range(12_000, 30_000), 18_000))  # None is drawn twice.
 
 
 def free_endpoint():
     """Returns an endpoint below the ephemeral ports, which stays free while its host is down."""
     while True:
         with socket.socket() as probe, contextlib.suppress(OSError):
-            probe.bind(("127.0.0.1", random.SystemRandom().randrange(12_000, 30_000)))
+            probe.bind(("127.0.0.1", next(PORTS)))
             return f"tcp://127.0.0.1:{probe.getsockname()[1]}"
 
 
@@ -209,7 +210,8 @@ class Cluster:
 
     def wait_member(self, host):
         def known():
-            return any(m.id == host.daemon.id and m.has_store for m in self.node.members())
+            members = self.node.members()
+            return any(m.id == host.daemon.id and m.has_store and m.version for m in members)
 
         wait_for(f"{host.name} is a member", known, PATIENCE)
 
@@ -295,7 +297,8 @@ class Load:
 
     def wait_registration(self, name):
         def known():
-            return name in command("outbox", "list", "--node", set_endpoint(self.cluster.node))
+            endpoint = set_endpoint(self.cluster.node)  # It is out of date during a failover.
+            return name in command("outbox", "list", "--node", endpoint, code=None).stdout
 
         wait_for(f"the set knows the durable registration {name}", known, PATIENCE, pause=0.1)
 
@@ -341,6 +344,19 @@ class Load:
         """Waits until, in each stream, a call that is made from now on has had its result."""
         since = time.monotonic()
         self.wait("the work goes on", lambda: all(self.done[s] > since for s in STREAMS))
+
+    def wait_client_blocked(self):
+        """Waits until the client has sent a call that the frozen hosts leave unanswered.
+
+        A call that is sent outlasts an outage of all hosts. A call that finds no host fails.
+        """
+        since = time.monotonic()
+
+        def blocked():
+            called = self.called.get(("client", self.counts["ack", "client"]))
+            return called and time.monotonic() > max(called, since) + 0.5
+
+        self.wait("the client waits for an answer", blocked)
 
     def burst(self, chance):
         """Returns at a random moment of a burst of calls, so that a fault hits open calls."""

@@ -94,7 +94,7 @@ def planted_mistakes(records):
         return [{**r, **fields} if r is record else r for r in records]
 
     job, event = find("job", topic="load.plain")[0], find("event")[0]
-    ordered = find("begin", topic="load.ordered")[0]
+    ordered = find("begin", topic="load.ordered", n=0)[0]
     ticks = sorted(find("job", topic="load.tick"), key=lambda tick: tick["due"])
     yield "jobs are lost", changed(job, what="gone")
     yield "from no call", [*records, {**job, "id": "other"}]
@@ -129,6 +129,7 @@ def test_a_power_loss_of_all_hosts_loses_nothing(cluster, load, chance):
         host.wait_unsynced()
     for host in cluster.hosts:
         host.freeze()
+    load.wait_client_blocked()
     for host in cluster.hosts:
         host.lose_power()
     for host in cluster.hosts:
@@ -145,6 +146,8 @@ def test_a_backup_that_lost_power_has_all_that_it_acknowledged(cluster, load, ch
     load.burst(chance)
     witness.wait_unsynced()
     primary.freeze()
+    witness.freeze()  # Its unsynced bytes stay unsynced.
+    load.wait_client_blocked()
     witness.lose_power()
     witness.start()
     behind.start()
@@ -434,10 +437,12 @@ def test_the_largest_event_and_transaction_cross_a_failover(cluster, load, chanc
 def test_two_empty_hosts_start_no_set_and_the_third_recovers_it(cluster, load):
     survivor = cluster.wait_healthy()
     first, second = cluster.others(survivor)
-    waiting = cluster.node.jobs.add("idle.recovered")
     load.pause()
-    for host in (first, second, survivor):
-        host.kill()
+    first.kill()
+    # The quorum now needs the survivor, so its disk has this job and all earlier writes.
+    waiting = cluster.node.jobs.add("idle.recovered")
+    second.kill()
+    survivor.kill()
     first.lose_replica()
     second.lose_replica()
     first.start()

@@ -62,7 +62,7 @@ def test_calls_without_a_quorum_name_the_missing_hosts(cluster):  # noqa: F811
         wait_for(lambda: names_hosts(client), DEADLINE)
         cluster["b"].start()
         job = client.jobs.add("work", timeout=DEADLINE)
-        assert node.jobs.get(job.id).topic == "work"
+        assert node.jobs.get(job.id, DEADLINE).topic == "work"
 
 
 def test_an_owner_is_found_by_its_name_at_a_new_address(tmp_path):

@@ -112,7 +112,8 @@ class Cluster:
 
         def knows_all(host):
             rows = self.json("members", at=host)
-            alive = {row["name"] for row in rows if row["state"] == "alive"}
+            # The version arrives with the advert, which also tells a member's security.
+            alive = {row["name"] for row in rows if row["state"] == "alive" and row["version"]}
             return alive >= {other.name for other in running}
 
         self._until(lambda: all(map(knows_all, running)), lambda: "the daemons have not met")
