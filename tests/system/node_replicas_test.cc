@@ -130,7 +130,7 @@ TEST_CASE("A host goes on after failed writes to its replica and to its own stor
     CHECK(must(must(host.jobs().add(spec("work"))).info()).owner == set);
   };
   disk.replica.fail_next_sync();
-  must(host.jobs().add(spec("work")));
+  REQUIRE(host.jobs().add(spec("work")));
   goes_on_after("replica.failing");
 
   // Every store keeps the queue's options. The host may restart before the call is answered.
