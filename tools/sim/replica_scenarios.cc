@@ -68,7 +68,7 @@ Scenario set_durable() {
   s.nodes = s.owners + 1;
   s.span = std::chrono::seconds{30};
   s.owner_kills = s.power_cuts = s.pauses = s.full_disks = 1;
-  s.jobs = 7;
+  s.jobs = 20;
   s.publishes = 40;
   s.outbox_operations = 8;
   s.commit_crashes = 0.002;
