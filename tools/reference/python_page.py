@@ -222,7 +222,7 @@ def short_parameters(function: Definition) -> str:
 
 def is_awaited(member: Definition) -> bool:
     is_async = any(isinstance(overload, ast.AsyncFunctionDef) for overload in member.overloads)
-    return is_async or member.value.startswith("pooled(")
+    return is_async or member.value.startswith(("pooled(", "_threaded("))
 
 
 def differs(member: Definition, plain: Definition | None) -> bool:
