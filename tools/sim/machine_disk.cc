@@ -108,7 +108,9 @@ void Machine::finish_commit() {
   process.under_way.clear();
   process.committing = false;
   if (world_.random.chance(world_.disk.failure)) store_->fail_next_write();
-  const bool forgets = world_.plant == Plant::kLosesWrites && world_.random.chance(0.05);
+  // Without its opening commit, a store would give job numbers twice, and the node would abort.
+  const bool forgets =
+      world_.plant == Plant::kLosesWrites && world_.random.chance(0.05) && process.synced != 0;
   if (!forgets) {
     if (auto written = store_->write(batch, sync); !written) {
       // What a failed write leaves is anybody's guess; here all of it is in the file.
