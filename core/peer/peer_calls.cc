@@ -34,7 +34,12 @@ void Peer::serve(Ticket ticket, call::Any& call) {
 Result<Answer> Peer::answer(const Caller&, call::Hello&) {
   const PeerConfig& config = node_.config;
   const NodeId owner = router_.choose_owner();
-  const bool owner_away = owner != config.id && node_.owners.is_set(owner) && !node_.is_live(owner);
+  // Through other members, a host can still see a set as alive to which it has no link.
+  const bool hears_no_primary = config.hosted && config.hosted->id == owner &&
+                                config.replicas != nullptr &&
+                                config.replicas->view().primary.is_zero();
+  const bool owner_away = owner != config.id && node_.owners.is_set(owner) &&
+                          (hears_no_primary || !node_.is_live(owner));
   return Greeting{config.id,
                   config.incarnation,
                   config.name,
