@@ -180,7 +180,6 @@ class Cluster:
         ]
         self.endpoints = [host.endpoint for host in self.hosts]
         self.options = {"cluster": self.name, "join": self.endpoints}
-        self.client_endpoints = self.endpoints[:1] if network else self.endpoints
         if network:
             self.options.update(insecure=True, listen=f"tcp://{network.address(4)}:*")
             for host in self.hosts:
@@ -286,7 +285,7 @@ class Load:
         for name in ("worker-1", "worker-2"):
             self.launch("work", name, package=self.released)
         self.launch("produce", "producer-node", owner=SET)
-        self.launch("produce", "producer-client", node=cluster.client_endpoints)
+        self.launch("produce", "producer-client", node=cluster.endpoints)
         queue = node.queues["ordered"]
         queue.set(topics="load.ordered", type="ordered", scope="cluster")
         queue.move(SET, timeout=PATIENCE)
