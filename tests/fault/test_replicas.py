@@ -553,7 +553,7 @@ def test_workers_of_release_0_2_follow_the_set_through_restarts_and_a_kill(tmp_p
         cluster = load.cluster
         load.run()
         workers = [member for member in cluster.node.members() if member.name.startswith("worker")]
-        assert [worker.version for worker in workers] == ["", ""]  # Release 0.2 reports none.
+        assert [worker.version for worker in workers] == ["0.2", "0.2"]
         primary = cluster.wait_healthy()
         primary.kill()
         load.goes_on()
