@@ -16,7 +16,8 @@ const auto kReplicaB = id_of<replica::ReplicaId>(0x44, 0x44);
 void check_replica_message(const std::string& name, replica::Body body) {
   INFO(name);
   const replica::Head head{kOne, 1, 2, kReplicaA, kReplicaB};
-  CHECK(to_hex(replica::encode({head, std::move(body)})) == to_hex(golden(name)));
+  const Bytes encoded = replica::encode({head, std::move(body)});
+  CHECK(to_hex(encoded) == to_hex(golden(name)));
   auto in = behind(name);
   CHECK(to_hex(replica::encode(replica::decode(in).value())) == to_hex(golden(name)));
 }
@@ -24,10 +25,12 @@ void check_replica_message(const std::string& name, replica::Body body) {
 template <typename Value>
 void check_replica_body(const std::string& name, Value value) {
   INFO(name);
-  CHECK(to_hex(call::to_bytes(std::move(value))) == to_hex(golden(name)));
+  const Bytes encoded = call::to_bytes(std::move(value));
+  CHECK(to_hex(encoded) == to_hex(golden(name)));
   Value read;
   REQUIRE(call::from_bytes(golden(name), read));
-  CHECK(to_hex(call::to_bytes(std::move(read))) == to_hex(golden(name)));
+  const Bytes again = call::to_bytes(std::move(read));
+  CHECK(to_hex(again) == to_hex(golden(name)));
 }
 
 template <typename Call>
