@@ -15,13 +15,18 @@ constexpr std::size_t kServedAtOnce = 4096;  // so that no turn grows long
 constexpr Millis kLeavesWithin{50};
 // A consumer that has stopped answers for a while only, and all of that may be lost.
 constexpr Millis kGoneAfter{10'000};
+constexpr Millis kPacedAhead{20};
 
 }  // namespace
 
 std::uint64_t Window::room() const {
-  // What waited there would begin all at once, whatever the rate.
-  const bool prefetches = queue->spec.interval == Nanos{} && !health.on_trial();
-  const auto most = std::min<std::uint64_t>(queue->spec.hwm, prefetches ? kNoLimit : slots);
+  auto most = health.on_trial() ? slots : kNoLimit;
+  // Under a rate, only quick jobs are prefetched: enough of them to bridge a sync and a round trip.
+  if (const auto interval = queue->spec.interval; interval != Nanos{}) {
+    const auto ahead = takes_orders && is_quick() ? kPacedAhead / interval : 0;
+    most = std::min(most, slots + static_cast<std::uint64_t>(ahead));
+  }
+  most = std::min(most, queue->spec.hwm);
   if (full || health.paused() || held() >= most || share->held >= share->most) return 0;
   return std::min(most - held(), share->most - share->held);
 }

@@ -62,6 +62,10 @@ struct Window {
   std::uint64_t newest = 0;  // number in a token that was sent
   Timing runs{};
   Nanos mean_run{};  // of the last ones
+  MonoTime last_outcome = MonoTime::min();
+  // The `sent` of the latest report, and when that report arrived. 0: the consumer takes no grants.
+  std::uint64_t report_sent = 0;
+  MonoTime report_heard{};
   WorkerHealth health{};
   // The consumer may have been repaired, so it gets the jobs again that it refused under a lower token.
   std::uint64_t repaired_at = 0;
@@ -92,6 +96,8 @@ struct Window {
     return open() && share->most > 0 && !health.paused() &&
            reach.status() != Reachability::Status::kUnreachable;
   }
+  // Whether its recent jobs were so short that a round trip for each would slow them down.
+  bool is_quick() const { return runs.count >= 16 && mean_run < Millis{1}; }
   std::uint64_t held() const { return sender.flights() + leaving; }
   std::uint64_t room() const;  // by the options of its queue
   std::uint64_t credit() const;
@@ -130,6 +136,7 @@ class Dispatcher final {
   // Calls give(feed, lane, window) for the best lane that somebody has credit for, again and again. That says
   // which window got the job; if none, the feed is left alone until resume().
   void serve(const std::function<Window*(Feed&, Lane&, Window&)>& give);
+  void served(Window& window);  // Call it after each job that did not come through serve().
   Window* idle_at(const NodeId& node, const Lane& lane);  // with a free slot for it
   // The best that can be said of one of those who consume a bundle, or as much as is `enough`.
   enum class Are : std::uint8_t { kNone, kBarred, kAtLimit, kThere };
@@ -169,7 +176,6 @@ class Dispatcher final {
   void unlist(Window& window);
   void ask_idle(Takers& takers);
   void speak(Turn& turn, Window& window);
-  void served(Window& window);
   static void recall_again(Turn& turn, Window& from);
   void notice_urgent(const Feed& feed);
   void tell_urgent(Turn& turn, Window& window);

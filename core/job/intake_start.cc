@@ -78,8 +78,8 @@ unsigned JobIntake::start_some(Turn& turn, Consumer& consumer) {
       (parallel_ != 0 || consumer.stuck(turn.mono) ? 0 : consumer.automatic.starts_within(kAhead));
   unsigned started = 0;
   while (!consumer.waiting.empty() && (parallel_ == 0 || started == 0)) {
-    const Terms& terms = *consumer.waiting.front()->terms;
-    if (terms.alone || consumer.running >= (terms.is_timed() ? slots : places)) break;
+    const HeldJob& job = *consumer.waiting.front();
+    if (job.terms->alone || consumer.running >= (job.must_ask(turn.mono) ? slots : places)) break;
     started += start_first(turn, consumer) ? 1U : 0U;
   }
   return started;
@@ -95,30 +95,27 @@ bool JobIntake::start_first(Turn& turn, Consumer& consumer) {
     hand_back(turn, {job});
     return false;
   }
-  if (consumer.running++ < consumer.config.parallel) consumer.moved = turn.mono;
+  const bool has_slot = consumer.running++ < consumer.config.parallel;
+  if (has_slot) consumer.moved = turn.mono;
   consumer.window.on_started(job->from, job->item);
   consumer.prefetch.on_start(*job);
   const RunId run = consumer.last_run = ++last_run_;
   Running& running = running_.emplace(run, Running{consumer.number, job, turn.mono}).first->second;
   if (terms.alone) lone_.push_back({run, job->token});
-  if (terms.asks()) {
+  if (const auto place = job->shared_place()) ++places_[*place];
+  running.asked = job->must_ask(turn.mono);
+  running.answered = terms.fenced && !running.asked ? job->granted_at() : turn.mono;
+  if (running.asked) {
     watch(turn, run).asking = true;
   } else {
-    begin(turn, run, running);
+    begin(turn, run, running, has_slot);
   }
   return true;
 }
 
-void JobIntake::begin(Turn& turn, RunId run, const Running& running) {
-  turn.act(StartJob{running.consumer, run, running.job});
-  const Terms& terms = *running.job->terms;
-  if (terms.soft_time_limit != Millis{})
-    watch(turn, run).stop_at = turn.mono + terms.soft_time_limit;
-  if (terms.time_limit == Millis{}) return;
-  const auto limit_at = watch(turn, run).fail_at = turn.mono + terms.time_limit;
-  if (!supervision_) return;
-  running_.at(run).limit_at = limit_at;
-  next_supervision_ = std::min(next_supervision_, limit_at);
+void JobIntake::leave_place(const HeldJob& job) {
+  if (const auto place = job.shared_place(); place && --places_.at(*place) == 0)
+    places_.erase(*place);
 }
 
 void JobIntake::not_started(Turn& turn, const std::vector<RunId>& runs) {
@@ -131,8 +128,10 @@ void JobIntake::not_started(Turn& turn, const std::vector<RunId>& runs) {
     Consumer& consumer = consumers_.at(running.consumer);
     --consumer.running;
     const HeldJob& job = *running.job;
-    const bool may_wait =
-        !consumer.stopped && !running.stopping && !running.recalled && !job.terms->asks();
+    leave_place(job);
+    // A job that waits behind a slow job in its place may find a free place at its owner.
+    const bool may_wait = !consumer.stopped && !running.stopping && !running.recalled &&
+                          !running.asked && !job.shared_place();
     if (may_wait && consumer.window.on_unstarted(job.from, job.item)) {
       consumer.waiting.push_front(std::move(running.job));
       continue;

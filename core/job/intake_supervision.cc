@@ -21,7 +21,7 @@ constexpr Millis kSuperviseEvery{10};
 bool JobIntake::loses_place(const Now& now, RunId run) const {
   const Running& running = running_.at(run);
   if (!running.job->terms->in_order || !running.job->terms->fenced) return false;
-  return running.refused || watched_.at(run).answered + running.job->trusted_for() <= now.mono;
+  return running.refused || running.answered + running.job->trusted_for() <= now.mono;
 }
 
 void JobIntake::supervise(const Now& now) {
@@ -55,9 +55,8 @@ bool JobIntake::is_drained(const Now& now) const {
     const auto& [run, running] = entry;
     if (running.refused) return false;
     if (!running.late && now.mono < drained_at) return true;
-    const auto watched = watched_.find(run);
     const auto changed = std::max(overrun_->since, running.late ? running.limit_at : MonoTime{});
-    return watched != watched_.end() && watched->second.answered < changed;
+    return watched_.contains(run) && running.answered < changed;
   };
   return completions_.empty() && std::ranges::none_of(running_, delays_kill);
 }

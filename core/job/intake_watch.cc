@@ -19,10 +19,8 @@ constexpr Millis kReportAgain{500};
 }  // namespace
 
 JobIntake::Watch& JobIntake::watch(const Now& now, RunId run) {
-  const auto [at, is_new] = watched_.try_emplace(run);
-  if (is_new) at->second.answered = now.mono;
   next_watch_ = now.mono;
-  return at->second;
+  return watched_[run];
 }
 
 // From now until the run ends. The answers tell whether the job is still this node's.
@@ -91,7 +89,7 @@ void JobIntake::on_order(Turn& turn, const NodeId& from, Incarnation life, const
 }
 
 void JobIntake::obey(Turn& turn, RunId run, const Order& order) {
-  const Running& running = running_.at(run);
+  Running& running = running_.at(run);
   if (running.refused) return;
   if (order.say == Order::Say::kOver) {
     consumers_.at(running.consumer).window.on_over(running.job->from, running.job->item);
@@ -103,9 +101,9 @@ void JobIntake::obey(Turn& turn, RunId run, const Order& order) {
   const auto at = watched_.find(run);
   if (at == watched_.end() || order.sent == 0) return;
   Watch& watched = at->second;
-  watched.answered = std::clamp(MonoTime{Nanos{order.sent - 1}}, watched.answered, turn.mono);
+  running.answered = std::clamp(MonoTime{Nanos{order.sent - 1}}, running.answered, turn.mono);
   if (order.serial > watched.noted) turn.act(JobNoted{run, watched.noted = order.serial});
-  if (!watched.asking || watched.answered + running.job->trusted_for() <= turn.mono) return;
+  if (!watched.asking || running.answered + running.job->trusted_for() <= turn.mono) return;
   if (watched.begin_at != kNever) return;
   if (order.wait == 0) return begin_asked(turn, run);
   if (order.wait > static_cast<std::uint64_t>(Micros{kLongestStartWait}.count()))
@@ -115,13 +113,13 @@ void JobIntake::obey(Turn& turn, RunId run, const Order& order) {
 }
 
 void JobIntake::begin_asked(Turn& turn, RunId run) {
-  const Running& running = running_.at(run);
+  Running& running = running_.at(run);
   if (overrun_ || running.recalled || running.job->expired(turn.mono))
     return tell_to_stop(turn, run);
   Watch& watched = watched_.at(run);
   watched.asking = false;
   watched.begin_at = kNever;
-  begin(turn, run, running);
+  begin(turn, run, running, true);
 }
 
 JobEnd JobIntake::too_late(const HeldJob& job) {
@@ -160,6 +158,7 @@ void JobIntake::report(Turn& turn, const Running& running, Watch& watched) const
   report.awaited = watched.awaited;
   report.asks_start = watched.asking && watched.begin_at == kNever;
   report.will_be_killed = overrun_.has_value();
+  report.takes_grants = job.terms->fenced;
   if (overrun_ && running.late)
     report.exceeded_limit = static_cast<std::uint64_t>(job.terms->time_limit.count());
   turn.send(job.from.node, wire::Lane::kControl, to_message(std::move(report)));
@@ -180,7 +179,7 @@ void JobIntake::check_watched(Turn& turn) {
     auto stop_at = running.stopping ? kNever : watched.stop_at;
     const Terms& terms = *running.job->terms;
     if (running.reason < StopReason::kLost && (watched.asking || (terms.fenced && terms.in_order)))
-      stop_at = std::min(stop_at, watched.answered + running.job->trusted_for());
+      stop_at = std::min(stop_at, running.answered + running.job->trusted_for());
     next_watch_ = std::min(
         {next_watch_, watched.report_at, watched.fail_at, stop_at > turn.mono ? stop_at : kNever});
     if (stop_at <= turn.mono) {

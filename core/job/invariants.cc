@@ -140,7 +140,8 @@ void Queues::invariants() const {
     HEADRACE_INVARIANT(recount.jobs.match(queue) && recount.bundles == queue.bundles &&
                            recount.outdated == queue.outdated,
                        "The counts of a queue are the sums over its bundles.");
-    HEADRACE_INVARIANT(queue.borrowers <= queue.running, "Only running jobs borrow a place.");
+    HEADRACE_INVARIANT(queue.borrowers + queue.sharers <= queue.running,
+                       "Only running jobs borrow or share a place.");
     waiting += queue.waiting;
   }
   HEADRACE_INVARIANT(waiting_ == waiting, "The count of waiting jobs is the sum over the queues.");
@@ -304,12 +305,25 @@ void JobOwner::stage_invariants() const {
 
 // The places that dispatches take under the limits of their queues and nodes.
 void JobOwner::place_invariants() const {
-  std::uint64_t running = 0, borrowers = 0;
+  std::uint64_t running = 0, borrowers = 0, sharers = 0;
   for (const Queue& queue : queues_.all()) {
     running += queue.running;
     borrowers += queue.borrowers;
+    sharers += queue.sharers;
   }
   HEADRACE_INVARIANT(running == active_.size(), "The queues count each active job as running.");
+  std::map<std::uint64_t, std::uint64_t> in_place;
+  for (const auto& [number, active] : active_) {
+    if (active.shared_place != 0) ++in_place[active.shared_place];
+  }
+  HEADRACE_INVARIANT(in_place.size() == places_.all().size(),
+                     "A shared place lasts as long as its jobs.");
+  for (const auto& [id, place] : places_.all()) {
+    HEADRACE_INVARIANT(place.jobs == in_place[id], "A shared place counts its jobs.");
+    sharers -= place.queue != nullptr ? place.jobs - 1 : 0;
+  }
+  HEADRACE_INVARIANT(sharers == 0,
+                     "The queues count all but one job of each shared place as sharers.");
   std::vector<const Share*> lent;
   for (const auto& [run, wait] : waits_.all()) {
     HEADRACE_INVARIANT(active_.contains(run) && (wait.runner == 0 || active_.contains(wait.runner)),
@@ -406,6 +420,17 @@ void JobIntake::invariants() const {
         next_watch_ <= std::min({watched.report_at, watched.fail_at, watched.begin_at}),
         "The watch timer fires no later than the next deadline of a watched run.");
   }
+  std::map<wire::Token, unsigned> places;
+  for (const auto& [run, running] : running_) {
+    if (const auto place = running.job->shared_place()) ++places[*place];
+    HEADRACE_INVARIANT(next_begin_by_ <= running.begin_by,
+                       "A timer fires by the deadline of each start.");
+    HEADRACE_INVARIANT(
+        !running.job->terms->fenced || running.refused || watched_.contains(run) ||
+            running.begin_by != kNever || past_deadline_.contains(run),
+        "A run that must stop without its owner is watched, or will be at its deadline.");
+  }
+  HEADRACE_INVARIANT(places == places_, "The runs of each shared place are counted.");
   for (const auto& [token, completion] : completions_) {
     HEADRACE_INVARIANT(token == completion.job->token, "A completion is kept under its token.");
     HEADRACE_INVARIANT(next_repeat_ <= completion.repeat,

@@ -18,11 +18,11 @@ constexpr Millis kAsidePayload{10'000};
 constexpr std::size_t kLargeItem = limits::kWindowBytes / limits::kHighWaterMark;
 
 // Nothing for most.
-Bytes terms_of(const Job& job, const Lane& lane, WallTime now) {
+Bytes terms_of(const Job& job, const Lane& lane, WallTime now, std::uint64_t granted, std::uint64_t place) {
   const QueueSpec& queue = lane.queue->spec;
   const bool timed = queue.time_limit + queue.soft_time_limit != Millis{};
   if (!job.course && !job.extras && !job.notes && job.error.empty() && !timed && queue.weight == 1 && !is_limited(lane) &&
-      !queue.cluster) {
+      !queue.cluster && place == 0) {
     return {};
   }
   const auto either = [](Millis own, Millis usual) { return own != Millis{} ? own : usual; };
@@ -36,7 +36,9 @@ Bytes terms_of(const Job& job, const Lane& lane, WallTime now) {
               .key = job.extras->key,
               .last_error = job.error,
               .notes = *job.notes,
-              .home = lane.queue->version};
+              .home = lane.queue->version,
+              .granted = granted,
+              .place = place};
   if (const auto& expires = job.course->expires) {
     terms.start_within = std::chrono::ceil<Millis>(std::max(*expires, now + Micros{1}) - now);
   }
@@ -45,7 +47,8 @@ Bytes terms_of(const Job& job, const Lane& lane, WallTime now) {
 
 }  // namespace
 
-Window* JobOwner::dispatch(Turn& turn, Feed& feed, Lane& lane, Window& best) {
+// With `shared_place`, the job joins that place instead of taking a free one.
+Window* JobOwner::dispatch(Turn& turn, Feed& feed, Lane& lane, Window& best, std::uint64_t shared_place) {
   if (leaving_bytes_ >= limits::kLeavingBytes) return nullptr;
   const auto number = lane.rank.place.job;
   if (!sent_.empty() && sent_.contains(number)) {
@@ -73,7 +76,9 @@ Window* JobOwner::dispatch(Turn& turn, Feed& feed, Lane& lane, Window& best) {
     }
     Window& window = near != nullptr ? *near : best;
     const auto urgency = feed.ready.begin()->second->priority;
-    give(turn, std::move(job), queues_.start(lane), lane, window, urgency);
+    if (shared_place != 0) places_.join(shared_place);
+    give(turn, std::move(job), queues_.start(lane), lane, window, urgency,
+         shared_place != 0 ? std::optional(shared_place) : std::nullopt);
     return &window;
   }
   return &best;
@@ -112,7 +117,9 @@ bool JobOwner::may_leave_early(const Job& job, const Lane& lane, const Window& w
          !is_limited(lane) && window.share->most == kNoLimit && job.extras->unique.empty();
 }
 
-void JobOwner::give(Turn& turn, JobPtr taken, const Place& place, const Lane& lane, Window& window, std::uint8_t urgency) {
+// Without `shared_place`, the job may open one. With 0, the job does not share its place.
+void JobOwner::give(Turn& turn, JobPtr taken, const Place& place, const Lane& lane, Window& window, std::uint8_t urgency,
+                    std::optional<std::uint64_t> shared_place) {
   Job& job = *taken;
   const wire::Token token{life_, journal_.numbers().take(turn, Numbering::kDispatches)};
   job.dispatch = {token, window.key.node, window.life, window.key.consumer, job.deliveries + 1, turn.wall};
@@ -126,6 +133,7 @@ void JobOwner::give(Turn& turn, JobPtr taken, const Place& place, const Lane& la
   Active& active = active_[job.number] = {
       std::move(taken), place.place, Stage::kLeaving, &window, bytes, window.share, ready};
   active.urgency = urgency;
+  active.shared_place = shared_place ? *shared_place : open_place(turn, job, window);
   leaving_bytes_ += bytes;
   window.bytes += bytes;
   if (window.leaving++ == window.recorded.size()) window.left = turn.mono;
@@ -239,7 +247,8 @@ void JobOwner::send_item(Turn& turn, Active& active) {
   active.stage = Stage::kSent;
   Window& window = *active.window;
   Job& job = *active.job;
-  active.may_run = !job.course->asks();
+  const auto granted = may_grant(turn, job, window) ? window.report_sent : 0;
+  active.may_run = !job.course->asks() || granted != 0;
   if (window.sender.flights() == 0) {  // a lease begins with its job
     window.heard = turn.mono;
     window.lease = {};
@@ -257,7 +266,7 @@ void JobOwner::send_item(Turn& turn, Active& active) {
   item.deliveries = job.dispatch->deliveries;
   item.params = job.params;
   item.result_bytes = limits::kResultBytes;
-  const auto terms = window.takes_orders ? terms_of(job, queues_.lane(job.lane), turn.wall) : Bytes{};
+  const auto terms = window.takes_orders ? terms_of(job, queues_.lane(job.lane), turn.wall, granted, active.shared_place) : Bytes{};
   item.terms = terms;
   item.added = job.added;
   item.priority = active.urgency;

@@ -45,6 +45,10 @@ JobPtr JobOwner::end_dispatch(std::uint64_t number, Next next) {
   active.job->dispatch.reset();
   if (active.job->course) active.job->course.edit().lapsed = {};
   dispatcher_.release(*active.share);
+  if (active.shared_place != 0) {
+    if (next == Next::kItsPlace) places_.close(active.shared_place);
+    places_.leave(active.shared_place);
+  }
   ordered_.erase(number);
   tell_seekers(active.job);
   if (active.early) at_hand_.wait_for_commits();
@@ -70,6 +74,7 @@ void JobOwner::measure(const Now& now, const Active& active, const wire::JobDone
   Window& window = *active.window;
   window.runs.add(took);
   window.mean_run += (std::max(took, Micros{1}) - window.mean_run) / (window.runs.count == 1 ? 1 : 8);
+  window.last_outcome = now.mono;
   window.crowded_until = {};
 }
 

@@ -262,6 +262,7 @@ void JobIntake::ended(Turn& turn, RunId run, JobEnd end, Nanos took) {
   HEADRACE_CHECK(at != running_.end());
   Running running = std::move(at->second);
   running_.erase(at);
+  leave_place(*running.job);
   const auto consumer = consumers_.find(running.consumer);
   HEADRACE_CHECK(consumer != consumers_.end());
   --consumer->second.running;
@@ -410,12 +411,15 @@ void JobIntake::forget(Turn& turn, const NodeId& node) {
 
 void JobIntake::end_turn(Turn& turn) {
   if (last_number_ == 0 && owners_.empty()) return;
+  check_deadlines(turn);
   check_watched(turn);
   supervise(turn);
   for (auto& [number, consumer] : consumers_) {
     collect(turn, number, consumer);
-    const bool ahead = consumer.running > consumer.config.parallel && !consumer.stopped;
-    if (std::exchange(consumer.withdraws, false) && ahead) turn.act(WithdrawJobs{number});
+    const bool ahead = consumer.running > consumer.config.parallel || !places_.empty();
+    const bool overdue = std::exchange(consumer.has_overdue_starts, false);
+    const bool withdraws = (std::exchange(consumer.withdraws, false) && ahead) || overdue;
+    if (withdraws && !consumer.stopped) turn.act(WithdrawJobs{number});
   }
   start_waiting(turn);
   check_watched(turn);
@@ -541,7 +545,9 @@ void JobIntake::held_up() {
   for (const auto& [run, running] : running_) keep_reporting(run);
 }
 
-MonoTime JobIntake::next_timer() const { return std::min({next_period_, next_repeat_, next_watch_, next_supervision_}); }
+MonoTime JobIntake::next_timer() const {
+  return std::min({next_period_, next_repeat_, next_watch_, next_begin_by_, next_supervision_});
+}
 
 void JobIntake::count_links(call::LinkTotals& links) const {
   for (const auto& [node, owner] : owners_) links[node].jobs_received = owner.jobs;

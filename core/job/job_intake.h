@@ -56,8 +56,19 @@ struct HeldJob {
   Rare<Terms> terms{};
   std::optional<std::uint8_t> priority{};  // none: its owner is of release 0.2 or older
   bool displaces_others = false;           // see Prefetch
+  MonoTime begin_by = kNever;              // No slot begins the job later. See intake_clocks.cc.
 
-  bool expired(MonoTime now) const { return terms->start_within != Millis{} && arrived + terms->start_within <= now; }
+  MonoTime expires() const { return terms->start_within != Millis{} ? arrived + terms->start_within : kNever; }
+  bool expired(MonoTime now) const { return expires() <= now; }
+  MonoTime granted_at() const { return MonoTime{Nanos{terms->granted - 1}}; }
+  // Whether the job may begin only when its owner has answered a report.
+  bool must_ask(MonoTime now) const {
+    const bool is_granted = terms->granted != 0 && now - terms->lease / 4 < granted_at() && granted_at() <= now;
+    return terms->alone || (terms->fenced && !is_granted);
+  }
+  std::optional<wire::Token> shared_place() const {
+    return terms->place != 0 ? std::optional(wire::Token{token.life, terms->place}) : std::nullopt;
+  }
   Millis trusted_for() const { return terms->lease * 8 / 10; }  // without a word of its owner
 };
 
@@ -175,6 +186,7 @@ class JobIntake final {
     RunId last_run = 0;
     bool weighted = false;   // some of its senders are
     bool withdraws = false;  // what was handed ahead, at the end of this turn
+    bool has_overdue_starts = false;  // Likewise, even if slots are free.
     Prefetch prefetch{};
     bool reviews_next = false;  // the waiting jobs, once those that were handed ahead are back
 
@@ -193,6 +205,9 @@ class JobIntake final {
     bool overdue = false;   // and that is told, though it runs on
     StopReason reason = StopReason::kNone;  // the latest that the handler was told
     MonoTime limit_at = kNever;  // when it reaches its time limit, on a supervised node
+    bool asked = false;          // It was not to begin before its owner had answered.
+    MonoTime answered{};         // When the latest report that has an answer was sent.
+    MonoTime begin_by = kNever;  // The job's, until that time has passed.
 
     bool bars_lone_runs(MonoTime now) const;
   };
@@ -200,7 +215,6 @@ class JobIntake final {
     bool asking = false;  // has not begun
     bool reports = false;  // regularly, although its terms do not ask for that
     JobId awaited{};
-    MonoTime answered{};  // when the last report was sent that was
     MonoTime reported = MonoTime::min(), report_at = MonoTime::min();
     MonoTime stop_at = kNever, fail_at = kNever;
     MonoTime begin_at = kNever;  // it has its answer, and waits for its queue's rate
@@ -261,8 +275,13 @@ class JobIntake final {
   void start_waiting(Turn& turn);
   unsigned start_some(Turn& turn, Consumer& consumer);
   bool start_first(Turn& turn, Consumer& consumer);
-  void begin(Turn& turn, RunId run, const Running& running);
+  void leave_place(const HeldJob& job);
   void return_waiting(Turn& turn, Consumer& consumer, const Meant& meant, std::size_t most = SIZE_MAX);
+
+  // intake_clocks.cc
+  void begin(Turn& turn, RunId run, Running& running, bool has_slot);
+  void start_clocks(const Now& now, RunId run, MonoTime began);
+  void check_deadlines(Turn& turn);
 
   // intake_prefetch.cc
   void trim_prefetch(Turn& turn, Consumer& consumer);
@@ -308,6 +327,9 @@ class JobIntake final {
   MonoTime next_repeat_ = kNever;
   std::map<RunId, Watch> watched_;
   MonoTime next_watch_ = kNever;
+  MonoTime next_begin_by_ = kNever;
+  std::map<RunId, MonoTime> past_deadline_;  // The runs whose `begin_by` passed in the last turn.
+  std::map<wire::Token, unsigned> places_;   // The number of runs in each shared place.
   std::vector<Lone> lone_;  // several only where one waits for the next
 };
 

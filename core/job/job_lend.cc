@@ -40,6 +40,7 @@ void JobOwner::follow_wait(std::uint64_t run, const JobId& awaited) {
   if (const auto* wait = waits_.find(run); wait != nullptr && wait->awaited != awaited)
     end_wait(run);
   if (awaited.is_zero()) return;
+  if (const auto place = active_.at(run).shared_place; place != 0) places_.close(place);
   waits_.begin(run, awaited);
   waits_.set_due(run);
 }
@@ -131,6 +132,8 @@ void JobOwner::lend(Turn& turn, std::uint64_t run, const JobPtr& job) {
   for (const auto number : waits_.chain_above(run)) {
     const Active& active = active_.at(number);
     const Lane& its = queues_.lane(active.job->lane);
+    // The other jobs of a shared place come back soon, and must not begin beside a borrower.
+    if (places_.has_several_jobs(active.shared_place)) return;
     if (its.queue == lane.queue && can_block(its, *active.share))
       lenders.emplace_back(active.share, active.window);
     lends_in_group |= in_one_group(lane, its);
@@ -150,7 +153,7 @@ void JobOwner::lend(Turn& turn, std::uint64_t run, const JobPtr& job) {
   if (!undelay(*job)) queues_.remove(lane, job->number);
   queues_.borrow(lane);
   dispatcher_.resume();  // a feed may have been waiting for this job to be read
-  give(turn, job, place, lane, *window, kAwaitedUrgency);
+  give(turn, job, place, lane, *window, kAwaitedUrgency, 0);
   waits_.set_runner(run, job->number);
   auto& wait = *waits_.find(run);
   wait.lends_in_queue = true;

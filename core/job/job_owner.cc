@@ -126,6 +126,7 @@ void JobOwner::end_turn(Turn& turn) {
   if (!waits_.empty()) lend_places(turn);
   if (!rerouted_.empty()) review_rerouted();
   dispatcher_.serve([&](Feed& feed, Lane& lane, Window& window) { return dispatch(turn, feed, lane, window); });
+  fill_places(turn);
   let_leave(turn);
   shorten_queues(turn);
   if (!censuses_.empty()) continue_census(turn);

@@ -32,6 +32,7 @@
 #include "core/job/pack_order.h"
 #include "core/job/read_ahead.h"
 #include "core/job/room_claims.h"
+#include "core/job/shared_places.h"
 #include "core/job/waits.h"
 #include "core/job_store/journal.h"
 #include "core/job_store/lookup.h"
@@ -227,6 +228,7 @@ class JobOwner final {
     bool revoked = false;     // is told that it is over, and its lease is not renewed
     bool will_be_killed = false;  // as reported, so the loss of its consumer is not a crash
     Millis exceeded_limit{};      // as reported, so that loss is a failed attempt
+    std::uint64_t shared_place = 0;  // its ID in places_; 0: none
   };
   using Stage = Active::Stage;
   using Leaving = std::vector<wire::JobClaim>;
@@ -318,8 +320,9 @@ class JobOwner final {
   MonoTime next_wake(const DelayedSet& set, const Now& now) const;
 
   // job_dispatch.cc
-  Window* dispatch(Turn& turn, Feed& feed, Lane& lane, Window& best);
-  void give(Turn& turn, JobPtr taken, const Place& place, const Lane& lane, Window& window, std::uint8_t urgency);
+  Window* dispatch(Turn& turn, Feed& feed, Lane& lane, Window& best, std::uint64_t shared_place = 0);
+  void give(Turn& turn, JobPtr taken, const Place& place, const Lane& lane, Window& window, std::uint8_t urgency,
+            std::optional<std::uint64_t> shared_place);
   void set_course(Turn& turn, Job& job, const Lane& lane, const Window& window);
   bool may_leave_early(const Job& job, const Lane& lane, const Window& window) const;
   void let_leave(Turn& turn);
@@ -330,6 +333,13 @@ class JobOwner final {
   void send_recorded(Turn& turn, Window& window);
   void send_item(Turn& turn, Active& active);
   void end_stage(Active& active);
+
+  // job_quick.cc
+  bool may_grant(const Now& now, const Job& job, const Window& window) const;
+  bool may_share_places(const Now& now, const Window& window) const;
+  std::uint64_t open_place(const Now& now, const Job& job, const Window& window);
+  void fill_places(Turn& turn);
+  bool add_to_place(Turn& turn, std::uint64_t id, const SharedPlaces::Place& place);
 
   // job_watch.cc
   void take_notes(Turn& turn, Job& job, Notes notes);
@@ -511,6 +521,7 @@ class JobOwner final {
   ByNumber<Active> active_;
   std::map<std::uint64_t, JobPtr> lapsed_;  // queued jobs whose last consumer may still run them
   Waits waits_;
+  SharedPlaces places_;
   std::map<QueueNumber, std::map<std::uint64_t, Rerouted>> rerouted_;  // by job number
   std::set<QueueNumber> reviews_due_;  // among these
   MonoTime workers_met_at_{};          // by then, the workers of the last life have connected again

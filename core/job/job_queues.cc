@@ -75,6 +75,7 @@ void JobOwner::open_new_windows(Turn& turn) {
 
 void JobOwner::set_queues(Turn& turn, const QueueTablePtr& table) {
   for (const auto& [run, wait] : waits_.all()) end_loans(run);  // runs may change their queues
+  places_.dissolve();
   return_all_to_lanes();
   const auto before = queues_.table();
   journal_.chapters().follow(table);

@@ -22,6 +22,11 @@ void JobOwner::on_report(Turn& turn, const NodeId& from, Report report) {
   }
   Job& job = *active->job;
   active->window != nullptr ? heard(turn, *active->window) : renew(turn, *active);
+  if (Window* window = active->window;
+      window != nullptr && report.takes_grants && report.sent > window->report_sent) {
+    window->report_sent = report.sent;
+    window->report_heard = turn.mono;
+  }
   Order order = order_for(job);
   order.sent = report.sent;
   if (Queue& queue = *queues_.lane(job.lane).queue;

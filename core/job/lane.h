@@ -70,6 +70,7 @@ struct Queue {
   std::uint64_t version = 0;  // of its home
   std::uint64_t unfinished = 0, waiting = 0, running = 0;
   std::uint64_t borrowers = 0;  // running jobs that use the place of a waiting run
+  std::uint64_t sharers = 0;    // running jobs that are lined up in another job's place
   bool departs = false;         // it is halted only so that its jobs can leave
   std::size_t bundles = 0;
   std::size_t grouped = 0;   // lanes
@@ -91,7 +92,9 @@ struct Queue {
   std::uint64_t unconsumed = 0;
   Micros oldest_wait{};
 
-  std::uint64_t places_taken() const { return running - borrowers; }  // of its concurrency
+  std::uint64_t places_taken() const {
+    return running - borrowers - sharers;
+  }  // of its concurrency
   std::uint64_t length() const { return unfinished - running; }
 };
 

@@ -26,6 +26,9 @@ struct Terms {
   std::string key{}, last_error{};
   Notes notes{};           // of earlier attempts
   std::uint64_t home = 0;  // the version by which its owner is its queue's
+  // Not 0: the consumer's report with this `sent` counts as answered for this job (job_quick.cc).
+  std::uint64_t granted = 0;
+  std::uint64_t place = 0;  // Not 0: jobs with this number run one at a time (shared_places.h).
 
   // It begins when its first report is answered.
   bool asks() const { return fenced || alone; }
@@ -49,6 +52,7 @@ struct Terms {
         .bin(last_error, limits::kErrorBytes)
         .one(notes)
         .later(home, std::uint64_t{0});
+    f.later(granted, std::uint64_t{0}).later(place, std::uint64_t{0});
   }
 };
 
@@ -68,13 +72,15 @@ struct Report {
   bool asks_start = false;      // the run has a slot, and begins when this report is answered
   bool will_be_killed = false;  // The process is about to be killed on purpose.
   std::uint64_t exceeded_limit =
-      0;  // With that flag: the time limit that this run has passed, in ms.
+      0;                      // With that flag: the time limit that this run has passed, in ms.
+  bool takes_grants = false;  // The consumer knows Terms::granted and Terms::place.
 
   template <typename Fields>
   void fields(Fields& f) {
     f.number(token.life).number(token.number).number(sent, INT64_MAX).number(serial).maybe(notes);
     f.later(awaited, JobId{}).later(asks_start, false);
     f.later(will_be_killed, false).later(exceeded_limit, std::uint64_t{0});
+    f.later(takes_grants, false);
   }
 };
 

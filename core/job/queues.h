@@ -91,6 +91,8 @@ class Queues final {
   std::uint64_t room(const Queue& queue) const;
   // Whether that waiting job may borrow a place now. `in_group`: the lender is in the job's group.
   bool may_borrow(const Lane& lane, std::uint64_t job, bool in_group) const;
+  // Whether the next job of this feed is the next of its queue, and lacks only a free place.
+  bool may_share(const Feed& feed) const;
   std::uint64_t offered(const Feed& feed) const {
     return feed.sweeps > 0 ? 0 : std::min(feed.offered, room(*feed.queue));
   }
@@ -154,6 +156,7 @@ class Queues final {
   void grow(Feed& feed);
   void reopen(Queue& queue);
   void reopen_all();
+  bool is_stopped(const Queue& queue) const;
   std::uint64_t room_by_rate(const Queue& queue) const;
   void pay(Queue& queue);
 

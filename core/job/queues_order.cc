@@ -167,12 +167,24 @@ std::vector<FeedNumber> Queues::take_grown() {
   return std::exchange(grown_, {});
 }
 
+bool Queues::is_stopped(const Queue& queue) const {
+  return held_ || !queue.halted.empty() || queue.spec.suspended || reshaping() ||
+         queue.outdated > 0;
+}
+
 std::uint64_t Queues::room(const Queue& queue) const {
-  const QueueSpec& spec = queue.spec;
-  if (held_ || !queue.halted.empty() || spec.suspended || queue.places_taken() >= spec.concurrency)
-    return 0;
-  if (reshaping() || queue.outdated > 0) return 0;
-  return std::min(spec.concurrency - queue.places_taken(), room_by_rate(queue));
+  if (is_stopped(queue) || queue.places_taken() >= queue.spec.concurrency) return 0;
+  return std::min(queue.spec.concurrency - queue.places_taken(), room_by_rate(queue));
+}
+
+bool Queues::may_share(const Feed& feed) const {
+  const Queue& queue = *feed.queue;
+  if (is_stopped(queue) || queue.places_taken() != queue.spec.concurrency) return false;
+  if (feed.sweeps > 0 || feed.offered == 0) return false;
+  return std::ranges::none_of(queue.feeds, [&](FeedNumber number) {
+    const Feed& other = feeds_.at(number);
+    return other.offered > 0 && other.ready.begin()->first < feed.ready.begin()->first;
+  });
 }
 
 std::uint64_t Queues::room_by_rate(const Queue& queue) const {

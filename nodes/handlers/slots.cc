@@ -1,7 +1,6 @@
 #include "nodes/handlers/slots.h"
 
 #include <algorithm>
-#include <iterator>
 #include <utility>
 
 #include "nodes/events/waits.h"
@@ -31,8 +30,9 @@ void Slots::add(std::vector<std::shared_ptr<RunningJobState>>& runs) {
   std::size_t fresh = 0;
   {
     const transport::MutexLock lock(mutex_);
-    std::move(runs.begin(), runs.end(), std::back_inserter(waiting_));
-    while (working_ + returning_ < parallel_ && fresh < runs.size()) {
+    std::size_t ready = 0;
+    for (auto& run : runs) ready += waiting_.add(std::move(run)) ? 1U : 0U;
+    while (working_ + returning_ < parallel_ && fresh < ready) {
       ++working_;
       ++fresh;
     }
@@ -61,24 +61,27 @@ void Slots::work_in_turn() {
 
 std::deque<std::shared_ptr<RunningJobState>> Slots::withdraw() {
   const transport::MutexLock lock(mutex_);
-  return std::exchange(waiting_, {});
+  return waiting_.withdraw();
+}
+
+void Slots::remove(const Run& ended) {
+  std::erase(running_, ended);
+  waiting_.finish(*ended->job);
 }
 
 // Null, and the slot given up, if there is nothing to run, or if a handler wants it back. `last`:
 // nothing waits behind it.
-std::shared_ptr<RunningJobState> Slots::next(const std::shared_ptr<RunningJobState>& done,
-                                             bool& last) {
+Slots::Run Slots::next(const Run& done, MonoTime now, bool& last) {
   const transport::MutexLock lock(mutex_);
-  if (done) std::erase(running_, done);
-  if (waiting_.empty() || interrupted_ || working_ + returning_ > parallel_) {
+  if (done) remove(done);
+  Run run = interrupted_ || working_ + returning_ > parallel_ ? nullptr : waiting_.take(now);
+  if (!run) {
     --working_;
     changed_.notify_all();
     return nullptr;
   }
-  auto run = std::move(waiting_.front());
-  waiting_.pop_front();
   running_.push_back(run);
-  last = waiting_.empty();
+  last = !waiting_.has_ready() && !waiting_.has_follower(*run->job);
   return run;
 }
 
@@ -112,8 +115,8 @@ std::optional<JobEnd> Slots::put_off(const Run& run) {
 void Slots::resume(const Run& run, JobEnd end) {
   report(*run, std::move(end), mono_now(), true);
   const transport::MutexLock lock(mutex_);
-  std::erase(running_, run);
-  if (!ended_ && !waiting_.empty()) return start_work(1);
+  remove(run);
+  if (!ended_ && waiting_.has_ready()) return start_work(1);
   --working_;
   changed_.notify_all();
 }
@@ -122,7 +125,7 @@ void Slots::work() {
   auto now = mono_now();
   auto reported = now;
   bool last = false;
-  for (Run run; (run = next(run, last));) {
+  for (Run run; (run = next(run, now, last));) {
     const auto before = std::exchange(thread_run, {this, run.get()});
     const Running here(this);
     run->began = now;
@@ -138,7 +141,7 @@ void Slots::work() {
     if (!workers_.by_program()) continue;
     {
       const transport::MutexLock lock(mutex_);
-      std::erase(running_, run);
+      remove(run);
     }
     return workers_.push([self = shared_from_this()] { self->work(); });  // others have their turn
   }
@@ -220,7 +223,7 @@ Result<void> Slots::lend(const RunningJobState& run) {
                       std::to_string(lending_.most));
     }
     ++lent_;
-    runnable = !waiting_.empty() && working_ + returning_ <= parallel_;
+    runnable = waiting_.has_ready() && working_ + returning_ <= parallel_;
     if (!runnable) --working_;
     changed_.notify_all();
   }

@@ -1,5 +1,5 @@
 // Slots: the runs that one consumer was handed, and the workers that run them, at most `parallel`
-// at once and in order.
+// at once and in the order that job::HandedRuns gives.
 //
 // A worker that has begun goes on from run to run while there are any. The ends of quick runs are
 // reported without waking the loop, until a millisecond has passed or nothing is left to run: the
@@ -24,6 +24,7 @@
 #include <string>
 #include <vector>
 
+#include "core/job/handed_runs.h"
 #include "headrace/error.h"
 #include "headrace/time.h"
 #include "nodes/handlers/consumer_entry.h"
@@ -83,7 +84,8 @@ class Slots final : public std::enable_shared_from_this<Slots> {
   std::optional<JobEnd> put_off(const Run& run);
   void resume(const Run& run, JobEnd end);
   void report(RunningJobState& run, JobEnd end, MonoTime now, bool urgent);
-  std::shared_ptr<RunningJobState> next(const std::shared_ptr<RunningJobState>& done, bool& last);
+  Run next(const Run& done, MonoTime now, bool& last);
+  void remove(const Run& ended) HEADRACE_REQUIRES(mutex_);
   Result<void> lend(const RunningJobState& run);
   void take_back(const RunningJobState& run);
   void take_back_now(RunningJobState& run);  // even if that exceeds `parallel`
@@ -98,7 +100,7 @@ class Slots final : public std::enable_shared_from_this<Slots> {
   std::atomic<std::size_t> due_{0};  // With one thread: the calls of work() that have not returned.
   mutable transport::Mutex mutex_;
   std::condition_variable changed_;
-  std::deque<std::shared_ptr<RunningJobState>> waiting_ HEADRACE_GUARDED_BY(mutex_);
+  job::HandedRuns<Run> waiting_ HEADRACE_GUARDED_BY(mutex_);
   // Those that wait for others included.
   std::vector<std::shared_ptr<RunningJobState>> running_ HEADRACE_GUARDED_BY(mutex_);
   // Workers inside work(), without those whose handlers wait; and runs that are put off.

@@ -226,6 +226,46 @@ def test_a_handler_under_a_limit_is_told_to_stop_when_its_owner_stands_still(clu
         check_successes(cluster, added, at_rest(node))
 
 
+@pytest.mark.parametrize("fault", ["kill the owner", "kill a worker", "pause a worker"])
+def test_quick_jobs_keep_their_order_and_their_limit_through_a_fault(cluster, fault):
+    with cluster.here() as node:
+        node.queues["default"].set(lease="1s", concurrency=3)
+        jobs = node.jobs.add_many([{"topic": "work.a", "key": str(n % 40)} for n in range(6000)])
+        number = {job.id: n for n, job in enumerate(jobs)}
+    owner = cluster.owner()
+    workers = [cluster.worker(owner, parallel=4) for _ in range(2)]
+    wait_for(lambda: len(cluster.notes()) > 2000)
+    (busy,) = (worker for worker in workers if worker.made(cluster.read[-1][2]))
+    before = len(cluster.notes())
+    if fault == "pause a worker":
+        busy.process.send_signal(signal.SIGSTOP)
+        wait_for(lambda: len({job for _, job, _ in cluster.notes()}) == len(number))
+        busy.process.send_signal(signal.SIGCONT)
+    else:
+        victim = owner if fault == "kill the owner" else busy
+        victim.kill()
+        victim.start()
+    with joined(owner) as node:
+        check_successes(cluster, number, at_rest(node))
+    for worker in workers:
+        worker.leave()
+
+    # A run that had begun when its process was paused may write its note late.
+    latest, running, late = {}, set(), 0
+    for index, (what, job, run) in enumerate(cluster.notes()):
+        if what == "ended":
+            running.discard(run)
+            continue
+        key, n = number[job] % 40, number[job]
+        if n < latest.get(key, 0):
+            late += 1
+        latest[key] = max(n, latest.get(key, 0))
+        running.add(run)
+        if index < before or fault == "kill the owner":
+            assert len(running) <= 3
+    assert late <= (3 if fault == "pause a worker" else 0)
+
+
 def test_a_handler_that_holds_the_gil_for_three_leases_runs_once(cluster, node):
     for _ in range(2):
         cluster.worker(node, parallel=2)

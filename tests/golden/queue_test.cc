@@ -32,6 +32,10 @@ TEST_CASE("Messages about runs have the bytes of the specification") {
                                                      .sent = 77,
                                                      .will_be_killed = true,
                                                      .exceeded_limit = 1000});
+  check_of_run(
+      "job_report_taking_grants",
+      job::Report{
+          .number = 30, .token = {8, 9}, .sent = 77, .asks_start = true, .takes_grants = true});
   check_of_run("job_order_wait",
                job::Order{.number = 30, .token = {8, 9}, .sent = 77, .wait = 5000});
   check_of_run("job_recall_urgent",
@@ -41,6 +45,10 @@ TEST_CASE("Messages about runs have the bytes of the specification") {
   const job::Terms terms{true,      false,     true, Millis{100}, Millis{1},
                          Millis{3}, Millis{2}, 4,    "k",         "no"};
   CHECK(to_hex(call::to_bytes(terms)) == to_hex(golden("job_terms_body")));
+  auto granted = terms;
+  granted.granted = 77;
+  granted.place = 9;
+  CHECK(to_hex(call::to_bytes(granted)) == to_hex(golden("job_terms_granted_body")));
 }
 
 TEST_CASE("Calls that change jobs and queues have the bytes of the specification") {

@@ -19,6 +19,16 @@ TEST_CASE("jobs go home, move with their queue, and are handed over") {
   }
 }
 
+TEST_CASE("quick jobs are granted and share places") {
+  std::map<std::string, std::uint64_t> seen;
+  for (std::uint64_t seed = 1; seed <= 5; ++seed) {
+    const auto report = World(*find_scenario("quick-limits"), seed, Plant::kNone, nullptr).run();
+    for (const auto& [what, count] : report.figures.durable) seen[what] += count;
+  }
+  CHECK(seen["jobs granted"] > 0);
+  CHECK(seen["jobs in a shared place"] > 0);
+}
+
 TEST_CASE(
     "owners that each count for themselves break the limits and the order of a cluster's queue") {
   const auto check = static_cast<std::size_t>(GENERATE(Check::kLimits, Check::kOrder));

@@ -155,7 +155,12 @@ void Ledger::item_sent(MachineNumber owner, const NodeId& to, const wire::JobIte
     broken(Check::kOneOutcome, named(tag) + " is handed out by two owners");
   }
   tracked.in_hand = item.token;
-  if (!dispatches_.emplace(item.token, Dispatch{tag, to}).second) {
+  job::Terms terms;
+  if (!item.terms.empty() && !call::from_bytes(item.terms, terms)) broken(Check::kProtocol, "terms cannot be read");
+  const auto place = terms.place != 0 ? terms.place : item.token.number;
+  if (terms.granted != 0) ++travelled_["jobs granted"];
+  if (place != item.token.number) ++travelled_["jobs in a shared place"];
+  if (!dispatches_.emplace(item.token, Dispatch{tag, to, place}).second) {
     broken(Check::kOneOutcome, named(tag) + ": " + named(item.token) + " was given twice");
   }
   if (is_promised(tracked)) check_limits(owner);

@@ -152,6 +152,7 @@ class Ledger final {
   struct Dispatch {
     Tag tag = 0;
     NodeId to;
+    std::uint64_t place = 0;  // The token number of the first job in its place under a concurrency.
   };
   using KeyAt = std::pair<NodeId, std::string>;  // of an owner
   struct Run {

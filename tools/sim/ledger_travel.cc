@@ -28,17 +28,17 @@ void Ledger::rows_sent(wire::Reader& in) {
 
 // By what is on record at all owners, as this one dispatches.
 void Ledger::check_limits(MachineNumber owner) {
-  std::uint64_t active = 0;
+  std::set<wire::Token> places;
   for (MachineNumber at = 0; at < shadows_.size(); ++at) {
     for (const auto& [number, token] : shadows_[at]->written().active) {
       const auto sent = dispatches_.find(token);
       if (sent == dispatches_.end() || !is_shared(job(sent->second.tag))) continue;
-      ++active;
+      places.insert({token.life, sent->second.place});
       if (at != owner) broken(Check::kLimits, "two owners have jobs of one queue out");
     }
   }
-  if (active > travel_->concurrency)
-    broken(Check::kLimits, std::to_string(active) + " jobs are out at once");
+  if (places.size() > travel_->concurrency)
+    broken(Check::kLimits, "jobs are out in " + std::to_string(places.size()) + " places at once");
 }
 
 // Of a job that begins. Of two that one node took one after the other, the first runs first.

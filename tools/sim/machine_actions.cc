@@ -152,17 +152,17 @@ void Machine::flush_links() {
 
 void Machine::act(StartJob& action) {
   const auto consumer = action.consumer;
-  process_->consumers[consumer].handed.push_back(std::move(action));
+  process_->consumers[consumer].handed.add(std::make_shared<StartJob>(std::move(action)));
   fill_slots(consumer);
 }
 
 // What was handed over runs in order, as slots become free.
 void Machine::fill_slots(job::ConsumerNumber number) {
   auto& consumer = process_->consumers[number];
-  while (consumer.running < consumer.slots && !consumer.handed.empty()) {
-    const StartJob next = std::move(consumer.handed.front());
-    consumer.handed.pop_front();
-    begin_run(next);
+  while (consumer.running < consumer.slots) {
+    const auto next = consumer.handed.take(now().mono);
+    if (!next) return;
+    begin_run(*next);
   }
 }
 
@@ -221,7 +221,7 @@ void Machine::act(StopJob& action) {
 
 void Machine::act(WithdrawJobs& action) {
   std::vector<job::RunId> runs;
-  for (const auto& start : std::exchange(process_->consumers[action.consumer].handed, {})) runs.push_back(start.run);
+  for (const auto& start : process_->consumers[action.consumer].handed.withdraw()) runs.push_back(start->run);
   process_->peer->not_started(now(), runs);
   wake();
 }
@@ -245,6 +245,7 @@ void Machine::end_run(job::RunId number) {
   const auto run = std::move(at->second);
   process_->runs.erase(at);
   --process_->consumers[run.consumer].running;
+  process_->consumers[run.consumer].handed.finish(*run.job);
   auto end = end_of(*run.job, run.stopping);
   if (program_ != nullptr) end.outputs = program_->outputs(*run.job, end.kind == JobEnd::Kind::kOk);
   if (end.error == Ledger::kCannotRun) {

@@ -1,6 +1,7 @@
 // What a machine holds of a running process: gone with it. Internal to Machine.
 #pragma once
 
+#include "core/job/handed_runs.h"
 #include "tools/sim/machine.h"
 
 namespace headrace::sim {
@@ -20,7 +21,7 @@ struct Machine::Process {
   };
   struct Consumer {
     unsigned slots = 0, running = 0;
-    std::deque<StartJob> handed;  // behind the slots' runs
+    job::HandedRuns<std::shared_ptr<StartJob>> handed;  // behind the slots' runs
     std::uint64_t occupancy = 0;  // after the last turn
     unsigned high = 0;            // before that
   };

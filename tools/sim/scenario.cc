@@ -316,6 +316,36 @@ Scenario homes() {
   return s;
 }
 
+Scenario quick_limits() {
+  Scenario s = homes();
+  s.name = "quick-limits";
+  s.line = "quick jobs start without asking and share the places of a limit, while machines fail, pause and are cut off";
+  s.owners = 2;
+  s.nodes = 5;
+  s.jobs = 400;
+  s.span = std::chrono::seconds{1};
+  s.weather = {Micros{100}, Micros{400}, 0.002, Millis{20}, 0.01};
+  s.disk.stall = s.disk.failure = s.large = 0;
+  s.quick = 0.99;
+  s.keyed = 0.3;
+  s.failing = s.delayed = 0.02;
+  s.hanging = 0.002;
+  s.owner_kills = s.power_cuts = s.cuts = s.moves = 1;
+  s.departing = 0.2;
+  return s;
+}
+
+Scenario quick_queues() {
+  Scenario s = quick_limits();
+  s.name = "quick-queues";
+  s.line = "likewise, while queues change their limits, rates and time limits, and jobs are stopped";
+  s.moves = 0;
+  s.departing = 0;
+  s.keyed = 0.6;
+  s.operations = 20;
+  return s;
+}
+
 Scenario homes_undone() {
   Scenario s = homes();
   s.name = "homes-undone";
@@ -408,7 +438,8 @@ const std::vector<Scenario>& scenarios() {
       partition(), stalls(), retries(),        hand_back(),   levels(),     storeless_producer(),
       settings(),  events(), upgrade(),      slow_disk(),   chaos(),      poison(),
       queues(),    durable(), durable_restore(), durable_start(), homes(), homes_undone(), homes_forced(),
-      schedules(), schedules_apart(), broken_workers(), broken_queues(), broken_homes()});
+      schedules(), schedules_apart(), broken_workers(), broken_queues(), broken_homes(),
+      quick_limits(), quick_queues()});
   return all;
 }
 

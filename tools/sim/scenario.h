@@ -31,6 +31,7 @@ struct Scenario {
   double own_ids = 0.3, delayed = 0.1;
   double failing = 0.1, hopeless = 0, cancelled = 0.02;
   double slow = 0.05, hanging = 0;  // a slow one takes seconds
+  double quick = 0;  // Jobs that take microseconds. With these, there are many keys and a small concurrency.
   double keyed = 0, poison = 0, expiring = 0;
   unsigned operations = 0;  // queues that are changed, jobs that are stopped
 

@@ -44,15 +44,16 @@ JobPlan World::plan_job() {
     plan.run_time = Millis{random_.between(1, 50)};
   else
     plan.run_time = Micros{random_.between(20, 1000)};
+  if (scenario_.quick > 0 && random_.chance(scenario_.quick)) plan.run_time = Micros{random_.between(20, 300)};
   plan.notes = random_.chance(0.1);
   plan.poison = random_.chance(scenario_.poison);
   plan.runs_nowhere = scenario_.broken > 0 && random_.chance(0.05);
   if (random_.chance(scenario_.keyed)) {
-    plan.key = plan.topic + std::to_string(random_.below(2));  // whichever queue takes the topic
+    plan.key = plan.topic + std::to_string(random_.below(scenario_.quick > 0 ? 20 : 2));  // whichever queue takes the topic
     plan.not_before = {};
   }
   if (random_.chance(scenario_.expiring)) plan.expires = Millis{random_.between(1, 20'000)};
-  if (travels() && random_.chance(0.15)) plan.unique = std::to_string(random_.below(2));
+  if (travels() && scenario_.quick == 0 && random_.chance(0.15)) plan.unique = std::to_string(random_.below(2));
   return plan;
 }
 

@@ -20,7 +20,8 @@ std::optional<Headway> headway_in(const Result<Answer>& answer) {
 // Runs until all owners know the queue: nothing is promised before.
 void World::prepare_travel() {
   static constexpr std::array kTypes{"unordered", "ordered", "keyed"};
-  const std::uint64_t concurrency = random_.chance(0.5) ? 1 + random_.below(3) : 1000;
+  const std::uint64_t concurrency =
+      random_.chance(scenario_.quick > 0 ? 0.8 : 0.5) ? 1 + random_.below(3) : 1000;
   ledger_.expect_travel({scenario_.forces > 0, concurrency});
   const ParamSet options{{"scope", plant_ == Plant::kForgetsScope ? "owner" : "cluster"},
                          {"topics", "work.*"},

@@ -288,11 +288,15 @@ EXPECTED = {
     "job_report_awaiting": [[46, 30, 8, 9, 77, 0, None, JOB]],
     "job_order_behind": [[47, 30, 8, 9, 0, 0, 0, False, JOB]],
     "job_report_asking": [[46, 30, 8, 9, 77, 0, None, bytes(16), True]],
+    "job_report_taking_grants": [[46, 30, 8, 9, 77, 0, None, bytes(16), True, False, 0, True]],
     "job_report_before_kill": [[46, 30, 8, 9, 77, 0, None, bytes(16), False, True, 1000]],
     "job_order_wait": [[47, 30, 8, 9, 0, 77, 0, False, bytes(16), 5000]],
     "job_recall_urgent": [[48, 1, "q", "", 0, 0, 9, True]],
     "job_recall": [[48, 1, "q", "a.b", 100, 4]],
     "job_news": [[49, 3, PARAMS]],
+    "job_terms_granted_body": [
+        [True, False, True, 100, 1, 3, 2, 4, "k", b"no", [None, [], 0, None, None], 0, 77, 9]
+    ],
     "job_terms_body": [[True, False, True, 100, 1, 3, 2, 4, "k", b"no", [None, [], 0, None, None]]],
     "call_change_jobs": [[107, 5, ONE, 4, [30, 31]]],
     "call_change_queue": [[108, 5, JOB, 1, "q", PARAMS]],

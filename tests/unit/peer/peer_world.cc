@@ -84,6 +84,7 @@ std::vector<Bytes> PeerWorld::ask(TestPeer& to, const Bytes& message, const Byte
 }
 
 void PeerWorld::carry(TestPeer& one, Action& action) {
+  if (observes) observes(one, action);
   const auto& config = one.peer->config();
   wire::FrameHead from{wire::kProtocolVersion,
                        wire::cluster_hash(config.cluster),

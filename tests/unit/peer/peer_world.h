@@ -92,6 +92,7 @@ class PeerWorld {
   std::function<bool(BytesView message)> loses;  // on its way between two nodes
   // Like a firewall, for every message on this lane and in this direction.
   std::function<bool(const TestPeer& from, const TestPeer& to, wire::Lane lane)> blocks;
+  std::function<void(TestPeer& at, const Action& action)> observes;  // before it is carried out
   std::function<void(PeerConfig& config)> configure;  // each node that is added
 
  private:
