@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "core/flow/period.h"
+#include "core/job/limited.h"
 #include "headrace/limits/node.h"
 
 namespace headrace::job {
@@ -16,6 +17,7 @@ constexpr Millis kLeavesWithin{50};
 // A consumer that has stopped answers for a while only, and all of that may be lost.
 constexpr Millis kGoneAfter{10'000};
 constexpr Millis kPacedAhead{20};
+constexpr std::uint64_t kCreditAhead = 32;
 
 }  // namespace
 
@@ -172,6 +174,19 @@ std::uint64_t Dispatcher::offered(const Window& window) const {
   return window.feed != nullptr ? std::min(queues_.offered(*window.feed), window.room()) : 0;
 }
 
+// Under a limit or a rate, few jobs are offered at a time. If the consumer's spare credit lies with
+// another queue, each quick job would wait a round trip for its credit. So credit is asked for early.
+std::uint64_t Dispatcher::wanted(const Window& window) const {
+  const Queue& queue = *window.queue;
+  const bool held_back = is_limited(queue) || queue.spec.interval != Nanos{};
+  const bool runs_short = window.sender.credit() <= window.leaving + window.held() + 1;
+  if (!held_back || !runs_short || !window.is_quick() || window.feed == nullptr ||
+      window.share->held == 0)
+    return offered(window);
+  return std::max(offered(window),
+                  std::min({queue.waiting, window.room(), 2 * window.held() + kCreditAhead}));
+}
+
 void Dispatcher::ask(Window& window) {
   window.sender.set_want(offered(window));
   window.sender.on_alive();
@@ -281,7 +296,7 @@ void Dispatcher::speak(Turn& turn, Window& window) {
   const bool borrows = std::exchange(window.borrows, false) ||
                        (window.sought && window.feed != nullptr && window.room() > 0);
   window.sender.set_want(std::max<std::uint64_t>(
-      (moves ? offered(window) : 0) + window.recorded.size(), (passed_over || borrows) && moves));
+      (moves ? wanted(window) : 0) + window.recorded.size(), (passed_over || borrows) && moves));
   // Credit that this owner cannot use would be missing for other owners.
   if (window.reach.data_blocked())
     window.sender.set_want(window.feed != nullptr && window.reach.needs_probe() ? 1 : 0);

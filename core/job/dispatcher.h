@@ -144,6 +144,8 @@ class Dispatcher final {
   std::vector<const Window*> windows_for(const Bundle& bundle) const;  // open or not
   std::uint64_t offered(
       const Window& window) const;  // jobs that it could get now, if it gave credit
+  // The jobs for which the window asks its consumer for credit.
+  std::uint64_t wanted(const Window& window) const;
   void resume();
   // Whether somebody would take a job of `lane` at once. Those who have given no credit are asked for some.
   bool has_credit_to_spare(const Lane& lane);

@@ -42,7 +42,10 @@ Bytes terms_of(const Job& job, const Lane& lane, WallTime now, std::uint64_t gra
   if (const auto& expires = job.course->expires) {
     terms.start_within = std::chrono::ceil<Millis>(std::max(*expires, now + Micros{1}) - now);
   }
-  return call::to_bytes(std::move(terms));
+  Bytes encoded;
+  encoded.reserve(64 + terms.key.size());
+  call::Put::whole(encoded, terms);
+  return encoded;
 }
 
 }  // namespace
@@ -254,7 +257,7 @@ void JobOwner::send_item(Turn& turn, Active& active) {
     window.lease = {};
   }
   window.lease = std::max(window.lease, job.course->lease);
-  window.sender.set_want(dispatcher_.offered(window) + window.recorded.size() + 1);
+  window.sender.set_want(dispatcher_.wanted(window) + window.recorded.size() + 1);
   wire::JobItem item;
   item.window = window.id;
   item.head = window.sender.take_item(job.number);

@@ -76,7 +76,8 @@ void encode_standing(Bytes& bytes, const Standing& job, BytesView tail) {
     out.u64(static_cast<std::uint64_t>(job.state)).time(job.finished.value_or(WallTime{}));
     out.u64(job.payload_bytes).u64(job.result_bytes).bin(tail);
   }
-  if (job.course) out.raw(call::to_bytes(*job.course));
+  // Put only reads the fields, and a copy would cost more than the encoding.
+  if (job.course) call::Put::whole(bytes, const_cast<Course&>(*job.course));
 }
 
 Dispatch decode_dispatch(wire::Reader& in) {

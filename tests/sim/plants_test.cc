@@ -39,6 +39,10 @@ TEST_CASE("completions that never arrive are caught as jobs that do not end") {
   REQUIRE_FALSE(report.broken[static_cast<std::size_t>(Check::kAllDone)].empty());
 }
 
+TEST_CASE("jobs of one place that run side by side are caught") {
+  REQUIRE(caught("quick-limits", Plant::kIgnoresPlaces, Check::kLimits));
+}
+
 TEST_CASE("a payload that changes on its way is caught") {
   REQUIRE(caught("steady", Plant::kSpoilsPayloads, Check::kWhole));
 }

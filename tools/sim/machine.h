@@ -53,6 +53,7 @@ enum class Plant : std::uint8_t {
   kWaitsForTheSlow,   // publishers let slow registrations set their pace
   kLosesUncounted,    // slow registrations miss events that nobody counts
   kForgetsKeys,       // jobs are added without theirs
+  kIgnoresPlaces,     // jobs that share a place under a concurrency run side by side
   kBlamesOthers,      // a job on probation ends its process, whichever it is
   kHidesBreakage,     // a worker that cannot run a job does not let others try
   kSwapsRows,         // durable events are published in another order

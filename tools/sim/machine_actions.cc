@@ -152,6 +152,11 @@ void Machine::flush_links() {
 
 void Machine::act(StartJob& action) {
   const auto consumer = action.consumer;
+  if (world_.plant == Plant::kIgnoresPlaces) {
+    auto job = std::make_shared<job::HeldJob>(*action.job);
+    job->terms.edit().place = 0;
+    action.job = std::move(job);
+  }
   process_->consumers[consumer].handed.add(std::make_shared<StartJob>(std::move(action)));
   fill_slots(consumer);
 }
