@@ -25,7 +25,7 @@ std::uint64_t Window::room() const {
   auto most = health.on_trial() ? slots : kNoLimit;
   // Under a rate, only quick jobs are prefetched: enough of them to bridge a sync and a round trip.
   if (const auto interval = queue->spec.interval; interval != Nanos{}) {
-    const auto ahead = takes_orders && is_quick() ? kPacedAhead / interval : 0;
+    const auto ahead = report_sent != 0 && is_quick() ? kPacedAhead / interval : 0;
     most = std::min(most, slots + static_cast<std::uint64_t>(ahead));
   }
   most = std::min(most, queue->spec.hwm);

@@ -7,6 +7,9 @@
 namespace headrace::job {
 
 void JobIntake::trim_prefetch(Turn& turn, Consumer& consumer) {
+  // Jobs that are lined up behind a slow job may find a free place at their owner.
+  if (!places_.empty() && consumer.stuck(turn.mono))
+    return_waiting(turn, consumer, [](const HeldJob& job) { return job.terms->place != 0; });
   const auto slots = consumer.config.parallel;
   const auto run = std::max(consumer.automatic.mean_run(), consumer.stalled_for(turn.mono));
   const auto pace = run / slots;

@@ -119,7 +119,8 @@ void JobIntake::begin_asked(Turn& turn, RunId run) {
   Watch& watched = watched_.at(run);
   watched.asking = false;
   watched.begin_at = kNever;
-  begin(turn, run, running, true);
+  const Consumer& consumer = consumers_.at(running.consumer);
+  begin(turn, run, running, consumer.running <= consumer.config.parallel);
 }
 
 JobEnd JobIntake::too_late(const HeldJob& job) {

@@ -48,6 +48,7 @@ JobPtr JobOwner::end_dispatch(std::uint64_t number, Next next) {
   if (active.shared_place != 0) {
     if (next == Next::kItsPlace) places_.close(active.shared_place);
     places_.leave(active.shared_place);
+    lending_due_ = true;
   }
   ordered_.erase(number);
   tell_seekers(active.job);

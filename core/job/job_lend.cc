@@ -133,7 +133,7 @@ void JobOwner::lend(Turn& turn, std::uint64_t run, const JobPtr& job) {
     const Active& active = active_.at(number);
     const Lane& its = queues_.lane(active.job->lane);
     // The other jobs of a shared place come back soon, and must not begin beside a borrower.
-    if (places_.has_several_jobs(active.shared_place)) return;
+    if (places_.has_several_jobs(active.shared_place)) return waits_.set_borrower(run, job);
     if (its.queue == lane.queue && can_block(its, *active.share))
       lenders.emplace_back(active.share, active.window);
     lends_in_group |= in_one_group(lane, its);

@@ -11,9 +11,10 @@ using namespace std::chrono_literals;
 struct QuickWorld : JobWorld {
   using Run = std::shared_ptr<StartJob>;
 
-  QuickWorld(ParamSet options, unsigned slot_count) : slots(slot_count) {
+  QuickWorld(ParamSet options, unsigned slot_count, std::optional<Marks> marks = {})
+      : slots(slot_count) {
     set(std::move(options));
-    first = &worker(slots);
+    first = &worker(slots, marks);
     observes = [this](TestPeer& at, const Action& action) {
       if (&at != first) return;
       if (const auto* start = std::get_if<StartJob>(&action))
@@ -54,7 +55,7 @@ struct QuickWorld : JobWorld {
   void warm_up(Nanos took = 10us) {
     add_jobs(20);
     for (int i = 0; i < 20; ++i) {
-      if (running.empty()) advance(2ms);
+      for (int step = 0; running.empty() && step < 20; ++step) advance(1ms);
       end_oldest(took);
     }
     REQUIRE(running.empty());
@@ -150,9 +151,10 @@ TEST_CASE("Quick jobs line up in the places of a concurrency, and never exceed i
 }
 
 TEST_CASE("Jobs that are lined up behind a slow job go back to their owner") {
-  QuickWorld w({{"concurrency", 2}}, GENERATE(1U, 2U, 8U));
+  QuickWorld w({{"concurrency", 2}}, GENERATE(1U, 2U, 8U),
+               GENERATE(std::optional<Marks>(), std::optional(Marks{500, 250})));
   w.warm_up();
-  w.add_jobs(60);
+  w.add_jobs(400);
   w.advance(1s);
   CHECK(w.count(JobState::kActive) <= 2);
   CHECK(w.most_running == std::min(w.slots, 2U));
@@ -180,7 +182,7 @@ TEST_CASE("A job that waits for a job behind it in its place gets that job start
   REQUIRE(w.count(JobState::kActive) == 5);
   w.first->peer->on_job_awaits(w.running.front()->run, ids.back());
   w.first->peer->on_job_waiting(w.running.front()->run, true);
-  w.advance(2s);
+  w.advance(50ms);
   REQUIRE(w.running.size() == 2);
   CHECK(w.running.back()->job->id == ids.back());
 }
@@ -199,6 +201,21 @@ TEST_CASE("A time limit counts from the start of a job that was handed over in a
   CHECK(w.info(ids[1]).errors.size() == 1);
   w.advance(500ms);
   CHECK(w.info(ids[2]).errors.empty());  // It has not begun.
+}
+
+TEST_CASE("A job that has waited for its rate gets no time limit while another job has the slot") {
+  QuickWorld w({{"rate", "100/s"}, {"time_limit", 1}}, 1);
+  w.set({{"topics", "other"}}, "other");
+  w.warm_up();
+  const auto paced = w.add_jobs(3);
+  w.advance(35ms);
+  w.end_oldest();
+  w.end_oldest();  // The third job has waited for the slot, and now waits for the rate.
+  REQUIRE(w.running.empty());
+  w.add_jobs(1, new_job("other"));
+  REQUIRE(w.running.size() == 1);
+  w.advance(3s);
+  CHECK(w.info(paced.back()).errors.empty());
 }
 
 TEST_CASE("A job that expires among the slots does not begin") {
