@@ -60,7 +60,7 @@ std::string JobOwner::why_waits(const Lane& lane) {
            "the job ahead has not finished; if its worker was lost, it is requeued after " +
            format_duration(place_is_kept_for(spec.lease));
   }
-  if (lane.queue->running >= spec.concurrency)
+  if (lane.queue->places_taken() >= spec.concurrency)
     return queue + " is at its concurrency of " + std::to_string(spec.concurrency);
   if (spec.interval != Nanos{} && queues_.room(*lane.queue) == 0) {
     return queue + " is rate-limited to one job every " +
