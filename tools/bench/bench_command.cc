@@ -6,15 +6,14 @@
 
 #include "tools/bench/backlog.h"
 #include "tools/bench/bench_console.h"
+#include "tools/bench/bench_jobs.h"
+#include "tools/bench/bench_options.h"
 #include "tools/bench/bench_replicas.h"
-#include "tools/bench/bench_report.h"
 #include "tools/bench/bench_scrape.h"
 #include "tools/bench/compare.h"
 #include "tools/bench/events.h"
 #include "tools/bench/events_python.h"
 #include "tools/bench/idle.h"
-#include "tools/bench/jobs.h"
-#include "tools/bench/jobs_python.h"
 #include "tools/bench/joining.h"
 #include "tools/bench/latency.h"
 #include "tools/bench/limits.h"
@@ -34,74 +33,6 @@ namespace {
 
 using cli::Options;
 namespace po = cli::po;
-
-// Numbers are read signed, so that a negative one is refused and not taken for a huge one.
-using Number = std::int64_t;
-
-void add_number(Options& options, const char* name, Number value, const char* help) {
-  options.add()(name, po::value<Number>()->default_value(value)->value_name("N"), help);
-}
-
-void add_seconds(Options& options, const char* name, const char* value, const char* help) {
-  options.add()(name, po::value<std::string>()->default_value(value)->value_name("DURATION"), help);
-}
-
-void add_directory(Options& options) {
-  options.add()("dir", po::value<std::string>()->default_value("/var/tmp")->value_name("DIR"),
-                "A folder on the disk to measure. Temporary files there are removed.");
-}
-
-void add_pin(Options& options) {
-  options.add()("pin", "Pin each process to its own CPU, if there are at least two.");
-}
-
-void add_secure(Options& options,
-                const char* help = "Use secure links, with temporary credentials.") {
-  options.add()("secure", help);
-}
-
-// Reads numbers off the command line; remembers the first that does not fit.
-class Reader final {
- public:
-  explicit Reader(const Options& options) : options_(options) {}
-
-  template <typename T>
-  void number(const std::string& name, T& to) {
-    const auto value = options_.get<Number>(name);
-    if (std::in_range<T>(value)) {
-      to = static_cast<T>(value);
-    } else if (wrong_.empty()) {
-      wrong_ = name + ' ' + std::to_string(value) + ": out of range";
-    }
-  }
-
-  void seconds(const std::string& name, Millis& to) {
-    auto value = options_.duration(name);
-    if (value) {
-      to = *value;
-    } else if (wrong_.empty()) {
-      wrong_ = value.error().message;
-    }
-  }
-
-  const std::string& wrong() const { return wrong_; }
-
- private:
-  const Options& options_;
-  std::string wrong_;
-};
-
-// What all benches end in: measures, and prints what came of it.
-template <typename Given, typename Measure>
-int finish(const Options& options, const Reader& reader, const Result<Given>& given,
-           const Measure& measure, std::string_view how_to_read = {}) {
-  if (!reader.wrong().empty()) return options.wrong(reader.wrong());
-  if (!given) return options.wrong(given.error().message);
-  auto result = [&] { return measure(*given, progress_for(options)); }();
-  if (!result) return cli::failure(result.error());
-  print_report(options, to_json(*given, *result), how_to_read);
-  return cli::kDone;
-}
 
 int run_limits(const cli::Arguments& arguments) {
   Options options("bench limits", "[OPTION...]",
@@ -221,58 +152,6 @@ int run_latency(const cli::Arguments& arguments) {
   given.pin = options.has("pin");
   given.secure = options.has("secure");
   return finish(options, reader, checked(given), measure_latency);
-}
-
-void add_jobs_options(Options& options) {
-  const JobsOptions usual;
-  add_number(options, "size", 100, "Bytes in each payload.");
-  add_number(options, "count", static_cast<Number>(usual.count), "Jobs in each phase.");
-  add_number(options, "workers", usual.workers, "Workers, each in its own process.");
-  add_number(options, "parallel", usual.parallel, "Jobs that each worker runs at once.");
-  options.add()("level", po::value<std::string>()->default_value("disk")->value_name("LEVEL"),
-                "Durability level of the jobs: disk, os or memory.");
-  add_number(options, "window", usual.window, "Adds that may be in progress at once.");
-  add_number(options, "starts", usual.starts, "Jobs that are added one at a time, for the start latency.");
-  add_number(options, "standing", 0, "Measure only adding and running beside a backlog of N jobs.");
-  add_seconds(options, "standing-seconds", "10", "Length of the measurement with --standing.");
-  options.add()("client", "Add the jobs through a client in a separate process.");
-  options.add()("python",
-                po::value<std::string>()->implicit_value("", "python3")->value_name("PROGRAM"),
-                "Measure only an empty Python handler, run by this interpreter. Default: python3.");
-  add_directory(options);
-  add_pin(options);
-  add_secure(options);
-}
-
-int run_jobs(const cli::Arguments& arguments) {
-  Options options("bench jobs", "[OPTION...]",
-                  "Measure how many jobs per second are added and run, and how soon a job starts.");
-  add_jobs_options(options);
-  options.example("headrace bench jobs --workers 2 --level os");
-  if (const auto code = options.parse(arguments)) return *code;
-  JobsOptions given;
-  Reader reader(options);
-  reader.number("size", given.size);
-  reader.number("count", given.count);
-  reader.number("workers", given.workers);
-  reader.number("parallel", given.parallel);
-  reader.number("window", given.window);
-  reader.number("starts", given.starts);
-  reader.number("standing", given.standing);
-  reader.seconds("standing-seconds", given.standing_time);
-  auto level = parse_level(options.text("level"));
-  if (!level) return options.wrong(level.error().message);
-  given.level = *level;
-  given.client = options.has("client");
-  given.directory = options.text("dir");
-  given.pin = options.has("pin");
-  given.secure = options.has("secure");
-  if (!options.has("python")) return finish(options, reader, checked(given), measure_jobs);
-  for (const std::string name :
-       {"workers", "window", "starts", "standing", "standing-seconds", "client", "secure"}) {
-    if (options.given(name)) return options.wrong("--" + name + " does not go with --python");
-  }
-  return finish(options, reader, checked(PythonJobsOptions{given, options.text("python")}), measure_python_jobs);
 }
 
 int run_tasks(const cli::Arguments& arguments) {
@@ -552,7 +431,7 @@ const std::vector<cli::Command>& benches() {
       {"limits", "libzmq, LevelDB and the disk alone", run_limits},
       {"events", "events per second", run_events},
       {"latency", "the round-trip time of an event", run_latency},
-      {"jobs", "jobs per second, and how soon a job starts", run_jobs},
+      {"jobs", "jobs per second, and how soon a job starts", run_jobs_bench},
       {"tasks", "Python tasks per second", run_tasks},
       {"backlog", "the cost of many waiting jobs", run_backlog},
       {"travel", "jobs that move between owner nodes", run_travel},

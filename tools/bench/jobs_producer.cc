@@ -30,6 +30,12 @@ class Embedded final : public Producer {
     return owner_.jobs().find(filter, kAnswer);
   }
 
+  Result<void> add_many(std::vector<JobSpec> specs) override {
+    return owner_.jobs().add_many(std::move(specs), kAnswer).map([](const auto&) {});
+  }
+
+  Queues queues() const override { return owner_.queues(); }
+
  private:
   Node& owner_;
 };
@@ -54,6 +60,12 @@ class Remote final : public Producer {
   Result<std::vector<JobInfo>> find(const JobFilter& filter) override {
     return client_.find(filter, kAnswer);
   }
+
+  Result<void> add_many(std::vector<JobSpec> specs) override {
+    return client_.add_many(std::move(specs), kAnswer).map([](const auto&) {});
+  }
+
+  Queues queues() const override { return client_.queues(); }
 
  private:
   Client client_;

@@ -14,6 +14,7 @@
 #include "headrace/error.h"
 #include "headrace/job.h"
 #include "headrace/node.h"
+#include "headrace/queues.h"
 
 namespace headrace::bench {
 
@@ -21,9 +22,11 @@ class Producer {
  public:
   virtual ~Producer() = default;
   virtual Result<void> add_async(JobSpec spec, std::function<void(Result<JobId>)> done) = 0;
+  virtual Result<void> add_many(std::vector<JobSpec> specs) = 0;
   // Adds it and waits until it has ended.
   virtual Result<void> run(JobSpec spec, Millis timeout) = 0;
   virtual Result<std::vector<JobInfo>> find(const JobFilter& filter) = 0;
+  virtual Queues queues() const = 0;
 };
 
 std::unique_ptr<Producer> producer_of(Node& owner);  // the owner must outlive it

@@ -152,6 +152,22 @@ def jobs_standing():
     in_scratch(check)
 
 
+def jobs_in_queues():
+    def check(folder):
+        for flags, echoed in [
+            (["--keys", "7", "--batch", "30"], {"queue": {"type": "keyed"}, "keys": 7, "batch": 30}),
+            (["--type", "ordered", "--client"], {"queue": {"type": "ordered"}, "client": True}),
+            (["--concurrency", "4", "--time-limit", "60", "--unique"],
+             {"queue": {"concurrency": "4", "time_limit": "60"}, "unique": True}),
+        ]:
+            report = measure("jobs", "--count", "100", "--seconds", "60", "--dir", folder, *flags)
+            expect(report, {"workers": 1, "parallel": 4, "ran": 100, "repeated": 0, **echoed}, ["both_per_s"])
+        # The rate applies, so the time runs out before the jobs do.
+        report = measure("jobs", "--rate", "10/s", "--count", "1000", "--seconds", "1", "--dir", folder)
+        assert 0 < report["ran"] < 1000, report
+    in_scratch(check)
+
+
 def backlog():
     def check(folder):
         report = measure("backlog", "--count", "3000", "--topics", "500", "--status", "--dir", folder)
@@ -344,6 +360,9 @@ def bad_input():
         (["events", "--rate", "1000"], ["--rate", "--stall"]),
         (["latency", "--count", "0"], ["count 0"]),
         (["jobs", "--level", "paper"], ["paper"]),
+        (["jobs", "--type", "sorted"], ["sorted", "keyed"]),
+        (["jobs", "--keys", "4", "--standing", "10"], ["--standing", "--keys"]),
+        (["jobs", "--batch", "0"], ["batch 0"]),
         (["jobs", "--size", "7"], ["size 7"]),
         (["jobs", "--dir", "/nowhere/at/all"], ["/nowhere/at/all"]),
         (["idle", "--seconds", "soon"], ["soon"]),
@@ -365,5 +384,5 @@ CHECKS = {check.__name__: check
           for check in (limits, events, stall, stall_in_the_background, killed, latency, jobs, jobs_by_client,
                         jobs_standing, backlog, turns, outbox, relay, travel, schedules, idle, mesh, mesh_restart,
                         compare, table, bad_input, join, secure, compare_secure, user_credentials, console,
-                        replicas)}
+                        replicas, jobs_in_queues)}
 CHECKS[sys.argv[2]]()
