@@ -5,6 +5,7 @@
 #include <nlohmann/json.hpp>
 
 #include "tools/bench/backlog.h"
+#include "tools/bench/bench_all.h"
 #include "tools/bench/bench_console.h"
 #include "tools/bench/bench_jobs.h"
 #include "tools/bench/bench_options.h"
@@ -79,7 +80,7 @@ std::string unused(const Options& options) {
   const bool stall = options.has("stall");
   const std::vector<const char*> others =
       stall ? std::vector{"count", "python", "subscribers", "topics", "registrations", "params",
-                          "where", "secure"}
+                          "where", "secure", "tcp"}
             : std::vector{"rate", "seconds", "wait"};
   for (const std::string name : others) {
     if (!options.given(name)) continue;
@@ -98,6 +99,7 @@ int run_events(const cli::Arguments& arguments) {
                 po::value<std::string>()->implicit_value("", "python3")->value_name("PROGRAM"),
                 "Measure between two Python programs, run by this interpreter. Default: python3.");
   options.add()("asyncio", "With --python: use headrace.aio, and receive with `async for`.");
+  options.add()("view", "With --python: read event.view, which needs no copy, instead of event.payload.");
   add_number(options, "subscribers", 1, "Subscribers, each in its own process.");
   add_number(options, "topics", 1, "Topics that receive the events in turn.");
   add_number(options, "registrations", 0, "Registrations of each subscriber. 0 means one for each topic.");
@@ -106,6 +108,7 @@ int run_events(const cli::Arguments& arguments) {
                 "Subscribe with this selector, which must match a = 4 and b = 'x'. Implies --params.");
   add_pin(options);
   add_secure(options);
+  add_tcp(options);
   const StallOptions stall;
   options.add()("stall",
                 "Instead, measure how a stopped subscriber affects a second one. This goes only "
@@ -117,6 +120,7 @@ int run_events(const cli::Arguments& arguments) {
   if (const auto code = options.parse(arguments)) return *code;
   if (const auto wrong = unused(options); !wrong.empty()) return options.wrong(wrong);
   if (options.has("asyncio") && !options.has("python")) return options.wrong("--asyncio needs --python");
+  if (options.has("view") && !options.has("python")) return options.wrong("--view needs --python");
   Reader reader(options);
   if (options.has("stall")) return run_stall(options, reader);
   EventsOptions given;
@@ -129,8 +133,10 @@ int run_events(const cli::Arguments& arguments) {
   given.where = options.text("where");
   given.pin = options.has("pin");
   given.secure = options.has("secure");
+  given.tcp = options.has("tcp");
   if (options.has("python")) {
-    const PythonEventsOptions python{given, options.text("python"), options.has("asyncio")};
+    const PythonEventsOptions python{given, options.text("python"), options.has("asyncio"),
+                                     options.has("view")};
     return finish(options, reader, checked(python), measure_python_events);
   }
   return finish(options, reader, checked(given), measure_events);
@@ -143,6 +149,7 @@ int run_latency(const cli::Arguments& arguments) {
   add_number(options, "count", 20'000, "Round trips to measure.");
   add_pin(options);
   add_secure(options);
+  add_tcp(options);
   options.example("headrace bench latency --secure");
   if (const auto code = options.parse(arguments)) return *code;
   LatencyOptions given;
@@ -151,6 +158,7 @@ int run_latency(const cli::Arguments& arguments) {
   reader.number("count", given.count);
   given.pin = options.has("pin");
   given.secure = options.has("secure");
+  given.tcp = options.has("tcp");
   return finish(options, reader, checked(given), measure_latency);
 }
 
@@ -412,6 +420,7 @@ int run_compare(const cli::Arguments& arguments) {
   add_number(options, "count", 0, "Events, round trips or jobs in each round. 0 lets the benchmark choose.");
   add_directory(options);
   add_secure(options, "Compare secure links with plain links, and with libzmq using CURVE.");
+  add_tcp(options);
   options.example("headrace bench compare jobs --rounds 3");
   if (const auto code = options.parse(arguments)) return *code;
   CompareOptions given;
@@ -422,12 +431,14 @@ int run_compare(const cli::Arguments& arguments) {
   reader.number("count", given.count);
   given.directory = options.text("dir");
   given.secure = options.has("secure");
+  given.tcp = options.has("tcp");
   return finish(options, reader, checked(given), measure_compare,
                 given.secure ? kHowToReadSecure : "");
 }
 
 const std::vector<cli::Command>& benches() {
   static const std::vector<cli::Command> kBenches{
+      {"all", "the headline figures, beside other systems", run_headline_bench},
       {"limits", "libzmq, LevelDB and the disk alone", run_limits},
       {"events", "events per second", run_events},
       {"latency", "the round-trip time of an event", run_latency},

@@ -38,6 +38,10 @@ inline void add_secure(cli::Options& options,
   options.add()("secure", help);
 }
 
+inline void add_tcp(cli::Options& options) {
+  options.add()("tcp", "Use only TCP between the nodes, as between two machines.");
+}
+
 // Reads numbers from the command line, and remembers the first one that does not fit.
 class Reader final {
  public:

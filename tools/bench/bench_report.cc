@@ -45,21 +45,6 @@ class Bar final {
   std::string last_;
 };
 
-// 12,345 above a thousand; three digits that count below.
-std::string number_text(double value) {
-  if (std::abs(value) < 1000) {
-    char text[32];
-    std::snprintf(text, sizeof text, "%.3g", value);
-    return text;
-  }
-  std::string digits = std::to_string(std::llround(value));
-  for (auto at = static_cast<std::ptrdiff_t>(digits.size()) - 3; at > (digits[0] == '-' ? 1 : 0);
-       at -= 3) {
-    digits.insert(static_cast<std::size_t>(at), ",");
-  }
-  return digits;
-}
-
 std::string value_text(const nlohmann::json& value) {
   if (value.is_string()) return cli::cell(value.get<std::string>());
   if (value.is_boolean()) return value.get<bool>() ? "yes" : "no";
@@ -74,6 +59,20 @@ std::string value_text(const nlohmann::json& value) {
 }
 
 }  // namespace
+
+std::string number_text(double value) {
+  if (std::abs(value) < 1000) {
+    char text[32];
+    std::snprintf(text, sizeof text, "%.3g", value);
+    return text;
+  }
+  std::string digits = std::to_string(std::llround(value));
+  for (auto at = static_cast<std::ptrdiff_t>(digits.size()) - 3; at > (digits[0] == '-' ? 1 : 0);
+       at -= 3) {
+    digits.insert(static_cast<std::size_t>(at), ",");
+  }
+  return digits;
+}
 
 Progress progress_for(const cli::Options& options) {
   if (options.json()) return {};

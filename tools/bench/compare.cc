@@ -46,6 +46,7 @@ Result<Measured> events_of(const CompareOptions& options, unsigned subscribers,
   events.subscribers = subscribers;
   events.pin = true;
   events.secure = options.secure;
+  events.tcp = options.tcp;
   auto result = measure_events(events, progress);
   if (!result) return fail(result.error());
   return Measured{result->delivered_per_s};
@@ -66,6 +67,7 @@ Result<Measured> latency_of(const CompareOptions& options, const Progress& progr
   if (options.count > 0) latency.count = static_cast<std::uint32_t>(options.count);
   latency.pin = true;
   latency.secure = options.secure;
+  latency.tcp = options.tcp;
   auto result = measure_latency(latency, progress);
   if (!result) return fail(result.error());
   return Measured{result->p50_us, result->p99_us};
@@ -185,6 +187,10 @@ Result<CompareOptions> checked(CompareOptions options) {
                     (options.secure ? " with --secure: give events, fanout, latency or jobs"
                                     : ": give events, fanout, latency, jobs or outbox"));
   }
+  if (options.tcp && (options.what == "jobs" || options.what == "outbox")) {
+    return fail(Code::kInvalid,
+                "cannot compare " + options.what + " with --tcp: give events, fanout or latency");
+  }
   if (options.rounds < 1 || options.rounds > kMaxRounds) {
     return fail(Code::kInvalid, "rounds " + std::to_string(options.rounds) + ": give 1 to 100");
   }
@@ -231,6 +237,7 @@ nlohmann::json to_json(const CompareOptions& options, const CompareResult& resul
                       {"count", options.count},
                       {"directory", options.directory.string()},
                       {"secure", options.secure},
+                      {"tcp", options.tcp},
                       {"ratio", figure.ratio()},
                       {"headrace", figure.headrace},
                       {"limit", figure.limit},

@@ -25,6 +25,7 @@ struct CompareOptions {
   std::uint64_t count = 0;  // of events, round trips or jobs in a round; 0: what each bench takes
   std::filesystem::path directory{"/var/tmp"};  // a scratch folder on the disk to measure
   bool secure = false;                          // Not for outbox, whose figure involves no link.
+  bool tcp = false;  // Headrace uses only TCP, like libzmq. Only for events, fanout and latency.
 };
 
 struct CompareFigure {

@@ -47,7 +47,7 @@ struct Board {
 };
 
 Result<void> publish(Board& board, const EventsOptions& options) {
-  auto node = board.publisher.security.open();
+  auto node = board.publisher.open();
   if (!node) return fail(node.error());
   const auto before = resident_bytes();
   board.publisher.tell(node->endpoint());
@@ -190,6 +190,7 @@ Result<EventsResult> measure_events(const EventsOptions& given, const Progress& 
   auto cpu = [&](unsigned role) { return options->pin ? cpu_for(role) : std::nullopt; };
   Shared<Board> board;
   board->publisher.security = Security(options->secure);
+  board->publisher.tcp = options->tcp;
   Crew crew;
   auto started = crew.start("publisher", cpu(0), [&] { return publish(*board, *options); });
   for (unsigned i = 0; started && i < options->subscribers; ++i) {
@@ -214,6 +215,7 @@ nlohmann::json to_json(const EventsOptions& options, const EventsResult& result)
           {"subscribers", options.subscribers},
           {"pin", options.pin},
           {"secure", options.secure},
+          {"tcp", options.tcp},
           {"params", options.params},
           {"where", options.where},
           {"topics", options.topics},

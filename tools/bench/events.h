@@ -28,6 +28,7 @@ struct EventsOptions {
   std::uint32_t topics = 1;         // that the events go to in turn
   std::uint32_t registrations = 0;  // of each subscriber, spread over the topics; 0: one at each
   bool secure = false;              // The nodes use secure links.
+  bool tcp = false;                 // The nodes use only TCP, as between machines.
 };
 
 struct EventsResult {

@@ -8,14 +8,15 @@
 namespace headrace::bench {
 
 Result<PythonEventsOptions> checked(PythonEventsOptions options) {
-  const auto& [events, interpreter, asyncio] = options;
+  const auto& [events, interpreter, asyncio, view] = options;
   if (events.subscribers != 1 || events.topics != 1 || events.registrations != 0 ||
-      events.params || !events.where.empty() || events.secure) {
+      events.params || !events.where.empty() || events.secure || events.tcp) {
     return fail(Code::kInvalid, "with --python there are --size, --count and --pin only");
   }
   auto good = checked(events);
   if (!good) return fail(good.error());
-  return PythonEventsOptions{*good, interpreter.empty() ? usual_interpreter() : interpreter, asyncio};
+  return PythonEventsOptions{*good, interpreter.empty() ? usual_interpreter() : interpreter, asyncio,
+                             view};
 }
 
 Result<PythonEventsResult> measure_python_events(const PythonEventsOptions& given,
@@ -25,7 +26,7 @@ Result<PythonEventsResult> measure_python_events(const PythonEventsOptions& give
   const auto& events = options->events;
   const PythonPair pair{options->interpreter, events_python::kProgram, {"publisher", "subscriber"},
                         {std::to_string(events.size), std::to_string(events.count),
-                         options->asyncio ? "asyncio" : "threads"},
+                         options->asyncio ? "asyncio" : "threads", options->view ? "view" : "payload"},
                         events.pin, "events", events.count};
   return run_pair(pair, progress).map([](const nlohmann::json& report) {
     return PythonEventsResult{report.at("delivered_per_s"), report.at("dropped"), report.at("lost"),
@@ -39,6 +40,7 @@ nlohmann::json to_json(const PythonEventsOptions& options, const PythonEventsRes
           {"pin", options.events.pin},
           {"python", options.interpreter},
           {"asyncio", options.asyncio},
+          {"view", options.view},
           {"delivered_per_s", result.delivered_per_s},
           {"dropped", result.dropped},
           {"lost", result.lost},

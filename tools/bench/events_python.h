@@ -19,6 +19,7 @@ struct PythonEventsOptions {
   // lies in that build, else python3.
   std::string interpreter{};
   bool asyncio = false;  // Both programs use headrace.aio, and the subscriber uses `async for`.
+  bool view = false;     // The subscriber reads event.view instead of event.payload.
 };
 
 struct PythonEventsResult {

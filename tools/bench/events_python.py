@@ -1,8 +1,8 @@
 """The processes of `headrace bench events --python`, which has this program in it:
 
-    python -c PROGRAM publisher SIZE COUNT STYLE | python -c PROGRAM subscriber SIZE COUNT STYLE
+    python -c PROGRAM publisher SIZE COUNT STYLE READ | python -c PROGRAM subscriber SIZE COUNT STYLE READ
 
-STYLE is `threads` or `asyncio`.
+STYLE is `threads` or `asyncio`. READ is the attribute that the subscriber reads: `payload` or `view`.
 
 Events are published, heard and counted as any program does it. The publisher says where it listens,
 and at the end what it saw. The subscriber writes lines of JSON: how many events have come so far,
@@ -26,6 +26,9 @@ except ImportError as error:
 
 TOPIC = "bench.events"
 SILENCE = 5.0  # seconds: longer than a publish waits for room, so nothing more will come
+VIEW = sys.argv[5] == "view"
+if VIEW and not hasattr(headrace.Event, "view"):
+    sys.exit(f"--view needs Event.view, which the package headrace of {sys.executable} lacks")
 
 
 def publish(size: int, count: int) -> None:
@@ -54,7 +57,7 @@ def subscribe(size: int, count: int) -> None:
         @node.on(TOPIC)
         def take(event: headrace.Event) -> None:
             nonlocal seen, first, last
-            if len(event.payload) != size:
+            if len(event.view if VIEW else event.payload) != size:
                 return  # one that is not whole counts as lost
             seen += 1
             if seen == 1:
@@ -96,7 +99,7 @@ async def subscribe_on_loop(size: int, count: int) -> None:
     async def take(events: aio.Subscription) -> int:
         nonlocal seen, first
         async for event in events:
-            if len(event.payload) == size:
+            if len(event.view if VIEW else event.payload) == size:
                 seen += 1
                 if seen == 1:
                     first = time.monotonic_ns()

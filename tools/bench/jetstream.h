@@ -1,15 +1,17 @@
 // The rate and the latency of a JetStream work queue on three NATS servers, for comparison with a
-// replica set. Headrace does not link libnats. Instead, jetstream_queue.c is compiled for each
-// measurement, so it needs nats-server, the headers of libnats and a C compiler.
+// replica set. The driver is jetstream_queue.c.
 //
 // Blocks until the measurement has ended. Call it from a process that has no threads (see Crew).
 #pragma once
 
 #include <nlohmann/json_fwd.hpp>
 
+#include "tools/bench/peer_program.h"
 #include "tools/bench/replicas.h"
 
 namespace headrace::bench {
+
+PeerServer jetstream_peer();
 
 // Returns the figures of the parts "rate" and "latency", as far as `options` choose them.
 Result<nlohmann::json> measure_jetstream(const ReplicasOptions& options, const Progress& progress);

@@ -1,5 +1,5 @@
 // The producer and the worker of a JetStream work queue with three replicas, as two processes.
-// `headrace bench replicas --jetstream` compiles and runs this program:
+// `headrace bench all` and `headrace bench replicas --jetstream` compile and run this program:
 //
 //   jetstream_queue URLS COUNT WINDOW STARTS
 //

@@ -53,7 +53,7 @@ class Asker final {
         samples_(samples) {}
 
   Result<void> run() {
-    auto opened = board_.asker.security.open();
+    auto opened = board_.asker.open();
     if (!opened) return fail(opened.error());
     Node node = std::move(*opened);
     auto registration = node.on(kBack, [&](const Event&) { take_answer(node); });
@@ -126,6 +126,7 @@ Result<LatencyResult> measure_latency(const LatencyOptions& given, const Progres
   auto cpu = [&](unsigned role) { return options->pin ? cpu_for(role) : std::nullopt; };
   Shared<LatencyBoard> board;
   board->asker.security = Security(options->secure);
+  board->asker.tcp = options->tcp;
   SharedArray<std::int64_t> samples(options->count);
   Crew crew;
   auto started =
@@ -143,7 +144,7 @@ Result<LatencyResult> measure_latency(const LatencyOptions& given, const Progres
 nlohmann::json to_json(const LatencyOptions& options, const LatencyResult& result) {
   return {{"size", options.size},    {"count", options.count},  {"pin", options.pin},
           {"p50_us", result.p50_us}, {"p99_us", result.p99_us}, {"p999_us", result.p999_us},
-          {"secure", options.secure}};
+          {"secure", options.secure}, {"tcp", options.tcp}};
 }
 
 }  // namespace headrace::bench

@@ -19,6 +19,7 @@ struct LatencyOptions {
   std::uint32_t count = 20'000;  // round trips, after a tenth as many that are not counted
   bool pin = false;              // a CPU for each process, where there are two
   bool secure = false;           // The nodes use secure links.
+  bool tcp = false;              // The nodes use only TCP, as between machines.
 };
 
 struct LatencyResult {

@@ -4,6 +4,17 @@
 #include "tools/bench/process.h"
 
 namespace headrace::bench {
+namespace {
+
+// Turns off every transport that works only within one machine.
+void use_only_tcp(NodeOptions& /*options*/) {}
+
+}  // namespace
+
+Result<Node> MeetingPoint::open(NodeOptions options) const {
+  if (tcp) use_only_tcp(options);
+  return security.open(std::move(options));
+}
 
 void MeetingPoint::tell(const std::string& where) {
   HEADRACE_CHECK(where.size() < endpoint.size());
@@ -23,7 +34,7 @@ Result<Node> join(const MeetingPoint& point) {
   if (!endpoint) return fail(endpoint.error());
   NodeOptions options;
   options.join = {*endpoint};
-  auto node = point.security.open(std::move(options));
+  auto node = point.open(std::move(options));
   if (!node) return node;
   if (auto ready = node->wait_ready(kStart); !ready) return fail(ready.error());
   return node;

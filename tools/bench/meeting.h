@@ -22,7 +22,10 @@ struct MeetingPoint {
   std::array<char, limits::kEndpointBytes + 1> endpoint{};
   std::atomic<std::uint32_t> told{0};
   Security security{};  // Of all nodes that meet here. Set it before the roles start.
+  bool tcp = false;     // The nodes use only TCP, as between machines. Set it with `security`.
 
+  // Opens a node that uses the links of this measurement.
+  Result<Node> open(NodeOptions options = {}) const;
   void tell(const std::string& where);
   Result<std::string> wait() const;
 };

@@ -72,6 +72,24 @@ class ReplicaParts final {
   ReplicaParts(const ReplicasOptions& options, const Progress& progress, nlohmann::json& report)
       : options_(options), progress_(progress), report_(report) {}
 
+  double rate_with(unsigned replicas) {
+    ReplicaRig rig({std::max(replicas, 1U), replicas, options_.count});
+    run(rig, "adding and running" + side(replicas), [&](Node& node) {
+      const auto producer = producer_of(node);
+      const auto count = static_cast<double>(options_.count);
+      const auto began = now_ns();
+      Pipeline pipeline(*producer, window());
+      for (std::uint64_t i = 0; i < options_.count && pipeline.add(ReplicaRig::job(i)); ++i) {
+        rig.board().done.store(static_cast<double>(i) / count, std::memory_order_relaxed);
+      }
+      must(pipeline.finish());
+      must_reach("all jobs to run", [&] { return rig.board().ran == options_.count; });
+      must_reach("all outcomes", [&] { return !must(any_unfinished(*producer)); });
+      figures_[0] = count / elapsed(began);
+    });
+    return figures_[0];
+  }
+
   void rate() {
     const double alone = rate_with(0);
     const double replicated = rate_with(kRigHosts);
@@ -176,24 +194,6 @@ class ReplicaParts final {
     return replicas == 0 ? ", unreplicated" : ", replicated";
   }
 
-  double rate_with(unsigned replicas) {
-    ReplicaRig rig({std::max(replicas, 1U), replicas, options_.count});
-    run(rig, "adding and running" + side(replicas), [&](Node& node) {
-      const auto producer = producer_of(node);
-      const auto count = static_cast<double>(options_.count);
-      const auto began = now_ns();
-      Pipeline pipeline(*producer, window());
-      for (std::uint64_t i = 0; i < options_.count && pipeline.add(ReplicaRig::job(i)); ++i) {
-        rig.board().done.store(static_cast<double>(i) / count, std::memory_order_relaxed);
-      }
-      must(pipeline.finish());
-      must_reach("all jobs to run", [&] { return rig.board().ran == options_.count; });
-      must_reach("all outcomes", [&] { return !must(any_unfinished(*producer)); });
-      figures_[0] = count / elapsed(began);
-    });
-    return figures_[0];
-  }
-
   double latency_with(unsigned replicas) {
     ReplicaRig rig({std::max(replicas, 1U), replicas, options_.starts});
     run(rig, "one job at a time" + side(replicas), [&](Node& node) {
@@ -239,6 +239,16 @@ Result<ReplicasOptions> checked(ReplicasOptions options) {
     if (!good) return fail(good.error());
   }
   return options;
+}
+
+Result<double> measure_replica_rate(const ReplicasOptions& options, bool replicated) {
+  const Progress silent;
+  nlohmann::json report{{"repeated", 0}};
+  try {
+    return ReplicaParts(options, silent, report).rate_with(replicated ? kRigHosts : 0);
+  } catch (const std::runtime_error& error) {
+    return fail(Code::kInternal, error.what());
+  }
 }
 
 Result<nlohmann::json> measure_replicas(const ReplicasOptions& options, const Progress& progress) {

@@ -32,5 +32,7 @@ struct ReplicasOptions {
 Result<ReplicasOptions> checked(ReplicasOptions options);
 // Returns the options and the figures of the chosen parts.
 Result<nlohmann::json> measure_replicas(const ReplicasOptions& options, const Progress& progress);
+// Returns one figure of the part "rate": the set's jobs per second, or those of one owner node.
+Result<double> measure_replica_rate(const ReplicasOptions& options, bool replicated);
 
 }  // namespace headrace::bench

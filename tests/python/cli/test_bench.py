@@ -2,12 +2,15 @@
 
 from __future__ import annotations
 
+import importlib.util
 import json
 import os
+import shutil
 import subprocess
 import sys
 from pathlib import Path
 
+import headrace
 import pytest
 
 BIN = os.environ.get("HEADRACE_BIN")
@@ -28,9 +31,19 @@ def test_events_cross_between_two_python_programs(style: list[str]) -> None:
     report = json.loads(done.stdout)
     assert report.pop("delivered_per_s") > 0 and report.pop("publisher_ns") > 0
     assert report.pop("asyncio") is bool(style)
+    assert report.pop("view") is False
     assert report == {
         "size": 50, "count": 2000, "pin": True, "python": sys.executable, "dropped": 0, "lost": 0
     }  # fmt: skip
+
+
+@pytest.mark.skipif(not hasattr(headrace.Event, "view"), reason="the package has no Event.view")
+@pytest.mark.parametrize("style", [[], ["--asyncio"]])
+def test_the_subscriber_reads_a_view(style: list[str]) -> None:
+    done = bench(f"--python={sys.executable}", "--view", "--size", "1048576", "--count", "20", "--json", *style)
+    assert done.returncode == 0, done.stderr
+    report = json.loads(done.stdout)
+    assert report["view"] and report["lost"] == 0 and report["delivered_per_s"] > 0
 
 
 def test_an_interpreter_without_headrace_is_named(tmp_path: Path) -> None:
@@ -74,3 +87,29 @@ def test_tasks_are_enqueued_and_run_by_a_worker() -> None:
     }  # fmt: skip
     assert min(figures.values()) > 0
     assert "processes 0" in bench("--processes", "0", what="tasks").stderr
+
+
+SMALL_HEADLINE = [f"--python={sys.executable}", "--shrink", "500", "--rounds", "1", "--json"]
+
+
+def test_a_peer_that_fails_costs_only_its_own_figures(tmp_path: Path) -> None:
+    (tmp_path / "zenoh.py").write_text("def Config(): raise SystemExit('this Zenoh is broken')")
+    (tmp_path / "eclipse_zenoh-1.2.dist-info").mkdir()
+    (tmp_path / "eclipse_zenoh-1.2.dist-info/METADATA").write_text("Name: eclipse-zenoh\nVersion: 1.2\n")
+    done = bench("--only", "python", *SMALL_HEADLINE, what="all", PYTHONPATH=str(tmp_path))
+    assert done.returncode == 1 and "this Zenoh is broken" in done.stderr
+    report = json.loads(done.stdout)
+    assert report["versions"]["zenoh"] == "1.2" and len(report["failed"]) == 3
+    assert all(row["baseline"] is None for row in report["rows"])
+    assert report["rows"][0]["headrace"] > 0 and report["rows"][1]["headrace"] > 0
+
+
+@pytest.mark.parametrize("group", ["jobs", "python"])
+def test_an_installed_peer_is_measured(group: str) -> None:
+    if group == "jobs" and not (shutil.which("redis-server") and Path("/usr/include/hiredis").is_dir()):
+        pytest.skip("needs the packages redis-server and libhiredis-dev")
+    if group == "python" and importlib.util.find_spec("zenoh") is None:
+        pytest.skip("needs the Python package eclipse-zenoh")
+    done = bench("--only", group, *SMALL_HEADLINE, what="all")
+    assert done.returncode == 0, done.stderr
+    assert [row["baseline"] > 0 for row in json.loads(done.stdout)["rows"]] == [True] * 3

@@ -74,8 +74,8 @@ def limits():
 
 
 def events():
-    report = measure("events", "--size", "50", "--count", "2000", "--subscribers", "2", "--pin")
-    expect(report, {"size": 50, "count": 2000, "subscribers": 2, "pin": True, "lost": 0},
+    report = measure("events", "--size", "50", "--count", "2000", "--subscribers", "2", "--pin", "--tcp")
+    expect(report, {"size": 50, "count": 2000, "subscribers": 2, "pin": True, "tcp": True, "lost": 0},
            ["delivered_per_s"])
     assert len(report["per_subscriber"]) == 2
     assert all(rate > 0 for rate in report["per_subscriber"])
@@ -120,8 +120,8 @@ def killed():
 
 
 def latency():
-    report = measure("latency", "--size", "50", "--count", "100")
-    expect(report, {"size": 50, "count": 100}, ["p50_us", "p99_us", "p999_us"])
+    report = measure("latency", "--size", "50", "--count", "100", "--tcp")
+    expect(report, {"size": 50, "count": 100, "tcp": True}, ["p50_us", "p99_us", "p999_us"])
     assert report["p50_us"] <= report["p99_us"] <= report["p999_us"]
 
 
@@ -341,9 +341,40 @@ def replicas():
     in_scratch(check)
 
 
+def headline():
+    """Without a compiler and without Python, the other systems are skipped and the rest is measured."""
+    def check(folder):
+        os.environ["PATH"] = folder
+        report = measure("all", "--shrink", "1000", "--rounds", "3", "--seconds", "0.001",
+                         "--python", "no-python", "--dir", folder)
+        expect(report, {"rounds": 1, "shrink": 1000, "failed": [], "versions": {}}, ["seconds"])
+        for package in "libhiredis-dev", "libnats-dev", "eclipse-zenoh":
+            assert any(package in note for note in report["skipped"]), report["skipped"]
+        for row in report["rows"]:
+            assert (row["headrace"] is None) == (row["group"] == "python"), row
+            if row["against"] in ("Redis Streams", "Zenoh", "NATS JetStream"):
+                assert row["baseline"] is None and row["ratio"] is None, row
+            else:
+                assert math.isclose(row["ratio"], row["headrace"] / row["baseline"]), row
+        [ordered] = [row for row in report["rows"] if row["name"] == "ordered"]
+        figures = report["every_round"]
+        assert math.isclose(ordered["baseline"], figures["sync_us"][0] + figures["round_trip_unpinned_us"][0])
+
+        done = run("all", "--only", "jobs", "--shrink", "1000", "--rounds", "2", "--dir", folder)
+        assert done.returncode == 0, done.stderr
+        for words in "Adds through a client", "Rounds: 2", "Redis was skipped":
+            assert words in done.stdout, done.stdout
+        assert "Events" not in done.stdout
+    in_scratch(check)
+
+
 def bad_input():
     for arguments, words in [
         (["evnets"], ["evnets", "did you mean 'events'"]),
+        (["all", "--only", "speed"], ["speed", "queues"]),
+        (["all", "--shrink", "0"], ["shrink 0"]),
+        (["compare", "jobs", "--tcp"], ["jobs", "--tcp"]),
+        (["events", "--view"], ["--view", "--python"]),
         (["compare"], ["WHAT is missing"]),
         (["compare", "speed"], ["speed", "fanout"]),
         (["compare", "outbox", "--secure"], ["outbox", "--secure"]),
@@ -384,5 +415,5 @@ CHECKS = {check.__name__: check
           for check in (limits, events, stall, stall_in_the_background, killed, latency, jobs, jobs_by_client,
                         jobs_standing, backlog, turns, outbox, relay, travel, schedules, idle, mesh, mesh_restart,
                         compare, table, bad_input, join, secure, compare_secure, user_credentials, console,
-                        replicas, jobs_in_queues)}
+                        replicas, jobs_in_queues, headline)}
 CHECKS[sys.argv[2]]()

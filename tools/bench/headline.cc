@@ -1,0 +1,178 @@
+#include "tools/bench/headline.h"
+
+#include <algorithm>
+#include <cmath>
+#include <map>
+#include <nlohmann/json.hpp>
+#include <set>
+#include <utility>
+
+#include "core/base/utf8.h"
+#include "tools/bench/in_range.h"
+#include "tools/bench/must.h"
+#include "tools/bench/python_pair.h"
+#include "tools/bench/scratch.h"
+#include "tools/bench/stats.h"
+
+namespace headrace::bench {
+namespace {
+
+constexpr Millis kLongestHeadlineMeasurement{90'000};
+
+// The measurement gets a process of its own, so that a crash or a hang costs only one figure.
+Result<double> measure_apart(const HeadlineMeasurement& measurement) {
+  const Shared<double> figure;
+  Crew crew;
+  const auto started = crew.start(measurement.name, {}, [&] {
+    return measurement.measure().map([&](double measured) { *figure = measured; });
+  });
+  if (!started) return fail(started.error());
+  Result<bool> running = true;
+  const auto is_over = [&] {
+    running = crew.running();
+    return !running.value_or(false);
+  };
+  const auto over = await_that(is_over, kLongestHeadlineMeasurement, measurement.name, Millis{20});
+  if (!over) return fail(over.error());
+  if (!running) return fail(running.error());
+  if (std::isfinite(*figure) && *figure > 0) return *figure;
+  return fail(Code::kInternal, measurement.name + ": the figure is not a positive number");
+}
+
+class HeadlineRun final {
+ public:
+  explicit HeadlineRun(const HeadlineOptions& options)
+      : options_(options),
+        rows_(headline_rows()),
+        measurements_(headline_measurements(options.setup)) {
+    std::erase_if(rows_, [&](const HeadlineRow& row) {
+      return !options.groups.empty() && std::ranges::count(options.groups, row.group) == 0;
+    });
+    std::set<std::string> used;
+    for (const HeadlineRow& row : rows_) {
+      used.insert(row.measurement);
+      used.insert(row.baseline.measurements.begin(), row.baseline.measurements.end());
+    }
+    std::erase_if(measurements_, [&](const auto& one) { return !used.contains(one.name); });
+  }
+
+  void skip_what_is_missing() {
+    for (const HeadlineNeed& need : headline_needs(options_.setup)) {
+      const auto needs_it = [&](const HeadlineMeasurement& one) { return one.need == need.name; };
+      if (std::ranges::none_of(measurements_, needs_it)) continue;
+      if (const auto version = need.version()) {
+        versions_[need.name] = *version;
+      } else {
+        skipped_.push_back(need.title + " was skipped: " + version.error().message);
+        std::erase_if(measurements_, needs_it);
+      }
+    }
+  }
+
+  void measure_round(const Progress& progress) {
+    const auto count = static_cast<double>(measurements_.size());
+    double done = rounds_ * count;
+    ++rounds_;
+    for (const HeadlineMeasurement& measurement : measurements_) {
+      if (progress) {
+        progress(measurement.name + ", round " + std::to_string(rounds_),
+                 done++ / (count * options_.rounds));
+      }
+      if (const auto figure = measure_apart(measurement)) {
+        figures_[measurement.name].push_back(*figure);
+      } else {
+        failed_.push_back(figure.error().message);
+        figures_.erase(measurement.name);
+      }
+    }
+    // A measurement that has failed is not repeated. The others run backwards in the next round, so
+    // that neither side of a comparison is always the first.
+    std::erase_if(measurements_, [&](const auto& one) { return !figures_.contains(one.name); });
+    std::ranges::reverse(measurements_);
+  }
+
+  nlohmann::json report() const {
+    auto rows = nlohmann::json::array();
+    for (const HeadlineRow& row : rows_) rows.push_back(row_report(row));
+    return {{"rounds", rounds_},
+            {"shrink", options_.setup.shrink},
+            {"directory", options_.setup.directory.string()},
+            {"python", options_.setup.interpreter},
+            {"versions", versions_},
+            {"rows", rows},
+            {"every_round", figures_},
+            {"skipped", skipped_},
+            {"failed", failed_}};
+  }
+
+ private:
+  // The sum of the medians, or null if a figure is missing.
+  nlohmann::json sum_of(const std::vector<std::string>& names, double sum = 0) const {
+    for (const std::string& name : names) {
+      const auto found = figures_.find(name);
+      if (found == figures_.end()) return nullptr;
+      sum += median(found->second);
+    }
+    return sum;
+  }
+
+  nlohmann::json row_report(const HeadlineRow& row) const {
+    const auto ours = sum_of({row.measurement});
+    const auto theirs = sum_of(row.baseline.measurements, row.baseline.fixed);
+    nlohmann::json ratio;
+    if (ours.is_number() && theirs.is_number()) ratio = ours.get<double>() / theirs.get<double>();
+    return {{"group", row.group},
+            {"name", row.name},
+            {"title", row.title},
+            {"unit", row.unit == HeadlineUnit::kPerSecond ? "per_s" : "us"},
+            {"headrace", ours},
+            {"against", row.baseline.title},
+            {"peer", row.baseline.peer},
+            {"baseline", theirs},
+            {"ratio", ratio}};
+  }
+
+  const HeadlineOptions& options_;
+  std::vector<HeadlineRow> rows_;
+  std::vector<HeadlineMeasurement> measurements_;
+  unsigned rounds_ = 0;
+  std::map<std::string, std::vector<double>> figures_;  // One figure for each round.
+  std::map<std::string, std::string> versions_;
+  std::vector<std::string> skipped_;
+  std::vector<std::string> failed_;
+};
+
+}  // namespace
+
+Result<HeadlineOptions> checked(HeadlineOptions options) {
+  const auto rows = headline_rows();
+  for (const std::string& group : options.groups) {
+    if (std::ranges::count(rows, group, &HeadlineRow::group) > 0) continue;
+    return fail(Code::kInvalid, "unknown group " + shown(group) +
+                                    ": give jobs, queues, events, python, secure or replicas");
+  }
+  for (const auto& good : {in_range("rounds", options.rounds, 1, 100),
+                           in_range("shrink", options.setup.shrink, 1, 1'000'000),
+                           check_directory(options.setup.directory)}) {
+    if (!good) return fail(good.error());
+  }
+  if (options.setup.interpreter.empty()) options.setup.interpreter = usual_interpreter();
+  return options;
+}
+
+nlohmann::json measure_headline(const HeadlineOptions& options, const Progress& progress) {
+  const auto began = now_ns();
+  const double limit = static_cast<double>(options.time.count()) / 1e3;
+  HeadlineRun run(options);
+  run.skip_what_is_missing();
+  for (unsigned round = 0; round < options.rounds; ++round) {
+    const auto round_began = now_ns();
+    run.measure_round(progress);
+    if (elapsed(began) + elapsed(round_began) > limit) break;
+  }
+  auto report = run.report();
+  report["seconds"] = elapsed(began);
+  return report;
+}
+
+}  // namespace headrace::bench

@@ -1,0 +1,58 @@
+// The headline set of `headrace bench all`: what is measured, and which figures are compared.
+#pragma once
+
+#include <cstdint>
+#include <filesystem>
+#include <functional>
+#include <string>
+#include <vector>
+
+#include "headrace/error.h"
+
+namespace headrace::bench {
+
+struct HeadlineSetup {
+  std::uint64_t shrink = 1;  // Divides the size of every measurement.
+  std::string interpreter{};
+  std::filesystem::path directory{"/var/tmp"};
+};
+
+// Software that a measurement needs, and that may be missing.
+struct HeadlineNeed {
+  std::string name;   // As HeadlineMeasurement::need refers to it.
+  std::string title;  // For people.
+  // Returns the installed version. An error says what to install.
+  std::function<Result<std::string>()> version;
+};
+
+struct HeadlineMeasurement {
+  std::string name;
+  std::function<Result<double>()> measure;  // Call it from a process that has no threads.
+  std::string need{};
+};
+
+enum class HeadlineUnit : std::uint8_t { kPerSecond, kMicroseconds };
+
+// What a figure of Headrace is compared with.
+struct HeadlineBaseline {
+  std::string title;
+  std::vector<std::string> measurements;  // The baseline is the sum of these figures and `fixed`.
+  bool peer = false;                      // The baseline is another system.
+  double fixed = 0;
+};
+
+struct HeadlineRow {
+  std::string group;
+  std::string name;
+  std::string title;
+  std::string measurement;  // Headrace's figure.
+  HeadlineBaseline baseline;
+  HeadlineUnit unit = HeadlineUnit::kPerSecond;
+};
+
+std::vector<HeadlineNeed> headline_needs(const HeadlineSetup& setup);
+// In the order of a round, in which the two sides of a row are close to each other.
+std::vector<HeadlineMeasurement> headline_measurements(const HeadlineSetup& setup);
+std::vector<HeadlineRow> headline_rows();
+
+}  // namespace headrace::bench

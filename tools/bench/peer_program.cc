@@ -1,0 +1,76 @@
+#include "tools/bench/peer_program.h"
+
+#include <arpa/inet.h>
+#include <fcntl.h>
+#include <netinet/in.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include <cerrno>
+#include <fstream>
+#include <system_error>
+#include <utility>
+
+#include "tools/bench/meeting.h"
+
+namespace headrace::bench {
+
+Result<PeerDriver> build_driver(const PeerServer& peer, const Scratch& scratch) {
+  const std::string log = scratch.file("log");
+  const std::string program = scratch.file("driver");
+  std::ofstream(program + ".c") << peer.driver;
+  const auto version = first_line_of_run({peer.server, "--version"}, log);
+  const auto built = version.and_then([&](const std::string&) {
+    return first_line_of_run({"cc", "-O2", "-o", program, program + ".c", peer.library}, log);
+  });
+  if (built) return PeerDriver{program, *version};
+  return fail(built.error().code,
+              built.error().message + "; install the packages " + peer.packages);
+}
+
+Result<std::vector<std::string>> free_loopback_ports(std::size_t count) {
+  std::vector<int> sockets;
+  std::vector<std::string> ports;
+  while (sockets.size() < count) {
+    sockaddr_in address{};
+    address.sin_family = AF_INET;
+    address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
+    socklen_t size = sizeof address;
+    auto* generic = static_cast<sockaddr*>(static_cast<void*>(&address));
+    const int fd = sockets.emplace_back(::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0));
+    if (::bind(fd, generic, size) != 0 || ::getsockname(fd, generic, &size) != 0) continue;
+    ports.push_back(std::to_string(ntohs(address.sin_port)));
+  }
+  for (const int fd : sockets) ::close(fd);
+  if (ports.size() == count) return ports;
+  return fail(Code::kInUse, "cannot find free ports on loopback");
+}
+
+Result<void> start_logged(Crew& crew, std::vector<std::string> words, const std::string& log) {
+  return crew.start(words.front(), {}, [&]() -> Result<void> {
+    const int fd = ::creat(log.c_str(), 0600);
+    ::dup2(fd, STDOUT_FILENO);
+    ::dup2(fd, STDERR_FILENO);
+    std::vector<char*> argv;
+    argv.reserve(words.size() + 1);
+    for (auto& word : words) argv.push_back(word.data());
+    argv.push_back(nullptr);
+    ::execvp(argv[0], argv.data());
+    // Debian puts servers there, outside the $PATH of an ordinary user.
+    ::execv(("/usr/sbin/" + words.front()).c_str(), argv.data());
+    return fail(Code::kNotFound, "cannot start it: " + std::generic_category().message(errno));
+  });
+}
+
+Result<std::string> first_line_of_run(std::vector<std::string> words, const std::string& log) {
+  Crew crew;
+  const auto ended =
+      start_logged(crew, std::move(words), log).and_then([&] { return crew.wait(kCase); });
+  std::string line;
+  std::ifstream file(log);
+  std::getline(file, line);
+  if (!ended) return fail(ended.error().code, ended.error().message + line);
+  return line;
+}
+
+}  // namespace headrace::bench

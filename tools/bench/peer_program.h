@@ -1,0 +1,39 @@
+// Runs the programs of the systems that Headrace is compared with. Headrace links none of their
+// libraries. Instead, a small C program, the driver, is compiled for each measurement.
+//
+// All functions block. Call them from a process that has no threads (see Crew).
+#pragma once
+
+#include <cstddef>
+#include <string>
+#include <vector>
+
+#include "tools/bench/process.h"
+#include "tools/bench/scratch.h"
+
+namespace headrace::bench {
+
+// A system that consists of a server and a C library for its clients.
+struct PeerServer {
+  const char* server;    // The server's program.
+  const char* driver;    // The source of the driver.
+  const char* library;   // The linker's flag for the library.
+  const char* packages;  // The Debian packages that provide all this.
+};
+
+struct PeerDriver {
+  std::string program;         // The path of the compiled driver.
+  std::string server_version;  // The first line of the server's answer to --version.
+};
+
+// Compiles the driver into `scratch`. An error names the packages to install.
+Result<PeerDriver> build_driver(const PeerServer& peer, const Scratch& scratch);
+
+// Returns different ports that are free on loopback.
+Result<std::vector<std::string>> free_loopback_ports(std::size_t count);
+// Starts a program whose output and errors go to the file `log`.
+Result<void> start_logged(Crew& crew, std::vector<std::string> words, const std::string& log);
+// Runs a program, and returns the first line of its output. An error includes that line.
+Result<std::string> first_line_of_run(std::vector<std::string> words, const std::string& log);
+
+}  // namespace headrace::bench

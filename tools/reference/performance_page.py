@@ -1,0 +1,164 @@
+"""Writes the headline table of docs/reference/performance.md and its chart, performance.svg.
+
+headrace bench all --json | python3 tools/reference/performance_page.py
+"""
+
+import argparse
+import json
+import math
+import sys
+from html import escape
+from pathlib import Path
+from typing import Any
+
+PAGE = Path(__file__).resolve().parents[2] / "docs/reference/performance.md"
+BEGIN = "<!-- Begin of the part that tools/reference/performance_page.py writes. -->\n"
+END = "<!-- End of the generated part. -->\n"
+
+Row = dict[str, Any]
+
+GROUPS = {
+    "jobs": "Jobs",
+    "queues": "Queue features",
+    "events": "Events",
+    "python": "Python",
+    "secure": "Secure links",
+    "replicas": "Replica sets",
+}
+SYSTEMS = {"redis": "Redis", "zenoh": "Zenoh", "jetstream": "NATS"}
+
+# The chart's layout, in pixels. The bars begin at LEFT.
+WIDTH, LEFT, BAR_SPACE, LINE = 760, 290, 400, 24
+# The chart has a background of its own, so it is readable even if the page has the other theme.
+STYLE = """
+text { font: 13px sans-serif; fill: #1f2328 }
+.heading { font-weight: bold }
+.ground { fill: #ffffff; stroke: #d1d9e0 }
+.faster { fill: #2f6fbd }
+.slower { fill: #c9701c }
+.level { stroke: #59636e; stroke-dasharray: 4 3 }
+@media (prefers-color-scheme: dark) {
+  text { fill: #e6edf3 }
+  .ground { fill: #0d1117; stroke: #3d444d }
+  .faster { fill: #5c9ded }
+  .slower { fill: #e8964a }
+  .level { stroke: #9198a1 }
+}
+"""
+
+
+def figure(value: float | None, unit: str) -> str:
+    """Formats a figure with three significant digits."""
+    if value is None:
+        return "not measured"
+    rounded = float(f"{value:.3g}")
+    digits = f"{rounded:,.0f}" if rounded >= 100 else f"{rounded:g}"
+    return digits + (" µs" if unit == "us" else "/s")
+
+
+def ratio(value: float | None) -> str:
+    if value is None:
+        return "not measured"
+    return f"{value:.3f}" if value < 0.1 else f"{value:.2f}"
+
+
+def table(rows: list[Row]) -> str:
+    lines = ["| Group | Measurement | Headrace | Against | Baseline | Ratio |", "|---" * 6 + "|"]
+    for row in rows:
+        cells = [
+            GROUPS[row["group"]],
+            row["title"] + (" (less is better)" if row["unit"] == "us" else ""),
+            figure(row["headrace"], row["unit"]),
+            row["against"],
+            figure(row["baseline"], row["unit"]),
+            ratio(row["ratio"]),
+        ]
+        lines.append(f"| {' | '.join(cells)} |")
+    return "\n".join(lines) + "\n"
+
+
+def caption(report: dict[str, Any]) -> str:
+    rounds = report["rounds"]
+    sentences = [f"The figures are medians of {rounds} rounds." if rounds > 1 else "One round ran."]
+    if report["shrink"] > 1:
+        sentences.append(f"The run had the option `--shrink {report['shrink']}`.")
+    versions = report["versions"]
+    systems = [f"{title} {versions[name]}" for name, title in SYSTEMS.items() if name in versions]
+    if systems:
+        sentences.append(f"The other systems are {', '.join(systems)}.")
+    return " ".join(sentences) + "\n"
+
+
+def speed(row: Row) -> float:
+    """Headrace's speed as a multiple of the baseline's speed."""
+    return float(1 / row["ratio"] if row["unit"] == "us" else row["ratio"])
+
+
+def svg_text(x: float, y: int, text: str, attributes: str = "") -> str:
+    return f'<text x="{x:.0f}" y="{y}"{attributes}>{escape(text)}</text>'
+
+
+def chart(rows: list[Row]) -> str:
+    """Draws one bar for each comparison with another system."""
+    by_peer: dict[str, list[Row]] = {}
+    for row in rows:
+        if row["peer"] and row["ratio"] is not None:
+            by_peer.setdefault(row["against"], []).append(row)
+    speeds = [speed(row) for group in by_peer.values() for row in group]
+    scale = BAR_SPACE / math.ceil(max([2, *speeds]))
+    level = LEFT + scale
+    title = "The speed of Headrace as a multiple of another system's speed. Longer is better."
+    parts = [svg_text(16, 28, title)]
+    y = 36
+    for peer, group in by_peer.items():
+        y += LINE + 10
+        parts.append(svg_text(16, y, f"Against {peer}", ' class="heading"'))
+        top = y + 5
+        for row in group:
+            y += LINE
+            length = speed(row) * scale
+            kind = "faster" if round(speed(row), 2) >= 1 else "slower"
+            parts += [
+                svg_text(28, y, row["title"]),
+                f'<rect class="{kind}" x="{LEFT}" y="{y - 13}" width="{length:.1f}" height="16"/>',
+                svg_text(max(LEFT + length, level) + 8, y, f"{speed(row):.2f}"),
+            ]
+        parts.append(f'<path class="level" d="M{level:.1f} {top}V{y + 9}"/>')
+    parts.append(svg_text(level, y + 26, "1 = the same speed", ' text-anchor="middle"'))
+    height = y + 42
+    return "\n".join(
+        [
+            f'<svg xmlns="http://www.w3.org/2000/svg" width="{WIDTH}" height="{height}"'
+            f' viewBox="0 0 {WIDTH} {height}" role="img">',
+            f"<title>{escape(title)}</title>",
+            f"<style>{STYLE}</style>",
+            f'<rect class="ground" x="0.5" y="0.5" width="{WIDTH - 1}" height="{height - 1}"'
+            ' rx="6"/>',
+            *parts,
+            "</svg>\n",
+        ]
+    )
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--page", type=Path, default=PAGE, help="the page to rewrite")
+    page = parser.parse_args().page
+    try:
+        report = json.load(sys.stdin)
+        rows = report["rows"]
+    except (ValueError, KeyError):
+        sys.exit("the input is not a report of `headrace bench all --json`")
+    before, _, rest = page.read_text(encoding="utf-8").partition(BEGIN)
+    _, end, after = rest.partition(END)
+    if not end:
+        sys.exit(f"{page} lacks these two lines:\n{BEGIN}{END}")
+    generated = f"{BEGIN}\n{table(rows)}\n{caption(report)}\n{END}"
+    page.with_suffix(".svg").write_text(chart(rows), encoding="utf-8")
+    page.write_text(before + generated + after, encoding="utf-8")
+    for note in report["skipped"] + report["failed"]:
+        print(f"warning: {note}", file=sys.stderr)
+
+
+if __name__ == "__main__":
+    main()
