@@ -237,8 +237,9 @@ std::vector<HeadlineMeasurement> headline_measurements(const HeadlineSetup& setu
       {"sync_us", make.sync_time()},
       {"round_trip_unpinned_us", make.round_trip({})},
 
-      {"zmq_100b", make.zmq_events(100)},
       {"events_100b", make.events({})},
+      {"zmq_100b", make.zmq_events(100)},
+      {"events_100b_tcp", make.events({.tcp = true})},
       {"secure_events_100b", make.events({.secure = true})},
       {"zmq_curve_100b", make.zmq_events(100, true)},
       {"events_1kib", make.events({.size = kHeadlineKiB})},
@@ -249,10 +250,10 @@ std::vector<HeadlineMeasurement> headline_measurements(const HeadlineSetup& setu
       {"zmq_curve_64kib", make.zmq_events(k64KiB, true)},
       {"events_1mib_tcp", make.events({.size = kHeadlineMiB, .tcp = true})},
       {"zmq_1mib", make.zmq_events(kHeadlineMiB)},
-      {"secure_round_trip_us", make.round_trip({.pin = true, .secure = true})},
       {"round_trip_us", make.round_trip({.pin = true})},
       {"zmq_round_trip_us", make.zmq_round_trip()},
       {"round_trip_tcp_us", make.round_trip({.pin = true, .tcp = true})},
+      {"secure_round_trip_us", make.round_trip({.pin = true, .secure = true})},
 
       {"python_64kib", make.python(k64KiB), "python"},
       {"zenoh_64kib", make.zenoh(k64KiB), "zenoh"},
@@ -277,8 +278,8 @@ std::vector<HeadlineRow> headline_rows() {
   const auto zmq = peer("libzmq over TCP");
   const auto curve = peer("libzmq with CURVE");
   const auto zenoh = peer("Zenoh");
-  const auto plain_links = [](const char* measurement) {
-    return HeadlineBaseline{"Plain links", {measurement}};
+  const auto plain_tcp = [](const char* measurement) {
+    return HeadlineBaseline{"Plain links over TCP", {measurement}};
   };
   const HeadlineBaseline plain_queue{"A plain queue", {"queue_plain"}};
   constexpr auto kTime = HeadlineUnit::kMicroseconds;
@@ -306,6 +307,7 @@ std::vector<HeadlineRow> headline_rows() {
        kTime},
 
       {"events", "events_100b", "Events of 100 B", "events_100b", zmq("zmq_100b")},
+      {"events", "events_100b_tcp", "Events of 100 B over TCP", "events_100b_tcp", zmq("zmq_100b")},
       {"events", "events_1kib", "Events of 1 KiB", "events_1kib", zmq("zmq_1kib")},
       {"events", "events_64kib_tcp", "Events of 64 KiB over TCP", "events_64kib_tcp",
        zmq("zmq_64kib")},
@@ -319,12 +321,15 @@ std::vector<HeadlineRow> headline_rows() {
       {"python", "python_1mib_view", "Python events of 1 MiB, not copied", "python_1mib_view",
        zenoh("zenoh_1mib_view")},
 
-      {"secure", "secure_jobs", "Secure jobs through a client", "secure_client_jobs",
-       plain_links("client_jobs")},
+      {"secure",
+       "secure_jobs",
+       "Secure jobs through a client",
+       "secure_client_jobs",
+       {"Plain links", {"client_jobs"}}},
       {"secure", "secure_round_trip", "Secure round trip", "secure_round_trip_us",
-       plain_links("round_trip_us"), kTime},
+       plain_tcp("round_trip_tcp_us"), kTime},
       {"secure", "secure_100b", "Secure events of 100 B", "secure_events_100b",
-       plain_links("events_100b")},
+       plain_tcp("events_100b_tcp")},
       {"secure", "secure_100b_curve", "Secure events of 100 B", "secure_events_100b",
        curve("zmq_curve_100b")},
       {"secure", "secure_64kib_curve", "Secure events of 64 KiB over TCP",
