@@ -50,4 +50,5 @@ def test_a_report_replaces_the_table_and_the_chart(tmp_path):
     shapes = ElementTree.parse(tmp_path / "performance.svg").findall("{*}rect")
     _, faster, slower = shapes
     assert (faster.get("class"), slower.get("class")) == ("faster", "slower")
-    assert float(faster.get("width")) == 4 * float(slower.get("width"))
+    assert faster.get("width") == slower.get("width")
+    assert float(slower.get("x")) + float(slower.get("width")) == float(faster.get("x"))

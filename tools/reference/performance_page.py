@@ -27,8 +27,8 @@ GROUPS = {
 }
 SYSTEMS = {"redis": "Redis", "zenoh": "Zenoh", "jetstream": "NATS"}
 
-# The chart's layout, in pixels. The bars begin at LEFT.
-WIDTH, LEFT, BAR_SPACE, LINE = 760, 290, 400, 24
+# The chart's layout, in pixels. The space for the bars begins at LEFT.
+WIDTH, LEFT, BAR_SPACE, LINE = 760, 300, 390, 24
 # The chart has a background of its own, so it is readable even if the page has the other theme.
 STYLE = """
 text { font: 13px sans-serif; fill: #1f2328 }
@@ -104,10 +104,12 @@ def chart(rows: list[Row]) -> str:
     for row in rows:
         if row["peer"] and row["ratio"] is not None:
             by_peer.setdefault(row["against"], []).append(row)
-    speeds = [speed(row) for group in by_peer.values() for row in group]
-    scale = BAR_SPACE / math.ceil(max([2, *speeds]))
-    level = LEFT + scale
-    title = "The speed of Headrace as a multiple of another system's speed. Longer is better."
+    # The scale is logarithmic, so one large ratio does not flatten the other bars.
+    doublings = [math.log2(speed(row)) for group in by_peer.values() for row in group]
+    low, high = min([-1.0, *doublings]), max([1.0, *doublings])
+    scale = BAR_SPACE / (high - low)
+    level = LEFT - low * scale
+    title = "The speed of Headrace as a multiple of another system's speed, on a logarithmic scale"
     parts = [svg_text(16, 28, title)]
     y = 36
     for peer, group in by_peer.items():
@@ -116,15 +118,17 @@ def chart(rows: list[Row]) -> str:
         top = y + 5
         for row in group:
             y += LINE
-            length = speed(row) * scale
+            left, right = sorted([level, level + math.log2(speed(row)) * scale])
             kind = "faster" if round(speed(row), 2) >= 1 else "slower"
             parts += [
                 svg_text(28, y, row["title"]),
-                f'<rect class="{kind}" x="{LEFT}" y="{y - 13}" width="{length:.1f}" height="16"/>',
-                svg_text(max(LEFT + length, level) + 8, y, f"{speed(row):.2f}"),
+                f'<rect class="{kind}" x="{left:.1f}" y="{y - 13}" width="{right - left:.1f}"'
+                ' height="16"/>',
+                svg_text(right + 8, y, f"{speed(row):.2f}"),
             ]
         parts.append(f'<path class="level" d="M{level:.1f} {top}V{y + 9}"/>')
-    parts.append(svg_text(level, y + 26, "1 = the same speed", ' text-anchor="middle"'))
+    parts.append(svg_text(level - 8, y + 28, "← slower", ' text-anchor="end"'))
+    parts.append(svg_text(level + 8, y + 28, "faster →"))
     height = y + 42
     return "\n".join(
         [
