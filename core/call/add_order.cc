@@ -8,7 +8,8 @@
 
 namespace headrace::call {
 
-void AddOrder::open(std::uint64_t number, const Any& call) {
+void AddOrder::open(std::uint64_t number, const Any& call, bool sent) {
+  if (sent) highest_sent_ = std::max(highest_sent_, number);
   const Add add{sizeof call + bytes_of(call), std::holds_alternative<AddJobs>(call)};
   adds_.emplace_hint(adds_.end(), number, add);
 }

@@ -26,8 +26,9 @@ class AddOrder final {
     std::uint64_t follows = 0;
   };
 
-  // Numbers must ascend.
-  void open(std::uint64_t number, const Any& call);
+  // Numbers must ascend, except for the adds that replace a joined add before it is sent or sent
+  // again. `sent` says that the joined add was sent before.
+  void open(std::uint64_t number, const Any& call, bool sent = false);
   bool empty() const { return adds_.empty(); }
   bool has(std::uint64_t number) const { return adds_.contains(number); }
   // The add that is to be sent now, if any. Call this until it returns nothing, after every input.

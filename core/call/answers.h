@@ -66,10 +66,21 @@ struct Greeting {
 };
 
 struct Added {
+  struct Refusal {
+    std::size_t index = 0;
+    Error why{};
+
+    template <typename Fields>
+    void fields(Fields& f) {
+      f.number(index).number(why.code).text(why.message, limits::kErrorBytes);
+    }
+  };
+
   std::vector<JobId> ids{};
   Level level = Level::kDisk;
   std::vector<std::size_t> existing{};  // of these, ascending: that held their unique keys already
   std::size_t repeats = 0;              // ids that had their jobs already; not sent
+  std::vector<Refusal> refused{};       // Only in the answer to a joined add.
 
   bool existed(std::size_t i) const {
     return std::binary_search(existing.begin(), existing.end(), i);
@@ -77,9 +88,11 @@ struct Added {
   template <typename Fields>
   void fields(Fields& f) {
     f.number(level, 2).ids(ids, limits::kAddMany);
-    bool some = !existing.empty();
+    bool any_refused = !refused.empty(), some = !existing.empty() || any_refused;
     f.later(some, false);
-    if (some) f.numbers(existing, ids.size(), ids.size() - 1);
+    if (!some) return;
+    f.numbers(existing, ids.size(), ids.size() - 1).later(any_refused, false);
+    if (any_refused) f.list(refused, ids.size());
   }
 };
 

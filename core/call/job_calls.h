@@ -15,7 +15,7 @@
 
 namespace headrace::call {
 
-struct AddJobs {  // all or none
+struct AddJobs {  // all or none, unless `joined`
   static constexpr Kind kKind{91};
   static constexpr Server kServer = Server::kOwner;
   static constexpr Action kAction = Action::kAddJobs;
@@ -26,13 +26,15 @@ struct AddJobs {  // all or none
   bool hears =
       false;  // the node that asks listens to $sys.job, which its advert may not have told yet
   std::uint64_t follows = 0;  // the caller's previous unanswered add: see add_order.h
+  bool joined = false;        // Each job is an add of its own: see joined_adds.h.
 
   template <typename Fields>
   void fields(Fields& f) {
     f.flag(repeat)
         .list(jobs, limits::kAddMany)
         .later(hears, false)
-        .later(follows, std::uint64_t{0});
+        .later(follows, std::uint64_t{0})
+        .later(joined, false);
   }
 };
 

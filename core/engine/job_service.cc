@@ -40,10 +40,13 @@ void JobService::serve(Ticket ticket, call::AddJobs& call) {
     if (open == nullptr) return;  // the program's, which has waited long enough
     parts_.for_adds.hand_on(open->bytes);
     if (!added) return router_.close_call(ticket, fail(added.error()));
-    const auto after = turn_.after(added->level);
+    const bool any_stored = added->refused.size() < added->ids.size();
+    const auto after = any_stored ? turn_.after(added->level) : After{};
     router_.close_call(ticket, std::move(*added), after);
   };
-  parts_.owner->add(turn_, std::move(call.jobs), call.repeat, admitted, adder_of(entry.caller));
+  const auto by = adder_of(entry.caller);
+  call.joined ? parts_.owner->add_joined(turn_, std::move(call.jobs), call.repeat, admitted, by)
+              : parts_.owner->add(turn_, std::move(call.jobs), call.repeat, admitted, by);
 }
 
 void JobService::serve(Ticket ticket, call::AddPart& call) {

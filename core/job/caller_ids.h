@@ -9,6 +9,7 @@
 
 #include <unordered_map>
 
+#include "core/job/id_series.h"
 #include "headrace/ids.h"
 
 namespace headrace::job {
@@ -17,6 +18,7 @@ class CallerIds final {
  public:
   void added(const JobId& id) {
     if (const auto at = sought_.find(id); at != sought_.end()) at->second.added = ++clock_;
+    series_.stored(id);
     if (newest_.size() >= kNewest) {
       older_.swap(newest_);
       newest_.clear();
@@ -26,6 +28,8 @@ class CallerIds final {
   bool may_be_recent(const JobId& id) const {
     return newest_.contains(hash(id)) || older_.contains(hash(id));
   }
+
+  IdSeries& series() { return series_; }
 
   std::uint64_t now() const { return clock_; }
   void begin_lookup(const JobId& id) { ++sought_[id].lookups; }
@@ -49,6 +53,7 @@ class CallerIds final {
   tsl::robin_set<std::uint64_t> newest_, older_;
   std::unordered_map<JobId, Sought> sought_;
   std::uint64_t clock_ = 0;
+  IdSeries series_;
 };
 
 }  // namespace headrace::job

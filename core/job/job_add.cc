@@ -3,7 +3,7 @@
 //   made here, in this view       its number; the store tells whether it is meant the same
 //   made here before              the store: its add may have been lost, and then it counts as a caller's
 //   a caller's, of level memory   Unstored
-//   a caller's otherwise          the store, if the add may be a repeat (CallerIds)
+//   a caller's otherwise          the store, if the add may be a repeat (CallerIds) and the id may be old (IdSeries)
 //
 // A job that has moved to another owner is in the store as a tombstone (core/job_store/tombstones.h).
 #include <algorithm>
@@ -43,17 +43,17 @@ Result<void> check_same(const NewJob& job, const Job& stored) {
 }
 
 // `reserved`: the room that is kept free for the jobs of other nodes.
-Result<void> takes_more(const Queue& queue, std::uint64_t jobs, std::uint64_t reserved) {
+Result<void> takes_more(const Queue& queue, std::uint64_t length, std::uint64_t jobs, std::uint64_t reserved) {
   const QueueSpec& spec = queue.spec;
   if (spec.draining)
     return fail(Code::kFull,
                 "queue " + spec.name + " is being drained and accepts no jobs until it is resumed");
-  if (spec.drop_oldest || queue.length() + jobs + reserved <= spec.max_length) return {};
+  if (spec.drop_oldest || length + jobs + reserved <= spec.max_length) return {};
   const auto others =
       reserved == 0 ? "" : ", and " + std::to_string(reserved) + " places are reserved for jobs of another node";
   return fail(Code::kFull, "queue " + spec.name + " has no room for " + std::to_string(jobs) +
                                (jobs == 1 ? " more job" : " more jobs") + ": its length is " +
-                               std::to_string(queue.length()) + " and its max_length is " +
+                               std::to_string(length) + " and its max_length is " +
                                std::to_string(spec.max_length) + others +
                                (jobs > spec.max_length ? "; add fewer jobs at once"
                                                        : "; try again when waiting jobs have started") +
@@ -74,20 +74,63 @@ void set_times(Job& job, WallTime now, StoreTime time) {
 
 struct JobOwner::Adding : Add {
   Admitted added;
-  std::vector<std::size_t> sought{};  // in the store
-  std::uint64_t began = 0;            // that, by CallerIds
+  bool look = false;
+  IdSeries::Series* series = nullptr;  // of its first id
+  std::vector<std::size_t> sought{};   // in the store
+  std::uint64_t began = 0;             // that, by CallerIds
   Result<void> good{};
 };
 
+Result<void> JobOwner::Add::refuse(std::size_t job, Error why) {
+  if (!joined) return fail(std::move(why));
+  refused.emplace(job, std::move(why));
+  return {};
+}
+
 void JobOwner::add(Turn& turn, std::vector<NewJob> jobs, bool look, Admitted added, Adder by, Beside beside) {
-  HEADRACE_CHECK(!jobs.empty());
-  Adding add{{std::move(jobs), by, 0, std::move(beside)}, std::move(added)};
+  Adding add{{std::move(jobs), by, 0, std::move(beside)}, std::move(added), look};
+  begin_add(turn, add);
+}
+
+void JobOwner::add_joined(Turn& turn, std::vector<NewJob> jobs, bool look, Admitted added, Adder by) {
+  Adding add{{.jobs = std::move(jobs), .by = by, .joined = true}, std::move(added), look};
+  begin_add(turn, add);
+}
+
+void JobOwner::begin_add(Turn& turn, Adding& add) {
+  HEADRACE_CHECK(!add.jobs.empty());
+  if (const auto& id = add.jobs.front().id) add.series = ids_.series().find(*id);
+  IdSeries::Series* series = add.series;
+  if ((series == nullptr || series->waiting.empty()) && try_add(turn, add)) return;
+  const auto waiting = std::make_shared<Adding>(std::move(add));
+  series->waiting.emplace_back([this, waiting](Turn& later) { return try_add(later, *waiting); });
+}
+
+// Returns false if the add must wait for the lookups of its series.
+bool JobOwner::try_add(Turn& turn, Adding& add) {
   for (std::size_t i = 0; i < add.jobs.size(); ++i) {
     const auto& id = add.jobs[i].id;
-    if (id && (look || journal_.numbers().number_in(*id) != 0 || ids_.may_be_recent(*id))) add.sought.push_back(i);
+    if (!id) continue;
+    const bool made_here = journal_.numbers().number_in(*id) != 0;
+    if (made_here || (!ids_.series().is_new(*id) && (add.look || ids_.may_be_recent(*id)))) add.sought.push_back(i);
   }
-  if (add.sought.empty()) return answer_add(turn, add);
+  if (add.sought.empty()) {
+    if (add.series != nullptr && add.series->lookups > 0) return false;
+    answer_add(turn, add);
+    return true;
+  }
+  if (add.series != nullptr || continues_series(add)) add.series = ids_.series().follow(turn, *add.jobs.front().id);
+  if (add.series != nullptr) ++add.series->lookups;
   look_up(std::make_shared<Adding>(std::move(add)));
+  return true;
+}
+
+// Whether the caller seems to number its jobs. Random ids are not worth the read of a series.
+bool JobOwner::continues_series(const Add& add) const {
+  const auto& id = add.jobs.front().id;
+  if (!id) return false;
+  if (add.jobs.size() > 1 && add.jobs[1].id) return add.jobs[1].id->high() == id->high();
+  return ids_.may_be_recent(JobId::from_halves(id->high(), id->low() - 1));
 }
 
 void JobOwner::look_up(const std::shared_ptr<Adding>& add) {
@@ -99,10 +142,11 @@ void JobOwner::look_up(const std::shared_ptr<Adding>& add) {
     const JobId& id = *add->jobs[i].id;
     lookups_.ask({Lookups::Depth::kContents, journal_.numbers().number_in(id), id},
                  [this, add, i](Turn& turn, const Result<Lookups::Found>& found) {
-                   if (!found) add->good = fail(found.error());
-                   if (add->good && found->job) {
+                   if (!found) add->good = add->refuse(i, found.error());
+                   if (add->good && found && found->job) {
                      add->known.insert(i);
-                     add->good = check_same(add->jobs[i], *found->job);
+                     if (auto same = check_same(add->jobs[i], *found->job); !same)
+                       add->good = add->refuse(i, same.error());
                    }
                    if (i == add->sought.back()) looked_up(turn, add);
                  });
@@ -115,19 +159,26 @@ void JobOwner::looked_up(Turn& turn, const std::shared_ptr<Adding>& add) {
     const auto& id = add->jobs[i].id;
     if (id && ids_.end_lookup(*id, add->began) && !add->known.contains(i)) add->sought.push_back(i);
   }
-  if (!add->good) return add->added(fail(add->good.error()));
-  add->sought.empty() ? answer_add(turn, *add) : look_up(add);
+  if (add->good && !add->sought.empty()) return look_up(add);
+  add->good ? answer_add(turn, *add) : add->added(fail(add->good.error()));
+  if (add->series != nullptr) add->series->end_lookup(turn);
 }
 
 // What memory knows of its ids.
 Result<void> JobOwner::sort_out(Add& add) const {
+  if (std::ranges::none_of(add.jobs, [](const NewJob& job) { return job.id.has_value(); })) return {};
+  const bool ascend = std::ranges::adjacent_find(add.jobs, std::greater_equal{}, &NewJob::id) == add.jobs.end();
   std::unordered_map<JobId, const NewJob*> before;
   for (std::size_t i = 0; i < add.jobs.size(); ++i) {
     const NewJob& job = add.jobs[i];
     if (job.id) {
-      const NewJob* first = add.jobs.size() > 1 ? before.emplace(*job.id, &job).first->second : &job;
+      const NewJob* first = ascend ? &job : before.emplace(*job.id, &job).first->second;
       const auto here = find_unstored(*job.id);
-      if (auto same = check_same(job, here ? meant(*here) : meant(*first)); !same) return same;
+      auto same = here || first != &job ? check_same(job, here ? meant(*here) : meant(*first)) : Result<void>{};
+      // The first job with the id may yet be refused, so the second one cannot count as its repeat.
+      if (add.joined && first != &job) same = fail(Code::kInvalid, "a joined add has the id " + job.id->hex() + " twice");
+      if (!same) same = add.refuse(i, same.error());
+      if (!same) return same;
       const auto& numbers = journal_.numbers();
       if (first != &job || unstored_.number_of(*job.id) != 0 || numbers.of_this_view(numbers.number_in(*job.id))) {
         add.known.insert(i);
@@ -153,33 +204,56 @@ const UniqueKeys::Holder* JobOwner::holder_of(const Now& now, const NewJob& job,
 // For those that will be new; they get the priorities of their queues.
 Result<void> JobOwner::check_room(const Now& now, Add& add) {
   const QueueTable& table = *queues_.table();
-  std::size_t unstored = 0, bytes = 0, key_bytes = 0;
+  struct Demand {
+    std::size_t unstored = 0, bytes = 0, key_bytes = 0;
+  } demand;
   std::set<std::string> keys;
   std::map<const QueueSpec*, std::uint64_t> more;
-  for (std::size_t i = 0; i < add.jobs.size(); ++i) {
-    NewJob& job = add.jobs[i];
+  const auto has_room = [this](const Demand& all) {
+    return unique_.has_room(all.key_bytes).and_then([&] { return unstored_.has_room(all.unstored, all.bytes); });
+  };
+  // Counts the job only if it is accepted.
+  const auto count = [&](NewJob& job) -> Result<void> {
     const JobExtras& extras = *job.extras;
-    if (add.known.contains(i)) continue;
+    Demand next = demand;
+    std::string key;
     if (!extras.unique.empty()) {
-      const auto name = UniqueKeys::name_of(job.topic, extras.unique);
-      if (holder_of(now, job, add) != nullptr || !keys.insert(name).second) continue;
-      key_bytes += UniqueKeys::bytes_of(name);
+      key = UniqueKeys::name_of(job.topic, extras.unique);
+      if (holder_of(now, job, add) != nullptr || keys.contains(key)) return {};
+      next.key_bytes += UniqueKeys::bytes_of(key);
     }
     if (refusal_ && add.parent == 0) return fail(*refusal_);
     if (!extras.queue.empty() && table.find(extras.queue) == nullptr) return fail(no_such_queue(extras.queue));
     if (job.level == Level::kMemory) {
-      ++unstored;
-      bytes += job.params.size() + job.payload.size();
+      ++next.unstored;
+      next.bytes += job.params.size() + job.payload.size();
     }
-    if (!table.shapes_adds()) continue;
-    const QueueSpec& queue = table.of(job.topic, extras.queue);
-    if (!job.has_own_priority()) job.priority = static_cast<std::uint8_t>(queue.priority);
-    const Queue& state = queues_.of(queue);
-    const auto taken = takes_more(state, ++more[&queue], claims_.reserved(now.mono, state));
-    if (!taken && add.parent == 0) return taken;
+    if (add.joined && (job.level == Level::kMemory || !key.empty())) {
+      if (auto room = has_room(next); !room) return room;
+    }
+    if (table.shapes_adds()) {
+      const QueueSpec& queue = table.of(job.topic, extras.queue);
+      if (!job.has_own_priority()) job.priority = static_cast<std::uint8_t>(queue.priority);
+      const Queue& state = queues_.of(queue);
+      const auto earlier = more.contains(&queue) ? more[&queue] : 0;
+      const auto reserved = claims_.reserved(now.mono, state);
+      auto taken = add.joined ? takes_more(state, state.length() + earlier, 1, reserved)
+                              : takes_more(state, state.length(), earlier + 1, reserved);
+      if (!taken && add.parent == 0) return taken;
+      ++more[&queue];
+    }
+    demand = next;
+    if (!key.empty()) keys.insert(std::move(key));
+    return {};
+  };
+  for (std::size_t i = 0; i < add.jobs.size(); ++i) {
+    if (add.known.contains(i) || add.refused.contains(i)) continue;
+    auto good = count(add.jobs[i]);
+    if (!good) good = add.refuse(i, good.error());
+    if (!good) return good;
   }
   for (const auto& [queue, jobs] : more) claims_.added_here(queues_.of(*queue), jobs);
-  return unique_.has_room(key_bytes).and_then([&] { return unstored_.has_room(unstored, bytes); });
+  return add.joined ? Result<void>{} : has_room(demand);
 }
 
 // They are in one batch with what else is written before the journal's next cut.
@@ -193,6 +267,11 @@ Result<Added> JobOwner::admit(Turn& turn, Add add) {
   Added added{.level = weakest_level(add.jobs)};  // a repeat is told what was asked again
   added.ids.reserve(add.jobs.size());
   for (auto& job : add.jobs) {
+    if (const auto refusal = add.refused.find(added.ids.size()); refusal != add.refused.end()) {
+      added.refused.push_back({refusal->first, std::move(refusal->second)});
+      added.ids.push_back(job.id.value_or(JobId{}));
+      continue;
+    }
     if (job.level != Level::kMemory) turn.batch(job.level);  // of a repeat the first add may not be on disk yet
     if (add.known.contains(added.ids.size())) {
       added.ids.push_back(*job.id);

@@ -85,6 +85,8 @@ class JobOwner final {
   void add(Turn& turn, std::vector<NewJob> jobs, bool look_up, Admitted added, Adder by = {}, Beside beside = {});
   // Likewise, for what handlers publish with their success.
   void publish_by(Publish publish) { publish_ = std::move(publish); }
+  // Like add(), but accepts or refuses each job by itself. The IDs must differ.
+  void add_joined(Turn& turn, std::vector<NewJob> jobs, bool look_up, Admitted added, Adder by);
   void change(Turn& turn, const call::ChangeJobs& call, Adder by, Changed done);
   // Rows of others that must be written in order with those of a Beside.
   void write(Turn& turn, const WriteBatch& rows) {
@@ -237,6 +239,11 @@ class JobOwner final {
     std::uint64_t parent = 0;       // which adds them with its success: work that was taken is to be finished
     Beside beside{};
     std::set<std::size_t> known{};  // which of them are there already
+    bool joined = false;
+    std::map<std::size_t, Error> refused{};  // of a joined add
+
+    // Fails unless the add is joined, in which case the other jobs go on.
+    Result<void> refuse(std::size_t job, Error why);
   };
   struct ConsumingNode {
     Incarnation life = 0;
@@ -277,6 +284,9 @@ class JobOwner final {
   void shorten_queues(Turn& turn);
 
   // job_add.cc
+  void begin_add(Turn& turn, Adding& add);
+  bool try_add(Turn& turn, Adding& add);
+  bool continues_series(const Add& add) const;
   void look_up(const std::shared_ptr<Adding>& add);
   void looked_up(Turn& turn, const std::shared_ptr<Adding>& add);
   void answer_add(Turn& turn, Adding& add);

@@ -232,6 +232,7 @@ void JobOwner::part_with(Turn& turn, const std::vector<JobPtr>& sent, const Node
       journal_.end(turn, job);
     } else {
       journal_.add_tombstone(turn, job);  // the job is stored now, so its id must be as well
+      ids_.series().stored(job.id);
       unstored_.end(job, turn.mono);
     }
     tell_seekers(one);

@@ -234,10 +234,6 @@ const StoreParts* Peer::store() const { return engine_ ? &engine_->parts() : nul
 
 const job::JobOwner* Peer::owner() const { return engine_ ? store()->owner.get() : nullptr; }
 
-bool Peer::queues_refuse_adds() const {
-  return router_.forwards_adds() || owner()->queues().shapes_adds();
-}
-
 void Peer::metrics(MetricList& out) const {
   out.counter("headrace_frames_malformed_total", bad_frames_,
               "Incoming frames and messages that could not be decoded.");

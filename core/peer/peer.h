@@ -115,9 +115,6 @@ class Peer final : private NodePort {
   std::size_t live_members() const { return node_.membership.live(); }  // this one included
   std::vector<Member> members(const Now& now) const;
   void metrics(MetricList& out) const;  // of the whole node
-  // With a store: adds must not be joined into one call, because a queue may refuse some of them,
-  // or because they go to another node.
-  bool queues_refuse_adds() const;
   const PeerConfig& config() const { return node_.config; }
   const job::JobIntake& intake() const { return intake_; }
   // Both are null without a store.

@@ -4,6 +4,7 @@
 #include <type_traits>
 
 #include "core/base/random_id.h"
+#include "core/call/joined_adds.h"
 #include "core/router/add_parts.h"
 #include "core/router/call_router.h"
 #include "core/settings/shared_settings.h"
@@ -58,13 +59,20 @@ Result<void> CallRouter::prepare(Desk::Entry&, Call&) {
 
 template <>
 Result<void> CallRouter::prepare(Desk::Entry& open, call::AddJobs& call) {
-  if (open.caller.kind != Caller::Kind::kProgram) {
+  // split_if_refused() has checked a joined add.
+  if (open.caller.kind != Caller::Kind::kProgram && !call.joined) {
     if (auto good = check_new(call.jobs); !good) return good;
   }
   if (call.jobs.empty()) return fail(Code::kInvalid, "the list of jobs to add is empty");
   open.adds = true;
+  std::optional<JobId> made;
   for (auto& job : call.jobs) {
-    if (!job.id && forwards_adds()) job.id = random_id<JobId>(node_.random);
+    if (!job.id && forwards_adds()) {
+      // Consecutive IDs are neighbours in the owner's store, where their rows cost less.
+      made =
+          made ? JobId::from_halves(made->high(), made->low() + 1) : random_id<JobId>(node_.random);
+      job.id = made;
+    }
     if (job.id) open.ids.push_back(*job.id);
   }
   return {};
@@ -183,6 +191,8 @@ void CallRouter::refuse_if_released(Ticket ticket, const NodeId& to, const char*
 }
 
 void CallRouter::dispatch(Ticket ticket, call::Any& call) {
+  auto* joined = call::joined_add(call);
+  if (joined != nullptr && split_if_partly_stored(ticket, *joined)) return;
   const auto route = [&](auto& which) {
     if (auto good = prepare(desk_.at(ticket), which); !good)
       return close_call(ticket, fail(good.error()));

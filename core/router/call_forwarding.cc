@@ -41,6 +41,8 @@ void CallRouter::forward(Ticket ticket, call::Any question, const NodeId& to) {
   if (to.is_zero() && !owner_choice_.choose() && !owner_choice_.may_find_owner()) {
     return close_call(ticket, fail(why_not_asked(call)));
   }
+  if (call.caller.kind != Caller::Kind::kProgram && call::adds(question))
+    desk_.count_forwarded(ticket, call::bytes_of(question));
   call.question = std::make_unique<call::Any>(std::move(question));
   call.state = Desk::State::kToAsk;
   call.to = to;
@@ -98,12 +100,22 @@ void CallRouter::send_adds() {
   const auto& owner = owner_choice_.chosen();
   if (!owner || !node_.is_live(*owner) || awaits_hand_over()) return;
   while (const auto next = desk_.adds().next(turn_.mono)) {
-    *call::follows_of(*desk_.at(next->number).question) = next->follows;
+    Desk::Entry& add = desk_.at(next->number);
+    if (add.joined && !takes_joined_.contains(*owner)) {
+      split_for_released_owner(next->number);
+      continue;
+    }
+    *call::follows_of(*add.question) = next->follows;
     send_call(next->number);
   }
 }
 
 void CallRouter::on_advert(const NodeId& node, const NodeAdvert& advert) {
+  if (advert.version.empty() && !advert.role.is_set) {
+    takes_joined_.erase(node);
+  } else {
+    takes_joined_.insert(node);
+  }
   // A store learns this from the shared records.
   if (store_ == nullptr) node_.jobs_travel |= advert.jobs_travel;
   if (forwards_adds()) new_durables_.heard(turn_.mono, node, advert.durables);

@@ -3,8 +3,11 @@
 #include <algorithm>
 
 #include "core/base/utf8.h"
+#include "core/base/words.h"
+#include "core/call/joined_adds.h"
 #include "core/router/add_parts.h"
 #include "core/router/authorize.h"
+#include "headrace/limits/clients.h"
 #include "headrace/limits/messages.h"
 #include "headrace/limits/node.h"
 
@@ -24,6 +27,28 @@ void demand_id_lookup(call::Any& call) {
   if (auto* add = std::get_if<call::AddJobs>(&call)) add->repeat = true;
   if (auto* part = std::get_if<call::AddPart>(&call)) part->look_up = true;
   if (auto* transaction = std::get_if<call::Transact>(&call)) transaction->repeat = true;
+}
+
+// If all jobs of a joined add are refused alike, the call is refused. A node that has forwarded the
+// call then sees, for example, that its owner has retired.
+void tidy_refusals(Result<Answer>& answer) {
+  auto& added = std::get<Added>(*answer);
+  const auto& refused = added.refused;
+  for (auto& refusal : added.refused)
+    refusal.why.message = fit_text(refusal.why.message, limits::kErrorBytes);
+  const auto is_like_first = [&](const Added::Refusal& refusal) {
+    return refusal.why.message == refused.front().why.message;
+  };
+  if (refused.size() == added.ids.size() && std::ranges::all_of(refused, is_like_first))
+    answer = fail(Error(refused.front().why));
+}
+
+// Each caller needs the ID of its own job, to add the job again.
+Added unknown_outcomes(const std::vector<JobId>& ids, const std::string& why) {
+  Added added{ids};
+  for (const JobId& id : ids)
+    added.refused.push_back({added.refused.size(), unknown_outcome({id}, why)});
+  return added;
 }
 
 }  // namespace
@@ -90,7 +115,7 @@ bool CallRouter::on_call(Caller caller, wire::Kind kind, wire::Reader& in, const
   caller.call = in.u64();
   if (!in.ok()) return true;
   const auto asked = desk_.repeated(caller);
-  if (asked) tell_wait_cause(desk_.at(*asked));
+  if (asked) tell_wait_cause(desk_.first_part(*asked));
   if (asked && kind != call::WaitJob::kKind) return true;
   if (const Error* why = desk_.refused(caller)) {
     reply(caller, fail(*why));
@@ -103,7 +128,7 @@ bool CallRouter::on_call(Caller caller, wire::Kind kind, wire::Reader& in, const
   });
   if (!in.ok()) reply(caller, fail(Code::kProtocol, "the call is malformed, or beyond a limit"));
   if (!call) return true;  // or a piece was lost on the way, and the caller repeats the whole
-  if (store_ != nullptr && call::adds(*call) && !store_->has_room_for_adds())
+  if (call::adds(*call) && !has_room_for_adds())
     return true;                                       // it waits with its caller, who repeats it
   if (!desk_.is_in_order(caller, *call)) return true;  // likewise
   if (!asked) {
@@ -127,16 +152,39 @@ bool CallRouter::on_call(Caller caller, wire::Kind kind, wire::Reader& in, const
   return true;
 }
 
+bool CallRouter::has_room_for_adds() const {
+  return desk_.forwarded_bytes() < limits::kUnwrittenBytes &&
+         (store_ == nullptr || store_->has_room_for_adds());
+}
+
 void CallRouter::begin(Caller caller, call::Any call, MonoTime deadline) {
-  const auto ticket = desk_.open(std::move(caller), deadline);
+  const auto* joined = call::joined_add(call);
+  const std::size_t parts = joined != nullptr ? joined->jobs.size() : 0;
+  const auto ticket = desk_.open(std::move(caller), deadline, parts);
   auto& open = desk_.at(ticket);
   open.changes = call::changes(call);
+  open.joined = joined != nullptr;
+  if (open.joined &&
+      (parts == 0 || parts > limits::kJoinedAdds || needs_parts(*joined, kIdentityBytes))) {
+    return close_call(ticket, fail(Code::kInvalid, "a joined add must have 1 to " +
+                                                       std::to_string(limits::kJoinedAdds) +
+                                                       " jobs, and must fit into one message"));
+  }
   changes_.begin(ticket, open.caller, call);
+  if (!open.joined || !split_if_refused(ticket, call)) admit(ticket, call);
+}
+
+Result<void> CallRouter::may_call(const Caller& caller, const call::Any& call) const {
   const auto is_reserved = [this](const JobId& job) {
     return std::ranges::any_of(node_.membership.members(),
                                [&](const auto& member) { return has_made(member.id(), job); });
   };
-  auto allowed = authorize(open.caller, call, node_.config, is_reserved);
+  return authorize(caller, call, node_.config, is_reserved);
+}
+
+void CallRouter::admit(Ticket ticket, call::Any& call) {
+  const auto& open = desk_.at(ticket);
+  auto allowed = may_call(open.caller, call);
   if (!allowed) ++calls_refused_;
   if (is_limited(open.caller.identity)) demand_id_lookup(call);
   if (allowed && store_ != nullptr) allowed = store_->accepts(call);
@@ -153,6 +201,12 @@ void CallRouter::begin(Caller caller, call::Any call, MonoTime deadline) {
 void CallRouter::close_call(Ticket ticket, Result<Answer> answer, const After& after) {
   const auto call = desk_.close(ticket);
   if (!call) return;
+  if (call->part_of != 0) {
+    if (after.met({})) return collect(call->part_of, ticket, answer);
+    return turn_.when(after, [this, joined = call->part_of, ticket,
+                              told = std::move(answer)](Turn&) { collect(joined, ticket, told); });
+  }
+  if (call->joined && answer) tidy_refusals(answer);
   auto* job = answer ? std::get_if<JobInfo>(&*answer) : nullptr;
   if (job != nullptr && !is_terminal(job->state) && store_ != nullptr && store_->is_superseded())
     job->why = "its node is superseded by a restored copy";
@@ -172,9 +226,14 @@ void CallRouter::close_call(Ticket ticket, Result<Answer> answer, const After& a
   const Caller& caller = call->caller;
   if (caller.kind == Caller::Kind::kProgram)
     return turn_.act(box(AnswerCall{caller.call, std::move(answer), call->changes}), after);
-  if (!answer && call->changes && answer.error().code != Code::kInvalid)
+  if (!answer && (call->changes || call->joined) && answer.error().code != Code::kInvalid)
     desk_.refuse(caller, answer.error());
   if (!answer) return reply(caller, fail(answer.error()), after);
+  if (call->joined) {
+    for (const auto& [index, why] : std::get<Added>(*answer).refused) {
+      if (why.code != Code::kInvalid) desk_.refuse(caller, why, index + 1);
+    }
+  }
   reply(caller, call::to_body(*answer, {caller.result_bytes, turn_.wall}), after);
 }
 
@@ -248,6 +307,8 @@ void CallRouter::overdue(Ticket ticket) {
   const Desk::Entry& call = desk_.at(ticket);
   const bool asked = call.state == Desk::State::kAsked;
   if (call.state == Desk::State::kToAsk) return close_call(ticket, fail(why_not_asked(call)));
+  if (call.joined && call.ids.size() > 1)
+    return close_call(ticket, unknown_outcomes(call.ids, no_answer(call)));
   if (call.adds) return close_call(ticket, fail(unknown_outcome(call.ids, no_answer(call))));
   if (asked && call.changes) {
     return close_call(ticket, fail(unknown_change(no_answer(call))));
@@ -271,7 +332,12 @@ void CallRouter::overdue(Ticket ticket) {
 
 void CallRouter::abandon(const Error& why, std::vector<AnswerCall>& answers) {
   for (const auto& call : desk_.close_all()) {
-    if (call.caller.kind != Caller::Kind::kProgram || call.then) continue;
+    if (call.caller.kind != Caller::Kind::kProgram || call.then || call.part_of != 0) continue;
+    if (call.joined && (call.split || call.state == Desk::State::kAsked)) {
+      answers.push_back(
+          {call.caller.call, fail(unknown_outcome(call.ids, why.message)), true, call.ids});
+      continue;
+    }
     const bool may_be_done = call.state == Desk::State::kAsked && call.changes;
     answers.push_back({call.caller.call, fail(!may_be_done ? why
                                               : call.adds  ? unknown_outcome(call.ids, why.message)

@@ -76,7 +76,10 @@ class CallRouter final {
 
   // --- What membership finds out.
   void on_reachable(const NodeId& node) { newly_reachable_.insert(node); }
-  void on_forgotten(const NodeId& node) { owner_choice_.forget(node); }
+  void on_forgotten(const NodeId& node) {
+    owner_choice_.forget(node);
+    takes_joined_.erase(node);
+  }
   void on_advert(const NodeId& node, const NodeAdvert& advert);  // also the own store's
   // A message from `sender` was addressed to this very life, so `sender` knows this node.
   void note_known_by(const NodeId& sender, Incarnation life);
@@ -95,12 +98,23 @@ class CallRouter final {
   bool on_call(Caller caller, wire::Kind kind, wire::Reader& in, const Bytes& source);
   bool on_call_on_behalf(Caller caller, wire::Reader& in, const Bytes& source);
   void begin(Caller caller, call::Any call, MonoTime deadline);
+  Result<void> may_call(const Caller& caller, const call::Any& call) const;
+  void admit(Ticket ticket, call::Any& call);
+  bool has_room_for_adds() const;
   void reply(const Caller& caller, const Result<Bytes>& body, const After& after = {});
   void overdue(Ticket ticket);
   std::string wait_cause(const Desk::Entry& call) const;
   std::string no_answer(const Desk::Entry& call) const;
   void tell_wait_cause(const Desk::Entry& call);
   void on_wait_cause(const NodeId& from, wire::Reader& in);
+
+  // split_adds.cc
+  using TakeSingle = std::function<void(Ticket part, call::Any& single)>;
+  void split(Ticket ticket, call::AddJobs add, const TakeSingle& take);
+  bool split_if_refused(Ticket ticket, call::Any& call);
+  bool split_if_partly_stored(Ticket ticket, call::AddJobs& add);
+  void split_for_released_owner(Ticket ticket);
+  void collect(Ticket ticket, Ticket part, const Result<Answer>& answer);
 
   // call_dispatch.cc
   template <typename Call>
@@ -159,6 +173,7 @@ class CallRouter final {
   OwnerChoice owner_choice_{node_};
   NewDurables new_durables_;          // for publishes that go to an owner
   std::set<NodeId> newly_reachable_;  // in this turn: calls to them are sent again
+  std::set<NodeId> takes_joined_;     // The nodes whose adverts show that they know joined adds.
   bool had_view_ = false;
   bool awaited_hand_over_ = false;   // at the end of the last turn
   std::uint64_t calls_refused_ = 0;  // by authorize() and authorize_job()

@@ -29,17 +29,23 @@ std::optional<Ticket> Desk::repeated(const Caller& caller) const {
   return at == open->second.end() ? std::nullopt : std::optional(at->second);
 }
 
-void Desk::refuse(const Caller& caller, const Error& why) {
-  const auto [at, fresh] = refused_.try_emplace({caller.source(), caller.call}, why);
+void Desk::refuse(const Caller& caller, const Error& why, std::size_t part) {
+  const auto [at, fresh] = refused_.try_emplace({caller.source(), caller.call, part}, why);
   if (fresh) refusals_.push_back(at);
   if (refusals_.size() <= limits::kClientCalls) return;
   refused_.erase(refusals_.front());
   refusals_.pop_front();
 }
 
-const Error* Desk::refused(const Caller& caller) const {
-  const auto at = refused_.empty() ? refused_.end() : refused_.find({caller.source(), caller.call});
+const Error* Desk::refused(const Caller& caller, std::size_t part) const {
+  const auto at =
+      refused_.empty() ? refused_.end() : refused_.find({caller.source(), caller.call, part});
   return at == refused_.end() ? nullptr : &at->second;
+}
+
+bool Desk::has_refused_part(const Caller& caller) const {
+  return !refused_.empty() && refused_.lower_bound({caller.source(), caller.call, 1}) !=
+                                  refused_.upper_bound({caller.source(), caller.call, SIZE_MAX});
 }
 
 bool Desk::is_in_order(const Caller& caller, call::Any& call) {
@@ -47,13 +53,40 @@ bool Desk::is_in_order(const Caller& caller, call::Any& call) {
   return follows == nullptr || add_gate_.passes(caller.source(), caller.call, *follows);
 }
 
-Ticket Desk::open(Caller caller, MonoTime deadline) {
+Ticket Desk::open(Caller caller, MonoTime deadline, std::size_t parts) {
   const auto ticket = ++last_;
+  last_ += parts;
   if (caller.kind != Caller::Kind::kProgram) open_[caller.source()].emplace(caller.call, ticket);
   if (caller.kind == Caller::Kind::kProgram && caller.call != 0) of_program_[caller.call] = ticket;
   calls_[ticket].caller = std::move(caller);
   set_deadline(ticket, deadline);
   return ticket;
+}
+
+void Desk::split(Ticket ticket) {
+  Entry& joined = at(ticket);
+  for (Ticket part = ticket + 1; part <= ticket + joined.ids.size(); ++part) {
+    calls_.emplace(part, Entry{.caller = joined.caller, .changes = true, .part_of = ticket});
+    set_deadline(part, joined.deadline);
+  }
+  adds_.give_up(ticket);
+  joined.split = std::make_unique<Split>(Split{{joined.ids}, joined.ids.size()});
+  joined.state = State::kHere;
+  joined.changes = false;  // Only the answers of its jobs end the call.
+  joined.deadline = kNever;
+  joined.question.reset();
+}
+
+const Desk::Entry& Desk::first_part(Ticket ticket) const {
+  const Entry& call = calls_.at(ticket);
+  for (std::size_t i = 1; call.split && i <= call.ids.size(); ++i) {
+    if (const auto part = calls_.find(ticket + i); part != calls_.end()) return part->second;
+  }
+  return call;
+}
+
+void Desk::count_forwarded(Ticket ticket, std::size_t bytes) {
+  forwarded_bytes_ += bytes - std::exchange(at(ticket).forwarded_bytes, bytes);
 }
 
 Desk::Entry* Desk::find(Ticket ticket) {
@@ -68,6 +101,8 @@ std::optional<Desk::Entry> Desk::close(Ticket ticket) {
   adds_.give_up(ticket);
   Entry call = std::move(at->second);
   calls_.erase(at);  // its times find nothing and are passed over
+  forwarded_bytes_ -= call.forwarded_bytes;
+  if (call.part_of != 0) return call;
   if (call.caller.kind == Caller::Kind::kProgram) {
     of_program_.erase(call.caller.call);
     return call;
@@ -91,6 +126,7 @@ std::vector<Desk::Entry> Desk::close_all() {
   open_.clear();
   waiters_.clear();
   adds_ = {};
+  forwarded_bytes_ = 0;
   return calls;
 }
 

@@ -11,6 +11,7 @@
 #include <memory>
 #include <optional>
 #include <set>
+#include <tuple>
 #include <unordered_map>
 #include <vector>
 
@@ -30,6 +31,10 @@ class Desk final {
     kToAsk,  // another one, which has not been met
     kAsked,  // ... and may have done it
   };
+  struct Split {
+    Added answer;
+    std::size_t unanswered = 0;
+  };
   struct Entry {
     Caller caller{};
     bool changes = false;  // call::changes()
@@ -38,6 +43,10 @@ class Desk final {
     bool adds = false;
     std::vector<JobId> ids{};               // of an add, as far as they are known
     std::size_t bytes = 0;                  // of another's add
+    std::size_t forwarded_bytes = 0;        // of another's add that is kept for repeats
+    bool joined = false;                    // call::AddJobs::joined
+    std::unique_ptr<Split> split{};         // of a joined add whose jobs have tickets of their own
+    Ticket part_of = 0;                     // of such a job: the joined add
     std::optional<JobId> waits{};           // for this job's end
     std::unique_ptr<call::Any> question{};  // for the node that answers it
     std::optional<std::size_t> part{};  // of an add that goes in parts: the first job of the next
@@ -61,13 +70,20 @@ class Desk final {
   // The answer is on its way to the same question, asked before.
   std::optional<Ticket> repeated(const Caller& caller) const;
   // A change that was refused stays so: a repeat that is under way must not do what its caller is told was not done.
-  void refuse(const Caller& caller, const Error& why);
-  const Error* refused(const Caller& caller) const;
+  // `part` counts the jobs of a joined add from 1, and 0 stands for the whole call.
+  void refuse(const Caller& caller, const Error& why, std::size_t part = 0);
+  const Error* refused(const Caller& caller, std::size_t part = 0) const;
+  bool has_refused_part(const Caller& caller) const;
 
   // False for an add that has overtaken an earlier one of its caller, who will repeat both.
   bool is_in_order(const Caller& caller, call::Any& call);
 
-  Ticket open(Caller caller, MonoTime deadline);
+  // A joined add reserves the tickets after its own for its `parts` jobs.
+  Ticket open(Caller caller, MonoTime deadline, std::size_t parts = 0);
+  // Opens the reserved ticket of each of the add's `ids`. These calls take over the deadline.
+  void split(Ticket ticket);
+  // The first unanswered job of a joined add that was split, or else the call itself.
+  const Entry& first_part(Ticket ticket) const;
   Entry* find(Ticket ticket);  // null: it is over
   Entry& at(Ticket ticket) { return calls_.at(ticket); }
   // To be answered by who closes it. Nothing: it is over.
@@ -79,6 +95,9 @@ class Desk final {
   // The calls that another node is to answer, oldest first.
   std::vector<Ticket> forwarded() const;
   std::vector<Ticket> changing_or_waiting() const;
+  // Counts an add of a client or another node, until the add is closed or counted as 0.
+  void count_forwarded(Ticket ticket, std::size_t bytes);
+  std::size_t forwarded_bytes() const { return forwarded_bytes_; }
   // The forwarded adds, which share one timer instead of ask_at().
   call::AddOrder& adds() { return adds_; }
 
@@ -104,11 +123,12 @@ class Desk final {
   std::unordered_map<std::uint64_t, Ticket> of_program_;  // By the number of the program's call.
   std::map<Bytes, std::unordered_map<std::uint64_t, Ticket>>
       open_;  // of others, by source and their number
-  using Refused = std::map<std::pair<Bytes, std::uint64_t>, Error>;
+  using Refused = std::map<std::tuple<Bytes, std::uint64_t, std::size_t>, Error>;
   Refused refused_;
   std::deque<Refused::iterator> refusals_;  // the newest limits::kClientCalls
   call::AddGate add_gate_;
   call::AddOrder adds_;
+  std::size_t forwarded_bytes_ = 0;
   Times deadlines_;
   Times asks_;
   std::unordered_map<JobId, std::vector<Ticket>> waiters_;

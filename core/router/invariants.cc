@@ -4,7 +4,7 @@
 namespace headrace {
 
 void Desk::invariants() const {
-  std::size_t remote = 0, indexed = 0;
+  std::size_t remote = 0, indexed = 0, bytes = 0;
   for (const auto& [ticket, call] : calls_) {
     HEADRACE_INVARIANT(ticket <= last_, "A ticket is never given twice.");
     HEADRACE_INVARIANT(call.state == State::kHere || call.question != nullptr,
@@ -16,11 +16,15 @@ void Desk::invariants() const {
                        "Each deadline has a timer.");
     HEADRACE_INVARIANT(call.ask_at == kNever || asks_.contains(call.ask_at),
                        "Each planned repeat has a timer.");
-    if (call.caller.kind == Caller::Kind::kProgram) continue;
+    HEADRACE_INVARIANT(!call.split || call.split->unanswered > 0,
+                       "A joined add is closed with the answer for its last job.");
+    bytes += call.forwarded_bytes;
+    if (call.caller.kind == Caller::Kind::kProgram || call.part_of != 0) continue;
     ++remote;
     HEADRACE_INVARIANT(repeated(call.caller) == ticket,
                        "A repeat of a remote call finds the call in progress.");
   }
+  HEADRACE_INVARIANT(bytes == forwarded_bytes_, "The bytes of forwarded adds are counted once.");
   for (const auto& [source, calls] : open_) indexed += calls.size();
   HEADRACE_INVARIANT(indexed == remote, "Only calls in progress are indexed by their caller.");
   for (const auto& [job, tickets] : waiters_) {

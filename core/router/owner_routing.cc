@@ -115,6 +115,7 @@ void CallRouter::serve_here(Ticket ticket) {
   Desk::Entry& call = desk_.at(ticket);
   const auto question = std::move(call.question);
   desk_.adds().give_up(ticket);
+  desk_.count_forwarded(ticket, 0);
   desk_.wait_no_longer(ticket);
   desk_.ask_at(ticket, kNever);
   call.state = Desk::State::kHere;

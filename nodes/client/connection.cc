@@ -20,6 +20,7 @@ namespace headrace::client {
 namespace {
 
 constexpr Millis kForgotten{3000};  // silent for so long, the node may have dropped subscriptions
+constexpr std::size_t kAddsInCall = 128;
 constexpr std::size_t kBlobs = 64;
 constexpr std::size_t kBlobBytes = limits::kEventPayloadBytes + 4 * limits::kJobPayloadBytes;
 
@@ -54,6 +55,7 @@ Connection::Connection(Dialing dialing, transport::Security security)
       id_half_(random_number()),
       blobs_(kBlobs, kBlobBytes),
       lanes_{wire::FrameBuilder({}), wire::FrameBuilder({})},
+      joining_{call::AddJoiner(kAddsInCall)},
       last_job_(random_number()) {}
 
 Connection::~Connection() {
@@ -70,6 +72,7 @@ void Connection::drain(MonoTime deadline) {
     return matters && (online_ || !one.second.sent);
   };
   std::unique_lock lock(mutex_);
+  end_joining();  // The client's thread is about to send these adds anyway.
   runtime::wait_until(drained_, lock, deadline, [&] { return std::ranges::none_of(pending_, is_awaited); });
 }
 
@@ -107,8 +110,8 @@ void Connection::give_ids(call::Any& call) {
 }
 
 bool Connection::has_room(std::size_t bytes) const {
-  return pending_.empty() ||
-         (pending_.size() < limits::kClientCalls && pending_bytes_ + bytes <= limits::kClientCallBytes);
+  return unanswered() == 0 || (unanswered() < limits::kClientCalls &&
+                               pending_bytes_ + joining_.bytes + bytes <= limits::kClientCallBytes);
 }
 
 Error Connection::no_room() const {
@@ -118,6 +121,7 @@ Error Connection::no_room() const {
 
 Result<void> Connection::call(Request request) {
   const auto deadline = request.deadline;
+  request.joins = true;
   const auto number = begin(std::move(request), deadline);
   if (!number) return fail(number.error());
   return *number != 0 ? Result<void>() : fail(no_room());
@@ -135,9 +139,11 @@ Result<std::uint64_t> Connection::begin(Request request, Steady::time_point room
   {
     std::unique_lock lock(mutex_);
     const auto free = [&] { return closing_ || has_room(bytes); };
-    // wait_until(max) would overflow inside.
-    const auto until = to_mono(std::min(room_deadline, end_of(kLongestTimeout)));
-    if (!free() && (until <= runtime::mono_now() || !runtime::wait_until(room_, lock, until, free))) return 0;
+    if (!free()) {
+      // wait_until(max) would overflow inside.
+      const auto until = to_mono(std::min(room_deadline, end_of(kLongestTimeout)));
+      if (until <= runtime::mono_now() || !runtime::wait_until(room_, lock, until, free)) return 0;
+    }
     if (closing_) return fail(Code::kClosed, "the client is closed");
     if (online_ && !hello_.has_queues && call::needs_queues(request.call)) {
       return fail(call::has_no_queues(hello_.name, request.call));
@@ -151,21 +157,31 @@ Result<std::uint64_t> Connection::begin(Request request, Steady::time_point room
                                       " runs release 0.1 or 0.2, which has no revocations; connect "
                                       "to a node that has a credential");
     }
-    number = ++last_call_;
-    pending_bytes_ += bytes;
-    waits_ += request.in_rounds ? 1 : 0;
-    auto& pending = pending_.emplace(number, Pending{std::move(request), bytes}).first->second;
-    set_due(number, pending, Steady::now() + kRepeat + pending.request.patience);
-    give_ids(pending.request.call);
-    if (call::follows_of(pending.request.call) != nullptr) {
-      adds_.open(number, pending.request.call);
-      send_adds();
-    } else if (online_) {
-      send(number, pending);
+    if (may_join(request)) {
+      if (!join(request, bytes)) return kJoined;
+      number = kJoined;
+    } else {
+      end_joining();
+      number = ++last_call_;
+      give_ids(request.call);
+      open_call(number, {std::move(request), bytes});
+      if (adds_.has(number)) {
+        send_adds();
+      } else if (online_) {
+        send(number, pending_.at(number));
+      }
     }
   }
   channel_.wake();
   return number;
+}
+
+void Connection::open_call(std::uint64_t number, Pending pending) {
+  pending_bytes_ += pending.bytes;
+  waits_ += pending.request.in_rounds ? 1 : 0;
+  Pending& open = pending_.emplace(number, std::move(pending)).first->second;
+  set_due(number, open, Steady::now() + kRepeat + open.request.patience);
+  if (call::follows_of(open.request.call) != nullptr) adds_.open(number, open.request.call, open.sent);
 }
 
 void Connection::set_due(std::uint64_t number, Pending& pending, Steady::time_point due) {
@@ -181,6 +197,7 @@ Result<bool> Connection::start(Request request, Then<Answer> done, Steady::time_
   request.done = [callbacks = callbacks_, on_stop, done = std::move(done)](Result<Answer> answer) {
     callbacks->push([done, answer = std::move(answer)]() mutable { done(std::move(answer)); });
   };
+  request.joins = !given_up.stop_possible();
   const auto number = begin(std::move(request), room_deadline);
   if (!number) return fail(number.error());
   if (*number != 0 && given_up.stop_possible()) {
@@ -322,6 +339,7 @@ void Connection::say_alive(Steady::time_point now) {
 Connection::Pending Connection::remove(std::unordered_map<std::uint64_t, Pending>::iterator at) {
   Pending pending = std::move(at->second);
   pending_bytes_ -= pending.bytes;
+  if (pending.adders) joined_adds_ -= pending.adders->size() - 1;
   adds_.give_up(at->first);
   waits_ -= pending.request.in_rounds ? 1 : 0;
   pending_.erase(at);

@@ -29,6 +29,7 @@
 #include <vector>
 
 #include "core/call/add_order.h"
+#include "core/call/joined_adds.h"
 #include "core/wire/blob.h"
 #include "core/wire/call.h"
 #include "core/wire/frame.h"
@@ -112,6 +113,15 @@ class Connection final : public CallTarget, public std::enable_shared_from_this<
     std::string wait_cause{};  // as the node has last told
     Steady::time_point due{};  // of its newest entry in due_
     bool pauses = false;  // between two rounds
+    std::shared_ptr<std::vector<Request::Done>> adders{};  // Of a joined add: one for each job.
+  };
+  // The newest adds, which are not yet a call.
+  struct Joining {
+    call::AddJoiner jobs;
+    std::vector<Request::Done> adders{};
+    std::size_t bytes = 0;
+    Steady::time_point first_deadline{}, deadline{};  // The second one is the latest.
+    Steady::time_point send_at{};
   };
   struct Subscribed {
     Wanted wanted;
@@ -145,7 +155,9 @@ class Connection final : public CallTarget, public std::enable_shared_from_this<
   Error no_room() const;
   bool is_online();
 
-  // Returns the call's number, or 0 if there was no place until `room_deadline`.
+  // Returns the call's number, or 0 if there was no place until `room_deadline`. An add that joins
+  // others has no number yet, and gets kJoined.
+  static constexpr std::uint64_t kJoined = UINT64_MAX;
   Result<std::uint64_t> begin(Request request, Steady::time_point room_deadline);
   // begin() with a callback of the program. Returns false if there was no place.
   Result<bool> start(Request request, Then<Answer> done, Steady::time_point room_deadline,
@@ -182,6 +194,13 @@ class Connection final : public CallTarget, public std::enable_shared_from_this<
   void send(std::uint64_t number, Pending& pending);
   wire::Lane send(std::uint64_t number, call::Any& call, bool repeat = false);
   void send_subscription(std::uint64_t number, const Subscribed& subscribed);
+  void open_call(std::uint64_t number, Pending pending);
+  bool may_join(const Request& request) const;
+  bool join(Request& request, std::size_t bytes);
+  void end_joining();
+  void end_joining_if_due();
+  void split_joined_adds();
+  std::size_t unanswered() const { return pending_.size() + joined_adds_ + joining_.jobs.size(); }
   void send_adds();
   void send_all_again();
   void look_at(Steady::time_point now, std::uint64_t number, bool& silent, Ended& ended);
@@ -230,6 +249,8 @@ class Connection final : public CallTarget, public std::enable_shared_from_this<
   Bytes scratch_;  // the message being written
   std::unordered_map<std::uint64_t, Pending> pending_;
   call::AddOrder adds_;  // of those
+  Joining joining_;
+  std::size_t joined_adds_ = 0;  // The jobs of the joined calls, except the first of each call.
   std::size_t pending_bytes_ = 0;
   std::priority_queue<Due, std::vector<Due>, std::greater<>> due_;
   std::map<std::uint64_t, Subscribed> subscriptions_;

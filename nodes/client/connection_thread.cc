@@ -83,6 +83,7 @@ Millis Connection::until_due() {
   const std::lock_guard lock(mutex_);
   auto next = Steady::now() + kLongest;
   if (!due_.empty()) next = std::min(next, due_.top().first);
+  if (!joining_.jobs.empty()) next = std::min(next, std::max(joining_.send_at, Steady::now()));
   if (says_hello()) next = std::min(next, hello_at_ + kRepeat);
   if (has_fallbacks() && !search_) next = std::min(next, next_search());
   if (adds_.repeat_at() < to_mono(next)) next = Steady::time_point{adds_.repeat_at().time_since_epoch()};
@@ -152,7 +153,7 @@ void Connection::on_reply(const wire::AnswerMessage& reply, bool from_node) {
     adds_.answered(to_mono(Steady::now()), reply.call);
     request = std::move(remove(at).request);
   }
-  room_.notify_one();
+  call::joined_add(request.call) != nullptr ? room_.notify_all() : room_.notify_one();
   tell(request.done, answer ? std::move(*answer) : answer_for(request.call));
 }
 
@@ -209,6 +210,9 @@ void Connection::on_hello(const Greeting& hello) {
       if (here->second.sent) why = given_up(here->second, why.message);
       ended.emplace_back(remove(here).request.done, std::move(why));
     }
+    online_ = false;  // So that nothing is sent before send_all_again().
+    end_joining();
+    if (!hello.has_metrics) split_joined_adds();
     hello_ = hello;
     owner_away_since_.reset();
     online_ = true;
@@ -249,6 +253,7 @@ void Connection::on_broken() {
   {
     const std::lock_guard lock(mutex_);
     online_ = false;
+    end_joining();
     hello_at_ = {};
     drained_.notify_all();
     for (auto& builder : lanes_) builder.clear();
@@ -290,6 +295,7 @@ void Connection::on_time() {
       // A lane that holds frames back needs no more of them.
       lane(wire::Lane::kData).empty() ? adds_.time_out() : adds_.keep_waiting(to_mono(now));
     }
+    end_joining_if_due();
     send_adds();
     if ((says_hello() || silent) && now - hello_at_ >= kRepeat) say_hello(now);
     if (online_ && now - alive_at_ >= kRepeat) say_alive(now);
@@ -380,6 +386,7 @@ void Connection::on_end() {
   Ended ended;
   {
     const std::lock_guard lock(mutex_);
+    end_joining();
     for (const auto& [number, pending] : pending_) {
       end_wait_at_node(number, pending);
       auto error = given_up(pending, "the client was closed");
@@ -387,6 +394,7 @@ void Connection::on_end() {
       ended.emplace_back(pending.request.done, std::move(error));
     }
     pending_.clear();
+    joined_adds_ = 0;
     adds_ = {};
     drained_.notify_all();
     for (const auto& [number, subscribed] : subscriptions_) subscribed.queue->close();

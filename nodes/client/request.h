@@ -38,6 +38,7 @@ struct Request {
   Millis patience{0};  // what the node may take before it answers
   Done done{};
   bool in_rounds = false;  // A WaitJob that is asked again until the job has finished.
+  bool joins = false;  // An add may share its call with others, because nobody will cancel it.
 
   // Asking twice does no harm.
   bool repeatable() const { return !std::holds_alternative<call::Publish>(call); }

@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "core/call/joined_adds.h"
+
 namespace headrace::runtime {
 
 CallNumber Calls::open(Waiter waiter) {
@@ -26,11 +28,8 @@ std::vector<Waiter> Calls::close(CallNumber call) {
 void Calls::answer(AnswerCall&& whole) {
   auto waiters = close(whole.call);
   if (waiters.size() == 1) return answer(std::move(waiters.front()), std::move(whole.answer));
-  for (std::size_t i = 0; i < waiters.size(); ++i) {
-    answer(std::move(waiters[i]), whole.answer.map([&](const Answer& all) -> Answer {
-      return Added{{std::get<Added>(all).ids[i]}, std::get<Added>(all).level};
-    }));
-  }
+  for (std::size_t i = 0; i < waiters.size(); ++i)
+    answer(std::move(waiters[i]), call::single_answer(whole.answer, i));
 }
 
 void Calls::answer(Waiter&& waiter, Result<Answer>&& answer) {
@@ -46,7 +45,11 @@ void Calls::end(std::vector<AnswerCall> answers, const Error& why) {
       continue;
     }
     auto id = whole.unsure.begin();  // each needs its own, to add it again
-    for (auto& waiter : close(whole.call)) answer(std::move(waiter), fail(unknown_outcome({*id++}, why.message)));
+    for (auto& waiter : close(whole.call)) {
+      // A job without an id was refused.
+      answer(std::move(waiter), fail(id->is_zero() ? why : unknown_outcome({*id}, why.message)));
+      ++id;
+    }
   }
   while (!waiting_.empty()) answer({waiting_.begin()->first, fail(why)});
 }

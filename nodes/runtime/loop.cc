@@ -13,7 +13,7 @@ namespace {
 
 constexpr Millis kHeldUp{500};         // later than that it was not the others who were silent
 constexpr unsigned kTicksPutOff = 20;  // turns for which a flood of frames may delay the timers
-constexpr std::size_t kAddsTogether = 32;  // more would only leave the processor's cache
+constexpr Millis kOwnerAnswers{30'000};  // for the adds of a node without a store
 constexpr Millis kConditionEvery{10};  // conditions may depend on other threads
 constexpr Millis kHostsEvery{5'000};   // at the addresses of this machine
 // libzmq reads so many bytes at once, and leaves small frames there: who keeps one keeps them all. So
@@ -235,16 +235,17 @@ void Loop::take_inbox() {
 
 void Loop::take(PlainAdd& add) {
   if (!peer_) return calls_.answer(std::move(add.waiter), fail(down_));
-  if (adders_.size() == kAddsTogether || (!adders_.empty() && adds_.jobs.back().level != add.job.level)) begin_adds();
-  adders_.reserve(std::min(items_.size(), kAddsTogether));
-  adds_.jobs.reserve(adders_.capacity());
+  if (!adds_.takes(add.job)) begin_adds();
+  if (adders_.size() == 1) adders_.reserve(adds_.most());
   adders_.push_back(std::move(add.waiter));
-  adds_.jobs.push_back(std::move(add.job));
-  if (peer_->queues_refuse_adds()) begin_adds();  // one must not fail for another
+  adds_.push(std::move(add.job));
 }
 
 void Loop::begin_adds() {
-  if (!adders_.empty()) peer_->ask(now_, calls_.open(std::exchange(adders_, {})), std::exchange(adds_, {}), kNever);
+  if (adders_.empty()) return;
+  // With a store of its own the node always knows in the end.
+  const auto deadline = parts_.setup.keeps() ? kNever : now_.mono + kOwnerAnswers;
+  peer_->ask(now_, calls_.open(std::exchange(adders_, {})), adds_.take(), deadline);
 }
 
 void Loop::take(Submission& call) {

@@ -24,6 +24,7 @@
 #include <variant>
 #include <vector>
 
+#include "core/call/joined_adds.h"
 #include "core/peer/peer.h"
 #include "nodes/events/clients.h"
 #include "nodes/events/durable_callbacks.h"
@@ -246,7 +247,7 @@ class Loop final : private transport::TransportEvents {
   std::optional<Links> links_;
   std::unique_ptr<Peer> peer_;
   std::unique_ptr<Clients> clients_;
-  call::AddJobs adds_;  // PlainAdds of one level, while the inbox is being taken
+  call::AddJoiner adds_{32};  // PlainAdds, while the inbox is being taken; more would only leave the processor's cache
   std::vector<Waiter> adders_;
   CommitNumber submitted_ = 0;
   CommitNumber through_ = 0;  // CommitReport::through

@@ -93,18 +93,12 @@ Result<void> Runtime::add_async(NewJob job, std::function<void(Result<JobHandle>
   }
   const auto bytes = call::bytes_of(job);
   if (auto place = places_.take(bytes, kNever); !place) return place;
-  // With a store of its own the node always knows in the end.
-  const auto deadline = setup_.keeps() ? kNever : mono_now() + kAsyncTimeout;
   Waiter waiter;
   waiter.callback = control::with_handle(weak_from_this(), std::move(done));
   waiter.on_worker = true;
   waiter.bytes = bytes;
   waiter.adds = true;
-  if (setup_.keeps() && !job.id && !job.extras && job.level != Level::kMemory) {
-    if (loop_->add(std::move(waiter), std::move(job))) return {};
-  } else {
-    if (loop_->call(std::move(waiter), begin(control::add_of_one(std::move(job)), deadline))) return {};
-  }
+  if (loop_->add(std::move(waiter), std::move(job))) return {};
   places_.give_back(1, bytes);
   return node_closed();
 }

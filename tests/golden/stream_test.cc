@@ -39,6 +39,9 @@ TEST_CASE("Calls about durable events have the bytes of the specification") {
   const Committed committed{{{kEvent, Level::kOs, 2}, {kEvent, Level::kOs, 0, true, true, true}}};
   CHECK(to_hex(call::to_body(committed)) == to_hex(golden("committed_body")));
   same("call_add_follows", call::AddJobs{.follows = 4});
+  same("call_add_joined", call::AddJobs{.joined = true});
+  const Added refused{.ids = {JobId{}}, .refused = {{0, {Code::kFull, "x"}}}};
+  CHECK(to_hex(call::to_bytes(refused)) == to_hex(golden("added_refused_body")));
   same("call_declare", call::Declare{"b"});
   same("call_view_outbox", call::ViewOutbox{"b", RowState::kDead, {}, 3, 9});
   same("call_change_outbox",

@@ -96,6 +96,8 @@ void Machine::begin_process() {
   config.data_endpoint = data_endpoint(address_);
   config.seeds = plan_.seeds;
   config.owner = plan_.owner;
+  // Without a version, a node counts as a released one, which gets no joined adds.
+  if (id_.low() % 4 != 0) config.version = "simulated";
   config.has_store = store_ != nullptr;
   config.jobs = plan_.jobs;
   config.parallel = plan_.parallel;
@@ -357,6 +359,10 @@ void Machine::add(const std::vector<Tag>& tags, Nanos patience, bool look_up, An
   input([this, call, tags, patience, look_up](Peer& peer, const Now& at) {
     call::AddJobs add{look_up};
     for (const auto tag : tags) add.jobs.push_back(new_job(world_.ledger.job(tag).plan, at.wall));
+    // Half of the groups stand for single adds that the node's loop has joined.
+    const auto has_key = [](const NewJob& job) { return !job.extras->unique.empty(); };
+    add.joined = tags.size() > 1 && tags.front() % 2 == 0 && std::ranges::none_of(add.jobs, has_key) &&
+                 call::bytes_of(add) < (1 << 20);
     if (world_.plant == Plant::kForgetsKeys) add.jobs.front().extras = {};
     const auto deadline = patience == Nanos::max() ? kNever : at.mono + patience;
     peer.ask(at, call, std::move(add), deadline);

@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "core/base/random_id.h"
+#include "core/call/joined_adds.h"
 #include "headrace/limits/messages.h"
 #include "tools/sim/world.h"
 
@@ -90,6 +91,8 @@ void World::plan_adds() {
       auto plan = plan_job();
       if (!tags.empty()) plan.level = ledger_.job(tags.front()).plan.level;
       if (elsewhere) plan.id = random_id<JobId>(random_);
+      // Some programs number their jobs, as clients do.
+      if (elsewhere && adder % 3 != 0) plan.id = JobId::from_halves(~std::uint64_t{adder}, ledger_.jobs().size());
       tags.push_back(ledger_.track(std::move(plan)).plan.tag);
     }
     add_soon(tags, adder, false, when() - events_.now());
@@ -138,6 +141,10 @@ void World::answered(const std::vector<Tag>& tags, MachineNumber adder, bool loo
       return ledger_.broken(Check::kAnswers, "an add is answered with another number of ids");
     }
     for (std::size_t i = 0; i < tags.size(); ++i) {
+      if (const auto one = call::single_answer(answer, i); !one) {
+        answered({tags[i]}, adder, look_up, one);
+        continue;
+      }
       if (added.existed(i)) {
         ledger_.refused(tags[i]);
         continue;

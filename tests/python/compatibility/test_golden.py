@@ -308,6 +308,8 @@ EXPECTED = {
     "call_transact_announced": [[110, 5, False, 1, b"x", 0, 0, b"y"]],
     "committed_body": [[[[EVENT, 1, 2, True, False], [EVENT, 1, 0, True, True, True]], []]],
     "call_add_follows": [[91, 5, False, [], False, 4]],
+    "call_add_joined": [[91, 5, False, [], False, 0, True]],
+    "added_refused_body": [[0, [bytes(16)], True, [], True, [[0, 4, "x"]]]],
     "call_declare": [[111, 5]],
     "call_view_outbox": [[112, 5, "b", 2, None, 3, 9]],
     "call_view_outbox_at": [[112, 5, "b", 2, None, 3, 9, ONE]],

@@ -52,6 +52,7 @@ class FakeNode final : private transport::TransportEvents {
     std::uint16_t port = 0;
     std::string cluster = "default";
     bool says_hello = true;
+    bool is_current = false;  // Otherwise it greets like a released node.
   };
 
   FakeNode(const Options& options, Answer answer)
@@ -172,7 +173,7 @@ class FakeNode final : private transport::TransportEvents {
 
   void greet(const SeenCall& call) {
     const Greeting greeting{id(), options_.incarnation, "fake", options_.cluster,
-                            transport_.data_endpoint().text(), true};
+                            transport_.data_endpoint().text(), true, options_.is_current, options_.is_current};
     reply(call, call::to_body(headrace::Answer(greeting), {}).value());
   }
 

@@ -179,6 +179,21 @@ TEST_CASE("The repeat of an add whose job has finished at the host makes no job 
   CHECK(w.unfinished(*w.set) == 0);
 }
 
+TEST_CASE("A host forwards only those jobs of a repeated joined add that it has not stored") {
+  SetWorld w;
+  const NewJob finished{.id = JobId::from_halves(9, 9), .topic = "work"};
+  const NewJob fresh{.id = JobId::from_halves(9, 10), .topic = "work"};
+  w.add_at(w.host, finished);
+  w.run(w.worker(), 1);
+  w.start();
+  const call::AddJobs both{.repeat = true, .jobs = {finished, fresh}, .joined = true};
+  const Added added = w.call_at(w.host, both).value();
+  CHECK(added.ids == std::vector{finished.id.value(), fresh.id.value()});
+  CHECK(added.refused.empty());
+  CHECK(w.unfinished(*w.set) == 1);
+  CHECK(w.unfinished(w.host) == 0);
+}
+
 TEST_CASE("A host forwards the adds and the large adds of a node that knows no sets") {
   SetWorld w;
   auto& old = w.node(false);
