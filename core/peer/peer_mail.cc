@@ -102,7 +102,8 @@ bool Peer::on_job_mail(const NodeId& from, Incarnation life, wire::Kind kind, wi
       wire::JobItem item;
       if (!decode(in, item)) return true;
       // Without its payload an item is lost: the next number, or a mark, shows the gap.
-      if (auto payload = router_.payloads().take(Bytes(from.raw()), item.payload)) {
+      const Bytes source(item.payload.blob != 0 ? from.raw() : BytesView{});  // Saves most jobs an allocation.
+      if (auto payload = router_.payloads().take(source, item.payload)) {
         intake_.on_item(turn_, from, life, item, std::move(*payload));
       }
       return true;
