@@ -10,7 +10,9 @@ namespace headrace::call {
 
 void AddOrder::open(std::uint64_t number, const Any& call, bool sent) {
   if (sent) highest_sent_ = std::max(highest_sent_, number);
-  const Add add{sizeof call + bytes_of(call), std::holds_alternative<AddJobs>(call)};
+  const auto* jobs = std::get_if<AddJobs>(&call);
+  const Add add{sizeof call + bytes_of(call), jobs != nullptr,
+                jobs != nullptr && jobs->joined ? jobs->jobs.size() : 1};
   adds_.emplace_hint(adds_.end(), number, add);
 }
 
@@ -18,7 +20,7 @@ std::optional<AddOrder::Next> AddOrder::next(MonoTime now) {
   if (adds_.empty() || adds_.rbegin()->first <= cursor_) return {};
   const auto at = adds_.upper_bound(cursor_);
   Add& add = at->second;
-  if (calls_in_flight_ == limits::kClientCalls) return {};  // A node refuses more.
+  if (calls_in_flight_ + add.calls > limits::kClientCalls) return {};  // A node refuses more.
   if (calls_in_flight_ > 0 && bytes_in_flight_ + add.bytes > window_) return {};
   if (at->first > highest_sent_) {
     // The receiver stores a new add at once, so it would overtake the adds that are looked up.
@@ -28,7 +30,7 @@ std::optional<AddOrder::Next> AddOrder::next(MonoTime now) {
     ++looked_up_;
   }
   cursor_ = at->first;
-  ++calls_in_flight_;
+  calls_in_flight_ += add.calls;
   bytes_in_flight_ += add.bytes;
   if (repeat_at_ == kNever) keep_waiting(now);
   return Next{at->first, at == adds_.begin() ? 0 : std::prev(at)->first};
@@ -46,7 +48,7 @@ void AddOrder::give_up(std::uint64_t number) {
   const auto at = adds_.find(number);
   if (at == adds_.end()) return;
   if (number <= cursor_) {
-    --calls_in_flight_;
+    calls_in_flight_ -= at->second.calls;
     bytes_in_flight_ -= at->second.bytes;
   }
   if (at->second.looked_up) --looked_up_;

@@ -56,6 +56,7 @@ class AddOrder final {
   struct Add {
     std::size_t bytes = 0;
     bool is_job_add = false;
+    std::size_t calls = 1;   // A joined add counts as the single adds that it holds.
     bool looked_up = false;  // It was repeated, so the receiver looks for its jobs on disk.
   };
 

@@ -149,6 +149,16 @@ TEST_CASE("No more adds are in flight than a node accepts, and few are repeated 
   CHECK(repeated.front() == 2);
 }
 
+TEST_CASE("Each job of a joined add counts as an add in flight") {
+  call::AddOrder order;
+  const call::AddJobs add{.jobs = std::vector(limits::kJoinedAdds, new_job()), .joined = true};
+  const std::size_t fit = limits::kClientCalls / limits::kJoinedAdds;
+  for (std::uint64_t number = 1; number <= fit + 1; ++number) order.open(number, add);
+  CHECK(sent_by(order, MonoTime{1h}).size() == fit);
+  order.answered(MonoTime{1h}, 1);
+  CHECK(sent_by(order, MonoTime{1h}).size() == 1);
+}
+
 TEST_CASE("A receiver remembers an active caller among any number of others") {
   call::AddGate gate;
   CHECK_FALSE(gate.passes("steady", 2, 1));
