@@ -150,8 +150,9 @@ def test_adds_keep_their_order_and_happen_once_while_hosts_fail(tmp_path, secure
             adds, stop = [], threading.Event()
 
             def add_steadily():
-                while not stop.wait(0.002):
-                    adds.append(client.jobs.submit("t", {"n": len(adds)}))
+                while not stop.wait(0.016):
+                    for _ in range(8):  # The client joins most adds of a burst.
+                        adds.append(client.jobs.submit("t", {"n": len(adds)}))
 
             def await_progress():
                 wanted = len(adds) + 20
