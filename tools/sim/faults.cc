@@ -103,7 +103,8 @@ void World::cut() {
 }
 
 void World::pause() {
-  const auto number = site_of(some(0, scenario_.nodes - 1));
+  const auto among = scenario_.workers_pause ? scenario_.nodes : scenario_.owners;
+  const auto number = site_of(some(0, among - 1));
   machine(number).pause();
   const Millis time{random_.chance(0.6) ? random_.between(20, 3000)
                                         : random_.between(3000, 45'000)};

@@ -56,6 +56,7 @@ Scenario set_failover() {
   s.os = s.slow = 0.2;
   s.large = 0.1;
   s.pauses = s.lost_replicas = 1;
+  s.workers_pause = false;  // A paused worker loses its jobs, and runs them when it resumes.
   s.promotions = 3;
   s.exact = true;
   return s;
