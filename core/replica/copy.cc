@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "core/store/record.h"
+
 namespace headrace::replica {
 namespace {
 
@@ -84,10 +86,16 @@ void CopySender::read_page() {
     const auto has_row = [&] {
       return cursor->valid() && !keys::in_space(cursor->key(), keys::Space::kReplica);
     };
-    for (cursor->seek(from); has_row() && rows.bytes() < most; cursor->next())
-      rows.put(cursor->key(), cursor->value());
+    Result<void> intact;
+    for (cursor->seek(from); intact && has_row() && rows.bytes() < most; cursor->next()) {
+      // The page gets a new checksum, which would hide a damaged row from the receiver.
+      intact = record::open(cursor->value()).map([&](const record::Opened&) {
+        rows.put(cursor->key(), cursor->value());
+      });
+    }
+    if (intact) intact = cursor->status();
     Pages pages{.next = has_row() ? std::optional(Bytes(cursor->key())) : std::nullopt,
-                .read = cursor->status().map([&] { return Entry(0, rows); })};
+                .read = intact.map([&] { return Entry(0, rows); })};
     return [weak, pages = std::move(pages)](Turn&) {
       if (const auto alive = weak.lock()) *alive = pages;
     };

@@ -3,7 +3,8 @@
 // The sender reads the rows in pages, each from another snapshot. It then sends the entries that
 // were applied meanwhile. Entries put and erase whole rows, so the result is exactly the store as
 // of the last of these entries. The receiver writes everything to a new store, and keeps its old
-// store, term and vote in use until the new store is complete.
+// store, term and vote in use until the new store is complete. A row with a wrong checksum is never
+// sent, but ends the sender's replica as damaged.
 #pragma once
 
 #include <deque>

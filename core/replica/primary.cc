@@ -8,6 +8,7 @@ namespace {
 constexpr Millis kTransferWithin{2'000};
 constexpr Millis kDisbandFor{600};  // Long enough to repeat the news a few times.
 constexpr Millis kTellFormerEvery{2'000};
+constexpr Millis kRepeatRemovalWithin{10'000};  // A later request counts as a new one.
 
 }  // namespace
 
@@ -252,13 +253,7 @@ Result<void> Primary::remove(const NodeId& host) {
   if (auto may = may_change(); !may) return may;
   Config next = self_.config();
   std::erase(next.members, *member);
-  const auto answers = [this](const Member& one) {
-    return is_self(one) || feeds_.at(one.host).in_touch();
-  };
-  if (!next.has_quorum(answers)) {
-    return fail(Code::kInvalid, "node " + member->name + " cannot be removed, because the " +
-                                    "hosts that are online would no longer be a quorum");
-  }
+  if (auto kept = check_quorum_stays(next, *member); !kept) return kept;
   if (is_self(*member)) {
     static_cast<void>(transfer({}));
     return fail(Code::kFull, "the primary is handing over to another host first");
@@ -266,6 +261,30 @@ Result<void> Primary::remove(const NodeId& host) {
   removed_ = *member;
   change(std::move(next));
   return {};
+}
+
+// A host that has just died still counts as in touch. So a quorum of the remaining hosts must also
+// answer a heartbeat that was sent after the first request for this removal.
+Result<void> Primary::check_quorum_stays(const Config& rest, const Member& leaving) {
+  const MonoTime now = self_.turn.mono;
+  std::erase_if(removals_,
+                [&](const auto& one) { return now >= one.second + kRepeatRemovalWithin; });
+  const auto [request, is_new] = removals_.try_emplace(leaving.host, now);
+  if (is_new) beat_at_ = now;
+  const auto has_quorum_since = [&](MonoTime since) {
+    return rest.has_quorum([&](const Member& one) {
+      return is_self(one) ||
+             (feeds_.at(one.host).in_touch() && feeds_.at(one.host).confirmed_at() >= since);
+    });
+  };
+  const bool in_touch = has_quorum_since(MonoTime::min());
+  if (in_touch && !has_quorum_since(request->second))
+    return fail(Code::kFull, "the primary checks that the other hosts are online");
+  removals_.erase(request);
+  if (in_touch) return {};
+  return fail(Code::kInvalid, "node " + leaving.name +
+                                  " cannot be removed, because the hosts that are online would no "
+                                  "longer be a quorum; start or remove the other hosts first");
 }
 
 Result<void> Primary::set_phase(Phase phase, const NodeId& heir) {

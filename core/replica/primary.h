@@ -48,6 +48,7 @@ class Primary final {
   Index append(Entry entry);
   void change(Config config);
   Result<void> may_change() const;
+  Result<void> check_quorum_stays(const Config& rest, const Member& leaving);
   void follow_config();
   void advance_commit();
   void tend_members();
@@ -63,7 +64,8 @@ class Primary final {
   Index first_ = 0;  // The first entry of this term.
   std::map<NodeId, Feed> feeds_;
   MonoTime beat_at_, tell_former_at_;
-  std::optional<Member> removed_;  // To be told, once its removal is committed.
+  std::map<NodeId, MonoTime> removals_;  // When each pending removal was first requested.
+  std::optional<Member> removed_;        // To be told, once its removal is committed.
   std::optional<Transfer> transfer_;
   MonoTime disbanded_at_ = kNever;
 };

@@ -259,7 +259,7 @@ void Replica::hand_out_writes(bool applied) {
   const Log& log = self_.log;
   auto turn = self_.turn.end();
   for (Commit& commit : turn.commits) {
-    commit.early = applied && primary_;  // The set's node need not wait for the next entry's sync.
+    commit.early = applied && primary_;  // A read need not wait for the next entry's sync.
     if (commit.level == Level::kDisk) last_to_sync_ = commit.number;
     writes_.push_back({commit.number, commit.level, self_.turn.mono,
                        BaseRow{log.last(), log.last_term()}, log.applied(), self_.ballot.term});

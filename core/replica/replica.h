@@ -1,6 +1,7 @@
 // Replica: one host's part in a replica set, as a state machine. The protocol is Raft with
 // pre-votes, leases, learners, single-server changes and leadership transfer. The log holds write
-// batches, and the Replica knows nothing about their meaning. See docs/internals/replication.md.
+// batches of sealed records (core/store/record.h), and the Replica knows nothing about their
+// meaning. See docs/internals/replication.md.
 //
 // Owned by a driver (nodes/replica, or the simulator), and called by one thread. Only open() blocks.
 // A turn is any number of inputs, and then end_turn(). A turn is due at next_timer() at the latest.
@@ -43,10 +44,11 @@ class Replica final {
   void set_room(bool room) { self_.room = room; }
 
   // --- For the primary. Errors have the meaning that call::ChangeReplicas describes.
-  // Appends an entry, and returns its index. Returns 0 without a lease. The entry is committed and
-  // visible in the store when applied() reaches that index while the lease has the same term.
+  // Appends an entry, and returns its index. Returns 0 without a lease. While the lease has the same
+  // term, the entry is safe when committed() reaches that index, and in the store when applied() does.
   Index propose(const Now& now, const WriteBatch& rows);
   Result<void> add(const Now& now, const NodeId& host, const std::string& name);
+  // Returns kFull until the remaining hosts have shown that they are online, so repeat the call.
   Result<void> remove(const Now& now, const NodeId& host);
   Result<void> set_phase(const Now& now, Phase phase, const NodeId& heir = {});
   // Ends the lease, and makes `host` the primary. Zero means the host that suits best.
@@ -63,6 +65,7 @@ class Replica final {
   // Only a primary that has applied the whole log has a lease. A lease that has ended never
   // returns in the same term.
   std::optional<Lease> lease() const;
+  Index committed() const { return self_.log.committed(); }
   Index applied() const { return self_.readable; }
   // This replica and a quorum have room for new work.
   bool has_room() const { return primary_ && primary_->has_room(); }

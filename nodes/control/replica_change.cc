@@ -19,6 +19,7 @@ constexpr Millis kSurveyEvery{50};
 constexpr Millis kSlowSurveyEvery{500};  // For a change that takes longer than kObstacleLasts.
 constexpr Millis kChangeAnswersWithin{5'000};
 constexpr Millis kNewNodeIsKnownWithin{2'000};
+constexpr unsigned kSurveysForAnAnswer = 3;
 constexpr Millis kObstacleLasts{12'000};  // Long enough for three elections.
 
 std::optional<Error> waiting_for(const std::string& what) {
@@ -55,14 +56,21 @@ const ReplicaInfo* host_in(const ReplicaSetInfo& set, const NodeId& id) {
   return at != set.hosts.end() ? &*at : nullptr;
 }
 
-// The primary checks this too, but it counts a host that has just died as online for a moment.
-Result<void> check_quorum_without(const SurveyedSet& set, const NodeId& host) {
-  ReplicaSetInfo rest = set.info;
-  std::erase_if(rest.hosts, [&](const ReplicaInfo& one) { return one.id == host; });
-  if (!set.has_primary() || has_quorum_online(rest)) return {};
-  return fail(Code::kInvalid, "node " + printable(host_in(set.info, host)->name) +
-                                  " cannot be removed, because the hosts that are online would "
-                                  "no longer be a quorum; start or remove the other hosts first");
+// Whether the survey may have missed a node that runs, but was too slow to answer this time.
+bool lacks_an_answer(const ReplicaSurvey& survey, const std::vector<std::string>& nodes) {
+  const auto is_needed = [&](const Member& member) {
+    const auto is_named = [&](const std::string& name) {
+      return is_called(name, member.name, member.id);
+    };
+    const auto is_host = [&](const SurveyedSet& set) {
+      return set.info.hosts.empty() || host_in(set.info, member.id) != nullptr;
+    };
+    return std::ranges::any_of(nodes, is_named) || std::ranges::any_of(survey.sets, is_host);
+  };
+  return std::ranges::any_of(survey.members, [&](const Member& member) {
+    return is_live(member) && member.has_store && !is_set_node(member) &&
+           survey.view(member.id) == nullptr && is_needed(member);
+  });
 }
 
 std::string replicas_command(const char* verb, const std::string& set, const std::string& host) {
@@ -91,17 +99,19 @@ Result<void> ReplicaChange::look() {
   return {};
 }
 
-// A script may name nodes that it has only just started.
+// The first checks of a change rest on this survey. A script may name nodes that it has only just
+// started, and a busy node may miss a survey.
 Result<void> ReplicaChange::look_for(const std::vector<std::string>& nodes) {
   const auto is_known = [this](const std::string& name) {
     const auto member = find_member(survey_.members, name);
     return member && !member->version.empty();
   };
-  const MonoTime deadline = started_ + std::min(timeout_, kNewNodeIsKnownWithin);
-  while (true) {
-    auto looked = look();
-    if (!looked || std::ranges::all_of(nodes, is_known) || runtime::mono_now() >= deadline)
-      return looked;
+  for (unsigned surveys = 1;; ++surveys) {
+    if (auto looked = look(); !looked) return looked;
+    const auto spent = std::chrono::floor<Millis>(runtime::mono_now() - started_);
+    const bool awaits_node = spent < kNewNodeIsKnownWithin && !std::ranges::all_of(nodes, is_known);
+    const bool awaits_answer = surveys < kSurveysForAnAnswer && lacks_an_answer(survey_, nodes);
+    if (spent >= timeout_ || !(awaits_node || awaits_answer)) return {};
     if (auto paused = pause_surveys(kSurveyEvery); !paused) return paused;
   }
 }
@@ -314,10 +324,8 @@ Result<ReplicaSetInfo> ReplicaChange::remove(const std::string& name, const std:
                                     "dissolve " + shell_word(set_.info.name) + " --heir NODE`");
   }
   return repeat([&]() -> Step {
-    if (host_in(set_.info, gone->id) != nullptr) {
-      if (auto safe = check_quorum_without(set_, gone->id); !safe) return fail(safe.error());
+    if (host_in(set_.info, gone->id) != nullptr)
       return ask_primary(How::kRemove, *gone, "the primary to remove the host");
-    }
     if (auto pending = until_served()) return pending;
     if (survey_.view(gone->id, set_.info.id) == nullptr) return Pending();
     // The set has confirmed the removal, so a host that has missed the news can safely be told.

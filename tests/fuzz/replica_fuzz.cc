@@ -33,7 +33,7 @@ Config first_config() {
 
 WriteBatch some_rows() {
   WriteBatch rows;
-  rows.put("key", Bytes(40, 'v'));
+  record::put(rows, "key", 1, Bytes(35, 'v'));
   return rows;
 }
 

@@ -1,6 +1,7 @@
 #include "tools/sim/replica_set.h"
 
 #include <algorithm>
+#include <utility>
 
 namespace headrace::sim {
 
@@ -135,7 +136,8 @@ bool ReplicaSet::lose_a_replica() {
 bool ReplicaSet::change_members() {
   ReplicaHost* asked = primary();
   if (asked == nullptr) return false;
-  const Machine& chosen = some_host().machine();
+  const Machine& chosen =
+      leaving_ != nullptr ? *std::exchange(leaving_, nullptr) : some_host().machine();
   const MachineNumber number = chosen.plan().number;
   const replica::Config config = asked->replica()->context().config();
   const bool adds = config.find(chosen.id()) == nullptr;
@@ -151,6 +153,7 @@ bool ReplicaSet::change_members() {
     done = adds ? replica.add(now, chosen.id(), "m" + std::to_string(number))
                 : replica.remove(now, chosen.id());
   });
+  if (!done && !adds && done.error().code == Code::kFull) leaving_ = &chosen;
   if (!done) return false;
   world_.trace.line(world_.events.now(),
                     "m" + std::to_string(number) + (adds ? " is added" : " is removed"));

@@ -62,6 +62,7 @@ class ReplicaSet final {
   const Crash crash_;
   std::vector<std::unique_ptr<ReplicaHost>> hosts_;  // Of machines 1 and up.
   std::map<std::string, std::uint64_t> seen_;
+  const Machine* leaving_ = nullptr;  // The operator has to repeat the request to remove this host.
 
   unsigned seconds_unserved_ = 0;
   std::map<wire::Token, unsigned> seconds_unheld_;  // Of the dispatches on record.

@@ -167,17 +167,23 @@ void Faults::storm(Host& host) { world_.storm_until = begin(host, "storm"); }
 void Faults::change_members(Host& /*host*/) {
   Host* primary = world_.lease_holder();
   if (primary == nullptr) return;
+  // A removal needs a second request. All second requests come together, so that changes collide.
+  const Nanos pause = stage_.up_to(Millis{300});
   for (auto left = stage_.one_of({1, 1, 2, 3}); left > 0; --left) {
-    primary->input([this, primary](Replica& replica, const Now& now) {
+    const Host& other = any_host();
+    const bool adds = world_.ledger().config().find(other.id()) == nullptr;
+    const auto request = [this, primary, &other, adds](Replica& replica, const Now& now) {
       const replica::Config config = replica.context().config();
-      const Host& other = any_host();
-      if (config.find(other.id()) == nullptr) {
+      if (stopped_ || adds != (config.find(other.id()) == nullptr)) return;
+      if (adds) {
         if (replica.add(now, other.id(), other.name()))
           stage_.record(primary->name(), "add", other.name());
       } else if (reckless_ || intact_voters(config, nullptr) == config.members.size()) {
         if (replica.remove(now, other.id())) stage_.record(primary->name(), "remove", other.name());
       }
-    });
+    };
+    if (!adds) primary->input(request);
+    stage_.after(pause, [primary, request] { primary->input(request); });
   }
 }
 

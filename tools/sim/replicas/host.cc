@@ -296,11 +296,11 @@ void Host::watch_lease() {
   world_.on_leased_turn(*this);
   Ledger& ledger = world_.ledger(generation());
   if (!goes_on) ledger.on_lease(lease_->term, *snapshot());
-  while (!proposals_.empty() && proposals_.front().index <= replica_->applied()) {
+  while (!proposals_.empty() && proposals_.front().index <= replica_->committed()) {
     const Proposal& done = proposals_.front();
     ledger.on_acknowledged(done.index, lease_->term, done.rows);
-    require(replica::get_row<replica::AppliedRow>(*snapshot()).value().index >= done.index,
-            "An acknowledged proposal is visible in the store.");
+    require(replica::get_row<replica::AppliedRow>(*snapshot()).value().index >= replica_->applied(),
+            "An applied entry is visible in the store.");
     proposals_.pop_front();
     ++acknowledged_;
     world_.on_moment(*this, Moment::kAcknowledged);

@@ -1,5 +1,7 @@
 #include "tools/sim/replicas/world.h"
 
+#include "core/store/record.h"
+
 namespace headrace::sim::raft {
 namespace {
 
@@ -51,7 +53,7 @@ WriteBatch World::make_batch() {
     const std::size_t large = std::min<std::size_t>(2 * sizes_.window_bytes, 6'000);
     Bytes value = std::to_string(random.next());
     value.resize(random.below(random.chance(0.03) ? large : 40), 'x');
-    batch.put(key, value);
+    record::put(batch, key, 1, value);
   }
   return batch;
 }

@@ -1,0 +1,158 @@
+// Single rules of the replicas, in a set without chance. tests/sim/raft_test.cc has the random faults.
+#include "core/replica/replica.h"
+
+#include <array>
+#include <catch2/catch.hpp>
+
+#include "core/replica/founding.h"
+#include "core/store/memory_store.h"
+
+namespace headrace::replica {
+namespace {
+
+NodeId host_id(std::size_t number) { return NodeId::from_halves(1, number); }
+
+// Three hosts whose disks and network answer at once. Host 0 founds the set and is its primary.
+class ThreeHosts final {
+ public:
+  struct Host {
+    std::unique_ptr<MemoryStore> store = std::make_unique<MemoryStore>(), copy{};
+    std::unique_ptr<Replica> replica{};
+    bool dead = false;
+    bool disk_hangs = false;
+  };
+
+  ThreeHosts() {
+    Random random(1);
+    REQUIRE(found_set(*hosts_[0].store, random, "main", {{host_id(0), "h0"}}));
+    for (std::size_t number = 0; number < hosts_.size(); ++number) open(number);
+    pass(Millis{5'000});
+    REQUIRE(primary().lease());
+  }
+
+  Host& operator[](std::size_t number) { return hosts_.at(number); }
+  Replica& primary() { return *hosts_[0].replica; }
+  const Now& now() const { return now_; }
+
+  void add(std::size_t number) {
+    REQUIRE(primary().add(now_, host_id(number), "h" + std::to_string(number)));
+    pass(Millis{2'000});
+  }
+  void pass(Millis time) {
+    for (const MonoTime end = now_.mono + time; now_.mono < end;) {
+      now_.mono += Millis{10};
+      for (std::size_t number = 0; number < hosts_.size(); ++number) turn(number);
+    }
+  }
+
+ private:
+  void open(std::size_t number) {
+    const Options options{.host = host_id(number), .seed = ++seed_};
+    Host& host = hosts_.at(number);
+    host.replica = std::make_unique<Replica>(options);
+    if (host.replica->open(now_, *host.store->snapshot().value())) return;
+    host.replica = std::make_unique<Replica>(options);
+    host.replica->open_blank(now_, {});
+  }
+
+  void turn(std::size_t number) {
+    Host& host = hosts_.at(number);
+    if (host.dead) return;
+    const Output output = host.replica->end_turn(now_);
+    for (const Send& send : output.sends) {
+      wire::Reader in(send.message);
+      in.array(SIZE_MAX);
+      in.u64();
+      if (Host& to = hosts_.at(send.to.low()); !to.dead)
+        to.replica->receive(now_, host_id(number), in);
+    }
+    if (host.disk_hangs) return;
+    for (const Commit& commit : output.commits) {
+      host.store->write(commit.batch, true).value();
+      host.replica->on_commit(now_, commit.number, commit.number);
+    }
+    for (const ReadTask& task : output.reads)
+      host.replica->on_read(now_, task(*host.store->snapshot().value()));
+    for (const CopyWrite& write : output.copy) {
+      if (write.first) host.copy = std::make_unique<MemoryStore>();
+      host.copy->write(write.batch, true).value();
+      if (write.last) {
+        host.store = std::move(host.copy);
+        return open(number);
+      }
+      host.replica->on_copied(now_);
+    }
+  }
+
+  Now now_;
+  std::uint64_t seed_ = 0;
+  std::array<Host, 3> hosts_;
+};
+
+WriteBatch one_row(BytesView value) {
+  WriteBatch rows;
+  rows.put("row", value);
+  return rows;
+}
+
+bool has_row(Store* store) {
+  return store != nullptr && store->snapshot().value()->get("row").value().has_value();
+}
+
+}  // namespace
+
+TEST_CASE("A row with a wrong checksum ends the sender of a copy, and never reaches the receiver") {
+  const bool damaged = GENERATE(false, true);
+  ThreeHosts set;
+  Bytes value = record::seal(1, "payload");
+  if (damaged) value.back() = '?';
+  REQUIRE(set[0].store->write(one_row(value), true));
+
+  set.add(1);
+  CHECK(has_row(set[1].store.get()) == !damaged);
+  CHECK_FALSE(has_row(set[1].copy.get()));
+  const auto& ending = set.primary().ending();
+  CHECK((ending && ending->why == Ending::Why::kDamaged) == damaged);
+}
+
+TEST_CASE("A host is removed only after the remaining quorum has answered again") {
+  ThreeHosts set;
+  set.add(1);
+  set.add(2);
+  const auto remove = [&](std::size_t number) {
+    for (;; set.pass(Millis{50})) {
+      auto done = set.primary().remove(set.now(), host_id(number));
+      if (done || done.error().code != Code::kFull) return done;
+    }
+  };
+
+  set[1].dead = true;
+  const auto refused = remove(2);
+  REQUIRE_FALSE(refused);
+  CHECK_THAT(refused.error().message, Catch::Contains("no longer be a quorum"));
+  CHECK(set.primary().view().hosts.size() == 3);
+
+  CHECK(remove(1));
+  set.pass(Millis{100});
+  CHECK(set.primary().config()->members.size() == 2);
+}
+
+TEST_CASE("An entry is committed when two disks have it, even if neither is the primary's") {
+  ThreeHosts set;
+  set.add(1);
+  set.add(2);
+  const auto is_committed = [&] {
+    const Index index = set.primary().propose(set.now(), one_row(record::seal(1, "payload")));
+    REQUIRE(index > set.primary().applied());
+    set.pass(Millis{100});
+    return set.primary().committed() >= index;
+  };
+
+  set[0].disk_hangs = true;
+  CHECK(is_committed());
+  CHECK(set.primary().applied() < set.primary().committed());
+  set[1].disk_hangs = true;
+  CHECK_FALSE(is_committed());
+}
+
+}  // namespace headrace::replica
