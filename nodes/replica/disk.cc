@@ -112,6 +112,17 @@ void Disk::discard_copy() {
   static_cast<void>(directory_.discard_staging());  // The next opening tries again.
 }
 
+std::optional<replica::Config> Disk::stored_config() const {
+  if (!directory_.settle() || !directory_.has_replica().value_or(false)) return {};
+  std::optional<HeldStore> held;
+  auto row =
+      open_store(directory_.replica(), held)
+          .and_then([&] { return held.value().store->snapshot(); })
+          .and_then([](const auto& rows) { return replica::get_row<replica::ConfigRow>(*rows); });
+  if (!row || row->config.find(host_) == nullptr) return {};
+  return std::move(row->config);
+}
+
 Result<bool> Disk::finish_copy() {
   auto complete = std::exchange(copy_is_complete_, false);
   if (!complete || !*complete) return complete;

@@ -1,5 +1,5 @@
 // Disk: the stores of a host's replica: the open one with its two threads, and the one that a copy
-// builds beside it. Only hr-replica calls it, and every function blocks.
+// builds beside it. Once hr-replica runs, no other thread calls it. Every function blocks.
 #pragma once
 
 #include <memory>
@@ -58,6 +58,8 @@ class Disk final {
   void discard_copy();
 
   // These need a closed replica.
+  // The last Config that the replica has applied. Returns nothing if that cannot be read.
+  std::optional<replica::Config> stored_config() const;
   // Returns whether there was a complete copy to swap in. Reports a failed write of the copy once.
   Result<bool> finish_copy();
   Result<void> found(const std::string& name, std::vector<replica::Member> hosts);

@@ -27,7 +27,11 @@ Keeper::Keeper(Shared& shared, Memory& memory, std::function<void()> end_node)
       end_node_(std::move(end_node)),
       disk_(std::make_shared<Disk>(Directory(shared.setup.options.data),
                                    replica_store_options(shared), shared.host())) {
-  if (memory.config() || disk_->directory().is_used()) reopen(State::kElecting, {});
+  if (!memory.config() && !disk_->directory().is_used()) return;
+  // The host must know its set before its first add, which would otherwise go to its own disk.
+  if (const auto stored = memory.config() ? std::nullopt : disk_->stored_config())
+    memory.follow(boot_time(), &*stored);
+  reopen(State::kElecting, {});
 }
 
 call::ReplicaView Keeper::view() const {

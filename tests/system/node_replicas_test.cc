@@ -109,6 +109,21 @@ TEST_CASE("A replica set keeps its jobs through a switchover, a rebuild and its 
   }
 }
 
+TEST_CASE("A host with a damaged list of hosts acknowledges no job on its own disk") {
+  SetHosts hosts;
+  must(hosts.producer().replicas().create("main", {"a", "b"}));
+  const auto file = hosts.data("a") / "replica.config";
+  REQUIRE(eventually([&] { return std::filesystem::exists(file); }));
+  hosts.stop("b");
+  hosts.stop("a");
+  const auto size = std::filesystem::file_size(file);
+  std::filesystem::resize_file(file, size / 2);
+
+  hosts.start("a");
+  CHECK_FALSE(hosts.host("a").jobs().add(spec("work"), Millis{200}));
+  CHECK(eventually([&] { return std::filesystem::file_size(file) == size; }));
+}
+
 TEST_CASE("A host goes on after failed writes to its replica and to its own store") {
   const TemporaryDirectory data;
   PreadEnv files;
