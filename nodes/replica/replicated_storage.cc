@@ -82,7 +82,7 @@ class ReplicatedStore final : public Store {
     return tenure_.write(batch);
   }
   Result<std::unique_ptr<Snapshot>> snapshot() override {
-    auto rows = replica_.snapshot();
+    auto rows = tenure_.await_applied().and_then([this] { return replica_.snapshot(); });
     if (!rows) return rows;
     return std::make_unique<WatchedSnapshot>(tenure_, std::move(*rows));
   }

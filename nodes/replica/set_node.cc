@@ -52,6 +52,8 @@ std::optional<std::string> SetNode::after_turn(const replica::Replica& replica, 
   const replica::Config* config = replica.config();
   if (tenure_ || !may_open || !lease || config == nullptr) return {};
   if (config->phase == replica::Phase::kForming) return {};
+  // An earlier tenure of this term may have reported commits that the store still lacks.
+  if (replica.applied() < replica.committed()) return {};
   tenure_ = std::make_shared<Tenure>(lease->term, store, shared_.mailbox);
   tenure_->follow(replica);
   open(*config, store);

@@ -1,5 +1,7 @@
 #include "nodes/replica/tenure.h"
 
+#include <algorithm>
+
 #include "core/store/keys.h"
 #include "headrace/limits/node.h"
 #include "nodes/replica/boot_clock.h"
@@ -8,6 +10,13 @@
 
 namespace headrace::hosting {
 namespace {
+
+// Entries that are reported before they are applied. The limit lets a slow disk slow the set's node.
+constexpr replica::Index kMostUnapplied = 8;
+
+Result<void> no_longer_primary() {
+  return fail(Code::kStore, "this host is no longer the primary");
+}
 
 bool writes_to_quarantine(const WriteBatch& rows) {
   bool found = false;
@@ -40,9 +49,15 @@ Result<void> Tenure::write(const WriteBatch& rows) {
   lock.unlock();
   mailbox_->wake();
   lock.lock();
-  progress_.wait(lock, [&] { return ended_ || applied_serial_ >= serial; });
-  if (ended_) return fail(Code::kStore, "this host is no longer the primary");
-  return {};
+  progress_.wait(lock, [&] { return ended_ || committed_.serial >= serial; });
+  return ended_ ? no_longer_primary() : Result<void>();
+}
+
+Result<void> Tenure::await_applied() {
+  std::unique_lock lock(mutex_);
+  const replica::Index index = committed_.index;
+  progress_.wait(lock, [&] { return ended_ || applied_ >= index; });
+  return applied_ < index ? no_longer_primary() : Result<void>();
 }
 
 void Tenure::report_to(runtime::CommitThread::Report report) {
@@ -116,13 +131,13 @@ bool Tenure::follow(const replica::Replica& replica) {
   const replica::Config* config = replica.config();
   alone_ = config != nullptr && config->members.size() == 1;
 
+  const auto reportable = std::min(replica.committed(), replica.applied() + kMostUnapplied);
   InFlight last;
-  for (; !in_flight_.empty() && in_flight_.front().index <= replica.applied();
-       in_flight_.pop_front())
+  for (; !in_flight_.empty() && in_flight_.front().index <= reportable; in_flight_.pop_front())
     last = in_flight_.front();
-  if (last.serial == 0) return true;
   const std::lock_guard lock(mutex_);
-  applied_serial_ = last.serial;
+  applied_ = replica.applied();
+  if (last.serial != 0) committed_ = last;
   progress_.notify_all();
   if (report_ && last.serial > reported_after_) report_({last.commit, last.commit, last.commit});
   return true;

@@ -1,7 +1,8 @@
 // Tenure: connects one run of a set's node to the primary's Replica, for as long as one lease lasts.
 // The node's threads leave proposals here, and the host's loop takes them and reports back.
 //
-// A Tenure that has ended stays ended, even if the lease itself goes on. Only write() blocks.
+// A Tenure that has ended stays ended, even if the lease itself goes on. Only write() and
+// await_applied() block.
 #pragma once
 
 #include <atomic>
@@ -31,8 +32,11 @@ class Tenure final : public runtime::SetAccess {
   bool holds() override;
   std::unique_ptr<runtime::Storage> open_storage() override;
   bool has_room() const { return room_; }
-  // Returns when the rows are committed and applied. kStore: the tenure has ended.
+  // Returns when the rows are committed. kStore: the tenure has ended.
   Result<void> write(const WriteBatch& rows);
+  // A commit is reported before its rows are in the store. This returns when the store has all
+  // commits that have been reported, so call it before each read. kStore: the tenure has ended.
+  Result<void> await_applied();
   // Commits that are submitted from now on are reported there. Empty: nowhere.
   void report_to(runtime::CommitThread::Report report);
   void submit(std::vector<Commit> commits);
@@ -74,7 +78,8 @@ class Tenure final : public runtime::SetAccess {
   std::condition_variable progress_;
   std::vector<Proposal> waiting_;
   std::uint64_t last_serial_ = 0;
-  std::uint64_t applied_serial_ = 0;
+  InFlight committed_;  // The last proposal that has been reported.
+  replica::Index applied_ = 0;
   std::uint64_t reported_after_ = 0;  // Earlier proposals belong to an earlier Peer.
   runtime::CommitThread::Report report_;
   std::optional<std::string> damage_;
