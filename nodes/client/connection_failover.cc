@@ -48,7 +48,8 @@ Steady::time_point Connection::next_search() const {
     return std::max(due, search_again_at_);
   }
   if (pending_.empty() && subscriptions_.empty()) return kNotDue;
-  return dialing_.on_demand && has_unsent() ? Steady::time_point{} : search_again_at_;
+  const bool is_first_dial = dialing_.on_demand && hello_.id.is_zero();
+  return is_first_dial && has_unsent() ? Steady::time_point{} : search_again_at_;
 }
 
 // A silent node stays in use until another node has answered, because it may only be slow. A
@@ -78,7 +79,11 @@ void Connection::keep_a_node() {
   // A search that began while the node was only silent has not tried that node.
   if (!search_is_complete_) return;
   if (found->error().code == Code::kForbidden) return on_refused(found->error());
-  if (dialing_.on_demand) end_unsent(found->error(), calls_before_search_);
+  // A client that has never had a node probably has wrong endpoints. Any other client waits for its
+  // nodes to return.
+  if (hello_.id.is_zero()) return end_unsent(found->error(), calls_before_search_);
+  const std::lock_guard lock(mutex_);
+  for (auto& [number, pending] : pending_) pending.wait_cause = found->error().message;
 }
 
 // The node that has just failed comes last, or not at all while it is connected.
@@ -111,6 +116,7 @@ void Connection::move_to(NodeSearch::Found found) {
       end_sent([](const Pending& pending) { return stays_at_its_node(pending.request.call); }, why,
                ended);
     }
+    for (auto& [number, pending] : pending_) pending.wait_cause.clear();
     at_before_ = at_;
     at_ = static_cast<std::size_t>(std::ranges::find(dialing_.nodes, found.node) -
                                    dialing_.nodes.begin());

@@ -304,8 +304,8 @@ void Connection::look_at(Steady::time_point now, std::uint64_t number, bool& sil
   Pending& pending = at->second;
   const auto& request = pending.request;
   if (now >= request.deadline) {
-    const auto why =
-        why_late() + (online_ && !pending.wait_cause.empty() ? ": " + pending.wait_cause : "");
+    const bool has_cause = (online_ || has_fallbacks()) && !pending.wait_cause.empty();
+    const auto why = why_late() + (has_cause ? ": " + pending.wait_cause : "");
     ended.emplace_back(request.done, given_up(pending, why));
     remove(at);
     return;

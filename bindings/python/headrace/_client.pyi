@@ -30,7 +30,8 @@ class Client:
     With several endpoints, the client uses the first node that answers. It moves to another node
     when the connection breaks, or when the node is silent for 2 to 3 s. An unanswered add or other
     change is repeated there only if both nodes use the same owner node, such as a replica set.
-    Otherwise the call raises `OutcomeUnknown`.
+    Otherwise the call raises `OutcomeUnknown`. Once such a client has reached a node, its calls
+    wait up to their timeout while no endpoint answers.
     """
 
     def __enter__(self) -> Self: ...
