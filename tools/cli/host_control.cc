@@ -70,6 +70,12 @@ Result<void> check_host_is_known(const Client& client, const std::vector<Member>
                                    (hint.empty() ? "; `headrace status` lists the hosts" : hint));
 }
 
+// Workers may run on a machine that has the same name as a replica set.
+bool is_only_a_set(std::vector<Member> members, const std::string& host) {
+  std::erase_if(members, [&](const Member& member) { return member.host != host; });
+  return !members.empty() && std::ranges::all_of(members, control::is_set_node);
+}
+
 bool has_confirmed_drain(const Client& client, const Member& owner, const std::string& host) {
   const auto seen = host_line(client, kHostMemberAnswersWithin)(call::ListMembers{owner.id});
   return seen && std::ranges::all_of(*seen, [&](const Member& member) {
@@ -158,6 +164,11 @@ Result<std::vector<std::string>> drain_host(Client& client, const std::string& h
   const auto members = members_with_hosts(client, "cannot drain a host");
   if (!members) return fail(members.error());
   if (auto known = check_host_is_known(client, *members, host); !known) return fail(known.error());
+  if (is_only_a_set(*members, host)) {
+    return fail(Code::kInvalid, printable(host) +
+                                    " is a replica set, which runs no jobs; drain one of " +
+                                    "its hosts, or use `headrace queue drain` to refuse new jobs");
+  }
   if (auto set = client.set_setting(drain_record(host), host); !set) return fail(set.error());
   std::vector<std::string> ignoring;
   for (const Member& member : *members) {
