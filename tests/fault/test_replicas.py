@@ -137,6 +137,7 @@ def test_a_power_loss_of_all_hosts_loses_nothing(cluster, load, chance):
     load.verify()
 
 
+@slow
 def test_a_backup_that_lost_power_has_all_that_it_acknowledged(cluster, load, chance):
     primary = cluster.wait_healthy()
     witness, behind = cluster.others(primary)
@@ -235,7 +236,7 @@ def start_and_try_to_promote(cluster, host):
     ("files", "damage"),
     [
         ("*.ldb", flip),
-        ("*.log", truncate),
+        slow_case("*.log", truncate),
         slow_case("*.ldb", truncate),
         slow_case("*.log", flip),
         slow_case("MANIFEST-*", flip),
@@ -288,6 +289,7 @@ def test_a_replica_that_was_restored_from_a_copy_is_rebuilt(cluster, load, tmp_p
     load.verify()
 
 
+@slow
 def test_without_a_quorum_nothing_is_acknowledged_but_events_go_on(cluster, load):
     survivor = cluster.wait_healthy()
     missing = cluster.others(survivor)
@@ -328,6 +330,7 @@ def test_without_a_quorum_nothing_is_acknowledged_but_events_go_on(cluster, load
     load.verify()
 
 
+@slow
 def test_both_backups_restart_under_load(cluster, load, chance):
     backups = cluster.others(cluster.wait_healthy())
     load.burst(chance)
@@ -351,6 +354,7 @@ def restart_in_turn(cluster, load):
     load.verify()
 
 
+@slow
 def test_no_call_fails_while_the_hosts_restart_in_turn(cluster, load):
     restart_in_turn(cluster, load)
 
@@ -366,8 +370,8 @@ DISKS = {
 @pytest.mark.parametrize(
     ("disk", "role"),
     [
-        ("hung", "backup"),
         ("full", "primary"),
+        slow_case("hung", "backup"),
         slow_case("slow", "primary"),
         slow_case("slow", "backup"),
         slow_case("full", "backup"),
@@ -388,6 +392,17 @@ def test_the_set_works_around_a_bad_disk_and_needs_no_restart(cluster, load, dis
     victim.set_disk()
     cluster.wait_healthy()
     cluster.promote(victim)
+    load.verify()
+
+
+def test_a_primary_with_a_slow_disk_reads_what_the_backups_have_acknowledged(cluster, load, chance):
+    primary = cluster.wait_healthy()
+    primary.set_disk(sync_ms=100)
+    for _ in range(3):
+        payload = chance.randbytes(200_000)  # Only the store keeps a payload of this size.
+        job = cluster.node.jobs.add("idle.read", None, payload)
+        assert cluster.node.jobs.payload(job.id) == payload
+    primary.set_disk()
     load.verify()
 
 
@@ -434,6 +449,7 @@ def test_the_largest_event_and_transaction_cross_a_failover(cluster, load, chanc
     load.verify()
 
 
+@slow
 def test_two_empty_hosts_start_no_set_and_the_third_recovers_it(cluster, load):
     survivor = cluster.wait_healthy()
     first, second = cluster.others(survivor)
@@ -463,6 +479,7 @@ def test_two_empty_hosts_start_no_set_and_the_third_recovers_it(cluster, load):
     load.verify()
 
 
+@slow
 def test_hosts_whose_clocks_are_an_hour_apart_take_over_from_each_other(cluster, load, chance):
     primary = cluster.wait_healthy()
     ahead, behind = cluster.others(primary)

@@ -12,8 +12,8 @@ foreach(check partition one_way loss delay slow interface killed seed stopped_5_
 endforeach()
 set_tests_properties(netns_stopped_60_s PROPERTIES LABELS soak)
 
-# Secure clusters. HEADRACE_ROUNDS repeats each check.
-function(headrace_security_checks script)
+# HEADRACE_ROUNDS repeats each of these checks.
+function(headrace_network_checks script)
   foreach(check ${ARGN})
     add_test(NAME netns_${check}
              COMMAND ${PROJECT_SOURCE_DIR}/tests/fault/run ${CMAKE_CURRENT_SOURCE_DIR}/${script} ${check}
@@ -22,16 +22,11 @@ function(headrace_security_checks script)
                          ENVIRONMENT HEADRACE_BIN=${PROJECT_BINARY_DIR}/bin)
   endforeach()
 endfunction()
-headrace_security_checks(joining.py pairing outsiders plain_listeners)
-headrace_security_checks(under_load.py revocation upgrade)
-headrace_security_checks(tampering.py plain_recording secure_recording altered stalled)
 
-# A replica set on a network that fails.
-foreach(check replica_link replica_partition)
-  add_test(NAME netns_${check}
-           COMMAND ${PROJECT_SOURCE_DIR}/tests/fault/run ${CMAKE_CURRENT_SOURCE_DIR}/replicas.py ${check}
-           WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
-  set_tests_properties(netns_${check} PROPERTIES LABELS netns TIMEOUT 300 SKIP_RETURN_CODE 77
-                       ENVIRONMENT HEADRACE_BIN=${PROJECT_BINARY_DIR}/bin)
-endforeach()
-set_tests_properties(netns_replica_partition PROPERTIES LABELS soak)
+# Secure clusters.
+headrace_network_checks(joining.py pairing outsiders plain_listeners)
+headrace_network_checks(under_load.py revocation upgrade)
+headrace_network_checks(tampering.py plain_recording secure_recording altered stalled)
+
+# A replica set on a network that fails. The check replica_link is one of the long proofs.
+headrace_network_checks(replicas.py replica_partition)

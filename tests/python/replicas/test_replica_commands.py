@@ -13,7 +13,7 @@ import headrace
 import pytest
 from conftest import wait_for
 from headrace import aio
-from replica_sets import DEADLINE, Cluster, cluster  # noqa: F401
+from replica_sets import DEADLINE, Cluster, cluster, slow  # noqa: F401
 from sandbox import needs_program
 
 pytestmark = needs_program
@@ -57,6 +57,7 @@ def test_a_set_is_created_changed_and_dissolved(cluster):  # noqa: F811
     assert "did you mean" in refusal(cluster, "replicas add mian c")
     assert "its own successor" in refusal(cluster, "replicas dissolve main --heir main --yes")
     assert "replicas remove main b" in refusal(cluster, "host retire b --yes")
+    assert "main is a replica set" in refusal(cluster, "host drain main")
 
     assert states(cluster.json("replicas", "add", "main", "c"))["c"] in ("backup", "primary")
     assert cluster.json("replicas", "promote", "main", "c")["primary"] == "c"
@@ -77,6 +78,24 @@ def test_a_set_is_created_changed_and_dissolved(cluster):  # noqa: F811
     assert cluster.json("replicas", "create", "main", "a")["id"] != created["id"]
 
 
+@pytest.mark.parametrize(
+    "verb", ["add", pytest.param("promote", marks=slow), pytest.param("remove", marks=slow)]
+)
+def test_a_change_outlasts_a_host_that_misses_one_survey(cluster, verb):  # noqa: F811
+    cluster.create(*("ab" if verb == "add" else "abc"))
+    cluster.run("replicas", "promote", "main", "a")
+    resume = threading.Timer(1.7, cluster["c"].resume)  # A survey waits for 1.5 s.
+    with headrace.connect(cluster["a"].endpoint) as client:
+        client.members()
+        cluster["c"].pause()
+        resume.start()
+        info = getattr(client.replicas, verb)("main", "b" if verb == "remove" else "c")
+    resume.join()
+    assert "".join(host.name for host in info.hosts) == ("ac" if verb == "remove" else "abc")
+    assert info.primary == ("c" if verb == "promote" else "a")
+
+
+@slow
 def test_a_wiped_host_is_replaced_and_a_lost_quorum_is_recovered(cluster):  # noqa: F811
     cluster.create()
     cluster.run("replicas", "promote", "main", "a")
@@ -106,6 +125,7 @@ def test_a_wiped_host_is_replaced_and_a_lost_quorum_is_recovered(cluster):  # no
     assert "only host" in refusal(cluster, "replicas remove main a")
 
 
+@slow
 def test_a_set_without_a_primary_keeps_its_name_and_a_host_can_leave_it(cluster):  # noqa: F811
     created = cluster.create("a", "b")
     add_job(cluster)
@@ -239,6 +259,7 @@ def test_a_restored_host_is_rebuilt_and_a_backup_can_recover_the_set(cluster):  
     assert waiting_jobs(cluster) == saved
 
 
+@slow
 def test_a_repaired_replica_does_not_pass_for_an_intact_one(tmp_path):
     with Cluster(tmp_path) as site:
         site.start("a")
@@ -259,6 +280,7 @@ def test_a_repaired_replica_does_not_pass_for_an_intact_one(tmp_path):
         assert set() < waiting_jobs(site) <= jobs
 
 
+@slow
 def test_a_gap_that_a_repair_has_left_does_not_stop_the_set(tmp_path):
     with Cluster(tmp_path) as site:
         site.start("a")

@@ -14,7 +14,7 @@ import pytest
 from conftest import reserved_endpoint, wait_for
 from consoles import Server
 from credentials import PROGRAM
-from replica_sets import DEADLINE, Cluster
+from replica_sets import DEADLINE, Cluster, slow
 from worker_site import site  # noqa: F401 - a fixture
 
 
@@ -85,6 +85,20 @@ def test_an_error_names_all_endpoints_and_the_client_tries_again(tmp_path, silen
             assert client.jobs.add("t").info().state == "QUEUED"
 
 
+def test_a_client_that_has_had_a_node_waits_for_its_return(tmp_path):
+    endpoints = [reserved_endpoint(), reserved_endpoint()]
+    with headrace.connect(endpoints) as client:
+        with headrace.Node(data=tmp_path, listen=endpoints[0]):
+            client.members()
+        with pytest.raises(headrace.Unreachable, match="in the time given.*cannot connect"):
+            client.members(0.6)
+        add = client.jobs.submit("t")
+        with pytest.raises(headrace.Unreachable):
+            client.members(0.6)  # At least one more search fails meanwhile.
+        with headrace.Node(data=tmp_path, listen=endpoints[1]) as node:
+            assert node.jobs.get(add.result(DEADLINE).id).topic == "t"
+
+
 def test_a_bad_list_is_refused():
     endpoints = [f"127.0.0.1:{port}" for port in range(1, 18)]
     headrace.connect(endpoints[:16])  # The client dials only at its first call.
@@ -112,7 +126,7 @@ def test_a_client_never_moves_to_another_cluster(tmp_path):
 
         def is_refused():
             with pytest.raises(headrace.Unreachable) as error:
-                unnamed.members()
+                unnamed.members(0.5)
             return "'theirs', not 'ours'" in str(error.value)
 
         with headrace.Node(cluster="theirs", listen=late):
@@ -137,7 +151,7 @@ def test_an_open_add_is_not_repeated_at_another_owner(pair):
             assert client.jobs.count(topic="t") == 0
 
 
-@pytest.mark.parametrize("secure", [False, True])
+@pytest.mark.parametrize("secure", [False, pytest.param(True, marks=slow)])
 def test_adds_keep_their_order_and_happen_once_while_hosts_fail(tmp_path, secure):
     with Cluster(tmp_path, secure=secure) as cluster:
         cluster.start("a", "b", "c")

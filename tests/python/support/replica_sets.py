@@ -2,6 +2,7 @@
 
 import contextlib
 import json
+import os
 import shutil
 import signal
 import subprocess
@@ -14,6 +15,7 @@ import pytest
 from conftest import reserved_endpoint
 
 DEADLINE = 90
+slow = pytest.mark.skipif("HEADRACE_ROUNDS" not in os.environ, reason="slow; set HEADRACE_ROUNDS")
 
 
 class Host:
