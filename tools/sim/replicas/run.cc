@@ -108,7 +108,12 @@ class Script final {
     world_.working = stage_.random.chance(0.5);  // Without work, the backup's log stays electable.
     stage_.run_for(kCutFor);
     primary.propose({});
-    const Index earlier = world_.ledger().committed();
+    Index earlier = world_.ledger().committed();
+    // A connected backup that still catches up after a copy may hold the log beyond its limit.
+    all_members([&](const Host& host, const replica::Log& log) {
+      if (&host != &cut || members.size() < 3) earlier = std::min(earlier, log.last());
+      return true;
+    });
     stage_.run_for(Millis{1'000});
     all_members([&](const Host& host, const replica::Log& log) {
       require(
