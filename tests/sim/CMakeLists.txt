@@ -2,6 +2,9 @@
 # by its tag, a longer list.
 if(TARGET headrace_sim_core)
   set(sim_sources durable_test.cc durable_start_test.cc ledger_test.cc plants_test.cc raft_test.cc replica_sets_test.cc scenarios_test.cc schedules_test.cc travel_test.cc)
+  if(HEADRACE_SANITIZE)
+    set(sim_sources scenarios_test.cc)  # No case of the other files runs there.
+  endif()
   headrace_test(sim SOURCES ${sim_sources} LIBRARIES headrace_sim_core headrace_sim_replicas TIMEOUT 900
                 SANITIZED "every promise holds in every scenario")
   add_test(NAME sim_seeds COMMAND test_sim "[seeds]")
