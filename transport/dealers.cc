@@ -6,6 +6,7 @@
 #include "headrace/limits/sockets.h"
 #include "transport/lost_addresses.h"
 #include "transport/sockets.h"
+#include "transport/unix_socket.h"
 
 namespace headrace::transport {
 namespace {
@@ -19,11 +20,12 @@ constexpr std::array kLanes{Lane::kControl, Lane::kData};
 
 std::size_t index(Lane lane) { return static_cast<std::size_t>(lane); }
 
-bool has_room(zmq::socket_t& socket) {
+}  // namespace
+
+bool Dealers::Dealer::has_room() {
+  if (sender) return sender->has_room();
   return socket && (socket.get(zmq::sockopt::events) & ZMQ_POLLOUT) != 0;
 }
-
-}  // namespace
 
 Result<LinkId> Dealers::open_link(const Endpoint& control, const std::optional<Endpoint>& data) {
   if (auto good = check_dialable(control); !good) return fail(good.error());
@@ -99,18 +101,20 @@ void Dealers::close_spare() {
 void Dealers::drop_dealer(std::optional<Dealer>& dealer, Lane lane, Millis linger) {
   if (!dealer) return;
   close_socket(dealer->socket, linger);
+  if (dealer->sender) --stats_.unix_sockets;
   dealer.reset();
   --open_[index(lane)];
   --stats_.dealers;
 }
 
 // False if there is none. A DEALER stays until it has taken a frame. Otherwise two lanes could end each
-// other's visits for ever, and neither would send.
+// other's visits for ever, and neither would send. A UnixSender cannot linger, so it stays while frames wait.
 bool Dealers::evict_oldest(Lane lane) {
   std::optional<Dealer>* oldest = nullptr;
   for (auto& [id, link] : links_) {
     auto& dealer = link.dealers[index(lane)];
-    if (!dealer || !dealer->watch.has_put()) continue;
+    if (!dealer || (dealer->sender ? dealer->sender->has_backlog() : !dealer->watch.has_put()))
+      continue;
     if (!oldest || dealer->used < (*oldest)->used) oldest = &dealer;
   }
   if (!oldest) return false;
@@ -149,7 +153,11 @@ Dealers::Dealer* Dealers::open_dealer(Link& link, Lane lane) {
   keep_limit(lane, 1);
   keep_reserve(lane);
   Dealer dealer{address_for(link, lane), RedialWatch(lane), now_};
-  if (options_.security.credential) {
+  const bool tries_unix = lane == Lane::kData && uses_unix_sockets(options_);
+  if (auto socket = tries_unix ? unix_connect(dealer.at) : Descriptor()) {
+    dealer.sender = std::make_unique<UnixSender>(std::move(socket), *spare_);
+    ++stats_.unix_sockets;
+  } else if (options_.security.credential) {
     // now_ is old if another thread sends while the Transport's thread waits.
     now_ = steady_now();
     dealer.visit = begin_visit(dealer.at);
@@ -233,8 +241,7 @@ Sent Dealers::send(LinkId id, Lane lane, Bytes& frame) {
   Dealer* dealer = place ? &*place : open_dealer(found->second, lane);
   if (dealer == nullptr) return Sent::kClosed;
   if (dealer->full) return Sent::kFull;
-  const auto outcome =
-      dealer->socket ? dealer->watch.put(dealer->socket, frame, spare_) : Put::kFull;
+  const auto outcome = put(id, *dealer, frame);
   if (outcome == Put::kNoRoute) return Sent::kClosed;
   if (outcome == Put::kDone) {
     dealer->used = now_;
@@ -243,6 +250,38 @@ Sent Dealers::send(LinkId id, Lane lane, Bytes& frame) {
   dealer->full = true;
   full_.push_back({id, lane});
   return Sent::kFull;
+}
+
+Put Dealers::put(LinkId id, Dealer& dealer, Bytes& frame) {
+  if (dealer.socket) return dealer.watch.put(dealer.socket, frame, spare_);
+  if (!dealer.has_room()) return Put::kFull;
+  dealer.sender->put(frame);
+  if (dealer.sender->has_backlog() && std::ranges::find(backlogs_, id) == backlogs_.end())
+    backlogs_.push_back(id);
+  return Put::kDone;
+}
+
+void Dealers::go_on_sending() {
+  std::erase_if(backlogs_, [this](LinkId id) {
+    const auto* dealer = dealer_of({id, Lane::kData});
+    if (dealer == nullptr || !dealer->sender) return true;
+    dealer->sender->advance(now_);
+    if (!dealer->sender->has_failed()) return !dealer->sender->has_backlog();
+    fall_back(links_.at(id).dealers[index(Lane::kData)]);
+    return true;
+  });
+}
+
+// Replaces a UnixSender by a DEALER, whose queue is as long as the sender's.
+void Dealers::fall_back(std::optional<Dealer>& dealer) {
+  auto frames = dealer->sender->take_backlog();
+  dealer->sender.reset();
+  --stats_.unix_sockets;
+  if (!connect(*dealer, Lane::kData, dealer->at)) {
+    ++stats_.starved;
+    return drop_dealer(dealer, Lane::kData, Millis{0});
+  }
+  for (auto& frame : frames) dealer->watch.put(dealer->socket, frame, spare_);
 }
 
 // Drops a DEALER that libzmq does not dial any more. The next send opens a new one.
@@ -281,7 +320,7 @@ void Dealers::met(const char* source) {
 }
 
 Nanos Dealers::prepare_wait(std::vector<pollfd>& items) {
-  if (full_.empty() && looks_.empty()) return Nanos::max();
+  if (full_.empty() && looks_.empty() && backlogs_.empty()) return Nanos::max();
   const auto now = steady_now();
   MonoTime until = now + kRedialAfterError;
   const auto wait_for = [&](const Visit& visit) {
@@ -289,15 +328,21 @@ Nanos Dealers::prepare_wait(std::vector<pollfd>& items) {
     until = std::min(until, visit.deadline());
   };
   for (const auto& look : looks_) wait_for(look);
+  for (const auto id : backlogs_) {
+    const auto* dealer = dealer_of({id, Lane::kData});
+    if (dealer == nullptr || !dealer->sender) return Nanos{0};  // tell_room() removes the entry.
+    items.push_back(dealer->sender->awaited());
+    until = std::min(until, dealer->sender->deadline());
+  }
   for (const auto& lane : full_) {
     auto* dealer = dealer_of(lane);
-    if (dealer == nullptr || has_room(dealer->socket)) {
+    if (dealer == nullptr || dealer->has_room()) {
       until = now;  // If the DEALER was closed meanwhile, the next one has room.
     } else if (dealer->socket) {
       items.push_back({dealer->socket.get(zmq::sockopt::fd), POLLIN, 0});
     } else if (dealer->visit) {
       wait_for(*dealer->visit);
-    } else {
+    } else if (!dealer->sender) {
       until = std::min(until, dealer->backoff.retry_at());
     }
   }
@@ -308,10 +353,11 @@ Nanos Dealers::prepare_wait(std::vector<pollfd>& items) {
 // the list before its owner is told: the owner may fill it again at once.
 void Dealers::tell_room(TransportEvents& events) {
   if (!looks_.empty()) go_on_looking();
+  go_on_sending();
   if (full_.empty()) return;
   for (const auto& lane : full_) {
     auto* dealer = dealer_of(lane);
-    if (dealer == nullptr) continue;
+    if (dealer == nullptr || dealer->sender) continue;
     if (!dealer->socket) {
       go_on_visiting(lane, *dealer);
     } else if (dealer->watch.has_given_up(dealer->socket, now_ - dealer->opened)) {
@@ -321,7 +367,7 @@ void Dealers::tell_room(TransportEvents& events) {
   std::vector<LaneOf> roomy;
   std::erase_if(full_, [&](const LaneOf& lane) {
     auto* dealer = dealer_of(lane);
-    if (dealer != nullptr && !has_room(dealer->socket)) return false;
+    if (dealer != nullptr && !dealer->has_room()) return false;
     if (dealer != nullptr) dealer->full = false;
     roomy.push_back(lane);
     return true;
@@ -331,10 +377,25 @@ void Dealers::tell_room(TransportEvents& events) {
   }
 }
 
+// The DEALERs linger in the background, while this thread flushes the Unix sockets.
 void Dealers::close(Millis flush) {
+  const auto until = steady_now() + flush;
+  go_on_sending();
   for (auto& [id, link] : links_) {
-    for (const auto lane : kLanes) drop_dealer(link.dealers[index(lane)], lane, flush);
+    for (const auto lane : kLanes) {
+      auto& dealer = link.dealers[index(lane)];
+      if (dealer && !dealer->sender) drop_dealer(dealer, lane, flush);
+    }
   }
+  for (auto& [id, link] : links_) {
+    auto& dealer = link.dealers[index(Lane::kData)];
+    if (!dealer) continue;
+    dealer->sender->flush(until);
+    if (dealer->sender->has_failed()) fall_back(dealer);
+    const auto left = std::max<Nanos>(until - steady_now(), Nanos{0});
+    drop_dealer(dealer, Lane::kData, std::chrono::ceil<Millis>(left));
+  }
+  backlogs_.clear();
   links_.clear();
   full_.clear();
   looks_.clear();

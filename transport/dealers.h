@@ -5,7 +5,10 @@
 // redialled, because a restarted peer has forgotten the dialler's key. When its connection ends, the
 // DEALER looks full, RedialWatch notices that, and the next DEALER begins with another visit.
 //
-// Owned by the Transport and called by its thread. Nothing blocks.
+// A plain data lane begins with a UnixSender, if the peer listens for one. If that sender fails, a
+// DEALER takes its place and its waiting frames.
+//
+// Owned by the Transport and called by its thread. Only close() blocks.
 #pragma once
 
 #include <poll.h>
@@ -22,10 +25,15 @@
 #include "transport/redial_watch.h"
 #include "transport/steady_time.h"
 #include "transport/transport.h"
+#include "transport/unix_sender.h"
 #include "transport/visit.h"
 #include "transport/zones.h"
 
 namespace headrace::transport {
+
+inline bool uses_unix_sockets(const TransportOptions& options) {
+  return options.unix_sockets && !options.security.credential;
+}
 
 class Dealers final {
  public:
@@ -51,11 +59,13 @@ class Dealers final {
   // A node has connected from the numeric address `source`, which may be null.
   void met(const char* source);
 
+  // The number of Unix sockets for which frames wait. A wait must begin again when it grows.
+  std::size_t backlogs() const { return backlogs_.size(); }
   // Before a wait: adds the descriptors that announce room, and returns how long the wait may be.
   Nanos prepare_wait(std::vector<pollfd>& items);
   // After a wait. Ages are measured by this time.
   void set_time(MonoTime now) { now_ = now; }
-  // Goes on with the visits, and reports the full lanes that have room again.
+  // Goes on with the backlogs and the visits, and reports the full lanes that have room again.
   void tell_room(TransportEvents& events);
 
  private:
@@ -70,6 +80,9 @@ class Dealers final {
     std::optional<trust::Key> key{};  // Of a secure peer.
     std::optional<Visit> visit{};
     Backoff backoff{};
+    std::unique_ptr<UnixSender> sender{};  // In place of `socket`.
+
+    bool has_room();
   };
   struct Link {
     std::array<std::optional<Endpoint>, 2> endpoints{};
@@ -84,6 +97,9 @@ class Dealers final {
   Endpoint address_for(const Link& link, Lane lane) const;
   Dealer* open_dealer(Link& link, Lane lane);
   Result<void> connect(Dealer& dealer, Lane lane, const Endpoint& to);
+  Put put(LinkId id, Dealer& dealer, Bytes& frame);
+  void go_on_sending();
+  void fall_back(std::optional<Dealer>& dealer);
   Visit begin_visit(const Endpoint& at);
   void go_on_visiting(const LaneOf& lane, Dealer& dealer);
   void go_on_looking();
@@ -108,8 +124,9 @@ class Dealers final {
   // Numbers the DEALERs. Not from 0: a node restarted, or its twin, must not meet the names of the
   // other.
   std::uint32_t dealers_made_ = std::random_device{}();
-  std::vector<LaneOf> full_;  // Lanes whose owner waits for on_room().
-  std::vector<Visit> looks_;  // Of look_for_door().
+  std::vector<LaneOf> full_;      // Lanes whose owner waits for on_room().
+  std::vector<LinkId> backlogs_;  // Links whose UnixSender may have frames that wait.
+  std::vector<Visit> looks_;      // Of look_for_door().
   MonoTime now_ = steady_now();
 };
 

@@ -8,6 +8,7 @@
 #include "transport/sockets.h"
 #include "transport/steady_time.h"
 #include "transport/thread.h"
+#include "transport/unix_socket.h"
 
 namespace headrace::transport {
 namespace {
@@ -36,7 +37,7 @@ Gate::Gate(zmq::context_t& context, const Security& security, KeyTable& keys, Ne
       news_(news),
       connections_(trust::listens_securely(security.mode)) {}
 
-Result<void> Gate::open(const Endpoint& listen) {
+Result<void> Gate::open(const Endpoint& listen, bool unix_socket) {
   // Without a ZAP handler, CURVE admits every key. So the handler is bound first and closed last.
   auto zap = bind_zap(context_);
   if (!zap) return fail(zap.error());
@@ -58,6 +59,8 @@ Result<void> Gate::open(const Endpoint& listen) {
     door_.emplace(std::move(*door), credential, offer, keys_, news_);
   } else {
     endpoint_ = bound_[0];
+    if (auto listener = unix_socket ? unix_listen(bound_[1]) : Descriptor())
+      unix_listener_.emplace(std::move(listener), news_);
   }
   auto thread = start_thread("hr-gate", [this] { run(); });
   if (!thread) return fail(thread.error());
@@ -94,6 +97,7 @@ void Gate::close(Millis flush) {
   stop_.wake();
   if (thread_.joinable()) thread_.join();
   door_.reset();
+  unix_listener_.reset();
   for (auto& monitor : monitors_) close_socket(monitor, Millis{0});
   close_socket(zap_, Millis{0});
 }
@@ -143,7 +147,8 @@ void Gate::close_stalled() {
 }
 
 void Gate::metrics(MetricList& out) {
-  out.gauge("headrace_connections_incoming", connections_.size(),
+  out.gauge("headrace_connections_incoming",
+            connections_.size() + (unix_listener_ ? unix_listener_->size() : 0),
             "Open connections from other nodes and from clients.");
   out.counter("headrace_connections_evicted_total", closed_for_limits_.load(),
               "Incoming connections that were closed because too many were open.");
@@ -159,6 +164,7 @@ void Gate::run() {
     read_monitors();
     for (int i = 0; i < kZapAnswersAtOnce && answer_zap(); ++i) continue;
     if (door_) door_->serve(steady_now());
+    if (unix_listener_) unix_listener_->serve(steady_now());
     wait();
   }
 }
@@ -170,7 +176,10 @@ void Gate::wait() {
   if (door_) {
     for (const int fd : door_->fds()) items.push_back({nullptr, fd, ZMQ_POLLIN, 0});
   }
-  const auto next = door_ ? door_->next() : kNever;
+  if (unix_listener_ && unix_listener_->fd() >= 0)
+    items.push_back({nullptr, unix_listener_->fd(), ZMQ_POLLIN, 0});
+  const auto next =
+      std::min(door_ ? door_->next() : kNever, unix_listener_ ? unix_listener_->next() : kNever);
   zmq_poll(items.data(), static_cast<int>(items.size()),
            next == kNever ? -1 : wait_ms(next - steady_now()));
 }

@@ -1,7 +1,7 @@
-// Gate: the listening side of a Transport. It binds the two ROUTERs and, on a secure node, the Door.
-// Its thread, hr-gate, serves the door, answers ZAP and keeps the connections within their limits.
-// That work is not the loop's, so a busy loop neither delays handshakes nor lets a flood of
-// connections use up the process's descriptors.
+// Gate: the listening side of a Transport. It binds the two ROUTERs, and the Door of a secure node
+// or the UnixListener of a plain node. Its thread, hr-gate, serves these two, answers ZAP and keeps
+// the connections within their limits. That work is not the loop's, so a busy loop neither delays
+// handshakes nor lets a flood of connections use up the process's descriptors.
 //
 // Owned by the Transport and called by its thread. Only close() blocks.
 #pragma once
@@ -17,6 +17,7 @@
 #include "transport/admission.h"
 #include "transport/door.h"
 #include "transport/forks.h"
+#include "transport/unix_listener.h"
 
 namespace headrace::transport {
 
@@ -30,7 +31,7 @@ class Gate final {
 
   // Once, first. Each further listener takes the next port, or a free one if that is taken.
   // kInUse, kForbidden, kInvalid, kFull.
-  Result<void> open(const Endpoint& listen);
+  Result<void> open(const Endpoint& listen, bool unix_socket);
   // Replies that are queued have `flush` to leave, while the context closes.
   void close(Millis flush);
   // After the context has closed: a forked child has no port to close any more.
@@ -83,6 +84,7 @@ class Gate final {
   zmq::socket_t zap_;
   std::array<zmq::socket_t, 2> monitors_;
   std::optional<Door> door_;
+  std::optional<UnixListener> unix_listener_;
   Waker stop_;
   std::thread thread_;
 };

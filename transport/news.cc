@@ -10,6 +10,12 @@ void News::ended(const NodeId& node) {
   waker_.wake();
 }
 
+void News::connected(std::unique_ptr<UnixReceiver> receiver) {
+  const MutexLock lock(mutex_);
+  items_.connected.push_back(std::move(receiver));
+  waker_.wake();
+}
+
 void News::note_once(LogCode code, std::string text) {
   const MutexLock lock(mutex_);
   auto& texts = noted_[code.name()];

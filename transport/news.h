@@ -5,6 +5,7 @@
 #pragma once
 
 #include <map>
+#include <memory>
 #include <set>
 #include <string>
 #include <vector>
@@ -12,6 +13,7 @@
 #include "core/base/log.h"
 #include "headrace/ids.h"
 #include "transport/mutex.h"
+#include "transport/unix_receiver.h"
 #include "transport/waker.h"
 
 namespace headrace::transport {
@@ -24,9 +26,11 @@ class News final {
   struct Items {
     std::vector<NodeId> ended;  // Nodes whose control connection has ended.
     std::vector<Note> notes;
+    std::vector<std::unique_ptr<UnixReceiver>> connected;
   };
 
   void ended(const NodeId& node);
+  void connected(std::unique_ptr<UnixReceiver> receiver);
   void note_once(LogCode code, std::string text);
 
   int fd() const { return waker_.fd(); }  // Readable when take() has something.

@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <array>
 #include <cstdlib>
+#include <functional>
 #include <utility>
 #include <vector>
 
@@ -73,10 +74,12 @@ class Transport::Impl {
 
  private:
   void count_sent(std::size_t bytes);
+  void count_received(std::size_t bytes);
   void gather_items();
   bool has_untold();
   void tell_news(TransportEvents& events);
   bool drain(Lane lane, TransportEvents& events);
+  bool drain_receivers(TransportEvents& events);
 
   const TransportOptions options_;
   const std::shared_ptr<Traffic> traffic_;
@@ -86,7 +89,9 @@ class Transport::Impl {
   News news_;
   Dealers dealers_{context_, options_, keys_, news_, stats_};
   std::optional<Gate> gate_;
+  std::vector<std::unique_ptr<UnixReceiver>> receivers_;
   bool open_ = false;
+  bool waits_ = false;  // poll() has gathered its descriptors, and has not returned from the wait.
   std::vector<int> watched_;
   std::vector<pollfd> items_;
   std::array<int, 3> announcing_{-1, -1, -1};  // descriptors of the ROUTERs and the news
@@ -98,7 +103,7 @@ class Transport::Impl {
 Result<void> Transport::Impl::bind() {
   keys_.revoke(options_.security.revoked);
   auto& gate = gate_.emplace(context_, options_.security, keys_, news_);
-  if (auto opened = gate.open(options_.listen); !opened) return opened;
+  if (auto opened = gate.open(options_.listen, uses_unix_sockets(options_)); !opened) return opened;
   announcing_ = {gate.router(Lane::kControl).get(zmq::sockopt::fd),
                  gate.router(Lane::kData).get(zmq::sockopt::fd), news_.fd()};
   untold_ = {true, true};
@@ -108,7 +113,9 @@ Result<void> Transport::Impl::bind() {
 
 Sent Transport::Impl::send(LinkId id, Lane lane, Bytes& frame) {
   const auto size = frame.size();
+  const auto backlogs = dealers_.backlogs();
   const auto outcome = dealers_.send(id, lane, frame);
+  if (waits_ && dealers_.backlogs() > backlogs) waker_.wake();
   if (outcome == Sent::kQueued) count_sent(size);
   return outcome;
 }
@@ -139,12 +146,18 @@ void Transport::Impl::count_sent(std::size_t bytes) {
   traffic_->sent_bytes.fetch_add(bytes, std::memory_order_relaxed);
 }
 
+void Transport::Impl::count_received(std::size_t bytes) {
+  traffic_->received_frames.fetch_add(1, std::memory_order_relaxed);
+  traffic_->received_bytes.fetch_add(bytes, std::memory_order_relaxed);
+}
+
 void Transport::Impl::gather_items() {
   items_.clear();
   const auto add = [this](int fd) { items_.push_back({fd, POLLIN, 0}); };
   add(waker_.fd());
   for (const int fd : announcing_) add(fd);
   for (const int fd : watched_) add(fd);
+  for (const auto& receiver : receivers_) add(receiver->fd());
 }
 
 bool Transport::Impl::has_untold() {
@@ -152,36 +165,43 @@ bool Transport::Impl::has_untold() {
     auto& router = gate_->router(static_cast<Lane>(i));
     if (untold_[i]) untold_[i] = (router.get(zmq::sockopt::events) & ZMQ_POLLIN) != 0;
   }
-  return untold_[0] || untold_[1];
+  return untold_[0] || untold_[1] || std::ranges::any_of(receivers_, &UnixReceiver::has_more);
 }
 
 // Not by zmq_poll, which asks each socket twice: eight system calls a turn instead of one.
 Turn Transport::Impl::poll(Nanos at_most, TransportEvents& events) {
   if (!open_) return {};
   gather_items();
-  const auto fixed = items_.size();
+  const auto fixed = kFirstWatched + watched_.size();
   at_most = std::min(at_most, dealers_.prepare_wait(items_));
   if (has_untold()) at_most = Nanos{0};
+  waits_ = true;
   events.on_wait();
   const int ready = ::poll(items_.data(), items_.size(), wait_ms(at_most));
   events.on_waited();
+  waits_ = false;
   dealers_.set_time(steady_now());
   const auto is_ready = [&](std::size_t at) { return ready > 0 && items_[at].revents != 0; };
   Turn turn;
   turn.woken = is_ready(0) && waker_.clear();
   const bool data_ready = is_ready(2);
+  for (std::size_t i = 0; i < receivers_.size(); ++i) {
+    if (is_ready(fixed + i)) receivers_[i]->on_readable();
+  }
   if (is_ready(3)) tell_news(events);
   for (auto at = kFirstWatched; at < fixed; ++at) {
     if (is_ready(at)) events.on_readable(items_[at].fd);
   }
   if (is_ready(1) || untold_[0]) turn.more = drain(Lane::kControl, events);
   if (data_ready || untold_[1]) turn.more |= drain(Lane::kData, events);
+  turn.more |= drain_receivers(events);
   dealers_.tell_room(events);
   return turn;
 }
 
 void Transport::Impl::tell_news(TransportEvents& events) {
   auto items = news_.take();
+  for (auto& receiver : items.connected) receivers_.push_back(std::move(receiver));
   for (const auto& node : items.ended) events.on_ended(node);
   for (auto& note : items.notes) events.on_note(std::move(note));
 }
@@ -215,18 +235,38 @@ bool Transport::Impl::drain(Lane lane, TransportEvents& events) {
     if (!checked) continue;
     if (checked->first && lane == Lane::kControl && from->node())
       dealers_.met(zmq_msg_gets(body.handle(), "Peer-Address"));
-    traffic_->received_frames.fetch_add(1, std::memory_order_relaxed);
-    traffic_->received_bytes.fetch_add(body.size(), std::memory_order_relaxed);
+    count_received(body.size());
     events.on_frame(lane, *from, Frame(std::move(body)), checked->origin);
     if (frames == 0 && was_empty && lane == Lane::kData && events.in_a_hurry()) return false;
   }
   return true;
 }
 
+// As drain(), for the Unix sockets. Each round takes one frame from each socket.
+bool Transport::Impl::drain_receivers(TransportEvents& events) {
+  std::size_t frames = 0;
+  std::size_t bytes = 0;
+  while (std::ranges::any_of(receivers_, &UnixReceiver::has_more)) {
+    if (frames >= limits::kTurnFrames || bytes >= limits::kTurnBytes) return true;
+    for (const auto& receiver : receivers_) {
+      auto frame = receiver->take();
+      if (!frame) continue;
+      ++frames;
+      bytes += frame->size();
+      count_received(frame->size());
+      events.on_frame(Lane::kData, RoutingId::nameless(), std::move(*frame), Origin{});
+    }
+    std::erase_if(receivers_, std::mem_fn(&UnixReceiver::has_ended));
+  }
+  return false;
+}
+
 void Transport::Impl::close(Millis flush) {
   open_ = false;
+  receivers_.clear();  // Two nodes that close together must not wait for each other to read.
   dealers_.close(flush);
   if (gate_) gate_->close(flush);
+  static_cast<void>(news_.take());  // Closes the connections that poll() has not taken over.
   context_.close();  // waits for the flush, and until the ports are free
   if (gate_) gate_->forget_ports();
 }
@@ -282,6 +322,8 @@ void Transport::close(Millis flush) { impl_->close(flush); }
 void Transport::metrics(MetricList& out) const {
   const TransportStats now = stats();
   out.gauge("headrace_sockets_outgoing", now.dealers, "Open sockets to other nodes.");
+  out.gauge("headrace_sockets_unix", now.unix_sockets,
+            "Open sockets to other nodes that are Unix sockets.");
   out.counter("headrace_sockets_evicted_total", now.evicted,
               "Sockets that were closed to make room for others.");
   out.counter("headrace_socket_shortages_total", now.starved,

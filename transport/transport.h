@@ -13,6 +13,10 @@
 // A link is redialled for ever, with a new DEALER after a protocol error (RedialWatch). Close the
 // link of a peer that is gone or has a new incarnation.
 //
+// With TransportOptions::unix_sockets, a Unix socket takes the place of the data lane's DEALER where
+// that is possible (see unix_socket.h). Its frames arrive with a nameless routing id. The frames that
+// the kernel does not take at once leave in poll() or close().
+//
 // Security (see Security). A secure node has a third port, its door, which is then the node's
 // address. The Gate checks who connects, and Dealers checks whom this node connects to.
 //
@@ -78,6 +82,7 @@ struct TransportOptions {
   Nanos spare_after = std::chrono::seconds(5);
   std::shared_ptr<Traffic> traffic{};  // counts there, if somebody wants to look on
   Security security{};
+  bool unix_sockets = false;  // Has no effect with a credential.
 };
 
 // Called inside poll(), on the loop thread. It may call anything of the Transport but poll() and
@@ -114,6 +119,7 @@ struct TransportStats {
   std::uint64_t evicted = 0;    // DEALERs closed to make room for others
   std::uint64_t starved = 0;    // not opened, or at another's cost: too few descriptors
   std::size_t dealers = 0;      // open now
+  std::size_t unix_sockets = 0;  // Those of `dealers` that are Unix sockets.
 };
 
 class Transport final {

@@ -49,7 +49,8 @@ NodeObject open(const py::object& name, const std::optional<std::filesystem::pat
                 const py::object& cluster, const py::object& tags, bool insecure, bool lan,
                 bool beacon, const py::object& keep_results, const py::object& keep_results_count,
                 const py::object& parallel, bool moved, const py::object& credential, bool migrate,
-                bool is_private, const py::object& allow_users, const py::object& replica_listen) {
+                bool is_private, const py::object& allow_users, const py::object& replica_listen,
+                bool unix_sockets) {
   NodeOptions options;
   options.credential = to_credential(credential);
   options.migrate = migrate;
@@ -67,6 +68,7 @@ NodeObject open(const py::object& name, const std::optional<std::filesystem::pat
   options.insecure = insecure;
   options.lan = lan;
   options.beacon = beacon;
+  options.unix_sockets = unix_sockets;
   options.keep_results = to_millis(keep_results, "keep_results");
   options.keep_results_count = static_cast<std::uint64_t>(
       to_int(keep_results_count, "keep_results_count", 0, std::numeric_limits<int>::max()));
@@ -257,7 +259,7 @@ void bind_life(NodeClass& node) {
            py::arg("keep_results") = 86'400, py::arg("keep_results_count") = 250'000, py::arg("parallel") = py::none(),
            py::arg("moved") = false, py::arg("credential") = py::none(), py::arg("migrate") = false,
            py::arg("private") = false, py::arg("allow_users") = py::tuple(),
-           py::arg("replica_listen") = py::none())
+           py::arg("replica_listen") = py::none(), py::arg("unix_sockets") = true)
       .def(
           "close", close_node, py::arg("drain") = 5.0, py::kw_only(), py::arg("hand_over").noconvert() = false,
           py::arg("retire").noconvert() = false)

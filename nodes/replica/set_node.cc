@@ -120,6 +120,7 @@ NodeOptions SetNode::options_for(const replica::Config& config) const {
   options.name = config.name;
   options.data = host.options.data;
   options.listen = host.replica_listen.text();
+  options.unix_sockets = host.options.unix_sockets;
   options.lan = host.options.lan && host.replica_listen.is_wildcard();
   options.join = {shared_.board.members().front().endpoint};
   options.cluster = host.options.cluster;

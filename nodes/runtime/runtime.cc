@@ -102,7 +102,8 @@ Result<void> Runtime::open_sockets() {
   auto transport = transport::Transport::open({.node = setup_.identity.id,
                                                .listen = setup_.listen,
                                                .traffic = setup_.internal.traffic,
-                                               .security = setup_.protection.security});
+                                               .security = setup_.protection.security,
+                                               .unix_sockets = setup_.options.unix_sockets});
   if (!transport) return fail(transport.error());
   transport_.emplace(std::move(*transport));
   setup_.place = place_of(transport_->control_endpoint(), transport_->data_endpoint());

@@ -195,6 +195,24 @@ TEST_CASE("a node tells its own program, and nobody else's, what becomes of the 
   CHECK(first.publish("$sys.member.dead").error().code == Code::kForbidden);
 }
 
+TEST_CASE("events cross a Unix socket, unless one of the two nodes has turned that off") {
+  const auto [publisher_allows, subscriber_allows] =
+      GENERATE(std::pair(true, true), std::pair(true, false), std::pair(false, true));
+  auto publisher = must(Node::open({.unix_sockets = publisher_allows}));
+  auto subscriber =
+      must(Node::open({.join = {publisher.endpoint()}, .unix_sockets = subscriber_allows}));
+  auto events = must(subscriber.subscribe("near"));
+  REQUIRE(eventually([&] { return publisher.match_count("near") == 1; }));
+  must(publisher.publish("near", {}, "payload"));
+  const auto event = must(events.next(kLong));
+  REQUIRE(event);
+  CHECK(event->payload == "payload");
+  const auto metrics = must(publisher.metrics());
+  const auto sockets = std::ranges::find(metrics, "headrace_sockets_unix", &Metric::name);
+  REQUIRE(sockets != metrics.end());
+  CHECK(sockets->value == (publisher_allows && subscriber_allows ? 1U : 0U));
+}
+
 TEST_CASE("a node knows where its members take data, since when they live, how far they are") {
   auto first = must(Node::open());
   auto second = must(Node::open({.join = {first.endpoint()}}));

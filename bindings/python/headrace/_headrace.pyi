@@ -121,6 +121,8 @@ class Node:
             except root and `allow_users`.
         allow_users: The names or numeric IDs of other users to admit. Implies `private`.
         replica_listen: A fixed endpoint for the replica set, while this node is its primary.
+        unix_sockets: Uses Unix sockets instead of TCP for events and jobs, between plain nodes of
+            one user and machine.
 
     Raises:
         InUse: The port or the data directory is in use.
@@ -151,6 +153,7 @@ class Node:
         private: bool = False,
         allow_users: str | Iterable[str] = (),
         replica_listen: str | None = None,
+        unix_sockets: bool = True,
     ) -> None: ...
     def __enter__(self) -> Self: ...
     def __exit__(

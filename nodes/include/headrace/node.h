@@ -132,6 +132,9 @@ struct NodeOptions {
   // The endpoint on which the node of a replica set listens while this node is the set's primary.
   // Empty: a free port on the same addresses as `listen`. See docs/guides/replication.md.
   std::string replica_listen{};
+  // Exchange events and jobs with the plain nodes of this user and machine over Unix sockets, which
+  // are faster than TCP. False: use only TCP, in both directions.
+  bool unix_sockets = true;
 };
 
 // The options of Node::hand_over().

@@ -1,40 +1,16 @@
 // Which user of this machine a connection belongs to. The cases with another user need root.
 #include "transport/local_users.h"
 
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include <functional>
 #include <future>
 
+#include "tests/unit/transport/other_user.h"
 #include "tests/unit/transport/secure_support.h"
 
 namespace headrace::transport::test {
 namespace {
-
-constexpr uid_t kOtherUser = 54'321;
-
-// Runs `body` in a child process of kOtherUser.
-class OtherUser final {
- public:
-  explicit OtherUser(const std::function<bool()>& body) : child_(::fork()) {
-    if (child_ == 0) ::_exit(::setuid(kOtherUser) == 0 && body() ? 0 : 1);
-    REQUIRE(child_ > 0);
-  }
-
-  static bool is_possible() {
-    const bool possible = ::geteuid() == 0 && OtherUser([] { return true; }).succeeds();
-    if (!possible) WARN("skipped: only root can act as another user");
-    return possible;
-  }
-  bool succeeds() const {
-    int status = -1;
-    return ::waitpid(child_, &status, 0) == child_ && status == 0;
-  }
-
- private:
-  pid_t child_;
-};
 
 // A socket that blocks. No descriptor if this machine does not allow the address or the device.
 Descriptor dial_from(const Endpoint& to, std::string_view device = {}) {
