@@ -377,28 +377,29 @@ void Dealers::tell_room(TransportEvents& events) {
   }
 }
 
-// The DEALERs linger in the background, while this thread flushes the Unix sockets.
+// The DEALERs linger in the background, while this thread serves all Unix sockets together.
 void Dealers::close(Millis flush) {
   const auto until = steady_now() + flush;
-  go_on_sending();
+  full_.clear();
+  looks_.clear();
   for (auto& [id, link] : links_) {
     for (const auto lane : kLanes) {
       auto& dealer = link.dealers[index(lane)];
       if (dealer && !dealer->sender) drop_dealer(dealer, lane, flush);
     }
   }
-  for (auto& [id, link] : links_) {
-    auto& dealer = link.dealers[index(Lane::kData)];
-    if (!dealer) continue;
-    dealer->sender->flush(until);
-    if (dealer->sender->has_failed()) fall_back(dealer);
-    const auto left = std::max<Nanos>(until - steady_now(), Nanos{0});
-    drop_dealer(dealer, Lane::kData, std::chrono::ceil<Millis>(left));
+  for (;;) {
+    now_ = steady_now();
+    go_on_sending();
+    if (backlogs_.empty() || now_ >= until) break;
+    std::vector<pollfd> items;
+    const auto at_most = std::min<Nanos>(prepare_wait(items), until - now_);
+    ::poll(items.data(), items.size(), wait_ms(at_most));
   }
-  backlogs_.clear();
+  const Millis left{wait_ms(until - now_)};
+  for (auto& [id, link] : links_) drop_dealer(link.dealers[index(Lane::kData)], Lane::kData, left);
   links_.clear();
-  full_.clear();
-  looks_.clear();
+  backlogs_.clear();
 }
 
 }  // namespace headrace::transport

@@ -29,16 +29,6 @@ void UnixSender::advance(MonoTime now) {
   while (state_ == State::kAdmitted && !queue_.empty() && write(queue_.front())) queue_.pop_front();
 }
 
-void UnixSender::flush(MonoTime until) {
-  for (;;) {
-    const auto now = steady_now();
-    advance(now);
-    if (!has_backlog() || has_failed() || now >= until) return;
-    auto item = awaited();
-    ::poll(&item, 1, wait_ms(std::min(until, deadline()) - now));
-  }
-}
-
 void UnixSender::read_admission(MonoTime now) {
   Bytes answer;
   const bool open = tcp_receive(socket_, answer, 1);

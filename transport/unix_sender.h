@@ -2,7 +2,7 @@
 // can. Frames wait in its queue until the listener has admitted the connection, and while the
 // kernel's buffer is full. After a failure, the owner sends the waiting frames over TCP.
 //
-// Owned by Dealers, and used by one thread at a time. Only flush() blocks.
+// Owned by Dealers, and used by one thread at a time. Nothing blocks.
 #pragma once
 
 #include <poll.h>
@@ -35,8 +35,6 @@ class UnixSender final {
   pollfd awaited() const;
   MonoTime deadline() const { return state_ == State::kAdmitted ? kNever : admit_by_; }
   void advance(MonoTime now);
-  // Waits until no frame waits, the sender has failed, or the time `until` has come.
-  void flush(MonoTime until);
 
   bool has_failed() const { return state_ == State::kFailed; }
   // The frames that the peer cannot have received, because they were not written completely.

@@ -8,8 +8,9 @@
 namespace headrace::transport {
 namespace {
 
-// Four pieces of a large payload fit. The kernel grants at most net.core.wmem_max.
-constexpr int kUnixBufferBytes = 1 << 20;
+// The kernel doubles this size, after limiting it to net.core.wmem_max. Four pieces of a large
+// payload then fit, or one piece with that setting's usual default.
+constexpr int kUnixBufferBytes = 768 << 10;
 
 SocketAddress unix_address(const std::string& host, std::uint16_t port) {
   const std::string name = "headrace-data-" + host + ":" + std::to_string(port);

@@ -156,10 +156,14 @@ std::optional<EventWaiting> EventLane::add_next() {
   if (in_pieces(event)) {
     if (next.sent < event.payload.size()) {
       const auto piece = event.payload.substr(next.sent, limits::kChunkBytes);
+      expect_ = 0;  // A new frame would clear this much memory first.
       Frame& frame = this->frame(0);
       frame.bytes.resize(frame.end);
+      // Without room for the lane's head, closing the frame would copy the piece again.
+      frame.bytes.reserve(frame.end + kPieceFieldBytes + piece.size() + kLaneHeadBytes);
       encode(frame.bytes, wire::BlobPiece{event.seq, next.sent, event.payload.size(), piece});
       added(frame, frame.bytes.size() - frame.end);
+      expect_ = 0;
       pieces_.push_back(window.used());
       next.sent += piece.size();
       backlog_.on_sent(piece.size(), false);

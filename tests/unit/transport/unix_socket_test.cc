@@ -113,13 +113,19 @@ TEST_CASE("a Unix socket that is not read becomes full, and loses nothing") {
   CHECK_FALSE(route.came_over_tcp());
 }
 
-TEST_CASE("a transport that closes first writes the frames that wait for a Unix socket") {
+TEST_CASE("a closing transport empties a Unix socket's queue, whatever other peers do") {
   auto a = open_near(1);
   auto b = open_near(2);
+  auto stopped = open_near(3);
+  DataLink before(a, stopped);
   DataLink route(a, b);
-  for (int i = 0; i < 4; ++i) route.send(limits::kFrameBytes);
-  auto closed = std::async(std::launch::async, [&] { a.close(kDeadline); });
+  DataLink after(a, stopped);
+  for (DataLink* each : {&before, &route, &after}) {
+    for (int i = 0; i < 4; ++i) each->send(limits::kFrameBytes);
+  }
+  auto closed = std::async(std::launch::async, [&] { a.close(2 * kDeadline); });
   CHECK(turn_until(b, route.inbox, [&] { return route.inbox.mail.size() == 4; }));
+  CHECK(turn_until(stopped, after.inbox, [&] { return after.inbox.mail.size() == 8; }));
   closed.get();
   CHECK(route.delivers());
 }
@@ -198,24 +204,21 @@ TEST_CASE("frames take TCP if the listener of a Unix socket does not answer") {
   CHECK(turn_until(a, route.at_sender, [&] { return !route.at_sender.room.empty(); }));
 }
 
-TEST_CASE("a link goes on over TCP after its Unix socket has ended") {
+TEST_CASE("a link goes on over TCP after its Unix socket has ended within a frame") {
   auto a = open_near(1);
-  auto first = open_near(2);
-  DataLink before(a, first);
-  before.send(100);
-  REQUIRE(before.delivers());
-  first.close(Millis{0});
-  auto second = open_node(3, first.control_endpoint().port);
-  if (second.data_endpoint() != first.data_endpoint()) {
-    WARN("skipped: another program has taken the port");
-    return;
+  auto b = open_node(2);
+  const auto listener = unix_listen(b.data_endpoint());
+  DataLink route(a, b);
+  route.send(limits::kFrameBytes);  // More than the kernel takes before anybody reads.
+  route.send(100);
+  {
+    const Descriptor socket(::accept4(listener.get(), nullptr, nullptr, SOCK_CLOEXEC));
+    REQUIRE(tcp_send(socket, {&kUnixAdmitted, 1}));
+    a.poll(Millis{0}, route.at_sender);
+    REQUIRE(becomes_readable(socket));
   }
-  DataLink after(a, second);
-  after.link = before.link;
-  after.send(100);
-  after.send(200);
-  REQUIRE(after.delivers());
-  CHECK(after.came_over_tcp());
+  REQUIRE(route.delivers());
+  CHECK(route.came_over_tcp());
 }
 
 TEST_CASE("a Unix connection that announces too large a frame is closed") {
