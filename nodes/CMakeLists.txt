@@ -1,5 +1,5 @@
-file(GLOB sources CONFIGURE_DEPENDS *.cc control/*.cc events/*.cc handlers/*.cc replica/*.cc runtime/*.cc storage/*.cc
-     threads/*.cc trust/*.cc zones/*.cc)
+file(GLOB sources CONFIGURE_DEPENDS *.cc control/*.cc events/*.cc handlers/*.cc replica/*.cc runtime/*.cc
+     shared_memory/*.cc storage/*.cc threads/*.cc trust/*.cc zones/*.cc)
 add_library(headrace_node STATIC ${sources})
 headrace_groups(headrace_node)
 add_library(headrace::node ALIAS headrace_node)

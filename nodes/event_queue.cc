@@ -69,13 +69,14 @@ void EventQueue::push(ReceivedEvent event, std::size_t bytes) {
 }
 
 void EventQueue::push(const Event& event, std::shared_ptr<Replier> replier,
-                      std::shared_ptr<runtime::Handling> handling) {
+                      std::shared_ptr<runtime::Handling> handling, bool zero_copy) {
   std::size_t bytes = sizeof(ReceivedEvent) + event.topic.size() + event.payload.size();
   for (const auto& [name, value] : event.headers) bytes += name.size() + value.size();
   if (!event.params.empty()) bytes += encode(event.params).value_or(Bytes()).size();
-  push({std::string(event.topic), event.params, Bytes(event.payload), event.node, event.id,
-        event.time, event.seq, event.headers, event.durable, std::move(replier), event.attempt,
-        std::move(handling)},
+  const bool as_view = zero_copy && event.payload_owner != nullptr;
+  push({std::string(event.topic), event.params, as_view ? Bytes() : Bytes(event.payload), event.node,
+        event.id, event.time, event.seq, event.headers, event.durable, std::move(replier),
+        event.attempt, std::move(handling), as_view ? event.view() : PayloadView()},
        bytes);
 }
 

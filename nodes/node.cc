@@ -358,12 +358,33 @@ Result<Published> Node::try_publish(std::string_view topic, const ParamSet& para
   });
 }
 
+Result<Loan> Node::loan(std::size_t size) {
+  if (auto ours = runtime_->usable(); !ours) return fail(ours.error());
+  if (size > limits::kEventPayloadBytes) {
+    return fail(Code::kInvalid, "a loan of " + std::to_string(size) + " bytes is larger than the payload limit of " +
+                                    std::to_string(limits::kEventPayloadBytes));
+  }
+  if (const auto shared = runtime_->plane().loan(size)) return Loan({shared->bytes, shared}, shared);
+  const std::shared_ptr<char[]> buffer(new char[size]());
+  return Loan({{buffer.get(), size}, buffer}, nullptr);
+}
+
+Result<Published> Node::publish_loan(std::string_view topic, const ParamSet& params, Loan payload,
+                                     Millis timeout, const PublishOptions& options) {
+  if (auto ours = runtime_->usable(); !ours) return fail(ours.error());
+  return encoded(params, options, [&](BytesView bytes, runtime::EventOptions rest) {
+    rest.loan = &payload.held_;
+    return runtime_->plane().publish(topic, bytes, payload.view_.bytes(), timeout, rest);
+  });
+}
+
 Result<Published> runtime::EventAccess::publish(Node& node, std::string_view topic, const ParamSet& params,
                                                 BytesView payload, Millis timeout, const PublishOptions& options,
-                                                std::shared_ptr<WaitingPublish>& waiting) {
+                                                std::shared_ptr<WaitingPublish>& waiting, const Loan* loan) {
   if (auto ours = node.runtime_->usable(); !ours) return fail(ours.error());
   auto& plane = node.runtime_->plane();
-  return encoded(params, options, [&](BytesView bytes, const EventOptions& rest) {
+  return encoded(params, options, [&](BytesView bytes, EventOptions rest) {
+    if (loan != nullptr) rest.loan = &loan->held_;
     return plane.start_publish(topic, bytes, payload, timeout, waiting, rest,
                                plane.verdicts(topic, bytes, payload, rest));
   });

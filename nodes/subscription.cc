@@ -55,14 +55,15 @@ EventPlane::Callback filling(const std::shared_ptr<EventQueue>& buffer, const On
   });
   // DurableCallbacks fills the buffer of a durable registration.
   if (!options.durable.empty()) return [last](const Event&) {};
-  return [buffer, last, with_requests = options.requests](const Event& event) {
+  return [buffer, last, with_requests = options.requests,
+          zero_copy = options.zero_copy](const Event& event) {
     if (!with_requests || !event.is_request()) {
-      buffer->push(event);
+      buffer->push(event, {}, {}, zero_copy);
       return;
     }
     const auto answering = std::static_pointer_cast<Answering>(*event.replier);
     answering->defer();
-    buffer->push(event, answering, answering);
+    buffer->push(event, answering, answering, zero_copy);
   };
 }
 

@@ -5,11 +5,13 @@
 #include <array>
 #include <cstddef>
 #include <memory>
+#include <utility>
 
 #include "bindings/python/arguments.h"
 #include "bindings/python/convert.h"
 #include "bindings/python/docstrings.h"
 #include "bindings/python/errors.h"
+#include "bindings/python/payloads.h"
 #include "bindings/python/refusals.h"
 
 namespace headrace::python {
@@ -20,8 +22,9 @@ struct EventObject {
   PyObject ob_base;
   PyObject* topic;
   PyObject* params;  // null: empty, and nobody has asked
-  PyObject* payload;
   PyObject* headers;  // likewise
+  PyObject* payload;  // null: nobody has asked, and `uncopied` has it
+  PayloadView* uncopied;
   NodeId node;
   EventId id;
   WallTime time;
@@ -55,6 +58,7 @@ void free_event(PyObject* self) {
   Py_XDECREF(event.payload);
   Py_XDECREF(event.headers);
   delete event.replier;
+  delete event.uncopied;
   free_object(self);
 }
 
@@ -70,6 +74,23 @@ PyObject* dict_or_new(PyObject*& dict) {
 }
 PyObject* event_params(PyObject* self, void*) { return dict_or_new(as_event(self).params); }
 PyObject* event_headers(PyObject* self, void*) { return dict_or_new(as_event(self).headers); }
+// The first use of a large payload copies it, and lets go of the original.
+PyObject* event_payload(PyObject* self, void*) {
+  auto& event = as_event(self);
+  if (event.payload == nullptr) {
+    const auto bytes = event.uncopied->bytes();
+    event.payload = PyBytes_FromStringAndSize(bytes.data(), static_cast<Py_ssize_t>(bytes.size()));
+    if (event.payload == nullptr) return nullptr;
+    delete std::exchange(event.uncopied, nullptr);
+  }
+  Py_INCREF(event.payload);
+  return event.payload;
+}
+PyObject* event_view(PyObject* self, void*) {
+  const auto& event = as_event(self);
+  if (event.payload != nullptr) return PyMemoryView_FromObject(event.payload);
+  return returned([&] { return to_memoryview(*event.uncopied); });
+}
 PyObject* event_node(PyObject* self, void*) { return hex(as_event(self).node); }
 PyObject* event_id(PyObject* self, void*) { return hex(as_event(self).id); }
 PyObject* event_time(PyObject* self, void*) {
@@ -128,7 +149,7 @@ PyObject* event_reply_later(PyObject* self, PyObject*) {
 }
 PyObject* event_json(PyObject* self, PyObject*) {
   return returned([&]() -> py::object {
-    return py::module_::import("json").attr("loads")(py::handle(as_event(self).payload));
+    return py::module_::import("json").attr("loads")(py::handle(self).attr("payload"));
   });
 }
 PyObject* event_repr(PyObject* self) {
@@ -143,14 +164,15 @@ PyObject* published_repr(PyObject* self) {
                               value.id.hex().c_str(), value.destinations, value.dropped);
 }
 
-std::array<PyMemberDef, 5> event_members{{
+std::array<PyMemberDef, 4> event_members{{
     {"attempt", T_UINT, offsetof(EventObject, attempt), READONLY, nullptr},
     {"durable", T_BOOL, offsetof(EventObject, durable), READONLY, nullptr},
     {"topic", T_OBJECT_EX, offsetof(EventObject, topic), READONLY, nullptr},
-    {"payload", T_OBJECT_EX, offsetof(EventObject, payload), READONLY, nullptr},
     {},
 }};
-std::array<PyGetSetDef, 8> event_getters{{
+std::array<PyGetSetDef, 10> event_getters{{
+    {"payload", event_payload, nullptr, nullptr, nullptr},
+    {"view", event_view, nullptr, nullptr, nullptr},
     {"params", event_params, nullptr, nullptr, nullptr},
     {"headers", event_headers, nullptr, nullptr, nullptr},
     {"node", event_node, nullptr, nullptr, nullptr},
@@ -220,11 +242,16 @@ void bind_event(py::module_& module) {
   published_type = make_type(module, "Published", sizeof(PublishedObject), published_slots.data());
 }
 
-py::object to_event(const Event& event) {
+// `view`: the payload, if the event can keep it without a copy.
+static py::object make_event(const Event& event, const PayloadView* view) {
   auto made = py::reinterpret_steal<py::object>(allocate(event_type));
   auto& object = as_event(made.ptr());
   object.topic = from_text(event.topic).release().ptr();
-  object.payload = from_bytes(event.payload).release().ptr();
+  if (view != nullptr) {
+    object.uncopied = new PayloadView(*view);
+  } else {
+    object.payload = from_bytes(event.payload).release().ptr();
+  }
   if (!event.params.empty()) object.params = from_params(event.params).release().ptr();
   if (!event.headers.empty()) object.headers = from_texts(event.headers).release().ptr();
   object.node = event.node;
@@ -237,10 +264,17 @@ py::object to_event(const Event& event) {
   return made;
 }
 
+py::object to_event(const Event& event) {
+  if (event.payload_owner == nullptr) return make_event(event, nullptr);
+  const auto view = event.view();
+  return make_event(event, &view);
+}
+
 py::object to_event(const ReceivedEvent& event) {
-  return to_event(Event{event.topic, event.params, event.payload, event.node, event.id, event.time,
-                        event.seq, event.headers, event.replier ? &event.replier : nullptr,
-                        event.durable, false, event.attempt});
+  return make_event(Event{event.topic, event.params, event.payload, event.node, event.id, event.time,
+                          event.seq, event.headers, event.replier ? &event.replier : nullptr,
+                          event.durable, false, event.attempt},
+                    event.view.bytes().empty() ? nullptr : &event.view);
 }
 
 py::object to_published(const Published& published) {

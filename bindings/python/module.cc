@@ -13,6 +13,7 @@
 #include "bindings/python/jobs.h"
 #include "bindings/python/node.h"
 #include "bindings/python/open_node.h"
+#include "bindings/python/payloads.h"
 #include "bindings/python/queues.h"
 #include "bindings/python/refusals.h"
 #include "bindings/python/replicas.h"
@@ -44,6 +45,7 @@ PYBIND11_MODULE(_headrace, module) {
   bind_errors(module);
   bind_convert(module);
   bind_event(module);
+  bind_payloads(module);
   bind_running_job(module);
   bind_job_info(module);
   bind_job_inbox(module);

@@ -21,11 +21,13 @@
 #include "bindings/python/host_methods.h"
 #include "bindings/python/job_inbox.h"
 #include "bindings/python/jobs.h"
+#include "bindings/python/payloads.h"
 #include "bindings/python/registrations.h"
 #include "bindings/python/schedules.h"
 #include "bindings/python/settings.h"
 #include "headrace/limits/fields.h"
 #include "headrace/limits/jobs.h"
+#include "headrace/limits/messages.h"
 
 namespace headrace::python {
 
@@ -49,8 +51,10 @@ NodeObject open(const py::object& name, const std::optional<std::filesystem::pat
                 const py::object& cluster, const py::object& tags, bool insecure, bool lan,
                 bool beacon, const py::object& keep_results, const py::object& keep_results_count,
                 const py::object& parallel, bool moved, const py::object& credential, bool migrate,
-                bool is_private, const py::object& allow_users, const py::object& replica_listen) {
+                bool is_private, const py::object& allow_users, const py::object& replica_listen,
+                bool shared_memory) {
   NodeOptions options;
+  options.shared_memory = shared_memory;
   options.credential = to_credential(credential);
   options.migrate = migrate;
   options.is_private = is_private;
@@ -151,6 +155,13 @@ void wait_listener(const NodeObject& self, const py::object& topic, const py::ob
   const auto text = to_text(topic, "topic");
   const auto wait = to_millis(timeout, "timeout");
   waiting([&] { return node.wait_listener(text, wait); });
+}
+
+py::object lend(const NodeObject& self, const py::object& size) {
+  auto& node = self.node->get();
+  const auto bytes = static_cast<std::size_t>(
+      to_int(size, "size", 0, static_cast<int>(limits::kEventPayloadBytes)));
+  return to_loan(take(node.loan(bytes)));
 }
 
 py::list members(const NodeObject& self) {
@@ -257,7 +268,7 @@ void bind_life(NodeClass& node) {
            py::arg("keep_results") = 86'400, py::arg("keep_results_count") = 250'000, py::arg("parallel") = py::none(),
            py::arg("moved") = false, py::arg("credential") = py::none(), py::arg("migrate") = false,
            py::arg("private") = false, py::arg("allow_users") = py::tuple(),
-           py::arg("replica_listen") = py::none())
+           py::arg("replica_listen") = py::none(), py::arg("shared_memory") = true)
       .def(
           "close", close_node, py::arg("drain") = 5.0, py::kw_only(), py::arg("hand_over").noconvert() = false,
           py::arg("retire").noconvert() = false)
@@ -288,6 +299,7 @@ void bind_events(NodeClass& node) {
             return self.node->get().match_count(to_text(topic, "topic"));
           },
           py::arg("topic"))
+      .def("loan", lend, py::arg("size"))
       .def("wait_listener", wait_listener, py::arg("topic"), py::arg("timeout") = 5.0);
 }
 

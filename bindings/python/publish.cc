@@ -1,5 +1,6 @@
 // Node.publish and Node.try_publish, which are called up to a million times a second, and Client.publish.
 #include <optional>
+#include <type_traits>
 
 #include "bindings/python/arguments.h"
 #include "bindings/python/client.h"
@@ -10,6 +11,7 @@
 #include "bindings/python/event_reader.h"
 #include "bindings/python/futures.h"
 #include "bindings/python/node.h"
+#include "bindings/python/payloads.h"
 #include "headrace/limits/messages.h"
 #include "nodes/client/connection.h"
 #include "nodes/events/event_access.h"
@@ -90,6 +92,13 @@ PyObject* publish(PyObject* self, PyObject* const* given, Py_ssize_t count, PyOb
     if (is_true(require) || is_given(level) || is_given(id)) raise_invalid("`require`, `level` and `id` need durable=True");
     const Outgoing event(topic, params, payload, headers, retain, local);
     const auto wait = to_timeout(timeout);
+    if constexpr (std::is_same_v<decltype(publisher), Node* const>) {
+      if (auto loan = take_loan(payload)) {
+        return to_published(waiting<GilUntilWait>([&] {
+          return publisher->publish_loan(event.topic(), event.params(), std::move(*loan), wait, event.options());
+        }));
+      }
+    }
     const auto call = [&] {
       return publisher->publish(event.topic(), event.params(), event.payload(), wait, event.options());
     };
@@ -107,6 +116,10 @@ PyObject* try_publish(PyObject* self, PyObject* const* given, Py_ssize_t count,
         try_publish_signature->read(given, count, keywords);
     auto& node = node_of(self);
     const Outgoing event(topic, params, payload, headers, retain, local);
+    if (auto loan = take_loan(payload)) {
+      return to_published(
+          take(node.publish_loan(event.topic(), event.params(), std::move(*loan), Millis{0}, event.options())));
+    }
     return to_published(
         take(node.try_publish(event.topic(), event.params(), event.payload(), event.options())));
   });
@@ -122,8 +135,10 @@ PyObject* start_publish(PyObject* self, PyObject* const* given, Py_ssize_t count
     auto& node = open->get();
     const Outgoing event(topic, params, payload, headers, retain, local);
     std::shared_ptr<runtime::WaitingPublish> later;
+    const auto wait = to_timeout(timeout);
+    const auto loan = take_loan(payload);
     const auto published = take(runtime::EventAccess::publish(
-        node, event.topic(), event.params(), event.payload(), to_timeout(timeout), event.options(), later));
+        node, event.topic(), event.params(), event.payload(), wait, event.options(), later, loan ? &*loan : nullptr));
     return later ? to_waiting_publish(open, std::move(later)) : to_published(published);
   });
 }

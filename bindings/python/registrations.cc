@@ -164,6 +164,7 @@ py::object subscribe(const NodeObject& self, const py::object& topic, const py::
   auto options = to_options(
       self, {false, where, every, evaluate, phase, count, group, latest, overflow, queue, durable});
   options.requests = requests;
+  options.zero_copy = true;
   if (function.is_none()) {
     return py::cast(
         SubscriptionObject{self.node, take(node.subscribe(std::move(text), std::move(options)))});
@@ -188,6 +189,7 @@ SubscriptionObject listen_on_loop(const NodeObject& self, const py::object& topi
                         is_set("phase"), given["count"], given["group"], is_set("latest"),
                         given["overflow"], given["queue"], given["durable"]});
   options.requests = is_set("requests");
+  options.zero_copy = true;
   const auto reader = handles ? Access::Reader::kHandler : Access::Reader::kLoop;
   return {self.node, waiting<GilUntilWait>([&] {
             return Access::subscribe(node, std::move(text), std::move(options), reader, claims);

@@ -7,7 +7,7 @@
 
 namespace headrace {
 
-EventParcel::EventParcel(const wire::EventMessage& source, std::shared_ptr<const Bytes> shared)
+EventParcel::EventParcel(const wire::EventMessage& source, PayloadCopy shared)
     : payload(std::move(shared)), event(source) {
   if (payload) event.payload = {};
   BytesView* const parts[] = {&event.topic, &event.params, &event.payload, &event.extras};
@@ -20,7 +20,7 @@ EventParcel::EventParcel(const wire::EventMessage& source, std::shared_ptr<const
     *part = BytesView(bytes).substr(at, part->size());
     at += part->size();
   }
-  if (payload) event.payload = *payload;
+  if (payload) event.payload = payload->bytes;
 }
 
 bool EventBacklog::holds(std::string_view topic) const {

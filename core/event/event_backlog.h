@@ -14,6 +14,7 @@
 #include <memory>
 #include <string_view>
 
+#include "core/event/shared_memory.h"
 #include "core/wire/event.h"
 #include "headrace/bytes.h"
 #include "headrace/published.h"
@@ -23,16 +24,16 @@ namespace headrace {
 // An event with memory of its own, for those destinations where it has to wait.
 struct EventParcel {
   // `shared`: a copy of the payload, if there is one; else it is made here.
-  explicit EventParcel(const wire::EventMessage& source, std::shared_ptr<const Bytes> shared = {});
+  explicit EventParcel(const wire::EventMessage& source, PayloadCopy shared = {});
   EventParcel(const EventParcel&) = delete;
   EventParcel& operator=(const EventParcel&) = delete;
 
   std::size_t size() const {
-    return sizeof(EventParcel) + bytes.size() + (payload ? payload->size() : 0);
+    return sizeof(EventParcel) + bytes.size() + (payload ? payload->bytes.size() : 0);
   }
 
   Bytes bytes;
-  std::shared_ptr<const Bytes> payload;
+  PayloadCopy payload;
   wire::EventMessage event;   // looks into these
   std::uint32_t waiting = 0;  // destinations for which its publisher waits
   std::uint32_t dropped = 0;  // ... and that it will not go to

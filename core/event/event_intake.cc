@@ -10,6 +10,7 @@
 #include "headrace/limits/events.h"
 #include "headrace/limits/fields.h"
 #include "headrace/limits/messages.h"
+#include "headrace/limits/shared_memory.h"
 #include "headrace/limits/windows.h"
 
 namespace headrace {
@@ -236,6 +237,8 @@ EventIntake::Source& EventIntake::source(const NodeId& node, Incarnation life) {
     source->life = life;
     source->told_gone.clear();
     source->missed = 0;
+    source->offer.reset();
+    source->pool.reset();
     drop_unfinished(*source);
   }
   return *source;
@@ -253,13 +256,17 @@ void EventIntake::on_frame(const NodeId& from, Incarnation life, const wire::Eve
   Source& source = this->source(from, life);
   source.clock = now.wall.time_since_epoch() - now.mono.time_since_epoch();
   watch(source);
-  if (!source.window.on_frame(life, frame.lane)) return;
-  if (refuses_) return source.window.release(frame.events.size());
+  auto head = frame.lane;
+  for (const auto& reference : frame.references)
+    head.size += std::min<std::uint64_t>(reference.block.size, limits::kSharedWindowBytes);
+  if (!source.window.on_frame(life, head)) return;
+  if (refuses_) return source.window.release(head.size);
   senders_ += !std::exchange(source.sends, true);
   source.pending.push_back({{from, life, hold, frame.events.size()}, frame.events});
   if (frame.lane.patience != 0) {
     source.pending.back().patience = to_patience(frame.lane.patience);
   }
+  if (!frame.references.empty()) hold_shared(source, source.pending.back(), frame.references);
   if (source.pending.size() == 1) take_in(source, now.mono);
 }
 
@@ -269,9 +276,15 @@ void EventIntake::on_mark(const NodeId& from, Incarnation life, const wire::Lane
   watch(source);
 }
 
-void EventIntake::on_query(const NodeId& from, Incarnation life, const wire::LaneQuery& query) {
+void EventIntake::on_query(const NodeId& from, Incarnation life, const wire::LaneQuery& query,
+                           const std::optional<wire::PoolOffer>& offer) {
   Source& source = this->source(from, life);
   source.window.on_query(life, query);
+  if (offer && life == source.life && !source.pool) {
+    if (source.offer != offer) source.offer_failed = false;
+    source.offer = offer;
+    open_pool(source);
+  }
   if (life == source.life && query.dropped > source.missed) {
     const auto more = query.dropped - std::exchange(source.missed, query.dropped);
     counts_.missed += more;
@@ -284,9 +297,9 @@ void EventIntake::on_query(const NodeId& from, Incarnation life, const wire::Lan
 void EventIntake::take_in(Source& source, MonoTime now) {
   while (!source.pending.empty()) {
     Pending& pending = source.pending.front();
-    const auto before = pending.rest.size();
+    const auto before = pending.bytes();
     const bool all = take_in(source, pending, now);
-    source.window.release(before - pending.rest.size());
+    source.window.release(all ? before : before - pending.bytes());
     if (!all) {
       if (std::find(held_back_.begin(), held_back_.end(), &source) == held_back_.end()) {
         held_back_.push_back(&source);
@@ -329,6 +342,8 @@ bool EventIntake::take_in(Source& source, Pending& pending, MonoTime now) {
     if (is_event) {
       const bool taken = event.blob == 0
                              ? take_event(source, pending.origin, event, in.rest().size(), now)
+                         : !pending.shared.empty() && pending.shared.back().blob == event.blob
+                             ? take_shared(source, pending, event, now)
                              : take_whole(source, pending.origin, event, now);
       if (!taken) return false;
     }
@@ -422,7 +437,9 @@ void EventIntake::answer_gone(Source& source, const wire::EventMessage& event) {
 
 void EventIntake::remove_member(const NodeId& node) {
   const auto at = sources_.find(node);
-  if (at != sources_.end()) at->second->member = false;
+  if (at == sources_.end()) return;
+  at->second->member = false;
+  at->second->pool.reset();
 }
 
 // Those of which nothing is held back. Later sessions get higher numbers, so that no frame of an
@@ -507,8 +524,9 @@ std::vector<std::pair<NodeId, Bytes>> EventIntake::take_control(MonoTime now) {
     if (const auto state = source->window.collect(now)) {
       Bytes message;
       wire::Writer writer(message);
-      writer.array(2).u64(number(wire::Kind::kLaneState));
+      writer.array(source->pool ? 3 : 2).u64(number(wire::Kind::kLaneState));
       encode(writer, *state);
+      if (source->pool) writer.boolean(true);
       out.emplace_back(source->node, std::move(message));
     }
     source->watched = source->window.wake_at() != kNever;
@@ -532,6 +550,8 @@ std::uint64_t EventIntake::lost_bytes() const {
 void EventIntake::metrics(MetricList& out) const {
   out.counter("headrace_events_received_total", counts_.received,
               "Events that arrived from other nodes.");
+  out.counter("headrace_events_shared_total", counts_.shared,
+              "Events whose payload arrived through shared memory.");
   out.counter("headrace_events_queue_dropped_total", counts_.dropped,
               "Copies of events that a registration's full buffer dropped.");
   out.counter("headrace_events_missed_total", counts_.missed,

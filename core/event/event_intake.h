@@ -39,6 +39,7 @@
 #include "core/event/latest_seen.h"
 #include "core/event/local_registrations.h"
 #include "core/event/registration_queue.h"
+#include "core/event/shared_memory.h"
 #include "core/event/slow_watch.h"
 #include "core/flow/byte_window.h"
 #include "core/topic/topic_cache.h"
@@ -75,6 +76,7 @@ class EventIntake final {
     std::uint64_t malformed = 0;  // frames and events
     std::uint64_t lost = 0;       // events whose payload did not arrive whole
     std::uint64_t missed = 0;     // events that others dropped, for want of room here
+    std::uint64_t shared = 0;     // events whose payload came through shared memory
   };
   // Of one registration.
   struct Use {
@@ -132,7 +134,10 @@ class EventIntake final {
     held_up_at_ = now;
   }
   void on_mark(const NodeId& from, Incarnation life, const wire::LaneMark& mark);
-  void on_query(const NodeId& from, Incarnation life, const wire::LaneQuery& query);
+  void on_query(const NodeId& from, Incarnation life, const wire::LaneQuery& query,
+                const std::optional<wire::PoolOffer>& offer = {});
+  // `memory` must outlive its use. Null: none, and the pools of other nodes are closed.
+  void use_shared_memory(SharedMemory* memory);
   // No member any more. What arrived is still delivered, and its window is kept as long as there is
   // room: a node that was only believed dead, by this one alone perhaps, goes on in it.
   void remove_member(const NodeId& node);
@@ -188,10 +193,19 @@ class EventIntake final {
   void invariants() const;  // see core/base/invariant.h
 
  private:
+  struct SharedPayload {
+    std::uint64_t blob = 0;
+    std::uint64_t size = 0;  // in the window
+    PayloadCopy payload;  // null: lost
+  };
   struct Pending {
     EventOrigin origin;
     BytesView rest;  // messages not yet taken in
     Nanos patience = kPublishTimeout;
+    std::vector<SharedPayload> shared{};  // of those messages, the next one last
+    std::uint64_t shared_bytes = 0;
+
+    std::uint64_t bytes() const { return rest.size() + shared_bytes; }  // in the window
   };
   // A registration's end of the way.
   struct Taker {
@@ -234,6 +248,9 @@ class EventIntake final {
     std::deque<Pending> pending;         // held back, but for the frame under way
     std::unordered_set<std::string> told_gone;
     std::uint64_t missed = 0;  // as it said
+    std::optional<wire::PoolOffer> offer;
+    std::unique_ptr<PeerPool> pool;
+    bool offer_failed = false;
     bool member = true;
     bool watched = false;
     bool sends = false;  // sent events since they were last counted
@@ -272,6 +289,10 @@ class EventIntake final {
                   std::size_t left, MonoTime now);
   bool take_whole(Source& source, const EventOrigin& origin, wire::EventMessage event,
                   MonoTime now);
+  void open_pool(Source& source);
+  void hold_shared(Source& source, Pending& pending,
+                   const std::vector<wire::PoolReference>& references);
+  bool take_shared(Source& source, Pending& pending, wire::EventMessage event, MonoTime now);
   void take_piece(Source& source, const wire::BlobPiece& piece, MonoTime now);
   bool make_room(const Source& source, std::size_t bytes);
   void drop_idle(MonoTime now);
@@ -281,6 +302,7 @@ class EventIntake final {
 
   Incarnation self_;
   const Watch progress_;
+  SharedMemory* shared_memory_ = nullptr;
   LocalRegistrations registrations_;
   std::unordered_map<RegistrationId, Taker> takers_;
   std::unordered_map<NodeId, std::unique_ptr<Source>> sources_;

@@ -9,6 +9,7 @@
 #include "core/wire/kinds.h"
 #include "headrace/limits/events.h"
 #include "headrace/limits/messages.h"
+#include "headrace/limits/shared_memory.h"
 
 namespace headrace {
 namespace {
@@ -91,7 +92,7 @@ void EventLane::added(Frame& frame, std::size_t size) {
 [[gnu::noinline]] void EventLane::close(Frame& frame) {
   if (!frame.open) return;
   frame.bytes.resize(frame.end);
-  wire::close_event_frame(frame.bytes, opening_.size(), frame.lane);
+  wire::close_event_frame(frame.bytes, opening_.size(), frame.lane, frame.references);
   bytes_ += frame.bytes.size() - frame.end;
   frame.open = false;
 }
@@ -113,6 +114,46 @@ void EventLane::added(Frame& frame, std::size_t size) {
   added(frame, message.size());
 }
 
+void EventLane::add(const wire::EventMessage& event, const PayloadCopy& payload) {
+  if (!sends_reference(payload)) {
+    add(event);
+    return;
+  }
+  wire::EventMessage named = event;
+  named.blob = event.seq;
+  named.payload = {};
+  frame(cost(named)).references.push_back({named.blob, payload->block});
+  add(named);
+  window.use(std::min<std::uint64_t>(payload->block.size, limits::kSharedWindowBytes));
+  referenced_.emplace_back(window.used(), payload);
+}
+
+void EventLane::drop_released() {
+  while (!referenced_.empty() && referenced_.front().first <= window.released()) {
+    referenced_.pop_front();
+  }
+}
+
+void EventLane::stop_sharing() {
+  offers_pool = shares = false;
+  referenced_.clear();
+}
+
+// A payload whose first piece has left goes on in pieces.
+bool EventLane::needs_pieces(const EventWaiting& event) const {
+  return in_pieces(event.parcel->event) &&
+         (event.sent > 0 || !sends_reference(event.parcel->payload));
+}
+
+// The references that replace pieces take three quarters of the window at most, or go one at a time.
+bool EventLane::leaves_room(std::size_t payload_bytes) const {
+  std::size_t under_way = 0;
+  for (const auto& [end, payload] : referenced_) {
+    if (payload->bytes.size() > limits::kChunkBytes) under_way += payload->bytes.size();
+  }
+  return under_way == 0 || under_way + payload_bytes <= (window.outstanding() + window.room()) / 4 * 3;
+}
+
 void EventLane::line_up(EventWaiting event) {
   const auto topic = event.parcel->event.topic;
   if (!backlog_.holds(topic)) {
@@ -128,7 +169,10 @@ void EventLane::line_up(EventWaiting event) {
 std::size_t EventLane::next_cost() {
   const auto& [parcel, extras, awaited, sent] = backlog_.next();
   const auto& event = parcel->event;
-  if (!in_pieces(event)) return cost(event) + extras.size();
+  if (!needs_pieces(backlog_.next())) {
+    const auto size = event.payload.size();
+    return cost(event) + extras.size() - size + std::min(size, limits::kSharedWindowBytes);
+  }
   const auto left = event.payload.size() - sent;
   if (left > 0) return kPieceFieldBytes + std::min(left, limits::kChunkBytes);
   return cost(event) + extras.size() - event.payload.size();
@@ -137,8 +181,10 @@ std::size_t EventLane::next_cost() {
 bool EventLane::admits_next(MonoTime now) {
   while (!pieces_.empty() && pieces_.front() <= window.released()) pieces_.pop_front();
   const auto& next = backlog_.next();
-  const bool piece = in_pieces(next.parcel->event) && next.sent < next.parcel->event.payload.size();
-  if (piece && pieces_.size() >= limits::kPiecesUnderWay) {
+  const bool piece = needs_pieces(next) && next.sent < next.parcel->event.payload.size();
+  const bool reference = in_pieces(next.parcel->event) && !needs_pieces(next);
+  if ((piece && pieces_.size() >= limits::kPiecesUnderWay) ||
+      (reference && !leaves_room(next.parcel->event.payload.size()))) {
     reserved_ = 0;
     window.wait(now);
     return false;
@@ -153,7 +199,7 @@ std::optional<EventWaiting> EventLane::add_next() {
   EventWaiting& next = backlog_.next();
   wire::EventMessage event = next.parcel->event;
   event.extras = next.extras;
-  if (in_pieces(event)) {
+  if (needs_pieces(next)) {
     if (next.sent < event.payload.size()) {
       const auto piece = event.payload.substr(next.sent, limits::kChunkBytes);
       Frame& frame = this->frame(0);
@@ -167,8 +213,10 @@ std::optional<EventWaiting> EventLane::add_next() {
     }
     event.blob = event.seq;
     event.payload = {};
+    add(event);
+  } else {
+    add(event, next.parcel->payload);
   }
-  add(event);
   std::optional<EventWaiting> sent(std::move(next));
   backlog_.on_sent(cost(event), true);
   return sent;
@@ -206,6 +254,7 @@ std::uint64_t EventLane::clear() {
   frames_.clear();
   bytes_ = 0;
   pieces_.clear();
+  stop_sharing();
   backlog_.rewind();
   return events;
 }

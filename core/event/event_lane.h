@@ -7,11 +7,16 @@
 // way at a time; events of other topics pass between them, those of its own line up behind it
 // (EventBacklog). For the rest, what waits keeps the order of the publisher: while something does,
 // nothing newer gets in.
+//
+// If the node has mapped this node's pool, a payload in the pool goes as a reference instead, whatever
+// its size. The window is charged for the payload, and the lane holds it until the window releases it.
+// References that replace pieces pass through the backlog too, and leave room for other events.
 #pragma once
 
 #include <cstdint>
 #include <deque>
 #include <optional>
+#include <utility>
 #include <vector>
 
 #include "core/event/event_backlog.h"
@@ -66,6 +71,13 @@ class EventLane final {
   // call.
   BytesView add(const wire::EventMessage& event);
   void add_encoded(BytesView message);
+  // Like add(), but sends a reference if it can. `payload` is a copy of the event's, or null.
+  void add(const wire::EventMessage& event, const PayloadCopy& payload);
+  bool sends_reference(const PayloadCopy& payload) const {
+    return shares && payload && payload->in_pool();
+  }
+  void drop_released();  // The payloads whose references have left the window.
+  void stop_sharing();
 
   // Puts an event behind those of its topic that wait. It must be one in pieces, or lines_up() say
   // so.
@@ -110,6 +122,8 @@ class EventLane final {
   // Events for that node that were dropped, and how many of them it was told of.
   std::uint64_t dropped = 0, told = 0;
   bool tell = false;
+  bool offers_pool = false;  // The lane's queries carry the offer, until the node accepts it.
+  bool shares = false;       // The node has mapped the pool.
   std::uint64_t events_sent = 0;  // The events that the socket has taken, in all lives of that node.
 
   void invariants() const;  // see core/base/invariant.h
@@ -123,9 +137,12 @@ class EventLane final {
     wire::LaneHead lane;
     std::uint32_t events = 0;
     bool open = false;
+    std::vector<wire::PoolReference> references{};
   };
 
   bool passes(std::string_view topic, std::size_t cost) const;
+  bool needs_pieces(const EventWaiting& event) const;
+  bool leaves_room(std::size_t payload_bytes) const;
   Frame& frame(std::size_t room);
   void open_frame(std::size_t room);
   void added(Frame& frame, std::size_t size);
@@ -143,6 +160,7 @@ class EventLane final {
   EventBacklog backlog_;
   std::deque<std::uint64_t> pieces_;  // under way: where each ends in the window
   std::size_t reserved_ = 0;
+  std::deque<std::pair<std::uint64_t, PayloadCopy>> referenced_;  // with their ends in the window
   bool stalled_ = false;
   bool silent_ = false;
   unsigned looks_ = 0;          // without movement

@@ -177,7 +177,7 @@ Result<void> EventMachine::ask(std::uint64_t number, wire::EventMessage event, c
                                  " requests are waiting for replies, which is the limit: try again "
                                  "when some have finished");
   }
-  const auto found = offer(event, kPublishTimeout);
+  const auto found = offer(event, kPublishTimeout, {}, &payload);
   if (!found) return fail(found.error());
   const auto& offered = **found;
   if (offered.destinations == 0) {
@@ -194,7 +194,8 @@ Result<void> EventMachine::ask(std::uint64_t number, wire::EventMessage event, c
 }
 
 Result<const EventMachine::Offered*> EventMachine::answer(Asked& asked, bool failed,
-                                                          wire::EventMessage& event) {
+                                                          wire::EventMessage& event,
+                                                          const Copy* payload) {
   const auto& [node, life, request] = asked.asker;
   wire::EventExtras extras;
   extras.answer = {request, --asked.open == 0, false, failed};
@@ -204,7 +205,7 @@ Result<const EventMachine::Offered*> EventMachine::answer(Asked& asked, bool fai
   }
   answer_extras_ = encode_extras(extras);
   event.extras = answer_extras_;
-  const auto* offered = sender_.offer_to(node, life, event);
+  const auto* offered = sender_.offer_to(node, life, event, payload);
   if (offered == nullptr)
     return fail(Code::kUnreachable,
                 "cannot reply: the node that sent the request is no longer reachable");
@@ -314,16 +315,17 @@ void EventMachine::remove_member(const NodeId& node, MonoTime now) {
 void EventMachine::receive(const NodeId& from, Incarnation life, BytesView message,
                            const std::shared_ptr<const void>& frame, const Now& now) {
   wire::Reader in(message);
-  in.array(limits::kValueElements);
+  const auto fields = in.array(limits::kValueElements);
   const auto kind = in.u64();
   if (kind == number(wire::Kind::kEventFrame)) {
-    if (wire::EventFrame events; decode(in, events)) {
+    if (wire::EventFrame events; decode(in, events, fields)) {
       intake_.on_frame(from, life, events, frame, now);
     }
   } else if (kind == number(wire::Kind::kLaneState)) {
     wire::LaneState state;
     decode(in, state);
-    if (in.ok()) sender_.on_state(from, state, now.mono);
+    const bool pool_mapped = fields > 2 && in.boolean();
+    if (in.ok()) sender_.on_state(from, state, now.mono, pool_mapped);
   } else if (kind == number(wire::Kind::kLaneMark)) {
     wire::LaneMark mark;
     decode(in, mark);
@@ -331,7 +333,9 @@ void EventMachine::receive(const NodeId& from, Incarnation life, BytesView messa
   } else if (kind == number(wire::Kind::kLaneQuery)) {
     wire::LaneQuery query;
     decode(in, query);
-    if (in.ok()) intake_.on_query(from, life, query);
+    std::optional<wire::PoolOffer> pool;
+    if (fields > 2 && !in.try_nil()) decode(in, pool.emplace());
+    if (in.ok()) intake_.on_query(from, life, query, pool);
   } else if (kind == number(wire::Kind::kEventGone)) {
     wire::EventGone gone;
     if (decode(in, gone)) sender_.router().gone(from, gone.topic, gone.depth, gone.version);

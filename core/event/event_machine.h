@@ -40,8 +40,8 @@ class EventMachine final {
  public:
   using Self = EventSender::Self;
   using Offered = EventSender::Offered;
-  // Of a payload that goes in pieces. Null: it is made where it is needed.
-  using Copy = std::shared_ptr<const Bytes>;
+  // Of a payload that goes in pieces or through shared memory. Null: it is made where it is needed.
+  using Copy = PayloadCopy;
 
   // A publisher that does not stand and wait. `published` is right when it is over.
   struct Waiting {
@@ -69,13 +69,22 @@ class EventMachine final {
   void restart(Incarnation life);
   // Ends all requests so, and with the next collect() or tick() the publishes that wait.
   void close(const Error& why);
+  // `memory` must outlive its use. Null: all payloads travel in frames.
+  void use_shared_memory(SharedMemory* memory) {
+    sender_.use_shared_memory(memory);
+    intake_.use_shared_memory(memory);
+  }
+  bool shares_topic(std::string_view topic) { return sender_.shares_topic(topic); }
+  bool shares_with(const NodeId& node) { return sender_.shares_with(node); }
 
   // --- Events of this node
   // Numbers the event, whose time, topic, parameters, payload and extras are given, and sends it to
   // all nodes that have room. The answer stands until the next offer. kInvalid, kForbidden: `$sys`.
   // `timeout` as in place().
-  Result<const Offered*> offer(wire::EventMessage& event, Millis timeout, Scope scope = {}) {
-    return is_system_topic(event.topic) ? forbidden() : sender_.offer(event, timeout, scope);
+  Result<const Offered*> offer(wire::EventMessage& event, Millis timeout, Scope scope = {},
+                               const Copy* payload = nullptr) {
+    return is_system_topic(event.topic) ? forbidden()
+                                        : sender_.offer(event, timeout, scope, payload);
   }
   std::shared_ptr<const Route> selective_route(std::string_view topic, Scope scope) {
     return sender_.selective_route(topic, scope);
@@ -115,7 +124,8 @@ class EventMachine final {
   void forget_request(std::uint64_t number) { requests_.forget(number); }
   // One more answer of a callback that was asked, offered to who asked as if by offer(); null if that
   // is this node, which has it. kUnreachable.
-  Result<const Offered*> answer(Asked& asked, bool failed, wire::EventMessage& event);
+  Result<const Offered*> answer(Asked& asked, bool failed, wire::EventMessage& event,
+                                const Copy* payload = nullptr);
 
   // --- Registrations of this node
   Result<RegistrationId> add(LocalRegistration registration, MonoTime now);

@@ -9,6 +9,7 @@
 #include "headrace/limits/events.h"
 #include "headrace/limits/fields.h"
 #include "headrace/limits/messages.h"
+#include "headrace/limits/shared_memory.h"
 
 namespace headrace {
 namespace {
@@ -141,15 +142,19 @@ std::size_t EventSender::load(const NodeId& node) {
 void EventSender::send(const wire::EventMessage& event, const std::vector<EventLane*>& lanes) {
   const auto cost = EventLane::cost(event);
   const bool in_pieces = EventLane::in_pieces(event);
+  const bool large = event.payload.size() >= limits::kSharedPayloadBytes;
   BytesView encoded;
   for (EventLane* lane : lanes) {
+    const bool shared = large && sends_reference(*lane);
     if (in_pieces || !lane->fits(event.topic, cost) || !has_place(*lane, cost)) {
       offered_.without_room.push_back({lane->node(), Bytes(event.extras)});
       continue;
     }
     lane->patience = patience_;
     fill(*lane, [&] {
-      if (encoded.empty()) {
+      if (shared) {
+        lane->add(event, *payload_);
+      } else if (encoded.empty()) {
         encoded = lane->add(event);
       } else {
         lane->add_encoded(encoded);
@@ -188,7 +193,8 @@ void EventSender::send(const wire::EventMessage& event, const std::vector<EventL
 }
 
 [[gnu::flatten]] Result<const EventSender::Offered*> EventSender::offer(wire::EventMessage& event,
-                                                                        Millis timeout, Scope scope) {
+                                                                        Millis timeout, Scope scope,
+                                                                        const PayloadCopy* payload) {
   if (event.params.size() > limits::kParamsBytes)
     return too_large("parameters", event.params.size(), limits::kParamsBytes);
   if (event.payload.size() > limits::kEventPayloadBytes)
@@ -201,6 +207,7 @@ void EventSender::send(const wire::EventMessage& event, const std::vector<EventL
   }
   const Aim& aim = *last_aim_;
   patience_ = to_patience(timeout);
+  payload_ = payload;
   event.seq = ++seq_;
   ++topics_.of(event.topic, aim.counters).published;
   event.depth = aim.depth;
@@ -282,27 +289,6 @@ void EventSender::settle(EventLane& lane, const EventWaiting& event) {
   over_.push_back(parcel);
 }
 
-void EventSender::count_dropped(EventLane& lane, std::string_view topic, std::uint64_t events) {
-  count_lost(topic, events);
-  lane.dropped += events;
-  slow_.dropped(lane.node(), events);
-}
-
-void EventSender::count_links(call::LinkTotals& links) const {
-  for (const auto& [node, lane] : lanes_) {
-    links[node].events_sent = lane->events_sent;
-    links[node].events_dropped = lane->dropped;
-  }
-}
-
-std::vector<SlowWatch<NodeId>::News> EventSender::take_slow(MonoTime now) {
-  return slow_.take(now, [this](const NodeId& node) {
-    const EventLane* lane = find(node);
-    if (lane == nullptr || !lane->open) return true;  // no member any more
-    return lane->waiting.empty() && !lane->refused() && lane->window.room() > 0;
-  });
-}
-
 void EventSender::cancel(EventParcel& parcel, MonoTime now) {
   const auto lanes = waiting_;
   for (EventLane* lane : lanes) {
@@ -352,7 +338,7 @@ void EventSender::promote(EventLane& lane, MonoTime now) {
       return;
     }
     lane.patience = to_patience(parcel->timeout);
-    fill(lane, [&] { lane.add(event); });
+    fill(lane, [&] { lane.add(event, parcel->payload); });
     --parcel->waiting;
     ++settled_;
     lane.waiting.pop_front();
@@ -460,7 +446,8 @@ void EventSender::restart(Incarnation life) {
   id_high_ = event_id(self_.node, life, 0).high();
 }
 
-void EventSender::on_state(const NodeId& node, const wire::LaneState& state, MonoTime now) {
+void EventSender::on_state(const NodeId& node, const wire::LaneState& state, MonoTime now,
+                           bool pool_mapped) {
   EventLane* lane = find(node);
   if (lane == nullptr || !lane->open) return;
   const auto before = lane->window.session();
@@ -474,6 +461,8 @@ void EventSender::on_state(const NodeId& node, const wire::LaneState& state, Mon
     lane->ready = false;
     std::erase(ready_, lane);
   }
+  lane->drop_released();
+  if (state.session == lane->window.session()) on_pool_answer(*lane, pool_mapped);
   if (room && lane->waits()) promote(*lane, now);
 }
 
@@ -536,8 +525,10 @@ void EventSender::collect(EventLane& lane, std::vector<std::pair<NodeId, Bytes>>
     mail.query->dropped = lane.told = lane.dropped;
     Bytes message;
     wire::Writer writer(message);
-    writer.array(2).u64(number(wire::Kind::kLaneQuery));
+    const bool offers = lane.offers_pool && !lane.shares && pool_offer_;
+    writer.array(offers ? 3 : 2).u64(number(wire::Kind::kLaneQuery));
     encode(writer, *mail.query);
+    if (offers) encode(writer, *pool_offer_);
     out.emplace_back(lane.node(), std::move(message));
   }
   if (mail.mark) fill(lane, [&] { lane.add_mark(*mail.mark); });

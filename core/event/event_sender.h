@@ -9,6 +9,8 @@
 // moves, in the order of the publisher, or is dropped when the lane stalls, or by cancel(). After
 // each call: has_frames(), take(), take_control().
 //
+// A payload in the node's pool of shared memory goes as a reference to each node that has mapped the pool.
+//
 // A payload that goes in pieces never finds room in offer(). place() takes it over from its
 // publisher, who need not wait then; it is dropped only if the node is silent for long, or stalls
 // while others need the memory. All its destinations share one copy.
@@ -75,7 +77,14 @@ class EventSender final {
   // Numbers the event, whose topic, time, parameters, payload and extras are given, and sends it to
   // all that have room. kInvalid: the topic, or something is too large; then nothing was done. The
   // answer stands until the next offer, of any kind. `timeout`: for how long its publisher waits for room.
-  Result<const Offered*> offer(wire::EventMessage& event, Millis timeout = kPublishTimeout, Scope scope = {});
+  // `payload`: a copy of the event's, if there is one.
+  Result<const Offered*> offer(wire::EventMessage& event, Millis timeout = kPublishTimeout, Scope scope = {},
+                               const PayloadCopy* payload = nullptr);
+  // `memory` must outlive its use. Null: none, and the lanes let go of the pool.
+  void use_shared_memory(SharedMemory* memory);
+  // Whether a copy in the pool is worth making, for an event at that topic or for that node.
+  bool shares_topic(std::string_view topic);
+  bool shares_with(const NodeId& node);
   // With the conditions that an event there would meet; null if there are none, or it is no topic.
   std::shared_ptr<const Route> selective_route(std::string_view topic, Scope scope);
   // Keeps one of an earlier life.
@@ -84,7 +93,7 @@ class EventSender final {
     retained_.put(event);
   }
   // Keeps an event that was offered, as the last one of its topic.
-  void retain(const wire::EventMessage& event, std::shared_ptr<const Bytes> payload) {
+  void retain(const wire::EventMessage& event, PayloadCopy payload) {
     retained_.put(event, std::move(payload));
   }
   // What a registration of that interest is to get of these. For other nodes' it is found out by
@@ -97,7 +106,8 @@ class EventSender final {
   // Answers go to one node, whatever it registers. meet() opens its lane, as early as can be;
   // offer_to() gives null if there is none, because the node is gone or in another life.
   void meet(const NodeId& node, Incarnation life);
-  const Offered* offer_to(const NodeId& node, Incarnation life, wire::EventMessage& event);
+  const Offered* offer_to(const NodeId& node, Incarnation life, wire::EventMessage& event,
+                          const PayloadCopy* payload = nullptr);
   // What is not taken over waits for room at nodes that move, or with kForever at all, if its publisher
   // waits; the others are counted in `parcel.dropped`.
   void place(const std::vector<NoRoom>& without_room, const std::shared_ptr<EventParcel>& parcel,
@@ -108,7 +118,8 @@ class EventSender final {
   // A member and what it registers. kProtocol if the advert is none: the old one stands.
   Result<void> set_member(const NodeId& node, Incarnation life, BytesView advert);
   void remove_member(const NodeId& node, MonoTime now);
-  void on_state(const NodeId& node, const wire::LaneState& state, MonoTime now);
+  void on_state(const NodeId& node, const wire::LaneState& state, MonoTime now,
+                bool pool_mapped = false);
 
   bool has_frames() const { return !ready_.empty(); }
   bool has_control() const { return !due_.empty(); }
@@ -158,6 +169,8 @@ class EventSender final {
   Result<const Aim*> new_aim(std::string_view topic, Scope scope);
   void send(const wire::EventMessage& event, const std::vector<EventLane*>& lanes);
   void send_selected(wire::EventMessage& event, const Route& route);
+  bool sends_reference(EventLane& lane);
+  void on_pool_answer(EventLane& lane, bool mapped);
   std::size_t load(const NodeId& node);
   EventLane* find(const NodeId& node);
   EventLane& open_lane(const NodeId& node, Incarnation life);
@@ -193,6 +206,9 @@ class EventSender final {
   std::string self_hex_;
   std::uint64_t id_high_;  // of the ids of this node's events
   std::uint64_t patience_ = 0;  // of the event at hand, as wire::LaneHead has it
+  const PayloadCopy* payload_ = nullptr;  // of the event at hand
+  SharedMemory* shared_memory_ = nullptr;
+  std::optional<wire::PoolOffer> pool_offer_;
   Offered offered_;  // the last; kept for its memory
   Bytes own_extras_;
   EventChoice choice_;

@@ -32,11 +32,13 @@ void EventSender::meet(const NodeId& node, Incarnation life) {
 }
 
 const EventSender::Offered* EventSender::offer_to(const NodeId& node, Incarnation life,
-                                                  wire::EventMessage& event) {
+                                                  wire::EventMessage& event,
+                                                  const PayloadCopy* payload) {
   EventLane* lane = find(node);
   if (lane == nullptr || !lane->open || lane->life() != life) return nullptr;
   offered_ = {false, 1, {}, {}};
   patience_ = 0;
+  payload_ = payload;
   event.seq = kAnswerSeq | ++answers_;
   send(event, {lane});
   return &offered_;

@@ -30,6 +30,8 @@ void EventLane::invariants() const {
   HEADRACE_INVARIANT(open || (empty() && !waits()), "A lane to a former member holds no event.");
   HEADRACE_INVARIANT(ready == (!empty() && !refused()),
                      "A lane is ready exactly if it has a frame and its socket has room.");
+  HEADRACE_INVARIANT(referenced_.empty() || referenced_.front().first > window.released(),
+                     "A lane holds a shared payload only while the payload is in the window.");
   HEADRACE_INVARIANT(told <= dropped, "A node is told only of events that were dropped.");
 }
 
@@ -78,7 +80,7 @@ void EventIntake::invariants() const {
   for (const auto& [node, source] : sources_) {
     source->window.invariants();
     std::uint64_t pending = 0;
-    for (const Pending& frame : source->pending) pending += frame.rest.size();
+    for (const Pending& frame : source->pending) pending += frame.bytes();
     HEADRACE_INVARIANT(source->window.held() == pending,
                        "A link's window holds exactly the bytes that have not reached the queues.");
     held_back += source->pending.empty() ? 0U : 1U;

@@ -12,7 +12,7 @@ void RetainedEvents::erase(Events::iterator at) {
   events_.erase(at);
 }
 
-void RetainedEvents::put(const wire::EventMessage& event, std::shared_ptr<const Bytes> payload) {
+void RetainedEvents::put(const wire::EventMessage& event, PayloadCopy payload) {
   if (const auto old = by_topic_.find(event.topic); old != by_topic_.end()) erase(old->second);
   if (event.params.empty() && event.payload.empty()) return;
   const auto kept =

@@ -21,7 +21,7 @@ class RetainedEvents final {
 
   // Takes the place of the last one of its topic. One with neither parameters nor payload only
   // takes that away. `payload`: a copy of it, if there is one; else it is made here.
-  void put(const wire::EventMessage& event, std::shared_ptr<const Bytes> payload = {});
+  void put(const wire::EventMessage& event, PayloadCopy payload = {});
   const Events& events() const { return events_; }
 
  private:

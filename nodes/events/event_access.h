@@ -25,10 +25,11 @@ struct EventAccess {
                                         Reader reader, bool claims = false);
 
   // Like Node::publish(), but never blocks. If the event has to wait for room, the call sets
-  // `waiting`, which then gives the result.
+  // `waiting`, which then gives the result. If there is a `loan`, `payload` must be its bytes.
   static Result<Published> publish(Node& node, std::string_view topic, const ParamSet& params,
                                    BytesView payload, Millis timeout, const PublishOptions& options,
-                                   std::shared_ptr<WaitingPublish>& waiting);
+                                   std::shared_ptr<WaitingPublish>& waiting,
+                                   const Loan* loan = nullptr);
   // Drops the event for the destinations that still have no room.
   static void withdraw(Node& node, const WaitingPublish& waiting);
 };

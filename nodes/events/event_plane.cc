@@ -7,6 +7,7 @@
 #include "headrace/limits/messages.h"
 #include "headrace/topic.h"
 #include "nodes/events/answering.h"
+#include "nodes/shared_memory/node_pool.h"
 #include "nodes/threads/interrupt.h"
 
 namespace headrace::runtime {
@@ -26,9 +27,13 @@ Millis known(Millis timeout) {
 EventPlane::EventPlane(EventPlaneConfig config, EventPlaneHooks hooks)
     : config_(config),
       hooks_(std::move(hooks)),
+      pool_(config.shared_memory ? std::make_unique<NodePool>(config.self, config.sealed_pool)
+                                 : nullptr),
       machine_({config.self, config.incarnation, config.cluster},
                [this](RegistrationId id) HEADRACE_REQUIRES(mutex_) { return progress(id); }),
-      back_(std::make_shared<WayBack>(*this)) {}
+      back_(std::make_shared<WayBack>(*this)) {
+  machine_.use_shared_memory(pool_.get());
+}
 
 EventPlane::~EventPlane() = default;
 
@@ -78,23 +83,19 @@ void EventPlane::leave_sent(Lock& lock) {
   if (wake) hooks_.wake();
 }
 
-Result<const EventPlane::Offered*> EventPlane::offer(wire::EventMessage& event, Millis timeout,
-                                                     const Copy* retained, bool local) {
+Result<const EventPlane::Offered*> EventPlane::offer(wire::EventMessage& event, const Copy& copy,
+                                                     Millis timeout, const EventOptions& options) {
   event.time = hooks_.wall();
-  auto offered = is_shut() ? closed() : machine_.offer(event, timeout, {0, local});
-  if (retained != nullptr && offered) machine_.retain(event, *retained);
+  auto offered = is_shut() ? closed() : machine_.offer(event, timeout, {0, options.local}, &copy);
+  if (options.retain && offered) machine_.retain(event, copy);
   return offered;
 }
 
 // Made before the lock is taken, as others wait for that. Most events have neither.
 EventPlane::Prepared EventPlane::prepare(std::string_view topic, BytesView payload,
                                          const EventOptions& options, BytesView verdicts) {
-  Prepared prepared{wire::encode_extras({.headers = options.headers, .verdicts = verdicts})};
-  if (payload.size() > limits::kChunkBytes && payload.size() <= limits::kEventPayloadBytes &&
-      (options.retain || match_count(topic) > 0)) {
-    prepared.payload = std::make_shared<const Bytes>(payload);
-  }
-  return prepared;
+  return {wire::encode_extras({.headers = options.headers, .verdicts = verdicts}),
+          prepare_payload(topic, payload, options)};
 }
 
 [[gnu::noinline]] Bytes EventPlane::verdicts(std::string_view topic, BytesView params,
@@ -119,7 +120,7 @@ Result<Published> EventPlane::publish(std::string_view topic, BytesView params, 
     wire::EventMessage event{0, {}, topic, 0, params, payload, 0, extras};
     return publish(event, copy, timeout, options);
   };
-  if (options.headers.empty() && payload.size() <= limits::kChunkBytes && !evaluators_.any())
+  if (options.headers.empty() && payload.size() < limits::kSharedPayloadBytes && !evaluators_.any())
     return send({}, {});
   const auto [extras, copy] =
       prepare(topic, payload, options, verdicts(topic, params, payload, options));
@@ -131,7 +132,7 @@ Result<Published> EventPlane::publish(std::string_view topic, BytesView params, 
                                                        Millis timeout,
                                                        const EventOptions& options) {
   Lock lock(mutex_);
-  const auto found = offer(event, timeout, options.retain ? &copy : nullptr, options.local);
+  const auto found = offer(event, copy, timeout, options);
   if (!found) return fail(found.error());
   const auto& offered = **found;
   auto result = machine_.published(event, offered);
@@ -177,7 +178,7 @@ Result<Published> EventPlane::start_publish(std::string_view topic, BytesView pa
   const auto [extras, copy] = prepare(topic, payload, options, verdicts);
   wire::EventMessage event{0, {}, topic, 0, params, payload, 0, extras};
   Lock lock(mutex_);
-  const auto found = offer(event, patience, options.retain ? &copy : nullptr, options.local);
+  const auto found = offer(event, copy, patience, options);
   if (!found) return fail(found.error());
   const auto& offered = **found;
   auto result = machine_.published(event, offered);
@@ -253,6 +254,7 @@ void EventPlane::metrics(MetricList& out) const {
   out.counter("headrace_event_callbacks_failed_total", failed_,
               "Event callbacks that threw an exception.");
   machine_.metrics(out);
+  pool_metrics(out);
 }
 
 }  // namespace headrace::runtime

@@ -52,6 +52,8 @@ struct EventPlaneConfig {
   Incarnation incarnation = 0;
   std::uint64_t cluster = 0;  // wire::cluster_hash of its name
   bool lone = false;          // the loop takes take_lone()
+  bool shared_memory = false;
+  bool sealed_pool = false;  // see PoolFile::create()
 };
 
 struct EventPlaneHooks {
@@ -75,8 +77,10 @@ struct EventOptions {
   BytesView headers{};  // encoded
   bool retain = false;
   bool local = false;
+  const PayloadCopy* loan = nullptr;  // the payload is this result of loan()
 };
 
+class NodePool;
 class WayBack;
 
 class EventPlane final : public EventPort {
@@ -106,6 +110,8 @@ class EventPlane final : public EventPort {
                                   Millis patience, std::shared_ptr<WaitingPublish>& waiting,
                                   const EventOptions& options = {}, BytesView verdicts = {});
   void withdraw(const WaitingPublish& waiting);  // ends the wait, as its timeout would
+  // A payload in shared memory, for the caller to fill. Null if there is no room or no need.
+  PayloadCopy loan(std::size_t size);
   // An event that waits for its answers: the first, or all. `done` gets them, or the error, once, on
   // any thread and perhaps at once. Returns the request's number.
   std::uint64_t request(std::string_view topic, BytesView params, BytesView payload, Millis timeout,
@@ -147,6 +153,7 @@ class EventPlane final : public EventPort {
   std::vector<std::string> running() const;
   // Ends all waiting with kClosed, drops what waits for callbacks, and lets none start any more.
   void close();
+  void end_shared_memory();  // once the loop has ended
 
   // --- Workers, as asked for by schedule(): runs some callbacks of that registration, and asks
   // again if there are more.
@@ -232,14 +239,17 @@ class EventPlane final : public EventPort {
   // What few events have.
   struct Prepared {
     Bytes extras{};  // encoded, of headers and verdicts
-    Copy payload{};  // of one that will go in pieces
+    Copy payload{};  // of one that will go in pieces or through shared memory
   };
 
   Result<Published> publish(wire::EventMessage& event, const Copy& copy, Millis timeout,
                             const EventOptions& options);
-  // `retained`: null unless it is to be kept; then a copy of its payload, if there is one.
-  Result<const Offered*> offer(wire::EventMessage& event, Millis timeout, const Copy* retained, bool local = false)
-      HEADRACE_REQUIRES(mutex_);
+  Result<const Offered*> offer(wire::EventMessage& event, const Copy& copy, Millis timeout,
+                               const EventOptions& options) HEADRACE_REQUIRES(mutex_);
+  Copy prepare_payload(std::string_view topic, BytesView payload, const EventOptions& options);
+  Copy prepare_answer(const NodeId& asker, BytesView payload);
+  Copy copy_payload(BytesView payload, bool shared, bool wanted);
+  void pool_metrics(MetricList& out) const;
   Prepared prepare(std::string_view topic, BytesView payload, const EventOptions& options, BytesView verdicts = {});
   Result<std::uint32_t> deliver(Lock& lock, const wire::EventMessage& event, const Offered& offered,
                                 const Copy& payload, Millis timeout) HEADRACE_RELEASES(mutex_);
@@ -275,6 +285,7 @@ class EventPlane final : public EventPort {
   const EventPlaneConfig config_;
   const EventPlaneHooks hooks_;
   Evaluators evaluators_{hooks_.note};
+  const std::unique_ptr<NodePool> pool_;  // null without shared memory
 
   mutable transport::Mutex mutex_;
   // Publishers: something was admitted or dropped. wait_listener: somebody registered.

@@ -6,6 +6,7 @@
 #include "core/event/event_id.h"
 #include "core/value/value_codec.h"
 #include "core/wire/event_extras.h"
+#include "headrace/limits/shared_memory.h"
 #include "nodes/events/answering.h"
 #include "nodes/events/event_plane.h"
 #include "nodes/events/told_already.h"
@@ -258,8 +259,13 @@ bool EventPlane::run_batch(Runner& runner, EventBatch& batch, MonoTime until) {
     if (runner.buffer && runner.buffer->must_pause()) break;
     const wire::EventMessage& event = batch.events[batch.next++];
     const auto id = EventId::from_halves(id_base, event.seq);
-    const Event plain{event.topic, none,       event.payload, origin.node,
-                      id,          event.time, event.seq,     no_headers};
+    Event plain{event.topic, none,       event.payload, origin.node,
+                id,          event.time, event.seq,     no_headers};
+    // A view must not keep much more memory alive than it shows.
+    const auto size = event.payload.size();
+    if (size >= limits::kSharedPayloadBytes && 2 * size >= origin.bytes && origin.hold) {
+      plain.payload_owner = &origin.hold;
+    }
     if (event.params.empty() && event.extras.empty()) {
       run_plain(runner, plain);
     } else {
@@ -319,6 +325,7 @@ std::optional<EventPlane::Failure> EventPlane::invoke(Runner& runner, const Even
     auto headers = decode_headers(extras.headers);
     Event whole{event.topic, *params, event.payload, event.node, event.id, event.time, event.seq,
                 headers, replier ? &replier : nullptr};
+    whole.payload_owner = event.payload_owner;
     if (!headers.empty()) {
       const auto id = headers.extract(kDurableHeader);
       whole.durable = !id.empty();

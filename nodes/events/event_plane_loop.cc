@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "nodes/events/event_plane.h"
+#include "nodes/shared_memory/node_pool.h"
 
 namespace headrace::runtime {
 namespace {
@@ -76,7 +77,10 @@ void EventPlane::flush(const Emit& emit, std::vector<Bytes> spare) {
   machine_.add_spare(std::move(spare));
   machine_.collect(now);
   auto output = machine_.take_output(now.mono);
+  // A node that closes lets go of references that its subscribers may still receive.
+  const bool trims = pool_ && !closed_;
   leave(lock, output);
+  if (trims) pool_->trim(now.mono);
   for (std::size_t sent = 0; sent < kFramesPerFlush; sent += kFramesAtOnce) {
     if (hand_over(emit, now.mono) == Handed::kAll) return;
   }

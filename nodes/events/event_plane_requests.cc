@@ -92,7 +92,7 @@ std::uint64_t EventPlane::request(std::string_view topic, BytesView params, Byte
   extras.request = number;
   extras.patience = static_cast<std::uint64_t>(std::max<Millis::rep>(timeout.count(), 1));
   const auto encoded = encode_extras(extras);
-  const auto copy = prepare(topic, payload, {}).payload;
+  const auto copy = prepare_payload(topic, payload, {});
   OpenRequests::Request request{{}, all};
   const auto now = hooks_.mono();
   request.deadline = deadline_after(now, timeout);
@@ -128,12 +128,11 @@ Result<void> EventPlane::answer(Asked& asked, BytesView params, BytesView payloa
                                     " bytes is larger than the limit of " +
                                     std::to_string(limits::kEventPayloadBytes));
   }
-  Copy copy;
-  if (payload.size() > limits::kChunkBytes) copy = std::make_shared<const Bytes>(payload);
+  const auto copy = prepare_answer(asked.asker.node, payload);
   Lock lock(mutex_);
   if (closed_) return fail(Code::kClosed, "the node is closed");
   wire::EventMessage event{0, {}, {}, 0, params, payload, 0, {}};
-  const auto offered = machine_.answer(asked, failed, event);
+  const auto offered = machine_.answer(asked, failed, event, &copy);
   if (!offered || *offered == nullptr || (*offered)->without_room.empty()) {
     leave(lock);
     return offered ? Result<void>() : fail(offered.error());

@@ -128,6 +128,7 @@ NodeOptions SetNode::options_for(const replica::Config& config) const {
   options.keep_results = host.options.keep_results;
   options.keep_results_count = host.options.keep_results_count;
   options.moved = true;
+  options.shared_memory = host.options.shared_memory;
   return options;
 }
 

@@ -125,10 +125,11 @@ void Runtime::make_plane(Incarnation incarnation) {
   hooks.registrations_changed = [this](Bytes registrations) {
     loop_->registrations_changed(std::move(registrations));
   };
-  plane_ =
-      std::make_unique<EventPlane>(EventPlaneConfig{setup_.identity.id, incarnation, setup_.cluster,
-                                                    setup_.internal.callbacks_on_loop},
-                                   std::move(hooks));
+  EventPlaneConfig config{setup_.identity.id, incarnation, setup_.cluster,
+                          setup_.internal.callbacks_on_loop};
+  config.shared_memory = setup_.options.shared_memory;
+  config.sealed_pool = setup_.protection.security.credential != nullptr;
+  plane_ = std::make_unique<EventPlane>(config, std::move(hooks));
 }
 
 Result<void> Runtime::start_threads(std::unique_ptr<Storage> storage, Incarnation incarnation) {
@@ -202,6 +203,7 @@ void Runtime::shut_down(MonoTime drained_by) {
   for_plain_.close();
   if (plane_) plane_->close();
   if (open) loop_->join(kLinger);
+  if (plane_) plane_->end_shared_memory();
 }
 
 // Those that are left find every call closed. Whoever returns now is not heard any more.

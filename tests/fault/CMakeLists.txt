@@ -24,7 +24,7 @@ if(NOT HEADRACE_SANITIZE)
            WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
   set_tests_properties(fault_replicas PROPERTIES LABELS fault TIMEOUT 900 SKIP_RETURN_CODE 77
                        ENVIRONMENT "HEADRACE_SHIM=$<TARGET_FILE:fault_shim>;HEADRACE_BIN=${PROJECT_BINARY_DIR}/bin")
-  foreach(part workers durable travel replica_audit)
+  foreach(part workers durable travel replica_audit shared_memory_kills)
     add_test(NAME fault_${part} COMMAND ${PROJECT_SOURCE_DIR}/tests/python/run tests/fault/test_${part}.py
              WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
     set_tests_properties(fault_${part} PROPERTIES LABELS fault TIMEOUT 600 SKIP_RETURN_CODE 77)

@@ -30,6 +30,7 @@
 #include "core/wire/window.h"
 #include "headrace/limits/fields.h"
 #include "headrace/limits/jobs.h"
+#include "headrace/limits/shared_memory.h"
 
 using namespace headrace;
 
@@ -107,7 +108,12 @@ void extras(BytesView bytes) {
 void events(BytesView message) {
   wire::EventFrame frame;
   auto in = behind_kind(message);
-  if (!in.ok() || !decode(in, frame)) return;
+  if (!in.ok() || !decode(in, frame, wire::Reader(message).array(64))) return;
+  std::uint64_t shared = 0;
+  for (const auto& reference : frame.references) {
+    HEADRACE_CHECK(reference.block.size <= limits::kSharedFrameBytes - shared);
+    shared += reference.block.size;
+  }
   wire::Reader each(frame.events);
   while (each.ok() && !each.at_end()) {
     const auto fields = each.array(64);
@@ -276,6 +282,8 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   part<wire::LaneMark>(input);
   part<wire::LaneQuery>(input);
   part<wire::LaneState>(input);
+  part<wire::PoolOffer>(input);
+  part<std::vector<wire::PoolReference>>(input);
   of_run<job::Report>(input);
   of_run<job::Order>(input);
   of_run<job::Recall>(input);

@@ -3,6 +3,7 @@
 #include "core/wire/event_extras.h"
 #include "core/wire/event_frame.h"
 #include "headrace/headers.h"
+#include "headrace/limits/messages.h"
 #include "tests/golden/golden.h"
 
 namespace headrace::wire {
@@ -105,6 +106,48 @@ TEST_CASE("Events and their lanes have the bytes of the specification") {
   REQUIRE(decode(in, events));
   CHECK(events.lane == head);
   CHECK(events.events.size() == 22);
+}
+
+TEST_CASE("Offers of shared memory and references to it have the bytes of the specification") {
+  const PoolOffer offer{1234, 9, 0x0102030405060708};
+  Bytes bytes;
+  Writer out(bytes);
+  out.array(3).u64(number(Kind::kLaneQuery));
+  encode(out, LaneQuery{{2000, 1}});
+  encode(out, offer);
+  CHECK(to_hex(bytes) == to_hex(golden("lane_query_with_offer")));
+  auto in = behind("lane_query_with_offer");
+  in.skip();
+  PoolOffer read_offer;
+  decode(in, read_offer);
+  CHECK(read_offer == offer);
+  in = behind("lane_state_with_pool");
+  LaneState state;
+  decode(in, state);
+  CHECK(in.boolean());
+
+  const auto frame_with = [](const std::vector<PoolReference>& references) {
+    Bytes frame;
+    const auto begin = open_event_frame(frame);
+    encode(frame, EventMessage{1, kTime, "a.b", 2, {}, {}, 1, {}});
+    close_event_frame(frame, begin, {{2000, 1}, 100, frame.size() - begin}, references);
+    return frame;
+  };
+  const std::vector<PoolReference> references{{1, {128, 65'536, 7}}};
+  CHECK(to_hex(frame_with(references)) == to_hex(golden("event_frame_with_reference")));
+  EventFrame events;
+  in = behind("event_frame_with_reference");
+  REQUIRE(decode(in, events, 4));
+  CHECK(events.references == references);
+
+  for (const std::uint64_t more : {0U, 1U}) {
+    constexpr std::uint64_t kLargest = limits::kEventPayloadBytes, kBeside = 4 << 20;
+    for (const auto& frame : {frame_with({{1, {0, kLargest + more, 7}}}),
+                              frame_with({{1, {0, kLargest, 7}}, {2, {0, kBeside + more, 8}}})}) {
+      in = Reader(BytesView(frame).substr(2));
+      CHECK(decode(in, events, 4) == (more == 0));
+    }
+  }
 }
 
 }  // namespace headrace::wire

@@ -30,8 +30,8 @@ SUBJECTS = {
     "Client": "connect Client",
     "Events": """Node.publish Node.try_publish Node.subscribe Node.register Node.on Node.request
         Node.request_all Node.wait_listener Node.match_count Node.registrations
-        Node.offer_evaluator Node.evaluator Event Published Reply Subscription Registration
-        RegistrationInfo Evaluator""",
+        Node.offer_evaluator Node.evaluator Node.loan Event Loan Published Reply Subscription
+        Registration RegistrationInfo Evaluator""",
     "Jobs": """Jobs JobOptions JobSpec JobHandle Node.consume Node.consumer Consumer RunningJob
         Retry HandBack GiveUp Cancel JobInfo JobDelivery Progress JobFilter JobList Tally
         OwnerInfo""",

@@ -26,6 +26,14 @@ class Event:
         """A copy of the event's payload."""
 
     @property
+    def view(self) -> memoryview:
+        """The payload as a read-only `memoryview`, for which a large payload is not copied.
+
+        The view stays valid while you reference it, also after the node has closed or the publisher
+        has died. `numpy.frombuffer(event.view)` makes an array without a copy.
+        """
+
+    @property
     def headers(self) -> dict[str, str]:
         """The headers that the publisher set."""
 
@@ -79,6 +87,22 @@ class Event:
         The request's timeout still applies. If you discard the event without a reply, the requester
         is notified. Raises `Invalid` if the event is not a request.
         """
+
+@final
+class Loan:
+    """A buffer from `Node.loan()`, which you fill and then pass to `publish()` as the payload.
+
+    Write to the loan through `view`, `numpy.frombuffer(loan)` or `file.readinto(loan)`. The initial
+    contents are unspecified. You can publish a loan once. Do not write to it afterwards, because
+    subscribers read the same memory.
+    """
+
+    @property
+    def view(self) -> memoryview:
+        """The buffer as a `memoryview`. A view that you take after publishing is read-only."""
+
+    def __len__(self) -> int: ...
+    def __buffer__(self, flags: int, /) -> memoryview: ...
 
 class Reply:
     """An answer to a request."""

@@ -10,24 +10,10 @@ from typing_extensions import Self, Unpack
 
 from ._client import Client as Client
 from ._durable import Durable, Stored, Transaction
-from ._errors import Closed as Closed
-from ._errors import Error as Error
-from ._errors import Forbidden as Forbidden
-from ._errors import Full as Full
-from ._errors import Internal as Internal
-from ._errors import InUse as InUse
-from ._errors import Invalid as Invalid
-from ._errors import JobFailed as JobFailed
-from ._errors import NoStore as NoStore
-from ._errors import NotFound as NotFound
-from ._errors import OutcomeUnknown as OutcomeUnknown
-from ._errors import Protocol as Protocol
-from ._errors import RequestFailed as RequestFailed
-from ._errors import Store as Store
-from ._errors import Timeout as Timeout
-from ._errors import Unreachable as Unreachable
+from ._errors import *  # noqa: F403
 from ._evaluator import Evaluator
 from ._events import Event as Event
+from ._events import Loan as Loan
 from ._events import _Reader as _Reader
 from ._events import _WaitingPublish as _WaitingPublish
 from ._events import _Wakeups as _Wakeups
@@ -121,6 +107,8 @@ class Node:
             except root and `allow_users`.
         allow_users: The names or numeric IDs of other users to admit. Implies `private`.
         replica_listen: A fixed endpoint for the replica set, while this node is its primary.
+        shared_memory: Exchanges large event payloads with your user's other nodes on this machine
+            through shared memory.
 
     Raises:
         InUse: The port or the data directory is in use.
@@ -151,6 +139,7 @@ class Node:
         private: bool = False,
         allow_users: str | Iterable[str] = (),
         replica_listen: str | None = None,
+        shared_memory: bool = True,
     ) -> None: ...
     def __enter__(self) -> Self: ...
     def __exit__(
@@ -501,6 +490,12 @@ class Node:
         level: Literal["disk", "os"] | None = None,
         id: str | None = None,
     ) -> Stored: ...
+
+    def loan(self, size: int) -> Loan:
+        """Returns a buffer of `size` bytes, up to 64 MiB, that `publish()` sends without a copy.
+
+        The buffer is in ordinary memory if shared memory has no room, so the call never waits.
+        """
 
     def transaction(self) -> Transaction:
         """Starts a `Transaction`, or raises `Invalid` inside another one."""

@@ -17,6 +17,7 @@
 #include "headrace/ids.h"
 #include "headrace/overflow.h"
 #include "headrace/params.h"
+#include "headrace/payload.h"
 #include "headrace/published.h"
 #include "headrace/registration.h"
 #include "headrace/time.h"
@@ -55,6 +56,13 @@ struct Event {
   const std::shared_ptr<Replier>* replier = nullptr;  // Set for a request. Use reply().
   bool durable = false, local = false;                // How the event was published.
   unsigned attempt = 1;  // Above 1 if a durable registration retries it.
+  const std::shared_ptr<const void>* payload_owner = nullptr;  // Internal. Use view().
+
+  // Returns the payload in a form that you can keep. A large payload is not copied.
+  PayloadView view() const {
+    if (payload_owner == nullptr) return PayloadView::copy_of(payload);
+    return {payload, *payload_owner};
+  }
 
   // True if the publisher waits for a reply. If the callback throws instead of replying, the
   // publisher receives the error.
@@ -145,6 +153,9 @@ struct OnOptions {
   // Lets the reader of a node's Subscription answer requests, through ReceivedEvent::replier. A
   // callback can always answer.
   bool requests = false;
+  // Lets a node's Subscription leave a large payload in ReceivedEvent::view, instead of copying it
+  // into ReceivedEvent::payload. Read each event's payload with ReceivedEvent::bytes().
+  bool zero_copy = false;
 };
 
 // The handle of an event callback, from Node::on() or Node::subscribe().

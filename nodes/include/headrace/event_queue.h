@@ -23,6 +23,7 @@
 #include "headrace/ids.h"
 #include "headrace/overflow_queue.h"
 #include "headrace/params.h"
+#include "headrace/payload.h"
 #include "headrace/time.h"
 
 namespace headrace {
@@ -51,6 +52,9 @@ struct ReceivedEvent {
   std::shared_ptr<Replier> replier{};
   unsigned attempt = 1;                           // As Event::attempt.
   std::shared_ptr<runtime::Handling> handling{};  // Internal.
+  PayloadView view{};  // With OnOptions::zero_copy, a large payload is here and `payload` is empty.
+
+  BytesView bytes() const { return payload.empty() ? view.bytes() : BytesView(payload); }
 };
 using ClientEvent = ReceivedEvent;
 
@@ -64,9 +68,9 @@ class EventQueue final {
 
   // Appends an event and never blocks. `bytes` is the size that counts towards the byte limit.
   void push(ReceivedEvent event, std::size_t bytes);
-  // Appends a copy.
+  // Appends a copy. See OnOptions::zero_copy.
   void push(const Event& event, std::shared_ptr<Replier> replier = {},
-            std::shared_ptr<runtime::Handling> handling = {});
+            std::shared_ptr<runtime::Handling> handling = {}, bool zero_copy = false);
   void drop();                    // Counts an event that was lost before it reached the buffer.
   void close();                   // Makes next() fail once the buffer is empty.
   void close(Error why);          // The same, with this error instead of kClosed.

@@ -132,6 +132,9 @@ struct NodeOptions {
   // The endpoint on which the node of a replica set listens while this node is the set's primary.
   // Empty: a free port on the same addresses as `listen`. See docs/guides/replication.md.
   std::string replica_listen{};
+  // Exchange large event payloads with your user's other nodes on this machine through shared
+  // memory. See "Large payloads" in docs/guides/events.md.
+  bool shared_memory = true;
 };
 
 // The options of Node::hand_over().
@@ -246,6 +249,15 @@ class Node {
   // Like publish(), but never blocks. The event is dropped for each destination without room.
   Result<Published> try_publish(std::string_view topic, const ParamSet& params = {},
                                 BytesView payload = {}, const PublishOptions& options = {});
+
+  // Returns a buffer of up to 64 MiB for you to fill. The buffer is in shared memory if that is
+  // possible and worthwhile, and in ordinary memory otherwise. Never waits for room.
+  Result<Loan> loan(std::size_t size);
+  // Like publish(), but subscribers on this machine read the loan's buffer itself. With a `timeout`
+  // of 0, the call never blocks.
+  Result<Published> publish_loan(std::string_view topic, const ParamSet& params, Loan payload,
+                                 Millis timeout = kPublishTimeout,
+                                 const PublishOptions& options = {});
 
   // Publishes a durable event. Blocks until the event is stored for every durable registration that
   // matches. Other registrations then receive it as from try_publish(). An event that matches no

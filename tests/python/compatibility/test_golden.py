@@ -172,6 +172,8 @@ EXPECTED = {
     "lane_state": [[72, [2000, 1, 1000, 4 << 20, 100, 50, 7]]],
     "lane_mark": [[73, [2000, 1, 100]]],
     "lane_query": [[74, [2000, 1, True, 12]]],
+    "lane_query_with_offer": [[74, [2000, 1, False, 0], [1234, 9, LIFE]]],
+    "lane_state_with_pool": [[72, [2000, 1, 1000, 4 << 20, 100, 50, 7], True]],
     "reply": [[90, 5, 0, b"", b"hi", 0]],
     "reply_refused": [[90, 5, 4, b"full", b"", 0]],
     "call_add_part": [[106, 5, False, 2, 7, [[JOB, "a.b", 4, None, 10, 0, b"", b"hi", 0]]]],
@@ -382,8 +384,16 @@ def test_a_frame_of_events_holds_whole_messages_and_says_its_size_in_four_bytes(
     assert lane == [2000, 1, 100, len(events)]
 
 
+def test_the_references_to_shared_memory_follow_the_lane_of_their_frame() -> None:
+    [[kind, events, lane, references]] = read_all(vectors()["event_frame_with_reference"])
+    assert kind == 75
+    assert read_all(events) == [[70, 1, TIME, "a.b", 2, b"", b"", 1]]
+    assert lane == [2000, 1, 100, len(events)]
+    assert references == [[1, 128, 65536, 7]]
+
+
 def test_each_vector_is_read_here() -> None:
-    assert set(vectors()) == {*EXPECTED, "event_frame"}
+    assert set(vectors()) == {*EXPECTED, "event_frame", "event_frame_with_reference"}
 
 
 def kinds_of_the_code() -> dict[int, str]:

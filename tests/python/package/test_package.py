@@ -59,6 +59,7 @@ ALLOWED = rf"""
 headrace\._(headrace|{PARTS})\.\w+
 headrace\._({PARTS})\.(?!Ext|_JobInbox|_Wakeups)\w+\.__init__
 (headrace\._jobs\.RunningJob\.__buffer__)?
+(headrace\._events\.Loan\.__buffer__)?
 headrace\._reports\.Tally
 headrace\._types\.\w+
 headrace\.django\..*

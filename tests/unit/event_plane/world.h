@@ -33,7 +33,8 @@ class World {
   };
 
   // `lone`: as EventPlaneConfig says. The test takes such callbacks itself.
-  explicit World(std::size_t nodes, bool lone = false) : lone_(lone) {
+  // The first `sharing` nodes use shared memory.
+  explicit World(std::size_t nodes, bool lone = false, std::size_t sharing = 0) : lone_(lone), sharing_(sharing) {
     for (std::size_t i = 0; i < nodes; ++i) start(i);
   }
 
@@ -100,6 +101,7 @@ class World {
 
  private:
   const bool lone_;
+  const std::size_t sharing_;
   std::atomic<MonoTime> now_{
       MonoTime{std::chrono::hours{1}}};  // publishers of some tests are threads
 
@@ -123,7 +125,7 @@ class World {
       station.advert = std::move(advert);
       station.advertised = false;
     };
-    station.plane = std::make_unique<EventPlane>(EventPlaneConfig{station.id, life, 99, lone_},
+    station.plane = std::make_unique<EventPlane>(EventPlaneConfig{station.id, life, 99, lone_, i < sharing_},
                                                  std::move(hooks));
   }
 

@@ -196,6 +196,7 @@ class NodeEvents(_Events):
 
     # These never wait, so they need no `await`.
     try_publish = forwarded(_headrace.Node.try_publish)
+    loan = forwarded(_headrace.Node.loan)
     match_count = forwarded(_headrace.Node.match_count)
     registrations = forwarded(_headrace.Node.registrations)
     offer_evaluator = forwarded(_headrace.Node.offer_evaluator)

@@ -56,6 +56,7 @@ class NodeOptions(TypedDict, total=False):
     private: bool
     allow_users: str | Iterable[str]
     replica_listen: str | None
+    shared_memory: bool
 
 
 class Node(Common, NodeEvents):

@@ -1,0 +1,55 @@
+// EventIntake: payloads that arrive through shared memory.
+#include "core/event/event_intake.h"
+#include "headrace/limits/messages.h"
+#include "headrace/limits/shared_memory.h"
+
+namespace headrace {
+
+void EventIntake::use_shared_memory(SharedMemory* memory) {
+  shared_memory_ = memory;
+  for (const auto& [node, source] : sources_) source->pool.reset();
+}
+
+// An offer that has failed is not tried again, although each query repeats it.
+void EventIntake::open_pool(Source& source) {
+  if (source.pool || !source.offer || source.offer_failed || shared_memory_ == nullptr) return;
+  source.pool = shared_memory_->open(source.node, *source.offer);
+  source.offer_failed = !source.pool;
+}
+
+// The payloads are held from their arrival, however long the frame then waits for room in a queue.
+void EventIntake::hold_shared(Source& source, Pending& pending,
+                              const std::vector<wire::PoolReference>& references) {
+  open_pool(source);  // This node may have taken the publisher for dead.
+  if (!source.pool) source.window.report();
+  for (auto at = references.rbegin(); at != references.rend(); ++at) {
+    const auto size = std::min<std::uint64_t>(at->block.size, limits::kSharedWindowBytes);
+    pending.shared.push_back(
+        {at->blob, size, source.pool ? source.pool->hold(at->block) : nullptr});
+    pending.shared_bytes += size;
+  }
+}
+
+// Returns false if there is no room for the event.
+bool EventIntake::take_shared(Source& source, Pending& pending, wire::EventMessage event,
+                              MonoTime now) {
+  const SharedPayload& next = pending.shared.back();
+  if (next.payload) {
+    const EventOrigin& frame = pending.origin;
+    event.payload = next.payload->bytes;
+    const EventOrigin origin{frame.node, frame.life,
+                             std::make_shared<std::pair<std::shared_ptr<const void>, PayloadCopy>>(
+                                 frame.hold, next.payload),
+                             frame.bytes + event.payload.size()};
+    if (!take_event(source, origin, event, 0, now)) return false;
+    ++counts_.shared;
+  } else {
+    ++counts_.lost;
+  }
+  if (next.size > limits::kChunkBytes) source.window.report();  // Few of these are under way.
+  pending.shared_bytes -= next.size;
+  pending.shared.pop_back();
+  return true;
+}
+
+}  // namespace headrace

@@ -1,0 +1,27 @@
+// EventSender: counts the events that are dropped, and reports the nodes that lose them.
+#include "core/event/event_sender.h"
+
+namespace headrace {
+
+void EventSender::count_dropped(EventLane& lane, std::string_view topic, std::uint64_t events) {
+  count_lost(topic, events);
+  lane.dropped += events;
+  slow_.dropped(lane.node(), events);
+}
+
+void EventSender::count_links(call::LinkTotals& links) const {
+  for (const auto& [node, lane] : lanes_) {
+    links[node].events_sent = lane->events_sent;
+    links[node].events_dropped = lane->dropped;
+  }
+}
+
+std::vector<SlowWatch<NodeId>::News> EventSender::take_slow(MonoTime now) {
+  return slow_.take(now, [this](const NodeId& node) {
+    const EventLane* lane = find(node);
+    if (lane == nullptr || !lane->open) return true;  // no member any more
+    return lane->waiting.empty() && !lane->refused() && lane->window.room() > 0;
+  });
+}
+
+}  // namespace headrace

@@ -1,0 +1,127 @@
+#include "nodes/shared_memory/node_pool.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "nodes/shared_memory/pool_file.h"
+
+namespace headrace::runtime {
+namespace {
+
+// Finding the free blocks costs a system call for each block. So the pool searches only after
+// requests for half of the bytes that were in use at the last search, within these bounds.
+constexpr std::size_t kReclaimAfterLeast = 1 << 20;
+constexpr std::size_t kReclaimAfterMost = 32 << 20;
+
+constexpr Millis kTrimPeriod{1'000};
+constexpr std::uint64_t kIdleRounds = 3;
+constexpr std::size_t kStepsPerTrim = 32;  // These take the node's loop some milliseconds.
+
+class MappedPeerPool final : public PeerPool {
+ public:
+  explicit MappedPeerPool(std::shared_ptr<PoolFile> file) : file_(std::move(file)) {}
+  ~MappedPeerPool() override { file_->set_departed(); }
+
+  PayloadCopy hold(const wire::PoolBlock& block) override { return file_->hold(block); }
+
+ private:
+  const std::shared_ptr<PoolFile> file_;
+};
+
+}  // namespace
+
+bool NodePool::has_file() {
+  if (std::exchange(may_create_, false)) file_ = PoolFile::create(self_, sealed_);
+  return file_ != nullptr;
+}
+
+std::optional<wire::PoolOffer> NodePool::offer() {
+  const std::lock_guard lock(mutex_);
+  if (!has_file()) return {};
+  return file_->offer();
+}
+
+std::unique_ptr<PeerPool> NodePool::open(const NodeId& publisher, const wire::PoolOffer& offer) {
+  auto file = PoolFile::open(publisher, offer);
+  if (!file) return {};
+  return std::make_unique<MappedPeerPool>(std::move(file));
+}
+
+// The lowest gap that fits is the most likely to have memory, and to be in the CPU's cache.
+PayloadCopy NodePool::allocate(std::size_t size) {
+  constexpr auto kHead = PoolFile::kHeadBytes;
+  const auto needed = kHead + (size + kHead - 1) / kHead * kHead;
+  const std::lock_guard lock(mutex_);
+  if (!has_file()) return {};
+  if (needed > until_reclaim_) reclaim_blocks();
+  until_reclaim_ -= std::min(needed, until_reclaim_);
+  const auto gap = std::find_if(gaps_.begin(), gaps_.end(),
+                                [&](const Gap& one) { return one.end - one.begin >= needed; });
+  if (gap == gaps_.end() || !reserve(gap->begin, gap->begin + needed)) {
+    refusals_.fetch_add(1, std::memory_order_relaxed);
+    return {};
+  }
+  const auto begin = std::exchange(gap->begin, gap->begin + needed);
+  blocks_.emplace(begin, begin + needed);
+  return file_->begin_block(begin, size);
+}
+
+bool NodePool::reserve(std::size_t begin, std::size_t end) {
+  for (auto index = begin / kStepBytes; index * kStepBytes < end; ++index) {
+    Step& step = steps_[index];
+    step.used_in = round_;
+    if (step.reserved) continue;
+    if (!file_->reserve_memory(index * kStepBytes, kStepBytes)) return false;
+    step.reserved = true;
+    reserved_bytes_ += kStepBytes;
+  }
+  return true;
+}
+
+void NodePool::reclaim_blocks() {
+  std::erase_if(blocks_, [this](const auto& block) { return file_->reclaim(block.first); });
+  gaps_.clear();
+  std::size_t in_use = 0, free_from = 0;
+  for (const auto& [begin, end] : blocks_) {
+    if (begin > free_from) gaps_.push_back({free_from, begin});
+    free_from = end;
+    in_use += end - begin;
+  }
+  gaps_.push_back({free_from, limits::kSharedPoolBytes});
+  until_reclaim_ = std::clamp(in_use / 2, kReclaimAfterLeast, kReclaimAfterMost);
+}
+
+bool NodePool::owns(const HeldPayload& payload) {
+  const std::lock_guard lock(mutex_);
+  return file_ && file_->contains(payload.bytes.data());
+}
+
+void NodePool::trim(MonoTime now) {
+  if (now < trim_at_ || sealed_ || reserved_bytes() == 0) return;
+  const std::unique_lock lock(mutex_, std::try_to_lock);
+  if (!lock || !file_) return;
+  trim_at_ = now + kTrimPeriod;
+  ++round_;
+  reclaim_blocks();
+  std::size_t released = 0;
+  for (const Gap& gap : gaps_) {
+    for (auto index = (gap.begin + kStepBytes - 1) / kStepBytes;
+         index < gap.end / kStepBytes && released < kStepsPerTrim; ++index) {
+      Step& step = steps_[index];
+      if (!step.reserved || round_ - step.used_in <= kIdleRounds) continue;
+      if (!file_->release_memory(index * kStepBytes, kStepBytes)) return;
+      step.reserved = false;
+      reserved_bytes_ -= kStepBytes;
+      ++released;
+    }
+  }
+}
+
+void NodePool::close() {
+  const std::lock_guard lock(mutex_);
+  may_create_ = false;
+  file_.reset();
+  reserved_bytes_ = 0;
+}
+
+}  // namespace headrace::runtime
