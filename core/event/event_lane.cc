@@ -181,10 +181,13 @@ std::size_t EventLane::next_cost() {
 bool EventLane::admits_next(MonoTime now) {
   while (!pieces_.empty() && pieces_.front() <= window.released()) pieces_.pop_front();
   const auto& next = backlog_.next();
-  const bool piece = needs_pieces(next) && next.sent < next.parcel->event.payload.size();
-  const bool reference = in_pieces(next.parcel->event) && !needs_pieces(next);
-  if ((piece && pieces_.size() >= limits::kPiecesUnderWay) ||
-      (reference && !leaves_room(next.parcel->event.payload.size()))) {
+  const bool piece = in_pieces(next.parcel->event) && next.sent < next.parcel->event.payload.size();
+  if (piece && pieces_.size() >= limits::kPiecesUnderWay) {
+    reserved_ = 0;
+    window.wait(now);
+    return false;
+  }
+  if (piece && !needs_pieces(next) && !leaves_room(next.parcel->event.payload.size())) {
     reserved_ = 0;
     window.wait(now);
     return false;
@@ -237,7 +240,7 @@ EventFrameOut EventLane::take() {
   Frame& frame = frames_.front();
   close(frame);
   bytes_ -= frame.bytes.size();
-  EventFrameOut out{node(), std::move(frame.bytes), frame.events};
+  EventFrameOut out{node(), std::move(frame.bytes), frame.events, frame.references.size()};
   frames_.pop_front();
   return out;
 }

@@ -35,6 +35,7 @@ struct EventFrameOut {
   NodeId to;
   Bytes bytes;
   std::uint32_t events = 0;
+  std::size_t references = 0;  // to shared memory
 };
 
 class EventLane final {

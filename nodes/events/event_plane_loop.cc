@@ -98,7 +98,8 @@ EventPlane::Handed EventPlane::hand_over(const Emit& emit, MonoTime now) {
   tell_changes();
   lock.unlock();
   if (frames.empty()) return Handed::kAll;
-  for (const auto& frame : frames) sent_ += frame.events;
+  // Copying a large payload takes so long that two in one frame already show a stream.
+  for (const auto& frame : frames) sent_ += frame.references > 1 ? kStream : frame.events;
   std::vector<EventFrameOut> refused;
   for (auto& frame : frames) {
     // Behind a frame that was refused none may overtake it.

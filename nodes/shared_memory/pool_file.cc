@@ -73,6 +73,18 @@ rlim_t process_limit(int resource) {
   return ::getrlimit(resource, &limit) == 0 ? limit.rlim_cur : 0;
 }
 
+// Returns null on failure. After mlockall(MCL_FUTURE), an accessible mapping would allocate the whole
+// pool at once. A core dump would do the same.
+char* map_pool(int descriptor, std::size_t size, int access) {
+  void* const base = ::mmap(nullptr, size, PROT_NONE, MAP_SHARED, descriptor, 0);
+  if (base == MAP_FAILED) return nullptr;
+  ::munlock(base, size);
+  ::madvise(base, size, MADV_DONTDUMP);
+  if (::mprotect(base, size, access) == 0) return static_cast<char*>(base);
+  ::munmap(base, size);
+  return nullptr;
+}
+
 // A process with a limited address space needs that space for itself.
 bool may_map_pools() { return process_limit(RLIMIT_AS) == RLIM_INFINITY; }
 
@@ -154,15 +166,14 @@ std::shared_ptr<PoolFile> PoolFile::create(const NodeId& self, bool sealed) {
   if (file.get() < 0 || ::fchmod(file.get(), S_IRUSR) != 0 || ::ftruncate(file.get(), kSize) != 0) {
     return {};
   }
-  void* const base = ::mmap(nullptr, kSize, PROT_READ | PROT_WRITE, MAP_SHARED, file.get(), 0);
-  if (base == MAP_FAILED) return {};
-  ::madvise(base, kSize, MADV_DONTDUMP);  // A core dump would allocate every page.
+  char* const base = map_pool(file.get(), kSize, PROT_READ | PROT_WRITE);
+  if (base == nullptr) return {};
   const int seals = F_SEAL_SHRINK | F_SEAL_GROW | F_SEAL_SEAL | (sealed ? F_SEAL_FUTURE_WRITE : 0);
   if (::fcntl(file.get(), F_ADD_SEALS, seals) != 0) {
     ::munmap(base, kSize);
     return {};
   }
-  std::shared_ptr<PoolFile> pool(new PoolFile(file.take(), static_cast<char*>(base), kSize, false));
+  std::shared_ptr<PoolFile> pool(new PoolFile(file.take(), base, kSize, false));
   pool->offer_ = {static_cast<std::uint32_t>(::getpid()),
                   static_cast<std::uint32_t>(pool->descriptor_), random[0]};
   pool->last_stamp_ = random[1] >> 1;  // No payload imitates a stamp that cannot be guessed.
@@ -196,11 +207,9 @@ std::shared_ptr<PoolFile> PoolFile::open(const NodeId& publisher, const wire::Po
   }
   const auto size = static_cast<std::size_t>(status.st_size);
   if (size < kHeadBytes || size > limits::kSharedPoolBytes) return {};
-  void* const base = ::mmap(nullptr, size, PROT_READ, MAP_SHARED, mapped.get(), 0);
-  if (base == MAP_FAILED) return {};
-  ::madvise(base, size, MADV_DONTDUMP);
-  return std::shared_ptr<PoolFile>(
-      new PoolFile(locked.take(), static_cast<char*>(base), size, true));
+  char* const base = map_pool(mapped.get(), size, PROT_READ);
+  if (base == nullptr) return {};
+  return std::shared_ptr<PoolFile>(new PoolFile(locked.take(), base, size, true));
 }
 
 bool PoolFile::contains(const char* address) const {

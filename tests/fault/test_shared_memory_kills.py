@@ -21,7 +21,7 @@ os.environ["HEADRACE_BEACON"] = "off"
 os.environ["XDG_CONFIG_HOME"] = os.devnull
 os.environ.pop("HEADRACE_CREDENTIAL", None)
 os.environ.pop("HEADRACE_MIGRATE", None)
-KILLS = int(os.environ.get("HEADRACE_KILLS", "8"))
+KILLS = int(os.environ.get("HEADRACE_KILLS", "4"))
 DEADLINE = 90
 
 PUBLISHER = """

@@ -93,8 +93,9 @@ class Loan:
     """A buffer from `Node.loan()`, which you fill and then pass to `publish()` as the payload.
 
     Write to the loan through `view`, `numpy.frombuffer(loan)` or `file.readinto(loan)`. The initial
-    contents are unspecified. You can publish a loan once. Do not write to it afterwards, because
-    subscribers read the same memory.
+    contents are unspecified. Do not write to a loan after publishing it, because subscribers read
+    the same memory. Each publish call uses the loan up, even if the call fails or drops the event.
+    To send the contents again, publish `view`, which is then copied.
     """
 
     @property

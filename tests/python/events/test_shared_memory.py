@@ -119,7 +119,7 @@ def test_a_loan_has_the_limit_of_a_payload():
             with pytest.raises(headrace.Invalid, match="size"):
                 node.loan(size)
     with pytest.raises(headrace.Closed):
-        node.loan(1)
+        node.publish("a", payload=node.loan(SIZE))
 
 
 def test_asyncio_nodes_have_loans_and_views():
@@ -212,6 +212,27 @@ def test_a_full_pool_loses_no_event(nodes):
     publisher.publish("frames", payload=loans[-1])
     assert events.next(20).view[:2] == b"ab"
     assert publisher.metrics()["headrace_shared_memory_bytes"].value <= 512 << 20
+
+
+@needs_root
+def test_a_process_that_locks_its_memory_does_not_allocate_whole_pools():
+    done = run_script(
+        """
+        import ctypes, glob, os, headrace
+        with headrace.Node() as publisher, headrace.Node(join=publisher.endpoint) as subscriber:
+            events = subscriber.subscribe("a")
+            publisher.wait_listener("a", 20)
+            MCL_FUTURE = 2
+            assert ctypes.CDLL(None).mlockall(MCL_FUTURE) == 0
+            while not subscriber.metrics()["headrace_events_shared_total"].value:
+                publisher.publish("a", payload=bytes(2**20))
+                events.next(20)
+            files = glob.glob("/proc/self/fd/*")
+            pools = [file for file in files if "memfd:headrace" in os.path.realpath(file)]
+            assert 0 < max(os.stat(pool).st_blocks for pool in pools) * 512 < 2**24
+        """
+    )
+    assert done.returncode == 0, done.stderr
 
 
 def test_a_forked_child_keeps_the_events_that_its_parent_drops():
