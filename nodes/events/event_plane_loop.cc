@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "nodes/events/event_plane.h"
+#include "nodes/shared_memory/node_pool.h"
 
 namespace headrace::runtime {
 namespace {
@@ -76,7 +77,10 @@ void EventPlane::flush(const Emit& emit, std::vector<Bytes> spare) {
   machine_.add_spare(std::move(spare));
   machine_.collect(now);
   auto output = machine_.take_output(now.mono);
+  // A node that closes lets go of references that its subscribers may still receive.
+  const bool trims = pool_ && !closed_;
   leave(lock, output);
+  if (trims) pool_->trim(now.mono);
   for (std::size_t sent = 0; sent < kFramesPerFlush; sent += kFramesAtOnce) {
     if (hand_over(emit, now.mono) == Handed::kAll) return;
   }
@@ -94,7 +98,8 @@ EventPlane::Handed EventPlane::hand_over(const Emit& emit, MonoTime now) {
   tell_changes();
   lock.unlock();
   if (frames.empty()) return Handed::kAll;
-  for (const auto& frame : frames) sent_ += frame.events;
+  // Copying a large payload takes so long that two in one frame already show a stream.
+  for (const auto& frame : frames) sent_ += frame.references > 1 ? kStream : frame.events;
   std::vector<EventFrameOut> refused;
   for (auto& frame : frames) {
     // Behind a frame that was refused none may overtake it.

@@ -57,6 +57,7 @@ class NodeOptions(TypedDict, total=False):
     allow_users: str | Iterable[str]
     replica_listen: str | None
     unix_sockets: bool
+    shared_memory: bool
 
 
 class Node(Common, NodeEvents):
