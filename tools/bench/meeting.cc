@@ -7,7 +7,10 @@ namespace headrace::bench {
 namespace {
 
 // Turns off every transport that works only within one machine.
-void use_only_tcp(NodeOptions& /*options*/) {}
+void use_only_tcp(NodeOptions& options) {
+  options.shared_memory = false;
+  options.unix_sockets = false;
+}
 
 }  // namespace
 
