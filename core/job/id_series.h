@@ -4,8 +4,8 @@
 // clients must call every add a possible repeat, namely limited clients and clients with several
 // endpoints. One read finds the highest ID of such a series, and memory follows it from then on.
 //
-// An add without a lookup would overtake the adds that are being looked up, so it waits for the
-// lookups of its series. One thread.
+// An add without a lookup would overtake the adds that are being looked up, so it waits for them.
+// All series share one line, because one caller may use several series. One thread.
 #pragma once
 
 #include <algorithm>
@@ -22,11 +22,8 @@ namespace headrace::job {
 
 class IdSeries final {
  public:
-  struct Series {
-    enum class State : std::uint8_t { kUnknown, kReading, kKnown };
-    State state = State::kUnknown;
-    std::uint64_t highest = 0;  // The second half of the highest ID.
-    std::size_t lookups = 0;    // The adds that are being looked up.
+  struct Line {
+    std::size_t lookups = 0;  // The adds that are being looked up.
     // The adds that wait, oldest first. A function returns false if its add must wait longer.
     std::list<std::function<bool(Turn&)>> waiting{};
 
@@ -35,44 +32,43 @@ class IdSeries final {
       while (!waiting.empty() && waiting.front()(turn)) waiting.pop_front();
     }
   };
+  Line& line() { return line_; }
 
-  // The pointer stays valid while the series has a lookup or a waiting add.
-  Series* find(const JobId& id) {
-    const auto at = series_.find(id.high());
-    return at == series_.end() ? nullptr : &at->second;
-  }
-  // Like find(), but begins to follow an unknown series. Null if too many series are busy.
-  Series* follow(Turn& turn, const JobId& id) {
-    if (series_.size() >= kMostSeries && find(id) == nullptr) {
-      std::erase_if(series_, [](const auto& one) { return is_idle(one.second); });
-      if (series_.size() >= kMostSeries) return nullptr;
+  bool follows(const JobId& id) const { return series_.contains(id.high()); }
+  // Does nothing while too many series are being read.
+  void follow(Turn& turn, const JobId& id) {
+    if (series_.size() >= kMostSeries && !follows(id)) {
+      std::erase_if(series_, [](const auto& one) { return one.second.state != State::kReading; });
+      if (series_.size() >= kMostSeries) return;
     }
     Series& series = series_[id.high()];
-    if (series.state == Series::State::kUnknown) read(turn, id.high(), series);
-    return &series;
+    if (series.state == State::kUnknown) read(turn, id.high(), series);
   }
 
   // Call this for every ID that gets a row in the store.
   void stored(const JobId& id) {
-    if (Series* series = find(id)) series->highest = std::max(series->highest, id.low());
+    const auto at = series_.find(id.high());
+    if (at != series_.end()) at->second.highest = std::max(at->second.highest, id.low());
   }
   // True only if the store has no row for the ID. False may be wrong.
-  bool is_new(const JobId& id) {
-    const Series* series = find(id);
-    return series != nullptr && series->state == Series::State::kKnown &&
-           id.low() > series->highest;
+  bool is_new(const JobId& id) const {
+    const auto at = series_.find(id.high());
+    return at != series_.end() && at->second.state == State::kKnown &&
+           id.low() > at->second.highest;
   }
 
  private:
   static constexpr std::size_t kMostSeries = 4'096;
 
-  static bool is_idle(const Series& series) {
-    return series.state != Series::State::kReading && series.lookups == 0 && series.waiting.empty();
-  }
+  enum class State : std::uint8_t { kUnknown, kReading, kKnown };
+  struct Series {
+    State state = State::kUnknown;
+    std::uint64_t highest = 0;  // The second half of the highest ID.
+  };
 
   // The read sees all rows up to the end of this turn, and stored() reports the later rows.
   static void read(Turn& turn, std::uint64_t prefix, Series& series) {
-    series.state = Series::State::kReading;
+    series.state = State::kReading;
     turn.search([prefix, &series](const Snapshot& store) -> Continuation {
       const auto cursor = store.cursor();
       cursor->seek_before(keys::job_id(JobId::from_halves(prefix, UINT64_MAX)).u8(0));
@@ -80,12 +76,13 @@ class IdSeries final {
       const std::uint64_t highest = key.u64() == prefix ? key.u64() : 0;
       return [&series, highest, good = cursor->status().has_value()](Turn& /*later*/) {
         series.highest = std::max(series.highest, highest);
-        series.state = good ? Series::State::kKnown : Series::State::kUnknown;
+        series.state = good ? State::kKnown : State::kUnknown;
       };
     });
   }
 
   std::unordered_map<std::uint64_t, Series> series_;  // By the first half of the IDs.
+  Line line_;
 };
 
 }  // namespace headrace::job

@@ -75,9 +75,9 @@ void set_times(Job& job, WallTime now, StoreTime time) {
 struct JobOwner::Adding : Add {
   Admitted added;
   bool look = false;
-  IdSeries::Series* series = nullptr;  // of its first id
-  std::vector<std::size_t> sought{};   // in the store
-  std::uint64_t began = 0;             // that, by CallerIds
+  bool in_line = false;               // of IdSeries
+  std::vector<std::size_t> sought{};  // in the store
+  std::uint64_t began = 0;            // that, by CallerIds
   Result<void> good{};
 };
 
@@ -99,14 +99,15 @@ void JobOwner::add_joined(Turn& turn, std::vector<NewJob> jobs, bool look, Admit
 
 void JobOwner::begin_add(Turn& turn, Adding& add) {
   HEADRACE_CHECK(!add.jobs.empty());
-  if (const auto& id = add.jobs.front().id) add.series = ids_.series().find(*id);
-  IdSeries::Series* series = add.series;
-  if ((series == nullptr || series->waiting.empty()) && try_add(turn, add)) return;
+  const auto& id = add.jobs.front().id;
+  add.in_line = id && (add.look || ids_.series().follows(*id));
+  auto& line = ids_.series().line();
+  if ((!add.in_line || line.waiting.empty()) && try_add(turn, add)) return;
   const auto waiting = std::make_shared<Adding>(std::move(add));
-  series->waiting.emplace_back([this, waiting](Turn& later) { return try_add(later, *waiting); });
+  line.waiting.emplace_back([this, waiting](Turn& later) { return try_add(later, *waiting); });
 }
 
-// Returns false if the add must wait for the lookups of its series.
+// Returns false if the add must wait for the lookups that are ahead of it.
 bool JobOwner::try_add(Turn& turn, Adding& add) {
   for (std::size_t i = 0; i < add.jobs.size(); ++i) {
     const auto& id = add.jobs[i].id;
@@ -115,12 +116,15 @@ bool JobOwner::try_add(Turn& turn, Adding& add) {
     if (made_here || (!ids_.series().is_new(*id) && (add.look || ids_.may_be_recent(*id)))) add.sought.push_back(i);
   }
   if (add.sought.empty()) {
-    if (add.series != nullptr && add.series->lookups > 0) return false;
+    if (add.in_line && ids_.series().line().lookups > 0) return false;
     answer_add(turn, add);
     return true;
   }
-  if (add.series != nullptr || continues_series(add)) add.series = ids_.series().follow(turn, *add.jobs.front().id);
-  if (add.series != nullptr) ++add.series->lookups;
+  if (continues_series(add)) {
+    ids_.series().follow(turn, *add.jobs.front().id);
+    add.in_line = true;
+  }
+  if (add.in_line) ++ids_.series().line().lookups;
   look_up(std::make_shared<Adding>(std::move(add)));
   return true;
 }
@@ -161,7 +165,7 @@ void JobOwner::looked_up(Turn& turn, const std::shared_ptr<Adding>& add) {
   }
   if (add->good && !add->sought.empty()) return look_up(add);
   add->good ? answer_add(turn, *add) : add->added(fail(add->good.error()));
-  if (add->series != nullptr) add->series->end_lookup(turn);
+  if (add->in_line) ids_.series().line().end_lookup(turn);
 }
 
 // What memory knows of its ids.

@@ -231,6 +231,19 @@ TEST_CASE("A series of IDs is looked up only until the owner knows its highest I
   CHECK(w.stored() == TopicNames{"a", "b", "c", "d", "e", "f", "g", "h", "i", "j"});
 }
 
+TEST_CASE("An add of a known series does not overtake the lookup of another ID") {
+  JoiningWorld w(AddPath::kDirect);
+  CHECK(w.outcomes(1, joined_of({"a", "b"}, 1, true)) == "++");
+  w.owner->reads_stand_still = true;
+  auto other = joined_of({"c"}, 1, true);
+  other.jobs.front().id = JobId::from_halves(78, 5);
+  w.send(2, std::move(other));
+  w.send(3, joined_of({"d", "e"}, 3, true));
+  w.owner->reads_stand_still = false;
+  w.settle();
+  CHECK(w.stored() == TopicNames{"a", "b", "c", "d", "e"});
+}
+
 TEST_CASE("The highest ID of a series is read from the store") {
   JoiningWorld w(AddPath::kDirect);
   CHECK(w.outcomes(1, joined_of({"a", "b"}, UINT64_MAX - 1)) == "++");
