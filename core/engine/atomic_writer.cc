@@ -11,7 +11,7 @@ AtomicWriter::AtomicWriter(Turn& turn, job::JobOwner& owner, outbox::Relay& rela
   });
 }
 
-void AtomicWriter::commit(Items items, Level level, bool look_up, job::Adder by, Done done) {
+void AtomicWriter::commit(Items items, Level level, bool look_up, job::Origin from, Done done) {
   if (items.jobs.empty()) {
     auto stored = relay_.publish(turn_, items.events);
     if (!stored) return done(fail(stored.error()), level);
@@ -36,7 +36,7 @@ void AtomicWriter::commit(Items items, Level level, bool look_up, job::Adder by,
     done(Committed{std::move(events->stored), std::move(added->ids)}, Level::kDisk);
   };
   for (NewJob& job : items.jobs) job.level = Level::kDisk;
-  owner_.add(turn_, std::move(items.jobs), look_up, std::move(admitted), by, beside);
+  owner_.add(turn_, std::move(items.jobs), look_up, std::move(admitted), from, beside);
 }
 
 void AtomicWriter::fire(schedule::Made made, bool look_up, const Port::Beside& mark,

@@ -32,7 +32,7 @@ class AtomicWriter final {
 
   // Stores a transaction. `level` applies only if it has no jobs. `done` is called now, or in a
   // later turn if the jobs must be looked up first.
-  void commit(Items items, Level level, bool look_up, job::Adder by, Done done);
+  void commit(Items items, Level level, bool look_up, job::Origin from, Done done);
   // Stores the job or the event of a schedule together with the schedule's mark. If the relay
   // refuses the event, the mark is stored all the same, so that this time does not fire again.
   void fire(schedule::Made made, bool look_up, const schedule::Port::Beside& mark,

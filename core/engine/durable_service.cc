@@ -120,7 +120,7 @@ void DurableService::serve(Ticket ticket, call::Transact& call) {
     parts_.for_adds.hand_on(call.items.size());
   }
   desk_.set_deadline(ticket, kNever);  // the store knows in the end
-  parts_.writer->commit(std::move(*items), call.level, call.repeat, adder_of(caller),
+  parts_.writer->commit(std::move(*items), call.level, call.repeat, origin_of(caller),
                         [this, ticket](Result<Committed> committed, Level level) {
                           const After after = committed ? turn_.after(level) : After{};
                           router_.close_call(ticket, std::move(committed), after);

@@ -44,9 +44,9 @@ void JobService::serve(Ticket ticket, call::AddJobs& call) {
     const auto after = any_stored ? turn_.after(added->level) : After{};
     router_.close_call(ticket, std::move(*added), after);
   };
-  const auto by = adder_of(entry.caller);
-  call.joined ? parts_.owner->add_joined(turn_, std::move(call.jobs), call.repeat, admitted, by)
-              : parts_.owner->add(turn_, std::move(call.jobs), call.repeat, admitted, by);
+  const auto from = origin_of(entry.caller);
+  call.joined ? parts_.owner->add_joined(turn_, std::move(call.jobs), call.repeat, admitted, from)
+              : parts_.owner->add(turn_, std::move(call.jobs), call.repeat, admitted, from);
 }
 
 void JobService::serve(Ticket ticket, call::AddPart& call) {

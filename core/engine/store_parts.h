@@ -53,6 +53,9 @@ class Service {
   static job::Adder adder_of(const Caller& caller) {
     return {caller.node, caller.kind == Caller::Kind::kClient};
   }
+  static job::Origin origin_of(const Caller& caller) {
+    return {adder_of(caller), std::hash<BytesView>{}(caller.client) ^ caller.node.low()};
+  }
 
   StoreParts& parts_;
   NodeContext& node_ = parts_.node;

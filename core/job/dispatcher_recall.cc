@@ -54,6 +54,8 @@ void Dispatcher::recall_again(Turn& turn, Window& from) {
 }
 
 void Dispatcher::handed_back(Window& window, MonoTime now) {
+  // The consumer is held up. If it still counted as busy, it would get and return the same jobs again.
+  window.last_outcome = MonoTime::min();
   window.crowded_until = now + kMayWaitAgain;
   window.recall_at = now;
 }

@@ -3,15 +3,11 @@
 // A client numbers its jobs: their IDs share the first half, and the second half counts up. Some
 // clients must call every add a possible repeat, namely limited clients and clients with several
 // endpoints. One read finds the highest ID of such a series, and memory follows it from then on.
-//
-// An add without a lookup would overtake the adds that are being looked up, so it waits for them.
-// All series share one line, because one caller may use several series. One thread.
+// One thread.
 #pragma once
 
 #include <algorithm>
 #include <cstdint>
-#include <functional>
-#include <list>
 #include <unordered_map>
 
 #include "core/store/keys.h"
@@ -22,22 +18,9 @@ namespace headrace::job {
 
 class IdSeries final {
  public:
-  struct Line {
-    std::size_t lookups = 0;  // The adds that are being looked up.
-    // The adds that wait, oldest first. A function returns false if its add must wait longer.
-    std::list<std::function<bool(Turn&)>> waiting{};
-
-    void end_lookup(Turn& turn) {
-      if (--lookups > 0) return;
-      while (!waiting.empty() && waiting.front()(turn)) waiting.pop_front();
-    }
-  };
-  Line& line() { return line_; }
-
-  bool follows(const JobId& id) const { return series_.contains(id.high()); }
   // Does nothing while too many series are being read.
   void follow(Turn& turn, const JobId& id) {
-    if (series_.size() >= kMostSeries && !follows(id)) {
+    if (series_.size() >= kMostSeries && !series_.contains(id.high())) {
       std::erase_if(series_, [](const auto& one) { return one.second.state != State::kReading; });
       if (series_.size() >= kMostSeries) return;
     }
@@ -82,7 +65,6 @@ class IdSeries final {
   }
 
   std::unordered_map<std::uint64_t, Series> series_;  // By the first half of the IDs.
-  Line line_;
 };
 
 }  // namespace headrace::job

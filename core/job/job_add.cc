@@ -75,9 +75,9 @@ void set_times(Job& job, WallTime now, StoreTime time) {
 struct JobOwner::Adding : Add {
   Admitted added;
   bool look = false;
-  bool in_line = false;               // of IdSeries
-  std::vector<std::size_t> sought{};  // in the store
-  std::uint64_t began = 0;            // that, by CallerIds
+  std::uint64_t line = 0;
+  std::vector<std::size_t> sought{};     // in the store
+  std::optional<std::uint64_t> began{};  // that, by CallerIds
   Result<void> good{};
 };
 
@@ -87,46 +87,34 @@ Result<void> JobOwner::Add::refuse(std::size_t job, Error why) {
   return {};
 }
 
-void JobOwner::add(Turn& turn, std::vector<NewJob> jobs, bool look, Admitted added, Adder by, Beside beside) {
-  Adding add{{std::move(jobs), by, 0, std::move(beside)}, std::move(added), look};
+void JobOwner::add(Turn& turn, std::vector<NewJob> jobs, bool look, Admitted added, Origin from, Beside beside) {
+  Adding add{{std::move(jobs), from.adder, 0, std::move(beside)}, std::move(added), look, from.line};
   begin_add(turn, add);
 }
 
-void JobOwner::add_joined(Turn& turn, std::vector<NewJob> jobs, bool look, Admitted added, Adder by) {
-  Adding add{{.jobs = std::move(jobs), .by = by, .joined = true}, std::move(added), look};
+void JobOwner::add_joined(Turn& turn, std::vector<NewJob> jobs, bool look, Admitted added, Origin from) {
+  Adding add{{.jobs = std::move(jobs), .by = from.adder, .joined = true}, std::move(added), look, from.line};
   begin_add(turn, add);
 }
 
+// An add must not overtake the earlier adds of its caller that are being looked up, so it waits in their line.
 void JobOwner::begin_add(Turn& turn, Adding& add) {
   HEADRACE_CHECK(!add.jobs.empty());
-  const auto& id = add.jobs.front().id;
-  add.in_line = id && (add.look || ids_.series().follows(*id));
-  auto& line = ids_.series().line();
-  if ((!add.in_line || line.waiting.empty()) && try_add(turn, add)) return;
+  choose_sought(turn, add);
+  if (add.sought.empty() && !add_lines_.contains(add.line)) return answer_add(turn, add);
   const auto waiting = std::make_shared<Adding>(std::move(add));
-  line.waiting.emplace_back([this, waiting](Turn& later) { return try_add(later, *waiting); });
+  add_lines_[waiting->line].push_back(waiting);
+  if (!waiting->sought.empty()) look_up(waiting);
 }
 
-// Returns false if the add must wait for the lookups that are ahead of it.
-bool JobOwner::try_add(Turn& turn, Adding& add) {
+void JobOwner::choose_sought(Turn& turn, Adding& add) {
   for (std::size_t i = 0; i < add.jobs.size(); ++i) {
     const auto& id = add.jobs[i].id;
     if (!id) continue;
     const bool made_here = journal_.numbers().number_in(*id) != 0;
     if (made_here || (!ids_.series().is_new(*id) && (add.look || ids_.may_be_recent(*id)))) add.sought.push_back(i);
   }
-  if (add.sought.empty()) {
-    if (add.in_line && ids_.series().line().lookups > 0) return false;
-    answer_add(turn, add);
-    return true;
-  }
-  if (continues_series(add)) {
-    ids_.series().follow(turn, *add.jobs.front().id);
-    add.in_line = true;
-  }
-  if (add.in_line) ++ids_.series().line().lookups;
-  look_up(std::make_shared<Adding>(std::move(add)));
-  return true;
+  if (!add.sought.empty() && continues_series(add)) ids_.series().follow(turn, *add.jobs.front().id);
 }
 
 // Whether the caller seems to number its jobs. Random ids are not worth the read of a series.
@@ -152,20 +140,32 @@ void JobOwner::look_up(const std::shared_ptr<Adding>& add) {
                      if (auto same = check_same(add->jobs[i], *found->job); !same)
                        add->good = add->refuse(i, same.error());
                    }
-                   if (i == add->sought.back()) looked_up(turn, add);
+                   if (i != add->sought.back()) return;
+                   add->sought.clear();
+                   advance_line(turn, add->line);
                  });
   }
 }
 
-void JobOwner::looked_up(Turn& turn, const std::shared_ptr<Adding>& add) {
-  add->sought.clear();
-  for (std::size_t i = 0; i < add->jobs.size(); ++i) {
-    const auto& id = add->jobs[i].id;
-    if (id && ids_.end_lookup(*id, add->began) && !add->known.contains(i)) add->sought.push_back(i);
+// Answers the adds at the front of a line, up to the first one that waits for the store.
+void JobOwner::advance_line(Turn& turn, std::uint64_t line) {
+  for (auto at = add_lines_.find(line); at != add_lines_.end(); at = add_lines_.find(line)) {
+    const auto add = at->second.front();
+    if (!add->sought.empty()) return;
+    // Its IDs may have been added while it waited.
+    add->began ? end_lookups(*add) : choose_sought(turn, *add);
+    if (!add->sought.empty()) return look_up(add);
+    at->second.pop_front();
+    if (at->second.empty()) add_lines_.erase(at);
+    add->good ? answer_add(turn, *add) : add->added(fail(add->good.error()));
   }
-  if (add->good && !add->sought.empty()) return look_up(add);
-  add->good ? answer_add(turn, *add) : add->added(fail(add->good.error()));
-  if (add->in_line) ids_.series().line().end_lookup(turn);
+}
+
+void JobOwner::end_lookups(Adding& add) {
+  for (std::size_t i = 0; i < add.jobs.size(); ++i) {
+    const auto& id = add.jobs[i].id;
+    if (id && ids_.end_lookup(*id, *add.began) && add.good && !add.known.contains(i)) add.sought.push_back(i);
+  }
 }
 
 // What memory knows of its ids.

@@ -62,6 +62,12 @@ struct NodeFacts {
   unsigned cores = 0;  // 0: it is of release 0.1
 };
 
+// Where an add comes from.
+struct Origin {
+  Adder adder{};
+  std::uint64_t line = 0;  // Adds with the same number are stored in the order of their arrival.
+};
+
 class JobOwner final {
  public:
   // Once for each job, when it has ended; to be told when this turn's batch has reached its level.
@@ -83,11 +89,11 @@ class JobOwner final {
   // All of `jobs` or none. `look_up`: the caller may have added
   // them before, so ids are looked up on disk too. An id that a job has already is that job, and kInvalid if its
   // topic, parameters or length of payload are others.
-  void add(Turn& turn, std::vector<NewJob> jobs, bool look_up, Admitted added, Adder by = {}, Beside beside = {});
+  void add(Turn& turn, std::vector<NewJob> jobs, bool look_up, Admitted added, Origin from = {}, Beside beside = {});
   // Likewise, for what handlers publish with their success.
   void publish_by(Publish publish) { publish_ = std::move(publish); }
   // Like add(), but accepts or refuses each job by itself. The IDs must differ.
-  void add_joined(Turn& turn, std::vector<NewJob> jobs, bool look_up, Admitted added, Adder by);
+  void add_joined(Turn& turn, std::vector<NewJob> jobs, bool look_up, Admitted added, Origin from);
   void change(Turn& turn, const call::ChangeJobs& call, Adder by, Changed done);
   // Rows of others that must be written in order with those of a Beside.
   void write(Turn& turn, const WriteBatch& rows) {
@@ -287,10 +293,11 @@ class JobOwner final {
 
   // job_add.cc
   void begin_add(Turn& turn, Adding& add);
-  bool try_add(Turn& turn, Adding& add);
+  void choose_sought(Turn& turn, Adding& add);
   bool continues_series(const Add& add) const;
   void look_up(const std::shared_ptr<Adding>& add);
-  void looked_up(Turn& turn, const std::shared_ptr<Adding>& add);
+  void advance_line(Turn& turn, std::uint64_t line);
+  void end_lookups(Adding& add);
   void answer_add(Turn& turn, Adding& add);
   Result<void> sort_out(Add& add) const;
   const UniqueKeys::Holder* holder_of(const Now& now, const NewJob& job, const Add& add) const;
@@ -508,6 +515,7 @@ class JobOwner final {
   Lookups lookups_{journal_.chapters()};
   Unstored unstored_;
   CallerIds ids_;
+  std::unordered_map<std::uint64_t, std::list<std::shared_ptr<Adding>>> add_lines_;  // by Origin::line; none is empty
   UniqueKeys unique_{journal_};
   Queues queues_;
   Dispatcher dispatcher_{queues_};

@@ -308,6 +308,7 @@ bool JobOwner::take_key(Turn& turn, Job& job, bool held_at_home) {
   job.due.reset();
   job.stamp = journal_.chapters().next_stamp(time(turn));
   if (queue.name != kDefaultQueue) job.course.edit().ended_in = queue.name;
+  if (job.foreign_id) ids_.added(job.id);
   journal_.add(turn, job);
   notify(turn, News::kCancelled, job);
   ended_(turn, job);

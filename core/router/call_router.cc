@@ -31,9 +31,17 @@ void demand_id_lookup(call::Any& call) {
 
 // If all jobs of a joined add are refused alike, the call is refused. A node that has forwarded the
 // call then sees, for example, that its owner has retired.
-void tidy_refusals(Result<Answer>& answer) {
+void tidy_refusals(Result<Answer>& answer, const std::string& node) {
   auto& added = std::get<Added>(*answer);
   const auto& refused = added.refused;
+  if (refused.empty()) return;
+  // The node that has forwarded the add repeats all of it at the successor.
+  const Error retired = retired_error(node);
+  const auto is_retired = [&](const auto& one) { return one.why.message == retired.message; };
+  if (std::ranges::any_of(refused, is_retired)) {
+    answer = fail(retired);
+    return;
+  }
   for (auto& refusal : added.refused)
     refusal.why.message = fit_text(refusal.why.message, limits::kErrorBytes);
   const auto is_like_first = [&](const Added::Refusal& refusal) {
@@ -206,7 +214,7 @@ void CallRouter::close_call(Ticket ticket, Result<Answer> answer, const After& a
     return turn_.when(after, [this, joined = call->part_of, ticket,
                               told = std::move(answer)](Turn&) { collect(joined, ticket, told); });
   }
-  if (call->joined && answer) tidy_refusals(answer);
+  if (call->joined && answer) tidy_refusals(answer, node_.config.name);
   auto* job = answer ? std::get_if<JobInfo>(&*answer) : nullptr;
   if (job != nullptr && !is_terminal(job->state) && store_ != nullptr && store_->is_superseded())
     job->why = "its node is superseded by a restored copy";

@@ -30,6 +30,9 @@ std::uint64_t random_number() {
   return number;
 }
 
+// The number never wraps around, and never looks like one of the small numbers of an owner's own IDs.
+std::uint64_t first_job_number() { return random_number() >> 2U | std::uint64_t{1} << 62U; }
+
 // "alice@birch". The environment names the user, because a lookup might wait for a directory server.
 std::string user_at_host() {
   std::string user = ::getuid() == 0 ? "root" : "uid" + std::to_string(::getuid());
@@ -56,7 +59,7 @@ Connection::Connection(Dialing dialing, transport::Security security)
       blobs_(kBlobs, kBlobBytes),
       lanes_{wire::FrameBuilder({}), wire::FrameBuilder({})},
       joining_{call::AddJoiner(kAddsInCall)},
-      last_job_(random_number()) {}
+      last_job_(first_job_number()) {}
 
 Connection::~Connection() {
   close();

@@ -57,7 +57,7 @@ def test_a_set_is_created_changed_and_dissolved(cluster):  # noqa: F811
     assert "did you mean" in refusal(cluster, "replicas add mian c")
     assert "its own successor" in refusal(cluster, "replicas dissolve main --heir main --yes")
     assert "replicas remove main b" in refusal(cluster, "host retire b --yes")
-    assert "main is a replica set" in refusal(cluster, "host drain main")
+    assert "main is a replica set" in refusal(cluster, "host drain main", code=2)
 
     assert states(cluster.json("replicas", "add", "main", "c"))["c"] in ("backup", "primary")
     assert cluster.json("replicas", "promote", "main", "c")["primary"] == "c"

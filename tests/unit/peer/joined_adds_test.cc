@@ -64,10 +64,10 @@ struct JoiningWorld : PeerWorld {
     return topics;
   }
 
-  void send(std::uint64_t number, call::AddJobs add) {
+  void send(std::uint64_t number, call::AddJobs add, const Bytes& client = "client") {
     const auto bytes = std::make_shared<const Bytes>(
         framed(client_head(*entry), {test::encoded(number, std::move(add))}));
-    entry->peer->on_frame(now, wire::Lane::kData, "client", *bytes, bytes, identity);
+    entry->peer->on_frame(now, wire::Lane::kData, client, *bytes, bytes, identity);
     settle();
   }
   // The newest answer to the call.
@@ -242,6 +242,28 @@ TEST_CASE("An add of a known series does not overtake the lookup of another ID")
   w.owner->reads_stand_still = false;
   w.settle();
   CHECK(w.stored() == TopicNames{"a", "b", "c", "d", "e"});
+}
+
+TEST_CASE("A lookup delays the later adds of its own client only") {
+  JoiningWorld w(AddPath::kDirect);
+  w.owner->reads_stand_still = true;
+  w.send(1, joined_of({"a"}, 1, true));
+  w.send(2, joined_of({"b"}, 10));
+  w.send(1, joined_of({"c"}, 20), "other");
+  w.owner->reads_stand_still = false;
+  w.settle();
+  CHECK(w.stored() == TopicNames{"c", "a", "b"});
+}
+
+TEST_CASE("An add that has waited in line notices that its ID has been added meanwhile") {
+  JoiningWorld w(AddPath::kDirect);
+  w.owner->reads_stand_still = true;
+  w.send(1, joined_of({"a"}, 1, true));
+  w.send(2, joined_of({"b"}, 10, GENERATE(false, true)));
+  w.send(1, joined_of({"b"}, 10), "other");
+  w.owner->reads_stand_still = false;
+  w.settle();
+  CHECK(w.stored() == TopicNames{"b", "a"});
 }
 
 TEST_CASE("The highest ID of a series is read from the store") {
