@@ -26,8 +26,11 @@ Bytes numbered(std::size_t size) {
 }  // namespace
 
 TEST_CASE("the largest payloads cross whole between nodes, and small events beside them") {
-  auto first = must(Node::open());
-  auto second = must(Node::open({.join = {first.endpoint()}}));
+  NodeOptions options;
+  options.unix_sockets = options.shared_memory = GENERATE(true, false);
+  auto first = must(Node::open(options));
+  options.join = {first.endpoint()};
+  auto second = must(Node::open(options));
   must(second.wait_ready(kLong));
   const auto payload = numbered(limits::kEventPayloadBytes);
   Slot<std::vector<std::string>> heard;
