@@ -8,15 +8,16 @@ file(GLOB sources CONFIGURE_DEPENDS *.cc)
 pybind11_add_module(_headrace MODULE NO_EXTRAS ${sources})
 headrace_groups(_headrace)
 set_target_properties(_headrace PROPERTIES DISABLE_PRECOMPILE_HEADERS ON)  # Python.h must come first.
-# The docstrings come from the stubs. The table is in no group, so a changed stub compiles nothing else.
+# The docstrings come from the stubs. The table is a target of its own. As a source of the module, it would be generated
+# only after all libraries are linked, and the module's large unit would then compile last, beside an idle core.
 file(GLOB stubs CONFIGURE_DEPENDS headrace/*.pyi)
 add_custom_command(OUTPUT docstring_table.cc
                    COMMAND Python::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/docstring_table.py docstring_table.cc ${stubs}
                    DEPENDS docstring_table.py ${stubs} VERBATIM)
-target_sources(_headrace PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/docstring_table.cc)
-set_target_properties(_headrace PROPERTIES CXX_VISIBILITY_PRESET hidden)
+add_library(headrace_docstrings OBJECT ${CMAKE_CURRENT_BINARY_DIR}/docstring_table.cc)
+set_target_properties(_headrace headrace_docstrings PROPERTIES CXX_VISIBILITY_PRESET hidden)
 target_compile_definitions(_headrace PRIVATE HEADRACE_VERSION="${PROJECT_VERSION}")
-target_link_libraries(_headrace PRIVATE headrace_warnings headrace::node headrace::client headrace_database)
+target_link_libraries(_headrace PRIVATE headrace_warnings headrace_docstrings headrace::node headrace::client headrace_database)
 # g++ 12 takes what an empty std::optional does not hold for uninitialized (GilUntilWait).
 target_compile_options(_headrace PRIVATE $<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>)
 # `catch (abi::__forced_unwind&)` binds a reference to no object, which the sanitizer would report.
