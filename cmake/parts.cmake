@@ -1,5 +1,6 @@
 option(HEADRACE_GROUPS "Use unity builds and precompiled headers; off: compile each source by itself" ON)
 option(HEADRACE_QUICK "Compile all code as cold code" OFF)
+option(HEADRACE_JOIN_PARTS "Compile the large parts of core as two units" ${HEADRACE_QUICK})
 
 # Sets the compiler options for one kind of code:
 #   hot   The options of the build type.
@@ -95,6 +96,18 @@ function(headrace_part name)
   endforeach()
   target_link_libraries(${target} PUBLIC ${PART_LIBRARIES} PRIVATE ${PART_PRIVATE_LIBRARIES})
   set_property(GLOBAL APPEND PROPERTY HEADRACE_CORE_PARTS ${target})
+endfunction()
+
+# headrace_joined_parts(NAME PARTS ... DEPENDS ...): several folders of core as one library and one unit. These folders
+# instantiate mostly the same templates, so the unit saves between a tenth and a third of their compile time.
+function(headrace_joined_parts name)
+  cmake_parse_arguments(JOINED "" "" "PARTS;DEPENDS" ${ARGN})
+  list(TRANSFORM JOINED_PARTS APPEND /*.cc OUTPUT_VARIABLE patterns)
+  file(GLOB sources CONFIGURE_DEPENDS ${patterns})
+  headrace_part(${name} SOURCES ${sources} DEPENDS ${JOINED_DEPENDS})
+  foreach(part IN LISTS JOINED_PARTS)
+    add_library(headrace_core_${part} ALIAS headrace_core_${name})
+  endforeach()
 endfunction()
 
 # headrace_test(NAME [LABELS ...] SOURCES ... [APART ...] [ALONE ...] LIBRARIES ...): one Catch2 program;
