@@ -115,7 +115,7 @@ class EventLane final {
   std::uint64_t patience = 0;  // of the publisher of what is added next, as wire::LaneHead has it
   ByteWindowSender window;
   std::deque<EventWaiting> waiting;  // of no topic that the backlog holds
-  std::size_t held = 0;              // bytes of the backlog that no publisher waits for
+  std::size_t held = 0;              // bytes of the events that wait without their publisher
   bool open = true;    // its node is a member
   std::uint64_t served = 0;  // its last registration that was looked at for the latest events
   bool ready = false;  // in the list of those that have frames

@@ -10,6 +10,7 @@
 #include "headrace/limits/fields.h"
 #include "headrace/limits/messages.h"
 #include "headrace/limits/shared_memory.h"
+#include "headrace/limits/windows.h"
 
 namespace headrace {
 namespace {
@@ -17,6 +18,13 @@ namespace {
 // Whether the publisher of `event`, which finds no room there, waits.
 bool waits(const EventLane& lane, const EventParcel& event) {
   return event.timeout == kForever || (event.timeout > Millis{0} && !lane.stalled());
+}
+
+// Until its node first answers, a lane has no window, although the node is not behind. The lane then
+// takes over as much as a window holds from publishers that do not wait.
+bool keeps_until_open(const EventLane& lane, const EventParcel& event) {
+  return !lane.window.session().exists() && !lane.stalled() &&
+         lane.held + event.size() <= limits::kLaneWindowBytes;
 }
 
 // What is taken over from its publisher may have to be dropped.
@@ -235,14 +243,15 @@ void EventSender::place(const std::vector<NoRoom>& without_room,
       continue;
     }
     lane.window.admit(cost, now);
-    if (!waits(lane, *parcel)) {
+    const bool awaited = waits(lane, *parcel);
+    if (!awaited && !(keeps_until_open(lane, *parcel) && hold(lane, *parcel))) {
       ++parcel->dropped;
       count_dropped(lane, parcel->event.topic);
       continue;
     }
     if (!lane.waits()) waiting_.push_back(&lane);
-    lane.waiting.push_back({parcel, extras});
-    ++parcel->waiting;
+    lane.waiting.push_back({parcel, extras, awaited});
+    parcel->waiting += awaited;
   }
 }
 
@@ -339,8 +348,7 @@ void EventSender::promote(EventLane& lane, MonoTime now) {
     }
     lane.patience = to_patience(parcel->timeout);
     fill(lane, [&] { lane.add(event, parcel->payload); });
-    --parcel->waiting;
-    ++settled_;
+    settle(lane, lane.waiting.front());
     lane.waiting.pop_front();
   }
   if (!lane.waits()) std::erase(waiting_, &lane);

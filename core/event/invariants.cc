@@ -13,18 +13,18 @@ void EventLane::invariants() const {
     framed += frame.open ? frame.end : frame.bytes.size();
   }
   HEADRACE_INVARIANT(bytes_ == framed, "A lane counts the bytes of its frames.");
+  std::size_t taken_over = 0;
+  const auto count = [&](const EventWaiting& event) {
+    HEADRACE_INVARIANT((event.awaited ? event.parcel->waiting : event.parcel->lanes) > 0,
+                       "An event that waits for room counts the lane that holds it.");
+    if (!event.awaited) taken_over += event.parcel->size();
+  };
   for (const EventWaiting& event : waiting) {
-    HEADRACE_INVARIANT(event.awaited && event.parcel->waiting > 0,
-                       "The publisher of an event that waits for room knows of the wait.");
+    count(event);
     HEADRACE_INVARIANT(!backlog_.holds(event.parcel->event.topic),
                        "An event waits in the backlog if the backlog holds its topic.");
   }
-  std::size_t taken_over = 0;
-  backlog_.for_each([&](const EventWaiting& event) {
-    HEADRACE_INVARIANT((event.awaited ? event.parcel->waiting : event.parcel->lanes) > 0,
-                       "An event in a backlog counts the lane that holds it.");
-    if (!event.awaited) taken_over += event.parcel->size();
-  });
+  backlog_.for_each(count);
   HEADRACE_INVARIANT(held == taken_over && held <= limits::kLaneBacklogBytes,
                      "A lane counts the bytes that it has taken over, which are within the limit.");
   HEADRACE_INVARIANT(open || (empty() && !waits()), "A lane to a former member holds no event.");

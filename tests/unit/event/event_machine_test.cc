@@ -7,6 +7,7 @@
 #include "core/base/random.h"
 #include "core/wire/frame.h"
 #include "headrace/limits/messages.h"
+#include "headrace/limits/windows.h"
 
 namespace headrace {
 namespace {
@@ -22,11 +23,13 @@ struct MachinePair {
       subscriber.add({0, TopicPattern::parse("*").value()}, now.mono).value();
   std::uint64_t received = 0;
 
-  void publish(std::string_view topic, BytesView payload) {
+  // Returns false if the event was dropped at once.
+  bool publish(std::string_view topic, BytesView payload, Millis timeout = kForever) {
     wire::EventMessage event{0, now.wall, topic, 0, {}, payload, 0, {}};
-    const auto* offered = publisher.offer(event, kForever).value();
+    const auto* offered = publisher.offer(event, timeout).value();
     REQUIRE(offered->destinations == 1);
-    if (!offered->without_room.empty()) publisher.place(event, *offered, {}, kForever, now.mono);
+    return offered->without_room.empty() ||
+           publisher.place(event, *offered, {}, timeout, now.mono)->dropped == 0;
   }
 
   void turn(bool socket_has_room) {
@@ -82,6 +85,37 @@ TEST_CASE("event machines keep their invariants with large payloads, full socket
     pair.run_callbacks();
   }
   CHECK(pair.received == kEvents);
+}
+
+TEST_CASE("a window of events that may not wait is kept until a new subscriber first answers") {
+  const Bytes payload(1000, 'p');
+  MachinePair pair;
+  pair.turn(true);  // The publisher now knows the registration, but has not asked for a window.
+  std::uint64_t kept = 0;
+  while (kept < 10'000 && pair.publish("a", payload, Millis{0})) ++kept;
+  CHECK(kept * payload.size() > limits::kLaneWindowBytes / 2);
+  CHECK(kept * payload.size() < limits::kLaneWindowBytes);
+
+  SECTION("the events arrive when the subscriber answers") {
+    for (int turn = 0; turn < 200; ++turn) {
+      pair.turn(true);
+      pair.run_callbacks();
+    }
+    CHECK(pair.received == kept);
+  }
+  SECTION("the events are dropped if the subscriber stays silent") {
+    for (int turn = 0; turn < 1000; ++turn) {
+      pair.now.mono += Millis{20};
+      pair.publisher.tick(pair.now.mono);
+      pair.publisher.invariants();
+    }
+    CHECK_FALSE(pair.publish("a", payload, Millis{0}));
+    for (int turn = 0; turn < 200; ++turn) {
+      pair.turn(true);
+      pair.run_callbacks();
+    }
+    CHECK(pair.received == 0);
+  }
 }
 
 TEST_CASE("a batch that comes back with another charge breaks an invariant of its queue") {
