@@ -62,6 +62,9 @@ struct Context {
   NodeId primary;       // Of this term, if known.
   MonoTime heard_at{};  // When a primary was last heard, or else when this replica started.
   bool room = true;
+  // The last number given to an Append or a copy. All feeds share the series, because a member that
+  // is removed and added again gets a new feed, and must not take a new copy for the rest of an old one.
+  std::uint64_t serial = 0;
   // What has reached the disk. The synced index counts only in the term of that entry.
   BaseRow synced;
   Term synced_term = 0;  // Of the ballot.

@@ -10,7 +10,10 @@ constexpr std::size_t kMessageAllowance = 256;  // So that the window also limit
 }  // namespace
 
 Feed::Feed(Context& context, Member member)
-    : self_(context), member_(std::move(member)), sent_(context.log.last()) {}
+    : self_(context),
+      member_(std::move(member)),
+      sent_(context.log.last()),
+      outdated_(context.serial) {}
 
 void Feed::beat(Index trim) {
   const Log& log = self_.log;
@@ -48,7 +51,7 @@ void Feed::on_reply(const CopyProgress& progress) {
 
 void Feed::on_reply(const AppendReply& reply) {
   const Log& log = self_.log;
-  const bool current = reply.serial > outdated_ && reply.serial <= serial_ && !copy_;
+  const bool current = reply.serial > outdated_ && reply.serial <= self_.serial && !copy_;
   if (!reply.accepted) {
     if (!current) return;
     needs_copy_ = reply.previous <= log.base() && reply.index < log.base();
@@ -73,7 +76,7 @@ void Feed::go_back(Index index, std::uint64_t offset) {
   sent_ = index;
   offset_ = offset;
   probing_ = true;
-  outdated_ = serial_;
+  outdated_ = self_.serial;
   in_flight_.clear();
   bytes_in_flight_ = 0;
 }
@@ -94,7 +97,7 @@ void Feed::pump() {
 }
 
 Append Feed::next_append() {
-  return {++serial_, sent_, self_.log.term_at(sent_), self_.log.committed(), offset_};
+  return {++self_.serial, sent_, self_.log.term_at(sent_), self_.log.committed(), offset_};
 }
 
 // Sends one message. Returns false if there is nothing to send at present.
@@ -137,7 +140,7 @@ void Feed::pump_copy() {
   const Member* applied = self_.log.applied_config().find(member_.host);
   if (!copy_ && room_ && applied != nullptr && applied->replica == member_.replica) {
     self_.note(LogCode::info("replica.copy_started"), "sending a copy to node " + member_.name);
-    copy_ = std::make_unique<CopySender>(self_, member_, ++serial_);
+    copy_ = std::make_unique<CopySender>(self_, member_, ++self_.serial);
   }
   if (copy_) copy_->pump();
 }

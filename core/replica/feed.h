@@ -60,8 +60,7 @@ class Feed final {
   std::uint64_t offset_ = 0;  // The bytes that have been sent of the next one.
   bool probing_ = true;
   MonoTime probe_at_ = MonoTime::min();
-  std::uint64_t serial_ = 0;
-  std::uint64_t outdated_ = 0;  // Refusals up to this serial number have been dealt with.
+  std::uint64_t outdated_;  // Refusals up to this serial number have been dealt with.
   std::deque<std::pair<std::uint64_t, std::size_t>> in_flight_;  // Serial numbers and sizes.
   std::size_t bytes_in_flight_ = 0;
   LogReader reader_;
