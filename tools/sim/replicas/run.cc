@@ -115,13 +115,13 @@ class Script final {
       return true;
     });
     stage_.run_for(Millis{1'000});
-    all_members([&](const Host& host, const replica::Log& log) {
-      require(
-          &host == &cut || log.base() >= earlier ||
-              log.bytes_after(log.base()) - log.bytes_after(earlier) <= world_.sizes().log_bytes,
-          "The log stays within its limit while a backup is away.");
-      return true;
-    });
+    const auto within_limit = [&](const Host& host, const replica::Log& log) {
+      return &host == &cut || log.base() >= earlier ||
+             log.bytes_after(log.base()) - log.bytes_after(earlier) <= world_.sizes().log_bytes;
+    };
+    // A backup that is cut off just after a copy holds the log until it counts as stalled.
+    if (!all_members(within_limit)) stage_.run_for(limits::kReplicaCopyStall);
+    require(all_members(within_limit), "The log stays within its limit while a backup is away.");
     require(primary.acknowledged() > acknowledged, "With a quorum, work goes on.");
     world_.end_faults();
     stage_.run_for(Millis{1'000});
