@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import re
 import signal
 import socket
@@ -180,6 +181,8 @@ def test_a_slow_scan_blocks_neither_other_routes_nor_the_shutdown(tmp_path: Path
         server.renew()
         frozen.process.send_signal(signal.SIGSTOP)
         try:
+            # The threads of a process do not all stop at once.
+            os.waitid(os.P_PID, frozen.process.pid, os.WSTOPPED | os.WNOWAIT)
             # On a loaded machine, the frozen node may already count as dead.
             status, answer = server.ask("/api/jobs/count")
             assert (status, answer) == (202, {"pending": True}) or answer["away"]
