@@ -402,6 +402,7 @@ void Host::write_copy() {
     if (written) {
       stage_.record(name_, standing() ? "a copy replaces a lagging replica" : "a copy is complete");
       replace_store(std::move(copy_));
+      copied_at_ = stage_.now();
     }
     close();
     open();

@@ -56,6 +56,7 @@ class Host final {
   // Nothing if the host has no usable replica.
   std::optional<Standing> standing() const;
   bool is_harmed() const { return harmed_; }
+  MonoTime copied_at() const { return copied_at_; }  // When the last copy became complete.
   Rows rows() const { return shared_rows(*snapshot()); }
 
   // These two return the first Config of a generation. The host must be stopped.
@@ -104,7 +105,7 @@ class Host final {
   const std::string name_;
   replica::Options options_;
   const std::int64_t drift_;  // In thousandths.
-  MonoTime booted_at_{};
+  MonoTime booted_at_{}, copied_at_{};
 
   // On the disk.
   std::unique_ptr<MemoryStore> store_, copy_;

@@ -106,7 +106,9 @@ class Script final {
     }
     const auto acknowledged = primary.acknowledged();
     world_.working = stage_.random.chance(0.5);  // Without work, the backup's log stays electable.
-    stage_.run_for(kCutFor);
+    // A backup that is cut off just after a copy holds the log until it counts as stalled.
+    const bool holds_log = stage_.now() < cut.copied_at() + Millis{1'000};
+    stage_.run_for(holds_log ? limits::kReplicaCopyStall + Millis{1'000} : kCutFor);
     primary.propose({});
     Index earlier = world_.ledger().committed();
     // A connected backup that still catches up after a copy may hold the log beyond its limit.
@@ -115,13 +117,13 @@ class Script final {
       return true;
     });
     stage_.run_for(Millis{1'000});
-    const auto within_limit = [&](const Host& host, const replica::Log& log) {
-      return &host == &cut || log.base() >= earlier ||
-             log.bytes_after(log.base()) - log.bytes_after(earlier) <= world_.sizes().log_bytes;
-    };
-    // A backup that is cut off just after a copy holds the log until it counts as stalled.
-    if (!all_members(within_limit)) stage_.run_for(limits::kReplicaCopyStall);
-    require(all_members(within_limit), "The log stays within its limit while a backup is away.");
+    all_members([&](const Host& host, const replica::Log& log) {
+      require(
+          &host == &cut || log.base() >= earlier ||
+              log.bytes_after(log.base()) - log.bytes_after(earlier) <= world_.sizes().log_bytes,
+          "The log stays within its limit while a backup is away.");
+      return true;
+    });
     require(primary.acknowledged() > acknowledged, "With a quorum, work goes on.");
     world_.end_faults();
     stage_.run_for(Millis{1'000});
