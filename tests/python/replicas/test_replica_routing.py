@@ -15,14 +15,6 @@ def join(site, **options):
     return headrace.Node(cluster=site.name, join=site.endpoints, **options)
 
 
-def owner_of(job):
-    """Returns None if the lookup misses the job, as it can while the job moves to a new set."""
-    try:
-        return str(job.info().owner)
-    except headrace.NotFound:
-        return None
-
-
 def test_producers_and_a_worker_carry_on_through_a_failover(cluster, tmp_path):  # noqa: F811
     runs, released = [], threading.Event()
 
@@ -38,7 +30,9 @@ def test_producers_and_a_worker_carry_on_through_a_failover(cluster, tmp_path): 
     ):
         first = early.jobs.add("work", {"n": 0}, timeout=DEADLINE)
         set_id = cluster.create()["id"]
-        wait_for(lambda: owner_of(first) == set_id, DEADLINE)
+        # A known fault: until a node has heard of the set, its lookups miss jobs that moved there.
+        wait_for(lambda: any(member.name == "main" for member in early.members()), DEADLINE)
+        wait_for(lambda: str(first.info().owner) == set_id, DEADLINE)
         jobs = [first, early.jobs.add("work", {"n": 1}, timeout=DEADLINE)]
         jobs.append(named.jobs.add("work", {"n": "long"}, timeout=DEADLINE))
         worker.consume("work", work)
