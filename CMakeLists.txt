@@ -32,7 +32,7 @@ set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/bin)
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 
 # Our own rules, never forced on those who link us, nor on those who build us as a part of theirs.
-# The quick build of tools/demo leaves them out, which saves about 4% of its time.
+# The quick build of tools/demo leaves these warnings out, which saves about 4% of its time.
 add_library(headrace_warnings INTERFACE)
 if(PROJECT_IS_TOP_LEVEL AND NOT HEADRACE_QUICK)
   target_compile_options(headrace_warnings INTERFACE -Wall -Wextra -Wpedantic -Wshadow -Wconversion)
