@@ -220,6 +220,7 @@ void CallRouter::ask_again(Ticket ticket) {
   if (call.seeks_anew ||
       (node_.jobs_travel && call.waits && call.searched)) {  // what owners have said is old by now
     call.searched->clear();
+    call.unmet.clear();
     call.last_round = false;
   }
   if (std::exchange(call.seeks_anew, false)) {
@@ -267,6 +268,7 @@ void CallRouter::on_reply(wire::Reader& in, const Bytes& source) {
     return;  // of one that was asked before
   if (call->searched && reply.code == static_cast<std::uint8_t>(Code::kNotFound)) {
     call->searched->insert(from);
+    take_hint(*call, reply.body.inlined);
     return seek_on(reply.call, {Code::kNotFound, std::string(reply.message)});
   }
   if (reply.code != 0 && call->to.is_zero() && node_.owners.is_set(from) &&
@@ -299,7 +301,7 @@ void CallRouter::on_reply(wire::Reader& in, const Bytes& source) {
         if constexpr (std::is_same_v<decltype(answer), JobInfo>) {
           if (call->waits && !is_terminal(answer.state)) {
             if (answer.owner == from) return ask_owner(reply.call);
-            node_.jobs_travel = true;
+            note_that_jobs_travel();
             call->searched.emplace();
             call->last_round = false;
             call->went_to = answer.owner;

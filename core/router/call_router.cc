@@ -7,6 +7,7 @@
 #include "core/call/joined_adds.h"
 #include "core/router/add_parts.h"
 #include "core/router/authorize.h"
+#include "core/router/lookup_hint.h"
 #include "headrace/limits/clients.h"
 #include "headrace/limits/messages.h"
 #include "headrace/limits/node.h"
@@ -260,6 +261,7 @@ void CallRouter::reply(const Caller& caller, const Result<Bytes>& body, const Af
   wire::AnswerMessage reply;
   reply.call = caller.call;
   std::string text;
+  Bytes hint;
   const auto out = [&](Bytes message) {
     if (caller.kind == Caller::Kind::kClient)
       return turn_.act(SendClient{caller.client, std::move(message)}, after);
@@ -272,6 +274,9 @@ void CallRouter::reply(const Caller& caller, const Result<Bytes>& body, const Af
     reply.code = static_cast<std::uint8_t>(body.error().code);
     text = body.error().message.substr(0, limits::kErrorBytes);
     reply.message = text;
+    if (body.error().code == Code::kNotFound && caller.kind == Caller::Kind::kNode)
+      hint = call::to_bytes(LookupHint::of(node_));
+    reply.body.inlined = hint;
   } else if (body->size() > limits::kChunkBytes) {
     reply.body.blob = turn_.next_blob();
     wire::cut_blob(reply.body.blob, *body, limits::kChunkBytes, out);

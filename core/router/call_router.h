@@ -157,6 +157,9 @@ class CallRouter final {
   static const JobId& job_of(const call::Any& question);
   static bool has_made(const NodeId& owner, const JobId& job);
   void seek(Ticket ticket, call::Any question);
+  void take_hint(Desk::Entry& call, BytesView body);
+  void note_that_jobs_travel();
+  std::vector<OwnerInfo> owners_to_search(const Desk::Entry& call) const;
   void seek_on(Ticket ticket, const Error& not_found);
 
   static constexpr Millis kAskAgain{1000};

@@ -57,6 +57,8 @@ class Desk final {
     bool last_round = false;   // of that
     NodeId asked_of{};         // last
     NodeId went_to{};          // the job, as its last owner has said
+    std::set<NodeId> unmet{};  // owners that are online according to a LookupHint, but not here
+    MonoTime met_by = kNever;  // the end of the wait for them
     bool seeks_anew = false;   // at `ask_at`
     MonoTime ask_at = kNever;  // again
     unsigned asked = 0;        // times, of `to`

@@ -4,12 +4,14 @@
 #include "core/base/utf8.h"
 #include "core/context/node_advert.h"
 #include "core/router/call_router.h"
+#include "core/router/lookup_hint.h"
 #include "headrace/limits/messages.h"
 
 namespace headrace {
 namespace {
 
-constexpr Millis kMeetsAll{2000};  // from its start
+// Within this time of its start or of a hint, a node has heard of all owners.
+constexpr Millis kMeetsAll{2000};
 
 // A node without a store has no shared records. Only adverts tell it which owners have retired.
 bool has_successor(const Membership& members, const NodeId& owner) {
@@ -71,15 +73,32 @@ void CallRouter::follow_job(Ticket ticket, const JobId& job, const NodeId& owner
   forward(ticket, call::WaitJob{job}, owner);
 }
 
-// At the next owner, first at the one that made its id.
-void CallRouter::seek_on(Ticket ticket, const Error& not_found) {
-  Desk::Entry& call = desk_.at(ticket);
+// Releases 0.1 and 0.2 send no hint.
+void CallRouter::take_hint(Desk::Entry& call, BytesView body) {
+  LookupHint hint;
+  if (!call::from_bytes(body, hint)) return;
+  if (hint.jobs_travel) note_that_jobs_travel();
+  for (const NodeId& owner : hint.owners) {
+    if (owner == node_.config.id || node_.is_live(owner)) continue;
+    call.unmet.insert(owner);
+    call.met_by = std::min(call.met_by, turn_.mono + kMeetsAll);
+  }
+}
+
+void CallRouter::note_that_jobs_travel() {
+  if (!std::exchange(node_.jobs_travel, true) && store_ != nullptr) node_.renew_advert();
+}
+
+// The owner that made the job's ID comes first.
+std::vector<OwnerInfo> CallRouter::owners_to_search(const Desk::Entry& call) const {
   const JobId job = job_of(*call.question);
   auto left = owners();
-  if (store_ == nullptr && !call.went_to.is_zero() &&
-      node_.membership.find(call.went_to) == nullptr) {
-    left.push_back({call.went_to, call.went_to.hex(), true});
-  }
+  const auto add_if_unknown = [&](const NodeId& owner) {
+    if (std::ranges::find(left, owner, &OwnerInfo::id) == left.end())
+      left.push_back({owner, owner.hex(), true});
+  };
+  if (store_ == nullptr && !call.went_to.is_zero()) add_if_unknown(call.went_to);
+  for (const NodeId& owner : call.unmet) add_if_unknown(owner);
   if (store_ == nullptr) {
     std::erase_if(left, [&](const OwnerInfo& one) {
       return one.away && has_successor(node_.membership, one.id);
@@ -88,6 +107,14 @@ void CallRouter::seek_on(Ticket ticket, const Error& not_found) {
   const auto others = std::stable_partition(
       left.begin(), left.end(), [&](const OwnerInfo& one) { return has_made(one.id, job); });
   if (others != left.begin() && !node_.jobs_travel) left.erase(others, left.end());
+  return left;
+}
+
+// Asks the next owner, or waits for one, or ends the call.
+void CallRouter::seek_on(Ticket ticket, const Error& not_found) {
+  Desk::Entry& call = desk_.at(ticket);
+  const JobId job = job_of(*call.question);
+  const auto left = owners_to_search(call);
   // A set, or the owner of a node with a store, has most jobs and is asked first. If it is away,
   // the call waits for it after all other owners have been asked.
   const NodeId own = owner_choice_.chosen().value_or(NodeId{});
@@ -96,10 +123,12 @@ void CallRouter::seek_on(Ticket ticket, const Error& not_found) {
   if (asks_own && node_.is_live(own)) return forward(ticket, std::move(*call.question));
   std::string away;
   const OwnerInfo* likely = nullptr;
+  bool meets_soon = false;
   for (const auto& owner : left) {
     if (call.searched->contains(owner.id)) continue;
     if (!owner.away) return forward(ticket, std::move(*call.question), owner.id);
     if (node_.jobs_travel || has_made(owner.id, job)) likely = &owner;
+    meets_soon |= call.unmet.contains(owner.id) && turn_.mono < call.met_by;
     away += (away.empty() ? "; it may be stored at an owner that is offline: " : ", ") + owner.name;
   }
   if ((asks_own && is_undissolved_set(own)) || (store_ != nullptr && owner_choice_.awaits_name()))
@@ -116,11 +145,11 @@ void CallRouter::seek_on(Ticket ticket, const Error& not_found) {
   }
   // A node that has just started has not met all. And one that waits outlasts the absence of a home or an heir.
   const bool may_be_met = node_.jobs_travel && likely != nullptr;
-  const bool starting = turn_.mono - node_.opened < kMeetsAll &&
-                        (may_be_met || (store_ == nullptr && !node_.membership.ready()));
-  if (starting || (may_be_met && call.waits)) {
+  meets_soon |= turn_.mono - node_.opened < kMeetsAll &&
+                (may_be_met || (store_ == nullptr && !node_.membership.ready()));
+  if (meets_soon || (may_be_met && call.waits)) {
     call.seeks_anew = true;
-    return desk_.ask_at(ticket, turn_.mono + (starting ? kMeetsAll / 40 : kAskAgain));
+    return desk_.ask_at(ticket, turn_.mono + (meets_soon ? kMeetsAll / 40 : kAskAgain));
   }
   if (likely == nullptr)
     return close_call(

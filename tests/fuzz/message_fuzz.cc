@@ -15,6 +15,7 @@
 #include "core/job_store/parcel.h"
 #include "core/peer/revocation_exchange.h"
 #include "core/router/caller_identity.h"
+#include "core/router/lookup_hint.h"
 #include "core/schedule/exchange.h"
 #include "core/schedule/record.h"
 #include "core/schedule/times.h"
@@ -295,6 +296,8 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     HEADRACE_CHECK(call::from_bytes(call::to_bytes(headway), headway));
   if (call::FindIds::Found found; call::from_bytes(input, found))
     HEADRACE_CHECK(found.indexes.size() <= limits::kIdsInQuestion);
+  if (LookupHint hint; call::from_bytes(input, hint))
+    HEADRACE_CHECK(hint.owners.size() <= LookupHint::kOwners);
   schedules(input);
   job::Terms terms;
   call::from_bytes(input, terms);

@@ -30,8 +30,6 @@ def test_producers_and_a_worker_carry_on_through_a_failover(cluster, tmp_path): 
     ):
         first = early.jobs.add("work", {"n": 0}, timeout=DEADLINE)
         set_id = cluster.create()["id"]
-        # A known fault: until a node has heard of the set, its lookups miss jobs that moved there.
-        wait_for(lambda: any(member.name == "main" for member in early.members()), DEADLINE)
         wait_for(lambda: str(first.info().owner) == set_id, DEADLINE)
         jobs = [first, early.jobs.add("work", {"n": 1}, timeout=DEADLINE)]
         jobs.append(named.jobs.add("work", {"n": "long"}, timeout=DEADLINE))

@@ -1,0 +1,24 @@
+// LookupHint: what a node adds to the answer NotFound, so that the caller searches the right owners.
+//
+// Membership reaches the nodes at different times. A job can therefore be at an owner of which the
+// caller has not heard yet.
+#pragma once
+
+#include <vector>
+
+#include "core/context/node_context.h"
+
+namespace headrace {
+
+struct LookupHint {
+  static constexpr std::size_t kOwners = 32;
+
+  bool jobs_travel = false;
+  std::vector<NodeId> owners{};  // The online owners that came online last, without the sender.
+
+  static LookupHint of(const NodeContext& node);
+
+  void fields(auto& f) { f.flag(jobs_travel).ids(owners, kOwners); }
+};
+
+}  // namespace headrace
