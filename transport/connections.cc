@@ -187,9 +187,11 @@ std::size_t Connections::size() {
   return tables_[0].size() + tables_[1].size();
 }
 
-// A duplicate keeps its meaning between the check and the shutdown.
+// A duplicate keeps its meaning between the second check and the shutdown. The first check avoids
+// duplicating a file, because closing any descriptor of a file releases the process's record locks.
 void Connections::shut(Connection& connection) {
   if (std::exchange(connection.closing, true)) return;
+  if (socket_behind(connection.fd) != connection.socket) return;
   const Descriptor duplicate(::fcntl(connection.fd, F_DUPFD_CLOEXEC, 0));
   const int fd = duplicate ? duplicate.get() : connection.fd;
   if (socket_behind(fd) == connection.socket) ::shutdown(fd, SHUT_RDWR);

@@ -2,6 +2,7 @@
 #include "transport/connections.h"
 
 #include <fcntl.h>
+#include <sys/mman.h>
 #include <sys/resource.h>
 #include <unistd.h>
 
@@ -125,14 +126,29 @@ TEST_CASE_METHOD(Incoming, "a descriptor that means another socket by now is not
   CHECK_FALSE(is_closed(unrelated, Millis{0}));
 }
 
+TEST_CASE_METHOD(Incoming, "a descriptor that means a file by now keeps the file's locks") {
+  const auto& ends = accept();
+  const Descriptor file(::memfd_create("locked", MFD_CLOEXEC));
+  REQUIRE(::dup2(file.get(), ends.source.fd) == ends.source.fd);
+  struct flock lock {};
+  lock.l_type = F_WRLCK;
+  REQUIRE(::fcntl(file.get(), F_SETLK, &lock) == 0);
+  connections.close(ends.source);
+  // Unlike F_GETLK, this command also reports the record locks of the calling process.
+  REQUIRE(::fcntl(file.get(), F_OFD_GETLK, &lock) == 0);
+  CHECK(lock.l_type == F_WRLCK);
+}
+
 TEST_CASE("a flood of idle connections is cut back, and members still get through") {
   const bool secure = GENERATE(false, true);
   Station node(1, secure ? secured(1) : Security{});
   Station member(2, secure ? secured(2) : Security{});
-  std::deque<Descriptor> flood;
+  std::vector<Descriptor> flood;
   REQUIRE(turn_all({&node}, [&] {
-    for (int i = 0; i < 16; ++i) flood.push_back(connect_to(node.transport.data_endpoint()));
-    while (flood.size() > limits::kHandshakes + 64) flood.pop_front();
+    // Only the node closes connections, so that a slow node also sees all of them at once.
+    std::erase_if(flood, [](const Descriptor& socket) { return is_closed(socket, Millis{0}); });
+    for (int i = 0; i < 16 && flood.size() < limits::kHandshakes + 64; ++i)
+      flood.push_back(connect_to(node.transport.data_endpoint()));
     return node.has_logged("network.connection_limit", "too many");
   }));
   CHECK(metric(node.transport, "connections_evicted_total") > 0);
