@@ -51,8 +51,10 @@ void Porter::advance(Turn& turn, const std::string& queue, Route& route) {
   if (turn.mono < route.retry_at) return void(send_at_ = std::min(send_at_, route.retry_at));
   if (route.aim.purpose == Purpose::kMove) {
     // From here on, undoing the move means bringing jobs back.
-    if (Home home = where().home(queue); std::exchange(home.untouched, false))
+    if (Home home = where().home(queue); std::exchange(home.untouched, false)) {
+      home.first_late = parts_.owner.next_number();
       return set_home(turn, queue, home);
+    }
   }
   const auto step = parts_.owner.advance(route.order, *route.queue, route.end);
   if (step == Step::kList) {
@@ -94,10 +96,10 @@ void Porter::pack(Turn& turn, const Route& route) {
 
 // The jobs have left. The unique keys that outlast their jobs follow, and then the home changes.
 void Porter::finish_move(Turn& turn, const std::string& queue, Route& route) {
-  if (route.keys_below == 0) route.keys_below = parts_.owner.next_number();
-  auto keys = parts_.owner.pack_keys(turn, queue, route.last_key, route.keys_below);
-  if (keys.empty())
-    return set_home(turn, queue, {.node = route.aim.to, .forces = where().home(queue).forces});
+  const Home home = where().home(queue);
+  const auto below = home.first_late != 0 ? home.first_late : route.end;
+  auto keys = parts_.owner.pack_keys(turn, queue, route.last_key, below);
+  if (keys.empty()) return set_home(turn, queue, {.node = route.aim.to, .forces = home.forces});
   route.last_key = keys.back().name;
   route.before_parcel = route.order;
   send(turn, route, {}, std::move(keys));
@@ -113,12 +115,14 @@ void Porter::packed(Turn& turn, Route& route, job::Packing packing) {
 void Porter::send(Turn& turn, Route& route, std::vector<job::PackedJob> jobs,
                   std::vector<job::TravellingKey> keys) {
   const auto& queue = route.queue->spec.name;
-  job::ParcelLabel label{self_, route.aim.purpose, queue, where().home(queue).forces};
+  const Home home = where().home(queue);
+  job::ParcelLabel label{self_, route.aim.purpose, queue, home.forces};
   const auto [at, is_new] = under_way_.emplace(route.aim.to, UnderWay{label});
   HEADRACE_CHECK(is_new);
   label.keys = std::move(keys);
+  const auto first_late = home.node == self_ && home.first_late != 0 ? home.first_late : UINT64_MAX;
   for (const auto& one : jobs) {
-    if (parts_.owner.lacks_key(turn, *one.job)) label.keyless.push_back(one.job->number);
+    if (parts_.owner.lacks_key(turn, *one.job, first_late)) label.keyless.push_back(one.job->number);
   }
   std::ranges::sort(label.keyless);
   parts_.relay.parcels_to(route.aim.to)

@@ -74,7 +74,6 @@ class Porter final : private outbox::Relay::Carrier {
     job::PackOrder order{};
     std::optional<job::PackOrder> before_parcel{};  // while one of this route is under way
     std::string last_key{};
-    std::uint64_t keys_below = 0;  // holders' numbers, fixed when the first keys are packed
     std::string trouble{};
     Millis pause{};
     MonoTime retry_at{};

@@ -109,6 +109,7 @@ Home Porter::mend_home(Turn& turn, const job::QueueSpec& queue) {
     mended.next = home.next;
     mended.untouched = home.untouched;
     mended.undo_rank = home.undo_rank;
+    if (home.node == self_) mended.first_late = home.first_late;
   } else if (where().may_inherit(heir())) {
     mended.next = heir();
     mended.untouched = true;

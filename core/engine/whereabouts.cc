@@ -120,7 +120,8 @@ Home Whereabouts::home(const std::string& queue) const {
           settings_.find(std::string(kHomeRecords) + queue)->stamp.counter,
           record.contains("untouched"),
           static_cast<std::uint32_t>(record.get<std::uint64_t>("undo").value_or(0)),
-          record.contains("gathers")};
+          record.contains("gathers"),
+          record.get<std::uint64_t>("late").value_or(0)};
 }
 
 Result<void> Whereabouts::set_home(const std::string& queue, const Home& home) {
@@ -129,6 +130,7 @@ Result<void> Whereabouts::set_home(const std::string& queue, const Home& home) {
   if (home.waits) record.set("waits", true);
   if (home.gathers) record.set("gathers", true);
   if (home.untouched) record.set("untouched", true);
+  if (home.first_late != 0) record.set("late", home.first_late);
   if (home.undo_rank != 0) record.set("undo", std::uint64_t{home.undo_rank});
   return write(kHomeRecords, queue, record);
 }

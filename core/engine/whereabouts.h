@@ -22,6 +22,9 @@ struct Home {
   std::uint32_t undo_rank = 0;
   // Although the queue moves, its home takes in jobs: a run there waits for a job that is elsewhere.
   bool gathers = false;
+  // Not 0: the first job number at `node` since jobs began to leave. A job that leaves releases its
+  // unique key, so the keys of these later jobs were not checked against all jobs of the queue.
+  std::uint64_t first_late = 0;
 
   bool takes_jobs_in() const { return next.is_zero() || gathers; }
 };

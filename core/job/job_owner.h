@@ -126,7 +126,8 @@ class JobOwner final {
   void pack(Turn& turn, Packing wanted, Packed done);
   std::vector<TravellingKey> pack_keys(const Now& now, const std::string& queue, const std::string& after,
                                        std::uint64_t below) const;
-  bool lacks_key(const Now& now, const Job& job) const;  // it has a unique one, and does not hold it
+  // Whether the job has a unique key and does not hold it, or took it too late: see Home::first_late.
+  bool lacks_key(const Now& now, const Job& job, std::uint64_t first_late) const;
   // One that is sent is then kept, or parted with, which is written at once.
   void send(const Standing& packed);
   void keep(Turn& turn, const std::vector<JobPtr>& sent);

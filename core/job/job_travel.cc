@@ -174,8 +174,10 @@ std::vector<TravellingKey> JobOwner::pack_keys(const Now& now, const std::string
   return keys;
 }
 
-bool JobOwner::lacks_key(const Now& now, const Job& job) const {
+bool JobOwner::lacks_key(const Now& now, const Job& job, std::uint64_t first_late) const {
   if (job.extras->unique.empty()) return false;
+  // For a key that ends at the start, the receiver would conclude that the job has started.
+  if (job.number >= first_late && job.extras->unique_until != UniqueUntil::kStarted) return true;
   const auto* holder = unique_.find(UniqueKeys::name_of(job.topic, job.extras->unique), now);
   return holder == nullptr || holder->id != job.id;
 }
@@ -252,6 +254,8 @@ void JobOwner::receive(Turn& turn, Parcel parcel, const WriteBatch& beside) {
   journal_.attach(beside);
   for (Job& job : parcel.jobs) take_in(turn, std::move(job), parcel);
   for (auto& key : parcel.label.keys) {
+    // The target of an undone move was never the home, so its keys replace none of the home's.
+    if (parcel.undo_rank != 0 && unique_.find(key.name, turn) != nullptr) continue;
     unique_.hold(turn, std::move(key.name),
                  {key.holder, journal_.numbers().take(turn, Numbering::kJobs), Level::kDisk,
                   time(turn) + key.left, parcel.label.queue});

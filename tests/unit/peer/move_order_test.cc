@@ -88,6 +88,50 @@ TEST_CASE("A unique key that has travelled there and back still belongs to its f
   CHECK(w.add_at(w.owner, job) != id);
 }
 
+TEST_CASE("A job that is added during a move does not take the unique key of a job that has left") {
+  const auto window = GENERATE(Millis{}, Millis{std::chrono::hours{24}});
+  const bool restarts = GENERATE(false, true);
+  TravelWorld w;
+  w.share();
+  const auto job = unique_job(UniqueUntil::kDone, window);
+  const auto first = w.add_at(w.owner, job);
+  add_large_jobs(w, 3);
+  w.pass_parcels(1);
+  w.begin_move(w.owner, w.other);
+  REQUIRE(w.until([&] { return w.unfinished(w.owner) < 4; }));
+  const auto late = w.add_at(w.owner, job);
+  if (restarts) w.start_again(w.owner);
+  w.loses = {};
+  REQUIRE(w.until([&] { return w.is_home(w.other) && w.unfinished(w.owner) == 0; }));
+  CHECK(w.info(late).state == JobState::kDropped);
+  CHECK(w.add_at(w.other, job) == first);
+}
+
+TEST_CASE("The target of a cancelled move does not take a unique key from the home") {
+  TravelWorld w;
+  w.share();
+  const auto job = unique_job(UniqueUntil::kDone, std::chrono::hours{24});
+  const auto stop = [&](TestPeer& at, const JobId& id) {
+    const call::ChangeJobs change{{}, call::ChangeJobs::How::kStop, {w.info(id).number}};
+    REQUIRE(w.call_at(at, change).value().count == 1);
+  };
+  const auto first = w.add_at(w.owner, job);
+  stop(w.owner, first);
+  add_large_jobs(w, 3);
+  w.pass_parcels(1);
+  w.begin_move(w.owner, w.other);
+  REQUIRE(w.until([&] { return w.unfinished(w.other) == 1; }));
+  const bool ends_at_target = GENERATE(false, true);
+  if (ends_at_target) stop(w.other, w.add_at(w.other, job));
+  w.headway(w.owner, kCancelMove).value();
+  w.advance(Millis{500});
+  w.add_at(w.other, job);
+  w.loses = {};
+  REQUIRE(w.until([&] { return w.is_home(w.owner) && w.unfinished(w.other) == 0; }));
+  CHECK(w.unfinished(w.owner) == 3);
+  CHECK(w.add_at(w.owner, job) == first);
+}
+
 TEST_CASE("A move that is cancelled or meets a full disk halfway is undone, in order") {
   const bool disk_fills = GENERATE(false, true);
   TravelWorld w;
