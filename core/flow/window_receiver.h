@@ -175,6 +175,8 @@ class WindowReceiver final {
 
   bool trusted(const Sender& sender) const;
   bool is_short(const Sender& sender) const;
+  bool another_is_short(const Sender& sender) const;
+  bool may_waste_credit(const Sender& sender) const;
   std::uint64_t cap(const Sender& sender) const;
   static std::uint64_t places(const Sender& sender);
   bool anything_open(const Sender& sender) const;

@@ -18,6 +18,18 @@ bool WindowReceiver::is_short(const Sender& sender) const {
   return trusted(sender) && sender.account.used + sender.want > sender.account.limit;
 }
 
+bool WindowReceiver::another_is_short(const Sender& sender) const {
+  return short_ > (sender.counted_short ? 1u : 0u);
+}
+
+// A sender does not announce that its items have gone to other consumers. Its share of the credit may
+// therefore rest on an outdated `want`, and only a question shows whether it does.
+bool WindowReceiver::may_waste_credit(const Sender& sender) const {
+  const Account& account = sender.account;
+  return sender.want > 0 && account.reserve() > 0 && account.under_way() == 0 && sender.held == 0 &&
+         another_is_short(sender);
+}
+
 // The most that a sender may have held, finished and in reserve together: bounds the completions
 // that wait for an owner who does not acknowledge.
 std::uint64_t WindowReceiver::cap(const Sender& sender) const {
@@ -147,17 +159,17 @@ void WindowReceiver::on_period() {
   changed_ = true;
 }
 
-// Opens a new session for a sender that was asked to burn and says nothing, or whose data lane
+// Opens a new session for a sender that was asked about its credit and says nothing, or whose data lane
 // carries nothing while another is short. Never for one that answers: its reserve is under way.
 bool WindowReceiver::reclaim(Sender& sender) {
   Account& account = sender.account;
   const bool moving = account.passed != account.last_passed || account.under_way() == 0;
   account.stuck = moving ? 0 : account.stuck + 1;
   account.last_passed = account.passed;
-  account.unanswered = account.ask > account.burned ? account.unanswered + 1 : 0;
-  const bool other_short = short_ > (sender.counted_short ? 1u : 0u);
+  const bool asked = account.ask > account.burned || may_waste_credit(sender);
+  account.unanswered = asked ? account.unanswered + 1 : 0;
   const bool silent = account.unanswered > kPatience;
-  const bool stalled = account.stuck > kLanePatience && other_short;
+  const bool stalled = account.stuck > kLanePatience && another_is_short(sender);
   if (!silent && !stalled) return false;
   open(sender);
   account.silent = silent;
@@ -173,7 +185,7 @@ bool WindowReceiver::anything_open(const Sender& sender) const {
   if (stopped_ && account.reserve() == 0 && sender.held == 0 && sender.finished == 0) return false;
   return !account.met || account.seen_limit < account.limit || is_short(sender) ||
          (account.probe && sender.want > 0 && !stopped_) || account.ask > account.burned ||
-         account.under_way() > 0 || sender.held > 0 || sender.finished > 0;
+         account.under_way() > 0 || sender.held > 0 || sender.finished > 0 || may_waste_credit(sender);
 }
 
 }  // namespace headrace

@@ -274,6 +274,29 @@ TEST_CASE("a sender short of credit gets the idle credit of another") {
   CHECK(pair.sender.credit() == 0);
 }
 
+TEST_CASE("credit for an item that went elsewhere reaches a sender that is short") {
+  const unsigned places = GENERATE(1U, 4U);
+  const bool reachable = GENERATE(true, false);
+  Rig rig({places, places - 1});
+  WindowSender idle(3), busy(3);
+  rig.senders[kKey] = &idle;
+  idle.set_want(1);
+  rig.settle();
+  rig.senders[kOtherKey] = &busy;
+  busy.set_want(10);
+  rig.settle();
+  rig.receiver.on_period();
+  rig.settle();
+  REQUIRE(idle.credit() == 1);
+  idle.set_want(0);
+  if (!reachable) rig.senders.erase(kKey);
+  for (unsigned i = 0; i < (reachable ? 1 : kPatience + 1); ++i) {
+    rig.receiver.on_period();
+    rig.settle();
+  }
+  CHECK(busy.credit() == places);
+}
+
 TEST_CASE("credit of a sender that says nothing is reclaimed after more than two periods") {
   Pair pair({4, 2});
   WindowSender busy(3);
