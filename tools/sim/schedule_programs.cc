@@ -75,16 +75,21 @@ void SchedulePrograms::ask_until_all_know(How how, SchedulePlan& plan) {
     if (world_.events.now() > latest)
       return world_.ledger.broken(Check::kRecordsAgree, "not all hear of " + plan.name);
     ask(std::max(plan.home, scenario_.first_program()), how, plan);
-    world_.events.run_until(world_.events.now() + Millis{200});
+    constexpr Millis kAskAgain{200};
+    world_.events.run_until(world_.events.now() + kAskAgain);
+    if (how != How::kSet) continue;
+    // A replica set has the clock of its primary, which may have changed meanwhile.
+    const auto wall = machines_[plan.home]->now().wall;
+    plan.asked = std::min(plan.asked, wall - kAskAgain);
+    plan.answered = std::max(plan.answered, wall);
   }
 }
 
 void SchedulePrograms::prepare() {
   world_.events.run_until(world_.events.now() + std::chrono::seconds{2});
   for (auto& plan : plans_) {
-    plan.asked = machines_[plan.home]->now().wall;
+    plan.asked = plan.answered = machines_[plan.home]->now().wall;
     ask_until_all_know(How::kSet, plan);
-    plan.answered = machines_[plan.home]->now().wall;
   }
   world_.events.run_until(world_.events.now() + 2 * scenario_.disk.stalled);
   prepared_ = true;
