@@ -6,6 +6,7 @@
 
 #include "core/base/check.h"
 #include "core/flow/period.h"
+#include "core/job/limited.h"
 #include "core/wire/blob.h"
 #include "core/wire/kinds.h"
 #include "headrace/limits/fields.h"
@@ -243,7 +244,7 @@ void JobIntake::on_claims_ack(Turn& turn, const NodeId& from, Incarnation life,
   const auto old = [&](const HeldJob& job) { return job.from.node == from && job.life < owner.life; };
   const bool more =
       std::any_of(running_.begin(), running_.end(),
-                  [&](const auto& entry) { return old(*entry.second.job) && !entry.second.refused; }) ||
+                  [&](const auto& entry) { return old(*entry.second.job) && is_claimed(turn, entry.second); }) ||
       std::any_of(completions_.begin(), completions_.end(), [&](const auto& entry) { return old(*entry.second.job); });
   owner.claims_due = more;  // the list renews the leases, so it goes on while there is one
 }
@@ -471,6 +472,12 @@ void JobIntake::hand_back(Turn& turn, const NodeId& to, const wire::JobHandBack&
   turn.send(to, wire::Lane::kControl, std::move(message));
 }
 
+// A run that was told to stop keeps its place under an order or a limit until it ends, or its lease does.
+bool JobIntake::is_claimed(const Now& now, const Running& running) {
+  const Terms& terms = *running.job->terms;
+  return !running.refused || (terms.in_order && now.mono < running.answered + place_is_kept_for(terms.lease));
+}
+
 void JobIntake::send_claims(Turn& turn, const NodeId& to, Owner& owner) {
   std::vector<wire::JobClaim> claims;
   Millis again = 10 * kWindowPeriod;
@@ -480,7 +487,7 @@ void JobIntake::send_claims(Turn& turn, const NodeId& to, Owner& owner) {
     again = std::clamp<Millis>(job.terms->lease / 4, kWindowPeriod, again);
   };
   for (const auto& [run, running] : running_) {
-    if (!running.refused) claim(*running.job);
+    if (is_claimed(turn, running)) claim(*running.job);
   }
   for (const auto& [token, completion] : completions_) claim(*completion.job);
   for (const auto& part : wire::in_messages(std::move(claims))) {

@@ -261,6 +261,7 @@ class JobIntake final {
   void complete(Turn& turn, RunId run, const Running& running, JobEnd end, Nanos took);
   static void hand_back(Turn& turn, const NodeId& to, const wire::JobHandBack& back);
   void hand_back(Turn& turn, const std::vector<std::shared_ptr<HeldJob>>& jobs, bool started = false);
+  static bool is_claimed(const Now& now, const Running& running);
   void send_claims(Turn& turn, const NodeId& to, Owner& owner);
   void answered(Turn& turn, const wire::Token& token);
   void send(Turn& turn, Completion& completion);

@@ -47,6 +47,29 @@ TEST_CASE("A job under a limit stops at 0.8 of the lease, and its place is free 
   CHECK(second.started.front().job->id == ids.front());
 }
 
+TEST_CASE("A revoked run under a limit keeps its place through a restart of its owner") {
+  const auto [options, key] = limit_case(GENERATE(range(0, 5)));
+  const bool handler_returns = GENERATE(false, true);
+  JobWorld w;
+  w.add(2, true);
+  w.set(options);
+  auto& worker = w.worker();
+  const auto id = w.add_jobs(1, job_with_key(key)).at(0);
+  REQUIRE(w.until([&] { return worker.started.size() == 1; }));
+  REQUIRE(w.until([&] {
+    REQUIRE(w.request(call::HandOver{call::HandOver::Step::kPress, {}, false}));
+    return !worker.stopped.empty();
+  }));
+  REQUIRE(w.restart(w.owner));
+  const auto& second = w.worker();
+  w.advance(20s);
+  CHECK(second.started.empty());
+  CHECK(w.info(id).state == JobState::kActive);
+  if (handler_returns) w.finish(worker, 0);
+  w.advance(handler_returns ? 2s : 15s);
+  CHECK(worker.started.size() + second.started.size() == 2);
+}
+
 TEST_CASE("A queue that is moved by force starts no job under a limit for 1.1 leases") {
   auto [options, key] = limit_case(GENERATE(range(0, 5)));
   JobWorld w;

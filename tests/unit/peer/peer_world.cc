@@ -201,6 +201,7 @@ void PeerWorld::meet() {
 Result<void> PeerWorld::restart(TestPeer& one) const {
   auto config = one.peer->config();
   ++config.incarnation;
+  config.seed += 1000;  // The tokens of a new life must differ from those of the last one.
   one.peer = std::make_unique<Peer>(config, one.events);
   one.reached.clear();
   one.reads.clear();  // they lead into the Peer that has ended
