@@ -122,7 +122,8 @@ void Porter::send(Turn& turn, Route& route, std::vector<job::PackedJob> jobs,
   label.keys = std::move(keys);
   const auto first_late = home.node == self_ && home.first_late != 0 ? home.first_late : UINT64_MAX;
   for (const auto& one : jobs) {
-    if (parts_.owner.lacks_key(turn, *one.job, first_late)) label.keyless.push_back(one.job->number);
+    if (parts_.owner.lacks_key(turn, *one.job, first_late))
+      label.keyless.push_back(one.job->number);
   }
   std::ranges::sort(label.keyless);
   parts_.relay.parcels_to(route.aim.to)
