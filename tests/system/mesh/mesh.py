@@ -57,7 +57,8 @@ class Daemon:
 
     def states(self):
         run = subprocess.run([PROGRAM, "members", "--json", "--node", self.endpoint],
-                             capture_output=True, text=True, timeout=PATIENCE, check=True)
+                             capture_output=True, text=True, timeout=PATIENCE, check=False)
+        assert run.returncode == 0, run.stderr
         return {row["name"]: row["state"] for row in json.loads(run.stdout)}
 
     def sees(self, *names, state="alive"):
