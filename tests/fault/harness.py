@@ -22,6 +22,7 @@ import threading
 import time
 
 HERE = pathlib.Path(__file__).resolve().parent
+sys.path.append(str(HERE.parent / "python" / "support"))
 PROGRAM = str(pathlib.Path(os.environ.get("HEADRACE_BIN", ".")) / "headrace")
 SKIPPED = 77
 # Daemons and actors of one test find none of another's; here they meet by address.

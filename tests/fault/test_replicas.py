@@ -3,7 +3,6 @@
 Each test ends with the ledger's check of everything that the load has called and seen.
 HEADRACE_ROUNDS is the number of disks that the first test deletes, and enables the slow cases.
 HEADRACE_SEED chooses the moments of the faults. HEADRACE_JOURNALS keeps the journals.
-HEADRACE_RELEASED_0_2 names the Python package of that release.
 """
 
 import contextlib
@@ -15,13 +14,13 @@ from concurrent.futures import ThreadPoolExecutor
 import headrace
 import pytest
 from harness import seeded, wait_for
+from releases import RELEASES
 from replica_audit import audit
 from replica_harness import PATIENCE, SET, all_jobs, set_endpoint, under_load
 from replica_journal import Reader
 from replica_ledger import Ledger
 
 ROUNDS = int(os.environ.get("HEADRACE_ROUNDS", "2"))
-RELEASED = os.environ.get("HEADRACE_RELEASED_0_2")
 MIB = 1 << 20
 NO_QUORUM = (headrace.Unreachable, headrace.OutcomeUnknown)
 slow = pytest.mark.skipif("HEADRACE_ROUNDS" not in os.environ, reason="slow; set HEADRACE_ROUNDS")
@@ -564,13 +563,15 @@ def test_disk_use_stays_bounded_with_a_dead_host_and_a_job_that_never_runs(share
     load.verify()
 
 
-@pytest.mark.skipif(not RELEASED, reason="needs HEADRACE_RELEASED_0_2; see tools/test-released")
-def test_workers_of_release_0_2_follow_the_set_through_restarts_and_a_kill(tmp_path):
-    with under_load(tmp_path, "released", released=RELEASED) as load:
+@pytest.mark.long
+@pytest.mark.released
+@pytest.mark.parametrize("release", [version for version in RELEASES if version != "0.1"])
+def test_workers_of_a_release_follow_the_set_through_restarts_and_a_kill(tmp_path, release):
+    with under_load(tmp_path, "released", released=RELEASES[release].package) as load:
         cluster = load.cluster
         load.run()
         workers = [member for member in cluster.node.members() if member.name.startswith("worker")]
-        assert [worker.version for worker in workers] == ["0.2", "0.2"]
+        assert [worker.version for worker in workers] == [release, release]
         primary = cluster.wait_healthy()
         primary.kill()
         load.goes_on()

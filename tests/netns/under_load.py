@@ -1,6 +1,6 @@
 """The security of a cluster changes while its jobs flow: under_load.py CHECK.
 
-HEADRACE_ROUNDS repeats a check. If HEADRACE_RELEASED_0_2 names the Python package of that release,
+HEADRACE_ROUNDS repeats a check. If HEADRACE_UPGRADE_FROM names the Python package of a release,
 as in tools/test-released, the upgrade starts from nodes of that release.
 """
 
@@ -12,7 +12,7 @@ from machines import JOBS, PATIENCE, now, on_machines, say
 # isort: split
 from harness import main, wait_for
 
-RELEASED = os.environ.get("HEADRACE_RELEASED_0_2")
+RELEASED = os.environ.get("HEADRACE_UPGRADE_FROM")
 SHARED = f"{JOBS}.shared"
 
 

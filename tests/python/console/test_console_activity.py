@@ -11,7 +11,7 @@ import threading
 import headrace
 import pytest
 from conftest import wait_for
-from consoles import Server, await_report, first_that, released_node
+from consoles import Server, await_report, first_that
 from sandbox import DEADLINE, LOOPBACK, machine, needs_program  # noqa: F401
 
 pytestmark = needs_program
@@ -197,20 +197,3 @@ def test_a_frozen_or_dead_owner_is_named_as_missing(machine, node):
         routes.wait(route, lambda answer: reasons(answer) == {"anvil": "offline"})
     consumers = {"alone": [], "anvil": None}
     routes.wait("cluster", lambda c: {n["name"]: n["consumers"] for n in c["nodes"]} == consumers)
-
-
-@pytest.mark.parametrize("release", ["0_1", "0_2"])
-def test_a_node_of_an_earlier_release_is_named_as_missing(machine, node, tmp_path, release):
-    consume = 'node.consume("work", lambda job: None, hwm=6, lwm=3)'
-    with released_node(release, tmp_path, node, consume) as endpoint:
-        routes = console(machine, node)
-        for route in ("history", "topics", "cluster"):
-            routes.wait(route, lambda answer: reasons(answer) == {"old": "released"})
-        watermarks = [6] if release == "0_2" else []
-        routes.wait(
-            "cluster",
-            lambda c: [one["hwm"] for one in c["nodes"][1]["consumers"] or ()] == watermarks,
-        )
-        both = {"alone": "released", "old": "released"}
-        through_old = console(machine, endpoint).wait("history", lambda h: reasons(h) == both)
-        assert set(through_old["succeeded"]) == {None}

@@ -12,7 +12,7 @@ from urllib.parse import urlencode
 import headrace
 import pytest
 from conftest import wait_for
-from consoles import PATIENCE, Server, await_report, released_node
+from consoles import PATIENCE, Server, await_report
 from test_cli import pytestmark  # noqa: F401
 
 
@@ -170,12 +170,3 @@ def test_tails_are_limited_and_let_the_console_exit(node: headrace.Node) -> None
         assert server.refusal("/api/tail?topic=many")[0] == 429
         assert tails_at(node, "many") == 16
         assert server.end() == 0
-
-
-def test_no_tail_runs_beside_release_0_1(node: headrace.Node, tmp_path: Path) -> None:
-    with released_node("0_1", tmp_path, node):
-        wait_for(lambda: any(one.version == "0.1" for one in node.members()), PATIENCE)
-        with Server(node) as server:
-            host = server.wait("host", lambda one: one["active"] or one["missing"], name="old")
-            assert host["missing"] or host["active"]["jobs"] == []
-            assert "old runs release 0.1" in server.refusal("/api/tail?topic=a")[1]

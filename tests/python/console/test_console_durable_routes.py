@@ -6,7 +6,6 @@ import base64
 import json
 import subprocess
 from collections.abc import Callable, Iterator
-from pathlib import Path
 from types import SimpleNamespace
 from typing import Any
 from urllib.parse import urlencode
@@ -14,7 +13,7 @@ from urllib.parse import urlencode
 import headrace
 import pytest
 from conftest import wait_for
-from consoles import PATIENCE, Receiver, Server, released_node
+from consoles import PATIENCE, Receiver, Server
 from credentials import PROGRAM
 from durable_site import callbacks_raise
 from test_cli import pytestmark  # noqa: F401
@@ -136,28 +135,3 @@ def test_a_schedule_is_listed_run_suspended_and_resumed(farm: Any) -> None:
     assert (len(shown["next"]), shown["last_firing"]["id"]) == (12, run["id"])
     (listed,) = farm.server.get("schedules")["schedules"]
     assert (listed["name"], listed["next"][0]) == ("yearly", shown["next"][0])
-
-
-RELEASED_RECEIVER = """
-node.subscribe("order", lambda event: 1 / 0, durable=headrace.Durable("old", max_attempts=1))
-for n in range(3):
-    node.publish("order", {"n": n}, durable=True, require=1)
-"""
-
-
-def test_the_dead_letters_of_a_node_of_release_0_2_are_reached(node: Any, tmp_path: Path) -> None:
-    with released_node("0_2", tmp_path, node, RELEASED_RECEIVER) as endpoint:
-        inbox = {"node": "old", "destination": "old/inbox"}
-        with Server(endpoint) as server:
-            await_outbox(server, "old", lambda box: destination(box, "old/inbox").get("dead") == 3)
-            # That node would answer with its own outbox, whichever node the call names.
-            server.wait(
-                "durable", lambda one: "upgrade" in outbox_node(one, "alone").get("error", "")
-            )
-        with Server(node) as server:
-            assert len(server.get("durable/rows", **inbox)["rows"]) == 3
-            status, message = server.refusal(
-                "/api/durable/discard", json.dumps(inbox | {"count": 2})
-            )
-            assert (status, "now has 3" in message) == (409, True)
-            assert server.post("durable/discard", **inbox, count=3) == {"discarded": 3}

@@ -11,7 +11,7 @@ from pathlib import Path
 import headrace
 import pytest
 from conftest import wait_for
-from consoles import PATIENCE, Server, await_report, released_node
+from consoles import PATIENCE, Server, await_report
 from test_cli import Daemon, pytestmark  # noqa: F401
 
 
@@ -191,22 +191,3 @@ def test_each_route_names_an_offline_owner(tmp_path: Path) -> None:
         for path in ["jobs", "jobs/count", "failures", "queues", "queue?name=default"]:
             assert [one["name"] for one in server.answer(f"/api/{path}")["away"]] == ["cedar"]
         assert server.answer("/api/tag?name=far")["offline"] == "cedar"
-
-
-@pytest.mark.parametrize("release", ["0_1", "0_2"])
-def test_an_owner_of_an_earlier_release_is_searched_or_named(
-    node: headrace.Node, tmp_path: Path, release: str
-) -> None:
-    with released_node(release, tmp_path, node) as endpoint, Server(node) as server:
-        with headrace.connect(endpoint) as client:
-            job = str(client.jobs.add("idle").id)
-
-        def named() -> list[str]:
-            queues = server.answer("/api/queues")
-            return queues["older_owners"] + [one["name"] for one in queues["away"]]
-
-        wait_for(lambda: "old" in named(), PATIENCE)
-        found = server.answer("/api/jobs")
-        seen = [one["id"] for one in found["jobs"]], [one["name"] for one in found["away"]]
-        assert seen == (([job], []) if release == "0_2" else ([], ["old"]))
-        assert server.answer("/api/failures")["count"] == 0

@@ -4,19 +4,15 @@ from __future__ import annotations
 
 import http.client
 import json
-import os
 import signal
 import subprocess
-import sys
 import time
-from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 from urllib.parse import urlencode
 
 import headrace
-import pytest
 from conftest import wait_for
 from credentials import PROGRAM
 
@@ -119,32 +115,6 @@ def await_report(node: headrace.Node, owner: str, unfinished: int) -> None:
         return [node.settings.get(f"$owner.{one}") or {} for one in ids]
 
     first_that(lambda found: any(one.get("unfinished") == unfinished for one in found), reports)
-
-
-RELEASED_NODE = """
-import sys, headrace
-with headrace.Node(name="old", data=sys.argv[1], join=[sys.argv[2]]) as node:
-    exec(sys.argv[3])
-    print(node.endpoint, flush=True)
-    sys.stdin.read()
-"""
-
-
-@contextmanager
-def released_node(release: str, folder: Path, seed: headrace.Node, code: str = "") -> Iterator[str]:
-    """Runs the node `old` of a release such as "0_2", and yields its endpoint after `code`."""
-    package = os.environ.get(f"HEADRACE_RELEASED_{release}")
-    if not package:
-        pytest.skip("tools/test-released runs this test")
-    with subprocess.Popen(
-        [sys.executable, "-c", RELEASED_NODE, folder / "old", seed.endpoint, code],
-        stdin=subprocess.PIPE,
-        stdout=subprocess.PIPE,
-        text=True,
-        env=os.environ | {"PYTHONPATH": package},
-        cwd=folder,
-    ) as old:
-        yield old.stdout.readline().strip()
 
 
 class Receiver:

@@ -1,0 +1,184 @@
+"""Nodes of each release work in one cluster with today's nodes."""
+
+import contextlib
+import os
+import subprocess
+import sys
+import threading
+import time
+
+import headrace
+import pytest
+from releases import RELEASES
+
+pytestmark = [pytest.mark.long, pytest.mark.released]
+
+# Says where it is, then does what it is told, line by line.
+NODE = """
+import sys, time, uuid, headrace
+node = headrace.Node(**eval(sys.argv[1]))
+node.wait_ready(30)
+print(repr(node.endpoint), flush=True)
+for line in sys.stdin:
+    print(repr(eval(line)), flush=True)
+"""
+
+
+class Elsewhere:
+    def __init__(self, process):
+        self.process = process
+        self.endpoint = self.answer()
+
+    def answer(self):
+        return eval(self.process.stdout.readline())
+
+    def ask(self, expression):
+        print(expression, file=self.process.stdin, flush=True)
+        return self.answer()
+
+    def do(self, expression):
+        self.ask(f"({expression}) is None")
+
+
+@pytest.fixture
+def elsewhere(tmp_path):
+    with contextlib.ExitStack() as stack:
+
+        def start(env=None, **options):
+            options = {"data": str(tmp_path / "owner"), **options}
+            process = subprocess.Popen(
+                [sys.executable, "-c", NODE, repr(options)],
+                stdin=subprocess.PIPE,
+                stdout=subprocess.PIPE,
+                text=True,
+                env={**os.environ, **(env or {})},
+            )
+            stack.enter_context(process)
+            stack.callback(process.kill)
+            return Elsewhere(process)
+
+        yield start
+
+
+def joined(owner):
+    node = headrace.Node(join=owner.endpoint)
+    node.wait_ready(30)
+    return node
+
+
+def wait_for(holds):
+    deadline = time.monotonic() + 60
+    while not holds():
+        assert time.monotonic() < deadline
+        time.sleep(0.01)
+
+
+def test_an_owner_of_release_0_2_gives_right_results_for_filters_that_it_ignores(elsewhere):
+    old = elsewhere(RELEASES["0.2"].variables)
+
+    def give_up(job):
+        raise headrace.GiveUp("broken")
+
+    with joined(old) as guest, joined(old) as other:
+        guest.consume("a", give_up)
+        other.consume("b", give_up)
+        jobs = guest.jobs.add_many([{"topic": "a"}] * 1100 + [{"topic": "b"}] * 3)
+        wait_for(lambda: guest.jobs.count(state="GIVEN_UP") == len(jobs))
+        wait_for(lambda: other.id in {member.id for member in guest.members()})
+        first, second, third = (job.id for job in jobs[-3:])
+        again = guest.jobs.retry(first)
+        wait_for(lambda: again.info().state == "GIVEN_UP")
+        assert guest.jobs.count(failed=True) == len(jobs)
+        assert [job.id for job in guest.jobs.find(retried=True, newest=True)] == [first]
+        page = guest.jobs.find(failed=True, worker=other.name, limit=2)
+        assert [job.id for job in page] == [second, third]
+        rest = guest.jobs.find(failed=True, worker=other.name, after=page.cursor)
+        assert [job.id for job in rest] == [again.id]
+        assert guest.jobs.remove(worker=other.name) == 4
+        assert guest.jobs.count() == 1100
+
+
+@pytest.mark.parametrize("release", ["0.1", "0.2"])
+def test_nodes_of_a_release_and_of_today_work_together(elsewhere, tmp_path, release):
+    released = RELEASES[release].variables
+    old = elsewhere(released)
+    assert old.ask("headrace.__file__").startswith(released["PYTHONPATH"])
+    new = elsewhere(data=str(tmp_path / "new"), join=[old.endpoint])
+    guests = [
+        elsewhere(released, data=None, join=[new.endpoint]),
+        elsewhere(data=None, join=[old.endpoint]),
+    ]
+    for name, node in {"old": old, "new": new}.items():
+        node.do(f"node.consume('{name}', lambda job: len(job.payload))")
+        node.do(f"node.register('ask.{name}', lambda event: event.reply(payload=b'{name}'))")
+    sizes = [0, 600, 5000, 3_000_000]
+    for node in (old, new, *guests):
+        for name in ("old", "new"):
+            jobs = f"node.jobs.add_many([dict(topic='{name}', payload=b'x' * n) for n in {sizes}])"
+            assert node.ask(f"[job.result(30) for job in {jobs}]") == sizes
+            assert node.ask(f"bytes(node.request('ask.{name}').payload)") == name.encode()
+    with joined(new) as guest:
+        wait_for(lambda: old.endpoint in {member.endpoint for member in guest.members()})
+        with pytest.raises(headrace.Unreachable, match="runs release 0.1 or 0.2"):
+            guest.metrics(old.ask("node.id"), timeout=30)
+    if release == "0.1":
+        with joined(old) as guest, pytest.raises(headrace.Invalid, match="runs release 0.1"):
+            guest.jobs.add("old", key="k")
+
+    # The old one runs the jobs of a schedule.
+    new.do("node.schedules.set('tick', 'every 200ms', job='old')")
+    wait_for(lambda: new.ask("len(node.jobs.find(state='SUCCEEDED', tag='schedule:tick'))") >= 3)
+    new.do("node.schedules['tick'].remove()")
+
+    # The old owner is replaced while one of its jobs runs elsewhere: that run counts.
+    with joined(new) as worker:
+        runs, go_on = [], threading.Event()
+        worker.consume("long", lambda job: runs.append(job.id) or go_on.wait(60))
+        job = old.ask("node.jobs.add('long').id")
+        wait_for(lambda: runs)
+        old.process.kill()
+        old.process.wait()
+        upgraded = elsewhere(join=[new.endpoint])
+        go_on.set()
+        wait_for(lambda: upgraded.ask(f"node.jobs.get('{job}').state == 'SUCCEEDED'"))
+        assert runs == [job]
+        assert upgraded.ask("len(node.jobs.find(state='SUCCEEDED'))") == 17
+
+
+@pytest.mark.parametrize("older", ["a", "b"])
+def test_queues_events_and_schedules_cross_between_release_0_2_and_today(
+    elsewhere, tmp_path, older
+):
+    env = {older: RELEASES["0.2"].variables}
+    a = elsewhere(env.get("a"), name="a", data=str(tmp_path / "a"))
+    b = elsewhere(env.get("b"), name="b", data=str(tmp_path / "b"), join=[a.endpoint])
+    for node in (a, b):
+        node.do("globals().update(ran=[], got=[])")
+
+    # An ordered queue of the cluster moves there and back, and a consumer at `b` runs it.
+    a.do("node.queues['line'].set(topics='line', type='ordered', scope='cluster', suspended=True)")
+    wait_for(lambda: b.ask("'line' in list(node.queues)"))
+    b.do("[node.jobs.add('line', {'n': n}, id=f'{n + 1:032x}', unique=str(n)) for n in range(50)]")
+    for home in ("b", "a"):
+        a.do(f"node.queues['line'].move('{home}', timeout=30)")
+    b.do("node.consume('line', lambda job: ran.append(job.params['n']))")
+    a.do("node.queues['line'].resume()")
+    wait_for(lambda: len(b.ask("ran")) >= 50)
+    assert b.ask("ran") == list(range(50))
+
+    # Durable events, those of a schedule among them.
+    b.do("node.register('order', lambda event: got.append(event.params.get('n')), durable='bill')")
+    wait_for(lambda: a.ask("len(node.outbox.info().destinations)"))
+    a.do("[node.publish('order', {'n': n}, durable=True) for n in range(50)]")
+    a.do("node.schedules.set('tick', 'every 200ms', event='order')")
+    wait_for(lambda: len(b.ask("got")) >= 53)
+    assert b.ask("got[:50]") == list(range(50))
+    wait_for(lambda: b.ask("node.schedules['tick'].info().counts.fired") >= 3)
+
+    # The other node inherits the jobs, the queue and the schedule.
+    job = a.ask("node.jobs.add('left').id")
+    a.do("node.close(retire=True)")
+    assert b.ask(f"node.jobs.get('{job}').owner == node.id")
+    assert b.ask("node.queues['line'].info().home") == "b"
+    fired = len(b.ask("got"))
+    wait_for(lambda: len(b.ask("got")) >= fired + 3)
