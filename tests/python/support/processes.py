@@ -1,0 +1,372 @@
+"""Starts the processes of all tests. This module needs neither pytest nor headrace.
+
+    with Daemon("--data", folder) as daemon, Program("sub", "a", "--node", daemon.endpoint) as sub:
+        sub.wait_for_log("subscribed")
+        run("pub", "a", "--node", daemon.endpoint)
+        assert "a" in sub.line()
+
+Every wait has a deadline, and a failure shows the output of the process.
+"""
+
+import atexit
+import contextlib
+import json
+import os
+import re
+import select
+import shlex
+import signal
+import socket
+import subprocess
+import sys
+import threading
+from pathlib import Path
+
+from waiting import wait_for
+
+PROGRAM = str(Path(os.environ.get("HEADRACE_BIN") or Path(sys.executable).parent) / "headrace")
+DEADLINE = 60.0
+ANY_PORT = "tcp://127.0.0.1:*"
+SANITIZER_VARIABLES = ("ASAN_OPTIONS", "LSAN_OPTIONS", "TSAN_OPTIONS", "UBSAN_OPTIONS")
+
+
+class Output:
+    """Collects a pipe in the background, so that the writing process never blocks."""
+
+    def __init__(self, process, pipe, on_line=None):
+        self._process, self._pipe, self._on_line = process, pipe, on_line
+        self._lock = threading.RLock()
+        self._lines = []
+        self._unfinished = b""
+        self._taken = 0
+        self._thread = threading.Thread(target=self._collect, daemon=True)
+
+    def text(self):
+        """All that the process has written so far."""
+        with self._lock:
+            lines = "".join(f"{line}\n" for line in self.lines())
+            return lines + self._unfinished.decode(errors="replace")
+
+    def lines(self):
+        """All complete lines so far, including those that line() has returned."""
+        with self._lock:
+            self._read()
+            return list(self._lines)
+
+    def line(self, timeout=None):
+        """Waits for the next line, and returns it without its line break."""
+
+        def arrived():
+            self._read()
+            return len(self._lines) > self._taken
+
+        self._process.wait_until(arrived, "a line", timeout, interval=0.001)
+        self._taken += 1
+        return self._lines[self._taken - 1]
+
+    def wait_for_match(self, pattern, timeout=None):
+        """Waits until a regular expression is found in text(), and returns the match."""
+        return self._process.wait_until(
+            lambda: re.search(pattern, self.text()), f"the output {pattern!r}", timeout
+        )
+
+    def _start(self):
+        if self._pipe:
+            os.set_blocking(self._pipe.fileno(), False)
+            self._thread.start()
+
+    def _collect(self):
+        poller = select.poll()
+        poller.register(self._pipe, select.POLLIN)
+        while poller.poll() and self._read():
+            pass
+        with self._lock:
+            self._pipe.close()
+            self._pipe = None
+
+    def _read(self):
+        """Takes what the pipe holds, which is at most 64 KiB. Returns False at its end."""
+        with self._lock:
+            if not self._pipe:
+                return False
+            try:
+                data = os.read(self._pipe.fileno(), 1 << 16)
+            except BlockingIOError:
+                return True
+            *lines, self._unfinished = (self._unfinished + data).split(b"\n")
+            for line in lines:
+                self._lines.append(line.decode(errors="replace"))
+                if self._on_line:
+                    self._on_line(self._lines[-1])
+            return bool(data)
+
+    def _finish(self):
+        if self._thread.is_alive():
+            self._thread.join(5)  # A process that has left the group may still hold the pipe.
+
+
+class Process:
+    """A child process in a process group of its own. Use it in `with`, or call close().
+
+    `prefix` goes before the command, for example `ip netns exec a` or as_user(1000). `timeout` is
+    the deadline of each wait. `on_line` is called with each line of the standard output, from any
+    thread. The other options are those of subprocess.Popen. The standard input is a pipe, and
+    `stdout` and `stderr` collect the output, unless the options redirect them.
+    """
+
+    def __init__(self, command, *, prefix=(), name=None, timeout=DEADLINE, on_line=None, **options):
+        words = [str(word) for word in (*prefix, *command)]
+        self.name = name or shlex.join(words)[:200]
+        self.timeout = timeout
+        pipes = dict.fromkeys(("stdin", "stdout", "stderr"), subprocess.PIPE)
+        self._popen = subprocess.Popen(words, start_new_session=True, **pipes | _inherit(options))
+        self.pid, self.stdin = self._popen.pid, self._popen.stdin
+        # If the test's own process dies, the watchdog's input ends, and it kills the group.
+        self._watchdog = subprocess.Popen(
+            ["/bin/sh", "-c", f"read _; kill -KILL -{self.pid}"],
+            stdin=subprocess.PIPE,
+            stdout=subprocess.DEVNULL,
+            stderr=subprocess.DEVNULL,
+            start_new_session=True,
+        )
+        self.stdout = Output(self, self._popen.stdout, on_line)
+        self.stderr = Output(self, self._popen.stderr)
+        self.stdout._start()
+        self.stderr._start()
+
+    def __enter__(self):
+        return self
+
+    def __exit__(self, failure, *_):
+        self.close()
+        if failure or "pytest" in sys.modules:  # pytest shows this only for a failed test.
+            print(self.report(), file=sys.stderr)
+
+    @contextlib.contextmanager
+    def starting(self):
+        """Closes the process if the block fails. For a constructor that waits for the process."""
+        try:
+            yield self
+        except BaseException:
+            self.close()
+            raise
+
+    @property
+    def returncode(self):
+        """The exit code, the negative number of a fatal signal, or None while the process runs."""
+        return self._popen.poll()
+
+    @property
+    def running(self):
+        return self.returncode is None
+
+    def line(self, timeout=None):
+        """Waits for the next line of the standard output."""
+        return self.stdout.line(timeout)
+
+    def log(self):
+        """The standard error so far."""
+        return self.stderr.text()
+
+    def wait_for_log(self, text, timeout=None):
+        self.stderr.wait_for_match(re.escape(text), timeout)
+
+    def tell(self, line):
+        """Writes a line to the standard input."""
+        self.stdin.write(f"{line}\n".encode())
+        self.stdin.flush()
+
+    def report(self):
+        """The state of the process and the end of its output, for a failure message."""
+        state = "is running" if self.running else f"has exit code {self.returncode}"
+        texts = {"stdout": self.stdout.text()[-3_000:], "stderr": self.log()[-10_000:]}
+        shown = "".join(f"\n--- {name}:\n{text.rstrip()}" for name, text in texts.items() if text)
+        return f"{self.name} {state}{shown}"
+
+    def wait_until(self, holds, what="a condition", timeout=None, interval=0.005):
+        """Like wait_for(), but fails as soon as the process has ended without `holds`."""
+
+        def describe():
+            return f"{what() if callable(what) else what}: {self.report()}"
+
+        def check():
+            running = self.running
+            result = holds()
+            assert result or running, f"the process ended before {describe()}"
+            return result
+
+        return wait_for(check, timeout or self.timeout, describe, interval)
+
+    def wait(self, timeout=None):
+        """Waits until the process has ended, and returns its exit code."""
+        self.wait_until(lambda: not self.running, "the end of the process", timeout)
+        return self.returncode
+
+    def send_signal(self, number):
+        self._popen.send_signal(number)
+
+    def pause(self):
+        """Sends SIGSTOP, and waits until every thread of the process has stopped."""
+        self.send_signal(signal.SIGSTOP)
+        self.wait_until(lambda: thread_states(self.pid) <= set("TtZX"), "the pause")
+
+    def resume(self):
+        self.send_signal(signal.SIGCONT)
+
+    def kill(self):
+        """Ends the process as a crash does. Its children live until close()."""
+        self.send_signal(signal.SIGKILL)
+        return self.wait()
+
+    def stop(self, number=signal.SIGTERM, timeout=None):
+        """Asks the process to end, even if it is paused, and returns its exit code."""
+        self.resume()
+        self.send_signal(number)
+        return self.wait(timeout)
+
+    def close(self):
+        """Kills what is left of the process group. The output stays readable."""
+        if self._watchdog.returncode is not None:
+            return
+        # If the process has ended and its ID exists, the ID belongs to an unrelated process.
+        if self.running or not Path(f"/proc/{self.pid}").exists():
+            with contextlib.suppress(ProcessLookupError):
+                os.killpg(self.pid, signal.SIGKILL)
+        with self._watchdog:
+            self._watchdog.kill()
+        self.wait()
+        if self.stdin:
+            with contextlib.suppress(BrokenPipeError):
+                self.stdin.close()
+        self.stdout._finish()
+        self.stderr._finish()
+
+
+class Program(Process):
+    """The program `headrace` in the background."""
+
+    def __init__(self, *arguments, program=PROGRAM, **options):
+        super().__init__([program, *arguments], **options)
+
+
+class Daemon(Program):
+    """`headrace node`, once it listens. `ready` has the fields of its first line, JSON or not.
+
+    At the normal end of a `with` block, a daemon that still runs is stopped and must exit with 0.
+    """
+
+    def __init__(self, *arguments, listen=ANY_PORT, **options):
+        super().__init__("node", *(("--listen", listen) if listen else ()), *arguments, **options)
+        self.data = arguments[arguments.index("--data") + 1] if "--data" in arguments else None
+        with self.starting():
+            line = self.line()
+            if line.startswith("{"):
+                self.ready = json.loads(line)
+            else:
+                self.ready = dict(word.split("=", 1) for word in line.split()[1:])
+            self.endpoint = self.ready["listen"]
+
+    def __exit__(self, failure, *_):
+        try:
+            if self.running and not failure:
+                assert self.stop() == 0, self.report()
+        finally:
+            super().__exit__(failure)
+
+
+def run_command(command, *, code=0, prefix=(), timeout=DEADLINE, input=None, text=True, **options):
+    """Runs a command to its end, and returns a subprocess.CompletedProcess with its output.
+
+    The exit code must be `code`, unless that is None. Without `input`, the standard input is empty.
+    """
+    words = [str(word) for word in (*prefix, *command)]
+    defaults = {"stdout": subprocess.PIPE, "stderr": subprocess.PIPE}
+    defaults |= {"stdin": subprocess.DEVNULL} if input is None else {"input": input}
+    try:
+        done = subprocess.run(
+            words, timeout=timeout, text=text, check=False, **defaults | _inherit(options)
+        )
+    except subprocess.TimeoutExpired as late:
+        output = ((late.stdout or b"") + (late.stderr or b"")).decode(errors="replace")
+        raise AssertionError(f"{shlex.join(words)} ran for over {timeout} s:\n{output}") from None
+    assert code in (None, done.returncode), (
+        f"{shlex.join(words)} has exit code {done.returncode}:\n{done.stdout}{done.stderr}"
+    )
+    return done
+
+
+def run(*arguments, program=PROGRAM, **options):
+    """Runs the program `headrace` to its end. The options are those of run_command()."""
+    return run_command([program, *arguments], **options)
+
+
+def _inherit(options):
+    """Keeps the options of the sanitizers in an environment that a test has put together."""
+    if options.get("env") is None:
+        return options
+    kept = {name: os.environ[name] for name in SANITIZER_VARIABLES if name in os.environ}
+    return options | {"env": kept | {name: str(value) for name, value in options["env"].items()}}
+
+
+def as_user(user):
+    """The prefix that runs a command under a numeric user ID. It needs root."""
+    return ["setpriv", f"--reuid={user}", f"--regid={user}", "--clear-groups"]
+
+
+def thread_states(pid):
+    """The state letters of the threads of any process. The set is empty if there is no process."""
+    states = set()
+    with contextlib.suppress(FileNotFoundError, ProcessLookupError):
+        for thread in os.listdir(f"/proc/{pid}/task"):
+            with contextlib.suppress(FileNotFoundError, ProcessLookupError):
+                stat = Path(f"/proc/{pid}/task/{thread}/stat").read_text()
+                states.add(stat.rpartition(")")[2].split()[0])
+    return states
+
+
+def is_running(pid):
+    """Whether any process runs. An orphan that nobody has reaped yet does not count."""
+    return bool(thread_states(pid) - set("ZX"))
+
+
+def isolate_environment():
+    """Keeps the nodes of this process and its children from other tests and the user's settings."""
+    os.environ.update(HEADRACE_BEACON="off", XDG_CONFIG_HOME=os.devnull)
+    for name in ("HEADRACE_CREDENTIAL", "HEADRACE_MIGRATE", "HEADRACE_NODE"):
+        os.environ.pop(name, None)
+
+
+def _held_socket(kind):
+    holder = socket.socket(type=kind)
+    atexit.register(holder.close)
+    return holder
+
+
+def closed_port():
+    """A loopback port that refuses connections. It stays bound, so nothing can listen on it."""
+    holder = _held_socket(socket.SOCK_STREAM)
+    holder.bind(("127.0.0.1", 0))
+    return holder.getsockname()[1]
+
+
+def reserved_port():
+    """A loopback port for a server that sets SO_REUSEADDR, as a node does.
+
+    The port stays bound, so the kernel gives it to no other test, even while the server restarts.
+    """
+    holder = _held_socket(socket.SOCK_STREAM)
+    holder.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+    holder.bind(("127.0.0.1", 0))
+    return holder.getsockname()[1]
+
+
+def reserved_endpoint():
+    return f"tcp://127.0.0.1:{reserved_port()}"
+
+
+def reserved_udp_port():
+    """A port for the beacons of one test. It stays bound, and the nodes share it."""
+    holder = _held_socket(socket.SOCK_DGRAM)
+    holder.bind(("127.0.0.2", 0))  # With SO_REUSEADDR, the kernel could choose a shared port.
+    holder.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+    return holder.getsockname()[1]
