@@ -7,7 +7,7 @@ from pathlib import Path
 
 import processes
 import pytest
-from processes import Daemon, Process, is_running, reserved_port, run, run_command
+from processes import Daemon, Process, Terminal, is_running, reserved_port, run, run_command
 from waiting import wait_for
 
 WITH_A_CHILD = ["sh", "-c", "sleep 300 & echo $!; wait"]
@@ -30,6 +30,20 @@ def test_all_output_is_there_when_the_process_has_ended():
         assert process.wait() == 0
         assert process.stdout.text().endswith("\n100000\nend")
         assert len(process.stdout.lines()) == 100_000
+
+
+def test_lines_are_taken_in_their_order():
+    with Process(["printf", r"a\nb1\nb2\nc"]) as process:
+        assert process.wait() == 0
+        assert process.stdout.line_with("b") == "b1"
+        assert process.stdout.rest() == "b2\nc"
+
+
+def test_a_terminal_controls_its_process():
+    with Terminal(["sh", "-c", "echo ready; exec cat"]) as terminal:
+        assert terminal.line() == "ready\r"
+        terminal.type("\x03")
+        assert terminal.wait() == -signal.SIGINT
 
 
 def test_a_paused_process_can_be_stopped():

@@ -19,6 +19,7 @@ import signal
 import socket
 import subprocess
 import sys
+import textwrap
 import threading
 from pathlib import Path
 
@@ -56,13 +57,26 @@ class Output:
     def line(self, timeout=None):
         """Waits for the next line, and returns it without its line break."""
 
+        return self.line_with("", timeout)
+
+    def line_with(self, words, timeout=None):
+        """Waits for the next line that contains the words. The lines before it are skipped."""
+
         def arrived():
             self._read()
-            return len(self._lines) > self._taken
+            while self._taken < len(self._lines):
+                self._taken += 1
+                if words in self._lines[self._taken - 1]:
+                    return True
+            return False
 
-        self._process.wait_until(arrived, "a line", timeout, interval=0.001)
-        self._taken += 1
+        what = f"a line with {words!r}" if words else "a line"
+        self._process.wait_until(arrived, what, timeout, interval=0.001)
         return self._lines[self._taken - 1]
+
+    def rest(self):
+        """The text after the last line that line() or line_with() has returned."""
+        return self.text().split("\n", self._taken)[-1]
 
     def wait_for_match(self, pattern, timeout=None):
         """Waits until a regular expression is found in text(), and returns the match."""
@@ -89,16 +103,21 @@ class Output:
         with self._lock:
             if not self._pipe:
                 return False
+            data, is_open = b"", True
             try:
-                data = os.read(self._pipe.fileno(), 1 << 16)
+                while is_open and len(data) < 1 << 16:
+                    data += (part := os.read(self._pipe.fileno(), 1 << 16))
+                    is_open = bool(part)
             except BlockingIOError:
-                return True
+                pass
+            except OSError:  # A terminal reports its end as an error.
+                is_open = False
             *lines, self._unfinished = (self._unfinished + data).split(b"\n")
             for line in lines:
                 self._lines.append(line.decode(errors="replace"))
                 if self._on_line:
                     self._on_line(self._lines[-1])
-            return bool(data)
+            return is_open
 
     def _finish(self):
         if self._thread.is_alive():
@@ -113,6 +132,8 @@ class Process:
     thread. The other options are those of subprocess.Popen. The standard input is a pipe, and
     `stdout` and `stderr` collect the output, unless the options redirect them.
     """
+
+    _screen = None
 
     def __init__(self, command, *, prefix=(), name=None, timeout=DEADLINE, on_line=None, **options):
         words = [str(word) for word in (*prefix, *command)]
@@ -129,7 +150,7 @@ class Process:
             stderr=subprocess.DEVNULL,
             start_new_session=True,
         )
-        self.stdout = Output(self, self._popen.stdout, on_line)
+        self.stdout = Output(self, self._popen.stdout or self._screen, on_line)
         self.stderr = Output(self, self._popen.stderr)
         self.stdout._start()
         self.stderr._start()
@@ -242,11 +263,38 @@ class Process:
         self.stderr._finish()
 
 
+class Terminal(Process):
+    """A process whose `streams` are a pseudo-terminal. `stdout` collects what the screen shows."""
+
+    def __init__(self, command, streams=("stdin", "stdout", "stderr"), **options):
+        ours, theirs = os.openpty()
+        self._screen = os.fdopen(ours, "rb", buffering=0)
+        if "stdin" in streams:
+            command = [*controlled_by(theirs), *command]
+        try:
+            super().__init__(command, **dict.fromkeys(streams, theirs), **options)
+        finally:
+            os.close(theirs)
+
+    def type(self, keys):
+        os.write(self._screen.fileno(), keys.encode())
+
+
 class Program(Process):
-    """The program `headrace` in the background."""
+    """The program `headrace` in the background. The normal end of a `with` block stops it."""
 
     def __init__(self, *arguments, program=PROGRAM, **options):
         super().__init__([program, *arguments], **options)
+
+    def __exit__(self, failure, *_):
+        try:
+            if self.running and not failure:
+                self._stop_at_exit()
+        finally:
+            super().__exit__(failure)
+
+    def _stop_at_exit(self):
+        self.stop()
 
 
 class Daemon(Program):
@@ -266,12 +314,8 @@ class Daemon(Program):
                 self.ready = dict(word.split("=", 1) for word in line.split()[1:])
             self.endpoint = self.ready["listen"]
 
-    def __exit__(self, failure, *_):
-        try:
-            if self.running and not failure:
-                assert self.stop() == 0, self.report()
-        finally:
-            super().__exit__(failure)
+    def _stop_at_exit(self):
+        assert self.stop() == 0, self.report()
 
 
 def run_command(command, *, code=0, prefix=(), timeout=DEADLINE, input=None, text=True, **options):
@@ -300,6 +344,12 @@ def run(*arguments, program=PROGRAM, **options):
     return run_command([program, *arguments], **options)
 
 
+def run_script(code, *arguments, **options):
+    """Runs Python code, which may be indented, as a program. Any exit code is accepted."""
+    command = [sys.executable, "-X", "faulthandler", "-c", textwrap.dedent(code), *arguments]
+    return run_command(command, code=None, cwd=Path(__file__).parent, **options)
+
+
 def _inherit(options):
     """Keeps the options of the sanitizers in an environment that a test has put together."""
     if options.get("env") is None:
@@ -311,6 +361,11 @@ def _inherit(options):
 def as_user(user):
     """The prefix that runs a command under a numeric user ID. It needs root."""
     return ["setpriv", f"--reuid={user}", f"--regid={user}", "--clear-groups"]
+
+
+def controlled_by(terminal):
+    """The prefix that makes a file descriptor's terminal the controlling terminal of a Process."""
+    return ["sh", "-c", 'exec "$@" <>"$0"', os.ttyname(terminal)]
 
 
 def thread_states(pid):

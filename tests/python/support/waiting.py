@@ -19,3 +19,15 @@ def wait_for(holds, timeout=20.0, what=None, interval=0.005):
             description = what() if callable(what) else what or "the condition"
             raise AssertionError(f"waited {timeout} s in vain for {description}")
         time.sleep(interval)
+
+
+def first_that(holds, look, timeout=60.0):
+    """Returns the first result of `look` for which `holds` is true. A failure shows the last."""
+    last = None
+
+    def found():
+        nonlocal last
+        return holds(last := look())
+
+    wait_for(found, timeout, lambda: f"another answer than {last}", interval=0.02)
+    return last
