@@ -10,6 +10,7 @@
 #include "transport/interfaces.h"
 #include "transport/sockets.h"
 #include "transport/tcp.h"
+#include "transport/thread_sanitizer.h"
 
 namespace headrace::transport {
 namespace {
@@ -34,9 +35,10 @@ bool is_bulk_transfer(const TcpCounts& before, const TcpCounts& after) {
   return bytes >= kLeastBytes && bytes >= kLeastSegmentBytes * (after.segments - before.segments);
 }
 
+// Another thread may have closed or reused the descriptor. This function exists to detect that.
 ino_t socket_behind(int fd) {
   struct stat status {};
-  return ::fstat(fd, &status) == 0 ? status.st_ino : 0;
+  return unchecked_read([&] { return ::fstat(fd, &status); }) == 0 ? status.st_ino : 0;
 }
 
 }  // namespace

@@ -307,9 +307,9 @@ void Dealers::close_revoked() {
 
 // The first frame of a connection tells over which interface its sender is reached. Who was dialled
 // over another is dialled anew.
-void Dealers::met(const char* source) {
+void Dealers::met(std::string_view source) {
   keep_reserve(Lane::kControl);
-  if (source == nullptr || !zones_.saw(source)) return;
+  if (!zones_.saw(source)) return;
   for (auto& [id, link] : links_) {
     for (const auto lane : kLanes) {
       auto& dealer = link.dealers[index(lane)];

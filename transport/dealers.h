@@ -56,8 +56,8 @@ class Dealers final {
 
   // Closes the DEALERs to keys that the KeyTable has revoked.
   void close_revoked();
-  // A node has connected from the numeric address `source`, which may be null.
-  void met(const char* source);
+  // A node has connected from the numeric address `source`, which may be empty.
+  void met(std::string_view source);
 
   // The number of Unix sockets for which frames wait. A wait must begin again when it grows.
   std::size_t backlogs() const { return backlogs_.size(); }

@@ -5,6 +5,7 @@
 #include <cstring>
 #include <utility>
 
+#include "transport/connection_property.h"
 #include "transport/sockets.h"
 #include "transport/steady_time.h"
 #include "transport/thread.h"
@@ -22,11 +23,6 @@ enum ZapPart : std::uint8_t {
   kZapKey = 8,
 };
 constexpr int kZapAnswersAtOnce = 32;  // The door gets its turn in between.
-
-std::string_view property_of(zmq::message_t& frame, const char* name) {
-  const char* value = zmq_msg_gets(frame.handle(), name);
-  return value != nullptr ? value : "";
-}
 
 }  // namespace
 

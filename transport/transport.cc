@@ -12,6 +12,7 @@
 
 #include "headrace/limits/sockets.h"
 #include "headrace/limits/windows.h"
+#include "transport/connection_property.h"
 #include "transport/dealers.h"
 #include "transport/file_limit.h"
 #include "transport/gate.h"
@@ -234,7 +235,7 @@ bool Transport::Impl::drain(Lane lane, TransportEvents& events) {
     const auto checked = gate_->check(lane, *from, body);
     if (!checked) continue;
     if (checked->first && lane == Lane::kControl && from->node())
-      dealers_.met(zmq_msg_gets(body.handle(), "Peer-Address"));
+      dealers_.met(property_of(body, "Peer-Address"));
     count_received(body.size());
     events.on_frame(lane, *from, Frame(std::move(body)), checked->origin);
     if (frames == 0 && was_empty && lane == Lane::kData && events.in_a_hurry()) return false;
