@@ -230,10 +230,10 @@ Result<void> ClientChannel::Impl::open_data(const Endpoint& at) {
   auto dealer = make_dealer(context_, Lane::kData, self_, Threads::kShared);
   if (!dealer) return fail(dealer.error());
   if (listener_) prepare_after_visit(*dealer, *security_.credential, listener_->key);
-  if (auto dialled = dial(*dealer, at); !dialled) return dialled;
+  auto watch = RedialWatch::dial(context_, *dealer, Lane::kData, at);
+  if (!watch) return fail(watch.error());
   close_socket(dealer_of(Lane::kData).socket, kLinger);
-  dealer_of(Lane::kData) = {std::move(*dealer), RedialWatch(Lane::kData, listener_ && listener_->key),
-                            SteadyClock::now()};
+  dealer_of(Lane::kData) = {std::move(*dealer), std::move(*watch), SteadyClock::now()};
   data_at_ = at;
   return {};
 }

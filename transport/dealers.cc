@@ -175,11 +175,12 @@ Result<void> Dealers::connect(Dealer& dealer, Lane lane, const Endpoint& to) {
   if (!socket) return fail(socket.error());
   if (const auto& credential = options_.security.credential)
     prepare_after_visit(*socket, *credential, dealer.key);
-  if (auto dialled = dial(*socket, to); !dialled) return dialled;
+  auto watch = RedialWatch::dial(context_, *socket, lane, to);
+  if (!watch) return fail(watch.error());
   dealer.socket = std::move(*socket);
   dealer.connected_to = to;
   dealer.opened = now_;
-  dealer.watch = RedialWatch(lane, dealer.key.has_value());
+  dealer.watch = std::move(*watch);
   return {};
 }
 

@@ -1,13 +1,27 @@
 #include "transport/redial_watch.h"
 
+#include <cstdint>
+#include <string>
 #include <utility>
 
 namespace headrace::transport {
 
-RedialWatch::RedialWatch(wire::Lane lane, bool secure)
-    : every_(queue_limit(lane) / 4),
-      patience_(secure || lane == wire::Lane::kControl ? kFirstControlFrameWithin
-                                                       : kFirstDataFrameWithin) {}
+Result<RedialWatch> RedialWatch::dial(zmq::context_t& context, zmq::socket_t& dealer,
+                                      wire::Lane lane, const Endpoint& to) {
+  // libzmq releases the monitor's name before the DEALER's memory, so the name is unique.
+  const auto name = "dial-" + std::to_string(reinterpret_cast<std::uintptr_t>(dealer.handle()));
+  auto monitor = make_monitor(context, dealer, name, ZMQ_EVENT_DISCONNECTED);
+  const auto dialled = transport::dial(dealer, to);
+  // libzmq reports the end of a connection before it asks to discard the queue.
+  const bool ended = monitor && take_event(*monitor);
+  stop_monitor(dealer);
+  if (!dialled) return fail(dialled.error());
+  if (ended) hang_up(dealer, to);
+  RedialWatch watch(lane);
+  if (!monitor || lane == wire::Lane::kControl || dealer.get(zmq::sockopt::reconnect_ivl) < 0)
+    watch.first_within_ = kFirstFrameWithin;
+  return watch;
+}
 
 Put RedialWatch::put(zmq::socket_t& dealer, Bytes& frame,
                      const std::shared_ptr<SpareFrames>& spare) {
@@ -17,7 +31,7 @@ Put RedialWatch::put(zmq::socket_t& dealer, Bytes& frame,
   if (token) {
     newest_ = token;
     if (!std::exchange(used_, true)) first_ = token;
-    until_next_ = every_;
+    until_next_ = queue_limit(lane_) / 4;
   }
   --until_next_;
   return outcome;
@@ -28,6 +42,9 @@ Put RedialWatch::put(zmq::socket_t& dealer, Bytes& frame,
 bool RedialWatch::has_given_up(zmq::socket_t& dealer, Nanos age) const {
   if (age < kRedialAfterError) return false;
   if (never_connected(age)) return true;
+  // libzmq keeps the queue of an ended connection until all that the peer has sent is read.
+  zmq::message_t unwanted;
+  for (int i = 0; i < queue_limit(lane_) && take_part(dealer, unwanted); ++i) continue;
   return newest_.expired() && (dealer.get(zmq::sockopt::events) & ZMQ_POLLOUT) == 0;
 }
 

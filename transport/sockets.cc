@@ -191,6 +191,10 @@ Result<void> dial(zmq::socket_t& dealer, const Endpoint& to) {
   return fail(Code::kInvalid, "cannot connect to " + to.text() + ": " + zmq_strerror(zmq_errno()));
 }
 
+void hang_up(zmq::socket_t& dealer, const Endpoint& to) {
+  unbroken([&] { return zmq_disconnect(dealer.handle(), to.text().c_str()); });
+}
+
 void close_socket(zmq::socket_t& socket, Millis linger) {
   if (!socket) return;
   socket.set(zmq::sockopt::linger, static_cast<int>(linger.count()));
@@ -228,7 +232,7 @@ Result<zmq::socket_t> make_monitor(zmq::context_t& context, zmq::socket_t& socke
   auto monitor = make_socket(context, zmq::socket_type::pair, wire::Lane::kControl);
   if (!monitor) return monitor;
   monitor->set(zmq::sockopt::rcvhwm, 0);  // libzmq's thread would wait for room
-  if (zmq_socket_monitor(socket.handle(), address.c_str(), events) != 0)
+  if (unbroken([&] { return zmq_socket_monitor(socket.handle(), address.c_str(), events); }) != 0)
     return socket_failed("cannot create a socket");
   HEADRACE_CHECK(unbroken([&] { return zmq_connect(monitor->handle(), address.c_str()); }) == 0);
   return monitor;

@@ -45,6 +45,8 @@ void prepare_after_visit(zmq::socket_t& dealer, const trust::Credential& credent
 // libzmq dials, and redials until the socket is closed or a protocol error occurs: see RedialWatch.
 // kInvalid for a name, which it would look up on the thread that carries the lane: see Names.
 Result<void> dial(zmq::socket_t& dealer, const Endpoint& to);
+// Undoes dial(). The DEALER discards its queue, and looks full from then on.
+void hang_up(zmq::socket_t& dealer, const Endpoint& to);
 
 // The number of frames that a socket of this lane queues.
 int queue_limit(wire::Lane lane);

@@ -13,8 +13,6 @@ using headrace::test::HeldPort;
 
 namespace {
 
-std::uint16_t free_port() { return HeldPort().port; }
-
 Beacon open(std::uint16_t port, BeaconReach reach = BeaconReach::kLoopback) {
   auto opened = Beacon::open(port, reach);
   INFO((opened ? std::string() : opened.error().message));
@@ -34,7 +32,8 @@ Beacon::Datagram next(Beacon& beacon) {
 }  // namespace
 
 TEST_CASE("all beacons at one port of this machine hear each other, and themselves") {
-  const auto port = free_port();
+  const ReservedPort reserved(SOCK_DGRAM);
+  const auto port = reserved.port;
   auto a = open(port);
   auto b = open(port);
   auto c = open(port);
@@ -49,7 +48,8 @@ TEST_CASE("all beacons at one port of this machine hear each other, and themselv
 }
 
 TEST_CASE("multicast and broadcast each carry a beacon over loopback") {
-  const auto port = free_port();
+  const ReservedPort reserved(SOCK_DGRAM);
+  const auto port = reserved.port;
   auto a = open(port);
   auto b = open(port);
   a.send("twice");
@@ -60,18 +60,18 @@ TEST_CASE("multicast and broadcast each carry a beacon over loopback") {
 }
 
 TEST_CASE("beacons at different ports do not hear each other") {
-  const HeldPort first;
-  const auto other = free_port();
-  REQUIRE(first.port != other);
-  auto a = open(other);
-  auto b = open(free_port());
+  const ReservedPort first(SOCK_DGRAM);
+  const ReservedPort second(SOCK_DGRAM);
+  auto a = open(first.port);
+  auto b = open(second.port);
   a.send("x");
   CHECK(next(a).bytes == "x");
   CHECK_FALSE(b.take());
 }
 
 TEST_CASE("a beacon of the LAN takes nothing from loopback, and says nothing there") {
-  const auto port = free_port();
+  const ReservedPort reserved(SOCK_DGRAM);
+  const auto port = reserved.port;
   auto here = open(port);
   auto lan = open(port, BeaconReach::kLan);
   for (const auto& interface : lan.reached()) CHECK_FALSE(interface.loopback);
@@ -85,7 +85,8 @@ TEST_CASE("a beacon of the LAN takes nothing from loopback, and says nothing the
 }
 
 TEST_CASE("interfaces are read anew without harm to those that stay") {
-  auto beacon = open(free_port());
+  const ReservedPort reserved(SOCK_DGRAM);
+  auto beacon = open(reserved.port);
   const auto before = beacon.reached();
   REQUIRE_FALSE(before.empty());
   beacon.look_around();
@@ -103,7 +104,8 @@ TEST_CASE("a port that a program keeps to itself is refused with its number") {
 }
 
 TEST_CASE("a datagram that is too large comes cut, so that it is no beacon") {
-  auto beacon = open(free_port());
+  const ReservedPort reserved(SOCK_DGRAM);
+  auto beacon = open(reserved.port);
   beacon.send(Bytes(60'000, 'x'));
   CHECK(next(beacon).bytes.size() == wire::kBeaconBytes + 1);
 }

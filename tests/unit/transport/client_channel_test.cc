@@ -144,11 +144,8 @@ TEST_CASE("a peer is never answered on the router") {
 }
 
 TEST_CASE("where no node answers a client is told so at once, with the address") {
-  Endpoint nobody;
-  {
-    auto node = open_node(1);
-    nobody = node.control_endpoint();
-  }
+  const ReservedPort reserved;
+  const auto nobody = loopback(reserved);
   auto client = std::move(*ClientChannel::open(nobody));
   const auto connected = client.connect(kWait);
   REQUIRE_FALSE(connected);
@@ -162,7 +159,8 @@ TEST_CASE("where no node answers a client is told so at once, with the address")
 }
 
 TEST_CASE("a node that is given by its name is reached at whichever of its addresses it listens") {
-  auto node = std::make_unique<Transport>(open_node(1));
+  const ReservedPort reserved;
+  auto node = std::make_unique<Transport>(open_node(1, reserved.port));
   const Endpoint named{"some.host", node->control_endpoint().port};
   auto client = std::move(*ClientChannel::open(named, [](const std::string& name) {
     return name == "some.host" ? Names::Hosts{"127.0.0.2", "127.0.0.1"} : Names::Hosts{};
@@ -213,8 +211,9 @@ TEST_CASE("an endpoint that can't be dialled opens no channel") {
 }
 
 TEST_CASE("a node that dies under a waiting client ends the wait, and its next life is reached") {
-  auto node = std::make_unique<Transport>(open_node(1));
-  const auto port = node->control_endpoint().port;
+  const ReservedPort reserved;
+  const auto port = reserved.port;
+  auto node = std::make_unique<Transport>(open_node(1, port));
   auto client = open_client(*node);
   REQUIRE(client.connect(kWait));
   ask(client, *node);

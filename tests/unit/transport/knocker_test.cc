@@ -23,11 +23,11 @@ struct Listener {
     sockaddr_in address{};
     address.sin_family = AF_INET;
     address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
-    socklen_t size = sizeof address;
-    REQUIRE(::bind(fd, reinterpret_cast<sockaddr*>(&address), size) == 0);
+    address.sin_port = htons(at.port);
+    const int on = 1;
+    REQUIRE(::setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on) == 0);
+    REQUIRE(::bind(fd, reinterpret_cast<sockaddr*>(&address), sizeof address) == 0);
     REQUIRE(::listen(fd, backlog) == 0);
-    REQUIRE(::getsockname(fd, reinterpret_cast<sockaddr*>(&address), &size) == 0);
-    at = Endpoint{"127.0.0.1", ntohs(address.sin_port)};
   }
   ~Listener() { close(); }
   Listener(const Listener&) = delete;
@@ -38,10 +38,9 @@ struct Listener {
   }
 
   int fd;
-  Endpoint at;
+  ReservedPort reserved;
+  Endpoint at = loopback(reserved);
 };
-
-Endpoint nobody() { return Listener(1).at; }
 
 // Ticks at `now`, in real time until something is said or nothing is under way; false after the
 // deadline.
@@ -58,7 +57,8 @@ bool run(Knocker& knocker, std::vector<NodeId>& refused, MonoTime now) {
 
 TEST_CASE("a node whose address refuses is named, once") {
   Knocker knocker;
-  knocker.knock(node_id(1), nobody(), kStart);
+  const ReservedPort nobody;
+  knocker.knock(node_id(1), loopback(nobody), kStart);
   CHECK(knocker.next() == kStart);
   std::vector<NodeId> refused;
   REQUIRE(run(knocker, refused, kStart));
@@ -164,7 +164,8 @@ TEST_CASE("after a burst no more than a few nodes a second are asked") {
 
 TEST_CASE("an address of IPv6 is asked like one of IPv4") {
   Knocker knocker;
-  knocker.knock(node_id(1), Endpoint{"::1", nobody().port}, kStart);
+  const ReservedPort nobody;
+  knocker.knock(node_id(1), Endpoint{"::1", nobody.port}, kStart);
   CHECK(knocker.under_way() == 1);
   std::vector<NodeId> refused;
   REQUIRE(run(knocker, refused, kStart));

@@ -107,12 +107,8 @@ TEST_CASE("a full lane leaves the frame untouched, is full until told, and then 
 
 TEST_CASE("a lane to a peer that is not there fills up and no more") {
   auto a = open_node(1);
-  std::uint16_t port = 0;
-  {
-    auto gone = open_node(2);
-    port = gone.control_endpoint().port;
-  }
-  const auto link = a.open_link(Endpoint{"127.0.0.1", port}).value();
+  const ReservedPort nobody;
+  const auto link = a.open_link(loopback(nobody)).value();
   std::size_t queued = 0;
   for (Bytes frame = "x"; a.send(link, Lane::kControl, frame) == Sent::kQueued; frame = "x") {
     REQUIRE(++queued <= limits::kControlFrames);

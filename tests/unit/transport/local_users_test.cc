@@ -91,7 +91,8 @@ TEST_CASE("the kernel tells whose a local connection is, until the dialler close
 }
 
 TEST_CASE("nobody listens at an address that has been closed") {
-  const auto at = RawListener().at;
+  const ReservedPort reserved;
+  const auto at = RawListener("127.0.0.1", reserved.port).at;
   CHECK_FALSE(listener_at(at));
 }
 

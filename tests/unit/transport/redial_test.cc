@@ -1,7 +1,7 @@
 // libzmq stops redialling after a protocol error. Nodes and clients must go on.
 #include <zmq.hpp>
 
-#include "tests/unit/transport/support.h"
+#include "tests/unit/transport/secure_support.h"
 #include "transport/client_channel.h"
 #include "transport/redial_watch.h"
 
@@ -11,19 +11,14 @@ using namespace headrace::transport::test;
 
 namespace {
 
-// On a busy machine, the refusal sometimes arrives before zmq_connect() has returned. The DEALER is
-// then replaced only after the wait for its first frame.
-constexpr auto kRedialDeadline = kFirstDataFrameWithin + kDeadline;
-
 // A ZeroMQ server with another security mechanism, which makes every handshake fail.
 class ForeignServer final {
  public:
-  explicit ForeignServer(std::uint16_t at = 0) {
+  explicit ForeignServer(std::uint16_t at) {
     socket_.set(zmq::sockopt::plain_server, true);
     REQUIRE(zmq_socket_monitor(socket_.handle(), "inproc://ends", ZMQ_EVENT_DISCONNECTED) == 0);
     ends_.connect("inproc://ends");
     socket_.bind(Endpoint{"127.0.0.1", at}.text());
-    endpoint = Endpoint::parse(socket_.get(zmq::sockopt::last_endpoint)).value();
   }
   ~ForeignServer() { zmq_socket_monitor(socket_.handle(), nullptr, 0); }
 
@@ -34,8 +29,6 @@ class ForeignServer final {
     }
     return refused_;
   }
-
-  Endpoint endpoint;
 
  private:
   zmq::context_t context_;
@@ -48,8 +41,9 @@ class ForeignServer final {
 
 TEST_CASE("a node dials again after a protocol error, on both lanes and whatever it sent before") {
   const auto lane = GENERATE(Lane::kControl, Lane::kData);
-  std::optional<Transport> peer(open_node(2));
-  const auto at = peer->control_endpoint();
+  const ReservedPort reserved;
+  const auto at = loopback(reserved);
+  std::optional<Transport> peer(open_node(2, at.port));
   auto node = open_node(1);
   const auto link = node.open_link(at, at).value();
   Inbox ours;
@@ -60,11 +54,10 @@ TEST_CASE("a node dials again after a protocol error, on both lanes and whatever
   };
   const auto delivers = [&](std::size_t frames) {
     Inbox theirs;
-    const auto delivered = [&] {
+    return turn_until(*peer, theirs, [&] {
       send();
       return theirs.mail.size() >= frames;
-    };
-    return turn_until(*peer, theirs, delivered, kRedialDeadline);
+    });
   };
   REQUIRE(delivers(20));
   peer.reset();
@@ -80,9 +73,8 @@ TEST_CASE("a node dials again after a protocol error, on both lanes and whatever
 }
 
 TEST_CASE("a DEALER that is really full keeps its frames") {
-  std::optional<Transport> peer(open_node(2));
-  const auto at = peer->control_endpoint();
-  peer.reset();
+  const ReservedPort reserved;
+  const auto at = loopback(reserved);
   auto node = open_node(1);
   const auto link = node.open_link(at, at).value();
   std::size_t queued = 0;
@@ -93,16 +85,17 @@ TEST_CASE("a DEALER that is really full keeps its frames") {
   const auto looked_twice = std::chrono::steady_clock::now() + Millis{1200};
   REQUIRE(turn_until(node, ours, [&] { return std::chrono::steady_clock::now() > looked_twice; }));
   CHECK(ours.room.empty());
-  peer.emplace(open_node(2, at.port));
+  auto peer = open_node(2, at.port);
   Inbox theirs;
-  REQUIRE(turn_until(*peer, theirs, [&] { return theirs.mail.size() == queued; }));
+  REQUIRE(turn_until(peer, theirs, [&] { return theirs.mail.size() == queued; }));
   CHECK(theirs.mail.front().frame.bytes() == "0");
 }
 
 TEST_CASE("a client dials again after a protocol error, on both lanes") {
   const auto lane = GENERATE(Lane::kControl, Lane::kData);
-  std::optional<ForeignServer> foreign(std::in_place);
-  const auto at = foreign->endpoint;
+  const ReservedPort reserved;
+  const auto at = loopback(reserved);
+  std::optional<ForeignServer> foreign(std::in_place, at.port);
   auto client = std::move(ClientChannel::open(at).value());
   REQUIRE(client.set_data_endpoint(at));
   CHECK(client.connect(kDeadline).error().code == Code::kUnreachable);
@@ -114,30 +107,51 @@ TEST_CASE("a client dials again after a protocol error, on both lanes") {
   foreign.reset();
   auto node = open_node(1, at.port);
   Inbox inbox;
-  const auto delivered = [&] {
+  CHECK(turn_until(node, inbox, [&] {
     Bytes frame = "hello";
     static_cast<void>(client.send(lane, frame, Millis{0}));
     return !inbox.mail.empty();
-  };
-  CHECK(turn_until(node, inbox, delivered, kRedialDeadline));
+  }));
   CHECK(turn_until(node, inbox, [&] { return client.connect(Millis{10}).has_value(); }));
 }
 
-TEST_CASE("a DEALER whose first frame stays queued is given up, and one that has sent it is not") {
+TEST_CASE("a DEALER whose first frame stays queued is given up, unless that would lose data") {
   using std::chrono::seconds;
-  auto node = open_node(1);
+  const auto lane = GENERATE(Lane::kControl, Lane::kData);
+  const bool visited = GENERATE(false, true);
   const bool listens = GENERATE(false, true);
-  const auto at = listens ? node.control_endpoint() : open_node(2).control_endpoint();
+  CAPTURE(lane, visited, listens);
+  auto node = open_node(1);
+  const ReservedPort nobody;
   zmq::context_t context;
-  auto dealer = std::move(
-      make_dealer(context, Lane::kControl, RoutingId::peer(node_id(3), 0), Threads::kShared)
-          .value());
-  REQUIRE(dial(dealer, at));
-  RedialWatch watch(Lane::kControl);
+  auto dealer =
+      make_dealer(context, lane, RoutingId::peer(node_id(3), 0), Threads::kShared).value();
+  if (visited) prepare_after_visit(dealer, *secured(3).credential, std::nullopt);
+  const auto at = listens ? node.control_endpoint() : loopback(nobody);
+  auto watch = RedialWatch::dial(context, dealer, lane, at).value();
   Bytes frame = "first";
   REQUIRE(watch.put(dealer, frame) == Put::kDone);
   Inbox inbox;
   if (listens) REQUIRE(turn_until(node, inbox, [&] { return !inbox.mail.empty(); }));
   CHECK_FALSE(watch.has_given_up(dealer, seconds{4}));
-  CHECK(watch.has_given_up(dealer, seconds{5}) == !listens);
+  const bool given_up = !listens && (visited || lane == Lane::kControl);
+  CHECK(watch.has_given_up(dealer, seconds{5}) == given_up);
+  CHECK(watch.has_given_up(dealer, std::chrono::hours{1}) == given_up);
+}
+
+TEST_CASE("a DEALER is given up after a protocol error, although it has an unread message") {
+  using namespace std::string_view_literals;
+  const RawListener server;
+  zmq::context_t context;
+  auto dealer =
+      make_dealer(context, Lane::kData, RoutingId::peer(node_id(3), 0), Threads::kShared).value();
+  auto watch = RedialWatch::dial(context, dealer, Lane::kData, server.at).value();
+  const auto connection = server.accept();
+  // ZMTP 1.0: an empty routing id, a message, and a frame with the invalid length 0.
+  REQUIRE(tcp_send(connection, "\1\0\2\0m\0"sv));
+  REQUIRE(is_closed(connection));
+  // Until the DEALER is next asked for its state, this frame may still enter the dead queue.
+  Bytes frame = "lost";
+  watch.put(dealer, frame);
+  CHECK(turn_all({}, [&] { return watch.has_given_up(dealer, kRedialAfterError); }));
 }

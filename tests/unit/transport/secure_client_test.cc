@@ -40,8 +40,9 @@ TEST_CASE("a client with a credential is known by it, and receives the largest f
 }
 
 TEST_CASE("a client reads the last answer of a secure node, and reconnects after its restart") {
-  std::optional<Station> node(std::in_place, 1, secured(1));
-  const auto address = node->address();
+  const ReservedPort reserved;
+  const auto address = loopback(reserved);
+  std::optional<Station> node(std::in_place, 1, secured(1), address);
   auto client = channel_to(address, secured(2));
   greet(client, *node);
   Bytes frame = "last";

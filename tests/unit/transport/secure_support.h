@@ -126,8 +126,8 @@ inline bool is_closed(const Descriptor& socket, Millis within = kDeadline) {
 }
 
 struct RawListener {
-  explicit RawListener(std::string host = "127.0.0.1")
-      : at{std::move(host), 0}, socket(std::move(tcp_listen(at).value())) {}
+  explicit RawListener(std::string host = "127.0.0.1", std::uint16_t port = 0)
+      : at{std::move(host), port}, socket(std::move(tcp_listen(at).value())) {}
 
   // Returns no descriptor if nobody connects in time.
   Descriptor accept(Millis within = kDeadline) const {

@@ -16,7 +16,8 @@ namespace {
 // Makes the given offer, and claims to admit everybody.
 class FalseDoor final {
  public:
-  explicit FalseDoor(const DoorOffer& offer) : offer_(door_item(encode_offer(offer))) {}
+  explicit FalseDoor(const DoorOffer& offer, std::uint16_t port = 0)
+      : listener_("127.0.0.1", port), offer_(door_item(encode_offer(offer))) {}
 
   const Endpoint& address() const { return listener_.at; }
   // Returns the number of verdicts so far.
@@ -76,8 +77,9 @@ TEST_CASE("an outsider who dials while a node starts and stops gets no frame thr
   const char* const given = std::getenv("HEADRACE_ROUNDS");
   const int starts = 20 * (given != nullptr ? std::stoi(given) : 1);
   const auto security = secured(1);
-  std::optional<Station> node(std::in_place, 1, security);
-  const auto address = node->address();
+  const ReservedPort reserved;
+  const auto address = loopback(reserved);
+  std::optional<Station> node(std::in_place, 1, security, address);
   std::atomic<std::uint16_t> port = visit_door(address, security).value().control.port;
   const std::jthread outsider([&](const std::stop_token& stop) {
     const auto foreign = secured(9, Mode::kSecure, Role::kNode, kForeignAuthority);
@@ -104,8 +106,9 @@ TEST_CASE("an outsider who dials while a node starts and stops gets no frame thr
 
 TEST_CASE("both lanes heal after a secure node has restarted") {
   Station sender(1, secured(1));
-  std::optional<Station> receiver(std::in_place, 2, secured(2));
-  const auto address = receiver->address();
+  const ReservedPort reserved;
+  const auto address = loopback(reserved);
+  std::optional<Station> receiver(std::in_place, 2, secured(2), address);
   const auto link = sender.link_to(*receiver);
   REQUIRE(gets_through(sender, link, *receiver, "before"));
   const unsigned char key = GENERATE(as<unsigned char>{}, 2, 3);
@@ -118,10 +121,12 @@ TEST_CASE("both lanes heal after a failed handshake") {
   const auto behind_door = GENERATE(secured(2), secured(3), Security{});
   Station wrong(3, behind_door);
   const auto control = visit_door(wrong.address(), secured(4, Mode::kSecureMigrating))->control;
+  const ReservedPort reserved;
+  const auto address = loopback(reserved);
   std::optional<FalseDoor> door(std::in_place,
                                 DoorOffer{secured(2).credential->signed_certificate, control.port,
-                                          wrong.transport.data_endpoint().port});
-  const auto address = door->address();
+                                          wrong.transport.data_endpoint().port},
+                                address.port);
   Station sender(1, secured(1));
   const auto link = sender.transport.open_link(address, address).value();
   REQUIRE(turn_all({&sender, &wrong}, [&] {
@@ -255,8 +260,9 @@ TEST_CASE("each step of an upgrade reaches the listeners that the next step has"
 
 TEST_CASE("a migrating node follows a peer that turns secure, and back") {
   Station sender(1, secured(1, Mode::kSecureMigrating));
-  std::optional<Station> peer(std::in_place, 2, Security{});
-  const auto address = peer->address();
+  const ReservedPort reserved;
+  const auto address = loopback(reserved);
+  std::optional<Station> peer(std::in_place, 2, Security{}, address);
   const auto link = sender.link_to(*peer);
   REQUIRE(gets_through(sender, link, *peer, "plain"));
   for (const auto& security : {secured(2), Security{}}) {
@@ -288,8 +294,9 @@ TEST_CASE("a secure node with more links than DEALERs sends over each of them") 
 }
 
 TEST_CASE("a forked child does not keep the ports of a secure node") {
-  std::optional<Station> node(std::in_place, 1, secured(1));
-  const auto door = node->address();
+  const ReservedPort reserved;
+  const auto door = loopback(reserved);
+  std::optional<Station> node(std::in_place, 1, secured(1), door);
   const auto listener = visit_door(door, secured(1)).value();
   std::array<int, 2> ends{};
   REQUIRE(::socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends.data()) == 0);

@@ -9,9 +9,12 @@
 #include <utility>
 #include <vector>
 
+#include "tests/unit/transport/held_port.h"
 #include "transport/transport.h"
 
 namespace headrace::transport::test {
+
+using headrace::test::ReservedPort;
 
 inline constexpr std::chrono::seconds kDeadline{20};
 
@@ -39,6 +42,8 @@ class Inbox final : public TransportEvents {
   std::vector<int> readable;
 };
 
+inline Endpoint loopback(const ReservedPort& reserved) { return {"127.0.0.1", reserved.port}; }
+
 inline NodeId node_id(std::uint64_t n) { return NodeId::from_halves(0xabcd, n); }
 
 inline Transport open_node(std::uint64_t n, std::uint16_t port = 0, std::size_t max_dealers = 64) {
@@ -57,9 +62,8 @@ inline LinkId link_to(Transport& from, const Transport& to) {
 
 // Turns `node` until the condition holds; false after the deadline.
 template <typename Condition>
-bool turn_until(Transport& node, Inbox& inbox, Condition&& condition,
-                std::chrono::seconds deadline = kDeadline) {
-  const auto end = std::chrono::steady_clock::now() + deadline;
+bool turn_until(Transport& node, Inbox& inbox, Condition&& condition) {
+  const auto end = std::chrono::steady_clock::now() + kDeadline;
   while (!condition()) {
     if (std::chrono::steady_clock::now() > end) return false;
     node.poll(Millis{20}, inbox);

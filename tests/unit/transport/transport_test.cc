@@ -14,6 +14,7 @@
 #include "headrace/limits/messages.h"
 #include "headrace/limits/sockets.h"
 #include "tests/unit/transport/support.h"
+#include "transport/redial_watch.h"
 #include "transport/sockets.h"
 
 using namespace headrace;
@@ -38,26 +39,13 @@ TEST_CASE("a port asked for that is taken is an error that names it") {
 }
 
 TEST_CASE("data takes the next port up, or a free one if that is taken") {
-  // Whoever binds between the two lines makes this round worthless; another one follows.
-  bool next = false;
-  bool other = false;
-  for (int round = 0; round < 50 && !(next && other); ++round) {
-    std::uint16_t port = 0;
-    {
-      auto node = open_node(1);
-      port = node.control_endpoint().port;
-      next = next || node.data_endpoint().port == port + 1;
-    }
-    auto blocker =
-        Transport::open({node_id(2), {"127.0.0.1", static_cast<std::uint16_t>(port + 1)}});
-    auto node = Transport::open({node_id(1), {"127.0.0.1", port}});
-    if (!blocker || !node) continue;
-    CHECK(node->control_endpoint().port == port);
-    CHECK(node->data_endpoint().port != port + 1);
-    other = true;
-  }
-  CHECK(next);
-  CHECK(other);
+  const ReservedPort reserved;
+  const auto next = static_cast<std::uint16_t>(reserved.port + 1);
+  CHECK(open_node(1, reserved.port).data_endpoint().port == next);
+  const auto blocker = open_node(2, next);
+  const auto node = open_node(1, reserved.port);
+  CHECK(node.control_endpoint().port == reserved.port);
+  CHECK(node.data_endpoint().port != next);
 }
 
 TEST_CASE("an address that this machine does not have is an error that names it") {
@@ -227,8 +215,9 @@ TEST_CASE("a wait without anything to come ends at its time, not before") {
 TEST_CASE("a node restarted on its port gets mail over the link that its peer already has") {
   auto a = open_node(1);
   Inbox inbox_a;
-  auto b = std::make_unique<Transport>(open_node(2));
-  const auto port = b->control_endpoint().port;
+  const ReservedPort reserved;
+  const auto port = reserved.port;
+  auto b = std::make_unique<Transport>(open_node(2, port));
   const auto data = b->data_endpoint();
   const auto link = link_to(a, *b);
   for (int life = 0; life < 5; ++life) {
@@ -251,10 +240,10 @@ TEST_CASE("a node restarted on its port gets mail over the link that its peer al
 TEST_CASE("close gives what is queued its time to leave and frees the ports") {
   auto b = open_node(2);
   Inbox inbox;
-  std::uint16_t port = 0;
+  const ReservedPort reserved;
+  const auto port = reserved.port;
   {
-    auto a = open_node(1);
-    port = a.control_endpoint().port;
+    auto a = open_node(1, port);
     Bytes frame = "farewell";
     const auto link = link_to(a, b);
     REQUIRE(a.send(link, Lane::kControl, frame) == Sent::kQueued);
@@ -296,12 +285,12 @@ TEST_CASE("signals break off no dialling") {
   ::sigaction(SIGALRM, &action, &before);
   const itimerval often{{0, 20}, {0, 20}}, never{};
   ::setitimer(ITIMER_REAL, &often, nullptr);
-  zmq::context_t context;
+  zmq::context_t context(1, 2'000);  // Closed sockets count until libzmq has freed them.
   std::set<std::string> failures;
   for (std::uint32_t i = 0; i < 500; ++i) {
     auto dealer = make_dealer(context, Lane::kData, RoutingId::peer(node_id(2), i), Threads::kShared);
     REQUIRE(dealer);
-    const auto dialled = dial(*dealer, node.data_endpoint());
+    const auto dialled = RedialWatch::dial(context, *dealer, Lane::kData, node.data_endpoint());
     if (!dialled) failures.insert(dialled.error().message);
     close_socket(*dealer, Millis{0});
   }
