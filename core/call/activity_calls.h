@@ -37,7 +37,7 @@ struct ReadHistory {
   static constexpr Kind kKind{128};
   static constexpr Server kServer = Server::kNode;
   static constexpr Action kAction = Action::kRead;
-  static constexpr const char* kReleasedLack = "keeps no history";
+  static constexpr Need kNeeds{Feature::kActivity, "keeps no history"};
   using Answer = Bytes;  // A NodeHistory.
   NodeId node{};         // Zero means the node that receives the call.
 
@@ -80,7 +80,7 @@ struct ReadActivity {
   static constexpr Kind kKind{129};
   static constexpr Server kServer = Server::kNode;
   static constexpr Action kAction = Action::kRead;
-  static constexpr const char* kReleasedLack = "reports no rates";
+  static constexpr Need kNeeds{Feature::kActivity, "reports no rates"};
   using Answer = Bytes;  // A NodeActivity.
   NodeId node{};         // Zero means the node that receives the call.
   bool topics = false;   // Asks for the topics and registrations instead of the links.

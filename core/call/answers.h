@@ -7,6 +7,7 @@
 #include <variant>
 #include <vector>
 
+#include "core/wire/protocol_level.h"
 #include "headrace/bytes.h"
 #include "headrace/durable.h"
 #include "headrace/error.h"
@@ -38,8 +39,9 @@ struct Greeting {
   std::string cluster{};
   std::string data_endpoint{};  // for calls that carry payloads
   bool has_store = false;
-  bool has_queues = false;   // not so release 0.1
-  bool has_metrics = false;  // not so releases 0.1 and 0.2
+  // Released programs read these three flags. Other code uses level().
+  bool has_queues = false;
+  bool has_metrics = false;
   // Releases 0.1 and 0.2 have neither the call Revoke nor the fields below, which Listening explains.
   bool has_security = false;
   std::string listen_host{};
@@ -51,6 +53,11 @@ struct Greeting {
   NodeId owner{};
   bool owner_away =
       false;  // That owner is a replica set, which the node does not reach at present.
+  ProtocolLevel stated_level = kUnknownLevel;  // Releases 0.1 to 0.3 state none.
+
+  ProtocolLevel level() const {
+    return derive_level(stated_level, {.has_queues = has_queues, .has_metrics = has_metrics});
+  }
 
   template <typename Fields>
   void fields(Fields& f) {
@@ -61,7 +68,7 @@ struct Greeting {
     f.text(listen_host, limits::kEndpointBytes).flag(lan).text(security, limits::kNameBytes);
     f.numbers(admitted_users, limits::kAllowedUsers + 2,
               UINT32_MAX);  // With its own user and root.
-    f.later(owner, NodeId{}).later(owner_away, false);
+    f.later(owner, NodeId{}).later(owner_away, false).later(stated_level, kUnknownLevel);
   }
 };
 

@@ -164,18 +164,21 @@ Error has_no_queues(const std::string& node, const Any& call) {
           runs + "has no queues, cannot change jobs, and needs complete job ids"};
 }
 
-const char* released_lack(const Any& call) {
-  const auto lack = [](const auto& which) -> const char* {
-    if constexpr (requires { which.released_lack(); }) return which.released_lack();
-    if constexpr (requires { which.kReleasedLack; }) return which.kReleasedLack;
+const Need* need_of(const Any& call) {
+  const auto need = [](const auto& which) -> const Need* {
+    if constexpr (requires { which.needs(); }) return which.needs();
+    if constexpr (requires { which.kNeeds; }) return &which.kNeeds;
     return nullptr;
   };
-  return std::visit(lack, call);
+  return std::visit(need, call);
 }
 
-Error needs_upgrade(const std::string& node, const char* lack) {
+Error needs_upgrade(const std::string& node, ProtocolLevel level, const Need& need) {
+  // A list of members from release 0.1 or 0.2 does not tell these two apart.
+  const std::string release(supports(3, need.feature) ? "0.1 or 0.2" : release_of_level(level));
+  const auto runs = release.empty() ? "an older release" : "release " + release;
   return {Code::kUnreachable,
-          "node " + node + " runs release 0.1 or 0.2, which " + lack + "; upgrade that node"};
+          "node " + node + " runs " + runs + ", which " + need.lack + "; upgrade that node"};
 }
 
 }  // namespace headrace::call

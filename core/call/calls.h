@@ -48,11 +48,10 @@ using Any =
 // A node of release 0.1 would leave it without an answer; and what its caller is told instead.
 bool needs_queues(const Any& call);
 Error has_no_queues(const std::string& node, const Any& call);
-// What nodes of releases 0.1 and 0.2 lack to serve the call, or null if they serve it. A call type
-// declares this text as `kReleasedLack`, or as a function `released_lack()` if its fields decide.
-// The text continues "node X runs release 0.1 or 0.2, which", for example "reports no metrics".
-const char* released_lack(const Any& call);
-Error needs_upgrade(const std::string& node, const char* lack);
+// What the call's type declares as its Need, or null.
+const Need* need_of(const Any& call);
+// The error for a node of this level, which lacks the feature.
+Error needs_upgrade(const std::string& node, ProtocolLevel level, const Need& need);
 
 // kInvalid names the job.
 Result<AddJobs> add_of(std::vector<JobSpec> specs);

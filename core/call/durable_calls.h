@@ -50,9 +50,9 @@ struct Declare {
 };
 
 // A node of release 0.1 or 0.2 would ignore the field `at`, and use its own outbox.
-inline const char* lack_of_outbox_call(const NodeId& at) {
-  return at.is_zero() ? nullptr : "cannot reach the outbox of another node";
-}
+inline constexpr Need kNeedsRemoteOutbox{Feature::kRemoteOutbox,
+                                         "cannot reach the outbox of another node",
+                                         /*only_to_forward=*/true};
 
 struct ViewOutbox {
   static constexpr Kind kKind{112};
@@ -66,7 +66,7 @@ struct ViewOutbox {
   NodeId at{};  // The node whose outbox is meant. Zero means the caller's owner node.
 
   NodeId addressee() const { return at; }
-  const char* released_lack() const { return lack_of_outbox_call(at); }
+  const Need* needs() const { return at.is_zero() ? nullptr : &kNeedsRemoteOutbox; }
   void fields(auto& f) {
     f.text(destination, limits::kTopicBytes).number(state, 2).id(id);
     f.number(after).number(limit, limits::kFindLimit).later(at, NodeId{});
@@ -102,7 +102,7 @@ struct ChangeOutbox {
   std::uint64_t most = 0;
 
   NodeId addressee() const { return at; }
-  const char* released_lack() const { return lack_of_outbox_call(at); }
+  const Need* needs() const { return at.is_zero() ? nullptr : &kNeedsRemoteOutbox; }
   void fields(auto& f) {
     f.flag(repeat).number(how, static_cast<std::uint64_t>(How::kRemove));
     f.text(destination, limits::kTopicBytes).id(id);

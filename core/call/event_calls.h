@@ -114,7 +114,7 @@ struct ReadDurable {
   static constexpr Kind kKind{146};
   static constexpr Server kServer = Server::kNode;
   static constexpr Action kAction = Action::kManageDaemon;
-  static constexpr const char* kReleasedLack = "cannot keep durable events for a client";
+  static constexpr Need kNeeds{Feature::kDurableReaders, "cannot keep durable events for a client"};
   using Answer = Bytes;  // an EventRow, or empty
   wire::RequestId reader{};
   std::uint64_t number = 0;  // Counts the reader's calls. Call 0 takes over from another reader.

@@ -19,7 +19,7 @@ struct RetireDaemon {
   static constexpr Server kServer = Server::kNode;
   static constexpr Action kAction = Action::kManageDaemon;
   static constexpr bool kChanges = true;
-  static constexpr const char* kReleasedLack = "retires only with `headrace node --retire`";
+  static constexpr Need kNeeds{Feature::kHosts, "retires only with `headrace node --retire`"};
   using Answer = Bytes;           // Empty.
   std::string heir{};             // As HandOverOptions::to.
   std::optional<Micros> drain{};  // As HandOverOptions::drain. Empty: the daemon's --drain.
@@ -32,7 +32,7 @@ struct ViewDaemon {
   static constexpr Kind kKind{131};
   static constexpr Server kServer = Server::kNode;
   static constexpr Action kAction = Action::kManageDaemon;
-  static constexpr const char* kReleasedLack = "does not report its data directory";
+  static constexpr Need kNeeds{Feature::kHosts, "does not report its data directory"};
   using Answer = Bytes;  // A View.
   struct View {
     static constexpr std::size_t kPathBytes = 4096;

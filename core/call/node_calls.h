@@ -91,7 +91,7 @@ struct ReadMetrics {
   static constexpr Kind kKind{119};
   static constexpr Server kServer = Server::kNode;
   static constexpr Action kAction = Action::kRead;
-  static constexpr const char* kReleasedLack = "reports no metrics";
+  static constexpr Need kNeeds{Feature::kMetrics, "reports no metrics"};
   using Answer = std::vector<Metric>;
   NodeId node{};  // zero: the node that receives the call
 
@@ -102,7 +102,7 @@ struct ReadMetrics {
   }
 };
 
-// Releases 0.1 and 0.2 ignore this call, so a caller also checks Greeting::has_security.
+// Releases 0.1 and 0.2 ignore this call, so a client first checks Feature::kRevocations.
 struct Revoke {
   static constexpr Kind kKind{126};
   static constexpr Server kServer = Server::kNode;
@@ -123,7 +123,7 @@ struct Reload {
   static constexpr Server kServer = Server::kNode;
   static constexpr Action kAction = Action::kManageDaemon;
   static constexpr bool kChanges = true;
-  static constexpr const char* kReleasedLack = "reloads only on SIGHUP";
+  static constexpr Need kNeeds{Feature::kReload, "reloads only on SIGHUP"};
   using Answer = Bytes;  // A ReloadReport: nodes/daemon/reload_report.h.
 
   template <typename Fields>
@@ -135,7 +135,7 @@ struct PreviewReload {
   static constexpr Kind kKind{144};
   static constexpr Server kServer = Server::kNode;
   static constexpr Action kAction = Action::kManageDaemon;
-  static constexpr const char* kReleasedLack = "cannot preview a reload";
+  static constexpr Need kNeeds{Feature::kReload, "cannot preview a reload"};
   using Answer = Bytes;
 
   template <typename Fields>

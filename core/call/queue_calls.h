@@ -63,7 +63,7 @@ struct ReadQueueMetrics {
   static constexpr Kind kKind{149};
   static constexpr Server kServer = Server::kAnyStore;
   static constexpr Action kAction = Action::kRead;
-  static constexpr const char* kReleasedLack = "reports no metrics";
+  static constexpr Need kNeeds{Feature::kMetrics, "reports no metrics"};
   using Answer = Bytes;  // A QueueMetrics (queue_metrics.h).
   NodeId node{};         // Zero means any node with a store.
 
@@ -118,7 +118,7 @@ struct ResumeWorkers {
   static constexpr Server kServer = Server::kOwner;
   static constexpr Action kAction = Action::kManage;
   static constexpr bool kChanges = true;
-  static constexpr const char* kReleasedLack = "pauses no workers";
+  static constexpr Need kNeeds{Feature::kWorkerPauses, "pauses no workers"};
   using Answer = Bytes;  // a Resumed
   struct Resumed {
     std::uint64_t count = 0;  // of pauses

@@ -75,7 +75,7 @@ struct ViewReplica {
   static constexpr Kind kKind{150};
   static constexpr Server kServer = Server::kNode;
   static constexpr Action kAction = Action::kRead;
-  static constexpr const char* kReleasedLack = "knows no replica sets";
+  static constexpr Need kNeeds{Feature::kReplicaSets, "knows no replica sets"};
   using Answer = Bytes;  // A ReplicaView.
   NodeId node{};         // Zero means the node that receives the call.
 
@@ -90,7 +90,7 @@ struct ChangeReplicas {
   static constexpr Server kServer = Server::kNode;
   static constexpr Action kAction = Action::kManage;
   static constexpr bool kChanges = true;
-  static constexpr const char* kReleasedLack = "knows no replica sets";
+  static constexpr Need kNeeds{Feature::kReplicaSets, "knows no replica sets"};
   using Answer = Bytes;  // Empty.
   enum class How : std::uint8_t {
     kCreate,    // At the first of `hosts`.

@@ -45,7 +45,7 @@ struct ReadReport {
   static constexpr Kind kKind{127};
   static constexpr Server kServer = Server::kNode;
   static constexpr Action kAction = Action::kRead;
-  static constexpr const char* kReleasedLack = "does not report its status";
+  static constexpr Need kNeeds{Feature::kStatusReports, "does not report its status"};
   using Answer = Bytes;  // A NodeReport.
   NodeId node{};         // Zero means the node that receives the call.
 

@@ -40,7 +40,7 @@ OwnerRole read_role(wire::Reader& in) {
 Bytes encode_advert(const NodeAdvert& advert) {
   Bytes bytes;
   wire::Writer out(bytes);
-  const std::size_t parts = advert.cores == 0 ? 2 : advert.role != OwnerRole{} ? 12 : !advert.version.empty() ? 11 : !advert.credential.empty() ? 10 : !advert.durables.empty() ? 9 : !advert.declared_hashes.empty() ? 8 : !advert.declared.empty() ? 7 : advert.jobs_travel || !advert.succeeds.empty() ? 6 : 4;
+  const std::size_t parts = advert.cores == 0 ? 2 : advert.stated_level != kUnknownLevel ? 13 : advert.role != OwnerRole{} ? 12 : !advert.version.empty() ? 11 : !advert.credential.empty() ? 10 : !advert.durables.empty() ? 9 : !advert.declared_hashes.empty() ? 8 : !advert.declared.empty() ? 7 : advert.jobs_travel || !advert.succeeds.empty() ? 6 : 4;
   out.array(parts).array(advert.consumers.size());
   for (const auto& consumer : advert.consumers) {
     out.array(3).u64(consumer.number).text(consumer.topics).u64(consumer.parallel);
@@ -56,6 +56,7 @@ Bytes encode_advert(const NodeAdvert& advert) {
   if (parts > 9) out.array(2).text(advert.credential).u64(static_cast<std::uint64_t>(advert.security));
   if (parts > 10) out.text(advert.version);
   if (parts > 11) write_role(out, advert.role);
+  if (parts > 12) out.u64(advert.stated_level);
   return bytes;
 }
 
@@ -93,6 +94,7 @@ Result<NodeAdvert> decode_advert(BytesView bytes) {
   }
   if (parts >= 11) advert.version = in.text(limits::kNameBytes);
   if (parts >= 12) advert.role = read_role(in);
+  if (parts >= 13) advert.stated_level = in.u64();
   if (!in.ok()) return fail(Code::kProtocol, "the node metadata cannot be read");
   return advert;
 }

@@ -7,6 +7,7 @@
 #include "core/context/owner_directory.h"
 #include "core/job/job_intake.h"
 #include "core/trust/mode.h"
+#include "core/wire/protocol_level.h"
 #include "headrace/bytes.h"
 #include "headrace/error.h"
 
@@ -15,7 +16,7 @@ namespace headrace {
 struct NodeAdvert {
   std::vector<job::ConsumerAdvert> consumers;
   BytesView registrations;  // of core/event; into the bytes that were decoded
-  unsigned cores = 0;       // 0: it is of release 0.1
+  unsigned cores = 0;       // Release 0.1 does not send it.
   bool hears_jobs = false;  // has registrations in `$sys.job`
   bool jobs_travel = false;  // between the owners of its cluster
   std::vector<NodeId> succeeds{};  // retired stores whose callers it takes over
@@ -26,6 +27,11 @@ struct NodeAdvert {
   trust::Mode security = trust::Mode::kPlain;
   BytesView version{};  // The node's release. Releases 0.1 and 0.2 do not send it.
   OwnerRole role{};
+  ProtocolLevel stated_level = kUnknownLevel;  // Releases 0.1 to 0.3 state none.
+
+  ProtocolLevel level() const {
+    return derive_level(stated_level, {.cores = cores, .release = version});
+  }
 };
 
 Bytes encode_advert(const NodeAdvert& advert);

@@ -38,10 +38,10 @@ bool NodeContext::is_live(const NodeId& node) const {
   return member != nullptr && member->live();
 }
 
-bool NodeContext::is_as_released(const NodeId& node) const {
+ProtocolLevel NodeContext::level_of(const NodeId& node) const {
   const auto bytes = membership.advert(node);
   const auto advert = decode_advert(bytes);
-  return !bytes.empty() && advert && advert->cores == 0;
+  return !bytes.empty() && advert ? advert->level() : kUnknownLevel;
 }
 
 }  // namespace headrace

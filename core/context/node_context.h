@@ -19,8 +19,8 @@ struct NodeContext {
   NodeContext(PeerConfig given, EventPort& port);
 
   bool is_live(const NodeId& node) const;
-  // Whether the node's advert shows that it runs release 0.1.
-  bool is_as_released(const NodeId& node) const;
+  // Decodes the node's advert. Returns kUnknownLevel while there is no valid advert.
+  ProtocolLevel level_of(const NodeId& node) const;
   // Has the node's advert published again at the end of this turn, or at `when`.
   void renew_advert(MonoTime when = MonoTime::min()) { advert_at = std::min(advert_at, when); }
 

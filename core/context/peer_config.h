@@ -17,6 +17,7 @@
 #include "core/job/supervision.h"
 #include "core/schedule/declared.h"
 #include "core/trust/mode.h"
+#include "core/wire/protocol_level.h"
 #include "headrace/ids.h"
 #include "headrace/time.h"
 
@@ -71,6 +72,7 @@ struct PeerConfig {
   bool lan = false;
   std::vector<std::uint32_t> admitted_users{};  // Its own user among them. Empty: not private.
   std::string version{};                        // The release that the node reports to the others.
+  ProtocolLevel advertised_level = kProtocolLevel;  // Tests lower it to play an earlier release.
 
   bool is_replica_set = false;        // This is the node of a replica set.
   ReplicaPort* replicas = nullptr;    // Null if the node cannot host a set. Outlives the Peer.

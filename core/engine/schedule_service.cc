@@ -78,8 +78,9 @@ bool ScheduleService::has_consumer(const std::string& topic) const {
 void ScheduleService::follow_member(const NodeId& member, bool restarted) {
   if (member == node_.config.id) return;
   if (restarted) parts_.scheduler->set_there(member, false);
-  parts_.scheduler->set_there(
-      member, parts_.porter->where().is_there(member) && !node_.is_as_released(member));
+  parts_.scheduler->set_there(member,
+                              parts_.porter->where().is_there(member) &&
+                                  !is_known_to_lack(node_.level_of(member), Feature::kSchedules));
 }
 
 void ScheduleService::stop_anywhere(const JobId& job) {

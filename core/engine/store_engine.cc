@@ -169,7 +169,7 @@ void StoreEngine::on_advert(const NodeId& member, const NodeAdvert& advert) {
   schedules_.follow_member(member);
   if (advert.role != OwnerRole{}) parts_.porter->reconsider();
   parts_.owner->set_consumers(turn_, member, known.life->incarnation, advert.consumers,
-                              {about.name, about.tags, advert.cores});
+                              {about.name, about.tags, advert.cores, advert.level()});
   parts_.owner->set_listening(member, advert.hears_jobs);
   if (about.has_store) expect_durables(parts_.settings, turn_.mono, member, advert);
 }

@@ -82,8 +82,7 @@ std::vector<NodeId> Whereabouts::other_owners() const {
 bool Whereabouts::may_inherit(const NodeId& node) const {
   if (node == self_ || !takes_jobs(node)) return false;
   const auto advert = decode_advert(members_.advert(node));
-  const bool as_released = !advert || advert->cores == 0;
-  return !as_released && !is_leaving(node);
+  return advert && supports(advert->level(), Feature::kJobTransfer) && !is_leaving(node);
 }
 
 bool Whereabouts::is_leaving(const NodeId& node) const {

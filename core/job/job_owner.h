@@ -40,6 +40,7 @@
 #include "core/job_store/search.h"
 #include "core/job_store/unique_keys.h"
 #include "core/turn/turn.h"
+#include "core/wire/protocol_level.h"
 
 namespace headrace::job {
 
@@ -59,7 +60,8 @@ struct OwnerConfig {
 struct NodeFacts {
   std::string name{};
   std::map<std::string, std::string> tags{};
-  unsigned cores = 0;  // 0: it is of release 0.1
+  unsigned cores = 0;
+  ProtocolLevel level = kUnknownLevel;
 };
 
 // Where an add comes from.

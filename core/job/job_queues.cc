@@ -59,7 +59,7 @@ void JobOwner::open_windows(Turn& turn, const NodeId& id, const ConsumingNode& n
                         .sender = WindowSender(config_.incarnation, forgotten_ << 32),
                         .queue = &queue,
                         .slots = std::max(advert.parallel, 1U),
-                        .takes_orders = node.facts.cores > 0,
+                        .takes_orders = supports(node.facts.level, Feature::kJobOrders),
                         .heard = turn.mono},
                        advertised_topics(node.consumers, advert.number));
     }

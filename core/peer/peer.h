@@ -188,7 +188,11 @@ class Peer final : private NodePort {
   bool resumes_ = false;  // some of these need not wait
   Bytes registrations_;
   std::map<NodeId, PingFigures> pings_;
-  std::map<NodeId, std::string> versions_;  // From the adverts. Kept while a member is offline.
+  struct Release {
+    std::string version;
+    ProtocolLevel level = kUnknownLevel;
+  };
+  std::map<NodeId, Release> releases_;  // From the adverts. Kept while a member is offline.
   LoopbackWarning loopback_warning_;
   MonoTime held_up_at_ = MonoTime::min();
   bool was_ready_ = false;

@@ -54,7 +54,8 @@ Result<Answer> Peer::answer(const Caller&, call::Hello&) {
                   std::string(trust::mode_name(config.security)),
                   config.admitted_users,
                   owner,
-                  owner_away};
+                  owner_away,
+                  kProtocolLevel};
 }
 
 Result<Answer> Peer::answer(const Caller&, call::ListMembers&) const { return members(turn_); }

@@ -93,7 +93,7 @@ void Peer::follow(const MemberChanged& change) {
     node_.events.remove_member(id);
   } else if (liveness == Liveness::kForgotten) {
     pings_.erase(id);
-    versions_.erase(id);
+    releases_.erase(id);
     node_.owners.forget(id);
     member_security_.forget(id);
     router_.on_forgotten(id);
@@ -131,7 +131,8 @@ void Peer::follow(const AdvertChanged& change) {
     return turn_.note(LogCode::warning("member.metadata_invalid"),
                       "ignoring an update from node " + change.id.hex() + ": " + advert.error().message);
   node_.declared.set(change.id, advert->declared, advert->declared_hashes);
-  versions_[change.id] = !advert->version.empty() ? advert->version : advert->cores == 0 ? "0.1" : "0.2";
+  const ProtocolLevel level = advert->level();
+  releases_[change.id] = {std::string(advert->version.empty() ? release_of_level(level) : advert->version), level};
   member_security_.on_advert(*member, *advert);
   node_.owners.set(change.id, advert->role);
   router_.on_advert(change.id, *advert);
@@ -146,6 +147,7 @@ void Peer::publish_advert() {
   const auto durables = engine_ ? advertise_durables(store()->settings, config.id) : Bytes{};
   NodeAdvert advert{intake_.adverts(), registrations_, config.cores, node_.hears_jobs, node_.jobs_travel, {}, declared, hashes, durables,
                     config.credential, config.security, config.version};
+  advert.stated_level = config.advertised_level;
   if (engine_) {
     advert.succeeds = engine_->succeeds();
     advert.role.is_set = config.is_replica_set;
@@ -157,7 +159,7 @@ void Peer::publish_advert() {
   }
   node_.membership.set_advert(turn_.mono, encode_advert(advert));
   if (!engine_) return;
-  engine_->parts().owner->set_consumers(turn_, config.id, config.incarnation, advert.consumers, {config.name, config.tags, config.cores});
+  engine_->parts().owner->set_consumers(turn_, config.id, config.incarnation, advert.consumers, {config.name, config.tags, config.cores, advert.level()});
 }
 
 std::vector<Member> Peer::members(const Now& now) const {
@@ -181,8 +183,13 @@ std::vector<Member> Peer::members(const Now& now) const {
     }
     member_security_.describe(row);
     row.host = host_of(about.name, about.tags);
-    if (const auto version = versions_.find(row.id); version != versions_.end()) row.version = version->second;
-    if (row.id == node_.config.id) row.version = node_.config.version;
+    if (row.id == node_.config.id) {
+      row.version = node_.config.version;
+      row.protocol_level = node_.config.advertised_level;
+    } else if (const auto release = releases_.find(row.id); release != releases_.end()) {
+      row.version = release->second.version;
+      row.protocol_level = release->second.level;
+    }
     row.has_store = about.has_store;
     row.draining = owner() != nullptr && owner()->queues().drained_hosts().contains(row.host);
     rows.push_back(std::move(row));

@@ -13,7 +13,7 @@ void TopicListWarning::ask_new_owners() {
     const auto known = before.find(member.id());
     if (known != before.end() && known->second == incarnation) continue;
     router_.greet(member.id(), [this](const Greeting& owner) {
-      if (owner.has_metrics) return;  // Topic lists came with the same release as metrics.
+      if (supports(owner.level(), Feature::kTopicLists)) return;
       node_.turn.note(LogCode::warning("job.owner_outdated"),
                       "node " + owner.name +
                           " runs release 0.1 or 0.2, which serves only one topic of a consumer "

@@ -1,7 +1,7 @@
 // TopicListWarning: warns if an owner node cannot serve this node's consumers with several topics.
 //
-// Releases 0.1 and 0.2 dispatch only one topic of such a consumer. Neither the description nor the
-// advert of a member tells its release, so each owner is asked once in each of its incarnations.
+// Releases 0.1 and 0.2 dispatch only one topic of such a consumer. Each owner is asked for its
+// protocol level once in each of its incarnations.
 // Owned by the Peer and used by its thread.
 #pragma once
 

@@ -1,7 +1,6 @@
 // Where a call is served: by the node, by its store or by another node. The call's type decides
 // (core/call/action.h). The specializations below are for the few calls that need more.
 #include <algorithm>
-#include <type_traits>
 
 #include "core/base/random_id.h"
 #include "core/call/joined_adds.h"
@@ -42,11 +41,6 @@ call::Server server_of(const call::ChangeOutbox& call) {
   const bool removes = call.how == call::ChangeOutbox::How::kRemove;
   return removes ? call::Server::kAnyStore : call::ChangeOutbox::kServer;
 }
-
-// A released node serves these calls when they arrive. It only cannot forward them.
-template <typename Call>
-constexpr bool kReleasedServes =
-    std::is_same_v<Call, call::ViewOutbox> || std::is_same_v<Call, call::ChangeOutbox>;
 
 }  // namespace
 
@@ -182,11 +176,13 @@ void CallRouter::greet(const NodeId& member, std::function<void(const Greeting&)
   forward(hello, call::Hello{}, member);
 }
 
-// A node of an earlier release would ignore the call. Every release answers a Hello, so a Hello goes
-// along, and its answer ends the call if no other answer will come.
-void CallRouter::refuse_if_released(Ticket ticket, const NodeId& to, const char* lack) {
-  greet(to, [this, ticket, lack](const Greeting& greeting) {
-    if (!greeting.has_metrics) close_call(ticket, fail(call::needs_upgrade(greeting.name, lack)));
+// A node without the feature would ignore the call. send_call() knows that from the node's advert,
+// but the advert may not have arrived. Every release answers a Hello, so a Hello goes along, and
+// its answer ends the call if no other answer will come.
+void CallRouter::refuse_if_unsupported(Ticket ticket, const NodeId& to, const call::Need& need) {
+  greet(to, [this, ticket, need](const Greeting& greeting) {
+    if (supports(greeting.level(), need.feature)) return;
+    close_call(ticket, fail(call::needs_upgrade(greeting.name, greeting.level(), need)));
   });
 }
 
@@ -207,9 +203,8 @@ void CallRouter::dispatch(Ticket ticket, call::Any& call) {
       return pass_on(ticket, which, to);
     }
     const NodeId next = to.is_zero() && server == call::Server::kAnyStore ? any_owner(call) : to;
-    if constexpr (!kReleasedServes<std::decay_t<decltype(which)>>) {
-      if (const char* lack = call::released_lack(call)) refuse_if_released(ticket, next, lack);
-    }
+    if (const auto* need = call::need_of(call); need != nullptr && !need->only_to_forward)
+      refuse_if_unsupported(ticket, next, *need);
     pass_on(ticket, which, next);
   };
   std::visit(route, call);

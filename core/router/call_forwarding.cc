@@ -20,15 +20,17 @@ constexpr Millis kOwnerWait{20'000};  // then it is asked again
 // For what each of them knows: zero, this node's own, unless another can answer and that can't.
 NodeId CallRouter::any_owner(const call::Any& call) {
   const auto own = owner_choice_.choose();
-  if (!own || (node_.is_live(*own) && !node_.is_as_released(*own))) return {};
+  const auto lacks_queues = [this](const NodeId& node) {
+    return is_known_to_lack(node_.level_of(node), Feature::kQueues);
+  };
+  if (!own || (node_.is_live(*own) && !lacks_queues(*own))) return {};
   // A new schedule gets its home from the store that records it, so that store must use the set.
   const bool needs_user =
       std::holds_alternative<call::ChangeSchedule>(call) && node_.owners.is_set(*own);
   if (needs_user && is_schedule_by_hand(call)) return {};
   for (const auto& member : node_.membership.members()) {
     if (needs_user && node_.owners.role(member.id()).uses != *own) continue;
-    if (member.live() && member.about().has_store && !node_.is_as_released(member.id()))
-      return member.id();
+    if (member.live() && member.about().has_store && !lacks_queues(member.id())) return member.id();
   }
   return {};
 }
@@ -111,7 +113,7 @@ void CallRouter::send_adds() {
 }
 
 void CallRouter::on_advert(const NodeId& node, const NodeAdvert& advert) {
-  if (advert.version.empty() && !advert.role.is_set) {
+  if (!supports(advert.level(), Feature::kJoinedAdds)) {
     takes_joined_.erase(node);
   } else {
     takes_joined_.insert(node);
@@ -182,9 +184,16 @@ void CallRouter::send_call(Ticket ticket) {
       call.state == Desk::State::kAsked) {
     return overdue(ticket);  // the one that has retired may have done it
   }
-  if (call::needs_queues(*call.question) && node_.is_as_released(*owner)) {
+  if (call::needs_queues(*call.question) &&
+      is_known_to_lack(node_.level_of(*owner), Feature::kQueues)) {
     return close_call(ticket, fail(call::has_no_queues(node_.membership.find(*owner)->about().name,
                                                        *call.question)));
+  }
+  if (const auto* need = call::need_of(*call.question); need != nullptr && !need->only_to_forward) {
+    if (const auto level = node_.level_of(*owner); is_known_to_lack(level, need->feature)) {
+      const auto& name = node_.membership.find(*owner)->about().name;
+      return close_call(ticket, fail(call::needs_upgrade(name, level, *need)));
+    }
   }
   if (auto* wait = std::get_if<call::WaitJob>(&*call.question))
     wait->patience = call.waits ? kOwnerWait : Millis{0};

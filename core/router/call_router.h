@@ -121,7 +121,7 @@ class CallRouter final {
   Result<void> prepare(Desk::Entry& open, Call& call);
   template <typename Call>
   void pass_on(Ticket ticket, Call& call, const NodeId& to);
-  void refuse_if_released(Ticket ticket, const NodeId& to, const char* lack);
+  void refuse_if_unsupported(Ticket ticket, const NodeId& to, const call::Need& need);
   Error has_no_store() const;
 
   // call_forwarding.cc

@@ -49,6 +49,20 @@ Error parents() {
           "this client belongs to the parent process; connect again in a forked child"};
 }
 
+Result<void> check_supported(const Greeting& node, const call::Any& call) {
+  const ProtocolLevel level = node.level();
+  if (!supports(level, Feature::kQueues) && call::needs_queues(call))
+    return fail(call::has_no_queues(node.name, call));
+  if (const auto* need = call::need_of(call); need != nullptr && !supports(level, need->feature))
+    return fail(call::needs_upgrade(node.name, level, *need));
+  if (!supports(level, Feature::kRevocations) && std::holds_alternative<call::Revoke>(call)) {
+    return fail(Code::kInvalid, "node " + node.name +
+                                    " runs release 0.1 or 0.2, which has no revocations; connect "
+                                    "to a node that has a credential");
+  }
+  return {};
+}
+
 }  // namespace
 
 Connection::Connection(Dialing dialing, transport::Security security)
@@ -148,17 +162,8 @@ Result<std::uint64_t> Connection::begin(Request request, Steady::time_point room
       if (until <= runtime::mono_now() || !runtime::wait_until(room_, lock, until, free)) return 0;
     }
     if (closing_) return fail(Code::kClosed, "the client is closed");
-    if (online_ && !hello_.has_queues && call::needs_queues(request.call)) {
-      return fail(call::has_no_queues(hello_.name, request.call));
-    }
-    if (online_ && !hello_.has_metrics) {
-      const char* lack = call::released_lack(request.call);
-      if (lack != nullptr) return fail(call::needs_upgrade(hello_.name, lack));
-    }
-    if (online_ && !hello_.has_security && std::holds_alternative<call::Revoke>(request.call)) {
-      return fail(Code::kInvalid, "node " + hello_.name +
-                                      " runs release 0.1 or 0.2, which has no revocations; connect "
-                                      "to a node that has a credential");
+    if (online_) {
+      if (auto served = check_supported(hello_, request.call); !served) return fail(served.error());
     }
     if (may_join(request)) {
       if (!join(request, bytes)) return kJoined;

@@ -39,8 +39,8 @@ Request::Done fan_out(std::shared_ptr<const std::vector<Request::Done>> adders,
 
 bool Connection::may_join(const Request& request) const {
   const auto* add = std::get_if<call::AddJobs>(&request.call);
-  return request.joins && online_ && hello_.has_metrics && add != nullptr &&
-         add->jobs.size() == 1 && add->repeat == add->jobs.front().id.has_value();
+  return request.joins && online_ && supports(hello_.level(), Feature::kJoinedAdds) &&
+         add != nullptr && add->jobs.size() == 1 && add->repeat == add->jobs.front().id.has_value();
 }
 
 // Returns whether the client's thread must be woken.

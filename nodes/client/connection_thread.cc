@@ -202,17 +202,17 @@ void Connection::on_hello(const Greeting& hello) {
       end_sent(went_elsewhere, "node " + hello.name + " has restarted with another owner", ended);
     }
     // A released node would ignore these calls, or would apply an outbox call to its own outbox.
-    for (auto at = pending_.begin(); !hello.has_metrics && at != pending_.end();) {
+    for (auto at = pending_.begin(); at != pending_.end();) {
       const auto here = at++;
-      const char* lack = call::released_lack(here->second.request.call);
-      if (lack == nullptr) continue;
-      auto why = call::needs_upgrade(hello.name, lack);
+      const call::Need* need = call::need_of(here->second.request.call);
+      if (need == nullptr || supports(hello.level(), need->feature)) continue;
+      auto why = call::needs_upgrade(hello.name, hello.level(), *need);
       if (here->second.sent) why = given_up(here->second, why.message);
       ended.emplace_back(remove(here).request.done, std::move(why));
     }
     online_ = false;  // So that nothing is sent before send_all_again().
     end_joining();
-    if (!hello.has_metrics) split_joined_adds();
+    if (!supports(hello.level(), Feature::kJoinedAdds)) split_joined_adds();
     hello_ = hello;
     owner_away_since_.reset();
     online_ = true;

@@ -6,6 +6,7 @@
 #include "core/base/shell_word.h"
 #include "core/base/utf8.h"
 #include "core/rows/hosts.h"
+#include "core/wire/protocol_level.h"
 #include "nodes/control/owners.h"
 #include "nodes/control/replica_checks.h"
 #include "nodes/threads/interrupt.h"
@@ -104,7 +105,7 @@ Result<void> ReplicaChange::look() {
 Result<void> ReplicaChange::look_for(const std::vector<std::string>& nodes) {
   const auto is_known = [this](const std::string& name) {
     const auto member = find_member(survey_.members, name);
-    return member && !member->version.empty();
+    return member && member->protocol_level != kUnknownLevel;
   };
   for (unsigned surveys = 1;; ++surveys) {
     if (auto looked = look(); !looked) return looked;

@@ -7,6 +7,7 @@
 #include "core/base/utf8.h"
 #include "core/base/words.h"
 #include "core/rows/hosts.h"
+#include "core/wire/protocol_level.h"
 
 namespace headrace::control {
 
@@ -57,7 +58,7 @@ Result<Member> find_running_store(const ReplicaSurvey& survey, const std::string
   if (!member) return member;
   const auto node = "node " + printable(member->name);
   if (!is_live(*member)) return fail(Code::kUnreachable, node + " is offline; start it first");
-  if (member->version.empty()) {
+  if (member->protocol_level == kUnknownLevel) {
     return fail(Code::kUnreachable,
                 "the release of " + node +
                     " is not known yet; try again, at a node of release 0.3 or later");

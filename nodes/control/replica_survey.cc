@@ -6,6 +6,7 @@
 
 #include "core/base/shell_word.h"
 #include "core/rows/hosts.h"
+#include "core/wire/protocol_level.h"
 #include "nodes/threads/interrupt.h"
 
 namespace headrace::control {
@@ -226,7 +227,7 @@ const SurveyedSet* ReplicaSurvey::set(const NodeId& id) const {
 bool is_set_node(const Member& member) { return member.tags.contains(kSetNodeTag); }
 
 bool predates_replicas(const Member& member) {
-  return member.version == "0.1" || member.version == "0.2";
+  return is_known_to_lack(member.protocol_level, Feature::kReplicaSets);
 }
 
 std::string listed_names(const std::vector<std::string>& names) {

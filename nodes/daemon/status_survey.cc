@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "core/rows/hosts.h"
+#include "core/wire/protocol_level.h"
 #include "headrace/schedules.h"
 #include "nodes/control/replica_survey.h"
 #include "nodes/daemon/question.h"
@@ -22,14 +23,11 @@ struct NodeQuestions {
   std::optional<Question<call::ViewQueues>> queues;
 };
 
-bool should_report(const Member& member) {
-  return !member.version.empty() && member.version != "0.1" && member.version != "0.2";
-}
-
 void collect_answers(NodeQuestions& asked) {
   SurveyedNode& node = *asked.node;
   if (const auto body = asked.report.get(); !body) {
-    node.silent = body.error().code == Code::kTimeout || should_report(node.member);
+    node.silent = body.error().code == Code::kTimeout ||
+                  supports(node.member.protocol_level, Feature::kStatusReports);
   } else if (call::NodeReport report; call::from_bytes(*body, report)) {
     if (!call::from_body(report.outbox, node.outbox)) node.outbox = {};
     node.report = std::move(report);

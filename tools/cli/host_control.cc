@@ -10,6 +10,7 @@
 #include "core/queue/queue_table.h"
 #include "core/rows/hosts.h"
 #include "core/settings/shared_settings.h"
+#include "core/wire/protocol_level.h"
 #include "nodes/client/connection.h"
 #include "nodes/control/owners.h"
 #include "nodes/control/replica_survey.h"
@@ -39,16 +40,17 @@ Result<bool> remove_drain_record(Client& client, const std::string& host) {
 }
 
 bool ignores_drains(const Member& member) {
-  return member.version == "0.1" || member.version == "0.2";
+  return is_known_to_lack(member.protocol_level, Feature::kHosts);
 }
 
 // A node of release 0.1 or 0.2 reports neither versions nor stores, not even its own.
-Result<std::vector<Member>> members_with_hosts(Client& client, const char* lack) {
+Result<std::vector<Member>> members_with_hosts(Client& client, const call::Need& need) {
   auto members = client.members();
   if (!members) return members;
   const auto own = std::ranges::find(*members, client.node(), &Member::id);
-  if (own != members->end() && !own->version.empty()) return members;
-  return fail(call::needs_upgrade(client.node_name(), lack));
+  const ProtocolLevel level = own != members->end() ? own->protocol_level : kUnknownLevel;
+  if (supports(level, need.feature)) return members;
+  return fail(call::needs_upgrade(client.node_name(), level, need));
 }
 
 // A node that has restarted knows an offline owner only from the cluster's records.
@@ -161,7 +163,7 @@ std::vector<Member> workers_of(const std::vector<Member>& members, const std::st
 }
 
 Result<std::vector<std::string>> drain_host(Client& client, const std::string& host) {
-  const auto members = members_with_hosts(client, "cannot drain a host");
+  const auto members = members_with_hosts(client, {Feature::kHosts, "cannot drain a host"});
   if (!members) return fail(members.error());
   if (auto known = check_host_is_known(client, *members, host); !known) return fail(known.error());
   if (is_only_a_set(*members, host)) {
@@ -231,7 +233,7 @@ Result<std::uint64_t> retire_daemon(Client& daemon, const std::string& heir,
                                     std::optional<Millis> drain) {
   constexpr Millis kAskEvery{100};
   const auto name = printable(daemon.node_name());
-  const auto members = members_with_hosts(daemon, call::RetireDaemon::kReleasedLack);
+  const auto members = members_with_hosts(daemon, call::RetireDaemon::kNeeds);
   if (!members) return fail(members.error());
   if (std::ranges::none_of(*members, [&](const Member& member) {
         return member.id != daemon.node() && member.has_store && is_live(member);

@@ -5,6 +5,7 @@
 
 #include "core/base/words.h"
 #include "core/rows/hosts.h"
+#include "core/wire/protocol_level.h"
 #include "nodes/client/connection.h"
 #include "tools/cli/commands.h"
 #include "tools/cli/host_command.h"
@@ -89,9 +90,9 @@ void print_table(const std::vector<Member>& members, const std::vector<std::stri
 }
 
 // Each restart of a worker leaves such a member behind. A node of release 0.1 or 0.2 reports no
-// version, and does not say which members have a store.
+// levels, and does not say which members have a store.
 bool is_former_worker(const Member& member) {
-  return !is_live(member) && !member.has_store && !member.version.empty();
+  return !is_live(member) && !member.has_store && member.protocol_level != kUnknownLevel;
 }
 
 void print(const MemberChange& change, bool json) {

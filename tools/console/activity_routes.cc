@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "core/call/event_row.h"
+#include "core/wire/protocol_level.h"
 #include "tools/console/history_series.h"
 #include "tools/console/member_answers.h"
 #include "tools/console/routes.h"
@@ -123,7 +124,8 @@ Result<Json> answer_cluster(const Request& request) {
   std::vector<const Member*> members;
   for (const status::SurveyedNode& node : survey->nodes) {
     members.push_back(&node.member);
-    if (!is_live(node.member) || node.silent || node.member.version == "0.1") continue;
+    if (!is_live(node.member) || node.silent) continue;
+    if (is_known_to_lack(node.member.protocol_level, Feature::kQueues)) continue;
     const call::ViewQueues call{call::ViewQueues::Part::kConsumers, node.member.id};
     windows.try_emplace(node.member.id, *target, call, request.session().survey_timeout);
   }

@@ -6,6 +6,7 @@
 #include "core/base/utf8.h"
 #include "core/call/calls.h"
 #include "core/rows/hosts.h"
+#include "core/wire/protocol_level.h"
 #include "headrace/limits/console.h"
 #include "tools/cli/selector_hints.h"
 #include "tools/console/routes.h"
@@ -75,12 +76,14 @@ class TailTable final {
 // Returns the console's own node.
 Result<Member> check_tail_claims_nothing(const Client& client, const std::vector<Member>& members) {
   const auto own = std::ranges::find(members, client.node(), &Member::id);
-  if (own == members.end() || own->version.empty()) {
-    return fail(call::needs_upgrade(client.node_name(),
-                                    "cannot make sure that a tail takes no events from others"));
-  }
+  const ProtocolLevel level = own != members.end() ? own->protocol_level : kUnknownLevel;
+  const call::Need need{Feature::kHosts,
+                        "cannot make sure that a tail takes no events from others"};
+  if (own == members.end() || !supports(level, need.feature))
+    return fail(call::needs_upgrade(client.node_name(), level, need));
   for (const Member& member : members) {
-    if (!is_live(member) || member.version != "0.1") continue;
+    if (!is_live(member) || !is_known_to_lack(member.protocol_level, Feature::kPlainSubscriptions))
+      continue;
     return fail(Code::kUnreachable, "node " + printable(display_name(member)) +
                                         " runs release 0.1, so a tail could take its events from "
                                         "other registrations; upgrade that node");

@@ -96,8 +96,8 @@ void Machine::begin_process() {
   config.data_endpoint = data_endpoint(address_);
   config.seeds = plan_.seeds;
   config.owner = plan_.owner;
-  // Without a version, a node counts as a released one, which gets no joined adds.
-  if (id_.low() % 4 != 0) config.version = "simulated";
+  // Some nodes count as release 0.2, which gets no joined adds.
+  if (id_.low() % 4 == 0 && !plan_.is_set) config.advertised_level = 2;
   config.has_store = store_ != nullptr;
   config.jobs = plan_.jobs;
   config.parallel = plan_.parallel;

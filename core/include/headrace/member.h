@@ -39,6 +39,9 @@ struct Member {
   std::string version = {};
   bool has_store = false;  // The member has a data directory, so it can own jobs.
   bool draining = false;   // Its host takes no new jobs. Only a node with a store reports this.
+  // Grows with the features of the member's release. 0 if the reporting node does not know the
+  // level. A node of release 0.3 reports at most 3. See docs/internals/protocol.md.
+  std::uint64_t protocol_level = 0;
 };
 
 }  // namespace headrace

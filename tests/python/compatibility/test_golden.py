@@ -16,6 +16,9 @@ TIME = 1_790_000_000_123_456
 LIFE = 0x0102030405060708
 PARAMS = b"\x81\xa1k\x01"
 HEADERS = b"\x81\xa1k\xa1v"
+GREETING_BEFORE_LEVEL = [ONE, 1000, "one", "default", "d:2", *[True] * 4, "*", False, "plain", [], bytes(16), False]
+ADVERT_BEFORE_RELEASE = [[], b"", 2, False, False, [], b"", b"", b"", ["", 0]]
+NO_ROLE = [False, bytes(16), False, bytes(16), "", []]
 ABOUT = ["one", "c:1", "d:2", {"k": "v"}, True, False, 1, 1]
 ALIVE = [0, ONE, [1000, 0], 5, ABOUT]
 ROW = EVENT + b"\2" + ONE + bytes(7) + b"\5" + bytes(7) + b"\6\1\xa1a\xc4\4" + PARAMS + b"\xc4\0\xc4\1x"
@@ -367,6 +370,14 @@ EXPECTED = {
     ],
     "hello_with_owner_body": [
         [ONE, 1000, "one", "default", "d:2", True, True, True, True, "*", True, "secure", [1000], TWO]
+    ],
+    "hello_with_queues_body": [[ONE, 1000, "one", "default", "d:2", True, True]],
+    "hello_with_level_body": [[*GREETING_BEFORE_LEVEL, 4]],
+    "hello_of_future_body": [[*GREETING_BEFORE_LEVEL, 300, "x"]],
+    "advert_level_body": [[*ADVERT_BEFORE_RELEASE, "0.4.0", NO_ROLE, 4]],
+    "advert_of_future_body": [[*ADVERT_BEFORE_RELEASE, "9.0.0", NO_ROLE, 300, "x"]],
+    "level_members_body": [
+        [[ONE, "one", "alive", "c:1", 1000, {}, "d:2", 7, 0, None, None, b"plain", b"", b"0.4.0", False, False, 4]]
     ],
     "advert_role_body": [
         [[], b"", 2, False, False, [], b"", b"", b"", ["", 0], "", [False, ONE, True, TWO, "s", ["h"]]]

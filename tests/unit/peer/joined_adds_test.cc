@@ -39,8 +39,8 @@ enum class AddPath : std::uint8_t { kDirect, kForwarded, kToReleasedOwner };
 // A client of `entry`, whose jobs `owner` stores.
 struct JoiningWorld : PeerWorld {
   explicit JoiningWorld(AddPath way) {
-    if (way != AddPath::kToReleasedOwner)
-      configure = [](PeerConfig& config) { config.version = "0.3.0"; };
+    if (way == AddPath::kToReleasedOwner)
+      configure = [](PeerConfig& config) { config.advertised_level = 2; };
     owner = &add(1, true);
     entry = way == AddPath::kDirect ? owner : &add(2, false);
     meet();

@@ -1,0 +1,76 @@
+// The protocol level: one integer that tells which features a peer supports.
+//
+// A node states its level in its greeting and in its advert. To learn what a peer can do, call
+// supports() with that level. Never look at a release's name, or at the presence of another field.
+// docs/internals/contributing.md shows how to add a feature.
+#pragma once
+
+#include <cstdint>
+#include <string_view>
+
+namespace headrace {
+
+using ProtocolLevel = std::uint64_t;
+
+// The level of a member whose advert has not arrived.
+inline constexpr ProtocolLevel kUnknownLevel = 0;
+// The level of this code. Releases 0.1, 0.2 and 0.3 have the levels 1, 2 and 3.
+inline constexpr ProtocolLevel kProtocolLevel = 4;
+
+// The value of a feature is the level at which the feature came, so features share values.
+enum class Feature : std::uint8_t {
+  kQueues = 2,  // Also job options, changes of jobs, and durable events.
+  kSchedules = 2,
+  kJobTransfer = 2,
+  kJobOrders = 2,  // A consumer takes terms, orders and recalls, and sends reports.
+  kPlainSubscriptions = 2,
+
+  kMetrics = 3,
+  kStatusReports = 3,
+  kActivity = 3,
+  kHosts = 3,  // Also the release and the store of each member in a list of members.
+  kReload = 3,
+  kRevocations = 3,
+  kReplicaSets = 3,
+  kJoinedAdds = 3,
+  kTopicLists = 3,
+  kWorkerPauses = 3,
+  kRemoteOutbox = 3,
+  kDurableReaders = 3,
+};
+
+// A level above kProtocolLevel supports every feature, and kUnknownLevel supports none.
+constexpr bool supports(ProtocolLevel level, Feature feature) {
+  return level >= static_cast<ProtocolLevel>(feature);
+}
+
+// For a caller that gives a member of unknown level the benefit of the doubt.
+constexpr bool is_known_to_lack(ProtocolLevel level, Feature feature) {
+  return level != kUnknownLevel && !supports(level, feature);
+}
+
+// The name of a release that states no level. Empty for any other level.
+constexpr std::string_view release_of_level(ProtocolLevel level) {
+  if (level == 1) return "0.1";
+  if (level == 2) return "0.2";
+  return level == 3 ? "0.3" : "";
+}
+
+// The fields that tell releases 0.1 to 0.3 apart. Nodes still send them for those releases.
+struct ReleaseSigns {
+  bool has_queues = false;     // From a greeting.
+  bool has_metrics = false;    // From a greeting.
+  unsigned cores = 0;          // From an advert.
+  std::string_view release{};  // From an advert or a list of members.
+};
+
+// Returns `stated`, or the level that the signs show if the peer has stated none.
+constexpr ProtocolLevel derive_level(ProtocolLevel stated, const ReleaseSigns& signs) {
+  if (stated != kUnknownLevel) return stated;
+  if (signs.release == release_of_level(1)) return 1;
+  if (signs.release == release_of_level(2)) return 2;
+  if (signs.has_metrics || !signs.release.empty()) return 3;
+  return signs.has_queues || signs.cores != 0 ? 2 : 1;
+}
+
+}  // namespace headrace
