@@ -32,7 +32,7 @@ set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/bin)
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 
 # Our own rules, never forced on those who link us, nor on those who build us as a part of theirs.
-# The quick build of tools/demo leaves these warnings out, which saves about 4% of its time.
+# The quick build leaves these warnings out, which saves about 4% of its time.
 add_library(headrace_warnings INTERFACE)
 if(PROJECT_IS_TOP_LEVEL AND NOT HEADRACE_QUICK)
   target_compile_options(headrace_warnings INTERFACE -Wall -Wextra -Wpedantic -Wshadow -Wconversion)
@@ -46,6 +46,10 @@ endif()
 if(HEADRACE_SANITIZE)
   add_compile_options(-fsanitize=${HEADRACE_SANITIZE} -fno-omit-frame-pointer -fno-sanitize-recover=all)
   add_link_options(-fsanitize=${HEADRACE_SANITIZE})
+  if(HEADRACE_SANITIZE MATCHES "address")
+    # g++ then calls a function for each check instead of inlining it, which saves a quarter of the compile time.
+    add_compile_options($<$<CXX_COMPILER_ID:GNU>:--param=asan-instrumentation-with-call-threshold=0>)
+  endif()
   if(HEADRACE_SANITIZE_SKIP)
     add_compile_options(-fno-sanitize=${HEADRACE_SANITIZE_SKIP})
   endif()
@@ -77,6 +81,6 @@ if(HEADRACE_TESTS)
   enable_testing()
   add_subdirectory(tests)
 endif()
-if(NOT HEADRACE_PYTHON)
+if(HEADRACE_TESTS OR NOT HEADRACE_PYTHON)
   include(install)
 endif()

@@ -109,30 +109,3 @@ function(headrace_joined_parts name)
     add_library(headrace_core_${part} ALIAS headrace_core_${name})
   endforeach()
 endfunction()
-
-# headrace_test(NAME [LABELS ...] SOURCES ... [APART ...] [ALONE ...] LIBRARIES ...): one Catch2 program;
-# each file is noted as registered.
-function(headrace_test name)
-  cmake_parse_arguments(TEST "" "TIMEOUT;SANITIZED" "SOURCES;APART;ALONE;LIBRARIES;LABELS" ${ARGN})
-  add_executable(test_${name} ${TEST_SOURCES})
-  headrace_groups(test_${name} KIND test APART ${TEST_APART} ALONE ${TEST_ALONE})
-  target_link_libraries(test_${name} PRIVATE headrace_test_main headrace_warnings ${TEST_LIBRARIES})
-  if(NOT TEST_TIMEOUT)
-    set(TEST_TIMEOUT 300)
-  endif()
-  # SANITIZED names the cases that run with sanitizers, where the others only run the same code for longer.
-  if(NOT HEADRACE_SANITIZE)
-    unset(TEST_SANITIZED)
-  elseif(TEST_SANITIZED)
-    list(APPEND TEST_SANITIZED --warn NoTests)  # else a name that fits none would pass
-  endif()
-  add_test(NAME ${name} COMMAND test_${name} ${TEST_SANITIZED})
-  set_tests_properties(${name} PROPERTIES TIMEOUT ${TEST_TIMEOUT} LABELS "${TEST_LABELS}")
-  if(HEADRACE_SANITIZE)
-    set_tests_properties(${name} PROPERTIES ENVIRONMENT
-      "TSAN_OPTIONS=suppressions=${PROJECT_SOURCE_DIR}/tests/tsan.supp;UBSAN_OPTIONS=print_stacktrace=1")
-  endif()
-  foreach(source IN LISTS TEST_SOURCES)
-    set_property(GLOBAL APPEND PROPERTY HEADRACE_TEST_FILES ${CMAKE_CURRENT_SOURCE_DIR}/${source})
-  endforeach()
-endfunction()

@@ -1,3 +1,5 @@
+include(register.cmake)
+
 find_package(Catch2 2.13 REQUIRED)
 add_library(headrace_test_main STATIC test_main.cc)
 target_link_libraries(headrace_test_main PUBLIC Catch2::Catch2)
@@ -9,7 +11,8 @@ file(GLOB folders CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*/CMakeLists.txt
 # The thread sanitizer has nothing to find where there is one thread: in the state machines of core
 # and the simulator.
 if(HEADRACE_SANITIZE MATCHES "thread")
-  list(FILTER folders INCLUDE REGEX "/(client|event_plane|nodes|store|system|transport)/CMakeLists.txt$")
+  list(FILTER folders INCLUDE REGEX
+       "/(client|daemon|database|event_plane|nodes|python|shared_memory|store|system|transport)/CMakeLists.txt$")
 endif()
 foreach(list IN LISTS folders)
   get_filename_component(folder ${list} DIRECTORY)

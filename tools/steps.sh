@@ -6,6 +6,7 @@
 #   step TITLE CMD...   runs CMD quietly; its output goes to build/log and is shown only if it fails
 #   watch TITLE CMD...  runs CMD with its output in view
 #   step_table          the steps so far with their times
+#   usage               the comment at the top of the running script
 
 set -euo pipefail
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
@@ -20,6 +21,8 @@ die() {
   printf '%s: %s\n' "$program" "$*" >&2
   exit 1
 }
+
+usage() { sed -n '2,/^$/s/^# \?//p' "$program"; }
 
 _done() { # title, start
   steps+=("$(printf '%6d s  %s' "$((SECONDS - $2))" "$1")")

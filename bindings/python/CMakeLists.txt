@@ -32,4 +32,5 @@ if(Python_VERSION VERSION_LESS 3.11)
   target_compile_options(_headrace PRIVATE -include ${CMAKE_CURRENT_SOURCE_DIR}/vectorcall.h)
 endif()
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS shields.cc)
-install(TARGETS _headrace LIBRARY DESTINATION headrace COMPONENT python)
+add_custom_target(python_package DEPENDS _headrace)  # What a wheel holds. The program adds itself.
+install(TARGETS _headrace LIBRARY DESTINATION headrace COMPONENT python EXCLUDE_FROM_ALL)

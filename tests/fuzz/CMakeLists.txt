@@ -14,8 +14,8 @@ function(headrace_fuzz name)
   else()
     target_link_libraries(fuzz_${name} PRIVATE fuzz_replay)
     headrace_kind(fuzz_${name} cold)
-    add_test(NAME fuzz_${name} COMMAND fuzz_${name} ${CMAKE_CURRENT_SOURCE_DIR}/corpus/${name})
-    set_tests_properties(fuzz_${name} PROPERTIES TIMEOUT 60)
+    headrace_add_test(fuzz_${name} COMMAND fuzz_${name} ${CMAKE_CURRENT_SOURCE_DIR}/corpus/${name}
+                      LABELS ci cpu sanitized)
   endif()
 endfunction()
 
@@ -40,7 +40,7 @@ if(TARGET headrace_database)
   headrace_fuzz(database_row LIBRARIES headrace_database)
 endif()
 headrace_fuzz(job_options LIBRARIES headrace_core_call)
-# Builds with sanitizers leave out the command line, so these fuzzers compile the files that they need.
+# These fuzzers compile the few files that they need, because the command line is one large unit.
 headrace_fuzz(json_records SOURCES ${PROJECT_SOURCE_DIR}/tools/cli/json_records.cc LIBRARIES headrace_core_call)
 headrace_fuzz(error_pattern SOURCES ${PROJECT_SOURCE_DIR}/tools/console/error_pattern.cc LIBRARIES headrace_core_call)
 headrace_fuzz(trust

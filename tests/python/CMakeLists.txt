@@ -1,7 +1,16 @@
 # pytest over the package that tools/setup put into build/venv. Each folder that has tests is one
-# ctest entry, python_FOLDER. A plain interpreter cannot load a sanitizer's runtime, so those builds
-# leave the tests out; tools/test-python-asan runs them under the address sanitizer.
+# CTest entry, python_FOLDER.
+if(NOT TARGET headrace_cli)
+  return()
+endif()
+
+# A plain interpreter cannot load a sanitizer's runtime. A sanitizer build therefore runs the folders that exercise
+# its program, and tools/test-python-asan runs the binding.
 if(HEADRACE_SANITIZE)
+  foreach(folder cli console daemon operations)
+    headrace_add_test(python_${folder} LABELS program TIMEOUT 1200 COST 200
+                      COMMAND ${PROJECT_SOURCE_DIR}/tests/sanitized ${HEADRACE_PYTEST} tests/python/${folder})
+  endforeach()
   return()
 endif()
 
@@ -15,15 +24,12 @@ foreach(file IN LISTS files)
 endforeach()
 list(REMOVE_DUPLICATES folders)
 
-# ctest starts the entries with the highest cost first.
 set(cost_database 200)
 set(cost_cluster 100)
 foreach(folder IN LISTS folders)
   if(NOT DEFINED cost_${folder})
     set(cost_${folder} 30)
   endif()
-  add_test(NAME python_${folder} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run tests/python/${folder}
-           WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
-  set_tests_properties(python_${folder} PROPERTIES TIMEOUT 900 SKIP_RETURN_CODE 77 COST ${cost_${folder}}
-                       ENVIRONMENT HEADRACE_BIN=${PROJECT_BINARY_DIR}/bin)
+  headrace_add_test(python_${folder} COMMAND ${HEADRACE_PYTEST} tests/python/${folder} NEEDS headrace_cli
+                    TIMEOUT 900 COST ${cost_${folder}})
 endforeach()

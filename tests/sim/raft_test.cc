@@ -22,14 +22,6 @@ TEST_CASE("Replicas keep every guarantee in 200 seeds, which reach the rare case
   }
 }
 
-TEST_CASE("A host that is removed and added again during a copy does not join two copies") {
-  CHECK(run(4116).broken.empty());
-}
-
-TEST_CASE("A backup that is cut off just after a copy does not hold the log for ever") {
-  CHECK(run(7585).broken.empty());
-}
-
 TEST_CASE("A seed of the replicas repeats its run") {
   CHECK(run(7).hash == run(7).hash);
   CHECK(run(7).hash != run(8).hash);

@@ -11,15 +11,14 @@ headrace_test(system_node SOURCES ${sources}
   LABELS system)
 # Rules about the sources themselves, and the installed tree: once, in a build without sanitizers.
 if(NOT HEADRACE_SANITIZE)
-  find_program(HEADRACE_PYTHON3 python3 REQUIRED)
-  set(structure ${HEADRACE_PYTHON3} -B ${CMAKE_CURRENT_SOURCE_DIR}/structure.py)
+  set(structure ${HEADRACE_SCRIPT} ${CMAKE_CURRENT_SOURCE_DIR}/structure.py)
   foreach(check core_is_pure includes_point_down folders_form_no_cycle files_are_short readme_is_true)
-    add_test(NAME structure_${check} COMMAND ${structure} ${check})
+    headrace_add_test(structure_${check} COMMAND ${structure} ${check})
   endforeach()
-  add_test(NAME structure_self_check COMMAND ${structure} --self-check)
+  headrace_add_test(structure_self_check COMMAND ${structure} --self-check)
 
-  add_test(NAME installed COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/installed ${PROJECT_BINARY_DIR})
-  set_tests_properties(installed PROPERTIES TIMEOUT 300)
+  headrace_add_test(installed COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/installed ${PROJECT_BINARY_DIR}
+                    NEEDS installed_files LABELS cpu ci TIMEOUT 1800)
 endif()
 
 add_subdirectory(bench)

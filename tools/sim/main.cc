@@ -89,7 +89,7 @@ void print_verdicts(const Report& report) {
 }
 
 void print_json(const Request& request, const Report& report, const Figures& sum,
-                std::uint64_t seed) {
+                std::uint64_t seed, std::uint64_t idle_seeds) {
   nlohmann::ordered_json out;
   out["scenario"] = request.scenario.name;
   out["seed"] = seed;
@@ -104,7 +104,7 @@ void print_json(const Request& request, const Report& report, const Figures& sum
                     {"frames", sum.frames}, {"frames_lost", sum.frames_lost},
                     {"jobs", sum.jobs},     {"dispatches", sum.dispatches},
                     {"runs", sum.runs},     {"callbacks", sum.callbacks},
-                    {"virtual_seconds", sum.seconds}};
+                    {"virtual_seconds", sum.seconds}, {"idle_seeds", idle_seeds}};
   if (!sum.durable.empty()) out["figures"]["durable"] = sum.durable;
   out["trace_hash"] = hex(report.hash);
   std::cout << out.dump(2) << '\n';
@@ -122,16 +122,18 @@ int run(const Request& request) {
   Figures sum;
   Report report;
   std::uint64_t seed = request.seed;
+  std::uint64_t idle_seeds = 0;  // Seeds in which no job ran.
   for (std::uint64_t i = 0; i < request.seeds; ++i) {
     seed = request.seed + i;
     World world(request.scenario, seed, Plant::kNone, request.trace ? &std::cout : nullptr);
     report = world.run();
     add_to(sum, report.figures);
+    if (report.figures.runs == 0) ++idle_seeds;
     if (bar) show_bar(report.holds() ? i + 1 : request.seeds, request.seeds);
     if (!report.holds()) break;
   }
   if (request.json) {
-    print_json(request, report, sum, seed);
+    print_json(request, report, sum, seed, idle_seeds);
   } else {
     print_figures(sum);
     print_verdicts(report);

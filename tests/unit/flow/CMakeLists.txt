@@ -4,7 +4,7 @@ add_library(flow_world OBJECT ${world})
 headrace_groups(flow_world)
 target_link_libraries(flow_world PUBLIC headrace_core_flow PRIVATE headrace_warnings)
 
-headrace_test(unit_flow SOURCES auto_marks_test.cc byte_window_test.cc item_list_test.cc
+headrace_test(unit_flow OPTIMIZED LABELS cpu SOURCES auto_marks_test.cc byte_window_test.cc item_list_test.cc
               marks_test.cc split_test.cc
               window_codec_test.cc window_cost_test.cc window_property_test.cc
               window_receiver_test.cc window_sender_test.cc LIBRARIES flow_world
@@ -50,8 +50,7 @@ function(flow_plant name)
                                               $<TARGET_OBJECTS:flow_world>)
   endif()
   target_link_libraries(flow_plant_${name} PRIVATE headrace_core_flow)
-  add_test(NAME flow_plant_${name} COMMAND flow_plant_${name} ${PLANT_EXPECT})
-  set_tests_properties(flow_plant_${name} PROPERTIES LABELS plant TIMEOUT 300)
+  headrace_add_test(flow_plant_${name} COMMAND flow_plant_${name} ${PLANT_EXPECT} LABELS plant cpu ci)
 endfunction()
 
 set(seeds caught 3000)

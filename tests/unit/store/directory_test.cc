@@ -9,6 +9,7 @@
 
 #include <cstdlib>
 
+#include "tests/unit/skip.h"
 #include "tests/unit/store/fixture.h"
 
 using namespace headrace;
@@ -166,7 +167,7 @@ TEST_CASE("a path that cannot be a directory is refused with the path and the wa
 }
 
 TEST_CASE("a file of another user is told by its name, its owner and the cure") {
-  if (::geteuid() != 0) return;  // only root can make one
+  if (::geteuid() != 0) return test::skip("only root can make a file of another user");
   constexpr uid_t kNobody = 65534;
   const test::TempDir directory;
   REQUIRE(put(*test::open_store(directory.path()), "a", "1"));

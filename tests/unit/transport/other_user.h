@@ -7,6 +7,8 @@
 #include <catch2/catch.hpp>
 #include <functional>
 
+#include "tests/unit/skip.h"
+
 namespace headrace::transport::test {
 
 inline constexpr uid_t kOtherUser = 54'321;
@@ -21,7 +23,7 @@ class OtherUser final {
 
   static bool is_possible() {
     const bool possible = ::geteuid() == 0 && OtherUser([] { return true; }).succeeds();
-    if (!possible) WARN("skipped: only root can act as another user");
+    if (!possible) headrace::test::skip("only root can act as another user");
     return possible;
   }
   bool succeeds() const {

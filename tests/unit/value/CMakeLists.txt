@@ -1,2 +1,2 @@
-headrace_test(unit_value SOURCES value_test.cc params_test.cc value_codec_test.cc
+headrace_test(unit_value LABELS cpu SOURCES value_test.cc params_test.cc value_codec_test.cc
               LIBRARIES headrace_core_value)

@@ -1,1 +1,1 @@
-headrace_test(unit_wire_frame SOURCES frame_test.cc LIBRARIES headrace_core_wire)
+headrace_test(unit_wire_frame LABELS cpu SOURCES frame_test.cc LIBRARIES headrace_core_wire)

@@ -1,0 +1,154 @@
+# shellcheck shell=bash disable=SC2034,SC2154  # This file shares its variables with tools/test-long.
+# The subjects of tools/test --long. `subject NAME DESCRIPTION` declares one, and prove_NAME runs it.
+# The optimized package, the program and the simulator are built before the first subject.
+
+subjects=()
+declare -A descriptions=()
+subject() {
+  subjects+=("$1")
+  descriptions[$1]=$2
+}
+
+bin=$root/build/release/bin
+
+build() { # preset, targets...
+  cmake --preset "$1"
+  cmake --build --preset "$1" --target "${@:2}"
+}
+
+# Runs the chosen cases of all tiers. A skipped case fails the subject.
+pytest_all() { # arguments of pytest...
+  local output=$results/pytest.log
+  build release fault_shim
+  HEADRACE_BIN=$bin HEADRACE_SHIM=$root/build/release/tests/fault/libfault_shim.so PYTEST_TIMEOUT=14400 \
+    tests/python/run -m 'not released' "$@" | tee "$output"
+  ! grep -q '^SKIPPED' "$output" || die "pytest has skipped the cases above"
+}
+
+network_check() { HEADRACE_BIN=$bin tests/fault/run "tests/netns/$1.py" "$2"; } # script, check
+
+subject seeds "1,000 random seeds of each scenario, and the seeds that have failed"
+prove_seeds() { build/venv/bin/python -B tests/sim/seeds.py "$bin/headrace-sim" --fresh 1000 --random; }
+
+subject raft "10,000 seeds of the replicas alone, and planted mistakes that these seeds must find"
+prove_raft() {
+  "$bin/headrace-sim" --scenario raft --seeds 10000
+  build release replica_plants
+  "$bin/replica_plants"
+}
+
+subject membership "Each scenario of membership with a thousand members"
+prove_membership() {
+  build release test_sim_members
+  "$bin/test_sim_members" 'a thousand*'
+}
+
+subject unit "The C++ tests and the fuzzers' corpus in the optimized build, and a million keys"
+prove_unit() {
+  build release sanitized_tests
+  run_tests cpu release sanitized
+  run_tests waiting release sanitized
+  report --strict
+  HEADRACE_KEYS=1000000 "$bin/test_unit_job" 'No turn grows*'
+}
+
+subject store "Damaged files and failed calls at many positions"
+prove_store() {
+  build release test_unit_store
+  HEADRACE_SWEEP=1000 "$bin/test_unit_store"
+  HEADRACE_SWEEP=50 pytest_all tests/python/store/test_store_damage.py
+}
+
+subject durable "200 kills at both ends of durable streams"
+prove_durable() { HEADRACE_ROUNDS=200 pytest_all tests/fault/test_durable.py; }
+
+subject travel "200 kills during each kind of queue move and hand-over"
+prove_travel() { HEADRACE_ROUNDS=200 pytest_all tests/fault/test_travel.py; }
+
+subject failover "A replica set's primary is killed 200 times, and its disk is deleted"
+prove_failover() { HEADRACE_ROUNDS=200 pytest_all tests/fault -k disk_deleted; }
+
+subject replicas "All faults and commands of a replica set, and 20 partitions of its primary"
+prove_replicas() {
+  pytest_all tests/fault/test_replica*.py tests/python/replicas
+  HEADRACE_ROUNDS=20 network_check replicas replica_partition
+}
+
+subject workers "Workers that start and die for a minute"
+prove_workers() { HEADRACE_CHAOS_SECONDS=60 pytest_all tests/fault/test_workers.py; }
+
+subject shared-memory "500 kills of publishers and subscribers that use shared memory"
+prove_shared_memory() { HEADRACE_KILLS=500 pytest_all tests/fault/test_shared_memory_kills.py; }
+
+subject database "40 kills of database relays"
+prove_database() { HEADRACE_RELAY_KILLS=40 pytest_all tests/python/database/test_database_proof.py; }
+
+subject interruptions "500 rounds of exits, forks, signals and cancellations in Python programs"
+prove_interruptions() { HEADRACE_ROUNDS=500 pytest_all tests/python/interruptions; }
+
+subject security "Altered traffic and revocations under load 20 times, and 1,000 starts of a secure link"
+prove_security() {
+  HEADRACE_ROUNDS=20 network_check tampering altered
+  HEADRACE_ROUNDS=20 network_check under_load revocation
+  build release test_unit_transport
+  HEADRACE_ROUNDS=50 "$bin/test_unit_transport"
+}
+
+subject calendar "Cron expressions, compared with cronsim"
+prove_calendar() {
+  build release calendar_driver
+  HEADRACE_ROUNDS=25 pytest_all tests/unit/calendar/test_oracle.py
+}
+
+subject python "The other Python tests with the marker long, such as the benchmarks of other systems"
+prove_python() {
+  setup_groups=long setup_apt
+  build/venv/bin/python -m pip install --disable-pip-version-check eclipse-zenoh
+  pytest_all tests/python --ignore tests/python/replicas -m 'long and not released'
+}
+
+subject released "The programs and the nodes of each release, beside today's"
+prove_released() { tools/test-released; }
+
+sanitize() { # preset
+  build "$1" sanitized_tests headrace_cli
+  [[ $1 == tsan ]] || run_tests cpu "$1" sanitized
+  run_tests waiting "$1" 'sanitized|program'
+  report --strict
+}
+
+subject asan "The C++ tests and the program under the address sanitizer, with all checks of undefined behaviour"
+prove_asan() { sanitize asan-full; }
+
+subject tsan "The C++ tests and the program under the thread sanitizer"
+prove_tsan() { sanitize tsan; }
+
+subject binding "The Python binding under the address sanitizer"
+prove_binding() { tools/test-python-asan; }
+
+subject fuzz "Each fuzzer for one minute, or for HEADRACE_FUZZ_SECONDS"
+prove_fuzz() {
+  local names=(tests/fuzz/*_fuzz.cc) name options
+  names=("${names[@]##*/}")
+  names=("${names[@]%_fuzz.cc}")
+  setup_groups=long setup_apt
+  build fuzz "${names[@]/#/fuzz_}"
+  for name in "${names[@]}"; do
+    options=(-max_total_time="${HEADRACE_FUZZ_SECONDS:-60}" -max_len=4200 -artifact_prefix=build/fuzz/)
+    [[ ! -f tests/fuzz/$name.dict ]] || options+=(-dict="tests/fuzz/$name.dict")
+    mkdir -p "build/fuzz/corpus/$name"
+    "build/fuzz/bin/fuzz_$name" "${options[@]}" "build/fuzz/corpus/$name" "tests/fuzz/corpus/$name"
+  done
+}
+
+subject django "The Django backend on Django 6, which needs Python 3.12 or later"
+prove_django() { tools/test-django6; }
+
+subject wheels "A wheel for each Python that is installed, the sdist, and an installation from git"
+prove_wheels() {
+  tools/wheel
+  tools/wheel --check-source
+}
+
+subject package "The Debian package, installed and used in namespaces"
+prove_package() { tools/deb --check; }

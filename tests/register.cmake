@@ -1,0 +1,74 @@
+# Functions that register tests with CTest. Labels decide where tools/test runs a test:
+#   ci         Only CI runs the test. The labels fault, netns, seeds and soak mean this too.
+#   cpu        The test computes and never waits, so it runs at idle priority beside the others.
+#   sanitized  CI runs the test in the sanitizer builds, and does not compile it a third time.
+#   program    The test runs the program `headrace` of a sanitizer build.
+#   compiled   The test needs a test program, and not only the product. headrace_add_test sets this label.
+
+add_custom_target(default_tier_tests)  # What tools/test builds.
+add_custom_target(optimized_tests)     # What CI builds without a sanitizer.
+add_custom_target(sanitized_tests)     # What CI builds with each sanitizer.
+
+find_program(HEADRACE_PYTHON3 python3 REQUIRED)
+set(HEADRACE_SCRIPT ${HEADRACE_PYTHON3} -B)
+set(HEADRACE_PYTEST ${PROJECT_SOURCE_DIR}/tests/python/run)
+if(HEADRACE_QUICK)
+  list(APPEND HEADRACE_PYTEST -m "not ci and not long")
+endif()
+
+# headrace_add_test(NAME COMMAND ... [NEEDS targets...] [LABELS ...] [ENVIRONMENT ...] [TIMEOUT seconds]
+#                   [COST seconds] [PRINTS regex]): one CTest entry, which runs in the root of the source tree.
+# The command may be a target. CTest starts the entries with the highest cost first. Exit code 77 means skipped.
+function(headrace_add_test name)
+  cmake_parse_arguments(PARSE_ARGV 1 TEST "" "TIMEOUT;COST;PRINTS" "COMMAND;NEEDS;LABELS;ENVIRONMENT")
+  if(NOT TEST_TIMEOUT)
+    set(TEST_TIMEOUT 300)
+  endif()
+  list(GET TEST_COMMAND 0 program)
+  if(TARGET ${program})
+    list(APPEND TEST_NEEDS ${program})
+  endif()
+  if(TEST_NEEDS AND NOT TEST_NEEDS MATCHES "^(headrace_cli|headrace-sim|installed_files)$")
+    list(APPEND TEST_LABELS compiled)
+  endif()
+  if(TEST_LABELS MATCHES "fault|netns|seeds|soak")
+    list(APPEND TEST_LABELS ci)
+  endif()
+  list(APPEND TEST_ENVIRONMENT HEADRACE_BIN=${PROJECT_BINARY_DIR}/bin)
+  add_test(NAME ${name} COMMAND ${TEST_COMMAND} WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
+  set_tests_properties(${name} PROPERTIES TIMEOUT ${TEST_TIMEOUT} LABELS "${TEST_LABELS}" SKIP_RETURN_CODE 77
+                       ENVIRONMENT "${TEST_ENVIRONMENT}")
+  if(TEST_COST)
+    set_tests_properties(${name} PROPERTIES COST ${TEST_COST})
+  endif()
+  if(TEST_PRINTS)
+    set_tests_properties(${name} PROPERTIES PASS_REGULAR_EXPRESSION "${TEST_PRINTS}")
+  endif()
+  if(TEST_NEEDS)
+    if(NOT "ci" IN_LIST TEST_LABELS)
+      add_dependencies(default_tier_tests ${TEST_NEEDS})
+    endif()
+    if("sanitized" IN_LIST TEST_LABELS)
+      add_dependencies(sanitized_tests ${TEST_NEEDS})
+    else()
+      add_dependencies(optimized_tests ${TEST_NEEDS})
+    endif()
+  endif()
+endfunction()
+
+# headrace_test(NAME [OPTIMIZED] SOURCES ... [APART ...] [ALONE ...] LIBRARIES ... [options of headrace_add_test]):
+# one Catch2 program. OPTIMIZED makes CI run the program in the optimized build too, for cases that a sanitizer
+# excludes or shortens.
+function(headrace_test name)
+  cmake_parse_arguments(TEST "OPTIMIZED" "TIMEOUT;COST" "SOURCES;APART;ALONE;LIBRARIES;LABELS" ${ARGN})
+  add_executable(test_${name} ${TEST_SOURCES})
+  headrace_groups(test_${name} KIND test APART ${TEST_APART} ALONE ${TEST_ALONE})
+  target_link_libraries(test_${name} PRIVATE headrace_test_main headrace_warnings ${TEST_LIBRARIES})
+  if(NOT TEST_OPTIMIZED)
+    list(APPEND TEST_LABELS sanitized)
+  endif()
+  headrace_add_test(${name} COMMAND test_${name} LABELS ${TEST_LABELS} TIMEOUT "${TEST_TIMEOUT}" COST "${TEST_COST}"
+    ENVIRONMENT TSAN_OPTIONS=suppressions=${PROJECT_SOURCE_DIR}/tests/tsan.supp UBSAN_OPTIONS=print_stacktrace=1)
+  list(TRANSFORM TEST_SOURCES PREPEND ${CMAKE_CURRENT_SOURCE_DIR}/)
+  set_property(GLOBAL APPEND PROPERTY HEADRACE_TEST_FILES ${TEST_SOURCES})
+endfunction()

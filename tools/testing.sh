@@ -1,0 +1,64 @@
+# shellcheck shell=bash disable=SC2154  # tools/steps.sh sets $root and $logs.
+# Runs CTest entries for tools/test and tools/test-long. Source this file after tools/steps.sh.
+#
+# Most tests wait for processes and timers, and they need the processor at once when they wake. So
+# many of these tests run at a time. Compilers, linters and the tests with the label `cpu` run beside
+# them at idle priority, and get the processor time that is left. tests/register.cmake explains the labels.
+
+results=${results:-$root/build/results}
+waiting_tests=${HEADRACE_TEST_JOBS:-$((4 * $(nproc)))}
+
+clear_results() {
+  rm -rf "$results"
+  mkdir -p "$results"
+}
+
+# Prints the failures, the skips and the totals of all runs of CTest. With --strict, a skip is a failure.
+report() { build/venv/bin/python -B tests/report.py "$@" "$results"/*.xml; }
+
+# Runs the tests that have one of some labels and none of others. Both are written as `a|b`, and either may be
+# empty. A failed test does not fail this function, so that the other tests still run. `report` names the test.
+run_tests() { # waiting|cpu, build, labels, excluded labels
+  local file options=(--parallel "$waiting_tests") excluded=cpu
+  file=$(mktemp "$results/$2.XXXXXX.xml")
+  [[ $1 == waiting ]] || options=(--parallel "$(nproc)" --label-regex '^cpu$') excluded=
+  [[ -z $3 ]] || options+=(--label-regex "^($3)\$")
+  excluded+=${excluded:+${4:+|}}${4:-}
+  [[ -z $excluded ]] || options+=(--label-exclude "^($excluded)\$")
+  ctest --test-dir "build/$2" --output-on-failure --no-tests=error --timeout 300 --output-junit "$file" \
+    --test-output-size-passed 1000000 --test-output-size-failed 1000000 "${options[@]}" ||
+    grep -q '<testcase ' "$file"
+}
+
+# Queues a command at idle priority. The command starts when the previous one has ended.
+declare -A idle_pids=()
+last_idle=
+start_idle() { # name, command...
+  set -m # A process group of its own, so that the trap ends all that the command has started.
+  (
+    chrt --idle --pid 0 "$BASHPID" 2>/dev/null || renice -n 19 -p "$BASHPID" >/dev/null
+    while [[ -n $last_idle ]] && kill -0 "$last_idle" 2>/dev/null; do sleep 0.2; done
+    "${@:2}"
+  ) >"$logs/$1.log" 2>&1 </dev/null &
+  set +m
+  last_idle=$!
+  idle_pids[$1]=$!
+  trap 'kill -- "${idle_pids[@]/#/-}" 2>/dev/null || true' EXIT
+}
+
+# Waits for a command of start_idle. Prints its output if it has failed, or always with --show.
+await_idle() { # name [--show]
+  local status=0
+  wait "${idle_pids[$1]}" || status=$?
+  unset "idle_pids[$1]"
+  ((status == 0 && $# == 1)) || cat "$logs/$1.log"
+  return "$status"
+}
+
+# Compiles what the targets need, and links no program. The linker's large writes could delay the disk
+# syncs of the tests that run meanwhile.
+compile_objects() { # build, targets...
+  local objects
+  mapfile -t objects < <(ninja -C "build/$1" -t commands "${@:2}" | sed -n 's/.* -o \([^ ]*\.o\) -c .*/\1/p')
+  ninja -C "build/$1" -j "$CMAKE_BUILD_PARALLEL_LEVEL" "${objects[@]}"
+}
