@@ -21,7 +21,9 @@ endif()
 # The command may be a target. CTest starts the entries with the highest cost first. Exit code 77 means skipped.
 function(headrace_add_test name)
   cmake_parse_arguments(PARSE_ARGV 1 TEST "" "TIMEOUT;COST;PRINTS" "COMMAND;NEEDS;LABELS;ENVIRONMENT")
-  if(NOT TEST_TIMEOUT)
+  if("cpu" IN_LIST TEST_LABELS)
+    set(TEST_TIMEOUT 1800)  # Other tests may take the processor for minutes.
+  elseif(NOT TEST_TIMEOUT)
     set(TEST_TIMEOUT 300)
   endif()
   list(GET TEST_COMMAND 0 program)

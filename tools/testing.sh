@@ -5,7 +5,7 @@
 # many of these tests run at a time. Compilers, linters and the tests with the label `cpu` run beside
 # them at idle priority, and get the processor time that is left. tests/register.cmake explains the labels.
 
-results=${results:-$root/build/results}
+results=$root/build/results
 waiting_tests=${HEADRACE_TEST_JOBS:-$((4 * $(nproc)))}
 
 clear_results() {
@@ -34,16 +34,21 @@ run_tests() { # waiting|cpu, build, labels, excluded labels
 declare -A idle_pids=()
 last_idle=
 start_idle() { # name, command...
-  set -m # A process group of its own, so that the trap ends all that the command has started.
-  (
-    chrt --idle --pid 0 "$BASHPID" 2>/dev/null || renice -n 19 -p "$BASHPID" >/dev/null
-    while [[ -n $last_idle ]] && kill -0 "$last_idle" 2>/dev/null; do sleep 0.2; done
-    "${@:2}"
-  ) >"$logs/$1.log" 2>&1 </dev/null &
-  set +m
+  # Linux shares the processor between sessions before it looks at priorities, and each process of a test has a
+  # session of its own. So the command needs a session with a low priority too.
+  # shellcheck disable=SC2016  # the variables of the inner shell
+  setsid bash -c 'source tools/steps.sh; source tools/testing.sh; run_idle "$@"' \
+    "$0" "$last_idle" "${@:2}" >"$logs/$1.log" 2>&1 </dev/null &
   last_idle=$!
   idle_pids[$1]=$!
   trap 'kill -- "${idle_pids[@]/#/-}" 2>/dev/null || true' EXIT
+}
+
+run_idle() { # the process to wait for or nothing, command...
+  { echo 19 >/proc/self/autogroup; } 2>/dev/null || true
+  chrt --idle --pid 0 $$ 2>/dev/null || renice -n 19 -p $$ >/dev/null
+  while [[ -n $1 ]] && kill -0 "$1" 2>/dev/null; do sleep 0.2; done
+  "${@:2}"
 }
 
 # Waits for a command of start_idle. Prints its output if it has failed, or always with --show.

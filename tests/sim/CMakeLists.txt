@@ -5,7 +5,7 @@ endif()
 
 function(headrace_seeds name)
   headrace_add_test(${name} COMMAND ${HEADRACE_SCRIPT} ${CMAKE_CURRENT_SOURCE_DIR}/seeds.py $<TARGET_FILE:headrace-sim>
-                    ${ARGN} NEEDS headrace-sim TIMEOUT 3000)
+                    ${ARGN} NEEDS headrace-sim)
 endfunction()
 headrace_seeds(sim_few_seeds --fixed 2 LABELS cpu sanitized COST 60)
 if(HEADRACE_SANITIZE)
@@ -13,11 +13,11 @@ if(HEADRACE_SANITIZE)
 endif()
 headrace_seeds(sim_seeds --fixed 50 --fresh 50 LABELS cpu seeds COST 500)
 
-headrace_test(sim OPTIMIZED LABELS cpu ci TIMEOUT 1800 COST 100
+headrace_test(sim OPTIMIZED LABELS cpu ci COST 100
   SOURCES durable_test.cc durable_start_test.cc ledger_test.cc plants_test.cc raft_test.cc replica_sets_test.cc
           scenarios_test.cc schedules_test.cc travel_test.cc
   LIBRARIES headrace_sim_core headrace_sim_replicas)
-headrace_test(sim_members OPTIMIZED LABELS cpu ci TIMEOUT 1800 SOURCES members_test.cc LIBRARIES headrace_sim_members)
+headrace_test(sim_members OPTIMIZED LABELS cpu ci SOURCES members_test.cc LIBRARIES headrace_sim_members)
 
 headrace_add_test(sim_members_json COMMAND headrace-sim --scenario one-crash --members 20 --json
                   PRINTS "\"trace_hash\": \"[0-9a-f]+\"")

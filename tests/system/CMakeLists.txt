@@ -18,7 +18,7 @@ if(NOT HEADRACE_SANITIZE)
   headrace_add_test(structure_self_check COMMAND ${structure} --self-check)
 
   headrace_add_test(installed COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/installed ${PROJECT_BINARY_DIR}
-                    NEEDS installed_files LABELS cpu ci TIMEOUT 1800)
+                    NEEDS installed_files LABELS cpu ci)
 endif()
 
 add_subdirectory(bench)
