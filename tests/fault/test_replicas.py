@@ -14,7 +14,7 @@ from concurrent.futures import ThreadPoolExecutor
 import headrace
 import pytest
 from harness import seeded, wait_for
-from releases import RELEASES
+from releases import RELEASES, since
 from replica_audit import audit
 from replica_harness import PATIENCE, SET, all_jobs, set_endpoint, under_load
 from replica_journal import Reader
@@ -565,7 +565,7 @@ def test_disk_use_stays_bounded_with_a_dead_host_and_a_job_that_never_runs(share
 
 @pytest.mark.long
 @pytest.mark.released
-@pytest.mark.parametrize("release", [version for version in RELEASES if version != "0.1"])
+@pytest.mark.parametrize("release", since("0.2"))
 def test_workers_of_a_release_follow_the_set_through_restarts_and_a_kill(tmp_path, release):
     with under_load(tmp_path, "released", released=RELEASES[release].package) as load:
         cluster = load.cluster

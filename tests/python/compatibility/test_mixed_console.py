@@ -1,8 +1,6 @@
 """Today's console shows a cluster that has nodes of earlier releases."""
 
 import json
-import os
-import subprocess
 import sys
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -11,9 +9,10 @@ from typing import Any
 
 import headrace
 import pytest
-from conftest import wait_for
 from consoles import PATIENCE, Server
-from releases import RELEASES
+from processes import Process
+from releases import RELEASES, since
+from waiting import wait_for
 
 pytestmark = [pytest.mark.long, pytest.mark.released]
 
@@ -43,15 +42,25 @@ with headrace.Node(name="old", data=sys.argv[1], join=[sys.argv[2]]) as node:
 @contextmanager
 def released_node(release: str, folder: Path, seed: headrace.Node, code: str = "") -> Iterator[str]:
     """Runs the node `old` of a release such as "0.2", and yields its endpoint after `code`."""
-    with subprocess.Popen(
-        [sys.executable, "-c", RELEASED_NODE, folder / "old", seed.endpoint, code],
-        stdin=subprocess.PIPE,
-        stdout=subprocess.PIPE,
-        text=True,
-        env=os.environ | RELEASES[release].variables,
-        cwd=folder,
-    ) as old:
-        yield old.stdout.readline().strip()
+    command = [sys.executable, "-c", RELEASED_NODE, folder / "old", seed.endpoint, code]
+    with Process(command, env=RELEASES[release].environment) as old:
+        yield old.line()
+
+
+@pytest.mark.parametrize("release", since("0.3.0"))
+def test_a_node_of_a_release_with_a_console_is_shown_in_full(node, tmp_path, release):
+    code = 'node.consume("work", lambda job: None, hwm=6, lwm=3); node.jobs.add("work").result(60)'
+    with released_node(release, tmp_path, node, code) as endpoint:
+        for asked in (node, endpoint):
+            with Server(asked) as server:
+                cluster = server.wait(
+                    "cluster", lambda c: len(c["nodes"]) == 2 and not c["missing"]
+                )
+                assert [one["hwm"] for one in cluster["nodes"][1]["consumers"]] == [6]
+                history = server.wait("history", lambda h: not h["missing"])
+                assert sum(filter(None, history["succeeded"])) == 1
+                server.wait("jobs", lambda j: [one["topic"] for one in j["jobs"]] == ["work"])
+                assert server.get("queues")["older_owners"] == []
 
 
 @pytest.mark.parametrize("release", ["0.1", "0.2"])

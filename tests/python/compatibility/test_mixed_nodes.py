@@ -1,21 +1,21 @@
 """Nodes of each release work in one cluster with today's nodes."""
 
 import contextlib
-import os
-import subprocess
 import sys
 import threading
-import time
 
 import headrace
 import pytest
-from releases import RELEASES
+from processes import Process
+from releases import RELEASES, TODAY, since
+from waiting import wait_for
 
 pytestmark = [pytest.mark.long, pytest.mark.released]
 
-# Says where it is, then does what it is told, line by line.
+PATIENCE = 60
+# Prints its endpoint, and then the value of each expression that it reads.
 NODE = """
-import sys, time, uuid, headrace
+import sys, headrace
 node = headrace.Node(**eval(sys.argv[1]))
 node.wait_ready(30)
 print(repr(node.endpoint), flush=True)
@@ -24,17 +24,17 @@ for line in sys.stdin:
 """
 
 
-class Elsewhere:
-    def __init__(self, process):
-        self.process = process
-        self.endpoint = self.answer()
+class Elsewhere(Process):
+    """A node of any build, in a process of its own."""
 
-    def answer(self):
-        return eval(self.process.stdout.readline())
+    def __init__(self, build, options):
+        super().__init__([sys.executable, "-c", NODE, repr(options)], env=build.environment)
+        with self.starting():
+            self.endpoint = eval(self.line())
 
     def ask(self, expression):
-        print(expression, file=self.process.stdin, flush=True)
-        return self.answer()
+        self.tell(expression)
+        return eval(self.line())
 
     def do(self, expression):
         self.ask(f"({expression}) is None")
@@ -44,18 +44,9 @@ class Elsewhere:
 def elsewhere(tmp_path):
     with contextlib.ExitStack() as stack:
 
-        def start(env=None, **options):
+        def start(build=TODAY, **options):
             options = {"data": str(tmp_path / "owner"), **options}
-            process = subprocess.Popen(
-                [sys.executable, "-c", NODE, repr(options)],
-                stdin=subprocess.PIPE,
-                stdout=subprocess.PIPE,
-                text=True,
-                env={**os.environ, **(env or {})},
-            )
-            stack.enter_context(process)
-            stack.callback(process.kill)
-            return Elsewhere(process)
+            return stack.enter_context(Elsewhere(build, options))
 
         yield start
 
@@ -66,15 +57,8 @@ def joined(owner):
     return node
 
 
-def wait_for(holds):
-    deadline = time.monotonic() + 60
-    while not holds():
-        assert time.monotonic() < deadline
-        time.sleep(0.01)
-
-
 def test_an_owner_of_release_0_2_gives_right_results_for_filters_that_it_ignores(elsewhere):
-    old = elsewhere(RELEASES["0.2"].variables)
+    old = elsewhere(RELEASES["0.2"])
 
     def give_up(job):
         raise headrace.GiveUp("broken")
@@ -83,11 +67,11 @@ def test_an_owner_of_release_0_2_gives_right_results_for_filters_that_it_ignores
         guest.consume("a", give_up)
         other.consume("b", give_up)
         jobs = guest.jobs.add_many([{"topic": "a"}] * 1100 + [{"topic": "b"}] * 3)
-        wait_for(lambda: guest.jobs.count(state="GIVEN_UP") == len(jobs))
-        wait_for(lambda: other.id in {member.id for member in guest.members()})
+        wait_for(lambda: guest.jobs.count(state="GIVEN_UP") == len(jobs), PATIENCE)
+        wait_for(lambda: other.id in {member.id for member in guest.members()}, PATIENCE)
         first, second, third = (job.id for job in jobs[-3:])
         again = guest.jobs.retry(first)
-        wait_for(lambda: again.info().state == "GIVEN_UP")
+        wait_for(lambda: again.info().state == "GIVEN_UP", PATIENCE)
         assert guest.jobs.count(failed=True) == len(jobs)
         assert [job.id for job in guest.jobs.find(retried=True, newest=True)] == [first]
         page = guest.jobs.find(failed=True, worker=other.name, limit=2)
@@ -98,11 +82,11 @@ def test_an_owner_of_release_0_2_gives_right_results_for_filters_that_it_ignores
         assert guest.jobs.count() == 1100
 
 
-@pytest.mark.parametrize("release", ["0.1", "0.2"])
+@pytest.mark.parametrize("release", RELEASES)
 def test_nodes_of_a_release_and_of_today_work_together(elsewhere, tmp_path, release):
-    released = RELEASES[release].variables
+    released = RELEASES[release]
     old = elsewhere(released)
-    assert old.ask("headrace.__file__").startswith(released["PYTHONPATH"])
+    assert old.ask("headrace.__file__").startswith(released.package)
     new = elsewhere(data=str(tmp_path / "new"), join=[old.endpoint])
     guests = [
         elsewhere(released, data=None, join=[new.endpoint]),
@@ -118,16 +102,22 @@ def test_nodes_of_a_release_and_of_today_work_together(elsewhere, tmp_path, rele
             assert node.ask(f"[job.result(30) for job in {jobs}]") == sizes
             assert node.ask(f"bytes(node.request('ask.{name}').payload)") == name.encode()
     with joined(new) as guest:
-        wait_for(lambda: old.endpoint in {member.endpoint for member in guest.members()})
-        with pytest.raises(headrace.Unreachable, match="runs release 0.1 or 0.2"):
-            guest.metrics(old.ask("node.id"), timeout=30)
+        wait_for(lambda: old.endpoint in {member.endpoint for member in guest.members()}, PATIENCE)
+        if release in since("0.3.0"):
+            assert guest.metrics(old.ask("node.id"), timeout=30)
+        else:
+            with pytest.raises(headrace.Unreachable, match="runs release 0.1 or 0.2"):
+                guest.metrics(old.ask("node.id"), timeout=30)
     if release == "0.1":
         with joined(old) as guest, pytest.raises(headrace.Invalid, match="runs release 0.1"):
             guest.jobs.add("old", key="k")
 
     # The old one runs the jobs of a schedule.
     new.do("node.schedules.set('tick', 'every 200ms', job='old')")
-    wait_for(lambda: new.ask("len(node.jobs.find(state='SUCCEEDED', tag='schedule:tick'))") >= 3)
+    wait_for(
+        lambda: new.ask("len(node.jobs.find(state='SUCCEEDED', tag='schedule:tick'))") >= 3,
+        PATIENCE,
+    )
     new.do("node.schedules['tick'].remove()")
 
     # The old owner is replaced while one of its jobs runs elsewhere: that run counts.
@@ -135,45 +125,45 @@ def test_nodes_of_a_release_and_of_today_work_together(elsewhere, tmp_path, rele
         runs, go_on = [], threading.Event()
         worker.consume("long", lambda job: runs.append(job.id) or go_on.wait(60))
         job = old.ask("node.jobs.add('long').id")
-        wait_for(lambda: runs)
-        old.process.kill()
-        old.process.wait()
+        wait_for(lambda: runs, PATIENCE)
+        old.kill()
         upgraded = elsewhere(join=[new.endpoint])
         go_on.set()
-        wait_for(lambda: upgraded.ask(f"node.jobs.get('{job}').state == 'SUCCEEDED'"))
+        wait_for(lambda: upgraded.ask(f"node.jobs.get('{job}').state == 'SUCCEEDED'"), PATIENCE)
         assert runs == [job]
         assert upgraded.ask("len(node.jobs.find(state='SUCCEEDED'))") == 17
 
 
 @pytest.mark.parametrize("older", ["a", "b"])
-def test_queues_events_and_schedules_cross_between_release_0_2_and_today(
-    elsewhere, tmp_path, older
+@pytest.mark.parametrize("release", since("0.2"))
+def test_queues_events_and_schedules_cross_between_a_release_and_today(
+    elsewhere, tmp_path, release, older
 ):
-    env = {older: RELEASES["0.2"].variables}
-    a = elsewhere(env.get("a"), name="a", data=str(tmp_path / "a"))
-    b = elsewhere(env.get("b"), name="b", data=str(tmp_path / "b"), join=[a.endpoint])
+    builds = {"a": TODAY, "b": TODAY, older: RELEASES[release]}
+    a = elsewhere(builds["a"], name="a", data=str(tmp_path / "a"))
+    b = elsewhere(builds["b"], name="b", data=str(tmp_path / "b"), join=[a.endpoint])
     for node in (a, b):
         node.do("globals().update(ran=[], got=[])")
 
     # An ordered queue of the cluster moves there and back, and a consumer at `b` runs it.
     a.do("node.queues['line'].set(topics='line', type='ordered', scope='cluster', suspended=True)")
-    wait_for(lambda: b.ask("'line' in list(node.queues)"))
+    wait_for(lambda: b.ask("'line' in list(node.queues)"), PATIENCE)
     b.do("[node.jobs.add('line', {'n': n}, id=f'{n + 1:032x}', unique=str(n)) for n in range(50)]")
     for home in ("b", "a"):
         a.do(f"node.queues['line'].move('{home}', timeout=30)")
     b.do("node.consume('line', lambda job: ran.append(job.params['n']))")
     a.do("node.queues['line'].resume()")
-    wait_for(lambda: len(b.ask("ran")) >= 50)
+    wait_for(lambda: len(b.ask("ran")) >= 50, PATIENCE)
     assert b.ask("ran") == list(range(50))
 
     # Durable events, those of a schedule among them.
     b.do("node.register('order', lambda event: got.append(event.params.get('n')), durable='bill')")
-    wait_for(lambda: a.ask("len(node.outbox.info().destinations)"))
+    wait_for(lambda: a.ask("len(node.outbox.info().destinations)"), PATIENCE)
     a.do("[node.publish('order', {'n': n}, durable=True) for n in range(50)]")
     a.do("node.schedules.set('tick', 'every 200ms', event='order')")
-    wait_for(lambda: len(b.ask("got")) >= 53)
+    wait_for(lambda: len(b.ask("got")) >= 53, PATIENCE)
     assert b.ask("got[:50]") == list(range(50))
-    wait_for(lambda: b.ask("node.schedules['tick'].info().counts.fired") >= 3)
+    wait_for(lambda: b.ask("node.schedules['tick'].info().counts.fired") >= 3, PATIENCE)
 
     # The other node inherits the jobs, the queue and the schedule.
     job = a.ask("node.jobs.add('left').id")
@@ -181,4 +171,4 @@ def test_queues_events_and_schedules_cross_between_release_0_2_and_today(
     assert b.ask(f"node.jobs.get('{job}').owner == node.id")
     assert b.ask("node.queues['line'].info().home") == "b"
     fired = len(b.ask("got"))
-    wait_for(lambda: len(b.ask("got")) >= fired + 3)
+    wait_for(lambda: len(b.ask("got")) >= fired + 3, PATIENCE)

@@ -1,52 +1,35 @@
 """Programs and data of each release go on working (tests/golden/released)."""
 
+import datetime
 import json
-import os
-import pathlib
-import re
-import subprocess
-import sys
-import tarfile
 
 import headrace
 import pytest
-from conftest import wait_for
+from processes import PROGRAM, Daemon, run
+from releases import RELEASES, run_frozen
+from waiting import wait_for
 
-RELEASED = pathlib.Path(__file__).resolve().parents[2] / "golden" / "released"
-BIN = os.environ.get("HEADRACE_BIN")
-
-
-def run(*command):
-    done = subprocess.run(command, capture_output=True, text=True, timeout=120, check=False)
-    assert done.returncode == 0, done.stdout + done.stderr
-    assert done.stdout.endswith("still right\n")
+# These stores dial the loopback ports of their former peers, where another test may listen by now.
+CLUSTER = "released"
 
 
-each_release = pytest.mark.parametrize(
-    "release", [RELEASED, RELEASED / "0.2.0"], ids=["0.1", "0.2"]
-)
-
-
-@each_release
+@pytest.mark.parametrize("release", RELEASES)
 def test_a_python_program_of_the_release_runs(release):
-    run(sys.executable, str(release / "program.py"))
+    run_frozen(RELEASES[release].files / "program.py")
 
 
-@pytest.mark.skipif(BIN is None, reason="HEADRACE_BIN names no folder of programs")
-@each_release
+@pytest.mark.parametrize("release", RELEASES)
 def test_a_script_of_the_release_runs(release):
-    run(str(release / "program.sh"), str(pathlib.Path(BIN or ".") / "headrace"))
+    run_frozen(RELEASES[release].files / "program.sh", PROGRAM)
 
 
 @pytest.fixture
 def data(tmp_path):
-    with tarfile.open(RELEASED / "data.tar.gz") as archive:
-        archive.extractall(tmp_path)
-    return tmp_path / "data"
+    return RELEASES["0.1"].unpack(tmp_path) / "data"
 
 
 def test_a_data_directory_of_the_release_opens_whole(data):
-    with headrace.Node(data=data, beacon=False) as node:
+    with headrace.Node(data=data, cluster=CLUSTER, beacon=False) as node:
         counts = {"part.drill": 300, "part.paint": 1, "part.weigh": 1, "part.polish": 1}
         for topic, count in counts.items():
             assert len(node.jobs.find(topic=topic, limit=1000)) == count, topic
@@ -76,19 +59,9 @@ def test_a_data_directory_of_the_release_opens_whole(data):
         assert seen["part.weigh"] == [({"grams": 1.5}, b"")]
 
 
-@pytest.mark.skipif(BIN is None, reason="HEADRACE_BIN names no folder of programs")
 def test_a_daemon_keeps_the_registrations_of_the_release(data):
-    program = str(pathlib.Path(BIN or ".") / "headrace")
-    where = ["--data", str(data), "--listen", "tcp://127.0.0.1:*", "--no-beacon"]
-    with subprocess.Popen([program, "node", *where], stdout=subprocess.PIPE, text=True) as daemon:
-        try:
-            endpoint = re.search(r"tcp://\S+", daemon.stdout.readline()).group()
-            listed = subprocess.run(
-                [program, "register", "list", "--json", "--node", endpoint],
-                capture_output=True, text=True, timeout=30, check=True,
-            )  # fmt: skip
-        finally:
-            daemon.terminate()
+    with Daemon("--data", data, "--cluster", CLUSTER, "--no-beacon") as daemon:
+        listed = run("register", "list", "--json", "--node", daemon.endpoint)
     (row,) = json.loads(listed.stdout)
     assert (row["number"], row["topic"], row["action"]) == (1, "alarm.>", "log")
     settings = {"file": "alarms.log", "where": "celsius > 40", "sink": "true"}
@@ -99,11 +72,10 @@ def test_a_daemon_keeps_the_registrations_of_the_release(data):
 @pytest.fixture
 def format_2(tmp_path):
     """The node of tests/golden/released/0.2.0/make_data.py, as it was killed."""
-    with tarfile.open(RELEASED / "0.2.0" / "data.tar.gz") as archive:
-        archive.extractall(tmp_path)
+    RELEASES["0.2"].unpack(tmp_path)
     century = 100 * 365 * 86400
     with headrace.Node(
-        name="kept", data=tmp_path / "data", moved=True, keep_results=century
+        name="kept", cluster=CLUSTER, data=tmp_path / "data", moved=True, keep_results=century
     ) as node:
         yield node
 
@@ -119,7 +91,15 @@ def test_the_queues_and_jobs_of_a_format_2_store_open_whole(format_2):
     assert (paused.title, paused.priority, paused.not_before.year) == ("Grün", 9, 2999)
     assert node.jobs.handle("cd" * 16).result(0) == {"holes": 4}
     later = node.jobs.get("cf" * 16)
-    assert (later.state, later.kept, later.attempt) == ("DELAYED", {"page": 7}, 1)
+    # The release shortened the delay of 50 years to 49.7 days.
+    due = datetime.datetime(2027, 2, 14, 1, 26, 14, 30726, tzinfo=datetime.timezone.utc)
+    waits = datetime.datetime.now(datetime.timezone.utc) < due
+    assert (later.state, later.kept, later.attempt) == (
+        "DELAYED" if waits else "QUEUED",
+        {"page": 7},
+        1,
+    )
+    assert not waits or later.not_before == due
     assert node.jobs.add("render.frame", unique="frame-1").id == "ab" * 16
 
     booked, resized = [], {f"camera-{n}": [] for n in range(3)}
@@ -151,7 +131,9 @@ def test_the_durable_events_of_a_format_2_store_open_whole(format_2, tmp_path):
     assert (dead.id, dead.params) == ("da" * 16, {"order": -1})
     node.register("price.gold", lambda event: prices.append(event.params), latest=True)
     node.register("order.>", lambda event: billed.append(event.params["order"]), durable="billing")
-    with headrace.Node(data=tmp_path / "away", join=node.endpoint, moved=True) as away:
+    with headrace.Node(
+        data=tmp_path / "away", cluster=CLUSTER, join=node.endpoint, moved=True
+    ) as away:
         away.register(
             "order.>", lambda event: archived.append(event.params["order"]), durable="archive"
         )

@@ -5,7 +5,12 @@ Run as a program, this file prints the version and the commit of each release.
 """
 
 import dataclasses
+import os
+import sys
+import tarfile
 from pathlib import Path
+
+from processes import PROGRAM, run_command
 
 ROOT = Path(__file__).resolve().parents[3]
 
@@ -34,18 +39,51 @@ class Release:
         return Path(self.package) / "bin/headrace"
 
     @property
-    def variables(self) -> dict[str, str]:
-        """The environment variables with which Python imports the release's package."""
-        return {"PYTHONPATH": self.package}
+    def environment(self) -> dict[str, str]:
+        """The environment in which Python imports the release's package."""
+        return os.environ | {"PYTHONPATH": self.package}
+
+    def unpack(self, folder: Path) -> Path:
+        """Unpacks the release's frozen data into a folder, and returns the folder."""
+        with tarfile.open(self.files / "data.tar.gz") as archive:
+            archive.extraction_filter = lambda entry, _: entry  # The modes of the keys matter.
+            archive.extractall(folder)
+        return folder
 
 
+class Today:
+    """The current build, for a test that also takes the build of a release."""
+
+    program = Path(PROGRAM)
+
+    @property
+    def environment(self) -> dict[str, str]:
+        return dict(os.environ)
+
+
+def run_frozen(program: Path, *arguments: object, **options: object) -> None:
+    """Runs a frozen script or Python program, which checks its own results."""
+    interpreter = [sys.executable, "-B"] if program.suffix == ".py" else []
+    done = run_command([*interpreter, program, *arguments], timeout=110, **options)
+    assert done.stdout.endswith("still right\n")
+
+
+TODAY = Today()
 RELEASES = {
     release.version: release
     for release in (
         Release("0.1", "cd9e1d6", "."),
         Release("0.2", "8e65010", "0.2.0"),
+        Release("0.3.0", "b6323f70", "0.3.0"),
     )
 }
+
+
+def since(version: str) -> list[str]:
+    """The versions from this release on, for the test of a feature that the release added."""
+    versions = list(RELEASES)
+    return versions[versions.index(version) :]
+
 
 if __name__ == "__main__":
     for release in RELEASES.values():
