@@ -61,6 +61,7 @@ def test_tasks_cross_between_a_release_and_today(tmp_path, release, older):
             run_frozen(TASKS, "new", "rows", **like("producer"))
 
 
+@pytest.mark.timeout(330)
 @pytest.mark.parametrize("release", since("0.2"))
 def test_a_cluster_of_a_release_becomes_secure_in_rolling_restarts(release):
     """The script needs root. Without root, its exit code is 77 and this test fails."""
