@@ -5,6 +5,7 @@ structure.py CHECK [ROOT]     one of the checks below; prints each violation
 structure.py --self-check     plants a violation of each check and sees that it is caught
 """
 
+import ast
 import pathlib
 import re
 import sys
@@ -16,6 +17,22 @@ LAYERS = ["core", "transport", "nodes", "tools"]
 LINES, TEST_LINES = 600, 800
 SOURCE_SUFFIXES = {".h", ".cc", ".py", ".pyi", ".sh", ".cmake", ".in", ".toml", ".txt"}
 PROGRAMS = {"headrace", "headrace-sim"}
+
+HARNESS = "tests/python/support"
+WITHOUT_HARNESS = (
+    f"{HARNESS}/processes.py",
+    f"{HARNESS}/waiting.py",
+    "tests/golden/released/",
+    "tests/manual/systemctl.py",  # A program whose services outlive it.
+    # These still have process classes of their own.
+    f"{HARNESS}/replica_sets.py",
+    "tests/fault/",
+    "tests/manual/",
+    "tests/netns/",
+    "tests/python/compatibility/",
+    "tests/python/replicas/",
+    "tests/system/",
+)
 
 NETWORK = (
     r"zmq\w*\.hpp|zmq\.h|sys/(socket|un|epoll|select)\.h|poll\.h|net\w*/.*|arpa/.*"
@@ -131,6 +148,30 @@ def readme_is_true(root: Root) -> Violations:
         yield f"README.md: names a program {program}, which is not built"
 
 
+def harness_faults(tree: ast.AST) -> Iterator[Tuple[int, str]]:
+    """The line and the fault of each place that does the harness's work or imports a test."""
+    for node in ast.walk(tree):
+        if isinstance(node, (ast.Import, ast.ImportFrom)):
+            names = [alias.name for alias in node.names]
+            for module in [node.module or ""] if isinstance(node, ast.ImportFrom) else names:
+                if module == "conftest" or module.startswith("test_"):
+                    yield node.lineno, f"imports {module}; move the helper to a module of its own"
+            if "Popen" in names:
+                yield node.lineno, f"imports Popen; use {HARNESS}/processes.py"
+        elif isinstance(node, ast.Attribute) and node.attr == "Popen":
+            yield node.lineno, f"uses Popen; use {HARNESS}/processes.py"
+        elif isinstance(node, ast.FunctionDef) and node.name == "wait_for":
+            yield node.lineno, f"defines wait_for; use {HARNESS}/waiting.py"
+
+
+def tests_use_the_harness(root: Root) -> Violations:
+    for path in sorted((root / "tests").rglob("*.py")):
+        name = path.relative_to(root).as_posix()
+        if not name.startswith(WITHOUT_HARNESS):
+            for line, fault in harness_faults(ast.parse(path.read_text())):
+                yield f"{name}:{line}: {fault}"
+
+
 CHECKS: Dict[str, Callable[[Root], Violations]] = {
     check.__name__: check
     for check in (
@@ -139,6 +180,7 @@ CHECKS: Dict[str, Callable[[Root], Violations]] = {
         folders_form_no_cycle,
         files_are_short,
         readme_is_true,
+        tests_use_the_harness,
     )
 }
 
@@ -186,6 +228,11 @@ PLANTED: List[Tuple[str, Dict[str, str]]] = [
     ("readme_is_true", {"README.md": "```\ntools/setup\n```\n", "tools/setup": "#!/bin/sh\n"}),
     ("readme_is_true", {"README.md": "`build/release/bin/flightrace`\n"}),
     ("readme_is_true", {"README.md": "See [there](docs/THERE.md).\n"}),
+    ("tests_use_the_harness", {"tests/python/a/test_a.py": "from test_b import helper\n"}),
+    ("tests_use_the_harness", {"tests/python/a/site.py": "import conftest\n"}),
+    ("tests_use_the_harness", {"tests/python/a/test_a.py": "def wait_for(holds): ...\n"}),
+    ("tests_use_the_harness", {"tests/python/a/test_a.py": "subprocess.Popen(['a'])\n"}),
+    ("tests_use_the_harness", {"tests/python/a/test_a.py": "from subprocess import Popen\n"}),
 ]
 CLEAN = {
     "README.md": "Run `build/release/bin/headrace`.\n",
@@ -196,6 +243,8 @@ CLEAN = {
     "nodes/b/b.h": '#include "headrace/node.h"\n#include "nodes/b/c.h"\n#include "nodes/c/c.h"\n',
     "tools/a.cc": '#include "headrace/node.h"\n' * LINES,
     "tests/unit/a_test.cc": "int a;\n" * TEST_LINES,
+    "tests/python/a/test_a.py": "from waiting import wait_for\nPROGRAM = 'subprocess.Popen([])'\n",
+    "tests/python/support/waiting.py": "def wait_for(holds): ...\n",
 }
 
 

@@ -12,8 +12,8 @@ from contextlib import asynccontextmanager
 import headrace
 import pytest
 from aio_support import LONG, eventually, on_loop
-from conftest import closed_port
 from headrace import aio, outbox
+from processes import closed_port
 
 
 @pytest.fixture(params=["node", "client"])

@@ -9,8 +9,8 @@ from pathlib import Path
 import headrace
 import pytest
 from aio_support import count_threads, eventually, on_loop, record_loop_errors, two_nodes
-from conftest import run_script
 from headrace import aio
+from processes import run_script
 
 
 @on_loop

@@ -11,9 +11,10 @@ from concurrent.futures import Future
 import headrace
 import pytest
 from aio_support import LONG, Hanging, eventually, forever, on_loop
-from conftest import run_script, wait_for
 from headrace import aio
 from headrace.aio import _consumers
+from processes import run_script
+from waiting import wait_for
 
 
 def test_the_options_are_those_of_the_synchronous_node():

@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 
 import headrace
-from conftest import wait_for
+from waiting import wait_for
 
 
 def test_arguments_go_by_position_or_by_name(node: headrace.Node) -> None:

@@ -11,7 +11,9 @@ from types import MappingProxyType
 
 import headrace
 import pytest
-from conftest import run_script, times_out, wait_for
+from expectations import times_out
+from processes import run_script
+from waiting import wait_for
 
 
 def test_a_node_that_is_dropped_while_open_warns_and_closes(tmp_path):

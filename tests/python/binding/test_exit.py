@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from conftest import run_script
+from processes import run_script
 
 HEAD = """
 import os, sys, threading, time

@@ -9,7 +9,8 @@ from pathlib import Path
 
 import headrace
 import pytest
-from conftest import run_script, wait_for
+from processes import run_script
+from waiting import wait_for
 
 
 def test_a_future_has_what_result_returns_or_raises(node: headrace.Node) -> None:

@@ -8,7 +8,7 @@ import pickle
 import pytest
 
 import headrace
-from conftest import run_script
+from processes import run_script
 
 
 def test_an_object_without_its_constructor_is_refused_whatever_is_done_with_it() -> None:

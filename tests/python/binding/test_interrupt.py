@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from conftest import run_script
+from processes import run_script
 
 # Sends SIGINT once the main thread is in WAIT(), and prints how long that went on afterwards.
 FRAME = """

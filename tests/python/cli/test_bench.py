@@ -12,19 +12,15 @@ from pathlib import Path
 
 import headrace
 import pytest
-
-BIN = os.environ.get("HEADRACE_BIN")
-pytestmark = pytest.mark.skipif(BIN is None, reason="HEADRACE_BIN names no folder of programs")
+from processes import run
 
 
 def bench(*arguments: str, what: str = "events", **environment: str) -> subprocess.CompletedProcess[str]:
-    return subprocess.run(
-        [Path(BIN or ".") / "headrace", "bench", what, *arguments],
-        capture_output=True, text=True, timeout=60, check=False, env=os.environ | environment,
-    )  # fmt: skip
+    return run("bench", what, *arguments, code=None, env=os.environ | environment)
 
 
 @pytest.mark.parametrize("style", [[], ["--asyncio"]])
+@pytest.mark.ci
 def test_events_cross_between_two_python_programs(style: list[str]) -> None:
     done = bench(f"--python={sys.executable}", "--size", "50", "--count", "2000", "--pin", "--json", *style)
     assert (done.returncode, done.stderr) == (0, "")
@@ -39,6 +35,7 @@ def test_events_cross_between_two_python_programs(style: list[str]) -> None:
 
 @pytest.mark.skipif(not hasattr(headrace.Event, "view"), reason="the package has no Event.view")
 @pytest.mark.parametrize("style", [[], ["--asyncio"]])
+@pytest.mark.ci
 def test_the_subscriber_reads_a_view(style: list[str]) -> None:
     done = bench(f"--python={sys.executable}", "--view", "--size", "1048576", "--count", "20", "--json", *style)
     assert done.returncode == 0, done.stderr
@@ -54,6 +51,7 @@ def test_an_interpreter_without_headrace_is_named(tmp_path: Path) -> None:
     assert done.stderr.count("\n") == 1
 
 
+@pytest.mark.ci
 def test_an_interpreter_that_is_none_is_named() -> None:
     done = bench("--python=/nowhere/python", "--json")
     assert done.returncode == 1 and "cannot start /nowhere/python" in done.stderr
@@ -61,6 +59,7 @@ def test_an_interpreter_that_is_none_is_named() -> None:
     assert done.returncode == 1 and "is it a Python?" in done.stderr
 
 
+@pytest.mark.ci
 def test_options_that_mean_nothing_there_are_refused() -> None:
     done = bench("--python", "--topics", "2")
     assert done.returncode == 2 and "--size, --count and --pin only" in done.stderr
@@ -75,6 +74,7 @@ def test_a_python_worker_runs_jobs() -> None:
     assert "does not go with" in bench("--python", "--client", what="jobs").stderr
 
 
+@pytest.mark.ci
 def test_tasks_are_enqueued_and_run_by_a_worker() -> None:
     done = bench(f"--python={sys.executable}", "--count", "100", "--json", what="tasks")
     assert done.returncode == 0, done.stderr
@@ -92,6 +92,7 @@ def test_tasks_are_enqueued_and_run_by_a_worker() -> None:
 SMALL_HEADLINE = [f"--python={sys.executable}", "--shrink", "500", "--rounds", "1", "--json"]
 
 
+@pytest.mark.ci
 def test_a_peer_that_fails_costs_only_its_own_figures(tmp_path: Path) -> None:
     (tmp_path / "zenoh.py").write_text("def Config(): raise SystemExit('this Zenoh is broken')")
     (tmp_path / "eclipse_zenoh-1.2.dist-info").mkdir()
@@ -105,6 +106,7 @@ def test_a_peer_that_fails_costs_only_its_own_figures(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("group", ["jobs", "python"])
+@pytest.mark.long
 def test_an_installed_peer_is_measured(group: str) -> None:
     if group == "jobs" and not (shutil.which("redis-server") and Path("/usr/include/hiredis").is_dir()):
         pytest.skip("needs the packages redis-server and libhiredis-dev")

@@ -5,108 +5,18 @@ import json
 import os
 import pathlib
 import re
-import select
 import signal
-import socket
 import subprocess
 import threading
 import time
-from typing import Any, Dict, Iterator, List, Optional, Sequence, Tuple
+from typing import Any, Dict, Iterator, List, Sequence, Tuple
 
 import pytest
 
 import headrace
-from conftest import closed_port
-
-BIN = os.environ.get("HEADRACE_BIN")
-pytestmark = pytest.mark.skipif(BIN is None, reason="HEADRACE_BIN names no folder of programs")
-PROGRAM = str(pathlib.Path(BIN or ".") / "headrace")
-DEADLINE = 30.0
-ANY_PORT = "tcp://127.0.0.1:*"
-ID = re.compile(r"[0-9a-f]{32}")
-TIME = re.compile(r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d+)?Z")
-
-
-def run(*arguments: str, code: int = 0, **options: Any) -> "subprocess.CompletedProcess[str]":
-    """Runs the program to its end, which must be `code`."""
-    options.setdefault("text", True)
-    done = subprocess.run(
-        [PROGRAM, *arguments], capture_output=True, timeout=DEADLINE, check=False, **options
-    )
-    assert done.returncode == code, f"{arguments}: {done.returncode}, {done.stdout}{done.stderr}"
-    return done
-
-
-def complaint(*arguments: str, code: int, **options: Any) -> str:
-    """The one line on stderr of a run that must fail, with nothing on stdout."""
-    done = run(*arguments, code=code, **options)
-    assert done.stdout == ""
-    lines = done.stderr.splitlines()
-    assert len(lines) == 1, lines
-    return lines[0]
-
-
-def read_line(stream: Any) -> str:
-    """One line of a process that goes on."""
-    end = time.monotonic() + DEADLINE
-    line = b""
-    while not line.endswith(b"\n"):
-        ready, _, _ = select.select([stream], [], [], max(0.0, end - time.monotonic()))
-        assert ready, f"no line within {DEADLINE} s, only {line!r}"
-        part = os.read(stream.fileno(), 1)
-        assert part, f"ended after {line!r}"
-        line += part
-    return line.decode().rstrip("\n")
-
-
-class Program:
-    """A run of the program that goes on until it is ended."""
-
-    def __init__(self, *arguments: str, **options: Any) -> None:
-        self.process = subprocess.Popen(
-            [PROGRAM, *arguments], stdout=subprocess.PIPE, stderr=subprocess.PIPE, **options
-        )
-
-    def line(self) -> str:
-        return read_line(self.process.stdout)
-
-    def error_line(self) -> str:
-        return read_line(self.process.stderr)
-
-    def end(self, signum: int = signal.SIGTERM) -> int:
-        if self.process.poll() is None:
-            self.process.send_signal(signum)
-        try:
-            self.process.communicate(timeout=DEADLINE)
-        except subprocess.TimeoutExpired:
-            self.process.kill()
-            self.process.communicate()
-            raise
-        return self.process.returncode
-
-    def __enter__(self) -> "Program":
-        return self
-
-    def __exit__(self, *_: object) -> None:
-        self.end()
-
-
-class Daemon(Program):
-    def __init__(self, *arguments: str, listen: Optional[str] = ANY_PORT, **options: Any) -> None:
-        where = [] if listen is None else ["--listen", listen]
-        super().__init__("node", *where, *arguments, **options)
-        self.data = arguments[arguments.index("--data") + 1] if "--data" in arguments else ""
-        try:
-            self.ready = dict(word.split("=", 1) for word in self.line().split()[1:])
-        except BaseException:
-            self.process.kill()
-            _, errors = self.process.communicate()
-            raise AssertionError(errors.decode()) from None
-        self.endpoint = self.ready["listen"]
-
-    def __enter__(self) -> "Daemon":
-        return self
-
+from commands import ID, TIME, at, complaint
+from processes import ANY_PORT, DEADLINE, PROGRAM, Daemon, Program, closed_port, reserved_endpoint, run
+from waiting import first_that, wait_for
 
 @pytest.mark.parametrize(
     ("arguments", "words"),
@@ -130,10 +40,6 @@ def test_what_cannot_be_printed_is_a_failure() -> None:
 def daemon(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Daemon]:
     with Daemon("--name", "owner", "--data", str(tmp_path_factory.mktemp("owner"))) as node:
         yield node
-
-
-def at(node: Daemon) -> Tuple[str, str]:
-    return "--node", node.endpoint
 
 
 def test_help_shows_defaults() -> None:
@@ -201,12 +107,6 @@ def test_a_wrong_command_line_gets_one_line_that_names_the_fault_and_the_help(
     assert line.endswith(f"see: {help_page}")
 
 
-def free_endpoint() -> str:
-    with socket.socket() as probe:
-        probe.bind(("127.0.0.1", 0))
-        return f"tcp://127.0.0.1:{probe.getsockname()[1]}"
-
-
 @pytest.mark.parametrize("command", [["pub", "a"], ["sub", "a"], ["members"], ["job", "list"]])
 def test_where_no_node_runs_the_error_says_how_to_start_one(command: List[str]) -> None:
     endpoint = f"tcp://127.0.0.1:{closed_port()}"
@@ -235,11 +135,11 @@ def test_a_payload_that_cannot_be_taken_is_refused_before_connecting(
 
 def test_a_node_says_ready_and_ends_well_on_either_signal(tmp_path: pathlib.Path) -> None:
     for signum in (signal.SIGINT, signal.SIGTERM):
-        node = Daemon("--name", "mill", "--data", str(tmp_path))
-        assert node.ready["name"] == "mill"
-        assert ID.fullmatch(node.ready["id"])
-        assert re.fullmatch(r"tcp://127\.0\.0\.1:\d+", node.ready["listen"])
-        assert node.end(signum) == 0
+        with Daemon("--name", "mill", "--data", str(tmp_path)) as node:
+            assert node.ready["name"] == "mill"
+            assert ID.fullmatch(node.ready["id"])
+            assert re.fullmatch(r"tcp://127\.0\.0\.1:\d+", node.ready["listen"])
+            assert node.stop(signum) == 0
 
 
 def test_where_a_node_listens_ends_its_line_for_scripts(tmp_path: pathlib.Path) -> None:
@@ -276,7 +176,7 @@ def test_bad_data_directories_are_named(daemon: Daemon, tmp_path: pathlib.Path) 
     line = complaint("node", "--data", str(below_file), "--listen", ANY_PORT, code=1)
     assert str(below_file.parent) in line
     line = complaint("node", "--data", daemon.data, "--listen", ANY_PORT, code=1)
-    assert daemon.data in line and str(daemon.process.pid) in line
+    assert daemon.data in line and str(daemon.pid) in line
     # Not even root may create or write anything here.
     for sealed in ("/proc/headrace", "/proc/self"):
         line = complaint("node", "--data", sealed, "--listen", ANY_PORT, code=1)
@@ -295,14 +195,12 @@ def test_members_lists_the_nodes(daemon: Daemon, tmp_path: pathlib.Path) -> None
         )
         return {row["name"]: row["state"] for row in rows}
 
-    def wait_for(name: str, state: str) -> None:
-        end = time.monotonic() + DEADLINE
-        while states().get(name) != state:
-            assert time.monotonic() < end, f"{name} never became {state}: {states()}"
+    def becomes(name: str, state: str) -> None:
+        first_that(lambda found: found.get(name) == state, states)
 
     assert states()["owner"] == "alive"
     with Daemon("--name", "guest", "--data", str(tmp_path), "--join", daemon.endpoint):
-        wait_for("guest", "alive")
+        becomes("guest", "alive")
         heading, *rows = run("members", *at(daemon)).stdout.splitlines()
         assert heading.split() == "NAME STATE SINCE HOST NOTE VERSION ENDPOINT RTT SKEW ID TAGS".split()
         guest = next(row for row in rows if row.startswith("guest "))
@@ -316,7 +214,7 @@ def test_members_lists_the_nodes(daemon: Daemon, tmp_path: pathlib.Path) -> None
         assert row["endpoints"][0] == row["endpoint"]
         assert re.fullmatch(r"tcp://127\.0\.0\.1:\d+", row["endpoints"][1])
         assert TIME.fullmatch(row["since"])
-    wait_for("guest", "left")
+    becomes("guest", "left")
 
 
 def test_watching_the_members_prints_a_line_for_each_change(
@@ -350,15 +248,15 @@ def test_watching_the_members_prints_a_line_for_each_change(
             while "left" not in (row := next_of(lines, "visitor", False)):
                 assert row[2] in ("advert", "state")
             assert row[2] == "state" and row[4:6] == ["->", "left"]
-            assert lines.end(signal.SIGINT) == 0
-        assert watch.end(signal.SIGINT) == 0
+            assert lines.stop(signal.SIGINT) == 0
+        assert watch.stop(signal.SIGINT) == 0
 
 
 def test_an_event_reaches_a_subscription_whole(daemon: Daemon) -> None:
     more = '{"list":[1,-2,2.5,true,null],"large":18446744073709551615}'
     pub = ["pub", "weather.us", "--payload", "-", *at(daemon)]
     with Program("sub", "weather.*", "--count", "2", "--json", *at(daemon)) as events:
-        assert events.error_line() == "subscribed"
+        assert events.stderr.line() == "subscribed"
         params = ["-p", "text=a=b", "-p", f"more:={more}"]
         done = run(*pub, "--json", *params, "-H", "trace=t=1", "-H", "kind=x", input="mild")
         published = json.loads(done.stdout)
@@ -367,7 +265,7 @@ def test_an_event_reaches_a_subscription_whole(daemon: Daemon) -> None:
         first = json.loads(events.line())
         run(*pub, input=b"\xff\x00", text=False)
         second = json.loads(events.line())
-        assert events.process.wait(DEADLINE) == 0
+        assert events.wait() == 0
     assert ID.fullmatch(first["node"]) and TIME.fullmatch(first["time"])
     assert first["id"] == published["id"]
     assert first["topic"] == "weather.us"
@@ -385,11 +283,11 @@ def test_an_event_reaches_a_subscription_whole(daemon: Daemon) -> None:
 
 def test_a_subscription_prints_one_line_an_event_and_ends_on_ctrl_c(daemon: Daemon) -> None:
     with Program("sub", "lines", *at(daemon)) as events:
-        assert events.error_line() == "subscribed"
+        assert events.stderr.line() == "subscribed"
         text = run("pub", "lines", "-p", "k=v", "--payload", "-", *at(daemon), input="a\nb").stdout
         assert re.fullmatch(rf"published {ID.pattern} to 1 node\n", text)
         assert re.fullmatch(rf'{TIME.pattern} lines {{"k":"v"}} a\\x0[Aa]b', events.line())
-        assert events.end(signal.SIGINT) == 0
+        assert events.stop(signal.SIGINT) == 0
 
 
 def test_a_node_keeps_the_last_event_for_later_subscriptions(daemon: Daemon) -> None:
@@ -397,11 +295,11 @@ def test_a_node_keeps_the_last_event_for_later_subscriptions(daemon: Daemon) -> 
         run("pub", "last.a", "--retain", "--payload", "-", *at(daemon), input=payload)
     run("pub", "last.b", "-p", "k=v", *at(daemon))
     with Program("sub", "last.*", "--latest", "--json", "--count", "2", *at(daemon)) as events:
-        assert events.error_line() == "subscribed"
+        assert events.stderr.line() == "subscribed"
         assert json.loads(events.line())["payload"] == "2"
         run("pub", "last.a", "--payload", "-", *at(daemon), input="3")
         assert json.loads(events.line())["payload"] == "3"
-        assert events.process.wait(DEADLINE) == 0
+        assert events.wait() == 0
 
 
 def test_a_request_prints_its_answers(daemon: Daemon) -> None:
@@ -430,7 +328,7 @@ def test_a_request_prints_its_answers(daemon: Daemon) -> None:
 def test_topics_lists_what_a_node_holds_registered(daemon: Daemon) -> None:
     wanted = ["--overflow", "latest", "--queue", "3", "--where", "n>1"]
     with Program("sub", "lines.*", *wanted, *at(daemon)) as events:
-        assert events.error_line() == "subscribed"
+        assert events.stderr.line() == "subscribed"
         for number in ("1", "2"):
             run("pub", "lines.a", "-p", f"n:={number}", *at(daemon))
         assert events.line().endswith('lines.a {"n":2}')
@@ -542,20 +440,19 @@ def test_waiting_for_a_job_that_nobody_runs_ends_in_time_with_its_own_code(daemo
 
 
 def until_handled(pid: int, signum: int) -> None:
-    end = time.monotonic() + DEADLINE
-    caught = 0
-    while not caught & 1 << (signum - 1):
-        assert time.monotonic() < end
+    def caught() -> int:
         status = pathlib.Path(f"/proc/{pid}/status").read_text()
-        caught = int(re.search(r"^SigCgt:\s*(\w+)$", status, re.MULTILINE)[1], 16)
+        return int(re.search(r"^SigCgt:\s*(\w+)$", status, re.MULTILINE)[1], 16)
+
+    wait_for(lambda: caught() & 1 << (signum - 1), DEADLINE)
 
 
 def test_a_wait_that_is_broken_off_tells_the_id(daemon: Daemon) -> None:
     with Program("job", "add", "nobody.runs", "--wait", *at(daemon)) as waits:
-        until_handled(waits.process.pid, signal.SIGTERM)  # once the job is stored
-        waits.process.send_signal(signal.SIGINT)
+        until_handled(waits.pid, signal.SIGTERM)  # once the job is stored
+        waits.send_signal(signal.SIGINT)
         run("job", "show", waits.line(), *at(daemon))
-        assert waits.process.wait(DEADLINE) == -signal.SIGINT
+        assert waits.wait() == -signal.SIGINT
 
 
 def test_a_wait_in_the_background_of_a_script_goes_on_after_an_interrupt(daemon: Daemon) -> None:
@@ -563,10 +460,10 @@ def test_a_wait_in_the_background_of_a_script_goes_on_after_an_interrupt(daemon:
         signal.signal(signal.SIGINT, signal.SIG_IGN)
 
     with Program("job", "add", "x", "--wait", *at(daemon), preexec_fn=ignore) as waits:
-        until_handled(waits.process.pid, signal.SIGTERM)
-        waits.process.send_signal(signal.SIGINT)  # goes before the next, if it counts
-        waits.process.send_signal(signal.SIGTERM)
-        assert waits.process.wait(DEADLINE) == -signal.SIGTERM
+        until_handled(waits.pid, signal.SIGTERM)
+        waits.send_signal(signal.SIGINT)  # goes before the next, if it counts
+        waits.send_signal(signal.SIGTERM)
+        assert waits.wait() == -signal.SIGTERM
 
 
 def test_waiting_for_a_job_tells_how_it_ended(daemon: Daemon) -> None:
@@ -588,11 +485,10 @@ def test_waiting_for_a_job_tells_how_it_ended(daemon: Daemon) -> None:
 
 
 def test_a_node_that_comes_back_still_has_its_jobs(tmp_path: pathlib.Path) -> None:
-    endpoint = free_endpoint()
+    endpoint = reserved_endpoint()
     with Daemon("--data", str(tmp_path), listen=endpoint) as first:
         job_id = run("job", "add", "kept", *at(first)).stdout.strip()
-        first.process.kill()
-        first.process.wait(DEADLINE)
+        first.kill()
     with Daemon("--data", str(tmp_path), listen=endpoint) as second:
         shown = json.loads(run("job", "show", job_id, "--json", *at(second)).stdout)
         assert shown["state"] == "QUEUED"

@@ -2,45 +2,13 @@
 
 from __future__ import annotations
 
-import contextlib
-import os
-import pty
-import select
-import subprocess
 from datetime import datetime, timezone
 
 import headrace
 import pytest
-from conftest import wait_for
-from test_cli import BIN, DEADLINE, PROGRAM, at
-from test_job_commands import ask, say
-from test_typed_forms import in_terminal as terminal_lines
-
-pytestmark = pytest.mark.skipif(BIN is None, reason="HEADRACE_BIN names no folder of programs")
-
-
-@contextlib.contextmanager
-def in_terminal(node, words):
-    """Runs a command in a terminal of 80 columns. Yields a function that awaits some output."""
-    screen, terminal = pty.openpty()
-    command = [PROGRAM, *words.split(), *at(node)]
-    environment = os.environ | {"COLUMNS": "80"}
-    process = subprocess.Popen(command, stdout=terminal, stderr=terminal, env=environment)
-    seen = bytearray()
-
-    def read_until(text):
-        while text.encode() not in seen:
-            assert select.select([screen], [], [], DEADLINE)[0], seen
-            seen.extend(os.read(screen, 4096))
-        return seen.decode(errors="replace")
-
-    try:
-        yield read_until
-    finally:
-        process.kill()
-        process.wait()
-        os.close(screen)
-        os.close(terminal)
+from commands import ask, at, in_terminal, say, watch_terminal
+from processes import DEADLINE
+from waiting import wait_for
 
 
 def give_up(job):
@@ -101,7 +69,7 @@ def test_retry_by_default_covers_every_kind_of_failure_and_prints_the_new_ids(no
     expired = failed_jobs(node, 1, "late", expires=0.001)
     node.jobs.stop(node.jobs.add("other").id)
     assert "1 job" in say(node, "job retry --everywhere", code=2).stderr
-    printed = terminal_lines("job", "retry", "--all", "-y", *at(node), columns=80)
+    printed = in_terminal("job", "retry", "--all", "-y", *at(node), columns=80)
     assert printed == ["retried 1", node.jobs.get(expired[0]).retried_as]
     assert say(node, "job retry --state stopped -y").stdout == "retried 1\n"
     with pytest.raises(headrace.Invalid, match="do not combine"):
@@ -171,7 +139,7 @@ def test_a_terminal_lists_unfinished_and_new_jobs_first_within_80_columns(node):
     waiting = node.jobs.add("nobody", title="Oldest").id
     node.consume("render", give_up)
     failed = failed_jobs(node, 3)
-    with in_terminal(node, "job list --limit 3") as read_until:
+    with watch_terminal(node, "job list --limit 3") as read_until:
         lines = read_until("more jobs match").splitlines()[:4]
     assert max(map(len, lines)) <= 80
     short = [line.split()[0] for line in lines[1:]]
@@ -182,7 +150,7 @@ def test_a_terminal_lists_unfinished_and_new_jobs_first_within_80_columns(node):
 def test_a_terminal_shows_where_and_why_jobs_failed(node):
     node.consume("render.a.long.topic", give_up)
     failed_jobs(node, 2, "render.a.long.topic")
-    with in_terminal(node, "job list --failed --limit 1") as read_until:
+    with watch_terminal(node, "job list --failed --limit 1") as read_until:
         row = read_until("more jobs match").splitlines()[1]
     assert node.name in row and "blender: not found" in row
 

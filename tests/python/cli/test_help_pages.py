@@ -3,31 +3,16 @@
 from __future__ import annotations
 
 import os
-import pty
 import re
-import select
 import shlex
 import shutil
 import subprocess
-import sys
 from collections.abc import Iterator
-from contextlib import contextmanager
 from pathlib import Path
 
 import pytest
-from test_cli import DEADLINE, PROGRAM, complaint, pytestmark, run  # noqa: F401
-
-Command = tuple[str, ...]
-ENVIRONMENT = {"VIRTUAL_ENV": sys.prefix}  # `headrace worker` looks for the package there.
-
-
-def read_pages(command: Command = ()) -> dict[Command, str]:
-    text = run(*command, "--help", env=os.environ | ENVIRONMENT).stdout
-    pages = {command: text}
-    if text.startswith(" ".join(("usage: headrace", *command, "COMMAND "))):
-        for name in re.findall(r"^  ([a-z][\w-]*)  ", text, re.MULTILINE):
-            pages |= read_pages((*command, name))
-    return pages
+from commands import ENVIRONMENT, Command, complaint, read_pages
+from processes import PROGRAM, Terminal, run
 
 
 @pytest.fixture(scope="module")
@@ -153,35 +138,11 @@ COMPLETIONS = {
 }
 
 
-@contextmanager
-def interactive(shell: str, home: Path) -> Iterator[int]:
-    """Starts a shell in a terminal, and gives the other side of the terminal."""
-    terminal, inside = pty.openpty()
+def interactive(shell: str, home: Path) -> Terminal:
     path = f"{Path(PROGRAM).resolve().parent}:{os.environ['PATH']}"
     env = os.environ | ENVIRONMENT | {"HOME": str(home), "ZDOTDIR": str(home), "PATH": path}
     flags = ["--rcfile", ".bashrc"] if shell == "bash" else ["--no-globalrcs"]
-    with subprocess.Popen(
-        ["setsid", "--ctty", shell, *flags, "-i"],
-        stdin=inside,
-        stdout=inside,
-        stderr=inside,
-        cwd=home,
-        env=env | {"TERM": "dumb"},
-    ) as process:
-        os.close(inside)
-        try:
-            yield terminal
-        finally:
-            process.kill()
-            os.close(terminal)
-
-
-def read_until(terminal: int, pattern: str) -> re.Match[str]:
-    text = ""
-    while not (found := re.search(pattern, text)):
-        assert select.select([terminal], [], [], DEADLINE)[0], text
-        text += os.read(terminal, 4096).decode(errors="replace")
-    return found
+    return Terminal([shell, *flags, "-i"], cwd=home, env=env | {"TERM": "dumb"})
 
 
 @pytest.mark.parametrize("kind", SHELLS)
@@ -196,10 +157,12 @@ def test_the_tab_key_completes(kind: str, tmp_path: Path) -> None:
     (tmp_path / "story.txt").touch()
     completed = {}
     with interactive(shell, tmp_path) as terminal:
-        read_until(terminal, "ready:")
+        terminal.stdout.wait_for_match("ready:")
         for typed in COMPLETIONS:
-            os.write(terminal, f"{typed}\t\x14".encode())
-            completed[typed] = read_until(terminal, "<<(.*)>>")[1].rstrip(" /")
+            terminal.type(f"{typed}\t\x14")
+            completed[typed] = re.search("<<(.*)>>", terminal.stdout.line_with(">>"))[1].rstrip(
+                " /"
+            )
     assert completed == COMPLETIONS
 
 

@@ -3,43 +3,15 @@
 from __future__ import annotations
 
 import json
-import signal
 import subprocess
 
 import pytest
-from conftest import wait_for
-from test_cli import ANY_PORT, BIN, DEADLINE, Daemon, Program, at, complaint, run
-from test_daemon import line_with
-from test_deliveries import MailServer, server
-from test_queues import add, ending, ids, joined, queue_of, results, states
-from test_register import Hook, publish, runs
-
-pytestmark = pytest.mark.skipif(BIN is None, reason="HEADRACE_BIN names no folder of programs")
-
-
-def say(node, words, *more, **options):
-    if "input" not in options:
-        options["stdin"] = subprocess.DEVNULL
-    return run(*words.split(), *more, *at(node), **options)
-
-
-def ask(node, words, *more, **options):
-    return json.loads(say(node, words, *more, "--json", **options).stdout)
-
-
-def worker(node, script, *more, **options):
-    return Program("job", "run", "work.>", *at(node), *more, "--", "sh", "-c", script, **options)
-
-
-def with_file(folder, text):
-    """The options of a daemon with that file."""
-    (folder / "node.toml").write_text(text)
-    return "--config", str(folder / "node.toml"), "--data", str(folder / "data")
-
-
-def consume(action, **settings):
-    settings = {"topic": "work.a", "action": action, **settings}
-    return "[[consume]]\n" + "".join(f"{k} = {json.dumps(v)}\n" for k, v in settings.items())
+from commands import ask, at, complaint, consume, say, with_file, worker
+from job_support import add, ending, ids, joined, queue_of, results, states
+from processes import ANY_PORT, DEADLINE, Daemon, Program, is_running
+from receiving_servers import Hook, MailServer, server
+from registrations import publish
+from waiting import wait_for
 
 
 def logged(job):
@@ -109,7 +81,7 @@ def test_whoever_waits_for_a_job_is_told_that_nobody_consumes_it(node):
         assert why in say(node, "job show", job).stdout
         assert why in say(node, "queue show default").stdout
         assert why in say(node, "job wait --timeout 0.1", job, code=3).stderr
-        assert why in waiting.error_line()
+        assert why in waiting.stderr.line()
         node.consume("report.v2", lambda job: 7)
         assert waiting.line() == f"{job} SUCCEEDED 7"
     assert ask(node, "job wait", job)["result"] == 7
@@ -210,7 +182,7 @@ def test_a_stop_ends_a_command_and_what_it_started(node, trap):
         pids = logged(job).split()
         node.jobs.stop(job.id)
         assert ending(job) == "STOPPED"
-        wait_for(lambda: not any(runs(int(pid)) for pid in pids))
+        wait_for(lambda: not any(is_running(int(pid)) for pid in pids))
 
 
 def test_what_a_command_started_has_time_to_clean_up(node, tmp_path):
@@ -225,8 +197,8 @@ def test_what_a_command_started_has_time_to_clean_up(node, tmp_path):
 def test_a_command_dies_with_its_worker(node):
     with worker(node, "echo $$ >&2; exec sleep 100") as program:
         pid = int(logged(node.jobs.add("work.a")))
-        program.end(signal.SIGKILL)
-        wait_for(lambda: not runs(pid))
+        program.kill()
+        wait_for(lambda: not is_running(pid))
 
 
 def test_after_sigterm_commands_go_on_past_their_lease_and_no_more_begin(node, tmp_path):
@@ -235,10 +207,10 @@ def test_after_sigterm_commands_go_on_past_their_lease_and_no_more_begin(node, t
     jobs = add(node, 5)
     with worker(node, script, "--parallel", "2", "--drain", "20", cwd=tmp_path) as program:
         assert [logged(job) for job in jobs[:2]] == ["began"] * 2
-        program.process.terminate()
+        program.terminate()
         wait_for(lambda: "no node" in (jobs[2].info().why or ""))
         (tmp_path / "go").touch()
-        assert program.process.wait(DEADLINE) == 0
+        assert program.wait() == 0
     assert states(jobs) == ["SUCCEEDED"] * 2 + ["QUEUED"] * 3
 
 
@@ -249,8 +221,8 @@ def test_what_is_not_done_in_time_after_sigterm_is_handed_back_uncharged(node, t
     options = (*with_file(tmp_path, consume("exec", command=script)), "--join", node.endpoint)
     with Daemon(*options, *drain) if kind == "node" else worker(node, script, *drain) as program:
         pid = int(logged(job))
-        assert program.end() == 0
-    assert not runs(pid)
+        assert program.stop() == 0
+    assert not is_running(pid)
     node.consume("work.a", lambda job: job.attempt)
     assert job.result(20) == 1  # the lease is longer
 
@@ -261,7 +233,7 @@ def test_a_file_makes_a_queue_and_overrules_the_cluster_only_with_set(tmp_path):
         assert ask(node, "queue show work")["type"] == "keyed"
         say(node, "queue set work type=ordered")
     with Daemon(*options) as node:
-        assert "--set" in line_with(node, "queue work")
+        assert "--set" in node.stderr.line_with("queue work")
         assert ask(node, "queue show work")["type"] == "ordered"
     with Daemon(*options, "--set") as node:
         assert ask(node, "queue show work")["type"] == "keyed"
@@ -293,7 +265,7 @@ def test_an_alarm_reaches_its_webhook_through_an_outage_and_a_kill(tmp_path):
         with Daemon(*with_file(tmp_path, text)) as node:
             publish(node, "alarm", "-p", "room=attic")
             wait_for(lambda: ask(node, "job list --min-attempts 12"))
-            node.end(signal.SIGKILL)
+            node.kill()
         hook.statuses = [200]
         with Daemon(*with_file(tmp_path, text)) as node:
             (job,) = ask(node, "job list")

@@ -4,16 +4,12 @@ from __future__ import annotations
 
 import json
 import signal
-import subprocess
 
 import headrace
 import pytest
-from conftest import wait_for
-from test_cli import BIN, DEADLINE, PROGRAM, at
-from test_failed_jobs import in_terminal
-from test_job_commands import ask, say
-
-pytestmark = pytest.mark.skipif(BIN is None, reason="HEADRACE_BIN names no folder of programs")
+from commands import ask, at, say, watch_terminal
+from processes import Program
+from waiting import wait_for
 
 FRAMES = [
     {"frame": 1, "scene": 'caf\u00e9 "}{" \u20ac\U0001f3ac'},
@@ -102,16 +98,12 @@ def test_an_array_that_is_cut_off_and_an_object_beyond_the_limit_are_reported(no
 
 
 def test_jobs_are_added_while_the_pipe_is_open_and_a_signal_reports_them(node):
-    command = [PROGRAM, "job", "add", "a", "--lines", "-", *at(node)]
-    pipes = dict.fromkeys(("stdin", "stdout", "stderr"), subprocess.PIPE)
-    with subprocess.Popen(command, text=True, **pipes) as adding:
-        adding.stdin.write(numbered([0]))
-        adding.stdin.flush()
+    with Program("job", "add", "a", "--lines", "-", *at(node)) as adding:
+        adding.tell(numbered([0]).rstrip())
         wait_for(node.jobs.count)
-        adding.terminate()
-        assert adding.wait(DEADLINE) == -signal.SIGTERM
-        assert adding.stdout.read().split() == [job.id for job in node.jobs.find()]
-        assert "added 1 job, up to line 1" in adding.stderr.read()
+        assert adding.stop() == -signal.SIGTERM
+    assert adding.stdout.lines() == [job.id for job in node.jobs.find()]
+    assert "added 1 job, up to line 1" in adding.log()
 
 
 def test_options_that_cannot_apply_to_many_jobs_are_refused(node):
@@ -147,7 +139,7 @@ def test_the_wait_for_a_tag_reports_each_outcome_and_follows_retries(node):
 def test_a_terminal_shows_a_progress_bar(node):
     done, _ = (node.jobs.add("a", tags=["intro"]) for _ in range(2))
     node.jobs.stop(done.id)
-    with in_terminal(node, "job wait --tag intro") as read_until:
+    with watch_terminal(node, "job wait --tag intro") as read_until:
         read_until("intro [########--------] 1 of 2")
         node.consume("a", lambda job: None)
         read_until("intro: 1 succeeded, 0 failed, 1 stopped")

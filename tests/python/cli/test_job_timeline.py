@@ -6,13 +6,9 @@ import re
 import threading
 
 import headrace
-import pytest
-from conftest import wait_for
-from test_cli import BIN, at
-from test_job_commands import ask, say
-from test_typed_forms import in_terminal
+from commands import ask, at, in_terminal, say
+from waiting import wait_for
 
-pytestmark = pytest.mark.skipif(BIN is None, reason="HEADRACE_BIN names no folder of programs")
 PATIENCE = 60
 
 

@@ -8,33 +8,10 @@ import signal
 import time
 
 import headrace
-import pytest
-from conftest import wait_for
-from test_cli import ANY_PORT, BIN, ID, TIME, Daemon, at, complaint
-from test_daemon import line_with
-from test_job_commands import ask, consume, say, with_file
-
-pytestmark = pytest.mark.skipif(BIN is None, reason="HEADRACE_BIN names no folder of programs")
-
-NEVER_SOON = "at 2096-01-01 00:00"
-
-
-def rows(text):
-    """Of `schedule show`: the values of each label."""
-    width = text.index(text.split()[1], len("schedule"))
-    found = {}
-    for line in text.splitlines():
-        label = line[:width].strip() or next(reversed(found))
-        found.setdefault(label, []).append(line[width:])
-    return found
-
-
-def names(node):
-    return [one["name"] for one in ask(node, "schedule list")]
-
-
-def table(name, when=NEVER_SOON):
-    return f'[[schedule]]\nname = "{name}"\nwhen = "{when}"\njob = "work.a"\n'
+from commands import ID, TIME, ask, at, complaint, consume, say, with_file
+from processes import ANY_PORT, Daemon
+from schedule_support import NEVER_SOON, names, rows, table
+from waiting import wait_for
 
 
 def test_a_schedule_shows_the_next_times_in_the_zone_with_their_offsets(node):
@@ -176,11 +153,11 @@ def test_a_schedule_that_is_dropped_from_the_file_is_ended(tmp_path):
     with Daemon(*with_file(tmp_path, table("a") + table("b") + table("c"))) as node:
         say(node, "schedule set own", NEVER_SOON, "--job", "work")
         with_file(tmp_path, table("b") + table("c") + table("d"))
-        node.process.send_signal(signal.SIGHUP)
+        node.send_signal(signal.SIGHUP)
         wait_for(lambda: names(node) == ["b", "c", "d", "own"])
         with_file(tmp_path, table("b", when="soon"))
-        node.process.send_signal(signal.SIGHUP)
-        assert "node.toml:3: " in line_with(node, "is unchanged")
+        node.send_signal(signal.SIGHUP)
+        assert "node.toml:3: " in node.stderr.line_with("is unchanged")
         assert names(node) == ["b", "c", "d", "own"]
     with_file(tmp_path, table("b"))
     with Daemon("--config", "./node.toml", "--data", "data", cwd=tmp_path) as node:
@@ -202,11 +179,11 @@ def test_a_schedule_of_two_files_is_ended_by_the_last_that_drops_it(tmp_path):
             time.sleep(3.2)
             assert not ask(a, "schedule show b")["orphan"]
             with_file(folders[0], "")
-            a.process.send_signal(signal.SIGHUP)
+            a.send_signal(signal.SIGHUP)
             wait_for(lambda: ask(b, "schedule show both")["declarer"]["node_name"] == "b")
             wait_for(lambda: names(b) == ["b", "both"])
             with_file(folders[1], table("b"))
-            b.process.send_signal(signal.SIGHUP)
+            b.send_signal(signal.SIGHUP)
             wait_for(lambda: names(a) == ["b"])
 
 
@@ -216,7 +193,7 @@ def test_a_schedule_that_was_removed_does_not_come_back_from_the_same_file(tmp_p
         say(node, "schedule remove nightly")
         say(node, "schedule suspend weekly")
     with Daemon(*options) as node:
-        assert "removed" in line_with(node, "nightly")
+        assert "removed" in node.stderr.line_with("nightly")
         assert [(s["name"], s["state"]) for s in ask(node, "schedule list")] == [
             ("weekly", "suspended")
         ]

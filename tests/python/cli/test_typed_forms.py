@@ -3,17 +3,14 @@
 from __future__ import annotations
 
 import json
-import os
-import pty
 import socket
-import subprocess
 from collections.abc import Iterator
 from pathlib import Path
 
 import headrace
 import pytest
-from conftest import closed_port
-from test_cli import DEADLINE, PROGRAM, complaint, pytestmark, run  # noqa: F401
+from commands import complaint, in_terminal
+from processes import DEADLINE, closed_port, run
 
 
 @pytest.fixture(autouse=True)
@@ -23,20 +20,6 @@ def anvil(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[headrace.
         monkeypatch.setenv("HEADRACE_NODE", node.endpoint)
         monkeypatch.chdir(tmp_path)
         yield node
-
-
-def in_terminal(*arguments: str, columns: int) -> list[str]:
-    """The lines that a command with little output prints in a terminal."""
-    terminal, inside = pty.openpty()
-    env = os.environ | {"COLUMNS": str(columns)}
-    subprocess.run([PROGRAM, *arguments], stdout=inside, env=env, timeout=DEADLINE, check=True)
-    os.write(inside, b"END")
-    output = b""
-    while not output.endswith(b"END"):
-        output += os.read(terminal, 4096)
-    os.close(inside)
-    os.close(terminal)
-    return output.decode().splitlines()[:-1]
 
 
 def test_help_and_the_version_have_their_usual_names() -> None:

@@ -8,10 +8,8 @@ import threading
 
 import headrace
 import pytest
-from client_site import client, hub, needs_program, wait_until_heard, worker  # noqa: F401
-from conftest import wait_for
-
-pytestmark = needs_program
+from client_site import client, hub, wait_until_heard, worker  # noqa: F401
+from waiting import wait_for
 
 
 def test_jobs_are_added_and_their_results_returned(client, worker):

@@ -6,13 +6,11 @@ from pathlib import Path
 
 import headrace
 import pytest
-from client_site import hub, needs_program, site  # noqa: F401
-from conftest import closed_port, run_script, wait_for
+from client_site import hub, site  # noqa: F401
 from credentials import config_folder, environment, keygen
 from headrace._headrace import _options_to_join
-from test_cli import Daemon
-
-pytestmark = needs_program
+from processes import Daemon, closed_port, run_script
+from waiting import wait_for
 
 # A call that waited for this timeout instead of failing at once would never end.
 NEVER = 86_400
@@ -166,6 +164,6 @@ def test_a_second_owner_of_a_store_is_told_the_rule(tmp_path):
         headrace.Node(data=tmp_path / "own")
     assert "stop" not in str(raised.value).replace(str(tmp_path), "")
     with Daemon("--data", str(tmp_path / "other")) as daemon:
-        holder = f"process {daemon.process.pid}"
+        holder = f"process {daemon.pid}"
         with pytest.raises(headrace.InUse, match=f"{holder} .*{rule}"):
             headrace.Node(data=tmp_path / "other")

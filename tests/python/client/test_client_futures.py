@@ -10,10 +10,8 @@ import weakref
 
 import headrace
 import pytest
-from client_site import client, hub, needs_program, site, wait_until_heard, worker  # noqa: F401
-from conftest import wait_for
-
-pytestmark = needs_program
+from client_site import client, hub, site, wait_until_heard, worker  # noqa: F401
+from waiting import wait_for
 
 MOST_FUTURES = 12_288
 

@@ -3,10 +3,8 @@
 # ruff: noqa: F811 - Tests name the imported fixtures as parameters.
 
 import pytest
-from client_site import client, hub, needs_program, site, worker  # noqa: F401
-from conftest import run_script
-
-pytestmark = needs_program
+from client_site import client, hub, site, worker  # noqa: F401
+from processes import run_script
 
 
 def run(code, *arguments):
@@ -126,7 +124,7 @@ def test_ctrl_c_interrupts_every_wait(site):
             interrupt(call)
         """,
         site.endpoint,
-        site.daemon.process.pid,
+        site.daemon.pid,
     )
 
 

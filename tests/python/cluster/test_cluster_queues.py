@@ -10,11 +10,11 @@ from concurrent.futures import ThreadPoolExecutor
 import headrace
 import pytest
 import travel_site
-from conftest import times_out, wait_for
-from test_cli import at, complaint
-from test_job_commands import ask, say
-from test_queues import DEADLINE, Gate, add, ending, give_up, ids, joined, results, settle, states
-from travel_site import agree, consume, holds, misses, needs_program
+from commands import ask, at, complaint, say
+from expectations import times_out
+from job_support import DEADLINE, Gate, add, ending, give_up, ids, joined, results, settle, states
+from travel_site import agree, consume, holds, misses
+from waiting import wait_for
 
 owners, ahead = travel_site.owners, travel_site.ahead
 
@@ -591,7 +591,6 @@ def test_a_node_alone_is_the_home_of_its_queue(node):
     assert queue.info().home == "alone"
 
 
-@needs_program
 def test_a_queue_is_set_moved_and_shown_from_a_shell(owners):
     a, b, c = owners.all
     say(a, "queue set work topics=work.> scope=cluster")

@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 import headrace
-from conftest import wait_for
 from travel_site import Owners, holds
+from waiting import wait_for
 
 
 def postpone(job):

@@ -9,12 +9,13 @@ from concurrent.futures import ThreadPoolExecutor
 import headrace
 import pytest
 import travel_site
-from conftest import run_script, times_out, wait_for
+from commands import ask, complaint, with_file
 from durable_site import callbacks_raise, labels, listen, send
-from test_cli import ANY_PORT, Daemon, complaint, run
-from test_job_commands import ask, with_file
-from test_queues import DEADLINE, Gate, add, ids, joined, queue_of, results
-from travel_site import agree, consume, holds, misses, needs_program
+from expectations import times_out
+from job_support import DEADLINE, Gate, add, ids, joined, queue_of, results
+from processes import ANY_PORT, Daemon, run, run_script
+from travel_site import agree, consume, holds, misses
+from waiting import wait_for
 
 owners, ahead = travel_site.owners, travel_site.ahead
 
@@ -344,36 +345,29 @@ def test_shared_settings_that_only_it_has_outlive_a_node_that_retires(tmp_path):
 # --- The daemon.
 
 
-@needs_program
 def test_a_daemon_hands_over_at_sigterm_and_is_the_same_node_afterwards(owners):
     a, b, _ = owners.all
     options = with_file(owners.folder, 'hand-over = true\nheir = "b"\n')
     with Daemon(*options, "--join", a.endpoint) as daemon:
         job = ask(daemon, "job add work.a")["id"]
-        daemon.process.terminate()
-        said, _ = daemon.process.communicate(timeout=DEADLINE)
-        assert (daemon.process.returncode, said.splitlines()[-1]) == (0, b"handed over 1 jobs")
+        assert (daemon.stop(), daemon.stdout.lines()[-1]) == (0, "handed over 1 jobs")
     assert ids(b.jobs.find()) == [job]
     with Daemon("--data", daemon.data, "--join", a.endpoint, "--hand-over") as again:
         assert again.ready["id"] == daemon.ready["id"]
         second = ask(again, "job add work.a")["id"]
-        assert again.end() == 0
+        assert again.stop() == 0
     assert ids(a.jobs.find()) == [second]
 
 
-@needs_program
 def test_a_daemon_that_finds_no_heir_says_so_fails_and_keeps_its_jobs(tmp_path):
     with Daemon("--data", str(tmp_path), "--hand-over", "--drain", "0.1") as daemon:
         job = ask(daemon, "job add work.a")["id"]
-        daemon.process.terminate()
-        _, errors = daemon.process.communicate(timeout=DEADLINE)
-        assert daemon.process.returncode == 1
-        assert b"no other node with a data directory" in errors
+        assert daemon.stop() == 1
+        assert "no other node with a data directory" in daemon.log()
     with headrace.Node(data=tmp_path) as node:
         assert node.jobs.get(job).state == "QUEUED"
 
 
-@needs_program
 def test_a_stopped_node_is_retired_from_a_shell_once(owners):
     a, b, c = owners.all
     jobs = add(c, 3)

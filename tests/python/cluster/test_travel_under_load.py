@@ -2,18 +2,18 @@
 
 from __future__ import annotations
 
-import subprocess
 import sys
 from concurrent.futures import ThreadPoolExecutor
 
 import headrace
 import pytest
 import travel_site
-from conftest import closed_port, times_out, wait_for
-from test_cli import at, complaint
-from test_job_commands import ask, say
-from test_queues import DEADLINE, Gate, add, ids, results
-from travel_site import consume, holds, misses, needs_program
+from commands import ask, at, complaint, say
+from expectations import times_out
+from job_support import DEADLINE, Gate, add, ids, results
+from processes import Process, closed_port
+from travel_site import consume, holds, misses
+from waiting import wait_for
 
 owners, ahead = travel_site.owners, travel_site.ahead
 
@@ -61,19 +61,15 @@ node.close()
 @pytest.mark.parametrize("retire", [False, True])
 def test_a_hand_over_ends_while_a_node_without_a_store_keeps_adding(owners, retire):
     a, b, _ = owners.all
-    acknowledged = owners.folder / "acknowledged"
     command = [sys.executable, "-c", PRODUCER, b.endpoint]
-    with (
-        acknowledged.open("a") as output,
-        ThreadPoolExecutor(1) as pool,
-        subprocess.Popen(command, stdin=subprocess.PIPE, stdout=output) as producer,
-    ):
+    with ThreadPoolExecutor(1) as pool, Process(command) as producer:
         wait_for(lambda: b.jobs.count() > 50, DEADLINE)
         handed_over = pool.submit(b.hand_over, "a", retire=retire).result(DEADLINE)
         wait_for(lambda: a.jobs.count() > handed_over + 50, DEADLINE)
-    assert producer.returncode == 0
+        producer.stdin.close()
+        assert producer.wait() == 0
     holds(b, 0)
-    added = acknowledged.read_text().split()
+    added = producer.stdout.lines()
     assert len(added) <= a.jobs.count() <= len(added) + 16  # each thread may have one unknown add
     assert {a.jobs.get(job).owner for job in added[-200:]} == {a.id}
 
@@ -81,12 +77,9 @@ def test_a_hand_over_ends_while_a_node_without_a_store_keeps_adding(owners, reti
 def test_a_node_that_closes_with_a_hand_over_strands_no_job_of_a_steady_producer(owners):
     a, b, _ = owners.all
     command = [sys.executable, "-c", PRODUCER, b.endpoint]
-    with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.DEVNULL) as producer:
-        try:
-            wait_for(lambda: b.jobs.count() > 50, DEADLINE)
-            b.close(hand_over=True)
-        finally:
-            producer.kill()
+    with Process(command):
+        wait_for(lambda: b.jobs.count() > 50, DEADLINE)
+        b.close(hand_over=True)
     assert owners.open("b", a).jobs.count() == 0
 
 
@@ -132,7 +125,6 @@ def test_a_drain_that_timed_out_says_what_continues_and_how_to_end_it(node):
     assert "nothing was changed" not in headrace.Timeout.__doc__
 
 
-@needs_program
 def test_a_move_is_cancelled_from_a_shell(owners):
     a, b, c = owners.all
     queue = owners.queue()

@@ -2,16 +2,15 @@
 
 from __future__ import annotations
 
-import socket
 import time
 import uuid
 
 import headrace
 import pytest
-from conftest import wait_for
 from durable_site import Site
-from test_cli import Daemon
-from travel_site import agree, needs_program
+from processes import Daemon, reserved_endpoint, reserved_udp_port
+from travel_site import agree
+from waiting import wait_for
 
 
 @pytest.fixture
@@ -23,9 +22,7 @@ def site(tmp_path):
 @pytest.fixture
 def cluster(monkeypatch):
     """The name of a cluster whose nodes find each other by a beacon on loopback."""
-    with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as probe:
-        probe.bind(("127.0.0.1", 0))
-        monkeypatch.setenv("HEADRACE_BEACON", str(probe.getsockname()[1]))
+    monkeypatch.setenv("HEADRACE_BEACON", str(reserved_udp_port()))
     return uuid.uuid4().hex
 
 
@@ -61,9 +58,9 @@ def test_the_first_call_does_not_wait_for_a_timer(site):
 
 
 def test_a_restarted_heir_names_the_node_that_it_succeeds(site):
-    heir = site.open("heir")
+    endpoint = reserved_endpoint()
+    heir = site.open("heir", listen=endpoint)
     old = site.open("old", heir)
-    endpoint = heir.endpoint
     # It has met its owner, but makes its first call only when that is long gone.
     bare = site.open("bare", heir, data=None, owner=old.endpoint)
     wait_for(lambda: len(bare.members()) == 3)
@@ -105,7 +102,6 @@ def test_another_store_takes_the_place_of_an_owner_that_is_written_off(site):
     assert other.jobs.get(job.id).owner == other.id
 
 
-@needs_program
 def test_submitted_jobs_keep_their_order_when_the_owner_is_killed_and_restarts(site, tmp_path):
     data = ("--data", str(tmp_path / "owner"))
     futures = []
@@ -113,12 +109,11 @@ def test_submitted_jobs_keep_their_order_when_the_owner_is_killed_and_restarts(s
     def submit():
         futures.append(bare.jobs.submit("work", {"n": len(futures)}))
 
-    with Daemon(*data) as first:
+    with Daemon(*data, listen=reserved_endpoint()) as first:
         bare = site.open("bare", first, data=None)
         submit()
         futures[0].result(20)
-        first.process.kill()
-        first.process.wait()
+        first.kill()
     for _ in range(50):
         submit()
     with Daemon(*data, listen=first.endpoint):

@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 import travel_site
-from conftest import wait_for
 from travel_site import consume
+from waiting import wait_for
 
 owners, ahead = travel_site.owners, travel_site.ahead
 

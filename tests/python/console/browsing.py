@@ -1,8 +1,4 @@
-"""Drives the console's pages in Chromium. A test module imports the fixture `ui`.
-
-The fixture is not in a conftest.py, because tests import their helpers from the module `conftest`,
-and a second file with that name would hide the first.
-"""
+"""Drives the console's pages in Chromium. A test module imports the fixture `ui`."""
 
 from __future__ import annotations
 
@@ -146,8 +142,7 @@ BROWSER = SharedBrowser()
 @pytest.fixture
 def ui(request: pytest.FixtureRequest) -> Iterator[Ui]:
     """Fails the test if any of its pages logs an error."""
-    if "HEADRACE_BIN" not in os.environ:
-        pytest.skip("HEADRACE_BIN names no folder of programs")
+    assert request.node.get_closest_marker("ci"), "a test with a browser needs the marker `ci`"
     if shutil.which("chromium") is None:
         assert not os.environ.get("HEADRACE_NEEDS_BROWSER"), "chromium is not on PATH"
         pytest.skip("chromium is missing; run tools/setup --all")

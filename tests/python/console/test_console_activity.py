@@ -5,16 +5,14 @@ tests/unit/peer/activity_test.cc covers what takes an hour or several periods.
 
 # ruff: noqa: F811 - the tests take the imported fixture `machine`
 
-import signal
 import threading
 
 import headrace
 import pytest
-from conftest import wait_for
-from consoles import Server, await_report, first_that
-from sandbox import DEADLINE, LOOPBACK, machine, needs_program  # noqa: F401
-
-pytestmark = needs_program
+from consoles import Server, await_report
+from processes import DEADLINE
+from sandbox import LOOPBACK, machine  # noqa: F401
+from waiting import first_that, wait_for
 
 COUNTERS = ("succeeded", "failed", "retried", "published", "delivered", "dropped")
 
@@ -190,9 +188,9 @@ def test_a_frozen_or_dead_owner_is_named_as_missing(machine, node):
     routes = console(machine, node.endpoint, timeout="500ms")
     routes.wait("history", lambda history: len(history["partial"]) == 2)
     await_report(node, "anvil", unfinished=0)
-    anvil.process.send_signal(signal.SIGSTOP)
+    anvil.pause()
     routes.wait("history", lambda history: "anvil" in reasons(history))
-    anvil.process.kill()
+    anvil.kill()
     for route in ("history", "topics", "cluster"):
         routes.wait(route, lambda answer: reasons(answer) == {"anvil": "offline"})
     consumers = {"alone": [], "anvil": None}

@@ -10,9 +10,12 @@ from pathlib import Path
 from urllib.parse import quote
 
 import headrace
+import pytest
 from browsing import MARKUP, NARROW, Ui, ui  # noqa: F401
-from conftest import wait_for
 from consoles import PATIENCE, await_report
+from waiting import wait_for
+
+pytestmark = pytest.mark.ci
 
 # Topics and the names of hosts cannot contain spaces.
 TOPIC = 'x.<img/id="injected"/src=x'

@@ -11,9 +11,8 @@ from urllib.parse import urlencode
 
 import headrace
 import pytest
-from conftest import wait_for
 from consoles import PATIENCE, Server, await_report
-from test_cli import pytestmark  # noqa: F401
+from waiting import wait_for
 
 
 @pytest.fixture(scope="module")
@@ -169,4 +168,4 @@ def test_tails_are_limited_and_let_the_console_exit(node: headrace.Node) -> None
             Reader(server, "many", where=f"n = {number}")
         assert server.refusal("/api/tail?topic=many")[0] == 429
         assert tails_at(node, "many") == 16
-        assert server.end() == 0
+        assert server.process.stop() == 0

@@ -12,11 +12,10 @@ from urllib.parse import urlencode
 
 import headrace
 import pytest
-from conftest import wait_for
 from consoles import PATIENCE, Receiver, Server
-from credentials import PROGRAM
 from durable_site import callbacks_raise
-from test_cli import pytestmark  # noqa: F401
+from processes import PROGRAM
+from waiting import wait_for
 
 
 def outbox_node(answer: Any, name: str) -> Any:

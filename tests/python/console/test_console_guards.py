@@ -12,10 +12,10 @@ from typing import Any
 
 import headrace
 import pytest
-from conftest import reserved_endpoint, wait_for
-from consoles import PATIENCE, Server, first_that
+from consoles import PATIENCE, Server
 from credentials import environment, keygen
-from test_cli import Daemon, Program, pytestmark  # noqa: F401
+from processes import Daemon, Program, reserved_endpoint
+from waiting import first_that, wait_for
 
 
 @pytest.fixture(scope="module")
@@ -100,11 +100,9 @@ def test_one_slow_scan_does_not_delay_the_next(tmp_path: Path) -> None:
         server.wait("status", lambda status: len(status["hosts"]) == 2)
         # The pause after a scan of 0.3 s is 30 s. After a scan of 1 s, it would outlast the test.
         wait_for(lambda: server.ask(f"{path}?fresh=1")[1].get("answer_age", 1) < 0.3, PATIENCE)
-        frozen.process.send_signal(signal.SIGSTOP)
-        try:
-            server.ask(f"{path}?fresh=1")
-        finally:
-            frozen.process.send_signal(signal.SIGCONT)
+        frozen.pause()
+        server.ask(f"{path}?fresh=1")
+        frozen.resume()
         thawed = time.monotonic()
         # Waits for a scan that began after the slow one, however long that scan takes.
         wait_for(lambda: time.monotonic() - server.answer(path)["answer_age"] > thawed, 90)
@@ -120,7 +118,7 @@ def test_all_tails_continue_after_a_restart_of_the_node(tmp_path: Path) -> None:
         Server(old) as server,
     ):
         cursors = [read(number)["cursor"] for number in range(16)]
-        old.end(signal.SIGKILL)
+        old.kill()
         server.renew()
         wait_for(lambda: server.ask("/api/session")[0] == 503, PATIENCE)
         with Daemon(*options, listen=endpoint), headrace.connect(endpoint) as client:
@@ -134,16 +132,13 @@ def test_all_tails_continue_after_a_restart_of_the_node(tmp_path: Path) -> None:
 def test_a_tail_that_waits_for_a_frozen_node_does_not_block_the_shutdown(tmp_path: Path) -> None:
     with Daemon("--data", str(tmp_path)) as frozen, Server(frozen, timeout="10m") as server:
         server.answer("/api/tail?topic=running")
-        frozen.process.send_signal(signal.SIGSTOP)
-        try:
-            with socket.create_connection(("127.0.0.1", server.port)) as waiting:
-                headers = f"Host: localhost\r\nAuthorization: Bearer {server.token}\r\n\r\n"
-                waiting.sendall(f"GET /api/tail?topic=new HTTP/1.1\r\n{headers}".encode())
-                assert server.request("/vendor/chart.js")[0].status == 200
-                server.process.send_signal(signal.SIGHUP)  # The console then checks its tails.
-                assert server.end(signal.SIGINT) == 0
-        finally:
-            frozen.process.send_signal(signal.SIGCONT)
+        frozen.pause()
+        with socket.create_connection(("127.0.0.1", server.port)) as waiting:
+            headers = f"Host: localhost\r\nAuthorization: Bearer {server.token}\r\n\r\n"
+            waiting.sendall(f"GET /api/tail?topic=new HTTP/1.1\r\n{headers}".encode())
+            assert server.request("/vendor/chart.js")[0].status == 200
+            server.process.send_signal(signal.SIGHUP)  # The console then checks its tails.
+            assert server.process.stop(signal.SIGINT) == 0
 
 
 def test_a_viewer_reads_all_nodes_of_a_secure_cluster(tmp_path: Path) -> None:

@@ -11,9 +11,12 @@ from typing import Any
 from urllib.parse import quote
 
 import headrace
+import pytest
 from browsing import MARKUP, NARROW, Ui, ui  # noqa: F401
-from conftest import wait_for
 from consoles import PATIENCE
+from waiting import wait_for
+
+pytestmark = pytest.mark.ci
 
 # Topics and the names of nodes cannot contain spaces.
 WORD = '<img/id="injected"/src=x'

@@ -10,9 +10,9 @@ from pathlib import Path
 
 import headrace
 import pytest
-from conftest import wait_for
 from consoles import PATIENCE, Server, await_report
-from test_cli import Daemon, pytestmark  # noqa: F401
+from processes import Daemon
+from waiting import wait_for
 
 
 class Farm(Server):

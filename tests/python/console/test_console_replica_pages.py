@@ -6,8 +6,11 @@ from __future__ import annotations
 
 from pathlib import Path
 
+import pytest
 from browsing import NARROW, Ui, ui  # noqa: F401
 from replica_sets import Cluster
+
+pytestmark = pytest.mark.ci
 
 
 def test_a_set_shows_its_hosts_and_a_lost_quorum(ui: Ui, tmp_path: Path) -> None:

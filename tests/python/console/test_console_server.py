@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 import re
 import signal
 import socket
@@ -11,10 +10,11 @@ from contextlib import ExitStack, suppress
 from pathlib import Path
 
 import pytest
-from conftest import reserved_endpoint, wait_for
+from commands import complaint
 from consoles import PATIENCE, ROOT, Server
 from credentials import environment, keygen
-from test_cli import Daemon, Program, complaint, pytestmark  # noqa: F401
+from processes import Daemon, Program, reserved_endpoint
+from waiting import wait_for
 
 BODY_LIMIT = 64 * 1024
 SOURCES = "".join(file.read_text() for file in (ROOT / "tools/console").glob("*.cc"))
@@ -166,7 +166,7 @@ def test_idle_connections_block_neither_pages_nor_the_shutdown(birch: Daemon) ->
         unfinished = links.enter_context(socket.create_connection(("127.0.0.1", server.port)))
         unfinished.sendall(b"POST /api/job/retry HTTP/1.1\r\nContent-Length: 9\r\n\r\n{")
         assert server.ask("/api/session")[0] == 200
-        assert server.end(signal.SIGINT) == 0
+        assert server.process.stop(signal.SIGINT) == 0
 
 
 def test_a_slow_scan_blocks_neither_other_routes_nor_the_shutdown(tmp_path: Path) -> None:
@@ -179,17 +179,12 @@ def test_a_slow_scan_blocks_neither_other_routes_nor_the_shutdown(tmp_path: Path
             adding.line()
         server.wait("jobs/count", lambda answer: answer["count"] == 1)
         server.renew()
-        frozen.process.send_signal(signal.SIGSTOP)
-        try:
-            # The threads of a process do not all stop at once.
-            os.waitid(os.P_PID, frozen.process.pid, os.WSTOPPED | os.WNOWAIT)
-            # On a loaded machine, the frozen node may already count as dead.
-            status, answer = server.ask("/api/jobs/count")
-            assert (status, answer) == (202, {"pending": True}) or answer["away"]
-            assert server.ask("/api/session")[0] == 200
-            assert server.end() == 0
-        finally:
-            frozen.process.send_signal(signal.SIGCONT)
+        frozen.pause()
+        # On a loaded machine, the frozen node may already count as dead.
+        status, answer = server.ask("/api/jobs/count")
+        assert (status, answer) == (202, {"pending": True}) or answer["away"]
+        assert server.ask("/api/session")[0] == 200
+        assert server.process.stop() == 0
 
 
 def test_the_console_says_that_it_has_lost_its_node_and_reconnects(tmp_path: Path) -> None:
@@ -198,7 +193,7 @@ def test_the_console_says_that_it_has_lost_its_node_and_reconnects(tmp_path: Pat
         Daemon("--data", str(tmp_path / "a"), "--name", "anvil", listen=endpoint) as old,
         Server(old) as server,
     ):
-        old.end(signal.SIGKILL)
+        old.kill()
         wait_for(lambda: server.ask("/api/session")[0] == 503, PATIENCE)
         status, answer = server.ask("/api/status")
         assert (status, answer["lost_node"], answer["error"]["code"]) == (503, True, "Unreachable")

@@ -8,12 +8,11 @@ from datetime import datetime, timezone
 import headrace
 import pytest
 from browsing import MARKUP, NARROW, ui  # noqa: F401
-from conftest import reserved_endpoint, wait_for
 from consoles import PATIENCE, ROOT, Server
 from credentials import keygen
-from sandbox import LOOPBACK, machine, needs_program  # noqa: F401
-
-pytestmark = needs_program
+from processes import reserved_endpoint
+from sandbox import LOOPBACK, machine  # noqa: F401
+from waiting import wait_for
 
 WEB = ROOT / "tools/console/web"
 TONES = ("active", "ok", "warning", "critical", "neutral")
@@ -62,6 +61,7 @@ def test_the_colours_have_the_contrast_of_wcag_aa(dark):
     assert [(a, b) for a, b, least in pairs if contrast(colours[a], colours[b]) < least] == []
 
 
+@pytest.mark.ci
 def test_a_shared_link_asks_for_the_token_and_the_token_leaves_the_address(ui, console):
     page = ui.blank()
     page.goto(f"{console.address}/#/failures")
@@ -80,6 +80,7 @@ def test_a_shared_link_asks_for_the_token_and_the_token_leaves_the_address(ui, c
     ui.expect(page.locator("h1")).to_have_text("Overview")
 
 
+@pytest.mark.ci
 def test_a_trouble_links_to_its_cause_and_every_section_fits_a_phone(ui, console):
     page = ui.open(console, viewport=NARROW, color_scheme="dark")
     ui.expect(page.get_by_role("img", name=re.compile("^Failed .*: 1 in total"))).to_be_visible()
@@ -100,6 +101,7 @@ def test_a_trouble_links_to_its_cause_and_every_section_fits_a_phone(ui, console
     ui.expect(page.locator("h1")).to_have_text("Page not found")
 
 
+@pytest.mark.ci
 def test_the_charts_of_an_older_cluster_have_a_point_for_each_minute(ui, console):
     # The hour ends at 07:00:20, so the last minute has two points of 10 s.
     history = {"start": "2027-01-01T06:00:20Z", "step": 10, "partial": []}
@@ -119,6 +121,7 @@ def test_the_charts_of_an_older_cluster_have_a_point_for_each_minute(ui, console
     assert (labels[0], labels[-1]) == ("06:01:00", "07:00:00")
 
 
+@pytest.mark.ci
 def test_updates_keep_typed_text_and_the_focus(ui, console):
     page = ui.open(console, "/jobs")
     field = page.get_by_label("Topic")
@@ -133,6 +136,7 @@ def test_updates_keep_typed_text_and_the_focus(ui, console):
     ui.expect(field).to_be_focused()
 
 
+@pytest.mark.ci
 def test_the_library_keeps_a_moved_row_focused_and_shows_data_exactly(ui, console):
     page = ui.open(console, "/nowhere")
     seen = page.evaluate(r"""async () => {
@@ -154,6 +158,7 @@ def test_the_library_keeps_a_moved_row_focused_and_shows_data_exactly(ui, consol
     assert seen == [["cab c", "ebac c", "bcea c"], True, "a\\u202eb\\x1b\n"]
 
 
+@pytest.mark.ci
 def test_ages_follow_the_clock_of_the_cluster(ui, console):
     page = ui.open(console, "/nowhere")
     page.clock.set_fixed_time(datetime(2001, 1, 1, tzinfo=timezone.utc))
@@ -162,6 +167,7 @@ def test_ages_follow_the_clock_of_the_cluster(ui, console):
     ui.expect(page.locator("main time")).to_have_text(re.compile(r"^(now|\d+\s(s|min) ago)$"))
 
 
+@pytest.mark.ci
 def test_the_credential_of_a_viewer_changes_nothing(ui, machine):
     viewer = keygen(machine.home(), "viewer", role="viewer")
     birch = machine.daemon("birch", *LOOPBACK)
@@ -176,6 +182,7 @@ def test_the_credential_of_a_viewer_changes_nothing(ui, machine):
     assert not machine.members("--node", birch.endpoint)["birch"]["draining"]
 
 
+@pytest.mark.ci
 def test_a_killed_host_a_lost_node_and_a_lost_console_are_reported(ui, machine):
     birch = machine.daemon("birch", "--listen", reserved_endpoint())
     cedar = machine.daemon("cedar", *LOOPBACK, "--join", birch.endpoint)
@@ -183,13 +190,12 @@ def test_a_killed_host_a_lost_node_and_a_lost_console_are_reported(ui, machine):
     page = ui.open(console)
     ui.expect(page.get_by_role("row", name="cedar")).to_contain_text("Up")
     await_charts(page)
-    cedar.process.kill()
+    cedar.kill()
     trouble = page.get_by_role("link", name=re.compile("cedar (has been dead|does not answer)"))
     ui.expect(trouble.first).to_have_attribute("href", "#/host?name=cedar")
 
     banner = page.locator(".banner")
-    birch.process.kill()
-    birch.process.wait()
+    birch.kill()
     ui.expect(banner).to_contain_text("The console has lost its node birch.")
     machine.daemon("birch", "--listen", birch.endpoint)
     ui.expect(banner).to_be_empty()

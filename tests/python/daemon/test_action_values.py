@@ -11,12 +11,11 @@ import urllib.parse
 from collections.abc import Iterator
 
 import pytest
-from conftest import wait_for
+from commands import at, complaint
+from processes import Daemon, run
 from receiving_servers import Request, SmtpServer, WebServer
-from test_cli import BIN, Daemon, at, complaint, run
-from test_register import publish, register, row
-
-pytestmark = pytest.mark.skipif(BIN is None, reason="HEADRACE_BIN names no folder of programs")
+from registrations import publish, register, row
+from waiting import wait_for
 
 ODD = 'Küche "1" \\ /?&=#%{n}\r\nBcc: other@example.org'
 VALUES = ["-p", f"room={ODD}", "-p", "n:=7"]
@@ -126,8 +125,8 @@ def test_secrets_in_headers_are_sent_but_never_shown(tmp_path: pathlib.Path) -> 
             wait_for(lambda: row(node, None)["failed"] == 2)
             shown = run("register", "list", "--json", *at(node)).stdout
             shown += run("register", "list", *at(node)).stdout
-            node.process.terminate()
-            shown += node.process.communicate()[1].decode()
+            node.stop()
+            shown += node.log()
     assert [request.headers["Authorization"][-1] for request in web.requests] == ["1", "6"]
     assert web.requests[0].headers["X-Key"] == "s3cret-3"
     assert json.loads(web.requests[1].body) == {"key": "s3cret-2", "n": 2}

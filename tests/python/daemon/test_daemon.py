@@ -6,26 +6,13 @@ import fcntl
 import os
 import pathlib
 import signal
-import subprocess
 import termios
 
 import pytest
-from conftest import wait_for
-from test_cli import ANY_PORT, BIN, DEADLINE, PROGRAM, Daemon, at, complaint, read_line, run
-from test_register import kept, publish, register, row, runs
-
-pytestmark = pytest.mark.skipif(BIN is None, reason="HEADRACE_BIN names no folder of programs")
-
-
-def table(topic: str, **settings: str) -> str:
-    lines = [f'{key} = "{value}"' for key, value in {"topic": topic, **settings}.items()]
-    return "\n".join(["[[register]]", *lines, ""])
-
-
-def line_with(node: Daemon, words: str) -> str:
-    while words not in (line := node.error_line()):
-        pass
-    return line
+from commands import at, complaint
+from processes import ANY_PORT, PROGRAM, Daemon, Process, controlled_by, is_running, run
+from registrations import kept, publish, register, row, table
+from waiting import wait_for
 
 
 def topics(node: Daemon) -> dict[str, int]:
@@ -46,9 +33,9 @@ def test_a_daemon_reads_the_registrations_of_its_file_again(
         config.write_text(
             'name = "new"\n' + table("comes", action="null") + table("stays", action="null")
         )
-        node.process.send_signal(signal.SIGHUP)
-        assert "1 registrations started, 1 stopped" in line_with(node, "read again")
-        assert f"{config}:1: name has changed" in line_with(node, "has changed")
+        node.send_signal(signal.SIGHUP)
+        assert "1 registrations started, 1 stopped" in node.stderr.line_with("read again")
+        assert f"{config}:1: name has changed" in node.stderr.line_with("has changed")
         assert topics(node) == {"added": 0, "comes": 0, "stays": 1}
 
         for wrong, named in (
@@ -56,16 +43,16 @@ def test_a_daemon_reads_the_registrations_of_its_file_again(
             (table("x", action="fly"), "'fly'"),
         ):
             config.write_text(wrong)
-            node.process.send_signal(signal.SIGHUP)
-            assert named in line_with(node, "is unchanged")
+            node.send_signal(signal.SIGHUP)
+            assert named in node.stderr.line_with("is unchanged")
         assert topics(node) == {"added": 0, "comes": 0, "stays": 1}
 
 
 def test_a_daemon_without_a_file_outlives_a_hang_up(tmp_path: pathlib.Path) -> None:
     with Daemon("--data", str(tmp_path)) as node:
-        node.process.send_signal(signal.SIGHUP)
-        assert "--config" in line_with(node, "SIGHUP")
-        assert node.end() == 0
+        node.send_signal(signal.SIGHUP)
+        assert "--config" in node.stderr.line_with("SIGHUP")
+        assert node.stop() == 0
 
 
 def test_what_a_file_registers_too_early_is_tried_again(tmp_path: pathlib.Path) -> None:
@@ -73,10 +60,10 @@ def test_what_a_file_registers_too_early_is_tried_again(tmp_path: pathlib.Path) 
     config = tmp_path / "node.toml"
     config.write_text(table("a", action="log", file=f"{later}/log"))
     with Daemon("--config", str(config), "--data", str(tmp_path / "data")) as node:
-        assert str(later) in line_with(node, "will retry")
+        assert str(later) in node.stderr.line_with("will retry")
         assert str(later) in row(node, None)["error"]
         later.mkdir()
-        line_with(node, "now receives events")
+        node.stderr.line_with("now receives events")
         publish(node, "a")
         wait_for(lambda: row(node, None)["acted"] == 1)
         assert (later / "log").exists()
@@ -101,10 +88,10 @@ def test_two_signals_at_once_end_a_daemon_as_one_does(tmp_path: pathlib.Path) ->
         register(node, "a", "exec", f"command={command}")
         publish(node, "a")
         wait_for(began.exists)
-        node.process.send_signal(signal.SIGINT)  # two of one kind may become one
-        node.process.send_signal(signal.SIGTERM)
+        node.send_signal(signal.SIGINT)  # two of one kind may become one
+        node.send_signal(signal.SIGTERM)
         go.touch()
-        assert node.process.wait(DEADLINE) == 0
+        assert node.wait() == 0
     assert done.exists()
 
 
@@ -117,34 +104,31 @@ def test_a_later_signal_ends_a_daemon_on_the_spot_and_what_it_runs(tmp_path: pat
         wait_for(pids.exists)
 
         def ended() -> bool:
-            node.process.send_signal(signal.SIGTERM)
-            return node.process.poll() is not None
+            node.send_signal(signal.SIGTERM)
+            return node.returncode is not None
 
         wait_for(ended)
-        assert node.process.returncode == -signal.SIGTERM  # 0 after the whole drain
+        assert node.returncode == -signal.SIGTERM  # 0 after the whole drain
         for pid in pids.read_text().split():
-            wait_for(lambda pid=pid: not runs(int(pid)))
+            wait_for(lambda pid=pid: not is_running(int(pid)))
 
 
 @pytest.mark.parametrize("behind", ["", " &"])
 def test_a_daemon_ends_with_its_terminal(tmp_path: pathlib.Path, behind: str) -> None:
     ours, theirs = os.openpty()
-    shell = subprocess.Popen(
-        ["setsid", "--ctty", "bash", "--norc", "--noprofile", "-i"],
-        stdin=theirs,
-        stdout=theirs,
-        stderr=theirs,
-    )
-    os.close(theirs)
     pid = tmp_path / "pid"
     node = f"exec {PROGRAM} node --listen {ANY_PORT} --data {tmp_path}/data"
     script = f"echo $$ >{pid}.part; mv {pid}.part {pid}; {node}"
-    os.write(ours, f"sh -c '{script}'{behind}\n".encode())
-    with open(ours, "rb", buffering=0) as terminal:
-        while "listen=" not in read_line(terminal):
-            pass
-    shell.wait(DEADLINE)
-    wait_for(lambda: not runs(int(pid.read_text())))
+    streams = {"prefix": controlled_by(theirs), "stdout": theirs, "stderr": theirs}
+    with Process(["bash", "--norc", "--noprofile", "-i"], **streams) as shell:
+        os.set_blocking(ours, False)
+        with open(ours, "r+b", buffering=0) as terminal:
+            terminal.write(f"sh -c '{script}'{behind}\n".encode())
+            screen = bytearray()
+            shell.wait_until(lambda: screen.extend(terminal.read() or b"") or b"listen=" in screen)
+        os.close(theirs)
+        shell.wait()
+        wait_for(lambda: not is_running(int(pid.read_text())))
 
 
 def test_a_daemon_outlives_its_terminal_if_it_is_told_to(tmp_path: pathlib.Path) -> None:
@@ -153,12 +137,12 @@ def test_a_daemon_outlives_its_terminal_if_it_is_told_to(tmp_path: pathlib.Path)
         fcntl.ioctl(0, termios.TIOCSCTTY, 0)
 
     ours, theirs = os.openpty()
-    options = {"stdin": theirs, "start_new_session": True, "preexec_fn": ignore}
+    options = {"stdin": theirs, "preexec_fn": ignore}
     with Daemon("--data", str(tmp_path), **options) as node:
         os.close(theirs)
         os.close(ours)  # the kernel tells the leader of the session, which it is
-        assert "--config" in line_with(node, "SIGHUP")
-        assert node.end() == 0
+        assert "--config" in node.stderr.line_with("SIGHUP")
+        assert node.stop() == 0
 
 
 def test_what_a_registration_leaves_undone_is_told(tmp_path: pathlib.Path) -> None:
@@ -170,7 +154,7 @@ def test_what_a_registration_leaves_undone_is_told(tmp_path: pathlib.Path) -> No
         wait_for(began.exists)
         wait_for(lambda: row(node, number)["offered"] == 3)
         run("register", "remove", str(number), *at(node))
-        line = line_with(node, "abandoned an event")
+        line = node.stderr.line_with("abandoned an event")
     assert f"registration {number} (exec a) stopped" in line
     assert "dropped 2 buffered events" in line
 
@@ -195,7 +179,7 @@ def test_a_daemon_ends_though_an_action_does_not_stop(tmp_path: pathlib.Path) ->
     with Daemon("--config", str(config), "--data", str(tmp_path / "data")) as node:
         publish(node, "t", "--payload", "-", input="x" * 200_000)  # more than a pipe holds
         wait_for(lambda: kept(node)[0]["offered"] == 1)
-        node.process.send_signal(signal.SIGTERM)
-        assert "exiting without it" in line_with(node, "did not stop")
-        assert node.process.wait(DEADLINE) == 0
+        node.send_signal(signal.SIGTERM)
+        assert "exiting without it" in node.stderr.line_with("did not stop")
+        assert node.wait() == 0
     os.close(reader)

@@ -3,7 +3,6 @@ some, with certificates of their own, behind proxies."""
 
 from __future__ import annotations
 
-import contextlib
 import email.utils
 import os
 import pathlib
@@ -12,46 +11,23 @@ import socket
 import ssl
 import struct
 import subprocess
-import threading
 import time
 from collections.abc import Callable, Iterator
 
 import pytest
-from conftest import closed_port, wait_for
-from test_cli import BIN, Daemon, at, run
-from test_register import Hook, publish, register, row
-
-pytestmark = pytest.mark.skipif(BIN is None, reason="HEADRACE_BIN names no folder of programs")
+from commands import at
+from processes import Daemon, closed_port, run
+from receiving_servers import Hook, MailServer, server
+from registrations import FROM, publish, register, row
+from waiting import wait_for
 
 RETRY = ["attempts=3", "backoff=0.01"]
-FROM = "from=me@example.org"
 
 
 @pytest.fixture(scope="module")
 def daemon(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Daemon]:
     with Daemon("--data", str(tmp_path_factory.mktemp("sender"))) as node:
         yield node
-
-
-@contextlib.contextmanager
-def server(serve: Callable[[socket.socket], None]) -> Iterator[tuple[str, list[int]]]:
-    """Its address, and a list that grows with each connection, which `serve` gets."""
-    seen: list[int] = []
-    with socket.create_server(("127.0.0.1", 0)) as listening:
-
-        def accept() -> None:
-            while True:
-                try:
-                    connection, _ = listening.accept()
-                except OSError:
-                    return
-                seen.append(1)
-                with connection, contextlib.suppress(OSError):
-                    serve(connection)
-
-        threading.Thread(target=accept, daemon=True).start()
-        yield f"127.0.0.1:{listening.getsockname()[1]}", seen
-        listening.shutdown(socket.SHUT_RDWR)
 
 
 def cut_answer(status: str) -> Callable[[socket.socket], None]:
@@ -63,50 +39,6 @@ def cut_answer(status: str) -> Callable[[socket.socket], None]:
         connection.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
 
     return serve
-
-
-class MailServer:
-    """Takes mails, but for what `replies` says to commands that begin so: once, if it is a list."""
-
-    def __init__(
-        self,
-        replies: dict[str, str | list[str]] | None = None,
-        tls: ssl.SSLContext | None = None,
-    ) -> None:
-        self.replies = replies or {}
-        self.tls = tls
-        self.mails: list[tuple[list[str], bool]] = []  # recipients, and whether it came by TLS
-
-    def reply(self, line: str, safe: bool) -> str:
-        for begin, reply in self.replies.items():
-            if line.startswith(begin) and reply:
-                return reply.pop() if isinstance(reply, list) else reply
-        if line.startswith("EHLO") and self.tls and not safe:
-            return "250-here\r\n250 STARTTLS"
-        usual = {"DATA": "354 go on", "STARTTLS": "220 go on"}
-        return usual.get(line, "250 ok")
-
-    def __call__(self, connection: socket.socket) -> None:
-        connection.sendall(b"220 ready\r\n")
-        self.talk(connection, safe=False)
-
-    def talk(self, connection: socket.socket, safe: bool) -> None:
-        lines, to = connection.makefile("rb"), []
-        while line := lines.readline().decode().strip():
-            reply = self.reply(line, safe)
-            connection.sendall(reply.encode() + b"\r\n")
-            if line == "STARTTLS" and self.tls:
-                with self.tls.wrap_socket(connection, server_side=True) as inside:
-                    self.talk(inside, safe=True)
-                return
-            if line.startswith("RCPT") and reply[0] == "2":
-                to.append(line.split("<")[1].rstrip(">"))
-            if reply[0] == "3":
-                while lines.readline() not in (b".\r\n", b""):
-                    pass
-                self.mails.append((to, safe))
-                to = []
-                connection.sendall(b"250 taken\r\n")
 
 
 PASSING = {

@@ -4,18 +4,16 @@ from __future__ import annotations
 
 import json
 import pathlib
-import signal
 from collections.abc import Iterator
 from typing import Any
 
 import headrace
 import pytest
-from conftest import wait_for
+from commands import at, complaint
+from processes import Daemon, Program, run
 from receiving_servers import SmtpServer, WebServer
-from test_cli import BIN, Daemon, Program, at, complaint, run
-from test_register import kept, lines_of, publish, register, row
-
-pytestmark = pytest.mark.skipif(BIN is None, reason="HEADRACE_BIN names no folder of programs")
+from registrations import kept, lines_of, publish, register, row
+from waiting import wait_for
 
 
 @pytest.fixture(scope="module")
@@ -61,12 +59,12 @@ def test_an_alarm_outlasts_its_daemon_and_the_mail_server(tmp_path: pathlib.Path
             owner.jobs.stop(owner.jobs.add("unwanted").id)
             owner.jobs.add("render", {"frame": 1})
             wait_for(lambda: "retrying" in (row(first, None)["error"] or ""))
-            first.end(signal.SIGKILL)
+            first.kill()
         owner.jobs.add("render", {"frame": 2})
         wait_for(lambda: owner.jobs.count(state="GIVEN_UP") == 2)
         with Daemon(*options) as second:
             wait_for(lambda: inbox(second, "failed-jobs")["pending"] == 2)
-            assert second.end() == 0
+            assert second.stop() == 0
         with smtp, Daemon(*options) as third:
             wait_for(lambda: inbox(third, "failed-jobs")["sent"] == 2)
     assert [mail["Subject"] for _, mail in smtp.mails] == [
@@ -88,7 +86,7 @@ def test_a_job_that_is_given_up_at_start_up_raises_an_alarm(tmp_path: pathlib.Pa
             if start == 0:
                 run("job", "add", "crash", *at(node))
             wait_for(lambda: started.exists() or lines_of(log))
-            node.end(signal.SIGKILL)
+            node.kill()
         if lines_of(log):
             break
     assert [event["params"]["state"] for event in lines_of(log)] == ["GIVEN_UP"]
@@ -165,8 +163,8 @@ def test_events_wait_while_the_entry_is_not_in_the_file(tmp_path: pathlib.Path) 
         config.write_text(entry)
         run("reload", *at(node))
         wait_for(lambda: [event["params"] for event in lines_of(log)] == [{"n": 1}])
-        node.process.terminate()
-        assert "outbox remove audit@" in node.process.communicate()[1].decode()
+        node.stop()
+        assert "outbox remove audit@" in node.log()
 
 
 @pytest.mark.parametrize(
@@ -193,10 +191,10 @@ def test_sub_continues_where_it_has_ended(daemon: Daemon) -> None:
         return [json.loads(line)["params"]["n"] for line in lines]
 
     with Program(*sub) as first:
-        assert first.error_line() == "subscribed"
+        assert first.stderr.line() == "subscribed"
         store(daemon, "stock.in", 1)
         assert json.loads(first.line())["params"] == {"n": 1}
-        assert first.end() == 0
+        assert first.stop() == 0
     for number in (2, 0, 3, 4):
         publish(daemon, "stock.in", "--durable", "-p", f"n:={number}")
     assert numbers(2) == [2, 3]
@@ -207,9 +205,9 @@ def test_sub_continues_where_it_has_ended(daemon: Daemon) -> None:
 def test_a_second_sub_takes_over(daemon: Daemon) -> None:
     sub = ["sub", "turn", "--durable", "turns", *at(daemon)]
     with Program(*sub) as first:
-        assert first.error_line() == "subscribed"
+        assert first.stderr.line() == "subscribed"
         with Program(*sub) as second:
-            assert "another client" in first.error_line()
+            assert "another client" in first.stderr.line()
             store(daemon, "turn", 1)
             assert second.line().endswith('turn {"n":1}')
     assert "excludes --group" in complaint(*sub, "--group", "g", code=2)

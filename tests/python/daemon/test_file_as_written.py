@@ -5,11 +5,10 @@ from __future__ import annotations
 import pathlib
 
 import pytest
-from conftest import wait_for
-from test_cli import ANY_PORT, BIN, Daemon, at, complaint, run
-from test_register import kept, publish
-
-pytestmark = pytest.mark.skipif(BIN is None, reason="HEADRACE_BIN names no folder of programs")
+from commands import at, complaint
+from processes import ANY_PORT, Daemon, run
+from registrations import kept, publish
+from waiting import wait_for
 
 
 def test_usual_spellings_and_forms_are_accepted(tmp_path: pathlib.Path) -> None:

@@ -4,17 +4,12 @@ import concurrent.futures
 import os
 import queue
 import signal
-import subprocess
-import sys
 
 import pytest
-from conftest import run_script, wait_for
-from test_cli import ANY_PORT, BIN, PROGRAM, Daemon
-from test_daemon import line_with
-from test_deliveries import FROM, server
-from test_register import publish, register, row
-
-needs_program = pytest.mark.skipif(BIN is None, reason="HEADRACE_BIN names no folder of programs")
+from processes import ANY_PORT, PROGRAM, Daemon, Process, run_script
+from receiving_servers import server
+from registrations import FROM, publish, register, row
+from waiting import wait_for
 
 
 def test_a_signal_for_a_forked_child_ends_the_child_alone(tmp_path):
@@ -71,16 +66,12 @@ def streams_of(pid):
     return [os.readlink(f"/proc/{pid}/fd/{stream}") for stream in range(3)]
 
 
-@needs_program
 def test_a_daemon_without_standard_streams_prints_into_none_of_its_files(tmp_path):
     command = [PROGRAM, "node", "--data", str(tmp_path), "--listen", ANY_PORT]
-    with subprocess.Popen(["sh", "-c", 'exec "$@" <&- >&- 2>&-', "sh", *command]) as daemon:
-        try:
-            wait_for((tmp_path / "db" / "CURRENT").exists)
-            assert streams_of(daemon.pid) == ["/dev/null"] * 3
-        finally:
-            daemon.terminate()
-    assert daemon.returncode == 0
+    with Process(command, prefix=["sh", "-c", 'exec "$@" <&- >&- 2>&-', "sh"]) as daemon:
+        wait_for((tmp_path / "db" / "CURRENT").exists)
+        assert streams_of(daemon.pid) == ["/dev/null"] * 3
+        assert daemon.stop() == 0
     files = [path for path in tmp_path.rglob("*") if path.is_file()]
     assert not [path for path in files if b"ready name=" in path.read_bytes()]
 
@@ -92,30 +83,29 @@ os.closerange(0, 3)
 with headrace.Node(data=sys.argv[1]):
     os._exit(sum(os.readlink(f"/proc/self/fd/{n}") == "/dev/null" for n in range(3)))
 """
-    assert subprocess.run([sys.executable, "-c", code, tmp_path], check=False).returncode == 3
+    assert run_script(code, tmp_path).returncode == 3
 
 
-@needs_program
 def test_a_daemon_outlives_the_reader_of_its_log(tmp_path):
     config = tmp_path / "node.toml"
     config.write_text("")
-    with Daemon("--config", str(config), "--data", str(tmp_path / "data")) as daemon:
-        daemon.process.stderr.close()
-        daemon.process.stderr = None
-        daemon.process.send_signal(signal.SIGHUP)  # taken before SIGTERM, and logged
-        assert daemon.end() == 0
+    reader, writer = os.pipe()
+    with Daemon("--config", str(config), "--data", str(tmp_path / "data"), stderr=writer) as daemon:
+        os.close(reader)
+        os.close(writer)
+        daemon.send_signal(signal.SIGHUP)  # taken before SIGTERM, and logged
+        assert daemon.stop() == 0
 
 
-@needs_program
 def test_a_daemon_refuses_a_key_with_too_many_parts_and_goes_on(tmp_path):
     config = tmp_path / "node.toml"
     config.write_text("")
     with Daemon("--config", str(config), "--data", str(tmp_path / "data")) as daemon:
         for parts, cause in ((200_000, "the line is longer"), (100_000, "the key has more")):
             config.write_text(".".join("a" * parts) + " = 1\n")
-            daemon.process.send_signal(signal.SIGHUP)
-            assert f"{config}:1: {cause}" in line_with(daemon, "is unchanged")
-        assert daemon.end() == 0
+            daemon.send_signal(signal.SIGHUP)
+            assert f"{config}:1: {cause}" in daemon.stderr.line_with("is unchanged")
+        assert daemon.stop() == 0
 
 
 def take_mail(connection):
@@ -138,7 +128,6 @@ def take_post(connection):
     return b"HTTP/1.1 408 Request Timeout\r\nConnection: close\r\nContent-Length: 0\r\n\r\n"
 
 
-@needs_program
 @pytest.mark.parametrize("take", [take_mail, take_post])
 def test_an_idle_connection_that_the_server_closed_costs_no_attempt(tmp_path, take):
     idle, closed = queue.Queue(), queue.Queue()

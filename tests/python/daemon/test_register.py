@@ -4,24 +4,24 @@ from __future__ import annotations
 
 import email
 import email.policy
-import http.server
 import json
 import os
 import pathlib
 import re
 import signal
 import socket
-import threading
 from collections.abc import Iterator
 from typing import Any
 
 import pytest
-from conftest import closed_port, wait_for
-from test_cli import ANY_PORT, BIN, Daemon, at, complaint, run
 
 import headrace
+from commands import at, complaint
+from processes import ANY_PORT, PROGRAM, Daemon, closed_port, is_running, reserved_port, run
+from receiving_servers import Hook
+from registrations import kept, lines_of, publish, register, restarted, row
+from waiting import wait_for
 
-pytestmark = pytest.mark.skipif(BIN is None, reason="HEADRACE_BIN names no folder of programs")
 ROOT = pathlib.Path(__file__).resolve().parents[3]
 
 
@@ -38,31 +38,6 @@ def runner(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Daemon]:
     data = str(tmp_path_factory.mktemp("runner"))
     with Daemon("--name", "runner", "--allow-exec", "--data", data) as node:
         yield node
-
-
-def register(node: Daemon, *what: str) -> int:
-    return int(run("register", "add", *what, *at(node)).stdout)
-
-
-def publish(node: Daemon, topic: str, *more: str, **options: Any) -> None:
-    run("pub", topic, *more, *at(node), **options)
-
-
-def kept(node: Daemon) -> list[dict[str, Any]]:
-    return json.loads(run("register", "list", "--json", *at(node)).stdout)
-
-
-def row(node: Daemon, number: int | None) -> dict[str, Any]:
-    return next(row for row in kept(node) if row["number"] == number)
-
-
-def lines_of(file: pathlib.Path) -> list[dict[str, Any]]:
-    return [json.loads(line) for line in file.read_text().splitlines()] if file.exists() else []
-
-
-def restarted(node: Daemon, *more: str, signum: int = signal.SIGKILL) -> Daemon:
-    node.end(signum)
-    return Daemon("--data", node.data, *more)
 
 
 def test_a_registration_outlives_a_killed_daemon_until_it_is_removed(
@@ -110,7 +85,7 @@ def test_what_was_offered_before_the_end_is_done(tmp_path: pathlib.Path) -> None
         register(node, "a", "log", "file=seen")
         for _ in range(5):
             publish(node, "a")
-        assert node.end() == 0
+        assert node.stop() == 0
     assert len(lines_of(tmp_path / "log" / "seen")) == 5
 
 
@@ -159,43 +134,6 @@ def test_udp_sends_a_datagram(daemon: Daemon) -> None:
         publish(daemon, "udp", "-p", "k=v")
         event = json.loads(receiver.recv(65536))
     assert (event["topic"], event["params"]) == ("udp", {"k": "v"})
-
-
-class Hook(http.server.ThreadingHTTPServer):
-    """Answers with the given statuses, one after the other, and with the last one from then on."""
-
-    daemon_threads = True
-
-    def __init__(self, *statuses: int) -> None:
-        super().__init__(("127.0.0.1", 0), self.Handler)
-        self.statuses = list(statuses)
-        self.posts: list[tuple[dict[str, str], bytes]] = []
-        self.thread = threading.Thread(target=self.serve_forever)
-
-    class Handler(http.server.BaseHTTPRequestHandler):
-        protocol_version = "HTTP/1.1"
-        server: "Hook"
-
-        def do_POST(self) -> None:
-            body = self.rfile.read(int(self.headers["Content-Length"]))
-            server = self.server
-            status = server.statuses.pop(0) if len(server.statuses) > 1 else server.statuses[0]
-            server.posts.append((dict(self.headers), body))
-            self.send_response(status)
-            self.send_header("Content-Length", "0")
-            self.end_headers()
-
-        def log_message(self, *_: object) -> None:
-            pass
-
-    def __enter__(self) -> "Hook":
-        self.thread.start()
-        return self
-
-    def __exit__(self, *_: object) -> None:
-        self.shutdown()
-        self.thread.join()
-        self.server_close()
 
 
 def test_a_webhook_tries_again_until_the_server_takes_the_event(daemon: Daemon) -> None:
@@ -248,7 +186,7 @@ def test_email_reaches_a_mail_server(daemon: Daemon) -> None:
             return "250 taken"
 
     controller = Controller(Handler(), hostname="127.0.0.1", port=0)
-    controller.port = free_port()
+    controller.port = reserved_port()
     controller.start()
     try:
         smtp = f"smtp=127.0.0.1:{controller.port}"
@@ -268,12 +206,6 @@ def test_email_reaches_a_mail_server(daemon: Daemon) -> None:
     assert not mail.defects
     event = json.loads(mail.get_content())
     assert (event["params"], event["payload"]) == ({"k": "v"}, payload)
-
-
-def free_port() -> int:
-    with socket.socket() as probe:
-        probe.bind(("127.0.0.1", 0))
-        return probe.getsockname()[1]
 
 
 def test_email_goes_through_sendmail_where_no_server_is_named(tmp_path: pathlib.Path) -> None:
@@ -305,7 +237,7 @@ def test_a_command_gets_the_event_and_prints_into_the_daemons_log(runner: Daemon
     prefix = re.compile(rf"\S+Z .*daemon\.command_output: registration {number} \(exec run\) prints: (.*)")
     printed: list[str] = []
     while len(printed) < 5:
-        if found := prefix.fullmatch(runner.error_line()):
+        if found := prefix.fullmatch(runner.stderr.line()):
             printed.append(found[1])
     assert printed == ["run $(id)", "; `id`", "in\\x1b[31m", "put", "/bin/sh"]
     wait_for(lambda: row(runner, number)["acted"] == 1)
@@ -325,19 +257,11 @@ def test_a_command_gets_an_event_of_any_size_whole(runner: Daemon, tmp_path: pat
 
 
 def test_a_command_can_publish_by_the_daemon_that_runs_it(runner: Daemon) -> None:
-    program = pathlib.Path(BIN or ".") / "headrace"
+    program = pathlib.Path(PROGRAM)
     register(runner, "ask", "exec", f"command={program} pub answer")
     number = register(runner, "answer", "null")
     publish(runner, "ask")
     wait_for(lambda: row(runner, number)["acted"] == 1)
-
-
-def runs(pid: int) -> bool:
-    """Not of one that has ended and waits for whoever inherited it."""
-    try:
-        return pathlib.Path(f"/proc/{pid}/stat").read_text().rsplit(") ", 1)[1][0] != "Z"
-    except (FileNotFoundError, ProcessLookupError):
-        return False
 
 
 def test_a_command_that_takes_too_long_is_killed(runner: Daemon) -> None:
@@ -357,7 +281,7 @@ def test_a_running_command_ends_with_its_registration_and_so_does_what_it_starte
     wait_for(pids.exists)
     run("register", "remove", str(number), *at(runner))
     for pid in pids.read_text().split():
-        wait_for(lambda: not runs(int(pid)))
+        wait_for(lambda: not is_running(int(pid)))
 
 
 def test_commands_run_only_where_the_operator_allows_them(tmp_path: pathlib.Path) -> None:

@@ -7,12 +7,10 @@ import signal
 from collections.abc import Callable
 
 import pytest
-from conftest import closed_port, wait_for
-from test_cli import BIN, Daemon
-from test_daemon import line_with, table
-from test_register import Hook, publish, register, row
-
-pytestmark = pytest.mark.skipif(BIN is None, reason="HEADRACE_BIN names no folder of programs")
+from processes import Daemon, closed_port
+from receiving_servers import Hook
+from registrations import publish, register, row, table
+from waiting import wait_for
 
 
 def command(folder: pathlib.Path, name: str) -> str:
@@ -93,6 +91,6 @@ def test_so_does_what_waits_for_an_entry_of_the_file(tmp_path: pathlib.Path) -> 
                 publish(node, "a")
             wait_for(lambda: row(node, None)["offered"] == 3 and row(node, None)["error"])
             config.write_text(table("b", action="null") + table("a", action="webhook", url=right))
-            node.process.send_signal(signal.SIGHUP)
-            assert "2 registrations started, 1 stopped" in line_with(node, "read again")
+            node.send_signal(signal.SIGHUP)
+            assert "2 registrations started, 1 stopped" in node.stderr.line_with("read again")
             wait_for(lambda: len(hook.posts) == 3)

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-import re
 import sqlite3
 import subprocess
 import sys
@@ -16,30 +15,12 @@ from typing import Any
 import headrace
 import postgres
 import pytest
-from conftest import run_script, wait_for
+from commands import complaint
 from databases import Database, only
 from headrace import outbox
-from test_cli import ANY_PORT, BIN, Daemon, complaint, run
-from test_daemon import line_with
-
-MANUAL = (Path(__file__).resolve().parents[3] / "docs/guides/database-outbox.md").read_text()
-with_program = pytest.mark.skipif(BIN is None, reason="HEADRACE_BIN names no folder of programs")
-
-
-def examples(language: str) -> list[str]:
-    return re.findall(rf"^```{language}\n(.*?)^```", MANUAL, re.MULTILINE | re.DOTALL)
-
-
-def jobs_at(node: headrace.Node) -> list[int]:
-    """Their numbers, in the order in which they were added."""
-    return [job.params["n"] for job in node.jobs.find()]
-
-
-def add(connection: Any, *numbers: int) -> None:
-    for n in numbers:
-        outbox.add(connection, "work", {"n": n})
-    connection.commit()
-
+from outbox_support import add, examples, jobs_at
+from processes import ANY_PORT, Daemon, run, run_script
+from waiting import wait_for
 
 # --- The manual.
 
@@ -360,13 +341,12 @@ def refusal(*arguments: str) -> str:
     return complaint("node", "--listen", ANY_PORT, *arguments, code=2)
 
 
-@with_program
 def test_a_daemon_relays(db: Database, tmp_path: Path) -> None:
     config = tmp_path / "node.toml"
     config.write_text(f'[[relay]]\ndatabase = "{db.url}"\ntable = "more"\nkeep-sent = 3600\n')
     arguments = "--data", str(tmp_path / "data"), "--config", str(config), "--database", db.url
     with Daemon(*arguments) as daemon, headrace.Node(join=[daemon.endpoint]) as node:
-        assert postgres.PASSWORD not in line_with(daemon, "the tables were not there")
+        assert postgres.PASSWORD not in daemon.stderr.line_with("the tables were not there")
         ids = [
             outbox.add(db.own, "work", {"ä": 1}, b"\0\xff", table=t) for t in (outbox.TABLE, "more")
         ]
@@ -374,29 +354,27 @@ def test_a_daemon_relays(db: Database, tmp_path: Path) -> None:
         wait_for(lambda: db.states() == [] and db.sql("SELECT state FROM more") == [("SENT",)])
         node.consume("work", lambda job: [job.params, job.payload])
         assert [node.jobs.handle(id).result(30) for id in ids] == [[{"ä": 1}, b"\0\xff"]] * 2
-        assert daemon.end() == 0
+        assert daemon.stop() == 0
 
 
-@with_program
 def test_a_daemon_waits_for_a_file_and_does_not_make_it(tmp_path: Path) -> None:
     file = tmp_path / "later.db"
     with Daemon("--data", str(tmp_path / "data"), "--database", f"sqlite:{file}") as daemon:
-        assert str(file) in line_with(daemon, "rows wait")
+        assert str(file) in daemon.stderr.line_with("rows wait")
         assert not file.exists()
         file.touch()
-        line_with(daemon, "has resumed")
+        daemon.stderr.line_with("has resumed")
 
 
-@with_program
+@pytest.mark.ci
 def test_a_daemon_shows_no_password(server: postgres.Server, tmp_path: Path) -> None:
     data = "--data", str(tmp_path)
     with Daemon(*data, "--database", server.url(password="sesame")) as daemon:
-        assert "sesame" not in line_with(daemon, "authentication failed")
+        assert "sesame" not in daemon.stderr.line_with("authentication failed")
     for url in [server.url(password=p) for p in ("x@sesame", "x/sesame", "%sesame")] + ["sesame"]:
         assert "sesame" not in refusal(*data, "--database", url)
 
 
-@with_program
 def test_a_wrong_relay_in_the_file_is_named_by_its_line(tmp_path: Path) -> None:
     config = tmp_path / "node.toml"
     good = '[[relay]]\ndatabase = "sqlite:none"\n'
@@ -411,7 +389,7 @@ def test_a_wrong_relay_in_the_file_is_named_by_its_line(tmp_path: Path) -> None:
         assert named in refusal("--data", str(tmp_path), "--config", str(config))
 
 
-@with_program
+@pytest.mark.ci
 def test_the_bench_measures_postgresql(server: postgres.Server, tmp_path: Path) -> None:
     small = "--count", "50", "--rounds", "1", "--singles", "3", "--dir", str(tmp_path), "--json"
     short = "--idle", "0.1", "--writers", "3", "--write-seconds", "0.3"

@@ -17,7 +17,6 @@ from contextlib import closing
 import headrace
 import postgres
 import pytest
-from conftest import run_script, wait_for
 from databases import only
 from frameworks import (
     SYNC_DRIVERS,
@@ -29,8 +28,9 @@ from frameworks import (
     use_every_function,
 )
 from headrace import outbox
-from test_cli import run
-from test_database import MANUAL, add, examples, jobs_at, with_program
+from outbox_support import MANUAL, add, examples, jobs_at
+from processes import run, run_script
+from waiting import wait_for
 
 
 def in_django(db, code, *arguments, options="{}"):
@@ -289,6 +289,7 @@ def test_a_pool_gets_its_connection_back_unchanged(db, node):
     assert db.states() == []
 
 
+@pytest.mark.ci
 def test_no_message_of_a_relay_shows_the_password(server, node, caplog):
     caplog.set_level("DEBUG", "headrace")
     odd = "sesame", "x@sesame", "x/sesame", "%sesame", "x sesame", "x?sesame", "%ffsesame"
@@ -323,7 +324,6 @@ def dialect_of(db):
     return "sqlite" if db.driver == "sqlite3" else "postgresql"
 
 
-@with_program
 def test_the_printed_schema_is_a_script_that_makes_working_tables(db, node):
     command = ["outbox", "schema", "--dialect", dialect_of(db), "--table", "printed"]
     if db.driver == "sqlite3":

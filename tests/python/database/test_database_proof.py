@@ -9,23 +9,21 @@ from __future__ import annotations
 import os
 import random
 import signal
-import subprocess
 import sys
 import threading
 import time
 from collections import Counter
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import ExitStack, closing, suppress
+from contextlib import ExitStack, closing
 from pathlib import Path
 
 import headrace
 import pytest
-from conftest import wait_for
 from databases import Database
 from headrace import outbox
-from test_cli import ANY_PORT, BIN, PROGRAM
+from processes import ANY_PORT, PROGRAM, Process
+from waiting import wait_for
 
-pytestmark = pytest.mark.skipif(BIN is None, reason="HEADRACE_BIN names no folder of programs")
 KILLS = int(os.environ.get("HEADRACE_RELAY_KILLS", "3"))
 SEED = int(os.environ.get("HEADRACE_RELAY_SEED", random.randrange(10**9)))
 BATCH, LEASE, PATIENCE = 20, 0.5, 120
@@ -60,21 +58,20 @@ class Relays:
             self.commands = [in_python("")] * 2
         self.processes = [self.start(0), self.start(1)]
 
-    def start(self, which: int) -> subprocess.Popen[bytes]:
-        return subprocess.Popen(list(map(str, self.commands[which])), stdout=subprocess.DEVNULL)
+    def start(self, which: int) -> Process:
+        return Process(self.commands[which])
 
     def kill(self, which: int, patience: float) -> None:
         """One in Python, if it relays within that time, between the node's answer and the mark."""
-        Path(f"{self.doom}{self.processes[which].pid}").touch()
-        with suppress(subprocess.TimeoutExpired):
-            self.processes[which].wait(patience)
-        self.processes[which].kill()
-        assert self.processes[which].wait() == -signal.SIGKILL
+        with self.processes[which] as process:
+            Path(f"{self.doom}{process.pid}").touch()
+            latest = time.monotonic() + patience
+            wait_for(lambda: not process.running or time.monotonic() > latest)
+            assert process.kill() == -signal.SIGKILL
 
     def close(self) -> None:
         for process in self.processes:
-            process.kill()
-            process.wait()
+            process.close()
 
 
 def write(db: Database, writer: int, writers: int, enough: threading.Event) -> None:

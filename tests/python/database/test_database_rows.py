@@ -17,13 +17,11 @@ from datetime import date, datetime, timedelta, timezone
 
 import headrace
 import pytest
-from conftest import wait_for
 from databases import only
 from frameworks import LATER, linked, some_params
 from headrace import Ext, outbox
-from test_cli import Daemon, run
-from test_daemon import line_with
-from test_database import with_program
+from processes import Daemon, run
+from waiting import wait_for
 
 UTC = timezone.utc
 REFUSED = "refused"
@@ -372,7 +370,6 @@ def test_an_unwanted_event_can_become_dead_and_be_sent_later(db, node):
         node.relay(db.url, no_destination="keep")
 
 
-@with_program
 def test_the_daemons_file_says_what_becomes_of_unwanted_events(db, tmp_path):
     def states(table):
         return db.sql(f"SELECT state FROM to_{table}")
@@ -386,7 +383,7 @@ def test_the_daemons_file_says_what_becomes_of_unwanted_events(db, tmp_path):
             file.write(f'no-destination = "{way}"\n')
     db.own.commit()
     with Daemon("--data", str(tmp_path / "data"), "--config", str(config)) as daemon:
-        assert "order.wait" in line_with(daemon, "Start its subscriber")
+        assert "order.wait" in daemon.stderr.line_with("Start its subscriber")
         wait_for(lambda: (states("drop"), states("dead")) == ([], [("DEAD",)]))
         assert states("wait") == [("PENDING",)]
         with headrace.Node(join=[daemon.endpoint], data=tmp_path / "late") as node:
@@ -469,7 +466,6 @@ def test_a_relay_counts_the_events_that_it_erases_without_storing_them(db, node,
     assert "3 events (the first at 'unwanted') had no durable registration" in caplog.text
 
 
-@with_program
 def test_a_different_event_that_is_published_under_a_used_id_gets_a_warning(node, caplog):
     node.register("order", lambda event: None, durable="billing")
     id = uuid.uuid4().hex

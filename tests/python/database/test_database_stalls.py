@@ -14,20 +14,15 @@ from contextlib import closing
 import headrace
 import pgbouncer
 import pytest
-from conftest import wait_for
 from headrace import outbox
-from test_database import add
-from test_database_postgresql import (  # noqa: F401 - two fixtures
-    POSTGRESQL,
-    SQLITE,
-    each,
-    quiet_server,
-    with_pooler,
-)
+from outbox_support import add
+from relay_site import POSTGRESQL, SQLITE, each, quiet_server, with_pooler  # noqa: F401 - two fixtures
+from waiting import wait_for
 
 # ruff: noqa: F811 - a test's argument has the name of the imported fixture
 
 
+@pytest.mark.ci
 def test_a_standby_takes_over_from_a_node_that_cannot_store(each):
     @each(["psycopg", "psycopg2", "sqlite3"], ["no store", "owner gone"])  # a daemon has a store
     def _(shop, cause):
@@ -44,6 +39,7 @@ def test_a_standby_takes_over_from_a_node_that_cannot_store(each):
         shop.relay(lease=1).has(1, 2)
 
 
+@pytest.mark.ci
 def test_a_standby_takes_over_from_a_node_whose_queue_is_full(each):
     @each(POSTGRESQL + SQLITE)
     def _(shop):
@@ -152,6 +148,7 @@ def test_a_backup_may_be_copied_over_a_file_that_has_been_quiet(each):
 # --- Where the table is, and who sees it.
 
 
+@pytest.mark.ci
 def test_a_table_in_the_applications_own_schema_is_relayed_or_named(each):
     @each(POSTGRESQL, ["relay first", "application first"], ["app", "app,public"])
     def _(shop, first, path):
@@ -172,6 +169,7 @@ def test_a_table_in_the_applications_own_schema_is_relayed_or_named(each):
             shop.relay(table="app.headrace_outbox").has(0)
 
 
+@pytest.mark.ci
 def test_row_level_security_is_named_and_the_manuals_policy_cures_it(each):
     policies = ["FOR INSERT WITH CHECK (true)", "FOR SELECT USING (true)"]
 
@@ -201,6 +199,7 @@ def test_row_level_security_is_named_and_the_manuals_policy_cures_it(each):
 # --- Encodings and locales.
 
 
+@pytest.mark.ci
 def test_text_arrives_in_any_encoding_and_only_a_bad_row_is_dead(each):
     encodings = [  # of the server, of the relay's client, good text, and bytes that are no text
         ("SQL_ASCII", "SQL_ASCII", "ä€", b"\xff"),
@@ -255,6 +254,7 @@ def decimal_comma(tmp_path, monkeypatch):
     locale.setlocale(locale.LC_NUMERIC, before)
 
 
+@pytest.mark.ci
 def test_a_decimal_comma_changes_no_number(each, quiet_server, decimal_comma):
     @each(POSTGRESQL + SQLITE)
     def _(shop):
@@ -280,6 +280,7 @@ def test_a_decimal_comma_changes_no_number(each, quiet_server, decimal_comma):
 # --- Transaction ids and the sequence.
 
 
+@pytest.mark.ci
 def test_rows_with_another_servers_transaction_ids_pass_an_open_writer(each):
     @each(POSTGRESQL)
     def _(shop):
@@ -297,6 +298,7 @@ def test_rows_with_another_servers_transaction_ids_pass_an_open_writer(each):
         shop.drained()
 
 
+@pytest.mark.ci
 def test_a_writer_in_another_database_from_the_same_template_delays_nothing(each):
     @each(POSTGRESQL)
     def _(shop):
@@ -313,6 +315,7 @@ def restart_sequence(shop):
     return "ALTER TABLE headrace_outbox ALTER seq RESTART"
 
 
+@pytest.mark.ci
 def test_a_sequence_that_starts_again_meets_old_rows_without_a_loss(each):
     @each(POSTGRESQL + SQLITE, [0, 600])
     def _(shop, keep_sent):
@@ -333,6 +336,7 @@ def test_a_sequence_that_starts_again_meets_old_rows_without_a_loss(each):
         assert not relay.said("rows wait")
 
 
+@pytest.mark.ci
 def test_a_sequence_that_starts_again_between_a_read_and_its_mark_loses_no_row(each):
     @each(POSTGRESQL + SQLITE, [0, 600])
     def _(shop, keep_sent):
@@ -388,6 +392,7 @@ def hang(shop, cause):
     return relay, app.commit
 
 
+@pytest.mark.ci
 @with_pooler
 def test_a_statement_that_hangs_is_logged_and_prevents_neither_recovery_nor_a_stop(each):
     @each(POSTGRESQL, ["lock", "stopped process", "exhausted pooler"], ["recover", "stop"])
@@ -421,6 +426,7 @@ def test_a_relay_follows_a_symbolic_link_that_is_pointed_at_a_restored_file(each
         relay.has(1, 0)
 
 
+@pytest.mark.ci
 def test_the_manuals_policy_ends_the_warning_about_row_level_security(each):
     @each(POSTGRESQL)
     def _(shop):
@@ -434,6 +440,7 @@ def test_the_manuals_policy_ends_the_warning_about_row_level_security(each):
         assert not relay.said("row-level security")
 
 
+@pytest.mark.ci
 def test_a_relay_creates_no_table_while_a_restore_is_running(each):
     @each([*SQLITE, *POSTGRESQL])
     def _(shop):

@@ -4,14 +4,13 @@ from __future__ import annotations
 
 import json
 import os
-import subprocess
 import sys
 import textwrap
 from contextlib import contextmanager
 from pathlib import Path
 
 import postgres
-from conftest import closed_port, wait_for
+from processes import Process, closed_port, run_command
 
 PROJECT = Path(__file__).parent / "project"
 PRELUDE = """
@@ -77,7 +76,7 @@ class Site:
             "DATABASES": {"default": database or sqlite(folder / "shop.db")},
             "TASKS": {"default": backend},
         }
-        self.log = folder / "worker.log"
+        self._worker = None
 
     def manage(self, *arguments):
         return self._run("manage.py", *arguments)
@@ -85,39 +84,21 @@ class Site:
     def run(self, code):
         """Runs a script whose assertions must hold, and returns its output."""
         done = self._run("-c", PRELUDE + textwrap.dedent(code))
-        assert done.returncode == 0, done.stderr + (
-            self.log.read_text() if self.log.exists() else ""
-        )
+        assert done.returncode == 0, done.stderr + (self._worker.report() if self._worker else "")
         return done.stdout.strip()
 
     @contextmanager
     def worker(self, *arguments):
         """Runs a worker that stores the jobs, and requires that it ends without an error."""
-        ready = self.folder / "ready.json"
         command = [sys.executable, "manage.py", "headrace_worker", "--json", "--processes", "1"]
         command += ["--data", self.folder / "data", "--listen", "tcp://127.0.0.1:*", *arguments]
-        with self.log.open("w") as log, ready.open("w") as output:
-            process = subprocess.Popen(command, stdout=output, stderr=log, **self._context())
-        try:
-            wait_for(lambda: process.poll() is not None or ready.read_text().endswith("\n"), 120)
-            assert process.poll() is None, self.log.read_text()
-            self.options["NODE"] = json.loads(ready.read_text())["listen"]
-            yield process
-            process.terminate()
-            assert process.wait(60) == 0, self.log.read_text()
-        finally:
-            process.kill()
-            process.wait()
+        with Process(command, **self._context()) as self._worker:
+            self.options["NODE"] = json.loads(self._worker.line())["listen"]
+            yield self._worker
+            assert self._worker.stop() == 0
 
     def _run(self, *arguments):
-        return subprocess.run(
-            [sys.executable, *arguments],
-            capture_output=True,
-            text=True,
-            timeout=180,
-            check=False,
-            **self._context(),
-        )
+        return run_command([sys.executable, *arguments], code=None, **self._context())
 
     def _context(self):
         variables = {
@@ -126,4 +107,4 @@ class Site:
             "SITE_FOLDER": str(self.folder),
             "SITE_SETTINGS": json.dumps(self.settings),
         }
-        return {"cwd": PROJECT, "env": os.environ | variables}
+        return {"cwd": PROJECT, "env": os.environ | variables, "timeout": 120}

@@ -6,7 +6,6 @@ from pathlib import Path
 
 import postgres
 import pytest
-from conftest import wait_for
 from django_site import Site, postgresql
 
 
@@ -129,6 +128,7 @@ def test_only_declared_tasks_run_and_a_job_survives_a_missing_queue(site):
     """)
 
 
+@pytest.mark.ci
 @pytest.mark.skipif(postgres.PROGRAMS is None, reason=postgres.MISSING)
 def test_a_worker_recovers_when_postgresql_restarts(tmp_path):
     every_kind = """
@@ -145,8 +145,8 @@ def test_a_worker_recovers_when_postgresql_restarts(tmp_path):
 
             server.stop()
             waiting = site.run("print(typed.using(max_attempts=1).enqueue().id)")
-            wait_for(lambda: "the database default is unreachable" in site.log.read_text(), 60)
+            worker.wait_for_log("the database default is unreachable")
             server.start()
 
             site.run(every_kind + f"    assert app.job('{waiting}').result(60) == 7")
-    assert postgres.PASSWORD not in site.log.read_text()
+    assert postgres.PASSWORD not in worker.log()

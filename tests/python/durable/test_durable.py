@@ -12,7 +12,6 @@ from concurrent.futures import Future, ThreadPoolExecutor
 import durable_site
 import headrace
 import pytest
-from conftest import run_script, wait_for
 from durable_site import (
     Heard,
     Site,
@@ -25,6 +24,8 @@ from durable_site import (
     settle,
     stream,
 )
+from processes import run_script
+from waiting import wait_for
 
 site, sites = durable_site.site, durable_site.sites
 

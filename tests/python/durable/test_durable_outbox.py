@@ -11,7 +11,7 @@ from concurrent.futures import ThreadPoolExecutor
 import durable_site
 import headrace
 import pytest
-from conftest import wait_for
+from commands import ask, say
 from durable_site import (
     callbacks_raise,
     inbox,
@@ -21,13 +21,9 @@ from durable_site import (
     settle,
     stream,
 )
-from test_cli import BIN
-from test_job_commands import ask, say
+from waiting import wait_for
 
 site, sites = durable_site.site, durable_site.sites
-
-
-needs_program = pytest.mark.skipif(BIN is None, reason="HEADRACE_BIN names no folder of programs")
 
 
 @callbacks_raise
@@ -258,7 +254,6 @@ def test_an_older_destination_counts_what_it_lacks(site):
 # --- From a shell.
 
 
-@needs_program
 def test_a_shell_publishes_and_operates_a_stream(site):
     shop, _, heard = site.billing()
     assert ask(shop, "outbox stop") == {"stopped": True}
@@ -289,7 +284,6 @@ def test_a_shell_publishes_and_operates_a_stream(site):
     assert ask(shop, "outbox list")["destinations"] == []
 
 
-@needs_program
 @callbacks_raise
 def test_a_shell_retries_and_discards_dead_rows(site):
     shop, bank, heard = site.billing(1, 2, max_attempts=1)
@@ -302,7 +296,6 @@ def test_a_shell_retries_and_discards_dead_rows(site):
     heard.expect(1, 2, 1)
 
 
-@needs_program
 def test_a_shell_is_told_its_mistakes_and_erases_nothing_unasked(site):
     shop, _, _ = site.billing()
     for words in (

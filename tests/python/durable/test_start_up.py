@@ -2,17 +2,14 @@
 
 from __future__ import annotations
 
-import socket
 from concurrent.futures import ThreadPoolExecutor
 
 import headrace
 import pytest
-from conftest import wait_for
+from commands import ask, say
 from durable_site import Heard, Site, listen, send
-from test_cli import BIN
-from test_job_commands import ask, say
-
-needs_program = pytest.mark.skipif(not BIN, reason="HEADRACE_BIN does not name the program")
+from processes import closed_port
+from waiting import wait_for
 
 
 @pytest.fixture
@@ -24,9 +21,7 @@ def site(tmp_path):
 @pytest.fixture
 def nobody():
     """An address at which no node answers."""
-    with socket.socket() as unused:
-        unused.bind(("127.0.0.1", 0))
-        yield f"tcp://127.0.0.1:{unused.getsockname()[1]}"
+    return f"tcp://127.0.0.1:{closed_port()}"
 
 
 def test_new_publishers_lose_none_of_their_first_events(site):
@@ -77,7 +72,6 @@ def test_events_without_a_destination_are_counted_and_logged_once_for_each_topic
     assert node.outbox.info().no_destination == 3
 
 
-@needs_program
 def test_a_shell_is_warned_of_an_event_that_was_not_kept(node):
     wait_for(lambda: send(node, 0, retain=True)[0].routed)
     assert "was not kept" in say(node, "pub order.paid --durable").stderr

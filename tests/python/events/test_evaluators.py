@@ -8,13 +8,13 @@ from datetime import datetime, timezone
 
 import headrace
 import pytest
-from conftest import wait_for
+from commands import at
 from durable_site import Heard, plain
+from expectations import records
 from headrace import Evaluator
-from test_cli import at, run
-from test_notes import records
-from test_queues import DEADLINE, joined
-from travel_site import needs_program
+from job_support import DEADLINE, joined
+from processes import run
+from waiting import wait_for
 
 
 class Above(list):
@@ -251,7 +251,6 @@ def test_durable_events_are_evaluated_at_the_registration(pair):
     assert (there, here) == ([], [(1, 5), (9, 5)])
 
 
-@needs_program
 def test_events_of_clients_are_evaluated_at_the_registration(two):
     truck, depot = two
     Above(depot)

@@ -11,7 +11,8 @@ from typing import Any
 import pytest
 
 import headrace
-from conftest import run_script, wait_for
+from processes import run_script
+from waiting import wait_for
 
 Pair = tuple[headrace.Node, headrace.Node]
 

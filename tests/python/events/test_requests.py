@@ -9,7 +9,7 @@ import time
 import pytest
 
 import headrace
-from conftest import wait_for
+from waiting import wait_for
 
 Pair = tuple[headrace.Node, headrace.Node]
 

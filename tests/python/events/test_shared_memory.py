@@ -15,8 +15,9 @@ import headrace
 import headrace.aio
 import numpy
 import pytest
-from conftest import run_script, wait_for
-from sandbox import needs_program, needs_root
+from processes import Process, run_script
+from sandbox import needs_root
+from waiting import wait_for
 
 SIZE = 1 << 20
 
@@ -145,7 +146,6 @@ def test_asyncio_nodes_have_loans_and_views():
     asyncio.run(asyncio.wait_for(main(), 60))
 
 
-@needs_program
 def test_secure_nodes_share_memory(tmp_path):
     credential = credentials.keygen(tmp_path, "both")
     with (
@@ -169,10 +169,11 @@ ECHO = """
 @contextlib.contextmanager
 def echo(node, prelude, prefix=()):
     command = [*prefix, sys.executable, "-c", textwrap.dedent(ECHO), node.endpoint, prelude]
-    with subprocess.Popen(command, stdin=subprocess.PIPE) as process:
+    with Process(command) as process:
         node.wait_listener("echo", 30)
         yield
-    assert process.returncode == 0
+        process.stdin.close()
+        assert process.wait() == 0
 
 
 CONTAINER = ["unshare", "--pid", "--fork", "--mount-proc"]

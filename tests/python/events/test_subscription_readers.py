@@ -6,7 +6,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import headrace
 import pytest
-from conftest import wait_for
+from waiting import wait_for
 
 MEBIBYTE = bytes(1 << 20)
 

@@ -6,7 +6,7 @@ import threading
 
 import headrace
 import pytest
-from conftest import wait_for
+from waiting import wait_for
 
 Pair = tuple[headrace.Node, headrace.Node]
 

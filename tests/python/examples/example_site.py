@@ -2,66 +2,35 @@
 
 import contextlib
 import os
-import random
-import re
 import shutil
 import signal
-import socket
 import subprocess
 import sys
 from pathlib import Path
 
 import headrace
 import pytest
-from conftest import wait_for
+from processes import Process, reserved_endpoint
+from waiting import wait_for
 
 EXAMPLES = Path(__file__).parents[3] / "examples"
 DEADLINE = 120
 
 
-def free_port():
-    """The port lies below the kernel's own choices, so it stays free while a worker restarts."""
-    while True:
-        port = random.randrange(20_000, 30_000)
-        with socket.socket() as probe, contextlib.suppress(OSError):
-            probe.bind(("127.0.0.1", port))
-            return port
-
-
-class Program:
-    def __init__(self, process, log):
-        self.process = process
-        self.log = log.read_text
-
-    def wait_for_log(self, pattern):
-        """Returns the first match of a regular expression in the program's output."""
-        wait_for(
-            lambda: re.search(pattern, self.log()) or self.process.poll() is not None, DEADLINE
-        )
-        found = re.search(pattern, self.log())
-        assert found, self.log()
-        return found
-
-    def children(self):
-        found = []
-        for stat in Path("/proc").glob("[0-9]*/stat"):
-            with contextlib.suppress(OSError):  # The process has just ended.
-                if int(stat.read_text().rpartition(")")[2].split()[1]) == self.process.pid:
-                    found.append(int(stat.parent.name))
-        return found
-
-    def kill(self):
-        if self.process.returncode is None:
-            os.killpg(self.process.pid, signal.SIGKILL)
-            self.process.wait(DEADLINE)
+def children_of(pid):
+    found = []
+    for stat in Path("/proc").glob("[0-9]*/stat"):
+        with contextlib.suppress(OSError):  # The process has just ended.
+            if int(stat.read_text().rpartition(")")[2].split()[1]) == pid:
+                found.append(int(stat.parent.name))
+    return found
 
 
 class Example:
     def __init__(self, folder, cleanup):
         self.folder = folder
         self._cleanup = cleanup
-        self._programs = 0
-        endpoint = f"tcp://127.0.0.1:{free_port()}"
+        endpoint = reserved_endpoint()
         self.environment = os.environ | {"HEADRACE_NODE": endpoint, "HOME": str(folder)}
         self.client = cleanup.enter_context(headrace.connect(endpoint))
 
@@ -70,30 +39,19 @@ class Example:
             shutil.copy(file, self.folder)
 
     def start(self, *arguments):
-        """Starts Python with these arguments. The output is printed if the test fails."""
-        self._programs += 1
-        log = self.folder / f"program-{self._programs}.log"
-        with log.open("w") as output:
-            process = subprocess.Popen(
-                [sys.executable, *arguments],
-                cwd=self.folder,
-                env=self.environment,
-                stdout=output,
-                stderr=output,
-                start_new_session=True,
-            )
-        program = Program(process, log)
-        self._cleanup.callback(lambda: (program.kill(), print(program.log()[-10_000:])))
-        return program
+        """Starts Python with these arguments. All its output goes to `stdout`."""
+        options = {"cwd": self.folder, "env": self.environment, "stderr": subprocess.STDOUT}
+        process = Process([sys.executable, *arguments], timeout=DEADLINE, **options)
+        return self._cleanup.enter_context(process)
 
     def run(self, *arguments):
         """Runs Python to its end, and returns the exit code and the output."""
         program = self.start(*arguments)
-        return program.process.wait(DEADLINE), program.log()
+        return program.wait(), program.stdout.text()
 
     def start_worker(self, *arguments):
         worker = self.start(*arguments, "--data=data")
-        worker.wait_for_log("the worker is ready")
+        worker.stdout.wait_for_match("the worker is ready")
         return worker
 
     @contextlib.contextmanager
@@ -102,7 +60,7 @@ class Example:
 
         The process is frozen during the block, so it cannot finish a job before the kill.
         """
-        child = worker.children()[0]
+        child = children_of(worker.pid)[0]
         os.kill(child, signal.SIGSTOP)
         yield
         # On a very slow machine, the owner gives the process up before it has dispatched a job.

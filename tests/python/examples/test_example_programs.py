@@ -10,8 +10,8 @@ from urllib.error import HTTPError
 from urllib.request import ProxyHandler, build_opener
 
 import pytest
-from conftest import wait_for
 from example_site import DEADLINE, example  # noqa: F401 - a fixture
+from waiting import wait_for
 
 # ruff: noqa: F811
 
@@ -34,11 +34,11 @@ def post_through_kills(example, worker_command, post):
         worker = example.start_worker(*worker_command)
         with example.killing_a_process_of(worker):
             ids = list(pool.map(post, range(10)))
-        worker.wait_for_log(f"job {ids[0]} at .* returned")
+        worker.stdout.wait_for_match(f"job {ids[0]} at .* returned")
 
         posting = pool.map(post, range(10, 20))
         ids.append(next(posting))
-        worker.kill()
+        worker.close()
         ids += [*posting, *pool.map(post, range(20, 30))]
     return ids
 
@@ -46,8 +46,8 @@ def post_through_kills(example, worker_command, post):
 def test_fastapi_under_uvicorn_makes_an_invoice_for_each_order(example):
     example.copy("fastapi-orders")
     server = example.start("-m", "uvicorn", "orders:api", "--workers=2", "--port=0")
-    url = server.wait_for_log(ADDRESS)[0]
-    server.wait_for_log("(?s)(startup complete.*){2}")
+    url = server.stdout.wait_for_match(ADDRESS)[0]
+    server.stdout.wait_for_match("(?s)(startup complete.*){2}")
     command = (*WORKER, "orders:app", "--database=sqlite:orders.db", "--processes=1")
     ids = post_through_kills(
         example, command, lambda cents: fetch(f"{url}/orders?cents={cents}", b"")["job"]
@@ -64,7 +64,7 @@ def test_fastapi_under_uvicorn_makes_an_invoice_for_each_order(example):
     with pytest.raises(HTTPError, match="404") as refused:
         fetch(f"{url}/jobs/{'1' * 32}")
     refused.value.close()
-    assert "Traceback" not in server.log()
+    assert "Traceback" not in server.stdout.text()
 
 
 @pytest.mark.parametrize("options", [(), ("--preload",)], ids=["plain", "preload"])
@@ -76,7 +76,7 @@ def test_django_under_gunicorn_welcomes_each_user(example, options):
     server = example.start(
         "-m", "gunicorn", application, "--workers=2", "--bind=127.0.0.1:0", *options
     )
-    url = server.wait_for_log(ADDRESS)[0]
+    url = server.stdout.wait_for_match(ADDRESS)[0]
 
     def sign_up(number):
         return fetch(f"{url}/users", f"name=user{number}".encode())["job"]
@@ -99,10 +99,10 @@ def test_the_batch_counts_each_job_once(example):
     worker = example.start_worker(*WORKER, "dice:app", "--processes=2")
     with example.killing_a_process_of(worker):
         batch = example.start("dice.py")
-        worker.wait_for_log("returned")
-    worker.wait_for_log("its running jobs are requeued")
-    assert batch.process.wait(DEADLINE) == 0
-    assert batch.log().endswith("#] 2000 jobs\n40000000 rolls, of which 16.7% are sevens\n")
+        worker.stdout.wait_for_match("returned")
+    worker.stdout.wait_for_match("its running jobs are requeued")
+    assert batch.wait() == 0
+    assert batch.stdout.text().endswith("#] 2000 jobs\n40000000 rolls, of which 16.7% are sevens\n")
 
 
 def test_the_script_enqueues_its_job_or_fails_with_the_endpoint(example):

@@ -2,12 +2,11 @@
 
 import re
 import shutil
-import subprocess
 import sys
-from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 from example_site import EXAMPLES
+from processes import run_command
 
 WRONG_CALLS = {
     "fastapi-orders/orders.py": 'make_invoice.using(delay=1).enqueue("17")',
@@ -33,7 +32,17 @@ def test_the_programs_keep_their_line_limits():
     assert len(code_lines("cron-script/enqueue_usage.py")) <= 2
 
 
-def test_type_checkers_refuse_only_an_added_wrong_argument(tmp_path, monkeypatch):
+@pytest.mark.parametrize(
+    "checker",
+    [
+        ("mypy", "--strict"),
+        pytest.param(("pyright", "--pythonpath", sys.executable), marks=pytest.mark.ci),
+    ],
+    ids=lambda checker: checker[0],
+)
+def test_type_checkers_refuse_only_an_added_wrong_argument(tmp_path, monkeypatch, checker):
+    if checker[0] == "pyright" and shutil.which("node") is None:
+        pytest.skip("pyright needs Node.js")
     monkeypatch.setenv("PYRIGHT_PYTHON_IGNORE_WARNINGS", "1")  # It would look for a newer version.
     wrong = []
     for name, call in WRONG_CALLS.items():
@@ -42,18 +51,6 @@ def test_type_checkers_refuse_only_an_added_wrong_argument(tmp_path, monkeypatch
         (tmp_path / source.name).write_text("\n".join(lines) + "\n")
         if call:
             wrong.append((source.name, str(len(lines)), "Argument"))
-
-    def check(*checker):
-        command = [sys.executable, "-m", *checker, "."]
-        done = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, check=False)
-        errors = re.findall(r"(\w+\.py):(\d+):.*?error: (\S+)", done.stdout)
-        assert sorted(errors) == sorted(wrong), done.stdout + done.stderr
-
-    has_node = shutil.which("node") is not None
-    with ThreadPoolExecutor() as pool:
-        mypy = pool.submit(check, "mypy", "--strict")
-        if has_node:
-            check("pyright", "--pythonpath", sys.executable)
-        mypy.result()
-    if not has_node:
-        pytest.skip("mypy has passed, but pyright needs Node.js")
+    done = run_command([sys.executable, "-m", *checker, "."], cwd=tmp_path, code=None, timeout=120)
+    errors = re.findall(r"(\w+\.py):(\d+):.*?error: (\S+)", done.stdout)
+    assert sorted(errors) == sorted(wrong), done.stdout + done.stderr

@@ -9,22 +9,19 @@ interruption_rounds.py describes a round.
 import os
 import random
 import re
-import subprocess
 import sys
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import ExitStack
 from pathlib import Path
 
 import headrace
 import pytest
-from client_site import hub, needs_program  # noqa: F401
-from conftest import wait_for
+from client_site import hub  # noqa: F401
+from processes import run_command
+from waiting import wait_for
 
 ROUNDS = int(os.environ.get("HEADRACE_ROUNDS", "3"))
 SEED = int(os.environ.get("HEADRACE_SEED", random.randrange(10**9)))
 AT_ONCE = min(2, ROUNDS)
-
-pytestmark = needs_program
 
 
 def answers(client):
@@ -38,12 +35,7 @@ def answers(client):
 @pytest.fixture(scope="module")
 def endpoint(hub):
     """The endpoint of a daemon, whose cluster runs the task `double` and answers at `echo`."""
-    log = hub.daemon.process.stderr.fileno()
-    # The daemon logs each node that comes and goes, which would fill the pipe.
-    reader = subprocess.Popen(["cat"], stdin=log, stdout=subprocess.DEVNULL)
-    with reader, ExitStack() as stack:
-        stack.callback(reader.kill)
-        node = stack.enter_context(headrace.Node(join=hub.endpoint))
+    with headrace.Node(join=hub.endpoint) as node:
         node.consume("served.double", lambda job: 2 * job.params["n"])
         node.register("echo", lambda event: event.reply())
         with headrace.connect(hub.endpoint) as client:
@@ -55,16 +47,14 @@ def endpoint(hub):
 def test_interruptions_in_the_middle_of_traffic_do_no_harm(subject, endpoint, tmp_path):
     def run(lane):
         seeds = [str(SEED + number) for number in range(lane, ROUNDS, AT_ONCE)]
-        done = subprocess.run(
+        done = run_command(
             [sys.executable, Path(__file__).with_name("interruption_rounds.py"), subject, *seeds],
             env=os.environ | {"HEADRACE_NODE": endpoint, "ROUND_APP": f"lane{lane}"},
             cwd=tmp_path,
-            stderr=subprocess.PIPE,
-            text=True,
-            check=False,
+            code=None,
+            timeout=None,  # Each round has a watchdog of its own.
         )
-        # A worker reports its round's own kill, and the nodes of all lanes notice the death.
-        output = re.sub(r".* (was killed by SIGKILL;|is dead:) .*\n", "", done.stderr)
+        output = re.sub(r".* was killed by SIGKILL; .*\n", "", done.stderr)  # The round's own kill.
         # Each round announces its seed. Only the seeds before other output are of interest.
         complaints = re.sub(r"(?m)^seed \d+\n(?=seed |\Z)", "", output)
         assert done.returncode == 0 and not complaints, f"seeds from {SEED} on:\n{complaints}"

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import headrace
 import pytest
-from conftest import run_script
+from processes import run_script
 
 JOBS = 20_000
 

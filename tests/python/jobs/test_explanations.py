@@ -2,7 +2,8 @@
 
 import headrace
 import pytest
-from conftest import run_script, wait_for
+from processes import run_script
+from waiting import wait_for
 
 
 def test_a_job_behind_a_lost_one_names_the_wait_for_its_worker(node):

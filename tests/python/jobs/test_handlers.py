@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 
 import headrace
-from conftest import wait_for
+from waiting import wait_for
 
 
 def test_an_exception_fails_the_attempt_with_its_last_lines(node: headrace.Node) -> None:

@@ -7,8 +7,7 @@ from datetime import datetime, timedelta, timezone
 
 import headrace
 import pytest
-from conftest import wait_for
-from test_queues import (
+from job_support import (
     DEADLINE,
     Gate,
     add,
@@ -22,6 +21,7 @@ from test_queues import (
     settle,
     states,
 )
+from waiting import wait_for
 
 HOUR = timedelta(hours=1)
 ENDS = {"stop": "STOPPED", "remove": "DROPPED"}

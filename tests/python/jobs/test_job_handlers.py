@@ -8,8 +8,8 @@ from datetime import datetime, timedelta, timezone
 
 import headrace
 import pytest
-from conftest import wait_for
-from test_queues import DEADLINE, Gate, add, ending, queue_of, results, settle
+from job_support import DEADLINE, Gate, add, ending, queue_of, results, settle
+from waiting import wait_for
 
 
 @pytest.fixture(params=["at the owner", "elsewhere"])

@@ -2,9 +2,6 @@
 
 from __future__ import annotations
 
-import os
-import signal
-import subprocess
 import sys
 import threading
 import uuid
@@ -16,7 +13,8 @@ from typing import Any
 import pytest
 
 import headrace
-from conftest import wait_for
+from processes import Process
+from waiting import wait_for
 
 Pair = tuple[headrace.Node, headrace.Node]
 
@@ -330,33 +328,23 @@ with headrace.Node(name="owner", data=sys.argv[1]) as node:
 
 
 def test_an_add_whose_answer_is_lost_is_repeated_with_the_id_of_the_error(tmp_path: Path) -> None:
-    owner = subprocess.Popen(
-        [sys.executable, "-c", OWNER, str(tmp_path)], stdout=subprocess.PIPE, text=True
-    )
-    try:
-        assert owner.stdout is not None
-        with headrace.Node(join=owner.stdout.readline().strip()) as joined:
+    with Process([sys.executable, "-c", OWNER, tmp_path]) as owner:
+        with headrace.Node(join=owner.line()) as joined:
             joined.wait_ready(20)
             first = joined.jobs.add("work")
-            owner.send_signal(signal.SIGSTOP)
-            os.waitpid(owner.pid, os.WUNTRACED)  # The signal takes a moment to stop all threads.
+            owner.pause()
             own = uuid.uuid4().hex
             with pytest.raises(headrace.OutcomeUnknown) as unknown:
                 joined.jobs.add("work", timeout=0.2)
             with pytest.raises(headrace.OutcomeUnknown) as unknown_own:
                 joined.jobs.add("work", id=own, timeout=0.2)
-            owner.send_signal(signal.SIGCONT)
+            owner.resume()
             assert unknown.value.code == 6 and unknown_own.value.id == own
             assert unknown.value.id is not None
             for id in (unknown.value.id, own):
                 assert joined.jobs.add("work", id=id).id == id
             jobs = [info.id for info in joined.jobs.find()]
             assert sorted(jobs) == sorted([first.id, unknown.value.id, own])
-    finally:
-        owner.kill()
-        owner.wait()
-        if owner.stdout is not None:
-            owner.stdout.close()
 
 
 def test_a_time_out_of_0_asks_how_things_stand(pair: Pair) -> None:

@@ -11,11 +11,10 @@ from datetime import datetime, timedelta, timezone
 
 import headrace
 import pytest
-from conftest import wait_for
+from commands import at, complaint
 from headrace import _headrace, _schedule_spec, outbox
-from test_cli import BIN, Daemon, at, complaint, run
-
-with_program = pytest.mark.skipif(BIN is None, reason="HEADRACE_BIN names no folder of programs")
+from processes import Daemon, run
+from waiting import wait_for
 
 TABLE = _headrace._JOB_OPTIONS
 IN_SCHEDULES = {name for name, option in TABLE.items() if option["in_schedules"]}
@@ -135,10 +134,7 @@ SURFACES = {
 }
 
 
-@pytest.mark.parametrize(
-    "surface",
-    [pytest.param(name, marks=with_program if name == "command" else ()) for name in SURFACES],
-)
+@pytest.mark.parametrize("surface", SURFACES)
 def test_a_surface_adds_a_job_with_each_option_in_each_form(surface, owner, database):
     topics = [f"work.{name}.{n}" for n, (name, _, _) in enumerate(CASES)]
     for topic, (name, form, _) in zip(topics, CASES, strict=True):
@@ -160,7 +156,6 @@ def test_a_schedule_takes_each_option_in_each_form(owner):
         assert info.job == {"topic": "work", "params": {}, **arguments(name, value)}
 
 
-@with_program
 def test_schedule_set_takes_each_option_in_each_form(owner):
     for name, form, value in SCHEDULE_CASES:
         given = flags(arguments(name, form))
@@ -169,7 +164,6 @@ def test_schedule_set_takes_each_option_in_each_form(owner):
         assert job == {"topic": "work", "params": {}, **arguments(name, value)}
 
 
-@with_program
 def test_a_schedule_in_a_file_takes_each_option_in_each_form(tmp_path):
     text = "[queue.other]\n"
     for n, (name, form, _) in enumerate(SCHEDULE_CASES):
@@ -187,7 +181,6 @@ def test_a_schedule_in_a_file_takes_each_option_in_each_form(tmp_path):
         assert jobs[n] == {"topic": "work", "params": {}, **arguments(name, value)}
 
 
-@with_program
 def test_the_job_action_takes_each_option_but_the_id(tmp_path):
     # The settings of a registration are strings.
     cases = [case for case in CASES if case[0] != "id" and isinstance(case[1], str)]
@@ -272,7 +265,6 @@ def test_to_dict_has_the_values_of_the_attributes(node):
     }
 
 
-@with_program
 def test_to_dict_has_the_keys_and_values_of_the_command_line(node):
     def as_json(value):
         if isinstance(value, datetime):

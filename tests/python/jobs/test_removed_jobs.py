@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import headrace
-from conftest import wait_for
+from waiting import wait_for
 
 ROUNDS = 100
 

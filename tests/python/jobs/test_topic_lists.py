@@ -4,7 +4,7 @@ import threading
 
 import headrace
 import pytest
-from conftest import wait_for
+from waiting import wait_for
 
 
 def test_a_consumer_takes_the_listed_topics_and_patterns_in_the_order_of_their_jobs(pair):

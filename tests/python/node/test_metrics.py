@@ -9,12 +9,12 @@ from pathlib import Path
 
 import headrace
 import pytest
-from conftest import wait_for
+from commands import complaint
 from headrace import outbox
-from test_cli import BIN, Daemon, complaint, run
+from processes import Daemon, run
+from waiting import wait_for
 
 Pair = tuple[headrace.Node, headrace.Node]
-needs_program = pytest.mark.skipif(BIN is None, reason="HEADRACE_BIN names no folder of programs")
 
 
 def values(node: headrace.Node, member: str | None = None) -> dict[str, int]:
@@ -126,7 +126,6 @@ def test_the_counters_of_a_relay_outlive_it(node: headrace.Node, tmp_path: Path)
             assert values(node)["relay_rows_sent_total"] == rows
 
 
-@needs_program
 def test_the_command_prints_the_metrics_of_any_member(pair: Pair) -> None:
     owner, joined = pair
     owner.jobs.add("work")
@@ -140,7 +139,6 @@ def test_the_command_prints_the_metrics_of_any_member(pair: Pair) -> None:
     assert "at most one NODE" in complaint("metrics", "owner", "joined", *through, code=2)
 
 
-@needs_program
 def test_a_daemon_still_counts_the_actions_of_a_removed_registration(tmp_path: Path) -> None:
     with Daemon("--data", str(tmp_path / "data")) as daemon:
         at = ["--node", daemon.endpoint]

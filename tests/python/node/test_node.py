@@ -12,7 +12,8 @@ from typing import Any
 import pytest
 
 import headrace
-from conftest import wait_for
+from processes import reserved_udp_port
+from waiting import wait_for
 
 
 def test_a_node_has_an_id_a_name_and_an_endpoint() -> None:
@@ -74,10 +75,7 @@ def test_a_port_that_is_taken_is_refused_with_its_number() -> None:
 def test_two_nodes_of_one_machine_find_each_other_without_being_told(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as held:
-        held.bind(("", 0))
-        port = held.getsockname()[1]
-    monkeypatch.setenv("HEADRACE_BEACON", str(port))
+    monkeypatch.setenv("HEADRACE_BEACON", str(reserved_udp_port()))
     with headrace.Node(name="one") as one, headrace.Node(name="two") as two:
         wait_for(lambda: len(one.members()) == len(two.members()) == 2)
         with headrace.Node(name="silent", beacon=False) as silent:

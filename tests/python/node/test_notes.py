@@ -9,15 +9,9 @@ from collections.abc import Callable
 
 import headrace
 import pytest
-from conftest import run_script, wait_for
-
-
-def records(caplog: pytest.LogCaptureFixture, level: int) -> list[str]:
-    return [
-        one.getMessage()
-        for one in caplog.records
-        if one.name == "headrace" and one.levelno == level
-    ]
+from expectations import records
+from processes import run_script
+from waiting import wait_for
 
 
 def test_two_nodes_of_one_name_are_a_warning_and_a_meeting_is_information(

@@ -4,18 +4,16 @@ from __future__ import annotations
 
 import resource
 import signal
-import subprocess
 from pathlib import Path
 
 import headrace
-from conftest import run_script
+from processes import Process, run_script
 
 
 def test_what_a_handler_starts_can_be_terminated(node: headrace.Node) -> None:
     def run(job: headrace.RunningJob) -> int:
-        with subprocess.Popen(["sleep", "30"]) as process:
-            process.terminate()
-            return process.wait(20)
+        with Process(["sleep", "30"]) as process:
+            return process.stop(timeout=20)
 
     node.consume("work", run)
     assert node.jobs.add("work").result(25) == -signal.SIGTERM

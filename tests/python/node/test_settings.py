@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 import headrace
-from conftest import wait_for
+from waiting import wait_for
 
 
 def test_settings_are_a_mapping_of_names_to_values(node: headrace.Node) -> None:

@@ -6,8 +6,8 @@ import json
 import re
 from pathlib import Path
 
-from conftest import wait_for
-from scraping import ROOT, HttpDaemon, needs_program, needs_promtool, promtool, samples
+from scraping import ROOT, HttpDaemon, needs_promtool, promtool, samples
+from waiting import wait_for
 
 RULES = ROOT / "tools/monitoring/headrace-alerts.yml"
 DASHBOARD = ROOT / "tools/monitoring/headrace-dashboard.json"
@@ -45,7 +45,6 @@ def test_the_queries_of_the_dashboard_are_valid(tmp_path: Path) -> None:
     promtool("check", "rules", tmp_path / "queries.yml")
 
 
-@needs_program
 def test_a_daemon_reports_each_metric_that_the_rules_and_the_dashboard_name(tmp_path: Path) -> None:
     named = set(re.findall(r"headrace_\w+", RULES.read_text() + DASHBOARD.read_text()))
     # Only a host of a replica set has these. test_replica_status.py looks for them.

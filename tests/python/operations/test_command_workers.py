@@ -4,17 +4,13 @@ from __future__ import annotations
 
 import json
 import re
-import socket
 
 import headrace
 import pytest
-from conftest import wait_for
-from test_cli import BIN, DEADLINE, Daemon, Program, at, complaint, run
-from test_daemon import line_with
-from test_job_commands import ask, consume, say, with_file, worker
-from test_queues import add, ending, queue_of, results
-
-pytestmark = pytest.mark.skipif(BIN is None, reason="HEADRACE_BIN names no folder of programs")
+from commands import ask, at, complaint, consume, say, with_file, worker
+from job_support import add, ending, queue_of, results
+from processes import DEADLINE, Daemon, Program, reserved_endpoint, run
+from waiting import wait_for
 
 
 def until_exists(path):
@@ -131,16 +127,16 @@ def test_a_command_reports_progress_and_job_log_follows_it(node, tmp_path):
     )
     job = node.jobs.add("work.a")
     with Program("job", "log", "-f", job.id, *at(node)) as follower:
-        assert "QUEUED: no node consumes work.a" in follower.error_line()
+        assert "QUEUED: no node consumes work.a" in follower.stderr.line()
         with worker(node, script):
             assert follower.line() == "one"
-            line_with(follower, "progress: 40 of 64")
+            follower.stderr.line_with("progress: 40 of 64")
             assert say(node, "job log -f --timeout 10ms", job.id, code=3).stdout == "one\n"
             (tmp_path / "go").touch()
             assert follower.line() == "headrace-progress: soon"
             assert "\x1b" not in follower.line()
-            line_with(follower, "the job is GIVEN_UP: the command returned 1")
-            assert follower.process.wait(DEADLINE) == 0
+            follower.stderr.line_with("the job is GIVEN_UP: the command returned 1")
+            assert follower.wait() == 0
     assert ask(node, "job show", job.id)["progress"]["done"] == 62
 
 
@@ -157,18 +153,14 @@ def test_job_log_says_how_many_lines_are_gone(node):
 
 
 def test_a_worker_waits_for_its_daemon(tmp_path):
-    # The bound socket reserves the port, and refuses connections until the daemon listens there.
-    with socket.socket() as reserved:
-        reserved.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-        reserved.bind(("127.0.0.1", 0))
-        endpoint = f"tcp://127.0.0.1:{reserved.getsockname()[1]}"
-        words = "job", "run", "work.a", "--node", endpoint, "--wait"
-        assert endpoint in complaint(*words, "0", "--", "true", code=1)
-        assert endpoint in run(*words, "300ms", "--", "true", code=1).stderr
-        with Program(*words, "unlimited", "--", "true") as stopped:
-            line_with(stopped, "does not answer yet")
-            assert stopped.end() == 0
-        with Program(*words, "unlimited", "--", "echo", "done") as waiting:
-            line_with(waiting, "does not answer yet")
-            with Daemon("--data", str(tmp_path / "data"), listen=endpoint) as daemon:
-                assert "SUCCEEDED" in say(daemon, "job add work.a --wait 25").stdout
+    endpoint = reserved_endpoint()
+    words = "job", "run", "work.a", "--node", endpoint, "--wait"
+    assert endpoint in complaint(*words, "0", "--", "true", code=1)
+    assert endpoint in run(*words, "300ms", "--", "true", code=1).stderr
+    with Program(*words, "unlimited", "--", "true") as stopped:
+        stopped.stderr.line_with("does not answer yet")
+        assert stopped.stop() == 0
+    with Program(*words, "unlimited", "--", "echo", "done") as waiting:
+        waiting.stderr.line_with("does not answer yet")
+        with Daemon("--data", str(tmp_path / "data"), listen=endpoint) as daemon:
+            assert "SUCCEEDED" in say(daemon, "job add work.a --wait 25").stdout

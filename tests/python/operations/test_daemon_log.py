@@ -3,52 +3,30 @@
 import json
 import os
 import re
-import signal
-import subprocess
-import threading
 from contextlib import ExitStack
 
 import pytest
-from conftest import closed_port, wait_for
+from commands import complaint
 from credentials import environment, keygen
-from test_cli import ANY_PORT, PROGRAM, Daemon, Program, complaint, run
-
-pytestmark = pytest.mark.skipif(
-    "HEADRACE_BIN" not in os.environ, reason="HEADRACE_BIN names no folder of programs"
-)
+from processes import Daemon, Program, closed_port, run
 
 
 class Logged(Daemon):
-    """A daemon whose log is collected."""
+    """A daemon whose log is read by code."""
 
     def __init__(self, folder, name, *arguments, form="json", **options):
         place = ("--name", name, "--data", str(folder / name), "--log-format", form)
         super().__init__(*place, *arguments, **options)
-        self.lines = []
-        stream = os.fdopen(os.dup(self.process.stderr.fileno()))
-        self.process.stderr.close()
-        self.process.stderr = None
-        self.reader = threading.Thread(target=self.collect, args=(stream,), daemon=True)
-        self.reader.start()
-
-    def collect(self, stream):
-        with stream:
-            for line in stream:
-                self.lines.append(line.rstrip("\n"))
 
     def messages(self, code):
-        return [row["message"] for row in map(json.loads, self.lines) if row["code"] == code]
+        rows = map(json.loads, self.stderr.lines())
+        return [row["message"] for row in rows if row["code"] == code]
 
     def first(self, code):
-        wait_for(lambda: self.messages(code), 60)
-        return self.messages(code)[0]
+        return self.wait_until(lambda: self.messages(code), code)[0]
 
     def command(self, *words, **options):
         return run(*words, "--node", self.endpoint, **options)
-
-    def finish(self):
-        assert self.end() == 0
-        self.reader.join()
 
 
 def test_a_member_that_leaves_returns_and_dies_is_logged(tmp_path):
@@ -59,9 +37,11 @@ def test_a_member_that_leaves_returns_and_dies_is_logged(tmp_path):
         assert head.first("member.left").startswith("cedar (")
         with Logged(tmp_path, "cedar", "--join", head.endpoint) as cedar:
             assert head.first("member.back").startswith("cedar (")
-            cedar.end(signal.SIGKILL)
+            cedar.kill()
         assert head.first("member.dead").startswith("cedar (")
-        row = next(row for row in map(json.loads, head.lines) if row["code"] == "member.dead")
+        row = next(
+            row for row in map(json.loads, head.stderr.lines()) if row["code"] == "member.dead"
+        )
         assert list(row) == ["time", "level", "code", "node", "message"]
         assert (row["level"], row["node"]) == ("warning", "head")
 
@@ -75,8 +55,7 @@ def test_a_failed_join_says_why_once_and_its_end_is_logged(tmp_path):
             return stack.enter_context(Logged(tmp_path, name, *arguments))
 
         frozen = start("frozen")
-        frozen.process.send_signal(signal.SIGSTOP)
-        stack.callback(frozen.process.send_signal, signal.SIGCONT)
+        frozen.pause()
         late = start("late", "--join", frozen.endpoint)
         lonely = start("lonely", "--join", nobody)
         head = start("head", "--cluster", "farm")
@@ -89,7 +68,7 @@ def test_a_failed_join_says_why_once_and_its_end_is_logged(tmp_path):
         assert head.messages("member.met") == []
 
         late.first("member.join_failed")
-        frozen.process.send_signal(signal.SIGCONT)
+        frozen.resume()
         assert late.first("member.joined") == f"joined {frozen.endpoint}"
 
 
@@ -97,7 +76,7 @@ def test_a_killed_worker_is_logged_without_a_warning(tmp_path):
     with Logged(tmp_path, "head") as head:
         with Program("job", "run", "render", "--node", head.endpoint, "--", "true") as worker:
             name = head.first("member.met").split()[1]
-            worker.end(signal.SIGKILL)
+            worker.kill()
         assert head.first("member.lost").startswith(f"{name} (")
         assert head.messages("member.dead") == []
 
@@ -117,7 +96,6 @@ def test_each_change_is_logged_with_its_author_and_without_values(tmp_path):
             "queue list",
         ):
             head.command(*words.split(), **alice)
-        head.finish()
     authors, changes = zip(
         *(text.split(": ", 1) for text in head.messages("change.made")), strict=True
     )
@@ -131,7 +109,7 @@ def test_each_change_is_logged_with_its_author_and_without_values(tmp_path):
         "suspend the schedule nightly",
         "register the action null at alarm",
     )
-    assert "hunter2" not in "".join(head.lines)
+    assert "hunter2" not in head.log()
 
 
 def test_a_secure_node_names_the_verified_credential_and_logs_a_refusal(tmp_path):
@@ -142,7 +120,6 @@ def test_a_secure_node_names_the_verified_credential_and_logs_a_refusal(tmp_path
         change = ("queue", "set", "render", "concurrency=2", "--credential")
         head.command(*change, str(screen), env=pretends, code=1)
         head.command(*change, str(admin), env=environment(home))
-        head.finish()
     (refused,), (made,) = head.messages("change.refused"), head.messages("change.made")
     assert re.match(r"by \S+ \(credential screen\): set the queue render", refused)
     assert re.match(r"by \S+ \(credential admin\): set the queue render", made)
@@ -156,24 +133,16 @@ def test_the_level_selects_the_lines(tmp_path, level, codes):
     with Logged(tmp_path, "head", "--log-level", level, form="text") as head:
         head.command("queue", "set", "render", "concurrency=2")
         head.command("schedule", "suspend", "unknown", code=1)
-        head.finish()
-    rows = [re.fullmatch(r"\d{4}-\S+Z [A-Z]+ ([a-z_.]+): .+", line) for line in head.lines]
+    rows = [re.fullmatch(r"\d{4}-\S+Z [A-Z]+ ([a-z_.]+): .+", line) for line in head.stderr.lines()]
     assert [row[1] for row in rows if row[1].startswith("change.")] == codes
 
 
 def test_the_journal_gets_priorities_instead_of_times(tmp_path):
     with (tmp_path / "journal").open("w") as journal:
         about = os.fstat(journal.fileno())
-        command = [PROGRAM, "node", "--json", "--listen", ANY_PORT, "--data", tmp_path / "data"]
         variables = os.environ | {"JOURNAL_STREAM": f"{about.st_dev}:{about.st_ino}"}
-        with subprocess.Popen(
-            command, stdout=subprocess.PIPE, stderr=journal, env=variables
-        ) as node:
-            try:
-                endpoint = json.loads(node.stdout.readline())["listen"]
-                run("settings", "set", "a=b", "--node", endpoint)
-            finally:
-                node.terminate()
+        with Daemon("--data", tmp_path / "data", stderr=journal, env=variables) as node:
+            run("settings", "set", "a=b", "--node", node.endpoint)
     assert re.search(r"^<6>change\.made: by ", (tmp_path / "journal").read_text(), re.MULTILINE)
 
 

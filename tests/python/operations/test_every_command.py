@@ -8,23 +8,21 @@ from __future__ import annotations
 import itertools
 import json
 import os
-import pty
-import select
 import shlex
 import signal
 import subprocess
 import sys
 from collections.abc import Iterator
-from contextlib import ExitStack, contextmanager, suppress
+from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass
 from pathlib import Path
 from string import Template
 
 import headrace
 import pytest
-from conftest import closed_port, wait_for
-from test_cli import ANY_PORT, DEADLINE, PROGRAM, Daemon, pytestmark, run  # noqa: F401
-from test_help_pages import read_pages
+from commands import read_pages
+from processes import ANY_PORT, DEADLINE, PROGRAM, Daemon, Process, Terminal, closed_port, run
+from waiting import wait_for
 
 
 @dataclass(frozen=True)
@@ -255,48 +253,28 @@ class Cluster:
             if row.spare:
                 spare = cleanup.enter_context(self.daemon(values["new"]))
                 if row.spare == "stopped":
-                    spare.process.terminate()
+                    spare.terminate()
                     self.wait_until(values["new"], "left", "dead")
             for line in filter(None, row.before.split(";")):
                 values["out"] = self.run(Template(line).substitute(values)).stdout.strip()
             yield shlex.split(Template(row.arguments).substitute(values))
 
-    def output(self, row: Row, *flags: str, ends: tuple[int, int]) -> str:
-        """Runs the row with standard output at one of the two ends, and reads the other end."""
-        reader, writer = ends
-        errors = self.folder / "errors"
-        with self.prepared(row) as arguments, errors.open("w") as stderr:
-            process = subprocess.Popen(
-                [PROGRAM, *row.command.split(), *flags, *arguments],
-                stdin=subprocess.DEVNULL,
-                stdout=writer,
-                stderr=writer if row.until and os.isatty(writer) else stderr,  # It may only log.
-                cwd=self.folder,
-                env=self.environment(row.command),
-            )
-            os.close(writer)
-            try:
-                text = read_to_end(reader, process, row.until)
-                assert process.wait(DEADLINE) in row.codes, text + errors.read_text()
-            finally:
-                process.kill()
-                process.wait()
-                os.close(reader)
-        return text
-
-
-def read_to_end(reader: int, process: subprocess.Popen[bytes], until: str) -> str:
-    output = b""
-    with suppress(OSError):  # A terminal reports its end as an error.
-        while True:
-            assert select.select([reader], [], [], DEADLINE)[0], output
-            if not (part := os.read(reader, 65536)):
-                break
-            output += part
-            if until and until.encode() in output:
-                process.terminate()
-                until = ""
-    return output.decode()
+    def output(self, row: Row, *flags: str, terminal: bool = False) -> str:
+        """Runs the row with standard output at a terminal or a pipe, and returns that output."""
+        env = self.environment(row.command)
+        options = {"stdin": subprocess.DEVNULL, "cwd": self.folder, "env": env}
+        if terminal:  # A command that runs until it is stopped may only log.
+            options["streams"] = ["stdout", "stderr"] if row.until else ["stdout"]
+        with self.prepared(row) as arguments:
+            command = [PROGRAM, *row.command.split(), *flags, *arguments]
+            with (Terminal if terminal else Process)(command, **options) as process:
+                if row.until:
+                    process.wait_until(
+                        lambda: not process.running or row.until in process.stdout.text()
+                    )
+                    process.terminate()
+                assert process.wait() in row.codes
+        return process.stdout.text()
 
 
 @pytest.fixture(scope="module")
@@ -322,14 +300,14 @@ def test_every_command_of_the_help_has_a_row(pages: dict[str, str]) -> None:
 
 @each_of(ROWS)
 def test_text_fits_a_terminal(cluster: Cluster, row: Row) -> None:
-    text = cluster.output(row, ends=pty.openpty()).replace(str(cluster.folder), ".")
+    text = cluster.output(row, terminal=True).replace(str(cluster.folder), ".")
     too_wide = [line for line in text.splitlines() if len(line) > 80]
     assert row.wide or not too_wide, too_wide
 
 
 @each_of([row for row in ROWS if row.command != "completion"])
 def test_json_has_its_keys(cluster: Cluster, row: Row) -> None:
-    lines = cluster.output(row, "--json", ends=os.pipe()).splitlines()
+    lines = cluster.output(row, "--json").splitlines()
     values = [json.loads(line) for line in lines]
     items = [item for value in values for item in (value if isinstance(value, list) else [value])]
     assert items

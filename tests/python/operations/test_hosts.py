@@ -2,15 +2,13 @@
 
 import json
 import shutil
-import subprocess
 import sys
 
 import headrace
 import pytest
-from conftest import wait_for
-from sandbox import DEADLINE, LOOPBACK, lan, machine, needs_program, needs_root  # noqa: F401
-
-pytestmark = needs_program
+from processes import DEADLINE, Process
+from sandbox import LOOPBACK, lan, machine, needs_root  # noqa: F401
+from waiting import wait_for
 
 
 class Farm:
@@ -91,12 +89,9 @@ def test_the_processes_of_a_task_worker_belong_to_the_host(farm, tmp_path):
     )
     command = sys.executable, "-m", "headrace", "worker", "farm_tasks:app", "--processes", "1"
     options = "--node", farm.birch.endpoint, "--tag", "own=1"
-    with subprocess.Popen([*command, *options], cwd=tmp_path) as worker:
-        try:
-            wait_for(lambda: len(farm.members()) == 4, DEADLINE)
-            nodes = [one for one in farm.members().values() if not one.has_store]
-        finally:
-            worker.terminate()
+    with Process([*command, *options], cwd=tmp_path) as worker:
+        worker.wait_until(lambda: len(farm.members()) == 4)
+        nodes = [one for one in farm.members().values() if not one.has_store]
     assert [one.tags for one in nodes] == [
         {"gpu": "a100", "own": "1", "headrace.host": "birch"}
     ] * 2
@@ -114,7 +109,7 @@ def test_a_viewer_cannot_drain_or_retire_a_host_of_a_secure_cluster(machine):  #
     for command in (("drain", "birch", "--wait"), ("retire", "birch", "-y")):
         assert "viewer" in machine.run("host", *command, *at, *viewer, code=1).stderr
         machine.run("host", *command, *at, *node)
-    assert birch.process.wait(DEADLINE) == 0
+    assert birch.wait() == 0
 
 
 def test_a_member_is_reached_by_its_name(farm):
@@ -139,8 +134,8 @@ def test_a_drain_waits_for_running_jobs_and_lasts_until_the_resume(farm):
     farm.anvil.wait_for_log("drain the host birch")
 
     # The host reboots. Its new worker gets no job, not even from its own daemon.
-    worker.end()
-    farm.birch.end()
+    worker.stop()
+    farm.birch.stop()
     farm.start_birch()
     farm.host.worker("render", "--node", farm.birch.endpoint)
     own = farm.add("render", "--node", farm.birch.endpoint)
@@ -169,7 +164,7 @@ def test_a_running_daemon_retires_and_exits(farm):
     failed = farm.run("host", "retire", "birch", "--heir", "birch", "--drain", "0", "-y", code=1)
     assert "keeps running" in failed.stderr
     assert farm.ask("host", "retire", "birch", "-y") == {"handed_over": 1, "retired": True}
-    assert farm.birch.process.wait(DEADLINE) == 0
+    assert farm.birch.wait() == 0
     assert farm.job(job)["owner"] == farm.members()["anvil"].id
     wait_for(lambda: farm.state("birch") == "left")
     assert "no other node" in farm.run("host", "retire", "anvil", "-y", code=1).stderr
@@ -188,12 +183,12 @@ def test_a_daemon_that_is_stopped_while_it_retires_finishes_retiring(machine):  
     wait_for((home / "began").exists)
     retiring = machine.start("retire", "host", "retire", "birch", "-y", *at)
     birch.wait_for_log("retire this daemon")
-    birch.process.terminate()
+    birch.terminate()
     (home / "go").touch()
-    assert retiring.process.wait(DEADLINE) == 0, retiring.log()
-    assert birch.process.wait(DEADLINE) == 0
+    assert retiring.wait() == 0, retiring.log()
+    assert birch.wait() == 0
     assert "daemon.retired" in birch.log()
-    assert birch.process.stdout.read() == ""  # A second hand-over would print its result.
+    assert birch.stdout.rest() == ""  # A second hand-over would print its result.
 
 
 @needs_root
@@ -215,9 +210,9 @@ def test_a_suggested_command_quotes_the_name_of_a_host(machine):  # noqa: F811
 def test_retire_needs_only_the_data_directory(farm, running):
     farm.add("work", "--node", "birch")
     if not running:
-        farm.birch.end()
+        farm.birch.stop()
     assert farm.ask("node", "--retire", "--data", "birch") == {"handed_over": 1, "retired": True}
-    assert farm.birch.process.wait(DEADLINE) == 0
+    assert farm.birch.wait() == 0
 
 
 def test_retire_with_the_copy_of_a_directory_leaves_the_running_daemon_alone(farm):
@@ -226,7 +221,7 @@ def test_retire_with_the_copy_of_a_directory_leaves_the_running_daemon_alone(far
     shutil.copy(home / "birch" / "last-start", home / "copy")
     with headrace.Node(data=home / "copy", cluster="elsewhere"):
         assert "in use" in farm.run("node", "--retire", "--data", "copy", code=1).stderr
-    assert farm.birch.process.poll() is None
+    assert farm.birch.running
 
 
 def test_forget_shows_the_losses_and_refuses_a_live_host(farm):
@@ -235,7 +230,7 @@ def test_forget_shows_the_losses_and_refuses_a_live_host(farm):
         farm.add(topic, "--node", "birch")
     farm.run("host", "drain", "birch")
     assert "host retire birch" in farm.run("host", "forget", "birch", "-y", code=1).stderr
-    farm.birch.end()
+    farm.birch.stop()
     wait_for(lambda: farm.state("birch") == "left")
     assert "host forget birch" in farm.run("host", "retire", "birch", "-y", code=1).stderr
 

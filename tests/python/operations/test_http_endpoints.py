@@ -12,11 +12,11 @@ from contextlib import ExitStack, suppress
 from pathlib import Path
 
 import pytest
-from conftest import wait_for
-from scraping import HttpDaemon, needs_program, samples
-from test_cli import ANY_PORT, DEADLINE, Program, complaint, run
+from commands import complaint
+from processes import ANY_PORT, DEADLINE, Program, run
+from scraping import HttpDaemon, samples
+from waiting import wait_for
 
-pytestmark = needs_program
 OK = (200, "ok\n")
 REQUEST_LIMIT = 16 * 1024
 
@@ -83,7 +83,7 @@ def test_unfinished_requests_block_neither_others_nor_the_shutdown(tmp_path: Pat
             begin(b"GET /healthz HT")
         assert daemon.get("/healthz") == OK
         begin(b"GET /healthz HT")
-        assert daemon.end() == 0
+        assert daemon.stop() == 0
 
 
 def test_a_port_that_is_taken_is_not_shared(daemon: HttpDaemon, tmp_path: Path) -> None:
@@ -117,13 +117,13 @@ def test_a_daemon_that_finishes_its_jobs_is_healthy_but_not_ready(tmp_path: Path
         try:
             run("job", "add", "work", "--node", daemon.endpoint)
             wait_for(began.exists)
-            daemon.process.send_signal(signal.SIGTERM)
+            daemon.send_signal(signal.SIGTERM)
             wait_for(lambda: daemon.get("/readyz") == (503, "the daemon is shutting down\n"))
             assert daemon.get("/healthz") == OK
             assert samples(daemon.scrape())["headrace_jobs_active"] == 1
         finally:
             finish.touch()
-        assert daemon.process.wait(DEADLINE) == 0
+        assert daemon.wait() == 0
 
 
 def test_a_copy_of_a_running_daemon_is_healthy_but_not_ready(tmp_path: Path) -> None:

@@ -10,12 +10,12 @@ from pathlib import Path
 
 import headrace
 import pytest
-from conftest import wait_for
+from commands import complaint
 from credentials import environment, keygen
-from scraping import ROOT, HttpDaemon, families, needs_program, needs_promtool, promtool, samples
-from test_cli import complaint, run
+from processes import run
+from scraping import ROOT, HttpDaemon, families, needs_promtool, promtool, samples
+from waiting import wait_for
 
-pytestmark = needs_program
 SERIES_OF_A_QUEUE = 43
 
 

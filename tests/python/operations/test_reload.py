@@ -8,10 +8,8 @@ import socket
 from pathlib import Path
 
 import pytest
-from conftest import wait_for
-from sandbox import LOOPBACK, machine, needs_program, needs_root  # noqa: F401
-
-pytestmark = needs_program
+from sandbox import LOOPBACK, machine, needs_root  # noqa: F401
+from waiting import wait_for
 
 FIRST = """
 [queue.render]
@@ -102,7 +100,7 @@ def test_a_check_predicts_what_a_reload_does(machine):
 def test_sighup_logs_the_changes_at_the_new_level(machine):
     site = Site(machine, 'log-level = "error"\n' + FIRST)
     site.file.write_text(SECOND)
-    site.daemon.process.send_signal(signal.SIGHUP)
+    site.daemon.send_signal(signal.SIGHUP)
     site.daemon.wait_for_log("removed registration goes (null)")
     site.daemon.wait_for_log("node.toml:2: parallel has changed; restart")
 

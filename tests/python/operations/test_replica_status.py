@@ -3,29 +3,20 @@
 import json
 import re
 import shlex
-import shutil
 
-from conftest import wait_for
 from replica_sets import DEADLINE, Cluster
-from scraping import ROOT, needs_program, promtool, samples
-from test_status import hosts, row, troubles
-
-pytestmark = needs_program
+from scraping import ROOT, needs_promtool, promtool, samples
+from status_output import hosts, row, troubles
+from waiting import first_that, wait_for
 
 
 def expect(cluster, *codes):
     """Waits until the status has exactly these troubles, and returns the status."""
-    seen = []
-
-    def matches():
-        seen.append(json.loads(cluster.run("status", "--json", code=None).stdout))
-        return "troubles" in seen[-1] and set(troubles(seen[-1])) == set(codes)
-
-    try:
-        wait_for(matches, DEADLINE)
-    except AssertionError as error:
-        raise AssertionError(seen[-1]) from error
-    return seen[-1]
+    return first_that(
+        lambda status: "troubles" in status and set(troubles(status)) == set(codes),
+        lambda: json.loads(cluster.run("status", "--json", code=None).stdout),
+        DEADLINE,
+    )
 
 
 def apply(cluster, trouble):
@@ -53,13 +44,13 @@ def check_scrapes(cluster):
     for text in texts:
         assert {f'{name}{{replica_set="main"}}' for name in gauges} <= set(samples(text))
         assert samples(text)['headrace_queue_jobs_queued{queue="default"}'] == 0
-        if shutil.which("promtool"):
-            promtool("check", "metrics", text=text)
+        promtool("check", "metrics", text=text)
     assert (
         sum(samples(t).get('headrace_jobs_unfinished{replica_set="main"}', 0) for t in texts) == 1
     )
 
 
+@needs_promtool
 def test_the_remedies_lead_a_set_through_a_lost_disk_and_a_lost_quorum(tmp_path):
     with Cluster(tmp_path) as cluster:
         cluster.start("a", "b", "c")

@@ -8,17 +8,16 @@ tests/unit/daemon/status_test.cc covers the troubles that are hard to cause with
 import json
 import os
 import shlex
-import signal
 import subprocess
 
 import headrace
 import pytest
-from conftest import closed_port, wait_for
+from commands import in_terminal
 from durable_site import callbacks_raise
-from sandbox import DEADLINE, LOOPBACK, machine, needs_program, needs_root  # noqa: F401
-from test_typed_forms import in_terminal
-
-pytestmark = needs_program
+from processes import DEADLINE, closed_port
+from sandbox import LOOPBACK, machine, needs_root  # noqa: F401
+from status_output import hosts, row, troubles
+from waiting import first_that, wait_for
 
 EXIT_CODES = {"ok": 0, "warning": 1, "critical": 2}
 PATIENT = ("--timeout", "20s")
@@ -65,12 +64,7 @@ class Site:
         return self.run(f"status {shlex.join(PATIENT)} {arguments}", code=None)
 
     def wait(self, holds, *arguments):
-        seen = []
-        try:
-            wait_for(lambda: seen.append(self.status(*arguments)) or holds(seen[-1]), DEADLINE)
-        except AssertionError as error:
-            raise AssertionError(seen[-1:]) from error
-        return seen[-1]
+        return first_that(holds, lambda: self.status(*arguments))
 
     def expect(self, *codes, options=("--max-wait", "0s")):
         """Waits until exactly these troubles are shown, and returns them by code."""
@@ -82,20 +76,6 @@ class Site:
         program, *arguments = shlex.split(command)
         assert program == "headrace"
         return self.machine.run(*arguments, *more).stdout
-
-
-def troubles(status):
-    """The troubles by code. The disk of the machine that runs the tests may really be low."""
-    return {one["code"]: one for one in status["troubles"] if one["code"] != "disk.low"}
-
-
-def hosts(status):
-    return {host["name"]: host for host in status["hosts"]}
-
-
-def row(text, first):
-    (line,) = (line for line in text.splitlines() if line.startswith(f"{first}  "))
-    return line.split()
 
 
 @pytest.fixture
@@ -130,7 +110,7 @@ def test_the_time_of_a_backup_survives_a_restart(site):
     daily = ("--max-backup-age", "1d")
     site.apply(site.expect("backup.old", options=daily)["backup.old"], "store backup")
     age = hosts(site.status())["birch"]["backup_age"]
-    site.birch.end()
+    site.birch.stop()
     site = Site(site.machine)
     site.expect(options=daily)
     assert hosts(site.status())["birch"]["backup_age"] > age
@@ -155,21 +135,20 @@ def test_watching_continues_while_the_node_is_frozen(site):
 
     def read_until(answers):
         def next_matches():
-            return (json.loads(watch.process.stdout.readline())["status"] != "unknown") == answers
+            return (json.loads(watch.line())["status"] != "unknown") == answers
 
         wait_for(next_matches, DEADLINE)
 
     read_until(True)
-    site.birch.process.send_signal(signal.SIGSTOP)
+    site.birch.pause()
     read_until(False)
-    site.birch.process.send_signal(signal.SIGCONT)
+    site.birch.resume()
     read_until(True)
-    watch.end()
-    assert watch.process.returncode == 0
+    assert watch.stop() == 0
 
 
 def test_a_frozen_owner_is_critical_and_does_not_block_the_answer(site):
-    site.join("anvil").process.send_signal(signal.SIGSTOP)
+    site.join("anvil").pause()
     seen = []
 
     def answers():
@@ -194,7 +173,7 @@ def test_a_dead_owner_is_shown_with_its_last_known_jobs_and_backup(site):
     record = f"settings get --json $owner.{hosts(site.status())['anvil']['id']}"
     wanted = ('"render":3', '"default":1', '"backup"')
     wait_for(lambda: all(map(site.run(record, code=None).__contains__, wanted)), DEADLINE)
-    anvil.process.kill()
+    anvil.kill()
 
     trouble = site.expect("owner.offline")["owner.offline"]
     assert (trouble["severity"], trouble["subject"]) == ("critical", "anvil")
@@ -209,7 +188,7 @@ def test_a_dead_owner_is_shown_with_its_last_known_jobs_and_backup(site):
     assert row(text, "render")[1] == "3?"
 
     # The survivor still knows all this after its own restart.
-    site.birch.end()
+    site.birch.stop()
     site = Site(site.machine)
     trouble = site.expect("owner.offline")["owner.offline"]
     assert "(default 1, render 3)" in trouble["message"]
@@ -221,7 +200,7 @@ def test_an_offline_home_can_be_replaced_and_forgotten(site):
     site.run("queue set render topics=frame scope=cluster lease=1s", anvil)
     site.run("queue move render anvil", anvil)
     site.wait(lambda status: status["queues"][-1]["home"] == "anvil")
-    anvil.end()
+    anvil.stop()
     trouble = site.expect("owner.offline")["owner.offline"]
     assert trouble["severity"] == "critical"
     site.apply(trouble, "queue move")
@@ -236,7 +215,7 @@ def test_a_queue_whose_home_was_forgotten_is_critical_despite_a_namesake(site):
     site.run("queue set render topics=frame scope=cluster", anvil)
     site.run("queue move render anvil", anvil)
     site.wait(lambda status: status["queues"][-1]["home"] == "anvil")
-    anvil.end()
+    anvil.stop()
     empty = site.machine.folder / "empty"
     with headrace.Node(name="anvil", data=empty, cluster="farm", join=site.birch.endpoint):
         site.wait(lambda status: [host["state"] for host in status["hosts"]].count("up") == 2)
@@ -274,7 +253,7 @@ def test_a_paused_worker_is_critical(site):
     assert "paused" in row(site.text(), "cedar")
     site.apply(trouble, "host resume")
     site.wait(lambda status: "worker.paused" not in troubles(status))
-    broken.end()
+    broken.stop()
 
 
 def test_failed_jobs_and_their_worker_are_warnings(site):
@@ -293,7 +272,7 @@ def test_failed_jobs_and_their_worker_are_warnings(site):
     site.apply(found["jobs.failed"], "job retry", "--yes")
     site.wait(lambda status: status["queues"][0]["unhandled"] == 10)
     site.apply(found["jobs.failed"], "job remove", "--yes")
-    broken.end()
+    broken.stop()
     site.expect()
 
 
@@ -396,10 +375,10 @@ def test_a_full_disk_is_critical(machine):
 
 def test_members_marks_nodes_and_hides_former_workers(site):
     cedar = site.join("cedar")
-    site.worker("former", "frame", "true").end()
+    site.worker("former", "frame", "true").stop()
     site.worker("render", "frame", "true")
     site.run("queue suspend --at render")
-    cedar.end()
+    cedar.stop()
 
     def names(arguments):
         return {line.split()[0] for line in site.run(f"members {arguments}").splitlines()[1:]}

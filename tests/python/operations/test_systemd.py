@@ -11,12 +11,10 @@ import subprocess
 import threading
 from pathlib import Path
 
-import credentials
 import pytest
-from conftest import wait_for
-from sandbox import DEADLINE, LOOPBACK, machine, needs_program  # noqa: F401
-
-pytestmark = needs_program
+from processes import DEADLINE, PROGRAM
+from sandbox import LOOPBACK, machine  # noqa: F401
+from waiting import wait_for
 
 PACKAGING = Path(__file__).parents[3] / "tools/debian"
 CONSUMER = '[[consume]]\ntopic = "work"\naction = "exec"\ncommand = "{}"\n'
@@ -54,7 +52,7 @@ def test_a_daemon_reports_its_states(machine, abstract):
     assert manager.next("READY")["STATUS"] == f"hall listens on {daemon.endpoint}"
 
     configured(machine, "name = ")
-    daemon.process.send_signal(signal.SIGHUP)
+    daemon.send_signal(signal.SIGHUP)
     assert int(manager.next("RELOADING")["MONOTONIC_USEC"]) > 0
     assert "the last reload failed" in manager.next("READY")["STATUS"]
 
@@ -63,9 +61,9 @@ def test_a_daemon_reports_its_states(machine, abstract):
     manager.next("RELOADING")
     assert "failed" not in manager.next("READY")["STATUS"]
 
-    daemon.end()
+    daemon.stop()
     manager.next("STOPPING")
-    assert daemon.process.returncode == 0
+    assert daemon.returncode == 0
 
 
 def test_commands_do_not_inherit_the_socket(machine):
@@ -95,14 +93,14 @@ def test_an_unlimited_drain_feeds_the_watchdog_and_extends_the_time_limit(machin
     machine.run("reload", "--node", daemon.endpoint)
     machine.run("job", "add", "work", "--node", daemon.endpoint)
     wait_for((machine.home() / "began").exists)
-    daemon.process.terminate()
+    daemon.terminate()
     reader.join(DEADLINE)
     assert not reader.is_alive()
     for _ in range(5):
         manager.next("EXTEND_TIMEOUT_USEC")
     manager.socket.close()
     (machine.home() / "go").touch()
-    assert daemon.process.wait(DEADLINE) == 0
+    assert daemon.wait() == 0
     assert (machine.home() / "ended").exists()
 
 
@@ -120,7 +118,7 @@ def test_the_credential_of_a_service_is_the_default(machine, secrets):
     named = "--credential", "$CREDENTIALS_DIRECTORY/headrace.credential"
     daemon = machine.daemon("hall", *LOOPBACK, *named, env=env)
     at = "--node", daemon.endpoint
-    worker = machine.worker("work", *at, command=(credentials.PROGRAM, "members"), env=env)
+    worker = machine.worker("work", *at, command=(PROGRAM, "members"), env=env)
     machine.runs_a_job("work", *at, env=env)
     assert machine.members(*at, env=env)["work"]["credential"] == "host"
     assert "can read" not in daemon.log() + worker.log()
@@ -153,12 +151,13 @@ def test_a_secret_file_may_be_in_the_credentials_directory(machine, tmp_path):
     assert paths == ["/token"]
 
 
+@pytest.mark.ci
 @pytest.mark.skipif(not shutil.which("systemd-analyze"), reason="systemd is not installed")
 def test_systemd_accepts_the_units(tmp_path):
     units = [tmp_path / "headrace.service", tmp_path / "headrace-worker@.service"]
     for unit in units:
         text = (PACKAGING / unit.name).read_text()
-        unit.write_text(text.replace("/usr/bin/headrace", str(credentials.PROGRAM)))
+        unit.write_text(text.replace("/usr/bin/headrace", str(PROGRAM)))
     done = subprocess.run(
         ["systemd-analyze", "verify", "--man=no", *units],
         capture_output=True,

@@ -7,7 +7,7 @@ import sys
 
 import headrace
 import pytest
-from conftest import run_script
+from processes import run_script
 
 SLOW = "asyncio concurrent.futures dataclasses inspect json logging re typing uuid zoneinfo"
 PROGRAM = """

@@ -8,7 +8,7 @@ import subprocess
 import sys
 
 import headrace
-from conftest import run_script
+from processes import run_script
 from scikit_build_core.settings.skbuild_read_settings import SettingsReader
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]

@@ -40,7 +40,7 @@ def test_lines_are_taken_in_their_order():
 
 
 def test_a_terminal_controls_its_process():
-    with Terminal(["sh", "-c", "echo ready; exec cat"]) as terminal:
+    with Terminal(["env", "--default-signal", "sh", "-c", "echo ready; exec cat"]) as terminal:
         assert terminal.line() == "ready\r"
         terminal.type("\x03")
         assert terminal.wait() == -signal.SIGINT

@@ -6,7 +6,7 @@ from datetime import timedelta
 
 import headrace
 import pytest
-from conftest import wait_for
+from waiting import wait_for
 
 
 def test_a_worker_returns_its_surplus_and_runs_an_urgent_job_next(pair):

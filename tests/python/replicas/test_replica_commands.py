@@ -11,12 +11,9 @@ import time
 import credentials
 import headrace
 import pytest
-from conftest import wait_for
 from headrace import aio
 from replica_sets import DEADLINE, Cluster, cluster, slow  # noqa: F401
-from sandbox import needs_program
-
-pytestmark = needs_program
+from waiting import wait_for
 
 
 def states(info):

@@ -4,11 +4,8 @@ import threading
 
 import headrace
 import pytest
-from conftest import wait_for
 from replica_sets import DEADLINE, cluster  # noqa: F401
-from sandbox import needs_program
-
-pytestmark = needs_program
+from waiting import wait_for
 
 
 def join(site, **options):

@@ -11,10 +11,10 @@ import django_site
 import headrace
 import headrace.aio
 import pytest
-from conftest import reserved_endpoint, wait_for
 from consoles import Server
-from credentials import PROGRAM
+from processes import PROGRAM, reserved_endpoint
 from replica_sets import DEADLINE, Cluster, slow
+from waiting import wait_for
 from worker_site import site  # noqa: F401 - a fixture
 
 

@@ -5,18 +5,15 @@ from __future__ import annotations
 import contextlib
 import queue
 import signal
-import subprocess
 import sys
 from datetime import datetime, timedelta, timezone
 
 import headrace
 import pytest
-from conftest import wait_for
-from test_cli import BIN, Daemon
-from test_job_commands import say, with_file
-from test_schedule_commands import NEVER_SOON, names, rows, table
-
-needs_program = pytest.mark.skipif(BIN is None, reason="HEADRACE_BIN names no folder of programs")
+from commands import say, with_file
+from processes import Daemon, Process
+from schedule_support import NEVER_SOON, names, rows, table
+from waiting import wait_for
 
 CLEANUP = """
 import sys, headrace
@@ -40,15 +37,16 @@ def test_a_running_instance_restores_its_times_when_an_old_one_has_ended(pair, c
 
 @pytest.mark.parametrize("path", ["shop.py", "mail.py"], ids=["other code", "other path"])
 def test_two_programs_with_functions_of_one_name_are_both_warned(node, tmp_path, path):
+    programs = {}
+
     def log(name):
-        return (tmp_path / f"{name}.log").read_text()
+        return programs[name].log()
 
     def start(name, script, result):
         (tmp_path / script).write_text(CLEANUP.format(result=result))
         command = [sys.executable, tmp_path / script, node.endpoint, name]
-        errors = stack.enter_context((tmp_path / f"{name}.log").open("w"))
-        pipes = dict(stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=errors, text=True)
-        assert stack.enter_context(subprocess.Popen(command, **pipes)).stdout.readline(), log(name)
+        programs[name] = stack.enter_context(Process(command))
+        programs[name].line()
 
     with contextlib.ExitStack() as stack:
         start("shop1", "shop.py", "carts")
@@ -57,10 +55,12 @@ def test_two_programs_with_functions_of_one_name_are_both_warned(node, tmp_path,
         warning = "schedule cleanup is also defined by a different program, at node "
         wait_for(lambda: all(warning + "mail" in log(name) for name in ("shop1", "shop2")))
         wait_for(lambda: warning + "shop" in log("mail"))
+        for program in reversed(programs.values()):
+            program.stdin.close()
+            program.wait()
     assert [log(name).count(warning) for name in ("shop1", "shop2", "mail")] == [1, 1, 1]
 
 
-@needs_program
 def test_a_schedule_leaves_a_shared_file_while_its_first_daemon_is_down(tmp_path):
     options = with_file(tmp_path, table("gone") + table("stays"))
     with contextlib.ExitStack() as stack:
@@ -69,7 +69,7 @@ def test_a_schedule_leaves_a_shared_file_while_its_first_daemon_is_down(tmp_path
             second = stack.enter_context(Daemon(*options[:2], *own))
             assert names(second) == ["gone", "stays"]
         with_file(tmp_path, table("stays"))
-        second.process.send_signal(signal.SIGHUP)
+        second.send_signal(signal.SIGHUP)
         wait_for(lambda: names(second) == ["stays"])
 
 
@@ -85,7 +85,6 @@ def test_an_orphan_without_catch_up_leaves_no_job_for_the_return_of_its_program(
     wait_for(lambda: node.jobs.count(state=["EXPIRED"]))
 
 
-@needs_program
 def test_a_line_from_quartz_is_warned_of_and_shown_with_its_weekdays(node, caplog):
     # The 1st of January 2096 is a Sunday. In UTC these times are a day earlier.
     options = ["--job", "work", "--tz", "Pacific/Auckland", "--first", "2096-01-01"]
@@ -98,7 +97,6 @@ def test_a_line_from_quartz_is_warned_of_and_shown_with_its_weekdays(node, caplo
     wait_for(lambda: "Quartz" in caplog.text)
 
 
-@needs_program
 def test_the_outcome_beside_the_last_time_is_that_of_the_last_job(node):
     def listed():
         return say(node, "schedule list").stdout

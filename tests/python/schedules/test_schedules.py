@@ -13,7 +13,7 @@ from zoneinfo import ZoneInfo
 
 import headrace
 import pytest
-from conftest import wait_for
+from waiting import wait_for
 
 BERLIN = ZoneInfo("Europe/Berlin")
 FAR = datetime(2096, 1, 1, tzinfo=timezone.utc)

@@ -5,10 +5,10 @@ import resource
 import socket
 
 import pytest
-from sandbox import DEADLINE, LOOPBACK, machine, needs_program  # noqa: F401 - a fixture
+from processes import DEADLINE
+from sandbox import LOOPBACK, machine  # noqa: F401 - a fixture
 
 # ruff: noqa: F811 - the tests take the imported fixture as an argument
-pytestmark = needs_program
 
 OPEN_FILES = 1024
 CONNECTIONS = 1100
@@ -69,5 +69,5 @@ def test_jobs_are_stored_and_run_beside_idle_connections(machine, held, secure, 
     machine.runs_a_job("early", *node)
     for _ in range(3):
         machine.runs_a_job("late", "--payload", payload, *node)
-    daemon.end()
-    assert daemon.process.returncode == 0
+    daemon.stop()
+    assert daemon.returncode == 0

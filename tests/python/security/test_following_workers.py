@@ -1,10 +1,9 @@
 """`headrace job run` listens as its daemon does."""
 
 import pytest
-from sandbox import LOOPBACK, lan, machine, needs_program  # noqa: F401 - fixtures
+from sandbox import LOOPBACK, lan, machine  # noqa: F401 - fixtures
 
 # ruff: noqa: F811 - the tests take the imported fixtures as arguments
-pytestmark = needs_program
 
 
 @pytest.mark.parametrize(

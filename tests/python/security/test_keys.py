@@ -3,42 +3,18 @@
 import json
 import os
 import socket
-import stat
 import subprocess
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
-from conftest import closed_port
+from commands import complaint
 from credentials import config_folder, environment, keygen
-from test_cli import BIN, Daemon, complaint, run
-
-pytestmark = pytest.mark.skipif(BIN is None, reason="HEADRACE_BIN names no folder of programs")
-
-
-def inside(home, **variables):
-    """The arguments with which a program runs as the user of `home`."""
-    return {"env": environment(home) | variables, "cwd": home}
-
-
-def listed(home, **variables):
-    return json.loads(run("keys", "--json", **inside(home, **variables)).stdout)
+from key_support import inside, listed, mode, quotes_a_secret, revoke_offline
+from processes import PROGRAM, Daemon, run
 
 
 def states(home, name):
     return [key["revoked"] for key in listed(home) if key["name"] == name]
-
-
-def mode(path):
-    return stat.S_IMODE(path.stat().st_mode)
-
-
-def revoke_offline(home, name):
-    return run("revoke", name, "--node", f"tcp://127.0.0.1:{closed_port()}", code=1, **inside(home))
-
-
-def quotes_a_secret(output, *files):
-    """The secret key is at the beginning of a credential and of an authority."""
-    return any(file.read_text()[12:40] in output for file in files)
 
 
 def test_the_first_keygen_creates_private_files_and_prints_no_secret(tmp_path):
@@ -182,7 +158,7 @@ def test_a_credential_may_come_from_a_pipe_and_is_never_echoed(tmp_path):
 def test_a_home_that_the_user_cannot_enter_has_no_default_credential(tmp_path):
     keygen(tmp_path, "a")
     # The other user may be unable to reach the build folder by its path.
-    with open(os.path.join(BIN, "headrace"), "rb") as program:
+    with open(PROGRAM, "rb") as program:
         done = subprocess.run(
             [f"/proc/self/fd/{program.fileno()}", "keys", "--json"],
             pass_fds=[program.fileno()],

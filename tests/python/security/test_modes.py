@@ -2,11 +2,10 @@
 
 import headrace
 import pytest
-from conftest import wait_for
-from sandbox import LOOPBACK, lan, machine, needs_program  # noqa: F401 - fixtures
+from sandbox import LOOPBACK, lan, machine  # noqa: F401 - fixtures
+from waiting import wait_for
 
 # ruff: noqa: F811 - the tests take the imported fixtures as arguments
-pytestmark = needs_program
 
 
 @pytest.fixture
@@ -63,7 +62,8 @@ def test_a_client_with_a_credential_accepts_plain_text_on_the_network_only_if_to
     assert "a" in there.members(*node, "--migrate")
     assert "a" in there.members(*node, env={"HEADRACE_MIGRATE": 1})
     assert "a" in here.members()
-    assert len([line for line in daemon.end() if "insecure" in line]) == 1
+    daemon.stop()
+    assert len([line for line in daemon.stderr.lines() if "insecure" in line]) == 1
 
 
 def test_insecure_with_a_named_credential_needs_migrate(machine, credential):
@@ -116,7 +116,8 @@ def test_the_variable_makes_a_daemon_secure(machine, credential, as_text):
     env = {"HEADRACE_CREDENTIAL": credential.read_text() if as_text else credential}
     daemon = machine.daemon("a", *LOOPBACK, env=env)
     assert machine.members("--node", daemon.endpoint, env=env)["a"]["security"] == "secure"
-    assert secret_of(credential) not in "".join(daemon.end())
+    daemon.stop()
+    assert secret_of(credential) not in daemon.log()
 
 
 @pytest.mark.parametrize("path", ["spare.cred", "~/spare.cred"])
@@ -155,7 +156,7 @@ def test_a_secure_daemon_retires_to_a_secure_successor(machine, secure, credenti
     leaving = machine.daemon("leaving", *flags)
     client = "--credential", credential, "--node"
     job = machine.run("job", "add", "work", *client, leaving.endpoint).stdout.split()[0]
-    leaving.end()
+    leaving.stop()
     assert (
         "handed over 1 jobs" in machine.run("node", "--data", "leaving", *flags, "--retire").stdout
     )

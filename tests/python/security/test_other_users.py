@@ -6,10 +6,11 @@ import sys
 
 import headrace
 import pytest
-from sandbox import DEADLINE, LOOPBACK, lan, machine, needs_program, needs_root  # noqa: F401
+from processes import DEADLINE
+from sandbox import LOOPBACK, lan, machine, needs_root  # noqa: F401
 
 # ruff: noqa: F811 - the tests take the imported fixtures as arguments
-pytestmark = [needs_program, needs_root]
+pytestmark = needs_root
 
 # These IDs need no accounts. Messages show the number of a user who has no name.
 OWNER, GUEST, STRANGER = 61001, 61002, 61003
@@ -101,7 +102,8 @@ def test_without_the_flags_each_other_user_gets_in_with_one_warning(machine):
     daemon, node = start(machine)
     for user in OWNER, 0, GUEST, GUEST, STRANGER, GUEST:
         machine.run("job", "add", "work", *node, user=user)
-    warnings = [line for line in daemon.end() if "--allow-user" in line]
+    daemon.stop()
+    warnings = [line for line in daemon.stderr.lines() if "--allow-user" in line]
     assert len(warnings) == 2
     assert str(GUEST) in warnings[0] and str(STRANGER) in warnings[1]
 

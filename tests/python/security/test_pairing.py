@@ -2,19 +2,16 @@
 
 import contextlib
 import json
-import os
 import re
 import select
 import socket
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
-from conftest import closed_port
+from commands import complaint
 from credentials import config_folder, keygen
-from test_cli import BIN, DEADLINE, Daemon, Program, complaint, run
-from test_keys import inside, listed, mode, quotes_a_secret, revoke_offline
-
-pytestmark = pytest.mark.skipif(BIN is None, reason="HEADRACE_BIN names no folder of programs")
+from key_support import inside, listed, mode, quotes_a_secret, revoke_offline
+from processes import DEADLINE, Daemon, Program, closed_port, run
 
 ON_LOOPBACK = ("--address", "127.0.0.1", "--port", "0")
 SOME_CODE = "K7QM-2XHD-9RTB-4WPA"
@@ -25,7 +22,8 @@ class Invitation(Program):
 
     def __init__(self, home, *arguments):
         super().__init__("pair", "--json", *ON_LOOPBACK, *arguments, **inside(home))
-        first = json.loads(self.line())
+        with self.starting():
+            first = json.loads(self.line())
         self.port, self.code = first["port"], first["code"]
         self.place = f"{first['host']}:{self.port}"
 
@@ -34,11 +32,7 @@ class Invitation(Program):
 
     def outcome(self):
         """Waits for the end, and returns the exit code and the rest of the output."""
-        output, errors = self.process.communicate(timeout=2 * DEADLINE)
-        return self.process.returncode, output.decode(), errors.decode()
-
-    def end(self):
-        return super().end() if self.process.returncode is None else self.process.returncode
+        return self.wait(), self.stdout.rest(), self.log()
 
 
 def newcomers(home):
@@ -53,7 +47,7 @@ def test_the_printed_line_joins_a_machine_that_can_then_use_the_cluster(tmp_path
         assert re.fullmatch(r"  headrace pair 127\.0\.0\.1:\d+ (\w{4}-){3}\w{4}", said[2])
         joined = run(*said[2].split()[1:], umask=0, **inside(second))
         assert invitation.line() == "Paired with 'second' (role node) at 127.0.0.1."
-        assert invitation.process.wait(DEADLINE) == 0
+        assert invitation.wait() == 0
     credential = config_folder(second) / "credential"
     assert list(credential.parent.iterdir()) == [credential]
     assert (mode(credential.parent), mode(credential)) == (0o700, 0o600)
@@ -132,7 +126,7 @@ def test_of_several_machines_with_one_code_exactly_one_joins(tmp_path):
             name: stack.enter_context(Program(*join, name, **inside(tmp_path / name)))
             for name in names
         }
-        codes = {name: machine.process.wait(DEADLINE) for name, machine in machines.items()}
+        codes = {name: machine.wait() for name, machine in machines.items()}
         assert invitation.outcome()[0] == 0
     assert sorted(codes.values()) == [0, 1, 1, 1]
     winner = [name for name in names if codes[name] == 0]
@@ -223,7 +217,7 @@ def test_the_new_machine_reports_an_answer_that_never_arrives(tmp_path):
     assert listed(tmp_path / "second") == []
 
 
-@pytest.mark.skipif("HEADRACE_ROUNDS" not in os.environ, reason="waits 20 s; set HEADRACE_ROUNDS")
+@pytest.mark.ci  # It waits for 20 s.
 def test_the_first_machine_reports_a_confirmation_that_never_arrives(tmp_path):
     with Invitation(tmp_path / "first", "--name", "second") as invitation:
         lose_every_answer(invitation, tmp_path / "second")

@@ -5,18 +5,14 @@ Each program has a home of its own, so a revocation can reach a daemon only over
 
 import contextlib
 import json
-import signal
-import subprocess
 import threading
 from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
-from conftest import wait_for
 from credentials import environment, keygen
-from test_cli import BIN, DEADLINE, PROGRAM, Daemon, Program, run
-
-pytestmark = pytest.mark.skipif(BIN is None, reason="HEADRACE_BIN names no folder of programs")
+from processes import DEADLINE, Daemon, Program, run
+from waiting import wait_for
 
 
 class Machines(contextlib.ExitStack):
@@ -38,15 +34,13 @@ class Machines(contextlib.ExitStack):
     def start(self, name: str, *seeds: Daemon) -> Daemon:
         joins = [word for seed in seeds for word in ("--join", seed.endpoint)]
         data = str(self.folder / name / "data")
-        daemon = Daemon("--name", name, "--data", data, *joins, env=self.env(name))
-        self.callback(stop, daemon)
-        return daemon
+        return self.enter_context(
+            Daemon("--name", name, "--data", data, *joins, env=self.env(name))
+        )
 
     def subscribe(self, name: str, topic: str, node: Daemon) -> Program:
         client = Program("sub", topic, "--json", "--node", node.endpoint, env=self.env(name))
-        self.callback(stop, client)
-        while "subscribed" not in client.error_line():
-            pass
+        self.enter_context(client).stderr.line_with("subscribed")
         return client
 
     def command(self, node: Daemon, *arguments: str) -> str:
@@ -64,15 +58,7 @@ class Machines(contextlib.ExitStack):
 
     def refuses(self, node: Daemon, name: str) -> bool:
         """Whether the node refuses a new client with that credential as revoked."""
-        command = [PROGRAM, "members", "--node", node.endpoint]
-        done = subprocess.run(
-            command,
-            env=self.env(name),
-            capture_output=True,
-            text=True,
-            timeout=DEADLINE,
-            check=False,
-        )
+        done = run("members", "--node", node.endpoint, env=self.env(name), code=None)
         return done.returncode != 0 and "revoked" in done.stderr
 
     @contextlib.contextmanager
@@ -93,19 +79,14 @@ class Machines(contextlib.ExitStack):
             thread.join()
 
 
-def stop(program: Program, signum: int = signal.SIGTERM) -> None:
-    if not program.process.stdout.closed:
-        program.end(signum)
-
-
 def read_until(client: Program, topic: str) -> None:
     while json.loads(client.line())["topic"] != topic:
         pass
 
 
 def remaining_output(client: Program) -> str:
-    client.process.terminate()
-    return client.process.communicate(timeout=DEADLINE)[0].decode()
+    client.stop()
+    return client.stdout.rest()
 
 
 @pytest.fixture
@@ -173,11 +154,10 @@ def test_a_repeated_revocation_is_saved_after_a_failed_attempt(machines: Machine
     file = Path(a.data) / "revoked"
     file.mkdir()
     machines.command(a, "revoke", "stolen")
-    while "is a directory" not in a.error_line().lower():
-        pass
+    a.stderr.wait_for_match("(?i)is a directory")
     file.rmdir()
     machines.command(a, "revoke", "stolen")
-    stop(a, signal.SIGKILL)
+    a.kill()
     assert machines.refuses(machines.start("a"), "stolen")
 
 
@@ -187,17 +167,17 @@ def test_a_node_that_was_offline_learns_and_keeps_a_revocation(machines: Machine
     away = machines.start("away", a)
     machines.wait_until_met(a, away)
     assert not machines.refuses(away, "stolen")
-    stop(away)
+    away.stop()
 
     machines.command(a, "revoke", "stolen")
-    stop(a, signal.SIGKILL)
+    a.kill()
     a = machines.start("a")
     assert machines.refuses(a, "stolen")
 
     away = machines.start("away", a)
     wait_for(lambda: machines.refuses(away, "stolen"), DEADLINE)
-    stop(a)
-    stop(away)
+    a.stop()
+    away.stop()
     away = machines.start("away")
     assert machines.refuses(away, "stolen")
     run("members", "--node", away.endpoint, env=machines.env("honest"))

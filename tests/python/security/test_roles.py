@@ -1,7 +1,6 @@
 """What each role may do, tried with the real commands at a secure daemon on loopback."""
 
 import json
-import os
 import subprocess
 from collections.abc import Iterator
 from dataclasses import dataclass
@@ -9,13 +8,9 @@ from pathlib import Path
 
 import headrace
 import pytest
-from conftest import wait_for
-from credentials import PROGRAM, environment, keygen
-from test_cli import ANY_PORT, DEADLINE, Daemon, Program
-
-pytestmark = pytest.mark.skipif(
-    "HEADRACE_BIN" not in os.environ, reason="HEADRACE_BIN names no folder of programs"
-)
+from credentials import environment, keygen
+from processes import ANY_PORT, Daemon, Program, run
+from waiting import wait_for
 
 # The name of each credential, and its role. The credential "hall" is limited to the topic "sensor".
 ROLES = {"admin": "node", "shop": "client", "hall": "client", "screen": "viewer"}
@@ -74,14 +69,7 @@ class Cluster:
         return self.folder / "authority" / f"{name}.cred"
 
     def run_with(self, credential: Path | None, *words: str) -> subprocess.CompletedProcess[str]:
-        return subprocess.run(
-            [PROGRAM, *words],
-            env=self.environment_of(credential),
-            capture_output=True,
-            text=True,
-            timeout=2 * DEADLINE,
-            check=False,
-        )
+        return run(*words, env=self.environment_of(credential), code=None)
 
     def run(self, name: str, *words: str) -> subprocess.CompletedProcess[str]:
         return self.run_with(self.credential(name), *words)
@@ -154,7 +142,7 @@ def test_only_the_role_node_stops_a_job(cluster: Cluster) -> None:
 def test_every_role_can_subscribe(cluster: Cluster, name: str) -> None:
     topic = f"sensor.news.{name}"
     with cluster.start(name, "sub", topic, "--count", "1", "--json") as events:
-        assert events.error_line() == "subscribed"
+        assert events.stderr.line() == "subscribed"
         assert cluster.run("hall", "pub", topic).returncode == 0
         assert json.loads(events.line())["topic"] == topic
 
@@ -163,7 +151,7 @@ def test_every_role_can_subscribe(cluster: Cluster, name: str) -> None:
 def test_a_client_may_take_events_and_a_viewer_may_not(cluster: Cluster, option: list[str]) -> None:
     assert_refused(cluster.run("screen", "sub", "sensor.taken", *option), "screen")
     with cluster.start("hall", "sub", "sensor.taken", *option) as events:
-        assert events.error_line() == "subscribed"
+        assert events.stderr.line() == "subscribed"
 
 
 @pytest.mark.parametrize("pattern", ["*", "*.door", "payroll", "$sys.job"])

@@ -14,14 +14,14 @@ import credentials
 import headrace
 import postgres
 import pytest
-from conftest import closed_port, wait_for
+from commands import at, complaint
 from headrace import outbox
-from test_cli import ANY_PORT, BIN, PROGRAM, Daemon, Program, at, complaint, run
-from test_daemon import line_with
-from test_deliveries import server as tcp_server
-from test_register import Hook, kept, publish, register, restarted, row
+from processes import ANY_PORT, PROGRAM, Daemon, Program, closed_port, run, run_command
+from receiving_servers import Hook
+from receiving_servers import server as tcp_server
+from registrations import kept, publish, register, restarted, row
+from waiting import wait_for
 
-pytestmark = pytest.mark.skipif(BIN is None, reason="HEADRACE_BIN names no folder of programs")
 SECRET = "zq7sesame"
 OTHER_USER = 54321
 
@@ -36,9 +36,9 @@ def data(tmp_path: Path) -> tuple[str, str]:
     return "--data", str(tmp_path / "data")
 
 
-def rest_of_output(program: Program) -> str:
-    program.process.terminate()
-    return b"".join(program.process.communicate(timeout=60)).decode()
+def whole_output(program: Program) -> str:
+    program.stop()
+    return program.stdout.text() + program.log()
 
 
 def redirect_to_same_path(connection: socket.socket) -> None:
@@ -104,11 +104,9 @@ def test_no_output_of_a_daemon_shows_a_secret(tmp_path, data, env):
             for command in "register list", "metrics", "topics", "members", f"job show {job}":
                 seen += [run(*command.split(), *at(node), *form) for form in ([], ["--json"])]
             config.write_text(config.read_text().replace(f"{moved}/", f"me:{SECRET}/"))
-            node.process.send_signal(signal.SIGHUP)
-            log = ""
-            while "is unchanged" not in log:
-                log += node.error_line() + "\n"
-            log += rest_of_output(node)
+            node.send_signal(signal.SIGHUP)
+            node.wait_for_log("is unchanged")
+            log = whole_output(node)
     assert f"registration declared (webhook t, name=chat, url=http://{moved}/***) fails" in log
     assert f"registration 1 (webhook t, url=http://{moved}/***) fails" in log
     assert "`ps`" not in log  # the URLs are in the file
@@ -148,7 +146,7 @@ def test_a_webhook_reads_its_url_file_for_each_request(tmp_path, data, env):
         wait_for(lambda: row(node, number)["acted"] == 1)
         file.write_text(SECRET)
         publish(node, "t")
-        assert SECRET not in line_with(node, "invalid URL in the file")
+        assert SECRET not in node.stderr.line_with("invalid URL in the file")
         (tmp_path / "new").write_text(f"http://127.0.0.1:{new.server_port}/{SECRET}\n")
         (tmp_path / "new").replace(file)
         wait_for(lambda: row(node, number)["acted"] == 2)
@@ -180,11 +178,12 @@ def test_only_a_password_on_the_command_line_is_warned_of(data, env):
         (f"postgresql://me@{place}", 0),
     ):
         with Daemon(*data, "--database", url, env=env) as node:
-            log = rest_of_output(node)
+            log = whole_output(node)
         assert log.count("--database-password-file") == warnings
         assert SECRET not in log
 
 
+@pytest.mark.ci
 def test_a_daemon_takes_database_passwords_from_files(server, tmp_path, data, env):
     file, config = tmp_path / "password", tmp_path / "node.toml"
     url = server.url(password="")
@@ -193,16 +192,17 @@ def test_a_daemon_takes_database_passwords_from_files(server, tmp_path, data, en
     assert f"option --database-password-file: cannot open {file}" in refusal
     file.write_text(SECRET)
     with Daemon(*options, env=env) as node:
-        assert SECRET not in line_with(node, "authentication failed")
+        assert SECRET not in node.stderr.line_with("authentication failed")
         file.write_text(postgres.PASSWORD + "\r\n", encoding="utf-16")
-        line_with(node, "has resumed")
+        node.stderr.line_with("has resumed")
     config.write_text(f'[[relay]]\ndatabase = "{url}"\npassword-file = "{file}"\ntable = "more"')
     with Daemon(*data, "--config", str(config), env=env) as node:
-        line_with(node, "the tables were not there")
+        node.stderr.line_with("the tables were not there")
     unused = "--listen", ANY_PORT, *data, "--database-password-file", str(file)
     assert "needs a PostgreSQL URL" in complaint("node", *unused, code=2, env=env)
 
 
+@pytest.mark.ci
 def test_a_python_relay_takes_its_password_from_a_file(server, node, tmp_path):
     file, url = tmp_path / "password", server.url(password="")
     with pytest.raises(headrace.Invalid, match="No such file"):
@@ -222,17 +222,14 @@ def test_a_python_relay_takes_its_password_from_a_file(server, node, tmp_path):
 def register_as_other_user(node: Daemon, *words: str) -> subprocess.CompletedProcess[str]:
     # The other user may not be able to enter the folder of the program.
     with open(PROGRAM, "rb") as program:
-        return subprocess.run(
+        return run_command(
             [f"/proc/self/fd/{program.fileno()}", "register", "add", "t", *words, *at(node)],
             pass_fds=[program.fileno()],
             user=OTHER_USER,
             group=OTHER_USER,
             extra_groups=[],
             env={"HOME": "/nonexistent"},
-            capture_output=True,
-            text=True,
-            timeout=60,
-            check=False,
+            code=None,
         )
 
 

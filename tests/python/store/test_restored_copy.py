@@ -6,10 +6,10 @@ import shutil
 
 import headrace
 import pytest
-from conftest import wait_for
 from durable_site import Site
-from test_cli import run
-from travel_site import agree, consume, needs_program
+from processes import run
+from travel_site import agree, consume
+from waiting import wait_for
 
 
 @pytest.fixture
@@ -38,7 +38,6 @@ def test_plain_copies_give_other_job_ids_than_the_original_and_than_each_other(s
     assert len(ids) == 3
 
 
-@needs_program
 def test_an_original_that_starts_beside_its_restored_copy_runs_nothing(site, caplog):
     other = site.open("other")
     with site.open("head", other) as head:

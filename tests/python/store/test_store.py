@@ -5,10 +5,9 @@ import os
 
 import headrace
 import pytest
-from conftest import wait_for
-from test_cli import ANY_PORT, Daemon, Program, complaint, pytestmark, run
-
-__all__ = ["pytestmark"]
+from commands import complaint
+from processes import ANY_PORT, Daemon, Program, run
+from waiting import wait_for
 
 
 def test_a_backup_of_a_busy_daemon_is_the_same_node_with_all_acknowledged_jobs(tmp_path):

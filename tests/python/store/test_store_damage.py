@@ -10,10 +10,10 @@ from pathlib import Path
 
 import headrace
 import pytest
-from conftest import wait_for
-from test_cli import ANY_PORT, DEADLINE, Daemon, complaint, pytestmark, run
+from commands import complaint
+from processes import ANY_PORT, DEADLINE, Daemon, run
+from waiting import wait_for
 
-__all__ = ["pytestmark"]
 sweep = pytest.mark.parametrize("seed", range(int(os.environ.get("HEADRACE_SWEEP", "1"))))
 
 

@@ -7,12 +7,10 @@ from pathlib import Path
 
 import headrace
 import pytest
-from conftest import wait_for
 from durable_site import Site
-from sandbox import LOOPBACK, machine, needs_program, needs_root  # noqa: F401
+from sandbox import LOOPBACK, machine, needs_root  # noqa: F401
 from travel_site import agree, holds
-
-pytestmark = needs_program
+from waiting import wait_for
 
 RELEASED = Path(__file__).parents[2] / "golden" / "released"
 NOBODY = 65534
@@ -130,7 +128,7 @@ def test_a_damaged_backup_is_refused_and_a_damaged_store_is_replaced(host):
 
 @needs_root
 def test_root_restores_for_the_user_of_the_daemon(host):
-    host.daemon("hall", *LOOPBACK, user=NOBODY).end()
+    host.daemon("hall", *LOOPBACK, user=NOBODY).stop()
     data = host.home(NOBODY) / "hall"
     host.run("store", "backup", "backup", "--data", data)
     shutil.copytree(host.home() / "backup", host.home() / "of-root")

@@ -4,29 +4,17 @@ from __future__ import annotations
 
 import http.client
 import json
-import signal
-import subprocess
-import time
 from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 from urllib.parse import urlencode
 
 import headrace
-from conftest import wait_for
-from credentials import PROGRAM
+from processes import Program
+from waiting import first_that, wait_for
 
 ROOT = Path(__file__).resolve().parents[3]
 PATIENCE = 60
-
-
-def first_that(holds: Callable[[Any], object], look: Callable[[], Any]) -> Any:
-    """Returns the first result of `look` for which `holds` is true. A failure shows the last."""
-    deadline = time.monotonic() + PATIENCE
-    while not holds(seen := look()):
-        assert time.monotonic() < deadline, f"the last answer was {seen}"
-        time.sleep(0.02)
-    return seen
 
 
 class Server:
@@ -35,30 +23,20 @@ class Server:
     def __init__(self, node: Any, *options: str, timeout: str = "20s", **popen: Any) -> None:
         endpoint = getattr(node, "endpoint", node)
         port = () if "--http" in options else ("--http", "0")
-        command = [PROGRAM, "console", "--json", "--node", endpoint, "--timeout", timeout]
-        self.process = subprocess.Popen(
-            [*command, *port, *options], stdout=subprocess.PIPE, text=True, **popen
-        )
-        try:
-            printed = json.loads(self.process.stdout.readline())
+        command = ["console", "--json", "--node", endpoint, "--timeout", timeout]
+        self.process = Program(*command, *port, *options, **popen)
+        with self.process.starting():
+            printed = json.loads(self.process.line())
             assert "url" in printed, printed
-        except BaseException:
-            self.__exit__()
-            raise
         self.url, self.address, self.token = printed["url"], printed["address"], printed["token"]
         self.port = int(self.address.rpartition(":")[2])
 
     def __enter__(self) -> Server:
         return self
 
-    def __exit__(self, *_: object) -> None:
-        with self.process:
-            self.process.kill()
-
-    def end(self, number: int = signal.SIGTERM) -> int:
-        """Sends a signal, and returns the exit code."""
-        self.process.send_signal(number)
-        return self.process.wait(PATIENCE)
+    def __exit__(self, *failure: Any) -> None:
+        self.process.close()
+        self.process.__exit__(*failure)
 
     def request(
         self, path: str, body: Any = None, method: str = "", **headers: str

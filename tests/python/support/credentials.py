@@ -1,11 +1,10 @@
 """Credentials for tests. Each `home` is a folder that stands for one user of one machine."""
 
 import os
-import subprocess
 from collections.abc import Iterable
 from pathlib import Path
 
-PROGRAM = Path(os.environ.get("HEADRACE_BIN", ".")).resolve() / "headrace"
+from processes import run
 
 
 def config_folder(home: Path) -> Path:
@@ -26,15 +25,6 @@ def keygen(home: Path, name: str, role: str = "node", topics: Iterable[str] = ()
 
     The first call for a home also creates its authority and its default credential.
     """
-    command = [PROGRAM, "keygen", name, "--role", role, *(f"--topic={topic}" for topic in topics)]
-    done = subprocess.run(
-        command,
-        env=environment(home),
-        cwd=home,
-        capture_output=True,
-        text=True,
-        timeout=60,
-        check=False,
-    )
-    assert done.returncode == 0, done.stderr
+    options = ["--role", role, *(f"--topic={topic}" for topic in topics)]
+    run("keygen", name, *options, env=environment(home), cwd=home)
     return home / f"{name}.cred"

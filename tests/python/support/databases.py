@@ -52,7 +52,12 @@ def server() -> Iterator[postgres.Server]:
         yield started
 
 
-@pytest.fixture(params=["sqlite3", "psycopg"])
+def case(driver: str, *more: Any) -> Any:
+    """The parameters of a test with `db`. Only CI has a PostgreSQL server."""
+    return pytest.param(driver, *more, marks=() if driver == "sqlite3" else pytest.mark.ci)
+
+
+@pytest.fixture(params=[case("sqlite3"), case("psycopg")])
 def db(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[Database]:
     url = f"sqlite:{tmp_path}/shop.db"
     if request.param != "sqlite3":
@@ -66,4 +71,4 @@ def db(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[Database]:
 
 
 def only(*drivers: str) -> pytest.MarkDecorator:
-    return pytest.mark.parametrize("db", drivers, indirect=True)
+    return pytest.mark.parametrize("db", [case(driver) for driver in drivers], indirect=True)

@@ -6,7 +6,7 @@ import contextlib
 
 import headrace
 import pytest
-from conftest import wait_for
+from waiting import wait_for
 
 callbacks_raise = pytest.mark.filterwarnings("ignore::pytest.PytestUnraisableExceptionWarning")
 

@@ -14,6 +14,7 @@ from datetime import datetime, timedelta, timezone
 from urllib.parse import parse_qsl, urlsplit
 
 import pytest
+from databases import case
 from headrace import Ext, outbox
 
 need = pytest.importorskip
@@ -24,7 +25,7 @@ ASYNC_DRIVERS = ["aiosqlite", "psycopg_async", "asyncpg"]
 def through(**kinds):
     """Takes the kinds of object for each driver, as frameworks.linked() knows them."""
     cases = [
-        pytest.param("sqlite3" if "sqlite" in driver else "psycopg", driver, kind)
+        case("sqlite3" if "sqlite" in driver else "psycopg", driver, kind)
         for driver, names in kinds.items()
         for kind in names.split()
     ]

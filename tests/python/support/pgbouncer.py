@@ -5,13 +5,12 @@ from __future__ import annotations
 import os
 import pathlib
 import shutil
-import subprocess
 import tempfile
 from collections.abc import Iterator
 from contextlib import contextmanager
 
 import postgres
-from conftest import wait_for
+from processes import Process
 
 PROGRAM = shutil.which("pgbouncer", path=os.environ.get("PATH", "") + ":/usr/sbin")
 MISSING = "PgBouncer is not installed"
@@ -36,12 +35,6 @@ def pooler(server: postgres.Server, schema: str) -> Iterator[str]:
             "pool_mode = transaction\n"
             "default_pool_size = 1\n"
         )
-        with (folder / "log").open("wb") as log:
-            process = subprocess.Popen([PROGRAM, folder / "pool.ini"], stderr=log, **server.as_user)
-        try:
-            wait_for(lambda: process.poll() or "process up" in (folder / "log").read_text())
-            assert process.poll() is None, (folder / "log").read_text()
+        with Process([PROGRAM, folder / "pool.ini"], **server.as_user) as process:
+            process.wait_for_log("process up")
             yield f"postgresql://shop@/postgres?host={folder}"
-        finally:
-            process.kill()
-            process.wait()

@@ -14,8 +14,10 @@ import signal
 import subprocess
 import sys
 import tempfile
-import time
+from contextlib import closing
 from typing import Any
+
+from processes import Process, run_command
 
 PROGRAMS = max(pathlib.Path("/usr/lib/postgresql").glob("*/bin/initdb"), default=None)
 MISSING = "no PostgreSQL server is installed: tools/setup --all does that"
@@ -28,7 +30,7 @@ class Server:
         self.programs = PROGRAMS.parent
         self.settings = [word for setting in settings for word in ("-c", setting)]
         self.folder = pathlib.Path(tempfile.mkdtemp(prefix="headrace-pg-", dir="/var/tmp"))
-        self.process: subprocess.Popen[bytes] | None = None
+        self.process: Process | None = None
         self.as_user: dict[str, Any] = {"cwd": self.folder}
         self.env = dict(os.environ)
         if sync_ms:
@@ -36,7 +38,7 @@ class Server:
                 pathlib.Path(__file__).parents[2] / "fault/shim.c",
                 self.folder / "shim.so",
             )
-            subprocess.run(["cc", "-shared", "-fPIC", "-o", shim, source], check=True)
+            run_command(["cc", "-shared", "-fPIC", "-o", shim, source])
             self.env.update(LD_PRELOAD=str(shim), SYNC_MS=str(sync_ms))
         if os.geteuid() == 0:  # which it refuses to be
             self.as_user.update(user="postgres", group="postgres", extra_groups=[])
@@ -50,7 +52,7 @@ class Server:
         made = ["-D", "data", "-U", "shop", "-A", "password", "--pwfile=password", "--no-sync"]
         command = [self.programs / "initdb", *made, "--encoding=UTF8", "--locale=C"]
         try:
-            subprocess.run(command, check=True, stdout=subprocess.DEVNULL, **self.as_user)
+            run_command(command, **self.as_user)
             self.start()
         except BaseException:
             self.__exit__()
@@ -63,22 +65,15 @@ class Server:
 
     def start(self) -> None:
         command = [self.programs / "postgres", "-D", "data", "-h", "", "-k", self.folder]
-        with (self.folder / "log").open("ab") as log:
-            self.process = subprocess.Popen(
-                [*command, *self.settings], stderr=log, env=self.env, **self.as_user
-            )
-        deadline = time.monotonic() + 60
+        self.process = Process([*command, *self.settings], env=self.env, **self.as_user)
         ask = [self.programs / "pg_isready", "-q", "-h", self.folder]
-        while subprocess.run(ask, check=False).returncode != 0:
-            alive = self.process.poll() is None and time.monotonic() < deadline
-            assert alive, (self.folder / "log").read_text()
-            time.sleep(0.02)
+        self.process.wait_until(lambda: run_command(ask, code=None).returncode == 0, interval=0.02)
 
     def stop(self) -> None:
         """As by a crash."""
         if self.process is not None:
-            self.process.send_signal(signal.SIGQUIT)
-            self.process.wait(60)
+            with closing(self.process):
+                self.process.stop(signal.SIGQUIT)
 
 
 if __name__ == "__main__":

@@ -42,6 +42,11 @@ class Output:
         self._taken = 0
         self._thread = threading.Thread(target=self._collect, daemon=True)
 
+    @property
+    def ended(self):
+        """Whether the process and all its children have closed the pipe."""
+        return not self._read()
+
     def text(self):
         """All that the process has written so far."""
         with self._lock:
@@ -225,6 +230,10 @@ class Process:
 
     def send_signal(self, number):
         self._popen.send_signal(number)
+
+    def terminate(self):
+        """Sends SIGTERM without waiting for the end."""
+        self.send_signal(signal.SIGTERM)
 
     def pause(self):
         """Sends SIGSTOP, and waits until every thread of the process has stopped."""

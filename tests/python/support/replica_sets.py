@@ -12,7 +12,7 @@ from pathlib import Path
 
 import credentials
 import pytest
-from conftest import reserved_endpoint
+from processes import PROGRAM, reserved_endpoint
 
 DEADLINE = 90
 slow = pytest.mark.skipif("HEADRACE_ROUNDS" not in os.environ, reason="slow; set HEADRACE_ROUNDS")
@@ -39,7 +39,7 @@ class Host:
     def start(self, *arguments):
         """Starts the daemon with the other hosts as its seeds, and waits until it listens."""
         assert not self.running
-        command = [credentials.PROGRAM, "node", "--json", "--name", self.name, "--data", self.data]
+        command = [PROGRAM, "node", "--json", "--name", self.name, "--data", self.data]
         command += ["--cluster", self.cluster.name, "--listen", self.endpoint]
         command += [f"--join={host.endpoint}" for host in self.cluster.hosts if host is not self]
         with self.data.with_suffix(".log").open("a") as log:
@@ -126,7 +126,7 @@ class Cluster:
         The command must exit with `code`, unless that is None.
         """
         done = subprocess.run(
-            [credentials.PROGRAM, *arguments],
+            [PROGRAM, *arguments],
             env=self.environment | {"HEADRACE_NODE": at.endpoint if at else self._any_endpoint()},
             cwd=self.folder,
             stdin=subprocess.DEVNULL,

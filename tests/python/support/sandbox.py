@@ -10,37 +10,12 @@ from pathlib import Path
 
 import credentials
 import pytest
-from conftest import wait_for
+from processes import DEADLINE, PROGRAM, Daemon, Process, Program, as_user, run, run_command
+from waiting import wait_for
 
-DEADLINE = 60
 LOOPBACK = ("--listen", "tcp://127.0.0.1:*")
 
-needs_program = pytest.mark.skipif(
-    "HEADRACE_BIN" not in os.environ, reason="HEADRACE_BIN names no folder of programs"
-)
 needs_root = pytest.mark.skipif(os.geteuid() != 0, reason="only root can act as other users")
-
-
-class Running:
-    """A daemon or a worker. Its standard error goes to a file."""
-
-    def __init__(self, process, log):
-        self.process = process
-        self.log = log.read_text
-        self.endpoint = None
-
-    def wait_for_log(self, text):
-        wait_for(lambda: self.process.poll() is not None or text in self.log(), DEADLINE)
-        assert text in self.log()
-
-    def end(self):
-        """Stops the program, and returns the lines of its log."""
-        self.process.terminate()
-        try:
-            self.process.wait(DEADLINE)
-        finally:
-            self.process.kill()
-        return self.log().splitlines()
 
 
 class Machine:
@@ -67,53 +42,34 @@ class Machine:
         """Gives the user of the test a default credential."""
         credentials.keygen(self.home(), "spare")
 
-    def _popen_options(self, arguments, user=None, env=None, open_files=None):
-        command = [self.folder / "headrace", *arguments]
+    def _options(self, user=None, env=None, open_files=None):
+        prefix = [*self.enter, *(as_user(user) if user else ())]
         if open_files:
-            command = ["prlimit", f"--nofile={open_files}:{open_files}", *command]
-        if user:
-            command = ["setpriv", f"--reuid={user}", f"--regid={user}", "--clear-groups", *command]
-        environment = credentials.environment(self.home(user))
-        environment.pop("HEADRACE_NODE", None)
+            prefix += ["prlimit", f"--nofile={open_files}:{open_files}"]
         return {
-            "args": [*self.enter, *command],
-            "env": environment | {name: str(value) for name, value in (env or {}).items()},
+            "program": self.folder / "headrace",
+            "prefix": prefix,
+            "env": credentials.environment(self.home(user)) | (env or {}),
             "cwd": self.home(user),
             "stdin": subprocess.DEVNULL,
-            "text": True,
         }
+
+    def _kill_at_the_end(self, program):
+        self.cleanup.enter_context(program)
+        self.cleanup.callback(program.close)
+        return program
 
     def run(self, *arguments, code=0, **options):
         """Runs a command, which must exit with `code` unless that is None."""
-        done = subprocess.run(
-            **self._popen_options(arguments, **options),
-            capture_output=True,
-            timeout=DEADLINE,
-            check=False,
-        )
-        assert code in (None, done.returncode), done.stdout + done.stderr
-        return done
+        return run(*arguments, code=code, **self._options(**options))
 
     def start(self, name, *arguments, **options):
-        log = self.folder / f"{name}.log"
-        with log.open("w") as errors:
-            process = subprocess.Popen(
-                **self._popen_options(arguments, **options),
-                stdout=subprocess.PIPE,
-                stderr=errors,
-            )
-        running = Running(self.cleanup.enter_context(process), log)
-        self.cleanup.callback(process.kill)
-        return running
+        return self._kill_at_the_end(Program(*arguments, name=name, **self._options(**options)))
 
     def daemon(self, name, *arguments, **options):
-        daemon = self.start(
-            name, "node", "--json", "--name", name, "--data", name, *arguments, **options
-        )
-        ready = daemon.process.stdout.readline()
-        assert ready, daemon.log()
-        daemon.endpoint = json.loads(ready)["listen"]
-        return daemon
+        arguments = "--json", "--name", name, "--data", name, *arguments
+        daemon = Daemon(*arguments, listen=None, name=name, **self._options(**options))
+        return self._kill_at_the_end(daemon)
 
     def worker(self, name, *arguments, command=("true",), **options):
         """Starts `job run` for the topic `name`, and waits until the worker has joined."""
@@ -138,18 +94,17 @@ def machine():
     """This machine. Other users may be unable to read the build tree, so it has its own program."""
     with tempfile.TemporaryDirectory() as folder, contextlib.ExitStack() as cleanup:
         os.chmod(folder, 0o755)
-        os.chmod(shutil.copy(credentials.PROGRAM, folder), 0o755)
+        os.chmod(shutil.copy(PROGRAM, folder), 0o755)
         yield Machine(Path(folder), cleanup)
 
 
 def new_namespace(cleanup):
     """Returns the ID of a process that holds a new network namespace until the test ends."""
-    holder = subprocess.Popen(
-        ["unshare", "--net", "sh", "-c", "ip link set lo up && echo ready && exec cat"],
-        stdin=subprocess.PIPE,
-        stdout=subprocess.PIPE,
+    holder = cleanup.enter_context(
+        Process(["unshare", "--net", "sh", "-c", "ip link set lo up && echo ready && exec cat"])
     )
-    if not cleanup.enter_context(holder).stdout.readline():
+    wait_for(lambda: holder.stdout.lines() or not holder.running, DEADLINE)
+    if not holder.running:
         pytest.skip("this test cannot create a network namespace")
     return holder.pid
 
@@ -160,13 +115,13 @@ def lan(machine):
     first, second = (new_namespace(machine.cleanup) for _ in range(2))
     machines = [Machine(machine.folder, machine.cleanup, one) for one in (first, second)]
     cable = f"ip link add eth0 type veth peer name eth0 netns {second}"
-    subprocess.run([*machines[0].enter, *cable.split()], check=True)
+    run_command(cable.split(), prefix=machines[0].enter)
     for number, one in enumerate(machines, 1):
         script = f"ip address add 10.93.0.{number}/24 dev eth0 && ip link set eth0 up"
-        subprocess.run([*one.enter, "sh", "-c", script], check=True)
+        run_command(["sh", "-c", script], prefix=one.enter)
 
     def has_link(one):
-        return b"state UP" in subprocess.check_output([*one.enter, "ip", "link", "show", "eth0"])
+        return "state UP" in run_command(["ip", "link", "show", "eth0"], prefix=one.enter).stdout
 
     wait_for(lambda: all(map(has_link, machines)))
     return machines

@@ -5,32 +5,25 @@ from __future__ import annotations
 import http.client
 import re
 import shutil
-import subprocess
 from contextlib import closing
 from pathlib import Path
 from typing import Any
 from urllib.parse import urlsplit
 
 import pytest
-from test_cli import BIN, DEADLINE, Daemon
+from processes import DEADLINE, Daemon, run_command
 
 ROOT = Path(__file__).parents[3]
-needs_program = pytest.mark.skipif(BIN is None, reason="HEADRACE_BIN names no folder of programs")
-needs_promtool = pytest.mark.skipif(
-    shutil.which("promtool") is None, reason="promtool is missing; run tools/setup --all"
-)
+
+
+def needs_promtool(test: Any) -> Any:
+    missing = shutil.which("promtool") is None
+    skip = pytest.mark.skipif(missing, reason="promtool is missing; run tools/setup --all")
+    return pytest.mark.ci(skip(test))
 
 
 def promtool(*arguments: str | Path, text: str = "") -> None:
-    done = subprocess.run(
-        ["promtool", *arguments],
-        input=text,
-        capture_output=True,
-        text=True,
-        timeout=120,
-        check=False,
-    )
-    assert done.returncode == 0, done.stdout + done.stderr
+    run_command(["promtool", *arguments], input=text)
 
 
 def samples(text: str) -> dict[str, float]:
@@ -50,12 +43,10 @@ def families(text: str) -> dict[str, tuple[str, str]]:
 class HttpDaemon(Daemon):
     def __init__(self, data: Path, *arguments: str, **options: Any) -> None:
         super().__init__("--data", str(data), "--http", "0", *arguments, **options)
-        assert self.line().startswith("data=")
-        self.url = self.line().removeprefix("http=")
+        with self.starting():
+            assert self.line().startswith("data=")
+            self.url = self.line().removeprefix("http=")
         self.address = ("127.0.0.1", urlsplit(self.url).port or 0)
-
-    def __enter__(self) -> HttpDaemon:
-        return self
 
     def request(
         self, path: str, method: str = "GET", headers: dict[str, str] | None = None

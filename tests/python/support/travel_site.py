@@ -3,12 +3,10 @@
 from __future__ import annotations
 
 import pytest
-from conftest import wait_for
 from durable_site import Site
-from test_cli import BIN
-from test_queues import DEADLINE
+from job_support import DEADLINE
+from waiting import wait_for
 
-needs_program = pytest.mark.skipif(BIN is None, reason="HEADRACE_BIN names no folder of programs")
 UNFINISHED = ["QUEUED", "DELAYED", "ACTIVE"]
 
 

@@ -12,9 +12,10 @@ from decimal import Decimal
 import fastapi.encoders
 import headrace
 import pytest
-from conftest import closed_port, run_script, wait_for
+from processes import closed_port, run_script
 from task_support import working
 from task_types import Line, Order
+from waiting import wait_for
 
 
 @pytest.fixture

@@ -12,9 +12,9 @@ import headrace
 import numpy as np
 import pydantic
 import pytest
-from conftest import run_script
 from headrace import outbox
 from numpy.typing import NDArray
+from processes import run_script
 from task_support import echo_function, restored, stored, working
 
 T = TypeVar("T")

@@ -8,8 +8,8 @@ from decimal import Decimal
 
 import headrace
 import pytest
-from conftest import closed_port
 from headrace.testing import AppTester
+from processes import closed_port
 
 
 @pytest.fixture

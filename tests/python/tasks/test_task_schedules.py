@@ -5,9 +5,9 @@ from contextlib import closing
 
 import headrace
 import pytest
-from conftest import wait_for
 from headrace import _task_schedules
 from task_support import working
+from waiting import wait_for
 
 
 def version(*names, app_name="shop", **options):

@@ -65,7 +65,10 @@ def run(*arguments, cwd):
 
 @pytest.mark.parametrize(
     "checker",
-    [("mypy", "--strict"), ("pyright", "--pythonpath", sys.executable)],
+    [
+        ("mypy", "--strict"),
+        pytest.param(("pyright", "--pythonpath", sys.executable), marks=pytest.mark.ci),
+    ],
     ids=lambda c: c[0],
 )
 def test_a_type_checker_accepts_right_calls_and_refuses_wrong_ones(tmp_path, monkeypatch, checker):

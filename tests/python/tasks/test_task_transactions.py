@@ -7,8 +7,8 @@ from decimal import Decimal
 import headrace
 import pytest
 import sqlalchemy.orm
-from conftest import closed_port
 from databases import only
+from processes import closed_port
 from sqlalchemy.ext.asyncio import AsyncSession, create_async_engine
 from task_support import working
 

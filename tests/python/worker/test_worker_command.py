@@ -1,13 +1,11 @@
 """The command line of `headrace worker`, and its messages for mistakes."""
 
-import os
 import shutil
 import sys
 from pathlib import Path
 
 import pytest
-from conftest import closed_port
-from sandbox import needs_program
+from processes import PROGRAM, closed_port
 from worker_site import LOOPBACK, site  # noqa: F401 - fixture
 
 # ruff: noqa: F811 - the fixture `site` is an argument
@@ -85,13 +83,12 @@ def test_the_help_fits_80_columns(site):
     assert max(map(len, lines)) <= 80
 
 
-@needs_program
 class TestProgram:
     @pytest.fixture
     def program(self, tmp_path):
         """The program in a folder without Python."""
         (tmp_path / "bin").mkdir()
-        return Path(shutil.copy(Path(os.environ["HEADRACE_BIN"], "headrace"), tmp_path / "bin"))
+        return Path(shutil.copy(PROGRAM, tmp_path / "bin"))
 
     @staticmethod
     def fake_python(folder, has_package=True):
@@ -122,5 +119,5 @@ class TestProgram:
             app="shop", command=[program, "worker"], env={"VIRTUAL_ENV": sys.prefix}
         )
         assert client.jobs.add("shop.add", {"a": 1, "b": 2}).result(60) == 3
-        worker.process.terminate()
-        assert worker.exit_code() == 0
+        worker.terminate()
+        assert worker.wait() == 0

@@ -8,7 +8,8 @@ from collections import Counter
 
 import headrace
 import pytest
-from conftest import closed_port, wait_for
+from processes import closed_port
+from waiting import wait_for
 from worker_site import DEADLINE, LOOPBACK, site  # noqa: F401 - fixture
 
 # ruff: noqa: F811 - the fixture `site` is an argument
@@ -123,8 +124,8 @@ def test_async_hooks_run_on_the_loop_of_the_tasks(site):
     )
     worker, client = site.back_end(app=app)
     assert client.jobs.add("shop.same_loop").result(DEADLINE)
-    worker.process.terminate()
-    assert worker.exit_code() == 0
+    worker.terminate()
+    assert worker.wait() == 0
     assert "the hook has ended" in worker.log()
 
 
@@ -151,7 +152,7 @@ def test_a_forked_process_of_a_task_obeys_sigterm(site):
     worker, client = site.back_end()
     assert client.jobs.add("site.terminate_fork").result(DEADLINE) == -15
     assert [client.jobs.add("site.pid").result(DEADLINE)] == site.marks("hook.entered")
-    assert worker.process.poll() is None
+    assert worker.running
 
 
 def test_the_log_has_the_start_and_each_job(site):
@@ -261,6 +262,6 @@ def test_a_worker_says_once_that_it_waits_for_its_sqlite_file(site):
         headrace.outbox.create(db)
         id = headrace.outbox.add(db, "site.pid")
     client.jobs.handle(id, timeout=DEADLINE).result(DEADLINE)
-    worker.process.terminate()
-    assert worker.exit_code() == 0
+    worker.terminate()
+    assert worker.wait() == 0
     assert worker.log().count("shop.db") == worker.log().count(f"{file} does not exist yet") == 1

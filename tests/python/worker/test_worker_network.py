@@ -7,14 +7,13 @@ from pathlib import Path
 
 import credentials
 import headrace
-from conftest import wait_for
-from sandbox import lan, machine, needs_program  # noqa: F401 - fixtures
+from sandbox import lan, machine  # noqa: F401 - fixtures
+from waiting import wait_for
 from worker_site import DEADLINE, LOOPBACK, site  # noqa: F401 - fixture
 
 # ruff: noqa: F811 - the fixtures are arguments
 
 
-@needs_program
 def test_the_processes_use_the_credential_of_their_worker(site):
     home = site.folder / "home"
     owner, worker = credentials.keygen(home, "owner"), credentials.keygen(home, "worker")
@@ -26,7 +25,6 @@ def test_the_processes_use_the_credential_of_their_worker(site):
         wait_for(lambda: [one.security for one in client.members()] == ["secure"] * 4, DEADLINE)
 
 
-@needs_program
 def test_a_worker_on_another_machine_joins_a_worker_with_a_store(lan):
     here, there = lan
     here.pair()

@@ -6,8 +6,9 @@ from collections import Counter
 
 import headrace
 import pytest
-from conftest import wait_for
-from worker_site import DEADLINE, is_running, site  # noqa: F401 - fixture
+from processes import is_running
+from waiting import wait_for
+from worker_site import DEADLINE, site  # noqa: F401 - fixture
 
 # ruff: noqa: F811 - the fixture `site` is an argument
 
@@ -51,7 +52,7 @@ def test_a_worker_whose_app_no_longer_imports_gives_up(site):
     worker, _ = site.back_end()
     (site.folder / "broken").touch()
     os.kill(site.started("hook.entered"), signal.SIGKILL)
-    assert worker.exit_code() == 1
+    assert worker.wait() == 1
     assert worker.log().count("RuntimeError: the deployment is broken") == 5
 
 
@@ -138,5 +139,5 @@ def test_a_silent_owner_cuts_the_drain_short_for_a_restricted_job(site):
     child = site.started("neighbour")
     client.jobs.add("site.hang_with_gil", {"name": "hung"}, queue="strict", **LIMITED)
     worker.wait_for_log("exceeded its time limit")
-    worker.process.send_signal(signal.SIGSTOP)
+    worker.pause()
     wait_for(lambda: not is_running(child), DEADLINE)

@@ -4,8 +4,9 @@ import os
 import signal
 
 import pytest
-from conftest import wait_for
-from worker_site import DEADLINE, is_running, site  # noqa: F401 - fixture
+from processes import is_running
+from waiting import wait_for
+from worker_site import DEADLINE, site  # noqa: F401 - fixture
 
 # ruff: noqa: F811 - the fixture `site` is an argument
 
@@ -21,11 +22,11 @@ def test_a_signal_to_the_process_group_lets_running_jobs_finish(site, node, numb
     tasks = "hold", "async_hold", "run_program"
     jobs = [node.jobs.add(f"site.{task}", {"name": "held"}) for task in tasks]
     site.started("held", 3)
-    os.killpg(worker.process.pid, number)
+    os.killpg(worker.pid, number)
     wait_for(lambda: not node.queues["default"].info().consumers, DEADLINE)
     late = node.jobs.add("site.pid")
     site.release("held")
-    assert worker.exit_code() == 0
+    assert worker.wait() == 0
     assert [job.info().state for job in jobs] == ["SUCCEEDED"] * 3
     assert jobs[2].result() == 0
     assert (late.info().state, site.marks("runs")) == ("QUEUED", [])
@@ -36,10 +37,10 @@ def test_a_worker_with_a_store_saves_the_last_results(site):
     worker, client = site.back_end()
     job = client.jobs.add("site.hold", {"name": "held"})
     pid = site.started("held")
-    worker.process.terminate()
+    worker.terminate()
     worker.wait_for_log("stopping")
     site.release("held")
-    assert worker.exit_code() == 0
+    assert worker.wait() == 0
     _, client = site.back_end()
     assert client.jobs.handle(job.id).result(DEADLINE) == pid
 
@@ -49,11 +50,11 @@ def test_interrupted_jobs_are_requeued(site, node, drain):
     worker = site.start("--node", node.endpoint, "--drain", drain)
     jobs = [node.jobs.add(f"site.{task}", {"name": "held"}) for task in ("obey", "async_hold")]
     pid = site.started("held", 2)
-    worker.process.terminate()
+    worker.terminate()
     if drain == "10m":
         worker.wait_for_log("stopping")
-        worker.process.terminate()
-    assert worker.exit_code() == 0
+        worker.terminate()
+    assert worker.wait() == 0
     wait_for(lambda: all(map(is_requeued, jobs)))
     assert site.marks("held.cancelled") == site.marks("hook.left") == [pid]
     assert f"job {jobs[0].id} at site.obey was handed back" in worker.log()
@@ -63,8 +64,8 @@ def test_jobs_that_ignore_the_interruption_end_with_their_process(site, node):
     worker = site.start("--node", node.endpoint, "--drain=0")
     job = node.jobs.add("site.run_program", {"name": "program"})
     program = site.started("program")
-    worker.process.terminate()
-    assert worker.exit_code() == 0
+    worker.terminate()
+    assert worker.wait() == 0
     wait_for(lambda: is_requeued(job) and not is_running(program))
     assert site.marks("hook.left") == site.marks("hook.entered")
 
@@ -75,8 +76,8 @@ def test_a_third_signal_kills_a_process_that_hangs(site):
     pid = site.started("hung")
 
     def has_exited():
-        worker.process.terminate()
-        return worker.process.poll() is not None
+        worker.terminate()
+        return worker.returncode is not None
 
     wait_for(has_exited, DEADLINE)
     assert not is_running(pid)
@@ -89,7 +90,7 @@ def test_everything_ends_when_the_parent_is_killed(site):
     program = site.started("program")
     client.jobs.add("site.hang_with_gil", {"name": "hung"})
     child = site.started("hung")
-    worker.process.kill()
+    worker.kill()
     wait_for(lambda: not is_running(child) and not is_running(program))
 
 

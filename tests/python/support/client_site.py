@@ -1,19 +1,12 @@
 """A daemon in a subprocess, which the tests of the client can stop and start again."""
 
 import contextlib
-import os
-import signal
-import socket
 from collections.abc import Iterator
 from pathlib import Path
 
 import headrace
 import pytest
-from test_cli import Daemon
-
-needs_program = pytest.mark.skipif(
-    "HEADRACE_BIN" not in os.environ, reason="HEADRACE_BIN names no folder of programs"
-)
+from processes import Daemon, reserved_endpoint
 
 
 class Site:
@@ -21,32 +14,27 @@ class Site:
 
     def __init__(self, data: Path) -> None:
         self._data = data
-        # The bound socket keeps other tests off the port while the daemon is down.
-        self._reservation = socket.socket()
-        self._reservation.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-        self._reservation.bind(("127.0.0.1", 0))
-        self.endpoint = f"tcp://127.0.0.1:{self._reservation.getsockname()[1]}"
+        self.endpoint = reserved_endpoint()
         self.start()
 
     def start(self) -> None:
         self.daemon = Daemon("--data", str(self._data), "--name", "hub", listen=self.endpoint)
 
     def kill(self) -> None:
-        self.daemon.end(signal.SIGKILL)
+        self.daemon.close()
 
     def close(self) -> None:
-        self.kill()
-        self._reservation.close()
+        with self.daemon:
+            self.kill()
 
     @contextlib.contextmanager
     def frozen(self) -> Iterator[None]:
         """Keeps the daemon from answering, while its connections stay open."""
-        self.daemon.process.send_signal(signal.SIGSTOP)
-        os.waitpid(self.daemon.process.pid, os.WUNTRACED)
+        self.daemon.pause()
         try:
             yield
         finally:
-            self.daemon.process.send_signal(signal.SIGCONT)
+            self.daemon.resume()
 
 
 @pytest.fixture
