@@ -6,14 +6,16 @@ Nothing that was acknowledged is lost, and each job has one outcome. Figures are
 import contextlib
 import os
 import shutil
-import signal
 import subprocess
 import sys
 import threading
 import time
 import uuid
 
-from harness import (Actor, Daemon, Skip, check_outcomes, command, jobs_at, main, wait_for)
+import harness
+from harness import Actor, Skip, check_outcomes, jobs_at, main
+from processes import reserved_endpoint, run
+from waiting import wait_for
 
 import headrace
 
@@ -22,29 +24,13 @@ def say(text):
     print("  " + text, flush=True)
 
 
-class Programs:
-    """Kills what was started, at the end of a check."""
-
-    def __init__(self, folder):
-        self.folder, self.all = folder, []
-
-    def __enter__(self):
-        return self
-
-    def __exit__(self, *_):
-        for program in reversed(self.all):
-            if program.alive():
-                program.signal(signal.SIGCONT)
-            program.kill()
-
-    def daemon(self, name, **options):
-        self.all.append(Daemon(name, self.folder, **options))
-        return self.all[-1]
+class Programs(harness.Programs):
+    def daemon(self, name, listen=None, **options):
+        return super().daemon(name, listen=listen or reserved_endpoint(), **options)
 
     def actor(self, role, name, owner, *options):
-        self.all.append(Actor(role, name, self.folder, "--join", owner.endpoint, "--owner",
-                              owner.endpoint, *options))
-        return self.all[-1]
+        return self.keep(Actor(name, role, "--join", owner.endpoint, "--owner", owner.endpoint,
+                               *options))
 
     def restart(self, daemon):
         """Kills it and starts it again on what it left."""
@@ -63,8 +49,8 @@ class ClientAdds(threading.Thread):
     def run(self):
         while not self.ended.is_set():
             id = uuid.uuid4().hex
-            while command("job", "add", "fault.job", "--id", id, "--node", self.endpoint,
-                          code=None, timeout=60).returncode != 0:
+            while run("job", "add", "fault.job", "--id", id, "--node", self.endpoint,
+                      code=None).returncode != 0:
                 time.sleep(0.05)
             self.acknowledged.append(id)
             self.ended.wait(0.1)
@@ -89,11 +75,11 @@ def churn(folder):
             def ended():
                 return sum(len(worker.events.get("end", [])) for worker in workers)
             before = ended()
-            wait_for("jobs run on", lambda: ended() >= before + runs, 60)
+            wait_for(lambda: ended() >= before + runs, 60, "jobs run on")
 
         go_on(), workers[0].kill()
         workers.append(programs.actor("work", "w3", owner))
-        go_on(), workers[1].signal(signal.SIGSTOP)
+        go_on(), workers[1].pause()
         stopped = time.monotonic()
         for restart in (1, 2, 3):
             go_on()
@@ -102,21 +88,21 @@ def churn(folder):
             if restart == 2:
                 workers[2].kill()
                 workers.append(programs.actor("work", "w4", owner))
-        wait_for("it stands still for 10 s", lambda: time.monotonic() >= stopped + 10, 20)
-        workers[1].signal(signal.SIGCONT)
+        wait_for(lambda: time.monotonic() >= stopped + 10, 20, "it stands still for 10 s")
+        workers[1].resume()
         workers[3].kill()
         owner = programs.restart(owner)  # both at once
         starts += 1
         go_on()
         client.stop()
-        adder.process.stdin.write("stop\n")
-        adder.process.stdin.flush()
+        adder.tell("stop")
         adder.wait_event("done", 80)
         for id in client.acknowledged:
-            command("job", "show", id, "--node", owner.endpoint)
-        wait_for("the client's jobs end", lambda: all(
+            run("job", "show", id, "--node", owner.endpoint)
+        wait_for(lambda: all(
             row["state"] not in ("QUEUED", "ACTIVE", "DELAYED")
-            for row in jobs_at(owner.endpoint, "fault.job").values()), 60)
+            for row in jobs_at(owner.endpoint, "fault.job").values()),
+            60, "the client's jobs end", interval=0.1)
         told = {event["job"]: event["run"] for event in adder.events["outcome"]}
         acknowledged = [event["job"] for event in adder.events["acked"]]
         say(check_outcomes(acknowledged + client.acknowledged, told,
@@ -130,9 +116,9 @@ def stale(folder):
     with Programs(folder) as programs:
         owner = programs.daemon("owner")
         worker = programs.actor("work", "stale", owner, "--seconds", "2")
-        job = command("job", "add", "fault.job", "--node", owner.endpoint).strip()
+        job = run("job", "add", "fault.job", "--node", owner.endpoint).stdout.strip()
         worker.wait_event("begin", 20)
-        worker.signal(signal.SIGSTOP)
+        worker.pause()
         stopped = time.monotonic()
         other = programs.actor("work", "other", owner)
 
@@ -140,12 +126,12 @@ def stale(folder):
             row = jobs_at(owner.endpoint, "fault.job")[job]
             return row if row["state"] == "SUCCEEDED" else None
 
-        row = wait_for("another worker ends the job", outcome, 60)
+        row = wait_for(outcome, 60, "another worker ends the job", interval=0.1)
         say(f"run elsewhere {time.monotonic() - stopped:.1f} s after the worker stood still")
         assert not worker.events.get("end"), "it did not stand still"
-        worker.signal(signal.SIGCONT)
+        worker.resume()
         worker.wait_event("end", 30)
-        assert worker.end() == 0  # it goes when what it said was answered
+        assert worker.stop() == 0  # it goes when what it said was answered
         assert row["result"]["run"] == other.events["end"][0]["run"]
         assert outcome() == row, "the outcome has changed"
 
@@ -155,20 +141,20 @@ def told(folder):
     with Programs(folder) as programs:
         owner = programs.daemon("owner")
         worker = programs.actor("work", "stale", owner, "--seconds", "60", "--obeys")
-        job = command("job", "add", "fault.job", "--node", owner.endpoint).strip()
+        job = run("job", "add", "fault.job", "--node", owner.endpoint).stdout.strip()
         worker.wait_event("begin", 20)
-        worker.signal(signal.SIGSTOP)
+        worker.pause()
         programs.actor("work", "other", owner)
-        wait_for("another worker ends the job",
-                 lambda: jobs_at(owner.endpoint, "fault.job")[job]["state"] == "SUCCEEDED", 60)
-        worker.signal(signal.SIGCONT)
+        wait_for(lambda: jobs_at(owner.endpoint, "fault.job")[job]["state"] == "SUCCEEDED",
+                 60, "another worker ends the job", interval=0.1)
+        worker.resume()
         continued = time.monotonic()
         worker.wait_event("told", 20)
         say(f"told to stop {time.monotonic() - continued:.2f} s after it went on")
-        more = command("job", "add", "fault.job", "--node", owner.endpoint).strip()
-        wait_for("its slot is free again",
-                 lambda: jobs_at(owner.endpoint, "fault.job")[more]["state"] != "QUEUED", 20)
-        assert worker.end() == 0
+        more = run("job", "add", "fault.job", "--node", owner.endpoint).stdout.strip()
+        wait_for(lambda: jobs_at(owner.endpoint, "fault.job")[more]["state"] != "QUEUED",
+                 20, "its slot is free again", interval=0.1)
+        assert worker.stop() == 0
 
 
 @contextlib.contextmanager
@@ -233,11 +219,11 @@ def full_disk(folder):
             added += jobs_end_on_a_full_disk(node, filler, worker)
             check_kept(owner, added)
             owner = programs.restart(owner)
-            wait_for("the owner answers", lambda: node.jobs.get(added[0]), 30)
+            wait_for(lambda: node.jobs.get(added[0]), 30, "the owner answers")
             assert refused(node), "the disk is still full"
             check_kept(owner, added)
             filler.unlink()
-            wait_for("room again, without a restart", lambda: not refused(node), 30)
+            wait_for(lambda: not refused(node), 30, "room again, without a restart")
 
 
 def occupy(filler, megabytes):
@@ -254,10 +240,10 @@ def at_rest(disk):
 def jobs_end_on_a_full_disk(node, filler, worker):
     """Jobs begin when there is room, and end when there is none."""
     os.truncate(filler, 10 << 20)  # beside what is new there must be place for the ballast
-    wait_for("room again, without a restart", lambda: not refused(node), 30)
-    wait_for("no compaction is under way", lambda: at_rest(filler.parent), 30)
+    wait_for(lambda: not refused(node), 30, "room again, without a restart")
+    wait_for(lambda: at_rest(filler.parent), 30, "no compaction is under way")
     running = [node.jobs.add("fault.job") for _ in range(4)]
-    wait_for("the jobs run", lambda: len(worker.events.get("begin", [])) == 4, 20)
+    wait_for(lambda: len(worker.events.get("begin", [])) == 4, 20, "the jobs run")
     free = shutil.disk_usage(filler.parent).free
     occupy(filler, 10 + (free >> 20) - 10)
     assert not worker.events.get("end"), "the disk was full too late to show anything"
@@ -323,8 +309,8 @@ def damaged_log(folder):
         log = largest(owner, "*.log")
         flip(log, log.stat().st_size // 2)
         files = sorted(file.name for file in (owner.data / "db").iterdir())
-        done = command("node", "--data", str(owner.data), "--listen", "tcp://127.0.0.1:*",
-                       code=None)
+        done = run("node", "--data", str(owner.data), "--listen", "tcp://127.0.0.1:*",
+                   code=None)
         say(f"damage inside: {done.stderr.strip()}")
         assert done.returncode == 1 and str(owner.data) in done.stderr, done.stderr
         assert len(done.stderr.splitlines()) == 1, done.stderr
@@ -363,7 +349,8 @@ def damaged_table(folder):
             return {e["job"] for e in worker.events.get("end", [])}
 
         # A block holds few payloads of this size.
-        wait_for(lambda: f"only {len(ran())} ran", lambda: ids[-1] in ran() and len(ran()) >= len(states) - 8, 30)
+        wait_for(lambda: ids[-1] in ran() and len(ran()) >= len(states) - 8,
+                 30, lambda: f"only {len(ran())} ran")
         assert ran() < set(states)
         left, _ = told_of(owner, set(states) - ran())
         assert "ERROR" not in left.values() and set(left.values()) & {"QUEUED", "ACTIVE"}

@@ -5,50 +5,33 @@ import contextlib
 import json
 import os
 import pathlib
-import random
 import shutil
 import signal
-import socket
 import struct
-import subprocess
 import sys
 import tempfile
+import threading
 import time
 
 import headrace
 import replica_ledger
-from harness import HERE, Daemon, Process, command, wait_for
+from harness import HERE, Programs
+from processes import Process, reserved_endpoint, run, run_command
 from replica_journal import Journal, Reader
+from waiting import wait_for
 
 SET = "main"
 PATIENCE = 90
 STREAMS = ("plain", "again", "client", "ordered", "event")
 PRODUCERS = ("producer-node", "producer-client")
-PORTS = iter(random.SystemRandom().sample(range(12_000, 30_000), 18_000))  # None is drawn twice.
-
-
-def free_endpoint():
-    """Returns an endpoint below the ephemeral ports, which stays free while its host is down."""
-    while True:
-        with socket.socket() as probe, contextlib.suppress(OSError):
-            probe.bind(("127.0.0.1", next(PORTS)))
-            return f"tcp://127.0.0.1:{probe.getsockname()[1]}"
+NO_QUORUM = (headrace.Unreachable, headrace.OutcomeUnknown)
 
 
 def shim_in(folder):
     if "HEADRACE_SHIM" in os.environ:
         return os.environ["HEADRACE_SHIM"]
-    subprocess.run(
-        ["cc", "-shared", "-fPIC", "-o", folder / "shim.so", HERE / "shim.c"], check=True
-    )
+    run_command(["cc", "-shared", "-fPIC", "-o", folder / "shim.so", HERE / "shim.c"])
     return folder / "shim.so"
-
-
-def dispose(program):
-    program.kill()
-    program.process.stdout.close()
-    with contextlib.suppress(BrokenPipeError):
-        program.process.stdin.close()
 
 
 def overwrite(path, *numbers):
@@ -77,7 +60,7 @@ class Host:
             *(f"{variable}={path}" for variable, path in self.files.items()),
         )
         self.options = []
-        self.daemon = None
+        self.daemon = self.id = None
 
     def note(self, fault):
         self.cluster.journal.write("fault", fault=fault, host=self.name)
@@ -86,28 +69,27 @@ class Host:
         self.note("start")
         seeds = [f"--join={host.endpoint}" for host in self.cluster.others(self)]
         options = [f"--cluster={self.cluster.name}", *seeds, *self.options]
-        self.daemon = Daemon(
-            self.name, self.cluster.folder, *options, listen=self.endpoint, prefix=self.prefix
-        )
+        start = self.cluster.programs.daemon
+        self.daemon = start(self.name, *options, listen=self.endpoint, prefix=self.prefix)
+        self.id = self.daemon.ready["id"]
 
     def kill(self):
-        assert self.daemon.alive(), f"{self.name} has ended by itself"
+        assert self.daemon.running, f"{self.name} has ended by itself"
         self.note("kill")
-        dispose(self.daemon)
+        self.daemon.kill()
         self.cluster.journal.write("killed", host=self.name)
 
     def close(self):
         self.note("close")
-        assert self.daemon.end(PATIENCE) == 0
-        dispose(self.daemon)
+        assert self.daemon.stop(timeout=PATIENCE) == 0
 
     def freeze(self):
         self.note("freeze")
-        self.daemon.signal(signal.SIGSTOP)
+        self.daemon.send_signal(signal.SIGSTOP)  # No wait, so that several hosts freeze at once.
 
     def thaw(self):
         self.note("thaw")
-        self.daemon.signal(signal.SIGCONT)
+        self.daemon.resume()
 
     def set_disk(self, sync_ms=0, failing=False, full=False):
         self.note(f"disk: sync_ms={sync_ms} failing={failing} full={full}")
@@ -139,7 +121,7 @@ class Host:
         return sizes
 
     def wait_unsynced(self):
-        wait_for(f"{self.name} writes", lambda: any(self.unsynced().values()), PATIENCE)
+        wait_for(lambda: any(self.unsynced().values()), PATIENCE, f"{self.name} writes")
 
     def lose_power(self):
         self.kill()
@@ -158,6 +140,22 @@ class Host:
         return total / (1 << 20)
 
 
+@contextlib.contextmanager
+def rebuilt(host):
+    """At the end of the block, waits until another directory has replaced the host's replica."""
+    old = os.open(host.replica, os.O_RDONLY)  # While it is open, its inode is not used again.
+
+    def replaced():
+        with contextlib.suppress(FileNotFoundError):
+            return host.replica.stat().st_ino != os.fstat(old).st_ino
+
+    try:
+        yield
+        wait_for(replaced, PATIENCE, f"the replica of {host.name} is rebuilt")
+    finally:
+        os.close(old)
+
+
 class Cluster:
     """The three hosts of a set, and `node`, through which the test uses the set.
 
@@ -165,7 +163,8 @@ class Cluster:
     the load's client uses only the first host.
     """
 
-    def __init__(self, folder, title, network=None):
+    def __init__(self, programs, title, network=None):
+        self.programs, folder = programs, programs.folder
         self.folder, self.name = folder, f"replicas-{os.getpid()}-{time.monotonic_ns()}"
         kept = pathlib.Path(os.environ.get("HEADRACE_JOURNALS", folder))
         kept.mkdir(parents=True, exist_ok=True)
@@ -175,7 +174,7 @@ class Cluster:
         self.hosts = [
             Host(self, name, network.endpoint(number), network.prefix(number))
             if network
-            else Host(self, name, free_endpoint(), ())
+            else Host(self, name, reserved_endpoint(), ())
             for number, name in enumerate(("alder", "birch", "cedar"), 1)
         ]
         self.endpoints = [host.endpoint for host in self.hosts]
@@ -199,9 +198,6 @@ class Cluster:
     def close(self):
         if self.node:
             self.node.close(0)
-        for host in self.hosts:
-            if host.daemon:
-                dispose(host.daemon)
         self.journal.close()
 
     def others(self, *hosts):
@@ -210,12 +206,12 @@ class Cluster:
     def wait_member(self, host):
         def known():
             members = self.node.members()
-            return any(m.id == host.daemon.id and m.has_store and m.version for m in members)
+            return any(m.id == host.id and m.has_store and m.version for m in members)
 
-        wait_for(f"{host.name} is a member", known, PATIENCE)
+        wait_for(known, PATIENCE, f"{host.name} is a member")
 
     def command(self, verb, *arguments, at):
-        return command("replicas", verb, SET, *arguments, "--node", at.endpoint, timeout=PATIENCE)
+        run("replicas", verb, SET, *arguments, "--node", at.endpoint, timeout=PATIENCE)
 
     def wait_until(self, what, holds):
         """Returns the set's description once holds(description) is true."""
@@ -228,7 +224,7 @@ class Cluster:
                 return None
             return next((info for info in self.seen if holds(info)), None)
 
-        return wait_for(lambda: f"{what}: {self.seen}", look, PATIENCE, pause=0.05)
+        return wait_for(look, PATIENCE, lambda: f"{what}: {self.seen}", interval=0.05)
 
     def wait_primary(self, among=None):
         names = {host.name: host for host in among or self.hosts}
@@ -237,7 +233,7 @@ class Cluster:
 
     def wait_healthy(self):
         """Waits until the three running daemons are voters in good order. Returns the primary."""
-        wanted = {host.daemon.id for host in self.hosts}
+        wanted = {host.id for host in self.hosts}
 
         def healthy(info):
             sound = {h.id for h in info.hosts if h.voter and h.state in ("primary", "backup")}
@@ -258,16 +254,15 @@ class Cluster:
         self.wait_member(host)
         self.wait_primary(self.others(host))
         self.node.replicas.remove(SET, old_id)
-        self.node.replicas.add(SET, host.daemon.id)
-
-    def log_tails(self):
-        for log in sorted(self.folder.glob("*.log")):
-            yield f"--- {log}"
-            yield from log.read_text(errors="replace").splitlines()[-25:]
+        self.node.replicas.add(SET, host.id)
 
 
 class Load:
-    """The programs of replica_load.py. `released` is a Python package for the workers to use."""
+    """The programs of replica_load.py. `released` is a Python package for the workers to use.
+
+    The test's own node also holds one acknowledged job in its handler from run() until verify(). So
+    every fault hits unfinished work, however little the programs add at that moment.
+    """
 
     def __init__(self, cluster, released=None):
         self.cluster, self.released = cluster, released
@@ -278,9 +273,11 @@ class Load:
         self.counts = collections.Counter()
         self.last_acknowledged = 0  # The time of the latest call that was acknowledged.
         self.verified = False
+        self.held, self.held_runs, self.may_finish = None, [], threading.Event()
 
     def start(self):
         cluster, node = self.cluster, self.cluster.node
+        node.consume("held", self.hold, parallel=2)  # A second run would begin at once.
         self.launch("subscribe", "subscriber", data=str(cluster.folder / "subscriber.data"))
         for name in ("worker-1", "worker-2"):
             self.launch("work", name, package=self.released)
@@ -297,9 +294,9 @@ class Load:
     def wait_registration(self, name):
         def known():
             endpoint = set_endpoint(self.cluster.node)  # It is out of date during a failover.
-            return name in command("outbox", "list", "--node", endpoint, code=None).stdout
+            return name in run("outbox", "list", "--node", endpoint, code=None).stdout
 
-        wait_for(f"the set knows the durable registration {name}", known, PATIENCE, pause=0.1)
+        wait_for(known, PATIENCE, f"the set knows the durable registration {name}", interval=0.1)
 
     def launch(self, role, name, package=None, **options):
         cluster = self.cluster
@@ -307,19 +304,24 @@ class Load:
             options.update(cluster.options, name=name)
         script = [HERE / "replica_load.py", role, name, cluster.journals, json.dumps(options)]
         prefix = ("env", f"PYTHONPATH={package}") if package else ()
-        self.programs[name] = Process(name, [sys.executable, "-B", *script], cluster.folder, prefix)
+        program = Process([sys.executable, "-B", *script], prefix=prefix, name=name)
+        self.programs[name] = cluster.programs.keep(program)
+
+    def hold(self, job):
+        self.held_runs.append(job.id)
+        self.may_finish.wait()
+        return job.id
 
     def close(self):
-        for program in self.programs.values():
-            dispose(program)
+        self.may_finish.set()
 
     def tell(self, order):
         for name in PRODUCERS:
-            print(order, file=self.programs[name].process.stdin, flush=True)
+            self.programs[name].tell(order)
 
     def follow(self):
-        for name, program in self.programs.items():
-            assert program.alive(), f"{name} has ended:\n{program.log.read_text()}"
+        for program in self.programs.values():
+            assert program.running, program.report()
         for record in self.reader.new_records():
             what, stream = record["what"], record.get("stream")
             assert what != "error", f"a call failed: {record}"
@@ -337,7 +339,9 @@ class Load:
             self.follow()
             return holds()
 
-        wait_for(lambda: f"{what}; open calls: {[*self.called][:10]}", look, PATIENCE)
+        wait_for(
+            look, PATIENCE, lambda: f"{what}; open calls: {[*self.called][:10]}", interval=0.05
+        )
 
     def goes_on(self):
         """Waits until, in each stream, a call that is made from now on has had its result."""
@@ -365,6 +369,10 @@ class Load:
     def run(self):
         self.verified = False
         self.tell("run")
+        if not self.held:
+            self.may_finish.clear()
+            self.held = self.cluster.node.jobs.add("held")
+            self.wait("the held job begins", lambda: self.held.id in self.held_runs)
         self.goes_on()
 
     def pause(self):
@@ -377,6 +385,7 @@ class Load:
         """Waits for a healthy set, pauses the load, and has the ledger check all journals."""
         self.cluster.wait_healthy()
         self.goes_on()
+        self.finish_held_job()
         self.pause()
         counts = self.counts
         self.wait("all events arrive", lambda: counts["event", None] >= counts["ack", "event"])
@@ -385,6 +394,13 @@ class Load:
         print(replica_ledger.read(self.cluster.journals).check(every_tick))
         print(f"journals: {self.cluster.journals}")
         self.verified = True
+
+    def finish_held_job(self):
+        job, self.held = self.held, None
+        assert job.info().state == "ACTIVE"
+        self.may_finish.set()
+        assert job.result(PATIENCE) == job.id
+        assert self.held_runs.count(job.id) == 1, "the held job ran twice"
 
     def wait_tick(self):
         """Waits until the schedule has caught up with this machine's clock."""
@@ -427,13 +443,10 @@ def set_endpoint(node):
 def under_load(folder, title, network=None, released=None):
     """Yields a Load, still paused, on a new Cluster."""
     with (
-        contextlib.closing(Cluster(folder, title, network)) as cluster,
+        Programs(folder) as programs,
+        contextlib.closing(Cluster(programs, title, network)) as cluster,
         contextlib.closing(Load(cluster, released)) as load,
     ):
-        try:
-            cluster.start()
-            load.start()
-            yield load
-        finally:
-            if not load.verified:
-                print(*cluster.log_tails(), sep="\n")
+        cluster.start()
+        load.start()
+        yield load

@@ -7,7 +7,6 @@ replica_journal.py describes what the programs do and record.
 
 import itertools
 import json
-import os
 import random
 import sys
 import threading
@@ -134,7 +133,7 @@ def work(node, journal):
         about = {"topic": job.topic, "n": job.params.get("n"), "due": due and due.timestamp()}
         journal.write("begin", id=job.id, run=run, **about)
         # Some handlers are running whenever a host fails, and some outlast the whole failover.
-        if job.topic == "load.plain" and about["n"] % 50 == 0 and "HEADRACE_ROUNDS" in os.environ:
+        if job.topic == "load.plain" and about["n"] % 50 == 0:
             time.sleep(5)
         elif job.topic != "load.ordered":
             time.sleep(random.choices((0, 0.05, 0.5), (80, 18, 2))[0])

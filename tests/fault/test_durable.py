@@ -8,13 +8,13 @@ import contextlib
 import errno
 import os
 import shutil
-import signal
 import subprocess
 import time
 
 import pytest
 from fault import at_rest, occupy
-from harness import LIBC, Refused, Scripted, seeded, wait_for
+from harness import LIBC, Programs, Refused, Scripted, seeded
+from waiting import wait_for
 
 CLONE_NEWNS = 0x20000
 
@@ -82,7 +82,7 @@ class Program(Scripted):
             with contextlib.suppress(Refused):  # as while its store is opened anew
                 return self.ask(f"bool({expression})")
 
-        wait_for(lambda: f"{expression}: {self.lines_kept()}", holds, timeout)
+        wait_for(holds, timeout, lambda: f"{expression}: {self.lines_kept()}", interval=0.02)
 
     def settle(self, timeout=30):
         self.until(
@@ -90,17 +90,15 @@ class Program(Scripted):
         )
 
 
-class Site(contextlib.ExitStack):
+class Site(Programs):
     def __init__(self, folder):
-        super().__init__()
-        self.folder, self.disks = folder, {}
+        super().__init__(folder)
+        self.disks = {}
 
     def start(self, name, *others):
         data = str(self.disks.get(name, self.folder) / name)
-        options = {"name": name, "data": data, "join": [o.endpoint for o in others if o.alive()]}
-        program = Program(NODE, self.folder, name, options)
-        self.callback(program.kill)
-        return program
+        options = {"name": name, "data": data, "join": [o.endpoint for o in others if o.running]}
+        return self.keep(Program(NODE, self.folder, name, options))
 
     def two(self, *names):
         """A publisher, and a node whose registrations have no callbacks yet."""
@@ -116,7 +114,7 @@ class Site(contextlib.ExitStack):
 
     def grows(self, name):
         size = (self.folder / name).stat().st_size
-        wait_for(f"{name} goes on", lambda: (self.folder / name).stat().st_size > size, 30)
+        wait_for(lambda: (self.folder / name).stat().st_size > size, 30, f"{name} goes on")
 
     def small_disk(self, *names):
         """For these nodes. Only this thread and its children see it, and it ends with them."""
@@ -143,8 +141,6 @@ class Site(contextlib.ExitStack):
 def site(tmp_path):
     with Site(tmp_path) as opened:
         yield opened
-    for log in tmp_path.glob("*.log"):
-        print(log.name, *log.read_text().splitlines()[-10:], sep="\n")
 
 
 def check_ledgers(site, shop, bank, crashes):
@@ -184,12 +180,12 @@ def test_kills_at_either_end_lose_nothing_and_store_nothing_twice(site):
             site.grows("bill")
         time.sleep(dice.uniform(0, 0.15))
         for victim in dice.choice([[shop], [bank], [shop, bank], [bank, shop]]):
-            assert victim.alive()
+            assert victim.running
             victim.kill()
-        if not shop.alive():
+        if not shop.running:
             shop = site.start("shop", bank)
             shop.do(f"flow({round * 3_000_000})")
-        if not bank.alive():
+        if not bank.running:
             bank, crashes = site.start("bank", shop), crashes + 1
             bank.do("listen('bill')")
     site.grows("acked")
@@ -201,13 +197,13 @@ def test_an_end_that_stands_still_costs_no_attempt_and_repeats_nothing(site):
     bank.do("listen('bill', max_attempts=1)")
     shop.do("flow(0)")
     site.grows("bill")
-    bank.signal(signal.SIGSTOP)
+    bank.pause()
     shop.until("box.info('bill').destinations[0].why")
     site.grows("acked")
-    shop.signal(signal.SIGSTOP)
-    bank.signal(signal.SIGCONT)
+    shop.pause()
+    bank.resume()
     time.sleep(1)
-    shop.signal(signal.SIGCONT)
+    shop.resume()
     check_ledgers(site, shop, bank, crashes=0)
 
 
@@ -217,8 +213,8 @@ def test_an_event_that_kills_its_program_is_dead_and_its_neighbours_are_not(site
     shop.settle()
     for _ in range(7):
         bank.tell("listen('bill', fatal=20) is None")
-        wait_for("an end", lambda bank=bank: not bank.alive() or 39 in site.noted("bill"), 30)
-        if bank.alive():
+        wait_for(lambda bank=bank: not bank.running or 39 in site.noted("bill"), 30, "an end")
+        if bank.running:
             break
         bank = site.start("bank", shop)
     bank.line()
@@ -255,7 +251,7 @@ def test_a_publisher_on_a_full_disk_opens_sends_and_drops(site, restart):
     assert not shop.ask("taken(-1)")
     filler.unlink()
     shop.until("taken(100)")
-    wait_for("the last one", lambda: 100 in site.noted("bill"), 30)
+    wait_for(lambda: 100 in site.noted("bill"), 30, "the last one")
     assert site.noted("bill") == list(range(101))
 
 
@@ -277,7 +273,7 @@ def test_a_destination_on_a_full_disk_opens_handles_and_drops(site, restart):
     shop.until("'full' in box.info('bill').destinations[0].why")
     assert [(line["pending"], line["attempts"]) for line in shop.lines_kept()] == [(1, 0)] * 2
     filler.unlink()
-    wait_for("the last one", lambda: 100 in site.noted("bill"), 30)
+    wait_for(lambda: 100 in site.noted("bill"), 30, "the last one")
     assert site.noted("bill") == list(range(101))
 
 
@@ -287,7 +283,7 @@ def filled_by_rows(site):
     shop = site.start("shop")
     shop.do("listen('bill'), box.stop()")
     shop.do("[send(n, size=500_000) for n in range(40)]")
-    wait_for("no compaction is under way", lambda: at_rest(disk), 30)
+    wait_for(lambda: at_rest(disk), 30, "no compaction is under way")
     occupy(disk / "filler", (shutil.disk_usage(disk).free >> 20) - 10)  # of a reserve of some 15
     count = shop.ask("next(n for n in range(40, 9999) if not taken(n))")
     return shop, count

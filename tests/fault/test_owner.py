@@ -3,24 +3,19 @@
 import contextlib
 import os
 import pathlib
-import subprocess
 import sys
 import threading
 import time
 
 import headrace
 import pytest
-
-os.environ["HEADRACE_BEACON"] = "off"
-# A developer's own credential must not change a test.
-os.environ["XDG_CONFIG_HOME"] = os.devnull
-os.environ.pop("HEADRACE_CREDENTIAL", None)
-os.environ.pop("HEADRACE_MIGRATE", None)
+from harness import Programs, Scripted
+from waiting import wait_for
 
 # Says where it is, then does what it is told, line by line.
 NODE = """
 import sys, time, uuid, headrace
-node = headrace.Node(**eval(sys.argv[1]))
+node = headrace.Node(**eval(sys.argv[2]))
 node.wait_ready(30)
 print(repr(node.endpoint), flush=True)
 for line in sys.stdin:
@@ -28,28 +23,14 @@ for line in sys.stdin:
 """
 
 
-class Elsewhere:
-    def __init__(self, process):
-        self.process = process
-        self.endpoint = self.answer()
-
-    def answer(self):
-        return eval(self.process.stdout.readline())
-
-    def ask(self, expression):
-        print(expression, file=self.process.stdin, flush=True)
-        return self.answer()
-
-    def do(self, expression):
-        self.ask(f"({expression}) is None")
-
+class Elsewhere(Scripted):
     def megabytes(self, which="VmRSS"):
-        status = pathlib.Path(f"/proc/{self.process.pid}/status").read_text()
+        status = pathlib.Path(f"/proc/{self.pid}/status").read_text()
         return int(status.split(f"{which}:")[1].split()[0]) / 1000
 
     @contextlib.contextmanager
     def grows_by_less_than(self, megabytes):
-        pathlib.Path(f"/proc/{self.process.pid}/clear_refs").write_text("5")  # forgets the peak
+        pathlib.Path(f"/proc/{self.pid}/clear_refs").write_text("5")  # forgets the peak
         before = self.megabytes()
         yield
         assert self.megabytes("VmHWM") - before < megabytes
@@ -57,39 +38,27 @@ class Elsewhere:
 
 @pytest.fixture
 def elsewhere(tmp_path):
-    with contextlib.ExitStack() as stack:
+    with Programs(tmp_path) as programs:
 
-        def start(env=None, **options):
+        def start(prefix=(), **options):
             options = {"data": str(tmp_path / "owner"), **options}
-            process = subprocess.Popen(
-                [sys.executable, "-c", NODE, repr(options)],
-                stdin=subprocess.PIPE,
-                stdout=subprocess.PIPE,
-                text=True,
-                env={**os.environ, **(env or {})},
-            )
-            stack.enter_context(process)
-            stack.callback(process.kill)
-            return Elsewhere(process)
+            return programs.keep(Elsewhere(NODE, tmp_path, "node", options, prefix))
 
         yield start
 
 
 def shim(**settings):
-    return {"LD_PRELOAD": os.environ["HEADRACE_SHIM"], **settings}
+    return [
+        "env",
+        f"LD_PRELOAD={os.environ['HEADRACE_SHIM']}",
+        *(f"{name}={value}" for name, value in settings.items()),
+    ]
 
 
 def joined(owner):
     node = headrace.Node(join=owner.endpoint)
     node.wait_ready(30)
     return node
-
-
-def wait_for(holds):
-    deadline = time.monotonic() + 60
-    while not holds():
-        assert time.monotonic() < deadline
-        time.sleep(0.01)
 
 
 def test_a_disk_of_two_seconds_a_sync_starves_nothing_and_leaves_nothing_unknown(
@@ -103,7 +72,7 @@ def test_a_disk_of_two_seconds_a_sync_starves_nothing_and_leaves_nothing_unknown
         adder.jobs.add_many([{"topic": "work.slow"}] * 20)
         for add in [adder.jobs.submit("large", payload=b"x" * 1_000_000) for _ in range(40)]:
             add.result(30)
-        wait_for(lambda: ran.count("work.slow") == 20)
+        wait_for(lambda: ran.count("work.slow") == 20, 60)
         assert 0 < ran.count("work.busy") < 50_000
 
 
@@ -118,7 +87,7 @@ def test_a_retry_and_the_history_keep_their_time_when_the_clock_jumps(elsewhere,
 
         node.consume("work", lambda job: 1 / (job.attempt - 1))
         job = node.jobs.add("work")
-        wait_for(lambda: job.info().errors)
+        wait_for(lambda: job.info().errors, 60)
         jump(-3600)
         assert job.result(30) == 1
         jump(3600)
@@ -133,7 +102,7 @@ def test_a_node_without_a_store_adds_much_in_one_call(elsewhere, count, size):
         added = node.jobs.add_many([{"topic": "work", "payload": p} for p in payloads], timeout=60)
         ran = {}
         node.consume("work", lambda job: ran.update({job.id: bytes(job.payload)}))
-        wait_for(lambda: len(ran) == count)
+        wait_for(lambda: len(ran) == count, 60)
         assert all(ran[job.id] == payload for job, payload in zip(added, payloads, strict=True))
 
 
@@ -156,6 +125,7 @@ def test_large_jobs_are_read_as_they_can_be_sent(elsewhere):
         all_run.wait(60)
 
 
+@pytest.mark.timeout(300)
 def test_the_ids_of_waiting_jobs_take_no_memory(elsewhere):
     owner = elsewhere()
     add = "len(node.jobs.add_many([dict(topic='work', id=uuid.uuid4().hex) for _ in range(5000)]))"

@@ -8,7 +8,6 @@ import collections
 import contextlib
 import itertools
 import os
-import signal
 import sys
 import time
 from datetime import datetime, timedelta, timezone
@@ -16,7 +15,8 @@ from zoneinfo import ZoneInfo
 
 import pytest
 from cronsim import CronSim
-from harness import Refused, Scripted, seeded, wait_for
+from harness import Programs, Refused, Scripted, seeded
+from waiting import wait_for
 
 DEADLINE = 60
 ROUNDS = int(os.environ.get("HEADRACE_ROUNDS", "3"))
@@ -94,7 +94,7 @@ class Program(Scripted):
             with contextlib.suppress(Refused):  # until it has heard of a schedule, or met a node
                 return self.ask(f"bool({expression})")
 
-        wait_for(lambda: f"{expression}: {self.ask('schedules.list(30)')}", holds, DEADLINE, 0.005)
+        wait_for(holds, DEADLINE, lambda: f"{expression}: {self.ask('schedules.list(30)')}")
 
     def sees(self, name, condition):
         """Until that holds of the schedule, which is `it`."""
@@ -103,25 +103,20 @@ class Program(Scripted):
     def sees_fired(self, name, due):
         self.sees(name, f"it.last_firing and ms(it.last_firing.due) >= {due}")
 
-    def warns(self, words):
-        wait_for(f"a warning with {words!r}", lambda: words in self.log.read_text(), DEADLINE)
-
     def rests(self):
         self.until("not node.jobs.count(state=['QUEUED', 'DELAYED', 'ACTIVE'])")
 
 
-class Site(contextlib.ExitStack):
+class Site(Programs):
     def __init__(self, folder):
-        super().__init__()
-        self.folder, self.prefix = folder, ()
+        super().__init__(folder)
+        self.prefix = ()
 
     def start(self, name, *others, store=True, called=None):
         options = {"name": called or name, "join": [other.endpoint for other in others]}
         if store:
             options |= {"data": str(self.folder / name), "keep_results": 1000 * 86400}
-        program = Program(NODE, self.folder, name, options, self.prefix)
-        self.callback(program.kill)
-        return program
+        return self.keep(Program(NODE, self.folder, name, options, self.prefix))
 
     def two(self):
         home = self.start("home")
@@ -141,7 +136,7 @@ class Site(contextlib.ExitStack):
         def missing():
             return sorted(set(times) - set(self.ran(schedule)))
 
-        wait_for(lambda: f"{schedule} misses {missing()[:9]}", lambda: not missing(), DEADLINE)
+        wait_for(lambda: not missing(), DEADLINE, lambda: f"{schedule} misses {missing()[:9]}")
 
 
 @pytest.fixture
@@ -249,7 +244,7 @@ class Year:
             firing.do("schedules.list(30)")  # else it looks at its clock once a second
             return len(noted()) >= len(wanted)
 
-        wait_for(lambda: f"missing: {set(wanted) - set(noted())}", there, DEADLINE, 0.002)
+        wait_for(there, DEADLINE, lambda: f"missing: {set(wanted) - set(noted())}", interval=0.002)
         assert noted() == wanted
         firing.rests()
 
@@ -290,6 +285,7 @@ class Year:
             self.settle(firing)
 
 
+@pytest.mark.timeout(300)
 def test_each_time_of_a_year_fires_once(site):
     year = Year(site)
     home, other = site.two()
@@ -418,11 +414,10 @@ def test_a_home_that_stood_still_catches_up_nothing_that_was_fired_for_it(site):
         "homely": set_fast(home, "homely", job="work", failover=False),
     }
     other.sees_fired("homely", firsts["homely"])
-    home.signal(signal.SIGSTOP)
-    os.waitpid(home.process.pid, os.WUNTRACED)
+    home.pause()
     stopped = now()
-    wait_for("it stands in", lambda: min(len(other.jobs(n)) for n in ("all", "one")) > 5, DEADLINE)
-    home.signal(signal.SIGCONT)
+    wait_for(lambda: min(len(other.jobs(n)) for n in ("all", "one")) > 5, DEADLINE, "it stands in")
+    home.resume()
     for name in firsts:
         home.sees(name, f"it.last_firing.node == node.id and ms(it.last_firing.due) > {now()}")
     for name in "all", "homely":
@@ -486,24 +481,24 @@ def test_jobs_that_skip_queue_or_cancel_never_run_side_by_side(site, elsewhere):
         return one_by_one(site.notes(rule))
 
     # No handler ends unless it is told to stop.
-    wait_for("the older are cancelled", lambda: len(began("cancel")) > 3, DEADLINE)
+    wait_for(lambda: len(began("cancel")) > 3, DEADLINE, "the older are cancelled")
     home.sees("queue", "it.counts.fired > 3")
     home.sees("skip", "it.counts.fired > 3" if elsewhere else "it.counts.skipped > 3")
-    wait_for("the first begin", lambda: began("skip") and began("queue"), DEADLINE)
+    wait_for(lambda: began("skip") and began("queue"), DEADLINE, "the first begin")
     assert len(began("skip")) == len(began("queue")) == 1
     if elsewhere:
         assert home.info("skip")["counts"]["skipped"] == 0
         wait_for(
-            "skipped times end DROPPED",
             lambda: "DROPPED" in [job.state for job in home.jobs("skip") + other.jobs("skip")],
             DEADLINE,
+            "skipped times end DROPPED",
         )
     else:
         assert home.info("skip")["counts"]["fired"] == len(home.jobs("skip")) == 1
 
     for one in home, other:
         one.do("gate.set()")
-    wait_for("they go on", lambda: len(began("skip")) > 2 and len(began("queue")) > 3, DEADLINE)
+    wait_for(lambda: len(began("skip")) > 2 and len(began("queue")) > 3, DEADLINE, "they go on")
     queued = began("queue")
     assert queued == sorted(job.due for job in owner.jobs("queue"))[: len(queued)]
     began("cancel")
@@ -520,7 +515,7 @@ def test_a_queue_that_is_full_draining_or_not_there_refuses_times_which_are_lost
     for name, fired in ("full", 2), ("draining", 0), ("absent", 0):
         home.sees(name, "it.counts.refused > 2")
         assert home.info(name)["counts"]["fired"] == len(home.jobs(name)) == fired
-        home.warns(f"schedule {name} ")
+        home.wait_for_log(f"schedule {name} ")
     refused = home.info("draining")["counts"]["refused"]
     home.do("node.queues['draining'].resume()")
     home.sees("draining", "it.counts.fired")
@@ -539,8 +534,8 @@ def test_two_instances_that_declare_the_same_at_once_share_one_schedule(site):
         one.tell("node.schedule('every 100ms', name='tick', overlap='allow')(note) is None")
     for one in left, right:
         one.answer()
-    wait_for("one home", lambda: left.info("tick")["home"] == right.info("tick")["home"], DEADLINE)
-    wait_for("it fires", lambda: len(site.ran("tick")) > 10, DEADLINE)
+    wait_for(lambda: left.info("tick")["home"] == right.info("tick")["home"], DEADLINE, "one home")
+    wait_for(lambda: len(site.ran("tick")) > 10, DEADLINE, "it fires")
     assert left.ask("list(schedules)") == right.ask("list(schedules)") == ["tick"]
     assert twice(site.ran("tick")) == []
     assert left.ask("schedules.prune()") == right.ask("schedules.prune()") == []
@@ -573,7 +568,7 @@ def test_what_a_program_declares_no_more_is_an_orphan_and_fires_until_it_is_prun
     other.sees_fired("old", now())
     orphans = [one for one in other.ask("schedules.list()") if one["orphan"]]
     assert [(one["name"], one["declarer"]["node_name"]) for one in orphans] == [("old", "shop")]
-    (shop if store else other).warns(" old")
+    (shop if store else other).wait_for_log(" old")
     assert other.ask("schedules.prune()") == []
     assert shop.ask("schedules.prune()") == ["old"]
     other.until("list(schedules) == ['foreign', 'kept', 'stays']")

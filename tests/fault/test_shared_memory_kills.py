@@ -8,19 +8,15 @@ import contextlib
 import os
 import random
 import signal
-import subprocess
 import sys
-import time
 from pathlib import Path
 
 import headrace
 import pytest
+from harness import Programs
+from processes import Process
+from waiting import wait_for
 
-os.environ["HEADRACE_BEACON"] = "off"
-# A developer's own credential must not change a test.
-os.environ["XDG_CONFIG_HOME"] = os.devnull
-os.environ.pop("HEADRACE_CREDENTIAL", None)
-os.environ.pop("HEADRACE_MIGRATE", None)
 KILLS = int(os.environ.get("HEADRACE_KILLS", "4"))
 DEADLINE = 90
 
@@ -66,13 +62,6 @@ node.run()
 """
 
 
-def wait_for(holds):
-    deadline = time.monotonic() + DEADLINE
-    while not holds():
-        assert time.monotonic() < deadline
-        time.sleep(0.01)
-
-
 def pools_of(process):
     """Returns the IDs of the nodes whose pools the process maps or has open."""
     names = Path(f"/proc/{process.pid}/maps").read_text().split()
@@ -82,9 +71,10 @@ def pools_of(process):
     return {name.split("-")[1] for name in names if name.startswith("/memfd:headrace-")}
 
 
-class Cluster:
+class Cluster(Programs):
     def __init__(self, seed, folder):
-        self.seed, self.folder = seed, folder
+        super().__init__(folder)
+        self.seed = seed
         self.running = {}
         self.started = 0
 
@@ -92,34 +82,35 @@ class Cluster:
         self.started += 1
         name = f"{role}-{self.started}"
         code = PUBLISHER if role == "publisher" else SUBSCRIBER
-        self.running[name] = subprocess.Popen(
-            [sys.executable, "-c", code, name, self.seed.endpoint], cwd=self.folder
-        )
+        command = [sys.executable, "-c", code, name, self.seed.endpoint]
+        self.running[name] = self.keep(Process(command, name=name, cwd=self.folder))
 
     def named(self, role):
         return [name for name in self.running if name.startswith(role)]
 
     def kill(self, name):
-        process = self.running.pop(name)
-        process.kill()
-        assert process.wait() == -signal.SIGKILL, f"{name} had already ended"
+        assert self.running.pop(name).kill() == -signal.SIGKILL, f"{name} had already ended"
 
     def metric(self, name, metric):
         """Returns None while the node cannot be asked."""
-        assert self.running[name].poll() is None, f"{name} has ended"
+        assert self.running[name].running, f"{name} has ended"
         with contextlib.suppress(headrace.NotFound, headrace.Unreachable, headrace.Timeout):
             return self.seed.metrics(name, timeout=1)[f"headrace_{metric}"].value
         return None
 
     def wait_for_traffic(self, name):
         goal = (self.metric(name, "events_shared_total") or 0) + 20
-        wait_for(lambda: (self.metric(name, "events_shared_total") or 0) >= goal)
+        wait_for(
+            lambda: (self.metric(name, "events_shared_total") or 0) >= goal, DEADLINE, interval=0.02
+        )
 
     def wait_until_all_share(self):
         for name in self.named("subscriber"):
             self.wait_for_traffic(name)
         for name in self.named("publisher"):
-            wait_for(lambda name=name: self.metric(name, "shared_memory_bytes"))
+            wait_for(
+                lambda name=name: self.metric(name, "shared_memory_bytes"), DEADLINE, interval=0.02
+            )
 
     def publisher_ids(self):
         return {member.id for member in self.seed.members() if member.name in self.running}
@@ -127,16 +118,10 @@ class Cluster:
 
 @pytest.fixture
 def cluster(tmp_path):
-    with headrace.Node() as seed:
-        started = Cluster(seed, tmp_path)
-        try:
-            for role in ["publisher", "subscriber"] * 2:
-                started.start(role)
-            yield started
-        finally:
-            for process in started.running.values():
-                process.kill()
-                process.wait()
+    with headrace.Node() as seed, Cluster(seed, tmp_path) as started:
+        for role in ["publisher", "subscriber"] * 2:
+            started.start(role)
+        yield started
     damage = tmp_path / "damage"
     assert not damage.exists(), damage.read_text()
 
@@ -148,7 +133,7 @@ def test_kills_damage_no_payload_and_leave_nothing_behind(cluster):
         name = random.choice(list(cluster.running))
         if random.random() < 0.3:
             # The process dies with references on their way to it, or in the middle of a copy.
-            cluster.running[name].send_signal(signal.SIGSTOP)
+            cluster.running[name].pause()
             cluster.wait_for_traffic(min(set(cluster.named("subscriber")) - {name}))
         cluster.kill(name)
         cluster.start(name.split("-")[0])
@@ -156,12 +141,20 @@ def test_kills_damage_no_payload_and_leave_nothing_behind(cluster):
 
     # The subscribers let go of the pools of the dead publishers.
     for name in cluster.named("subscriber"):
-        wait_for(lambda name=name: pools_of(cluster.running[name]) <= cluster.publisher_ids())
+        wait_for(
+            lambda name=name: pools_of(cluster.running[name]) <= cluster.publisher_ids(),
+            DEADLINE,
+            interval=0.02,
+        )
     # The publishers get back every block that a dead subscriber held.
     for name in cluster.named("subscriber"):
         cluster.kill(name)
     for name in cluster.named("publisher"):
-        wait_for(lambda name=name: is_small(cluster.metric(name, "shared_memory_bytes")))
+        wait_for(
+            lambda name=name: is_small(cluster.metric(name, "shared_memory_bytes")),
+            DEADLINE,
+            interval=0.02,
+        )
     assert not [name for name in set(os.listdir("/dev/shm")) - files if "headrace" in name]
 
 

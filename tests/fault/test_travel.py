@@ -12,7 +12,8 @@ import time
 
 import headrace
 import pytest
-from harness import Scripted, seeded, wait_for
+from harness import Programs, Scripted, seeded
+from waiting import wait_for
 
 DEADLINE = 90
 ROUNDS = int(os.environ.get("HEADRACE_ROUNDS", "2"))
@@ -63,20 +64,19 @@ class Owner(Scripted):
         return self.ask("int(node.jobs.count(state='QUEUED'))")
 
 
-class Site(contextlib.ExitStack):
+class Site(Programs):
     """Owners in processes, by name, and a node in this one that gives orders and runs the jobs."""
 
     def __init__(self, folder):
-        super().__init__()
-        self.folder, self.owners, self.runs = folder, {}, []
+        super().__init__(folder)
+        self.owners, self.runs = {}, []
         self.node = self.enter_context(headrace.Node(name="witness", data=folder / "witness"))
         self.queue = self.node.queues["work"]
         self.chance = seeded()
 
     def start(self, name):
-        owner = self.owners[name] = Owner(self.folder, name, self.node.endpoint)
-        self.callback(owner.kill)
-        return owner
+        self.owners[name] = self.keep(Owner(self.folder, name, self.node.endpoint))
+        return self.owners[name]
 
     def start_with_queue(self, *names, **options):
         self.queue.set(topics="work.>", type="ordered", **options)
@@ -84,7 +84,7 @@ class Site(contextlib.ExitStack):
             self.hears_of_queue(owner)
 
     def hears_of_queue(self, owner):
-        wait_for("the queue", lambda: owner.ask("'$queue.work' in node.settings"), DEADLINE)
+        wait_for(lambda: owner.ask("'$queue.work' in node.settings"), DEADLINE, "the queue")
 
     def kill(self, round, source, destination):
         """One end, the other, or both; they are started again."""
@@ -112,7 +112,7 @@ class Site(contextlib.ExitStack):
                 return True
             return "moves" in self.queue.info().why
 
-        wait_for("the move begins", begun, DEADLINE)
+        wait_for(begun, DEADLINE, "the move begins")
 
     def move(self, to):
         def moved():
@@ -120,7 +120,7 @@ class Site(contextlib.ExitStack):
                 self.queue.move(to, timeout=DEADLINE)
                 return True
 
-        wait_for("the move ends", moved, DEADLINE)
+        wait_for(moved, DEADLINE, "the move ends")
 
     def consume(self):
         def handler(job):
@@ -140,7 +140,7 @@ class Site(contextlib.ExitStack):
             now = self.node.queues.info(DEADLINE)
             return now.queued + now.delayed + now.active == 0 and not now.away
 
-        wait_for(self.queue.info, ended, 10 * DEADLINE)
+        wait_for(ended, 10 * DEADLINE, self.queue.info)
         jobs, cursor = [], None
         while True:
             page = self.node.jobs.find(limit=5000, after=cursor, timeout=DEADLINE, everywhere=True)
@@ -187,7 +187,7 @@ def test_a_backlog_is_moved_once_and_in_order_whichever_end_is_killed(site):
         for owner in site.kill(round, source, destination):
             owner.ask("add(3, 0)")
         site.move(destination)
-        wait_for("all have left", lambda left=source: not site.owners[left].count(), DEADLINE)
+        wait_for(lambda left=source: not site.owners[left].count(), DEADLINE, "all have left")
         assert site.owners[destination].count() == sum(map(len, site.acknowledged()))
         source, destination = destination, source
     site.consume()
@@ -203,7 +203,7 @@ def test_jobs_that_are_added_and_run_during_moves_and_kills_have_one_outcome_in_
         owner.ask("flow()")
     for round in range(ROUNDS):
         enough = len(site.runs) + site.chance.randrange(1, 30)
-        wait_for(site.queue.info, lambda enough=enough: len(site.runs) > enough, DEADLINE)
+        wait_for(lambda enough=enough: len(site.runs) > enough, DEADLINE, site.queue.info)
         with contextlib.suppress(headrace.Timeout, headrace.Unreachable):
             site.queue.move(destination, timeout=site.chance.uniform(0.001, 0.08))
         for owner in site.kill(round, source, destination):

@@ -4,22 +4,18 @@ Handlers write the beginning and the end of each run into a file, which Headrace
 """
 
 import collections
-import contextlib
 import os
 import random
 import signal
-import subprocess
 import sys
 import time
 
 import headrace
 import pytest
+from harness import Programs
+from processes import Process, reserved_endpoint
+from waiting import wait_for
 
-os.environ["HEADRACE_BEACON"] = "off"
-# A developer's own credential must not change a test.
-os.environ["XDG_CONFIG_HOME"] = os.devnull
-os.environ.pop("HEADRACE_CREDENTIAL", None)
-os.environ.pop("HEADRACE_MIGRATE", None)
 DEADLINE = 90
 
 # Says where it is, and runs jobs until its input ends. A job's result names its run.
@@ -53,36 +49,21 @@ with headrace.Node(**eval(sys.argv[1])) as node:
 """
 
 
-def wait_for(holds):
-    deadline = time.monotonic() + DEADLINE
-    while not holds():
-        assert time.monotonic() < deadline
-        time.sleep(0.01)
+class Member:
+    """A node that can be started again with the same options."""
 
-
-class Process:
     def __init__(self, cluster, consumer, **options):
         self.cluster, self.consumer, self.options = cluster, consumer, options
         self.start()
 
     def start(self):
-        self.process = subprocess.Popen(
-            [sys.executable, "-c", NODE, repr(self.options), repr(self.consumer)],
-            stdin=subprocess.PIPE,
-            stdout=subprocess.PIPE,
-            text=True,
-            cwd=self.cluster.folder,
-        )
-        self.cluster.stack.enter_context(self.process)
-        self.cluster.stack.callback(self.process.kill)
-        self.endpoint = self.process.stdout.readline().strip()
-        assert self.endpoint
-        if "data" in self.options:
-            self.options["listen"] = self.endpoint
+        command = [sys.executable, "-c", NODE, repr(self.options), repr(self.consumer)]
+        name = f"the node with {self.options}"
+        self.process = self.cluster.keep(Process(command, name=name, cwd=self.cluster.folder))
+        self.endpoint = self.process.line()
 
     def kill(self):
-        self.process.kill()
-        assert self.process.wait() == -signal.SIGKILL
+        assert self.process.kill() == -signal.SIGKILL
 
     def leave(self):
         self.process.stdin.close()
@@ -92,11 +73,11 @@ class Process:
         return run.startswith(f"{self.process.pid}.")
 
 
-class Cluster:
-    def __init__(self, folder, stack):
-        self.folder, self.stack = folder, stack
+class Cluster(Programs):
+    def __init__(self, folder):
+        super().__init__(folder)
         (folder / "ledger").touch()
-        self.ledger = stack.enter_context((folder / "ledger").open())
+        self.ledger = self.enter_context((folder / "ledger").open())
         self.read, self.rest = [], ""
 
     def here(self):
@@ -104,10 +85,10 @@ class Cluster:
         return headrace.Node(data=self.folder / "owner")
 
     def owner(self, **consumer):
-        return Process(self, consumer, data="owner")
+        return Member(self, consumer, data="owner", listen=reserved_endpoint())
 
     def worker(self, owner, parallel=1, **consumer):
-        return Process(self, {"parallel": parallel, **consumer}, join=owner.endpoint)
+        return Member(self, {"parallel": parallel, **consumer}, join=owner.endpoint)
 
     def notes(self):
         """What, job and run of each; without those that a kill has cut."""
@@ -121,8 +102,8 @@ class Cluster:
 
 @pytest.fixture
 def cluster(tmp_path):
-    with contextlib.ExitStack() as stack:
-        yield Cluster(tmp_path, stack)
+    with Cluster(tmp_path) as opened:
+        yield opened
 
 
 @pytest.fixture
@@ -146,7 +127,8 @@ def add(node, count, do="", topic="work.a", **options):
 def at_rest(node):
     """All jobs by their ids, when they have ended."""
     wait_for(
-        lambda: (now := node.queues.info()).queued + now.delayed + now.active == 0 and not now.away
+        lambda: (now := node.queues.info()).queued + now.delayed + now.active == 0 and not now.away,
+        DEADLINE,
     )
     jobs, cursor = [], None
     while True:
@@ -167,6 +149,7 @@ def check_successes(cluster, added, jobs):
         assert (job.id, job.result) in ended
 
 
+@pytest.mark.timeout(300)
 def test_a_storm_of_kills_over_owner_and_workers_loses_none_of_50000_jobs(cluster):
     owner = cluster.owner()
     with joined(owner) as node:
@@ -177,7 +160,7 @@ def test_a_storm_of_kills_over_owner_and_workers_loses_none_of_50000_jobs(cluste
         with headrace.Node(join=owner.endpoint) as node:  # wait_ready() would wait for the killed
             before = len(cluster.notes())
             added += add(node, 5000, "time.sleep(0.0002)")
-            wait_for(lambda before=before: len(cluster.notes()) > before + 4000)
+            wait_for(lambda before=before: len(cluster.notes()) > before + 4000, DEADLINE)
             for job in node.jobs.find("SUCCEEDED", newest=True, timeout=DEADLINE):
                 told.setdefault(job.id, job.result)
             killed = [[*workers, owner][n] for n in victims]
@@ -197,13 +180,13 @@ def test_a_storm_of_kills_over_owner_and_workers_loses_none_of_50000_jobs(cluste
 def test_the_completion_of_a_worker_that_stood_still_past_its_lease_is_refused(cluster, node, key):
     late = cluster.worker(node)
     (job,) = add(node, 1, "job.add('child', {'run': run}); until(run)", key=key, max_attempts=1)
-    wait_for(cluster.notes)
-    late.process.send_signal(signal.SIGSTOP)
+    wait_for(cluster.notes, DEADLINE)
+    late.process.pause()
     cluster.worker(node)
-    wait_for(lambda: len(cluster.runs("began")) == 2)
+    wait_for(lambda: len(cluster.runs("began")) == 2, DEADLINE)
     first, second = cluster.runs("began")
     (cluster.folder / first).touch()
-    late.process.send_signal(signal.SIGCONT)
+    late.process.resume()
     assert late.made(node.jobs.add("work.next").result(DEADLINE))
     assert first in cluster.runs("ended")
     assert node.jobs.get(job).state == "ACTIVE"
@@ -218,10 +201,10 @@ def test_a_handler_under_a_limit_is_told_to_stop_when_its_owner_stands_still(clu
         added = add(node, 1, "while job.deliveries == 1 and not job.stopping: time.sleep(0.01)")
     owner = cluster.owner()
     cluster.worker(owner)
-    wait_for(cluster.notes)
-    owner.process.send_signal(signal.SIGSTOP)
-    wait_for(lambda: cluster.runs("ended"))
-    owner.process.send_signal(signal.SIGCONT)
+    wait_for(cluster.notes, DEADLINE)
+    owner.process.pause()
+    wait_for(lambda: cluster.runs("ended"), DEADLINE)
+    owner.process.resume()
     with joined(owner) as node:
         check_successes(cluster, added, at_rest(node))
 
@@ -234,13 +217,13 @@ def test_quick_jobs_keep_their_order_and_their_limit_through_a_fault(cluster, fa
         number = {job.id: n for n, job in enumerate(jobs)}
     owner = cluster.owner()
     workers = [cluster.worker(owner, parallel=4) for _ in range(2)]
-    wait_for(lambda: len(cluster.notes()) > 2000)
+    wait_for(lambda: len(cluster.notes()) > 2000, DEADLINE)
     (busy,) = (worker for worker in workers if worker.made(cluster.read[-1][2]))
     before = len(cluster.notes())
     if fault == "pause a worker":
-        busy.process.send_signal(signal.SIGSTOP)
-        wait_for(lambda: len({job for _, job, _ in cluster.notes()}) == len(number))
-        busy.process.send_signal(signal.SIGCONT)
+        busy.process.pause()
+        wait_for(lambda: len({job for _, job, _ in cluster.notes()}) == len(number), DEADLINE)
+        busy.process.resume()
     else:
         victim = owner if fault == "kill the owner" else busy
         victim.kill()
@@ -315,7 +298,7 @@ def test_jobs_whose_owner_and_worker_are_killed_together_do_not_wait_out_their_l
         added = add(node, 20, "until('go')", max_attempts=1)
     owner = cluster.owner()
     worker = cluster.worker(owner, parallel=4)
-    wait_for(lambda: len(cluster.notes()) == 4)
+    wait_for(lambda: len(cluster.notes()) == 4, DEADLINE)
     owner.kill()
     worker.kill()
     (cluster.folder / "go").touch()
@@ -364,7 +347,7 @@ def test_while_workers_come_and_go_each_job_runs_once_within_its_order_and_bound
                 added = add(node, 10, "time.sleep(0.002)", f"work.{kind}.t{n}")
                 kinds.update(dict.fromkeys(added, kind))
         if workers:
-            wait_for(lambda: len(cluster.notes()) >= 2 * (len(kinds) - 150))
+            wait_for(lambda: len(cluster.notes()) >= 2 * (len(kinds) - 150), DEADLINE)
         if chance.randrange(4) < len(workers):
             workers.pop(chance.randrange(len(workers))).leave()
         else:

@@ -10,8 +10,9 @@ from concurrent.futures import ThreadPoolExecutor
 from machines import JOBS, PATIENCE, now, on_machines, say
 
 # isort: split
-from harness import main, wait_for
+from harness import main
 from resident import TOPIC
+from waiting import wait_for
 from wire import PlainListener
 
 
@@ -30,7 +31,7 @@ def pairing(site):
     say(f"a used code: {others[1].refused(*used).strip()}")
     assert not others[1].credential.exists()
     others[1].run("pair", first.address, code)
-    assert offer.process.wait(PATIENCE) == 0
+    assert offer.wait(PATIENCE) == 0
     for newcomer in others[2:]:
         first.pair(newcomer)
     names = [machine.name for machine in machines]
@@ -44,7 +45,7 @@ def pairing(site):
         members.update(first.members())
         return all(member["credential"] for member in members.values())
 
-    wait_for(lambda: f"members lack their credential: {members}", described, PATIENCE)
+    wait_for(described, PATIENCE, lambda: f"members lack their credential: {members}", interval=0.1)
     for name, daemon, node in zip(names, daemons, nodes, strict=True):
         for member in (members[daemon.id], members[node.id]):
             assert (member["security"], member["credential"]) == ("secure", name), member
@@ -120,14 +121,14 @@ def plain_listeners(site):
     listener = PlainListener(second)
     say(node.wait_log("security.dial_refused", "plain"))
     visits = len(listener.visits_of(first))
-    node.wait_until(lambda: "dials again", lambda: len(listener.visits_of(first)) > visits)
+    node.wait_until(lambda: len(listener.visits_of(first)) > visits, "another dial")
     assert "plain" in first.refused(*add, second.endpoint)
     assert not listener.frames_of(first)
     assert not any(TOPIC.encode() in sent for sent in listener.visits_of(first))
 
     # The control: the listener does record the frames of a client that accepts plain text.
     unpaired.start("plain-client", "members", "--node", second.endpoint)
-    wait_for("a plain client sends a frame", lambda: listener.frames_of(unpaired), PATIENCE)
+    wait_for(lambda: listener.frames_of(unpaired), PATIENCE, "a plain client sends a frame")
 
 
 CHECKS = {check.__name__: on_machines(check) for check in (pairing, outsiders, plain_listeners)}

@@ -4,18 +4,18 @@ A machine is a network namespace with its own host name and its own home folder.
 """
 
 import collections
-import contextlib
 import json
 import os
 import shutil
-import sys
 import time
 
 from network import HERE, Network  # This import also makes the harness importable.
 
 # isort: split
-from harness import PROGRAM, Actor, Process, check_outcomes, command, jobs_at, wait_for
+from harness import Actor, Programs, check_outcomes, jobs_at
+from processes import Program, run
 from resident import TOPIC
+from waiting import wait_for
 
 ROUNDS = int(os.environ.get("HEADRACE_ROUNDS", "1"))
 PATIENCE = 60  # Seconds that a test waits for any one condition.
@@ -31,34 +31,19 @@ def say(text):
 class Resident(Actor):
     """The program resident.py. `events` holds its output by kind."""
 
-    def __init__(self, name, folder, arguments, prefix):
-        self.events = collections.defaultdict(list)
-        program = [sys.executable, "-B", str(HERE / "resident.py"), name, *arguments]
-        Process.__init__(self, name, program, folder, prefix)
-        self.ready = self.wait_event("ready", PATIENCE)
-        self.id = self.ready["id"]
-
-    def tell(self, line):
-        print(line, file=self.process.stdin, flush=True)
-
-    def wait_until(self, what, holds):
-        def checked():
-            assert self.alive(), f"{self.name} ended with code {self.process.returncode}"
-            return holds()
-
-        return wait_for(lambda: f"{self.name} {what()}", checked, PATIENCE)
-
     def wait_log(self, code, word=""):
         def logged():
             return [e for e in self.events["log"] if e["code"] == code and word in e["text"]]
 
-        return self.wait_until(lambda: f"logs {code} with {word!r}", logged)[0]["text"]
+        return self.wait_until(logged, f"the log {code} with {word!r}", interval=0.02)[0]["text"]
 
     def wait_all(self, kind, field, names, since):
         def missing():
             return set(names) - {e[field] for e in self.events[kind] if e["at"] > since}
 
-        self.wait_until(lambda: f"has no new {kind} from {missing()}", lambda: not missing())
+        self.wait_until(
+            lambda: not missing(), lambda: f"a new {kind} from {missing()}", interval=0.02
+        )
 
     def wait_results(self, workers, since):
         """Waits until each worker has finished a job that this program added after `since`."""
@@ -93,10 +78,10 @@ class Machine:
 
     def run(self, *arguments, **variables):
         """Runs a command that must succeed, and returns its output."""
-        return command(*arguments, prefix=self.prefix(**variables), timeout=PATIENCE)
+        return run(*arguments, prefix=self.prefix(**variables)).stdout
 
     def attempt(self, *arguments, **variables):
-        return command(*arguments, prefix=self.prefix(**variables), timeout=PATIENCE, code=None)
+        return run(*arguments, prefix=self.prefix(**variables), code=None)
 
     def refused(self, *arguments, **variables):
         """Runs a command that must fail, and returns its error message."""
@@ -106,8 +91,7 @@ class Machine:
 
     def start(self, name, *arguments):
         """Starts a command in the background."""
-        program = [PROGRAM, *arguments]
-        return self.site.keep(Process(name, program, self.site.folder, self.prefix()))
+        return self.site.keep(Program(*arguments, prefix=self.prefix(), name=name))
 
     def daemon(self, *flags):
         name = f"{self.name}-daemon"
@@ -121,16 +105,16 @@ class Machine:
         arguments += [f"--work={topic}" for topic in work] + [f"--add={topic}" for topic in add]
         arguments += ["--events"] if events else []
         prefix = self.prefix(**variables)
-        return self.site.keep(Resident(name or self.name, self.site.folder, arguments, prefix))
+        script = HERE / "resident.py"
+        return self.site.keep(Resident(name or self.name, *arguments, script=script, prefix=prefix))
 
     def pair(self, newcomer):
         """Types the two pairing commands, and returns the arguments of the second one."""
         offer = self.start(f"pair-{newcomer.name}", "pair")
-        while "headrace pair " not in (line := offer.line(PATIENCE)):
-            pass
+        line = offer.stdout.line_with("headrace pair ")
         arguments = ["pair", *line.rpartition("headrace pair ")[2].split()]
         newcomer.run(*arguments)
-        assert offer.process.wait(PATIENCE) == 0, offer.log.read_text()
+        assert offer.wait(PATIENCE) == 0, offer.log()
         return arguments
 
     def members(self):
@@ -151,29 +135,25 @@ class Machine:
             wrong = [expected.get(node) or seen[node]["name"] for node in expected.keys() ^ seen]
             return f"{self.name} is wrong about {wrong}"
 
-        wait_for(difference, complete, PATIENCE, pause=0.1)
+        wait_for(complete, PATIENCE, difference, interval=0.1)
         return seen
 
     def jobs(self):
         return jobs_at(LOCAL, f"{JOBS}.>", self.prefix())
 
 
-class Site:
+class Site(Programs):
     """The machines of one test. All their programs end with the test."""
 
-    def __init__(self, folder, network, cleanup):
-        self.folder, self.network, self.cleanup = folder, network, cleanup
-        self.programs = []
+    def __init__(self, folder, network):
+        super().__init__(folder)
+        self.network = network
+        self.callback(network.close)
         self.machines = [Machine(self, number) for number in network.nodes]
-
-    def keep(self, program):
-        self.programs.append(program)
-        self.cleanup.callback(program.kill)
-        return program
 
     def residents(self):
         """Every resident.py that has run, including those that have ended."""
-        return [program for program in self.programs if isinstance(program, Resident)]
+        return [program for program in self.all if isinstance(program, Resident)]
 
     def pair_all(self):
         for newcomer in self.machines[1:]:
@@ -182,7 +162,7 @@ class Site:
     def check_jobs(self, owners):
         """Stops the producers. Each job must then have one outcome, from the contents sent."""
         residents = self.residents()
-        producers = [each for each in residents if each.alive() and each.events["acked"]]
+        producers = [each for each in residents if each.running and each.events["acked"]]
         for producer in producers:
             producer.tell("stop")
         for producer in producers:
@@ -201,7 +181,7 @@ class Site:
         def states():
             return f"jobs: {collections.Counter(row['state'] for row in jobs.values())}"
 
-        wait_for(states, finished, PATIENCE, pause=0.2)
+        wait_for(finished, PATIENCE, states, interval=0.2)
         say(check_outcomes(sent, told, jobs, residents))
         assert jobs.keys() == sent.keys(), f"nobody has added {jobs.keys() - sent.keys()}"
         for job, row in jobs.items():
@@ -220,7 +200,7 @@ class Site:
             ]
 
         # The line of a publisher may still be in its pipe.
-        wait_for(lambda: f"altered events: {unknown()[:3]}", lambda: not unknown(), PATIENCE)
+        wait_for(lambda: not unknown(), PATIENCE, lambda: f"altered events: {unknown()[:3]}")
         for receiver, events in received.items():
             last = collections.defaultdict(float)
             for event in events:
@@ -237,13 +217,11 @@ def now():
 def on_machines(check, make_network=Network):
     """Turns `check(site)` into a check of the harness. Each round gets new machines."""
 
-    def run(folder):
+    def repeat(folder):
         for _ in range(ROUNDS):
             shutil.rmtree(folder)
             folder.mkdir()
-            with contextlib.ExitStack() as cleanup:
-                network = make_network(folder)
-                cleanup.callback(network.close)
-                check(Site(folder, network, cleanup))
+            with Site(folder, make_network(folder)) as site:
+                check(site)
 
-    return run
+    return repeat

@@ -5,66 +5,53 @@ jobs that are added and run meanwhile have one outcome each. Figures are printed
 """
 
 import json
-import signal
 import sys
 import time
 
 from network import Network  # also finds the harness
 
-from harness import (Actor, Daemon, View, check_outcomes, command, jobs_at, main,
-                     wait_for)
+from harness import Actor, Programs, View, check_outcomes, jobs_at, main
+from processes import run
+from waiting import wait_for
 
 PYTHON_NODES = ("adder", "w2", "w4")
 # Enough that each worker has jobs at any moment, and one of them alone falls behind.
 RUNS = ("--seconds", "0.3", "--parallel", "2")
 
 
-class Cluster:
+class Cluster(Programs):
     """Daemons n1 to n5, each in its namespace and watched. n1 owns jobs that are added beside it;
     w2 and w4 run them, beside n2 and n4."""
 
     def __init__(self, folder, network, size):
-        self.network, self.folder, self.size = network, folder, size
-        self.daemons, self.views, self.programs = {}, {}, []
-        try:
-            self.start()
-        except BaseException:
-            self.close()
-            raise
+        super().__init__(folder)
+        self.network, self.size = network, size
+        self.daemons, self.views = {}, {}
+        self.callback(network.close)
 
     def start(self):
         for node in self.network.nodes:
             self.daemons[node] = self.daemon(node)
         for node in self.network.nodes:
-            self.views[node] = self.keep(View(f"n{node}", self.folder, self.network.endpoint(node),
+            self.views[node] = self.keep(View(f"n{node}", self.network.endpoint(node),
                                               self.network.prefix(node)))
         self.workers = [self.actor("work", "w2", 2, *RUNS), self.actor("work", "w4", 4, *RUNS)]
         self.adder = self.actor("add", "adder", 1, "--period", "0.1", "--size", str(self.size))
         self.took = self.converge(set(), 30)
-        wait_for("both workers have run jobs",
-                 lambda: all(len(w.events.get("end", [])) >= 2 for w in self.workers), 20)
+        wait_for(lambda: all(len(w.events.get("end", [])) >= 2 for w in self.workers),
+                 20, "both workers have run jobs")
         self.began = time.monotonic()
-
-    def keep(self, program):
-        self.programs.append(program)
-        return program
 
     def daemon(self, node):
         join = ["--join", self.network.endpoint(1 if node > 1 else 2)]
-        return self.keep(Daemon(f"n{node}", self.folder, "--insecure", *join,
-                                listen=self.network.endpoint(node),
-                                prefix=self.network.prefix(node)))
+        return super().daemon(f"n{node}", "--insecure", *join, listen=self.network.endpoint(node),
+                              prefix=self.network.prefix(node))
 
     def actor(self, role, name, node, *options):
         where = f"tcp://{self.network.address(node)}:*"
-        return self.keep(Actor(role, name, self.folder, "--insecure", "--listen", where, "--join",
+        return self.keep(Actor(name, role, "--insecure", "--listen", where, "--join",
                                self.network.endpoint(node), "--owner", self.network.endpoint(1),
                                *options, prefix=self.network.prefix(node)))
-
-    def close(self):
-        for program in reversed(self.programs):
-            program.kill()
-        self.network.close()
 
     def names(self):
         return {f"n{node}" for node in self.network.nodes} | set(PYTHON_NODES)
@@ -83,13 +70,14 @@ class Cluster:
                                      not in ("dead", "gone"))}
                     for node in observers}
 
-        wait_for(lambda: f"wrong views: {wrong()}", lambda: not any(wrong().values()), timeout)
+        wait_for(lambda: not any(wrong().values()), timeout, lambda: f"wrong views: {wrong()}",
+                 interval=0.05)
         return time.monotonic() - began
 
     def members(self, node):
         """Whom a node takes for alive right now."""
-        rows = json.loads(command("members", "--json", "--node", self.network.endpoint(node),
-                                  prefix=self.network.prefix(node)))
+        rows = json.loads(run("members", "--json", "--node", self.network.endpoint(node),
+                              prefix=self.network.prefix(node)).stdout)
         return {row["name"] for row in rows if row["state"] == "alive"}
 
     def check_no_flaps(self, side, names=None):
@@ -107,8 +95,7 @@ class Cluster:
         return suspicions
 
     def jobs_end_well(self, timeout=60):
-        self.adder.process.stdin.write("stop\n")
-        self.adder.process.stdin.flush()
+        self.adder.tell("stop")
         self.adder.wait_event("done", timeout)
         acknowledged = [event["job"] for event in self.adder.events["acked"]]
         told = {event["job"]: event["run"] for event in self.adder.events["outcome"]}
@@ -123,12 +110,10 @@ def say(text):
 def with_cluster(check, size=100, **network):
     """`size`: of a job's payload."""
     def run(folder):
-        cluster = Cluster(folder, Network(folder, **network), size)
-        say(f"views complete after {cluster.took:.1f} s")
-        try:
+        with Cluster(folder, Network(folder, **network), size) as cluster:
+            cluster.start()
+            say(f"views complete after {cluster.took:.1f} s")
             check(cluster)
-        finally:
-            cluster.close()
 
     return run
 
@@ -181,7 +166,7 @@ def delay(cluster):
     say(f"all alive after {cluster.converge(set(), 20):.1f} s")
     say(f"suspicions: {cluster.check_no_flaps(cluster.network.nodes)}")
     where = ("--node", cluster.network.endpoint(1))
-    rows = json.loads(command("members", "--json", *where, prefix=cluster.network.prefix(1)))
+    rows = json.loads(run("members", "--json", *where, prefix=cluster.network.prefix(1)).stdout)
     trips = [row["round_trip_us"] / 1000 for row in rows if row["name"] in ("n2", "n3", "n4", "n5")]
     say(f"round trips as n1 sees them: {', '.join(f'{trip:.0f} ms' for trip in trips)}")
     assert len(trips) == 4 and all(200 <= trip < 900 for trip in trips)
@@ -229,21 +214,22 @@ def seed(cluster):
             say(f"all know after {cluster.converge({'n1'}, 30, others):.1f} s")
         began = time.monotonic()
         cluster.daemons[1] = cluster.daemon(1)
-        wait_for("the others know of its new life", lambda: min(lives()) > before, 30)
-        wait_for("it knows the others again", lambda: cluster.members(1) >= cluster.names(), 30)
+        wait_for(lambda: min(lives()) > before, 30, "the others know of its new life")
+        wait_for(lambda: cluster.members(1) >= cluster.names(),
+                 30, "it knows the others again", 0.1)
         cluster.converge(set(), 30)
         say(f"back after {time.monotonic() - began:.1f} s")
     late = cluster.actor("work", "late", 1, *RUNS)
     cluster.workers.append(late)
-    wait_for("the newcomer has run a job", lambda: late.events.get("end"), 30)
+    wait_for(lambda: late.events.get("end"), 30, "the newcomer has run a job")
     cluster.check_no_flaps(others, cluster.names() - {"n1"})
     cluster.jobs_end_well()
 
 
 def stopped_5_s(cluster):
-    cluster.daemons[3].signal(signal.SIGSTOP)
+    cluster.daemons[3].pause()
     stand(5)
-    cluster.daemons[3].signal(signal.SIGCONT)
+    cluster.daemons[3].resume()
     say(f"all alive after {cluster.converge(set(), 15):.1f} s")
     say(f"suspicions: {cluster.check_no_flaps(cluster.network.nodes)}")
     cluster.jobs_end_well()
@@ -251,11 +237,11 @@ def stopped_5_s(cluster):
 
 def stopped_60_s(cluster):
     stopped = time.monotonic()
-    cluster.daemons[3].signal(signal.SIGSTOP)
+    cluster.daemons[3].pause()
     say(f"all know after {cluster.converge({'n3'}, 30, (1, 2, 4, 5)):.1f} s")
     stand(60 - (time.monotonic() - stopped))
     cluster.converge({"n3"}, 1, (1, 2, 4, 5))
-    cluster.daemons[3].signal(signal.SIGCONT)
+    cluster.daemons[3].resume()
     say(f"back after {cluster.converge(set(), 10):.1f} s")
     cluster.check_no_flaps(cluster.network.nodes, cluster.names() - {"n3"})
     cluster.jobs_end_well()

@@ -11,7 +11,8 @@ import sys
 HERE = pathlib.Path(__file__).resolve().parent
 sys.path.insert(0, str(HERE.parent / "fault"))
 
-from harness import Process, Skip  # noqa: E402
+from harness import Skip  # noqa: E402
+from processes import Process  # noqa: E402
 
 
 def run(*command, **options):
@@ -88,8 +89,7 @@ class Network:
 
     def delay(self, folder, delay_ms):
         names = [self.name(node) for node in self.nodes]
-        self.forwarder = Process("forwarder", [sys.executable, str(HERE / "forwarder.py"),
-                                               str(delay_ms), *names], folder)
+        self.forwarder = Process([sys.executable, HERE / "forwarder.py", delay_ms, *names])
         assert self.forwarder.line() == "ready"
 
     # --- Faults. heal() ends those of nftables.
@@ -127,6 +127,6 @@ class Network:
 
     def close(self):
         if self.forwarder:
-            self.forwarder.kill()
+            self.forwarder.close()
         for name in self.made:
             subprocess.run(("ip", "netns", "delete", name), capture_output=True, timeout=30)

@@ -145,7 +145,7 @@ def end_at_error(failure):
 
 def main():
     parser = argparse.ArgumentParser()
-    parser.add_argument("name")
+    parser.add_argument("--name", required=True)
     parser.add_argument("options", type=json.loads, help="the arguments of headrace.Node")
     parser.add_argument("--work", action="append", default=[], help="run the jobs of this topic")
     parser.add_argument("--add", action="append", default=[], help="add jobs to this topic")

@@ -10,7 +10,8 @@ from machines import JOBS, PATIENCE, now, on_machines, say
 
 # isort: split
 import resident
-from harness import main, seeded, wait_for
+from harness import main, seeded
+from waiting import wait_for
 from wire import ForwardedNetwork, Forwarder, Place
 
 PLANTED = {
@@ -65,7 +66,7 @@ class Pair:
         site.check_jobs(self.machines)
         site.check_events()
         for node in self.nodes:
-            assert node.end(PATIENCE) == 0, f"{node.name} ended with {node.process.returncode}"
+            assert node.stop(timeout=PATIENCE) == 0, f"{node.name} ended with {node.returncode}"
 
 
 def record(site, secure):
@@ -81,9 +82,7 @@ def record(site, secure):
     def received_bytes():
         return sum(e["size"] for e in receiver.events["received"] if e["sender"] == second.name)
 
-    receiver.wait_until(
-        lambda: "gets a large event", lambda: received_bytes() > max(resident.SIZES)
-    )
+    receiver.wait_until(lambda: received_bytes() > max(resident.SIZES), "a large event")
     pair.check_outcomes(site)
     assert pair.forwarder.recorded_bytes() > received_bytes()
     seen = {what for what, word in PLANTED.items() if pair.forwarder.has_seen(word)}
@@ -148,7 +147,7 @@ def alter_connecting(pair, places, alteration):
 def alter_messages(pair, places, alteration):
     pair.forwarder.alter(places, alteration)
     pending = pair.forwarder.pending
-    wait_for(lambda: f"no traffic at {pending()}", lambda: not pending(), PATIENCE)
+    wait_for(lambda: not pending(), PATIENCE, lambda: f"no traffic at {pending()}", interval=0.02)
     pair.wait_traffic()
 
 

@@ -10,7 +10,8 @@ import sys
 from machines import JOBS, PATIENCE, now, on_machines, say
 
 # isort: split
-from harness import main, wait_for
+from harness import main
+from waiting import wait_for
 
 RELEASED = os.environ.get("HEADRACE_UPGRADE_FROM")
 SHARED = f"{JOBS}.shared"
@@ -18,7 +19,7 @@ SHARED = f"{JOBS}.shared"
 
 def end(*programs):
     for program in programs:
-        assert program.end(PATIENCE) == 0, f"{program.name}: code {program.process.returncode}"
+        assert program.stop(timeout=PATIENCE) == 0, f"{program.name}: code {program.returncode}"
 
 
 class Revocation:
@@ -49,7 +50,7 @@ class Revocation:
 
     def wait_refused_at(self, machine):
         what = f"{machine.name} refuses the revoked key"
-        wait_for(what, lambda: self.is_refused_at(machine), PATIENCE, pause=0.2)
+        wait_for(lambda: self.is_refused_at(machine), PATIENCE, what, interval=0.2)
 
     def cut(self):
         """Revokes a worker while it runs a job, and while another node is offline."""
@@ -164,7 +165,9 @@ class Upgrade:
             return {member["security"] for member in self.owners[0].members().values()}
 
         self.owners[0].wait_members(self.nodes.values())
-        wait_for(lambda: f"the modes are {modes()}", lambda: modes() == {mode}, PATIENCE)
+        wait_for(
+            lambda: modes() == {mode}, PATIENCE, lambda: f"the modes are {modes()}", interval=0.1
+        )
 
     def check(self):
         say(f"starting from {RELEASED or 'the current version'}")

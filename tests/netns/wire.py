@@ -74,7 +74,7 @@ class PlainListener:
     def __init__(self, machine):
         self.visits = []  # Pairs of the visitor's address and its bytes.
         site = machine.site
-        serve(site.cleanup, site.network.name(machine.number), machine.address, self.record)
+        serve(site, site.network.name(machine.number), machine.address, self.record)
 
     def record(self, connection, _port):
         received = bytearray()
@@ -140,8 +140,8 @@ class Forwarder:
         self.alterations = {}
         self.connections = set()
         for near, far in ((3, 4), (4, 3)):
-            self.listen(site.cleanup, near, far)
-        site.cleanup.callback(self.disconnect)
+            self.listen(site, near, far)
+        site.callback(self.disconnect)
 
     def listen(self, cleanup, near, far):
         address = self.network.address(near)
