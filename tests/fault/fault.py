@@ -332,6 +332,9 @@ def damaged_table(folder):
         owner, ids = owner_of_jobs(programs, 300)
         owner = programs.restart(owner)  # an open makes a table of the log
         owner.kill()
+        # This log would become a second table. After 100 lookups that read both tables, LevelDB
+        # would compact them, and a compaction that meets damage stops all writes.
+        os.truncate(largest(owner, "*.log"), 0)
         table = largest(owner, "*.ldb")
         rows = table.read_bytes()
         flip(table, rows.index(bytes.fromhex(ids[0])))  # among the records
