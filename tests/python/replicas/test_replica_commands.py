@@ -12,7 +12,7 @@ import credentials
 import headrace
 import pytest
 from headrace import aio
-from replica_sets import DEADLINE, Cluster, cluster, slow  # noqa: F401
+from replica_sets import DEADLINE, Cluster, cluster  # noqa: F401
 from waiting import wait_for
 
 
@@ -76,15 +76,20 @@ def test_a_set_is_created_changed_and_dissolved(cluster):  # noqa: F811
 
 
 @pytest.mark.parametrize(
-    "verb", ["add", pytest.param("promote", marks=slow), pytest.param("remove", marks=slow)]
+    "verb",
+    [
+        "add",
+        pytest.param("promote", marks=pytest.mark.ci),
+        pytest.param("remove", marks=pytest.mark.ci),
+    ],
 )
 def test_a_change_outlasts_a_host_that_misses_one_survey(cluster, verb):  # noqa: F811
     cluster.create(*("ab" if verb == "add" else "abc"))
     cluster.run("replicas", "promote", "main", "a")
-    resume = threading.Timer(1.7, cluster["c"].resume)  # A survey waits for 1.5 s.
+    resume = threading.Timer(1.7, cluster["c"].process.resume)  # A survey waits for 1.5 s.
     with headrace.connect(cluster["a"].endpoint) as client:
         client.members()
-        cluster["c"].pause()
+        cluster["c"].process.pause()
         resume.start()
         info = getattr(client.replicas, verb)("main", "b" if verb == "remove" else "c")
     resume.join()
@@ -92,7 +97,7 @@ def test_a_change_outlasts_a_host_that_misses_one_survey(cluster, verb):  # noqa
     assert info.primary == ("c" if verb == "promote" else "a")
 
 
-@slow
+@pytest.mark.ci
 def test_a_wiped_host_is_replaced_and_a_lost_quorum_is_recovered(cluster):  # noqa: F811
     cluster.create()
     cluster.run("replicas", "promote", "main", "a")
@@ -122,7 +127,7 @@ def test_a_wiped_host_is_replaced_and_a_lost_quorum_is_recovered(cluster):  # no
     assert "only host" in refusal(cluster, "replicas remove main a")
 
 
-@slow
+@pytest.mark.ci
 def test_a_set_without_a_primary_keeps_its_name_and_a_host_can_leave_it(cluster):  # noqa: F811
     created = cluster.create("a", "b")
     add_job(cluster)
@@ -256,7 +261,7 @@ def test_a_restored_host_is_rebuilt_and_a_backup_can_recover_the_set(cluster):  
     assert waiting_jobs(cluster) == saved
 
 
-@slow
+@pytest.mark.ci
 def test_a_repaired_replica_does_not_pass_for_an_intact_one(tmp_path):
     with Cluster(tmp_path) as site:
         site.start("a")
@@ -277,7 +282,7 @@ def test_a_repaired_replica_does_not_pass_for_an_intact_one(tmp_path):
         assert set() < waiting_jobs(site) <= jobs
 
 
-@slow
+@pytest.mark.ci
 def test_a_gap_that_a_repair_has_left_does_not_stop_the_set(tmp_path):
     with Cluster(tmp_path) as site:
         site.start("a")

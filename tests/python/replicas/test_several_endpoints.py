@@ -4,7 +4,6 @@ import asyncio
 import json
 import os
 import socket
-import subprocess
 import threading
 
 import django_site
@@ -12,8 +11,8 @@ import headrace
 import headrace.aio
 import pytest
 from consoles import Server
-from processes import PROGRAM, reserved_endpoint
-from replica_sets import DEADLINE, Cluster, slow
+from processes import Program, reserved_endpoint, run
+from replica_sets import DEADLINE, Cluster
 from waiting import wait_for
 from worker_site import site  # noqa: F401 - a fixture
 
@@ -37,25 +36,12 @@ def node_options(*endpoints):
     return [f"--node={endpoint}" for endpoint in endpoints]
 
 
-def run(*arguments, **environment):
-    return subprocess.run(
-        ["env", *(f"{name}={text}" for name, text in environment.items()), PROGRAM, *arguments],
-        capture_output=True,
-        text=True,
-        timeout=DEADLINE,
-        check=False,
-    )
-
-
 def test_every_form_of_a_list_reaches_the_node_that_answers(node, silent):
     dead = reserved_endpoint()
     bare = node.endpoint.removeprefix("tcp://")
-    for done in (
-        run("job", "add", "t", *node_options(dead, silent, node.endpoint)),
-        run("job", "add", "t", "--node", f"{dead}, {bare}"),
-        run("job", "add", "t", HEADRACE_NODE=f"{dead},{bare}"),
-    ):
-        assert done.returncode == 0, done.stderr
+    run("job", "add", "t", *node_options(dead, silent, node.endpoint))
+    run("job", "add", "t", "--node", f"{dead}, {bare}")
+    run("job", "add", "t", env=os.environ | {"HEADRACE_NODE": f"{dead},{bare}"})
     with headrace.connect([silent, bare]) as client:
         assert client.endpoint == f"{silent},{node.endpoint}"
         client.jobs.add("t")
@@ -70,8 +56,7 @@ def test_every_form_of_a_list_reaches_the_node_that_answers(node, silent):
 
 def test_an_error_names_all_endpoints_and_the_client_tries_again(tmp_path, silent):
     dead = reserved_endpoint()
-    done = run("members", *node_options(dead, other := reserved_endpoint()))
-    assert done.returncode == 1
+    done = run("members", *node_options(dead, other := reserved_endpoint()), code=1)
     assert f"{dead} (cannot connect), {other} (cannot connect)" in done.stderr
     with (
         headrace.connect([dead, silent], timeout=1) as client,
@@ -137,8 +122,7 @@ def test_an_open_add_is_not_repeated_at_another_owner(pair):
     a, b = pair["a"], pair["b"]
     with headrace.connect([a.endpoint, later := reserved_endpoint()]) as client:
         events = client.subscribe("news")
-        a.pause()
-        os.waitid(os.P_PID, a.process.pid, os.WSTOPPED)
+        a.process.pause()
         add = client.jobs.submit("t")
         options = {"cluster": pair.name, "join": b.endpoint, "listen": later}
         with headrace.Node(name="later", owner="b", **options) as node:
@@ -151,7 +135,7 @@ def test_an_open_add_is_not_repeated_at_another_owner(pair):
             assert client.jobs.count(topic="t") == 0
 
 
-@pytest.mark.parametrize("secure", [False, pytest.param(True, marks=slow)])
+@pytest.mark.parametrize("secure", [False, pytest.param(True, marks=pytest.mark.ci)])
 def test_adds_keep_their_order_and_happen_once_while_hosts_fail(tmp_path, secure):
     with Cluster(tmp_path, secure=secure) as cluster:
         cluster.start("a", "b", "c")
@@ -180,10 +164,10 @@ def test_adds_keep_their_order_and_happen_once_while_hosts_fail(tmp_path, secure
                 if secure:
                     cluster["a"].kill()
                 else:
-                    cluster["a"].pause()
+                    cluster["a"].process.pause()
                 await_progress()
                 if not secure:
-                    cluster["a"].resume()  # It now passes on the adds that it had received.
+                    cluster["a"].process.resume()  # It now passes on the adds that it had received.
                     await_progress()
             finally:
                 stop.set()
@@ -201,9 +185,8 @@ def test_workers_and_the_console_outlive_the_node_that_they_followed(pair, site)
     a, b = pair["a"], pair["b"]
     nodes = node_options(reserved_endpoint(), a.endpoint, b.endpoint)
     worker = site.start(*nodes, "--max-jobs=1")
-    command = [PROGRAM, "job", "run", "shell", *nodes, "--", "echo", "done"]
-    shell = pair.cleanup.enter_context(subprocess.Popen(command, env=pair.environment))
-    pair.cleanup.callback(shell.kill)
+    shell = Program("job", "run", "shell", *nodes, "--", "echo", "done", env=pair.environment)
+    pair.cleanup.callback(shell.close)
     app = headrace.App("site", node=[a.endpoint, b.endpoint])
     with Server(a.endpoint, *node_options(b.endpoint)) as console, app.client as client:
         client.jobs.add("shell").result(DEADLINE)

@@ -2,24 +2,20 @@
 
 import contextlib
 import json
-import os
 import shutil
-import signal
-import subprocess
-import time
 import uuid
 from pathlib import Path
 
 import credentials
 import pytest
-from processes import PROGRAM, reserved_endpoint
+from processes import Daemon, reserved_endpoint, run
+from waiting import wait_for
 
 DEADLINE = 90
-slow = pytest.mark.skipif("HEADRACE_ROUNDS" not in os.environ, reason="slow; set HEADRACE_ROUNDS")
 
 
 class Host:
-    """One daemon. Its log collects the standard error of all its runs."""
+    """A machine with a daemon. `process` is the daemon's latest run."""
 
     def __init__(self, cluster, name, arguments):
         self.cluster = cluster
@@ -31,45 +27,34 @@ class Host:
 
     @property
     def running(self):
-        return self.process is not None and self.process.poll() is None
-
-    def log(self):
-        return self.data.with_suffix(".log").read_text()
+        return self.process is not None and self.process.running
 
     def start(self, *arguments):
         """Starts the daemon with the other hosts as its seeds, and waits until it listens."""
         assert not self.running
-        command = [PROGRAM, "node", "--json", "--name", self.name, "--data", self.data]
-        command += ["--cluster", self.cluster.name, "--listen", self.endpoint]
-        command += [f"--join={host.endpoint}" for host in self.cluster.hosts if host is not self]
-        with self.data.with_suffix(".log").open("a") as log:
-            self.process = subprocess.Popen(
-                [*command, *self.arguments, *arguments],
-                env=self.cluster.environment,
-                stdin=subprocess.DEVNULL,
-                stdout=subprocess.PIPE,
-                stderr=log,
-            )
+        options = [
+            "--json",
+            "--name",
+            self.name,
+            "--data",
+            self.data,
+            "--cluster",
+            self.cluster.name,
+        ]
+        options += [f"--join={host.endpoint}" for host in self.cluster.hosts if host is not self]
+        options += [*self.arguments, *arguments]
+        self.process = Daemon(*options, listen=self.endpoint, env=self.cluster.environment)
         self.cluster.cleanup.enter_context(self.process)
-        self.cluster.cleanup.callback(self.process.kill)
-        assert self.process.stdout.readline(), self.log()
+        self.cluster.cleanup.callback(self.process.close)
 
     def kill(self, wipe=False):
         """Ends the daemon with SIGKILL. With `wipe`, its data directory is lost as well."""
         self.process.kill()
-        self.process.wait(DEADLINE)
         if wipe:
             shutil.rmtree(self.data)
 
     def stop(self):
-        self.process.terminate()
-        assert self.process.wait(DEADLINE) == 0, self.log()
-
-    def pause(self):
-        self.process.send_signal(signal.SIGSTOP)
-
-    def resume(self):
-        self.process.send_signal(signal.SIGCONT)
+        assert self.process.stop(timeout=DEADLINE) == 0, self.process.report()
 
 
 class Cluster:
@@ -118,25 +103,15 @@ class Cluster:
             alive = {row["name"] for row in rows if row["state"] == "alive" and row["version"]}
             return alive >= {other.name for other in running}
 
-        self._until(lambda: all(map(knows_all, running)), lambda: "the daemons have not met")
+        wait_for(lambda: all(map(knows_all, running)), DEADLINE, "the daemons to meet", 0.1)
 
     def run(self, *arguments, at=None, code=0):
         """Runs a command at the host `at`, by default at the first running one.
 
         The command must exit with `code`, unless that is None.
         """
-        done = subprocess.run(
-            [PROGRAM, *arguments],
-            env=self.environment | {"HEADRACE_NODE": at.endpoint if at else self._any_endpoint()},
-            cwd=self.folder,
-            stdin=subprocess.DEVNULL,
-            capture_output=True,
-            text=True,
-            timeout=2 * DEADLINE,
-            check=False,
-        )
-        assert code in (None, done.returncode), done.stdout + done.stderr
-        return done
+        env = self.environment | {"HEADRACE_NODE": at.endpoint if at else self._any_endpoint()}
+        return run(*arguments, code=code, env=env, cwd=self.folder, timeout=DEADLINE)
 
     def json(self, *arguments, **options):
         return json.loads(self.run(*arguments, "--json", **options).stdout)
@@ -160,7 +135,7 @@ class Cluster:
             info = self.info(name, at)
             return info if info and holds(info) else None
 
-        return self._until(matching, lambda: self.info(name, at))
+        return wait_for(matching, DEADLINE, lambda: f"a change of {self.info(name, at)}", 0.1)
 
     def wait_healthy(self, name="main", at=None):
         return self.wait(lambda info: info["state"] == "healthy", name, at)
@@ -172,13 +147,6 @@ class Cluster:
 
     def _any_endpoint(self):
         return (self.endpoints or [self.hosts[0].endpoint])[0]
-
-    def _until(self, attempt, describe):
-        deadline = time.monotonic() + DEADLINE
-        while not (found := attempt()):
-            assert time.monotonic() < deadline, describe()
-            time.sleep(0.1)
-        return found
 
 
 @pytest.fixture
