@@ -6,6 +6,9 @@ from contextlib import closing
 from pathlib import Path
 
 import pytest
+
+sys.path.append(str(Path(__file__).parents[1] / "python" / "support"))
+
 from farm import FarmMachines
 from machines import Machines, Unavailable
 from page import ROOT

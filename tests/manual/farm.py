@@ -7,15 +7,15 @@ import fcntl
 import itertools
 import json
 import re
-import subprocess
 import sys
-import time
 from collections import Counter
 from pathlib import Path
 
 from machines import Machines
 from output import PAIRING_CODE
+from processes import run_command
 from terminal import PATIENCE
+from waiting import wait_for
 
 HOSTS = {"anvil": "192.168.1.10", "birch": "192.168.1.11", "cedar": "192.168.1.12"}
 DAEMON, WORKER = "headrace", "headrace-worker@render"
@@ -53,14 +53,6 @@ class FarmMachines(Machines):
             f"find {hidden} -mindepth 1 -maxdepth 1 ! -name 'headrace*' ! -name backup "
             f"-exec ln -s -t {folder} {{}} +",
         )
-
-
-def wait_for(what, holds):
-    deadline = time.monotonic() + PATIENCE
-    while not (result := holds()):
-        assert time.monotonic() < deadline, f"waited in vain until {what()}"
-        time.sleep(0.2)
-    return result
 
 
 class Farm:
@@ -109,15 +101,9 @@ class Farm:
         terminal.take()
 
     def attempt(self, host, command, text=""):
-        return subprocess.run(
-            [*self.reader.machines.prefix(host, str(self.folder)), "sh", "-c", command],
-            env=self.reader.environment_of(host),
-            input=text,
-            capture_output=True,
-            text=True,
-            timeout=PATIENCE,
-            check=False,
-        )
+        prefix = self.reader.machines.prefix(host, str(self.folder))
+        options = {"env": self.reader.environment_of(host), "input": text, "timeout": PATIENCE}
+        return run_command(["sh", "-c", command], prefix=prefix, code=None, **options)
 
     def run(self, host, command, text=""):
         done = self.attempt(host, command, text)
@@ -153,7 +139,7 @@ class Farm:
             status = json.loads(self.attempt(host, "headrace status --json").stdout)
             return status["status"] != "unknown" and status
 
-        return wait_for(lambda: f"the daemon of {host} answers", answer)
+        return wait_for(answer, PATIENCE, lambda: f"the daemon of {host} answers", interval=0.2)
 
     def frames(self, options, host="birch"):
         """The frames of the jobs that `job list` selects at the owners that are online."""
@@ -162,8 +148,10 @@ class Farm:
 
     def wait_for_frames(self, options, wanted):
         wait_for(
-            lambda: f"`job list {options}` has the frames {wanted - self.frames(options)}",
             lambda: wanted <= self.frames(options),
+            PATIENCE,
+            lambda: f"`job list {options}` has the frames {wanted - self.frames(options)}",
+            interval=0.2,
         )
 
     def renderings(self):

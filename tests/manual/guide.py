@@ -2,8 +2,9 @@
 
 import re
 
-from farm import wait_for
 from page import ROOT, blocks
+from terminal import PATIENCE
+from waiting import wait_for
 
 PAGE = ROOT / "docs/operations/operators-guide.md"
 COMMAND = re.compile(r"^(anvil|birch|cedar)# (.*)\n", re.MULTILINE)
@@ -76,6 +77,10 @@ class Guide:
                 f"It exited with {last['code']} and printed:\n{last['printed']}"
             )
 
-        match = wait_for(difference, attempt) if LOOKS.match(command) else attempt()
+        match = (
+            wait_for(attempt, PATIENCE, difference, interval=0.2)
+            if LOOKS.match(command)
+            else attempt()
+        )
         assert match, f"the page says that {difference()}"
         self.real_ids |= dict(zip(re.findall(ID, shown), match.groups(), strict=True))

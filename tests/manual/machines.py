@@ -4,9 +4,12 @@ The machines are namespaces. A page can therefore use the default port, the beac
 meets no node of another test. When the first process ends, the kernel ends all the others.
 """
 
+import contextlib
 import os
 import subprocess
 from pathlib import Path
+
+from processes import Process, run_command
 
 ADDRESSES = {"1": "192.168.1.10", "2": "192.168.1.11"}
 USER = [] if os.geteuid() == 0 else ["--user"]
@@ -36,15 +39,11 @@ class Machines:
 
     def start(self, machine, unshare):
         """Starts a process that keeps the namespaces of a machine until its input is closed."""
-        holder = subprocess.Popen(
-            [*unshare, "--fork", "bash", "-c", "echo $$; read"],
-            stdin=subprocess.PIPE,
-            stdout=subprocess.PIPE,
-            stderr=subprocess.STDOUT,
-            text=True,
+        holder = Process(
+            [*unshare, "--fork", "bash", "-c", "echo $$; read"], stderr=subprocess.STDOUT
         )
         self.holders.append(holder)
-        self.inner_pids[machine] = holder.stdout.readline().strip()
+        self.inner_pids[machine] = holder.line()
         if not self.inner_pids[machine].isdigit():
             raise Unavailable(self.inner_pids[machine])
         pid = holder.pid
@@ -65,7 +64,7 @@ class Machines:
         )
 
     def run(self, machine, command):
-        subprocess.run([*self.prefix(machine, "/"), "sh", "-c", command], check=True, timeout=30)
+        run_command(["sh", "-c", command], prefix=self.prefix(machine, "/"))
 
     def prefix(self, machine, folder):
         """The words in front of a command that runs it on that machine, in that folder."""
@@ -75,4 +74,6 @@ class Machines:
 
     def close(self):
         for holder in reversed(self.holders):
-            holder.communicate(timeout=60)
+            with contextlib.closing(holder):
+                holder.stdin.close()
+                holder.wait()

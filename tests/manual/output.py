@@ -11,12 +11,14 @@ VARYING = [
     PAIRING_CODE,
 ]
 SPECIAL = re.compile("|".join(f"({kind})" for kind in [*VARYING, r"\.\.\."]))
-# Log lines that arrive at unpredictable moments. Pages leave them out.
+# Log lines that arrive at unpredictable moments. Pages leave them out. The reader checks the
+# reported deaths at the end of a page.
 BACKGROUND_LOG = re.compile(
     r"^.*(?:Z INFO (?:member\.\w+|change\.made): | is dead: it has crashed"
     r"|: no node answers there; | is nearly full \().*\n",
     re.MULTILINE,
 )
+DEATH = re.compile(r"(\S+) \([0-9a-f]{32}\) at \S+ is dead")
 
 
 def tidy(text):

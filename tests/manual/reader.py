@@ -31,6 +31,7 @@ class Reader:
         self.environment = environment
         self.terminals = {}
         self.unused_files = set()
+        self.kills = 0
 
     def follow(self, blocks):
         for block, following in zip(blocks, [*blocks[1:], None], strict=True):
@@ -43,6 +44,10 @@ class Reader:
             printed = skip_output(terminal)
             ended = PROMPT.search(printed)
             assert not ended or ended[1] == "0", f"a command failed:\n{printed}"
+        dead = set(output.DEATH.findall(self.transcripts()))
+        if self.kills:  # The node of a replica set dies with its primary.
+            dead -= {name for b in blocks for name in re.findall(r"replicas create (\S+)", b.text)}
+        assert len(dead) <= self.kills, f"the page kills {self.kills} programs, but {dead} died"
 
     def follow_block(self, block, following):
         directives = block.directives
@@ -106,6 +111,7 @@ class Reader:
             if key:
                 skip_output(terminal)
                 terminal.type(KEYS[key])
+                self.kills += key == "^\\"
                 terminal.finish()
                 compare(shown, terminal.take())
                 continue
@@ -124,8 +130,10 @@ class Reader:
 
     def pairing_code(self):
         """The code that the page's `headrace pair` has printed."""
-        printed = "".join(terminal.transcript for terminal in self.terminals.values())
-        return re.findall(output.PAIRING_CODE, printed)[0]
+        return re.findall(output.PAIRING_CODE, self.transcripts())[0]
+
+    def transcripts(self):
+        return "".join(terminal.transcript for terminal in self.terminals.values())
 
     def close(self):
         self.machines.close()

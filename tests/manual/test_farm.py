@@ -6,8 +6,11 @@ acknowledged job must have succeeded, except the jobs that the guide says are lo
 
 import json
 
-from farm import Farm, wait_for
+import pytest
+from farm import Farm
 from guide import Guide
+from terminal import PATIENCE
+from waiting import wait_for
 
 SLOTS = 6  # Three workers run two frames each.
 
@@ -17,13 +20,15 @@ def start_work(farm, count=12):
     farm.hold_frames()
     frames = farm.add("birch", count)
     wait_for(
-        lambda: f"{SLOTS} frames run, and anvil owns {count}: {farm.status()}",
         lambda: (
             any(
                 host["name"] == "anvil" and host["owns"] == count for host in farm.status()["hosts"]
             )
             and len(farm.frames("--state active")) == SLOTS
         ),
+        PATIENCE,
+        lambda: f"{SLOTS} frames run, and anvil owns {count}: {farm.status()}",
+        interval=0.2,
     )
     return frames
 
@@ -39,19 +44,26 @@ def wait_for_report(farm, count):
         sent = report("anvil")
         return f'"queues":{{"render":{count}}}' in sent and sent == report("birch")
 
-    wait_for(lambda: f"anvil reports {count} jobs: {report('birch')}", has_arrived)
+    wait_for(
+        has_arrived,
+        PATIENCE,
+        lambda: f"anvil reports {count} jobs: {report('birch')}",
+        interval=0.2,
+    )
 
 
 def set_up(farm, guide):
     common, head = guide.take("[queue.render]").split("\n\n")
     farm.install(common + "\n", head)
     wait_for(
-        lambda: f"each host knows all workers and the home of render: {farm.status()}",
         lambda: all(
             sum(host["workers"] for host in status["hosts"]) == 3
             and status["queues"][-1]["home"] == "anvil"
             for status in map(farm.status, ("anvil", "birch", "cedar"))
         ),
+        PATIENCE,
+        lambda: f"each host knows all workers and the home of render: {farm.status()}",
+        interval=0.2,
     )
     members = json.loads(farm.run("birch", "headrace members --json"))
     assert [member["security"] for member in members] == ["secure"] * 6
@@ -111,7 +123,9 @@ def broken_worker(farm, guide):
         farm.add("birch", 20)
         return any(trouble["code"] == "worker.paused" for trouble in farm.status()["troubles"])
 
-    wait_for(lambda: f"the worker of cedar is paused: {farm.status()}", is_paused)
+    wait_for(
+        is_paused, PATIENCE, lambda: f"the worker of cedar is paused: {farm.status()}", interval=0.2
+    )
     guide.follow("is paused")
     guide.follow("job retry --failed")
     farm.finish()
@@ -160,8 +174,10 @@ def gone_for_good(farm, guide):
     farm.crash("anvil")
     farm.add("cedar", 3)
     wait_for(
-        lambda: f"anvil is dead: {farm.status()}",
         lambda: [trouble["code"] for trouble in farm.status()["troubles"]] == ["owner.offline"],
+        PATIENCE,
+        lambda: f"anvil is dead: {farm.status()}",
+        interval=0.2,
     )
     guide.follow("host forget anvil")
     farm.finish(lost)
@@ -189,6 +205,7 @@ DAYS = [
 ]
 
 
+@pytest.mark.timeout(600)
 def test_the_guide_gets_a_farm_through_its_bad_days(farm_reader):
     guide = Guide(farm_reader)
     farm = Farm(farm_reader)

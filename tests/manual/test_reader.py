@@ -52,6 +52,7 @@ WRONG = {
     "<!-- fails -->\n```console\n$ true\n```": "no command failed",
     "<!-- terminal: 1 -->\n```console\n$ echo a\nb\n```": "but it printed",
     "<!-- terminal: 1 -->\n```console\n$ sleep 60\nready\n```": "waited in vain",
+    "```console\n$ echo 'a (" + "0" * 32 + ") at b is dead: it has crashed'\n```": "kills 0",
     "```python\n1 / 0\n```": "ZeroDivisionError",
     "```python\nprint(1)\n```": "does not show this output",
     "```python\nprint(1)\n```\n```text\n2\n```": "waited in vain",

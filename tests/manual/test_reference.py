@@ -8,45 +8,13 @@ import sys
 
 import headrace
 import pytest
+from lookup import find, read, rows, run
 from page import ROOT, blocks, pages, prose
 
 GENERATOR = "tools/reference/cli_page.py"
 SHARED_FLAGS = {"json", "wide", "help", "version", "node", "credential", "migrate", "insecure"}
 JOB_OPTIONS = headrace._headrace._JOB_OPTIONS
 UNITS = {"KiB": 1 << 10, "MiB": 1 << 20}
-
-
-def read(pattern):
-    """The text of all files that match, of which there must be at least one."""
-    files = sorted(ROOT.glob(pattern))
-    assert files, f"there is no {pattern}"
-    return "".join(file.read_text() for file in files)
-
-
-def find(pattern, text):
-    """All matches. Finding none means that the source has changed its form."""
-    found = re.findall(pattern, text, re.MULTILINE)
-    assert found, f"nothing matches {pattern}"
-    return found
-
-
-def rows(markdown):
-    """The cells of each table row, without the headings."""
-    tables = re.findall(r"^\|---.*\n((?:\|.*\n)+)", markdown, re.MULTILINE)
-    lines = "".join(tables).splitlines()
-    return [[cell.strip() for cell in line[1:-1].split("|")] for line in lines]
-
-
-def run(programs, *arguments):
-    return subprocess.run(
-        [programs / "headrace", *arguments],
-        env=os.environ | {"VIRTUAL_ENV": sys.prefix},  # for `headrace worker`
-        stdin=subprocess.DEVNULL,
-        capture_output=True,
-        text=True,
-        timeout=60,
-        check=False,
-    )
 
 
 @pytest.fixture

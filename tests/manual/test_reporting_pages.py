@@ -2,13 +2,13 @@
 
 import json
 import re
-import subprocess
-import time
 from collections import defaultdict
 
 import pytest
+from lookup import find, read, rows, run
 from page import ROOT
-from test_reference import find, read, rows, run
+from processes import Daemon
+from waiting import first_that
 
 PRODUCT = ["core", "transport", "nodes", "bindings", "tools/cli"]
 
@@ -42,26 +42,21 @@ def daemon(programs, tmp_path):
     config = tmp_path / "node.toml"
     config.write_text(f'[[relay]]\ndatabase = "sqlite:{tmp_path / "shop.db"}"\n')
     (tmp_path / "shop.db").touch()
-    command = [programs / "headrace", "node", "--json", "--data", tmp_path / "data"]
-    command += ["--config", config, "--listen", "tcp://127.0.0.1:*", "--no-beacon", "--name", "a"]
-    with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as process:
-        try:
-            endpoint = json.loads(process.stdout.readline())["listen"]
-            created = run(programs, "replicas", "create", "main", "a", "--node", endpoint)
-            assert created.returncode == 0, created.stderr
-            yield endpoint
-        finally:
-            process.terminate()
+    options = ["--data", tmp_path / "data", "--config", config, "--no-beacon", "--name", "a"]
+    with Daemon(*options, program=programs / "headrace") as started:
+        created = run(programs, "replicas", "create", "main", "a", "--node", started.endpoint)
+        assert created.returncode == 0, created.stderr
+        yield started.endpoint
 
 
 def test_the_metrics_page_lists_what_a_daemon_reports(programs, daemon):
-    deadline = time.monotonic() + 60
-    reported = {}
-    while "headrace_relay_rows_sent_total" not in reported:  # The relay has a thread of its own.
-        assert time.monotonic() < deadline
+    def metrics():
         answer = run(programs, "metrics", "--json", "--node", daemon)
         assert answer.returncode == 0, answer.stderr
-        reported = {one["name"]: (one["kind"], one["help"]) for one in json.loads(answer.stdout)}
+        return {one["name"]: (one["kind"], one["help"]) for one in json.loads(answer.stdout)}
+
+    # The relay has a thread of its own.
+    reported = first_that(lambda names: "headrace_relay_rows_sent_total" in names, metrics)
     assert reported == documented("docs/reference/metrics.md")
 
 
