@@ -8,11 +8,16 @@ import json
 import math
 import os
 import pathlib
+import re
 import signal
 import subprocess
 import sys
 import tempfile
-import time
+
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[2] / "python" / "support"))
+
+from processes import Process  # noqa: E402
+from waiting import wait_for  # noqa: E402
 
 PROGRAM = sys.argv[1]
 
@@ -21,11 +26,13 @@ def run(*arguments):
     return subprocess.run([PROGRAM, "bench", *arguments], capture_output=True, text=True, timeout=100)
 
 
-def measure(name, *arguments):
+def measure(name, *arguments, kills=0):
+    """`kills`: how many nodes the benchmark kills. Only their deaths may be reported."""
     done = run(name, *arguments, "--json")
     assert done.returncode == 0, done.stderr
-    # A node may notice that the benchmark has ended another node's process.
-    assert all(" is dead: " in line for line in done.stderr.splitlines()), done.stderr
+    death = re.compile(r"^.* \((\w{32})\) at \S+ is dead: .*\n", re.MULTILINE)
+    assert len(set(death.findall(done.stderr))) <= kills, done.stderr
+    assert death.sub("", done.stderr) == "", done.stderr
     lines = done.stdout.splitlines()
     assert len(lines) == 1, done.stdout
     return json.loads(lines[0])
@@ -42,13 +49,6 @@ def in_scratch(check):
     with tempfile.TemporaryDirectory() as folder:
         check(folder)
         assert os.listdir(folder) == [], "something was left behind"
-
-
-def wait_for(holds, timeout=30):
-    deadline = time.monotonic() + timeout
-    while not holds():
-        assert time.monotonic() < deadline, f"not within {timeout} s"
-        time.sleep(0.01)
 
 
 def processes_of(folder):
@@ -101,22 +101,19 @@ def stall_in_the_background():
         out, err = pathlib.Path(folder, "out"), pathlib.Path(folder, "err")
         err.touch()
         subprocess.run(["sh", "-c", script, PROGRAM, folder], preexec_fn=os.setpgrp, check=True)
-        wait_for(lambda: "p99_ratio" in out.read_text() or "headrace:" in err.read_text())
+        wait_for(lambda: "p99_ratio" in out.read_text() or "headrace:" in err.read_text(), 30)
         assert "headrace:" not in err.read_text(), err.read_text()
 
 
 def killed():
     """Neither its folder nor its processes stay."""
     for number in signal.SIGTERM, signal.SIGINT, signal.SIGKILL:
-        with tempfile.TemporaryDirectory() as folder:
-            begun = subprocess.Popen([PROGRAM, "bench", "idle", "--dir", folder],
-                                     stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
-            wait_for(lambda: list(pathlib.Path(folder).glob("*/node/*")))
+        with (tempfile.TemporaryDirectory() as folder,
+              Process([PROGRAM, "bench", "idle", "--dir", folder]) as begun):
+            wait_for(lambda: list(pathlib.Path(folder).glob("*/node/*")), 30)
             assert len(processes_of(folder)) > 2
-            begun.send_signal(number)
-            begun.communicate(timeout=30)
-            assert begun.returncode == -number
-            wait_for(lambda: not os.listdir(folder) and not processes_of(folder))
+            assert begun.stop(number, 30) == -number
+            wait_for(lambda: not os.listdir(folder) and not processes_of(folder), 30)
 
 
 def latency():
@@ -242,7 +239,7 @@ def mesh():
 def mesh_restart():
     def check(folder):
         report = measure("mesh", "--nodes", "6", "--seconds", "0.1", "--restart", "--away", "0.5",
-                         "--dir", folder)
+                         "--dir", folder, kills=1)
         expect(report, {"nodes": 6, "restart": True, "away_seconds": 0.5, "directory": folder,
                         "false_deaths": 0, "restart_false_deaths": 0},
                ["restart_gone_ms", "restart_back_ms", "jobs_added", "slowest_job_ms"])

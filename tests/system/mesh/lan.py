@@ -14,6 +14,11 @@ import tempfile
 import time
 from pathlib import Path
 
+sys.path.append(str(Path(__file__).resolve().parents[2] / "python" / "support"))
+
+import processes  # noqa: E402
+from waiting import wait_for  # noqa: E402
+
 PROGRAM = sys.argv[1]
 TAG = f"hr{os.getpid() % 100_000}"  # interfaces have at most 15 letters
 PATIENCE = 30.0
@@ -62,7 +67,7 @@ def link_local(name, device):
         return [address["local"] for row in rows for address in row.get("addr_info", [])
                 if address["scope"] == "link" and not address.get("tentative")]
 
-    return wait_for(ready)[0]
+    return wait_for(ready, PATIENCE, interval=0.05)[0]
 
 
 def switch(*names):
@@ -85,21 +90,17 @@ def without_ipv6(*names):
                         "echo 1 > /proc/sys/net/ipv6/conf/all/disable_ipv6"], check=True)
 
 
-class Daemon:
+class Daemon(processes.Daemon):
     def __init__(self, folder, namespace, name, *arguments, resolv=None):
-        self.prefix = ["ip", "netns", "exec", TAG + namespace, PROGRAM]
+        self.prefix = ["ip", "netns", "exec", TAG + namespace]
         if resolv:  # its own: `ip netns exec` gives it its own mounts
-            self.prefix[-1:] = ["sh", "-c", f"mount --bind {resolv} /etc/resolv.conf && "
-                                'exec "$@"', "sh", PROGRAM]
-        self.process = subprocess.Popen(
-            [*self.prefix, "node", "--json", "--name", name, "--data", str(Path(folder) / name),
-             "--beacon-port", "7999", *arguments], stdout=subprocess.PIPE, text=True)
-        self.endpoint = json.loads(self.process.stdout.readline())["listen"]
+            self.prefix += ["sh", "-c", f'mount --bind {resolv} /etc/resolv.conf && exec "$@"', "sh"]
+        super().__init__("--json", "--name", name, "--data", Path(folder) / name, "--beacon-port",
+                         "7999", *arguments, listen=None, prefix=self.prefix, program=PROGRAM)
 
     def run(self, *arguments):
-        run = subprocess.run([*self.prefix, *arguments, "--node", self.endpoint],
-                             capture_output=True, text=True, timeout=PATIENCE, check=True)
-        return run.stdout
+        return processes.run(*arguments, "--node", self.endpoint, prefix=self.prefix,
+                             program=PROGRAM, timeout=PATIENCE).stdout
 
     def members(self):
         return json.loads(self.run("members", "--json"))
@@ -112,24 +113,10 @@ class Daemon:
         return {row["name"]: row["endpoint"].rpartition(":")[0] for row in self.members()
                 if row["state"] == "alive"}
 
-    def end(self):
-        self.process.kill()
-        self.process.wait()
-
-
-def wait_for(holds):
-    end = time.monotonic() + PATIENCE
-    while True:
-        held = holds()
-        if held:
-            return held
-        assert time.monotonic() < end, f"not within {PATIENCE} s"
-        time.sleep(0.02)
-
 
 def stay(daemons, names):
     """All see all, and go on seeing them: each is reached, not only heard of."""
-    wait_for(lambda: all(daemon.alive() == names for daemon in daemons))
+    wait_for(lambda: all(daemon.alive() == names for daemon in daemons), PATIENCE, interval=0.05)
     end = time.monotonic() + STAYS
     while time.monotonic() < end:
         for daemon in daemons:
@@ -142,7 +129,7 @@ def beacon(start):
     home = start("a", "home")
     a = start("a", "a", "--lan", "--insecure")
     b = start("b", "b", "--lan", "--insecure")
-    wait_for(lambda: a.alive() == b.alive() == {"a", "b"})
+    wait_for(lambda: a.alive() == b.alive() == {"a", "b"}, PATIENCE, interval=0.05)
     # An interface that comes while the node runs, and a node that can be reached there alone.
     wire("a", "c", 78)
     c = start("c", "c", "--lan", "--insecure")
@@ -198,8 +185,10 @@ def bridges(start):
     seed = start("a", "seed", *apart)
     joined = start("b", "joined", *apart, "--join", seed.endpoint)
     for left, right in ((a, b), (seed, joined)):
-        wait_for(lambda: list(left.places().values()) == ["tcp://10.99.77.1", "tcp://10.99.77.2"])
-        wait_for(lambda: list(right.places().values()) == ["tcp://10.99.77.2", "tcp://10.99.77.1"])
+        wait_for(lambda: list(left.places().values()) == ["tcp://10.99.77.1", "tcp://10.99.77.2"],
+                 PATIENCE, interval=0.05)
+        wait_for(lambda: list(right.places().values()) == ["tcp://10.99.77.2", "tcp://10.99.77.1"],
+                 PATIENCE, interval=0.05)
 
 
 def moves(start):
@@ -211,7 +200,7 @@ def moves(start):
     beside = start("a", "beside", *lan, "--no-beacon", "--join", a.endpoint)
     b = start("b", "b", *lan)
     all_of_them = (a, beside, b)
-    wait_for(lambda: a.alive() == beside.alive() == {"a", "beside"})
+    wait_for(lambda: a.alive() == beside.alive() == {"a", "beside"}, PATIENCE, interval=0.05)
 
     def there(first, second):
         assert beside.alive() >= {"a", "beside"} and a.alive() >= {"a", "beside"}
@@ -220,10 +209,10 @@ def moves(start):
 
     ip("-n", TAG + "a", "addr", "add", "10.99.77.1/24", "brd", "+", "dev", left)
     ip("-n", TAG + "b", "addr", "add", "10.99.77.2/24", "brd", "+", "dev", right)
-    wait_for(lambda: there("tcp://10.99.77.1", "tcp://10.99.77.2"))
+    wait_for(lambda: there("tcp://10.99.77.1", "tcp://10.99.77.2"), PATIENCE, interval=0.05)
     ip("-n", TAG + "a", "addr", "del", "10.99.77.1/24", "dev", left)  # another lease
     ip("-n", TAG + "a", "addr", "add", "10.99.77.3/24", "brd", "+", "dev", left)
-    wait_for(lambda: there("tcp://10.99.77.3", "tcp://10.99.77.2"))
+    wait_for(lambda: there("tcp://10.99.77.3", "tcp://10.99.77.2"), PATIENCE, interval=0.05)
 
 
 def silent_names(start):
@@ -231,19 +220,16 @@ def silent_names(start):
     with tempfile.NamedTemporaryFile("w") as resolv:
         resolv.write("nameserver 127.0.0.1\n")
         resolv.flush()
-        silent = subprocess.Popen(
+        silent = processes.Process(
             ["ip", "netns", "exec", TAG + "a", sys.executable, "-c",
              "import socket, sys; s = socket.socket(type=socket.SOCK_DGRAM); "
-             "s.bind(('127.0.0.1', 53)); print(flush=True); sys.stdin.read()"],
-            stdin=subprocess.PIPE, stdout=subprocess.PIPE)
-        try:
-            silent.stdout.readline()
+             "s.bind(('127.0.0.1', 53)); print(flush=True); sys.stdin.read()"])
+        with silent:
+            silent.line()
             seed = start("a", "seed", "--no-beacon")
             node = start("a", "node", "--no-beacon", "--join", seed.endpoint, "--join",
                          "tcp://seed.example.org:7420", resolv=resolv.name)
             stay([seed, node], {"seed", "node"})
-        finally:
-            silent.communicate()
 
 
 CHECKS = {check.__name__: check
@@ -264,7 +250,8 @@ def main():
 
         def start(*arguments, **options):
             daemon = Daemon(folder, *arguments, **options)
-            stack.callback(daemon.end)
+            stack.enter_context(daemon)
+            stack.callback(daemon.close)
             return daemon
 
         CHECKS[sys.argv[2]](start)

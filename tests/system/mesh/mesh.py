@@ -8,67 +8,47 @@ import json
 import os
 import shutil
 import signal
-import socket
-import subprocess
 import sys
 import tempfile
 import time
 from pathlib import Path
 
+sys.path.append(str(Path(__file__).resolve().parents[2] / "python" / "support"))
+
+import processes  # noqa: E402
+from waiting import wait_for  # noqa: E402
+
 PROGRAM = sys.argv[1]
 CLUSTER = f"mesh-{os.getpid()}"
 PATIENCE = 20.0  # for what has to happen at some time
+BEACON = processes.reserved_udp_port()
 
 
-def free_udp_port():
-    with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as held:
-        held.bind(("", 0))
-        return held.getsockname()[1]
+def node_arguments(folder, name, *arguments, cluster=CLUSTER):
+    beacon = () if "--beacon-port" in arguments else ("--beacon-port", BEACON)
+    return ["--json", "--name", name, "--data", folder / name, "--cluster", cluster, *beacon,
+            *arguments]
 
 
-def free_tcp_port():
-    with socket.socket() as held:
-        held.bind(("127.0.0.1", 0))
-        return held.getsockname()[1]
+def with_descriptors(limit):
+    return ["sh", "-c", f'ulimit -n {limit}; exec "$@"', "sh"] if limit else []
 
 
-BEACON = free_udp_port()
-
-
-class Daemon:
+class Daemon(processes.Daemon):
     def __init__(self, folder, name, *arguments, limit=None, cluster=CLUSTER,
                  host="127.0.0.1", port=0):
-        command = [PROGRAM, "node", "--json", "--name", name, "--data", str(folder / name),
-                   "--cluster", cluster]
-        if "--lan" not in arguments:
-            command += ["--listen", f"tcp://{host}:{port}"]
-        if "--beacon-port" not in arguments:
-            command += ["--beacon-port", str(BEACON)]
-        command += arguments
-        if limit is not None:
-            command = ["sh", "-c", f'ulimit -n {limit}; exec "$@"', "sh", *command]
-        self.name = name
-        self.notes = folder / f"{name}.notes"
-        with self.notes.open("w") as notes:
-            self.process = subprocess.Popen(command, stdout=subprocess.PIPE, stderr=notes,
-                                            text=True)
-        line = self.process.stdout.readline()
-        self.endpoint = json.loads(line)["listen"] if line else None
+        super().__init__(*node_arguments(folder, name, *arguments, cluster=cluster), name=name,
+                         listen=f"tcp://{host}:{port}", prefix=with_descriptors(limit),
+                         program=PROGRAM)
 
     def states(self):
-        run = subprocess.run([PROGRAM, "members", "--json", "--node", self.endpoint],
-                             capture_output=True, text=True, timeout=PATIENCE, check=False)
-        assert run.returncode == 0, run.stderr
+        run = processes.run("members", "--json", "--node", self.endpoint, program=PROGRAM,
+                            timeout=PATIENCE)
         return {row["name"]: row["state"] for row in json.loads(run.stdout)}
 
     def sees(self, *names, state="alive"):
         states = self.states()
         return all(states.get(name) == state for name in names)
-
-    def end(self):
-        if self.process.poll() is None:
-            self.process.kill()
-        self.process.wait()
 
 
 class Folder:
@@ -81,13 +61,18 @@ class Folder:
 
     def __exit__(self, *_):
         for daemon in self.daemons:
-            daemon.end()
+            daemon.close()
         self.scratch.cleanup()
 
     def start(self, name, *arguments, **options):
         daemon = Daemon(Path(self.scratch.name), name, *arguments, **options)
         self.daemons.append(daemon)
         return daemon
+
+    def refusal(self, code, *arguments, limit=None):
+        """What a daemon says that does not start."""
+        return processes.run("node", *node_arguments(Path(self.scratch.name), "refused", *arguments),
+                             code=code, prefix=with_descriptors(limit), program=PROGRAM).stderr
 
     def mesh(self, size):
         """That many, all of which know all."""
@@ -103,9 +88,7 @@ class Folder:
 def took(holds, within):
     """Seconds until holds()."""
     begun = time.monotonic()
-    while not holds():
-        assert time.monotonic() < begun + within, f"not within {within} s"
-        time.sleep(0.01)
+    wait_for(holds, within, interval=0.01)
     return time.monotonic() - begun
 
 
@@ -132,7 +115,7 @@ def other_cluster():
 def no_beacon():
     with Folder() as folder:
         silent = folder.start("silent", "--no-beacon")
-        apart = folder.start("apart", "--beacon-port", str(free_udp_port()))
+        apart = folder.start("apart", "--beacon-port", processes.reserved_udp_port())
         heard = [folder.start("a"), folder.start("b")]
         took(lambda: heard[0].sees("b"), PATIENCE)
         for daemon in (silent, apart):
@@ -142,7 +125,7 @@ def no_beacon():
 
 def late_seed():
     with Folder() as folder:
-        port = free_tcp_port()
+        port = processes.reserved_port()
         early = folder.start("early", "--no-beacon", "--join", f"tcp://127.0.0.1:{port}")
         assert set(early.states()) == {"early"}
         seed = folder.start("seed", "--no-beacon", port=port)
@@ -159,7 +142,7 @@ def seed_names():
         by_name = folder.start("named", "--no-beacon", "--join", f"tcp://localhost:{port}")
         took(lambda: by_name.sees("seed"), PATIENCE)
         # Both ends of a seed that is listed with others which are not there.
-        dead = f"tcp://127.0.0.1:{free_tcp_port()}"
+        dead = f"tcp://127.0.0.1:{processes.closed_port()}"
         several = folder.start("several", "--no-beacon", "--join", dead, "--join", seed.endpoint)
         took(lambda: several.sees("seed", "named"), PATIENCE)
         # An IPv4 node and an IPv6 node reach each other: each is told where the other listens.
@@ -173,7 +156,7 @@ def kill():
     with Folder() as folder:
         daemons = folder.mesh(5)
         killed = daemons.pop(2)
-        killed.process.kill()
+        killed.kill()
         begun = time.monotonic()
         for daemon in daemons:
             took(lambda: daemon.sees(killed.name, state="dead"), PATIENCE)
@@ -189,7 +172,7 @@ def leave():
     with Folder() as folder:
         daemons = folder.mesh(5)
         left = daemons.pop(2)
-        left.process.send_signal(signal.SIGTERM)
+        left.send_signal(signal.SIGTERM)
         begun = time.monotonic()
         for daemon in daemons:
             took(lambda: daemon.sees(left.name, state="left"), PATIENCE)
@@ -201,30 +184,28 @@ def stopped():
     with Folder() as folder:
         daemons = folder.mesh(3)
         names = [daemon.name for daemon in daemons]
-        daemons[1].process.send_signal(signal.SIGSTOP)
+        daemons[1].send_signal(signal.SIGSTOP)
         try:
             end = time.monotonic() + 2.5
             while time.monotonic() < end:
                 assert not daemons[0].sees("n1", state="dead")
         finally:
-            daemons[1].process.send_signal(signal.SIGCONT)
+            daemons[1].send_signal(signal.SIGCONT)
         for daemon in daemons:
             took(lambda: daemon.sees(*names), PATIENCE)
 
 
 def few_descriptors():
     with Folder() as folder:
-        poor = folder.start("poor", "--no-beacon", limit=16)
-        assert poor.process.wait(PATIENCE) == 1
-        assert poor.notes.read_text().count("\n") == 1
-        assert "ulimit -n" in poor.notes.read_text()
+        said = folder.refusal(1, "--no-beacon", "--listen", processes.ANY_PORT, limit=16)
+        assert said.count("\n") == 1 and "ulimit -n" in said, said
         # Enough to start, too few for all: it stays a member among members.
         seed = folder.start("seed", "--no-beacon", limit=80)
         others = [folder.start(f"n{i}", "--no-beacon", "--join", seed.endpoint)
                   for i in range(20)]
         for other in others:
             took(lambda: other.sees("seed", *(each.name for each in others)), PATIENCE)
-        assert seed.process.poll() is None, seed.notes.read_text()
+        assert seed.running, seed.log()
 
 
 def hundred_peers():
@@ -241,7 +222,7 @@ def hundred_peers():
         # Again and again, while the pings go round.
         end = time.monotonic() + PATIENCE
         while time.monotonic() < end:
-            assert poor.process.poll() is None, poor.notes.read_text()
+            assert poor.running, poor.log()
             assert not any(state == "dead" for state in poor.states().values())
             time.sleep(0.5)
         took(lambda: poor.sees(*names), PATIENCE)
@@ -251,19 +232,18 @@ def copied():
     """A data directory that was copied is noticed where nodes meet by beacon alone."""
     with Folder() as folder:
         scratch = Path(folder.scratch.name)
-        folder.start("original").end()
+        folder.start("original").close()
         shutil.copytree(scratch / "original", scratch / "copy")
         for daemon in [folder.start("original"), folder.start("copy")]:
             took(lambda: daemon.states()[daemon.name] == "duplicate", PATIENCE)
-            took(lambda: "copied" in daemon.notes.read_text(), PATIENCE)
+            took(lambda: "copied" in daemon.log(), PATIENCE)
 
 
 def lan():
     with Folder() as folder:
         os.environ["XDG_CONFIG_HOME"] = folder.scratch.name  # This machine may have a credential.
-        refused = folder.start("refused", "--lan")
-        assert refused.process.wait(PATIENCE) == 2
-        assert "headrace pair" in refused.notes.read_text() and "--insecure" in refused.notes.read_text()
+        said = folder.refusal(2, "--lan")
+        assert "headrace pair" in said and "--insecure" in said, said
 
 
 CHECKS = {check.__name__: check
