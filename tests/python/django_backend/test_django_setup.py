@@ -1,4 +1,4 @@
-"""The migration, the system checks and enqueueing, none of which needs a node."""
+"""The migration, the settings, the system checks and enqueueing, none of which needs a worker."""
 
 from __future__ import annotations
 
@@ -6,6 +6,7 @@ import re
 
 import pytest
 from django_site import Site, postgresql, sqlite
+from processes import reserved_endpoint
 
 
 @pytest.fixture(params=["sqlite", "postgresql"])
@@ -113,3 +114,11 @@ def test_the_worker_explains_why_it_cannot_start(tmp_path):
     done = site.manage("headrace_worker", *store)
     assert done.returncode == 1
     assert "shop.bad_schedule.report has a schedule" in done.stderr
+
+
+def test_the_django_backend_takes_a_list_of_endpoints(tmp_path, node):
+    project = Site(tmp_path)
+    backend = project.settings["TASKS"]["default"]
+    backend["OPTIONS"] = {"NODE": [reserved_endpoint(), node.endpoint]}
+    project.run('task_backends["default"].app.client.jobs.add("t")')
+    assert node.jobs.count(topic="t") == 1

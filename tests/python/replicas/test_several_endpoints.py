@@ -6,7 +6,6 @@ import os
 import socket
 import threading
 
-import django_site
 import headrace
 import headrace.aio
 import pytest
@@ -212,11 +211,3 @@ def test_a_daemon_takes_owner_and_replica_listen_from_its_file(tmp_path):
             assert [one.endpoint for one in client.members() if one.name == "main"] == [address]
     with pytest.raises(headrace.Invalid, match="replica_listen"):
         headrace.Node(data=tmp_path / "c", replica_listen="udp://127.0.0.1:1")
-
-
-def test_the_django_backend_takes_a_list(tmp_path, node):
-    project = django_site.Site(tmp_path)
-    backend = project.settings["TASKS"]["default"]
-    backend["OPTIONS"] = {"NODE": [reserved_endpoint(), node.endpoint]}
-    project.run('task_backends["default"].app.client.jobs.add("t")')
-    assert node.jobs.count(topic="t") == 1
