@@ -9,6 +9,7 @@
 
 #include "headrace/client.h"
 #include "tests/system/node_support.h"
+#include "tests/unit/transport/held_port.h"
 #include "transport/interfaces.h"
 
 using namespace headrace;
@@ -141,8 +142,9 @@ TEST_CASE("notes of a node are not told in a forked child") {
 
 TEST_CASE("a forked child holds neither port nor data directory of a node that has closed") {
   TemporaryDirectory directory;
-  std::optional<Node> node = open_owner(directory);
-  const auto endpoint = node->endpoint();
+  const ReservedPort reserved;
+  const auto endpoint = reserved.endpoint();
+  std::optional<Node> node = must(Node::open({.data = directory.path(), .listen = endpoint}));
   int ends[2];
   REQUIRE(::pipe(ends) == 0);
   gate = ends[0];
@@ -165,12 +167,14 @@ TEST_CASE("a forked child holds neither port nor data directory of a node that h
 TEST_CASE("a process that is killed is missed at once, and replaced, though its child lives on") {
   TemporaryDirectory directory;
   auto watcher = must(Node::open());
+  const ReservedPort reserved;
   int ends[2];
   REQUIRE(::pipe(ends) == 0);
   pid_t left_behind = -1;
   {
     const Child killed([&] {
-      auto node = Node::open({.data = directory.path(), .join = {watcher.endpoint()}});
+      auto node = Node::open(
+          {.data = directory.path(), .listen = reserved.endpoint(), .join = {watcher.endpoint()}});
       if (!node || !node->wait_ready(kLong)) return false;
       pid_t child = ::fork();
       if (child == 0) sleep_on();

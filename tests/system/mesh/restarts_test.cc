@@ -94,7 +94,8 @@ TEST_CASE(
   constexpr int kMisled = 20;  // events for the dead
   TemporaryDirectory directory;
   auto keeper = must(Node::open({.beacon = false}));
-  const auto at = "tcp://127.0.0.1:" + std::to_string(HeldPort(SOCK_STREAM).port);
+  const ReservedPort reserved;
+  const auto at = reserved.endpoint();
   std::size_t descriptors = 0;
   std::size_t memory = 0;
   for (int life = 1; life <= kLives; ++life) {

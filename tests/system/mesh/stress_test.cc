@@ -12,29 +12,18 @@ using namespace headrace::test;
 
 namespace {
 
-std::string free_endpoint() {
-  return "tcp://127.0.0.1:" + std::to_string(HeldPort(SOCK_STREAM).port);
-}
-
 // Two nodes that begin at the same moment, each with the other as its seed.
 std::pair<Node, Node> open_together() {
-  for (int tries = 0; tries < 20; ++tries) {
-    const auto here = free_endpoint();
-    const auto there = free_endpoint();
-    std::latch both(2);
-    const auto open = [&](const std::string& listen, const std::string& join) {
-      both.arrive_and_wait();
-      return Node::open({.listen = listen, .join = {join}, .beacon = false});
-    };
-    auto other = std::async(std::launch::async, open, there, here);
-    auto a = open(here, there);
-    auto b = other.get();
-    if (a && b) return {std::move(*a), std::move(*b)};
-    // Somebody else took the port meanwhile, or both chose the same.
-    for (const auto* node : {&a, &b}) REQUIRE((*node || node->error().code == Code::kInUse));
-  }
-  FAIL("no free ports to be had");
-  std::abort();
+  const ReservedPort here;
+  const ReservedPort there;
+  std::latch both(2);
+  const auto open = [&](const std::string& listen, const std::string& join) {
+    both.arrive_and_wait();
+    return Node::open({.listen = listen, .join = {join}, .beacon = false});
+  };
+  auto other = std::async(std::launch::async, open, there.endpoint(), here.endpoint());
+  auto a = must(open(here.endpoint(), there.endpoint()));
+  return {std::move(a), must(other.get())};
 }
 
 // Where a program stands still until it is told to go on.

@@ -7,6 +7,7 @@
 #include "core/call/info_codec.h"
 #include "core/value/value_codec.h"
 #include "fake_node.h"
+#include "tests/unit/transport/held_port.h"
 #include "headrace/limits/clients.h"
 #include "headrace/limits/messages.h"
 #include "nodes/client/connection.h"
@@ -40,11 +41,8 @@ Bytes info_body(const JobId& id, JobState state) {
 }  // namespace
 
 TEST_CASE("connecting to an address where nobody listens says how to start a node there") {
-  std::string endpoint;
-  {
-    FakeNode node({}, answer_none);
-    endpoint = node.endpoint();
-  }
+  const test::ReservedPort nobody;
+  const auto endpoint = nobody.endpoint();
   const auto client = Client::connect({.endpoint = endpoint});
   REQUIRE_FALSE(client.has_value());
   CHECK(client.error().code == Code::kUnreachable);
@@ -249,11 +247,12 @@ TEST_CASE("pipelined adds arrive in order, and each is answered once") {
 }
 
 TEST_CASE("when the node comes back in a new life, open adds and subscriptions are asked again") {
-  auto first =
-      std::make_unique<FakeNode>(FakeNode::Options{}, [](FakeNode& self, const SeenCall& call) {
+  const test::ReservedPort reserved;
+  const auto port = reserved.port;
+  auto first = std::make_unique<FakeNode>(
+      FakeNode::Options{.port = port}, [](FakeNode& self, const SeenCall& call) {
         if (call.kind == call::Subscribe::kKind) self.reply(call);
       });
-  const auto port = first->port();
   auto client = connect_to(*first);
   auto events = client.subscribe("a", {}, kDeadline);
   REQUIRE(events.has_value());
@@ -277,8 +276,9 @@ TEST_CASE("when the node comes back in a new life, open adds and subscriptions a
 }
 
 TEST_CASE("a publish under way when the connection breaks is not repeated, and known as unknown") {
-  auto first = std::make_unique<FakeNode>(FakeNode::Options{}, answer_none);
-  const auto port = first->port();
+  const test::ReservedPort reserved;
+  const auto port = reserved.port;
+  auto first = std::make_unique<FakeNode>(FakeNode::Options{.port = port}, answer_none);
   auto client = connect_to(*first);
   auto published =
       std::async(std::launch::async, [&] { return client.publish("a", {}, {}, Millis{600'000}); });
@@ -292,8 +292,9 @@ TEST_CASE("a publish under way when the connection breaks is not repeated, and k
 }
 
 TEST_CASE("an add sent to a node whose address another takes over is not repeated to that other") {
-  auto first = std::make_unique<FakeNode>(FakeNode::Options{.id = 1}, answer_none);
-  const auto port = first->port();
+  const test::ReservedPort reserved;
+  const auto port = reserved.port;
+  auto first = std::make_unique<FakeNode>(FakeNode::Options{.id = 1, .port = port}, answer_none);
   auto client = connect_to(*first);
   auto added =
       std::async(std::launch::async, [&] { return client.add({.topic = "a"}, kDeadline); });

@@ -4,6 +4,7 @@
 
 #include "fake_node.h"
 #include "headrace/client.h"
+#include "tests/unit/transport/held_port.h"
 
 namespace headrace {
 namespace {
@@ -105,14 +106,16 @@ TEST_CASE("Each joined add keeps its timeout, and its error names its own job") 
 
 TEST_CASE("A client splits its joined adds when the node comes back as a released one") {
   constexpr std::size_t kAdds = 20;
+  const test::ReservedPort reserved;
   std::optional<test::FakeNode> node;
-  node.emplace(test::FakeNode::Options{.is_current = true}, answer_first_only);
+  node.emplace(test::FakeNode::Options{.port = reserved.port, .is_current = true},
+               answer_first_only);
   Burst burst(*node);
   for (std::size_t i = 0; i < kAdds; ++i) burst.add(std::to_string(i));
   burst.go();
   REQUIRE(node->wait_for(call::AddJobs::kKind, 2));
   const auto first_id = jobs_seen(*node).at(0).id;
-  node.emplace(test::FakeNode::Options{.incarnation = 2, .port = node->port()},
+  node.emplace(test::FakeNode::Options{.incarnation = 2, .port = reserved.port},
                [](test::FakeNode& self, const test::SeenCall& seen) { self.reply(seen); });
   for (std::size_t i = 0; i < kAdds; ++i) REQUIRE(burst.result(i));
   CHECK((burst.result(0).value() == first_id));

@@ -13,6 +13,7 @@ using namespace headrace;
 using headrace::runtime::Discovery;
 using headrace::runtime::DiscoveryOptions;
 using headrace::test::HeldPort;
+using headrace::test::ReservedPort;
 using transport::Beacon;
 using transport::BeaconReach;
 using transport::Endpoint;
@@ -57,7 +58,8 @@ struct One {
 }  // namespace
 
 TEST_CASE("nodes of one cluster hear where the others are, and nothing of another's") {
-  const auto port = HeldPort(SOCK_DGRAM).port;
+  const ReservedPort reserved(SOCK_DGRAM);
+  const auto port = reserved.port;
   One a(1, port);
   One b(2, port);
   One other(3, port, 10);
@@ -80,7 +82,8 @@ TEST_CASE("nodes of one cluster hear where the others are, and nothing of anothe
 
 TEST_CASE(
     "over loopback a node hears those of its user, and those that do not say whose they are") {
-  const auto port = HeldPort(SOCK_DGRAM).port;
+  const ReservedPort reserved(SOCK_DGRAM);
+  const auto port = reserved.port;
   One a(1, port, 9, 1000);
   a.discovery.start(kStart);
   a.tick(kStart);
@@ -102,7 +105,8 @@ TEST_CASE(
 }
 
 TEST_CASE("a node hears another of its own identity, and not itself") {
-  const auto port = HeldPort(SOCK_DGRAM).port;
+  const ReservedPort reserved(SOCK_DGRAM);
+  const auto port = reserved.port;
   One a(1, port);
   a.discovery.start(kStart);
   a.tick(kStart);
@@ -119,7 +123,8 @@ TEST_CASE("a node hears another of its own identity, and not itself") {
 }
 
 TEST_CASE("what is no beacon, or names what nobody should dial, is counted and dropped") {
-  const auto port = HeldPort(SOCK_DGRAM).port;
+  const ReservedPort reserved(SOCK_DGRAM);
+  const auto port = reserved.port;
   One a(1, port);
   a.discovery.start(kStart);
   a.tick(kStart);
@@ -142,7 +147,8 @@ TEST_CASE("what is no beacon, or names what nobody should dial, is counted and d
 }
 
 TEST_CASE("a node speaks each second at first, then seldom, and more seldom among many") {
-  One a(1, HeldPort(SOCK_DGRAM).port);
+  const ReservedPort reserved(SOCK_DGRAM);
+  One a(1, reserved.port);
   a.discovery.start(kStart);
   MonoTime now = kStart;
   const auto pause = [&](std::size_t live) {
@@ -172,7 +178,8 @@ TEST_CASE("a node speaks each second at first, then seldom, and more seldom amon
 }
 
 TEST_CASE("a flood of beacons is heard at a bounded rate") {
-  const auto port = HeldPort(SOCK_DGRAM).port;
+  const ReservedPort reserved(SOCK_DGRAM);
+  const auto port = reserved.port;
   One a(1, port);
   a.discovery.start(kStart);
   a.tick(kStart);
@@ -194,9 +201,9 @@ TEST_CASE("a flood of beacons is heard at a bounded rate") {
 }
 
 TEST_CASE("a beacon that can't be opened is noted once and tried again") {
-  auto held = std::make_unique<HeldPort>(SOCK_DGRAM);
-  One a(1, held->port);
-  One b(2, held->port);
+  const HeldPort held(SOCK_DGRAM);
+  One a(1, held.port);
+  One b(2, held.port);
   a.discovery.start(kStart);
   MonoTime now = kStart;
   for (int i = 0; i < 3; ++i) {
@@ -205,7 +212,7 @@ TEST_CASE("a beacon that can't be opened is noted once and tried again") {
     now = a.discovery.next();
   }
   CHECK(a.notes.size() == 1);
-  held.reset();
+  held.share();
   a.tick(now);
   b.discovery.start(now);
   b.tick(now);
@@ -220,7 +227,8 @@ TEST_CASE("without a port nothing is said or heard, and gone nodes are found all
   a.discovery.start(kStart);
   CHECK(a.discovery.next() == kNever);
   CHECK(a.discovery.fds() == std::array{-1, -1, -1});
-  const Endpoint nobody{"127.0.0.1", HeldPort(SOCK_STREAM).port};
+  const ReservedPort reserved;
+  const Endpoint nobody{"127.0.0.1", reserved.port};
   a.discovery.ended(NodeId::from_halves(2, 2), nobody, kStart);
   CHECK(test::eventually([&] {
     a.tick(kStart);
@@ -231,7 +239,8 @@ TEST_CASE("without a port nothing is said or heard, and gone nodes are found all
 }
 
 TEST_CASE("among many a node lets beacons gather, so that not each of them wakes it") {
-  const auto port = HeldPort(SOCK_DGRAM).port;
+  const ReservedPort reserved(SOCK_DGRAM);
+  const auto port = reserved.port;
   One a(1, port);
   a.discovery.start(kStart);
   a.tick(kStart, 101);
