@@ -21,7 +21,7 @@ using ConnectionProperty = std::string_view;
 
 // The result is empty if there is no such property. It must not outlive the frame.
 inline ConnectionProperty property_of(zmq::message_t& frame, const char* name) {
-  return unchecked_read([&] {
+  return unchecked([&] {
     const char* value = zmq_msg_gets(frame.handle(), name);
     return ConnectionProperty(value != nullptr ? value : "");
   });

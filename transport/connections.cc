@@ -38,7 +38,7 @@ bool is_bulk_transfer(const TcpCounts& before, const TcpCounts& after) {
 // Another thread may have closed or reused the descriptor. This function exists to detect that.
 ino_t socket_behind(int fd) {
   struct stat status {};
-  return unchecked_read([&] { return ::fstat(fd, &status); }) == 0 ? status.st_ino : 0;
+  return unchecked([&] { return ::fstat(fd, &status); }) == 0 ? status.st_ino : 0;
 }
 
 }  // namespace

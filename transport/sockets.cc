@@ -10,6 +10,7 @@
 #include "headrace/limits/messages.h"
 #include "headrace/limits/sockets.h"
 #include "transport/tcp.h"
+#include "transport/thread_sanitizer.h"
 
 namespace headrace::transport {
 
@@ -88,6 +89,7 @@ int unbroken(Call&& call) {
 
 // By libzmq's I/O thread.
 void free_lent(void*, void* hint) {
+  take_from_libzmq(hint);
   const std::unique_ptr<Lent> lent(static_cast<Lent*>(hint));
   if (lent->spare) lent->spare->give(std::move(lent->bytes));
 }
@@ -107,6 +109,7 @@ Put lend_frame(void* socket, Bytes& frame, const std::shared_ptr<SpareFrames>& s
     return Put::kFull;  // out of memory
   }
   Lent* held = lent.release();  // the message's from here on
+  give_to_libzmq(held);
   if (unbroken([&] { return zmq_msg_send(&message, socket, ZMQ_DONTWAIT); }) >= 0) {
     return Put::kDone;
   }
@@ -187,8 +190,11 @@ Result<void> dial(zmq::socket_t& dealer, const Endpoint& to) {
   if (!to.is_numeric())
     return fail(Code::kInvalid, "cannot connect to an unresolved host name: " + to.text());
   dealer.set(zmq::sockopt::ipv6, to.is_ipv6());
-  if (unbroken([&] { return zmq_connect(dealer.handle(), to.text().c_str()); }) == 0) return {};
-  return fail(Code::kInvalid, "cannot connect to " + to.text() + ": " + zmq_strerror(zmq_errno()));
+  const auto address = to.text();
+  // libzmq copies the address for its own thread, and hands the copy over through its own queue.
+  const auto connect = [&] { return zmq_connect(dealer.handle(), address.c_str()); };
+  if (unchecked([&] { return unbroken(connect); }) == 0) return {};
+  return fail(Code::kInvalid, "cannot connect to " + address + ": " + zmq_strerror(zmq_errno()));
 }
 
 void hang_up(zmq::socket_t& dealer, const Endpoint& to) {

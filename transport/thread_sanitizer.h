@@ -1,4 +1,5 @@
-// Exempts single accesses from the thread sanitizer's checks. Other builds are not affected.
+// Tells the thread sanitizer what it cannot see, because libzmq is not instrumented. Other builds are
+// not affected.
 #pragma once
 
 #if defined(__SANITIZE_THREAD__)
@@ -10,23 +11,37 @@
 #endif
 
 #ifdef HEADRACE_THREAD_SANITIZER
+#include <sanitizer/tsan_interface.h>
 extern "C" void AnnotateIgnoreReadsBegin(const char* file, int line);
 extern "C" void AnnotateIgnoreReadsEnd(const char* file, int line);
 #endif
 
 namespace headrace::transport {
 
-// Returns read(). The sanitizer sees no access that `read` makes, so `read` must do only one thing,
+// What a thread does before give_to_libzmq() happens before what any thread does after
+// take_from_libzmq() with the same object.
+inline void give_to_libzmq([[maybe_unused]] void* object) {
+#ifdef HEADRACE_THREAD_SANITIZER
+  __tsan_release(object);
+#endif
+}
+inline void take_from_libzmq([[maybe_unused]] void* object) {
+#ifdef HEADRACE_THREAD_SANITIZER
+  __tsan_acquire(object);
+#endif
+}
+
+// Returns call(). The sanitizer sees no access that `call` makes, so `call` must do only one thing,
 // and the caller must say why that is no race.
-template <typename Read>
-auto unchecked_read(const Read& read) {
+template <typename Call>
+auto unchecked(const Call& call) {
 #ifdef HEADRACE_THREAD_SANITIZER
   AnnotateIgnoreReadsBegin(__FILE__, __LINE__);
-  auto result = read();
+  auto result = call();
   AnnotateIgnoreReadsEnd(__FILE__, __LINE__);
   return result;
 #else
-  return read();
+  return call();
 #endif
 }
 
