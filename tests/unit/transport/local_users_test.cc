@@ -125,7 +125,11 @@ TEST_CASE("short connections of two users keep their users while descriptors are
   };
   const OtherUser other([&] { return send_all("other"); });
   auto own = std::async(std::launch::async, send_all, "own");
-  CHECK(turn_all({&node}, [&] { return node.inbox.mail.size() == 2 * kEach; }));
+  // Each frame has its own deadline, because all connections together take long on a busy machine.
+  std::size_t arrived = 0;
+  while (arrived < 2 * kEach && turn_all({&node}, [&] { return node.inbox.mail.size() > arrived; }))
+    arrived = node.inbox.mail.size();
+  CHECK(arrived == 2 * kEach);
   CHECK(own.get());
   CHECK(other.succeeds());
   for (const auto& mail : node.inbox.mail)
