@@ -243,7 +243,11 @@ Result<ConsoleResult> measure_console(const ConsoleOptions& options, const Progr
     state =
         run_roles(board->jobs, starts, plain, (*scratch)->file("owner"), plain.workers, lead, tick);
   }
-  if (state) state = watchers.wait(kCase);
+  if (state) {
+    state = watchers.wait(kCase);
+  } else if (const auto watching = watchers.running(); !watching) {
+    state.error().message += "; " + watching.error().message;  // Either may be the cause.
+  }
   if (!state) return fail(state.error());
   board->result.requests = board->requests;
   return board->result;

@@ -8,12 +8,30 @@
 
 #include <cerrno>
 #include <fstream>
+#include <sstream>
 #include <system_error>
-#include <utility>
 
 #include "tools/bench/meeting.h"
 
 namespace headrace::bench {
+namespace {
+
+// The calling process becomes the program. Returns only if that fails.
+Result<void> become_logged(std::vector<std::string>& words, const std::string& log) {
+  const int fd = ::creat(log.c_str(), 0600);
+  ::dup2(fd, STDOUT_FILENO);
+  ::dup2(fd, STDERR_FILENO);
+  std::vector<char*> argv;
+  argv.reserve(words.size() + 1);
+  for (auto& word : words) argv.push_back(word.data());
+  argv.push_back(nullptr);
+  ::execvp(argv[0], argv.data());
+  // Debian puts servers there, outside the $PATH of an ordinary user.
+  ::execv(("/usr/sbin/" + words.front()).c_str(), argv.data());
+  return fail(Code::kNotFound, "cannot start it: " + std::generic_category().message(errno));
+}
+
+}  // namespace
 
 Result<PeerDriver> build_driver(const PeerServer& peer, const Scratch& scratch) {
   const std::string log = scratch.file("log");
@@ -47,30 +65,25 @@ Result<std::vector<std::string>> free_loopback_ports(std::size_t count) {
 }
 
 Result<void> start_logged(Crew& crew, std::vector<std::string> words, const std::string& log) {
-  return crew.start(words.front(), {}, [&]() -> Result<void> {
-    const int fd = ::creat(log.c_str(), 0600);
-    ::dup2(fd, STDOUT_FILENO);
-    ::dup2(fd, STDERR_FILENO);
-    std::vector<char*> argv;
-    argv.reserve(words.size() + 1);
-    for (auto& word : words) argv.push_back(word.data());
-    argv.push_back(nullptr);
-    ::execvp(argv[0], argv.data());
-    // Debian puts servers there, outside the $PATH of an ordinary user.
-    ::execv(("/usr/sbin/" + words.front()).c_str(), argv.data());
-    return fail(Code::kNotFound, "cannot start it: " + std::generic_category().message(errno));
-  });
+  const auto last_line = [log] {
+    std::ostringstream output;
+    output << std::ifstream(log).rdbuf();
+    return last_line_of(output.str());
+  };
+  return crew.start(
+      words.front(), {}, [&] { return become_logged(words, log); }, last_line);
 }
 
 Result<std::string> first_line_of_run(std::vector<std::string> words, const std::string& log) {
+  const auto first_line = [&] {
+    std::string line;
+    std::getline(std::ifstream(log), line);
+    return line;
+  };
   Crew crew;
-  const auto ended =
-      start_logged(crew, std::move(words), log).and_then([&] { return crew.wait(kCase); });
-  std::string line;
-  std::ifstream file(log);
-  std::getline(file, line);
-  if (!ended) return fail(ended.error().code, ended.error().message + line);
-  return line;
+  const auto started = crew.start(
+      words.front(), {}, [&] { return become_logged(words, log); }, first_line);
+  return started.and_then([&] { return crew.wait(kCase); }).map(first_line);
 }
 
 }  // namespace headrace::bench

@@ -31,7 +31,8 @@ Result<PeerDriver> build_driver(const PeerServer& peer, const Scratch& scratch);
 
 // Returns different ports that are free on loopback.
 Result<std::vector<std::string>> free_loopback_ports(std::size_t count);
-// Starts a program whose output and errors go to the file `log`.
+// Starts a program whose output and errors go to the file `log`. If the program fails, the crew's
+// error includes the last line of that file.
 Result<void> start_logged(Crew& crew, std::vector<std::string> words, const std::string& log);
 // Runs a program, and returns the first line of its output. An error includes that line.
 Result<std::string> first_line_of_run(std::vector<std::string> words, const std::string& log);

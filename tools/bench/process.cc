@@ -88,9 +88,15 @@ std::optional<unsigned> cpu_for(unsigned role) {
   return role % cpus;
 }
 
+std::string last_line_of(std::string_view output) {
+  output = output.substr(0, output.find_last_not_of('\n') + 1);
+  return std::string(output.substr(output.find_last_of('\n') + 1));
+}
+
 Crew::~Crew() { end_all(); }
 
-Result<void> Crew::start(std::string name, std::optional<unsigned> cpu, Role role) {
+Result<void> Crew::start(std::string name, std::optional<unsigned> cpu, Role role,
+                         PrintedError printed) {
   auto failure = std::make_unique<Shared<Failure>>();
   pid_t parent = getpid();
   pid_t child = fork();
@@ -98,7 +104,7 @@ Result<void> Crew::start(std::string name, std::optional<unsigned> cpu, Role rol
     return fail(Code::kInternal,
                 "cannot start the process of " + name + ": " + std::strerror(errno));
   if (child == 0) run(role, cpu, parent, **failure);
-  members_.push_back({std::move(name), child, std::move(failure)});
+  members_.push_back({std::move(name), child, std::move(failure), std::move(printed)});
   return {};
 }
 
@@ -132,13 +138,14 @@ Result<bool> Crew::reap(Member& member) {
   if (got == 0) return false;
   HEADRACE_CHECK(got == member.pid);
   member.pid = -1;
+  if (WIFEXITED(status) && WEXITSTATUS(status) == 0) return true;
+  const std::string printed = member.printed ? member.printed() : "";
   if (WIFSIGNALED(status)) {
-    return fail(Code::kInternal,
-                member.name + " was ended by signal " + std::to_string(WTERMSIG(status)));
+    return fail(Code::kInternal, member.name + " was ended by signal " +
+                                     std::to_string(WTERMSIG(status)) +
+                                     (printed.empty() ? "" : ": " + printed));
   }
-  if (WEXITSTATUS(status) != 0)
-    return fail(Code::kInternal, member.name + ": " + (*member.failure)->text);
-  return true;
+  return fail(Code::kInternal, member.name + ": " + (*member.failure)->text + printed);
 }
 
 Result<bool> Crew::running() {
@@ -165,7 +172,12 @@ Result<void> Crew::wait(Millis timeout, const std::function<void()>& tick) {
     std::int64_t now = now_ns();
     if (now - began > Nanos(timeout).count()) {
       end_all();
-      return fail(Code::kTimeout, "not done within " + std::to_string(timeout.count()) + " ms");
+      std::string message = "not done within " + std::to_string(timeout.count()) + " ms";
+      for (const Member& member : members_) {
+        const std::string printed = member.printed ? member.printed() : "";
+        if (!printed.empty()) message += "; " + member.name + ": " + printed;
+      }
+      return fail(Code::kTimeout, message);
     }
     if (tick && now - ticked > Nanos(kTick).count()) {
       ticked = now;

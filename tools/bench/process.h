@@ -108,17 +108,24 @@ Result<void> await(const std::atomic<std::uint32_t>& value, std::uint32_t wanted
 // from 1 on, in turn.
 std::optional<unsigned> cpu_for(unsigned role);
 
+// The last line of a program's output that is not empty. It may lack its newline.
+std::string last_line_of(std::string_view output);
+
 class Crew final {
  public:
   using Role = std::function<Result<void>()>;
+  // For a role that becomes another program: returns the error that this program has printed.
+  using PrintedError = std::function<std::string()>;
 
   Crew() = default;
   ~Crew();
   Crew(const Crew&) = delete;
   Crew& operator=(const Crew&) = delete;
 
-  // Runs `role` in a new process, all its threads on `cpu` if one is given.
-  Result<void> start(std::string name, std::optional<unsigned> cpu, Role role);
+  // Runs `role` in a new process, all its threads on `cpu` if one is given. `printed` is called in
+  // this process if the role fails or is not done in time, and its result is added to the error.
+  Result<void> start(std::string name, std::optional<unsigned> cpu, Role role,
+                     PrintedError printed = {});
 
   // Whether any role still runs. The first failure ends the rest and is returned with the role's
   // name.
@@ -139,6 +146,7 @@ class Crew final {
     std::string name;
     pid_t pid = -1;  // -1 once reaped
     std::unique_ptr<Shared<Failure>> failure;
+    PrintedError printed;
   };
 
   [[noreturn]] static void run(const Role& role, std::optional<unsigned> cpu, pid_t parent,

@@ -2,6 +2,7 @@
 
 #include <fcntl.h>
 #include <sys/mman.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <array>
@@ -16,7 +17,7 @@
 namespace headrace::bench {
 namespace {
 
-// What the processes write there, in memory.
+// What one process writes, in memory. Reading leaves the file offset alone, which the writer shares.
 class Output final {
  public:
   Output() : fd_(::memfd_create("headrace-bench", MFD_CLOEXEC)) { HEADRACE_CHECK(fd_ >= 0); }
@@ -25,12 +26,18 @@ class Output final {
   Output& operator=(const Output&) = delete;
 
   int fd() const { return fd_; }
-  std::string last_line() const {
-    std::string text(static_cast<std::size_t>(::lseek(fd_, 0, SEEK_END)), '\0');
+  std::string text() const {
+    struct stat status {};
+    HEADRACE_CHECK(::fstat(fd_, &status) == 0);
+    std::string text(static_cast<std::size_t>(status.st_size), '\0');
     const auto size = ::pread(fd_, text.data(), text.size(), 0);
     text.resize(size < 0 ? 0 : static_cast<std::size_t>(size));
-    text.resize(text.find_last_of('\n') == std::string::npos ? 0 : text.find_last_of('\n'));
-    return text.substr(text.find_last_of('\n') + 1);
+    return text;
+  }
+  // Ignores a line that is still being written.
+  std::string last_line() const {
+    const auto all = text();
+    return last_line_of(std::string_view(all).substr(0, all.find_last_of('\n') + 1));
   }
 
  private:
@@ -78,16 +85,18 @@ std::string usual_interpreter() {
 Result<nlohmann::json> run_pair(const PythonPair& pair, const Progress& progress) {
   const auto cpu = [&](unsigned role) { return pair.pin ? cpu_for(role) : std::nullopt; };
   const Pipe pipe;
-  const Output figures, errors;
+  const Output figures;
+  const std::array<Output, 2> errors;  // In one file, the lines of the two would mix.
   Crew crew;
-  auto started = crew.start(pair.roles[0], cpu(0), [&] {
-    return become(pair, pair.roles[0], STDIN_FILENO, pipe.in(), errors.fd());
-  });
-  if (started) {
-    started = crew.start(pair.roles[1], cpu(1), [&] {
-      return become(pair, pair.roles[1], pipe.out(), figures.fd(), errors.fd());
-    });
-  }
+  const auto start = [&](unsigned role, int input, int output) {
+    const Output& own = errors.at(role);
+    return crew.start(
+        pair.roles.at(role), cpu(role),
+        [&] { return become(pair, pair.roles.at(role), input, output, own.fd()); },
+        [&own] { return last_line_of(own.text()); });
+  };
+  auto started = start(0, STDIN_FILENO, pipe.in());
+  if (started) started = start(1, pipe.out(), figures.fd());
   if (!started) return fail(started.error());
   const auto tick = [&] {
     if (!progress) return;
@@ -95,10 +104,7 @@ Result<nlohmann::json> run_pair(const PythonPair& pair, const Progress& progress
     const auto count = static_cast<double>(pair.count);
     progress(pair.what, seen.is_number() ? seen.get<double>() / count : 0);
   };
-  if (const auto ended = crew.wait(kCase, tick); !ended) {
-    // A role that has become Python says why on its standard error.
-    return fail(ended.error().code, ended.error().message + errors.last_line());
-  }
+  if (const auto ended = crew.wait(kCase, tick); !ended) return fail(ended.error());
   auto report = nlohmann::json::parse(figures.last_line(), nullptr, false);
   if (!report.is_object()) {
     return fail(Code::kInternal, pair.interpreter + " told no figures; is it a Python?");
