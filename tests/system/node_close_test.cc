@@ -88,19 +88,22 @@ TEST_CASE("closing lets handlers end and stores what they came to") {
 }
 
 TEST_CASE("a handler that does not end in time is told to stop") {
-  TemporaryDirectory directory;
-  auto node = open_owner(directory);
-  Slot<bool> started;
-  std::atomic<bool> told{false};
-  const auto consumer = must(node.consume("t", [&](RunningJob& job) {
-    started.change([](bool& value) { value = true; });
-    told = eventually([&] { return job.stopping(); });
-    return JobOutcome::ok();
+  CHECK(eventually([] {
+    TemporaryDirectory directory;
+    auto node = open_owner(directory);
+    Slot<bool> started;
+    std::atomic<bool> told{false};
+    const auto consumer = must(node.consume("t", [&](RunningJob& job) {
+      started.change([](bool& value) { value = true; });
+      told = eventually([&] { return job.stopping(); });
+      return JobOutcome::ok();
+    }));
+    const auto handle = must(node.jobs().add(spec("t")));
+    REQUIRE(started.wait([](bool value) { return value; }));
+    const bool in_time = close_and_wait(node, Millis{10});
+    CHECK(told);
+    return in_time;
   }));
-  const auto handle = must(node.jobs().add(spec("t")));
-  REQUIRE(started.wait([](bool value) { return value; }));
-  close_and_wait(node, Millis{10});
-  CHECK(told);
 }
 
 TEST_CASE("handlers are told to stop when the drain begins, and what they return in it counts") {
@@ -180,47 +183,53 @@ TEST_CASE("the end of a consumer tells its handlers to stop and waits for them")
 }
 
 TEST_CASE("a handler that waits for another job does not keep its node from closing") {
-  TemporaryDirectory directory;
-  auto node = open_owner(directory);
-  const auto other = must(node.jobs().add(spec("nobody")));
-  Slot<bool> started;
-  Slot<Code> got;
-  const auto consumer = must(node.consume("t", [&](RunningJob&) {
-    started.change([](bool& value) { value = true; });
-    const auto result = other.result();
-    got.change([&](Code& code) { code = result.error().code; });
-    return JobOutcome::ok();
+  CHECK(eventually([] {
+    TemporaryDirectory directory;
+    auto node = open_owner(directory);
+    const auto other = must(node.jobs().add(spec("nobody")));
+    Slot<bool> started;
+    Slot<Code> got;
+    const auto consumer = must(node.consume("t", [&](RunningJob&) {
+      started.change([](bool& value) { value = true; });
+      const auto result = other.result();
+      got.change([&](Code& code) { code = result.error().code; });
+      return JobOutcome::ok();
+    }));
+    const auto handle = must(node.jobs().add(spec("t")));
+    REQUIRE(started.wait([](bool value) { return value; }));
+    const bool in_time = close_and_wait(node, Millis{10});
+    CHECK(got.get() == Code::kClosed);
+    return in_time;
   }));
-  const auto handle = must(node.jobs().add(spec("t")));
-  REQUIRE(started.wait([](bool value) { return value; }));
-  close_and_wait(node, Millis{10});
-  CHECK(got.get() == Code::kClosed);
 }
 
 TEST_CASE("a worker that closes is known as left, and its jobs go to another") {
-  TemporaryDirectory directory;
-  auto owner = open_owner(directory);
-  auto worker = open_worker(owner);
-  Slot<bool> started;
-  const auto consumer = must(worker.consume("t", [&](RunningJob& job) {
-    started.change([](bool& value) { value = true; });
-    eventually([&] { return job.stopping(); });
-    return JobOutcome::ok("first");
+  CHECK(eventually([] {
+    TemporaryDirectory directory;
+    auto owner = open_owner(directory);
+    auto worker = open_worker(owner);
+    Slot<bool> started;
+    const auto consumer = must(worker.consume("t", [&](RunningJob& job) {
+      started.change([](bool& value) { value = true; });
+      eventually([&] { return job.stopping(); });
+      return JobOutcome::ok("first");
+    }));
+    const auto handle = must(owner.jobs().add(spec("t")));
+    REQUIRE(started.wait([](bool value) { return value; }));
+    const bool in_time = close_and_wait(worker, Millis{10});
+    CHECK(eventually([&] {
+      for (const auto& member : owner.members()) {
+        if (member.id == worker.id()) return member.state == "left";
+      }
+      return false;
+    }));
+    const auto second =
+        must(owner.consume("t", [](RunningJob&) { return JobOutcome::ok("second"); }));
+    // Told to stop, the first runner may still end the job within the drain; else the second has it.
+    const auto result = must(handle.result(kLong));
+    CHECK((result == Value("first") || result == Value("second")));
+    return in_time;
   }));
-  const auto handle = must(owner.jobs().add(spec("t")));
-  REQUIRE(started.wait([](bool value) { return value; }));
-  close_and_wait(worker, Millis{10});
-  CHECK(eventually([&] {
-    for (const auto& member : owner.members()) {
-      if (member.id == worker.id()) return member.state == "left";
-    }
-    return false;
-  }));
-  const auto second =
-      must(owner.consume("t", [](RunningJob&) { return JobOutcome::ok("second"); }));
-  // Told to stop, the first runner may still end the job within the drain; else the second has it.
-  const auto result = must(handle.result(kLong));
-  CHECK((result == Value("first") || result == Value("second")));
 }
 
 TEST_CASE("a callback cannot close its node, but can end run()") {

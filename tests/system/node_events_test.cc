@@ -222,10 +222,13 @@ TEST_CASE("a node knows where its members take data, since when they live, how f
     }
     return {};
   };
-  REQUIRE(eventually([&] { return row() && row()->round_trip; }));
-  const auto member = *row();
+  // A ping that a busy machine has delayed is corrected by the next one.
+  Member member;
+  REQUIRE(eventually([&] {
+    member = row().value_or(Member{});
+    return member.round_trip && *member.round_trip < std::chrono::seconds(1);
+  }));
   CHECK(member.round_trip->count() > 0);
-  CHECK(*member.round_trip < kLong);
   CHECK(member.data_endpoint.starts_with("tcp://127.0.0.1:"));
   CHECK(member.data_endpoint != member.endpoint);
   const auto age = std::chrono::system_clock::now() - member.since;

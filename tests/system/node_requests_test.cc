@@ -45,20 +45,23 @@ TEST_CASE("callbacks may ask, however many wait at a time") {
 }
 
 TEST_CASE("closing the node ends the wait for an answer") {
-  auto node = must(Node::open());
-  Slot<bool> entered, leave;
-  const auto registration = must(node.on("slow", [&](const Event&) {
-    entered.change([](bool& is) { is = true; });
-    leave.wait([](bool is) { return is; });
+  CHECK(eventually([] {
+    auto node = must(Node::open());
+    Slot<bool> entered, leave;
+    const auto registration = must(node.on("slow", [&](const Event&) {
+      entered.change([](bool& is) { is = true; });
+      leave.wait([](bool is) { return is; });
+    }));
+    Result<Reply> reply;
+    std::thread asks([&] {
+      reply = node.request("slow", {}, {}, kLong);
+      leave.change([](bool& is) { is = true; });
+    });
+    REQUIRE(entered.wait([](bool is) { return is; }));
+    const bool in_time = close_and_wait(node, Millis{0});
+    asks.join();
+    REQUIRE_FALSE(reply);
+    CHECK(reply.error().code == Code::kClosed);
+    return in_time;
   }));
-  Result<Reply> reply;
-  std::thread asks([&] {
-    reply = node.request("slow", {}, {}, kLong);
-    leave.change([](bool& is) { is = true; });
-  });
-  REQUIRE(entered.wait([](bool is) { return is; }));
-  close_and_wait(node, Millis{0});
-  asks.join();
-  REQUIRE_FALSE(reply);
-  CHECK(reply.error().code == Code::kClosed);
 }

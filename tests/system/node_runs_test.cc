@@ -63,18 +63,24 @@ TEST_CASE(
 }
 
 TEST_CASE("A deferred run keeps its slot beyond its time limit") {
-  const TemporaryDirectory directory;
-  auto owner = open_owner(directory);
-  // A job whose limit passes before its thread gets a processor never reaches the handler.
-  must(owner.queues().set("default", {{"time_limit", "2s"}, {"max_attempts", 1}}));
-  Deferring runs(owner, 1);
-  const auto jobs = must(owner.jobs().add_many({spec("work"), spec("work")}));
-  const auto first = runs.next();
-  CHECK(must(jobs.front().wait(kLong)).state == JobState::kGivenUp);
-  std::this_thread::sleep_for(Millis{200});
-  CHECK(runs.begun == 1);
-  first.finish(JobOutcome::ok());
-  CHECK(runs.next().job().id() == jobs.back().id());
+  // A job whose limit passes before its thread gets a processor never reaches the handler. The
+  // steps are then repeated.
+  CHECK(eventually([] {
+    const TemporaryDirectory directory;
+    auto owner = open_owner(directory);
+    must(owner.queues().set("default", {{"time_limit", "50ms"}, {"max_attempts", 1}}));
+    Deferring runs(owner, 1);
+    const auto jobs = must(owner.jobs().add_many({spec("work"), spec("work")}));
+    CHECK(must(jobs.front().wait(kLong)).state == JobState::kGivenUp);
+    if (runs.begun == 0) return false;
+    const auto first = runs.next();
+    if (first.job().id() != jobs.front().id()) return false;
+    std::this_thread::sleep_for(Millis{200});
+    CHECK(runs.begun == 1);
+    first.finish(JobOutcome::ok());
+    must(jobs.back().wait(kLong));
+    return runs.begun == 2 && runs.next().job().id() == jobs.back().id();
+  }));
 }
 
 TEST_CASE("When its consumer ends, a deferred run in an order has time to stop") {

@@ -39,11 +39,13 @@ inline JobSpec spec(std::string topic, ParamSet params = {}) {
 inline constexpr Millis kLong{20'000};
 
 // Closes with a short drain. After the drain, close() waits only a moment for callbacks that return because the
-// node has closed. On a busy machine, a second call has to wait for them.
-inline void close_and_wait(Node& node, Millis drain) {
+// node has closed. On a busy machine, a second call has to wait for them. Returns whether one call was enough,
+// so that a test can repeat its steps until it was.
+inline bool close_and_wait(Node& node, Millis drain) {
   auto closed = node.close(drain);
-  if (!closed && closed.error().code == Code::kTimeout) closed = node.close(kLong);
-  must(std::move(closed));
+  const bool late = !closed && closed.error().code == Code::kTimeout;
+  must(late ? node.close(kLong) : std::move(closed));
+  return !late;
 }
 
 }  // namespace headrace::test

@@ -215,7 +215,7 @@ Result<void> Phases::add_and_run_beside_standing() {
   return {};
 }
 
-// Adds as fast as jobs are run, for the time asked for.
+// Adds as fast as jobs are run, for the time asked for, and until one is added and one is run.
 Result<void> Phases::keep_pace(Producer& producer, std::uint64_t most) {
   const auto& board = **board_;
   const auto ran_before = board.ran();
@@ -223,7 +223,9 @@ Result<void> Phases::keep_pace(Producer& producer, std::uint64_t most) {
   const auto deadline = times_->both_from_ns + Nanos(options_.standing_time).count();
   Pipeline pipeline(producer, options_.window);
   Result<void> state;
-  for (auto number = options_.standing; state && number < most && now_ns() < deadline;) {
+  const auto both = [&] { return std::min(pipeline.answered(), board.ran() - ran_before); };
+  for (auto number = options_.standing;
+       state && number < most && (now_ns() < deadline || both() == 0);) {
     const auto allowed = options_.standing + kStandingAhead + board.ran() - ran_before;
     if (number >= allowed) {
       std::this_thread::sleep_for(kJobPoll);
@@ -231,7 +233,7 @@ Result<void> Phases::keep_pace(Producer& producer, std::uint64_t most) {
       state = pipeline.add(job_number(number++, options_));
     }
   }
-  times_->both = std::min(pipeline.answered(), board.ran() - ran_before);
+  times_->both = both();
   times_->ended_ns = now_ns();
   auto finished = pipeline.finish();
   return state ? finished : state;

@@ -6,7 +6,10 @@
 #include <array>
 #include <csignal>
 #include <cstring>
+#include <filesystem>
+#include <fstream>
 #include <nlohmann/json.hpp>
+#include <optional>
 #include <thread>
 
 #include "headrace/limits/messages.h"
@@ -25,6 +28,7 @@ constexpr Millis kShortestStall{100};
 constexpr Millis kLongestStall{200'000};
 constexpr Millis kStallSilence{2'000};  // after the last publish: nothing more will come
 constexpr char kStallTopic[] = "bench.stall";
+constexpr char kCaughtUpTopic[] = "bench.caught_up";  // Only the healthy subscriber answers.
 constexpr unsigned kSubscribers = 2;
 
 enum Phase : unsigned { kWarmingUp, kWithout, kWith, kAfter, kPhases };
@@ -64,6 +68,18 @@ Numbers numbers_of(const StallOptions& options, unsigned phase) {
 
 std::uint64_t events_of(const StallOptions& options) { return numbers_of(options, kAfter).end; }
 
+// SIGSTOP takes effect with a delay, and for each thread at another time.
+bool has_stopped(pid_t process) {
+  std::error_code gone;
+  const auto threads = "/proc/" + std::to_string(process) + "/task";
+  for (const auto& thread : std::filesystem::directory_iterator(threads, gone)) {
+    std::string status;
+    std::getline(std::ifstream(thread.path() / "stat"), status);
+    if (status.find(") T ") == std::string::npos) return false;
+  }
+  return true;
+}
+
 class Publisher final {
  public:
   Publisher(StallBoard& board, const StallOptions& options)
@@ -79,9 +95,7 @@ class Publisher final {
     if (auto ready = await_that(there, kStart, "both to register"); !ready) return ready;
     began_ns_ = now_ns();
     for (unsigned phase = kWarmingUp; phase < kPhases; ++phase) {
-      board_.phase = phase;
-      if (phase == kWith) ::kill(board_.stopped, SIGSTOP);
-      if (phase == kAfter) ::kill(board_.stopped, SIGCONT);
+      if (auto begun = begin(*node, phase); !begun) return begun;
       if (auto published = publish(*node, numbers_of(options_, phase)); !published) {
         return published;
       }
@@ -91,6 +105,22 @@ class Publisher final {
   }
 
  private:
+  // The healthy subscriber first catches up, so that no phase is charged with the backlog of the
+  // previous one. The events of the phase are due later by the time that this takes.
+  Result<void> begin(Node& node, unsigned phase) {
+    const auto from_ns = now_ns();
+    const auto caught_up = [&] { return node.request(kCaughtUpTopic).has_value(); };
+    auto ready = await_that(caught_up, kStart, "the healthy subscriber to catch up");
+    board_.phase = phase;
+    if (ready && phase == kWith) {
+      ::kill(board_.stopped, SIGSTOP);
+      ready = await_that([&] { return has_stopped(board_.stopped); }, kStart, "the stop");
+    }
+    if (phase == kAfter) ::kill(board_.stopped, SIGCONT);
+    began_ns_ += now_ns() - from_ns;
+    return ready;
+  }
+
   Result<void> publish(Node& node, const Numbers& numbers) {
     for (auto number = numbers.begin; number < numbers.end; ++number) {
       const Stamp stamp{number, began_ns_ + static_cast<std::int64_t>(number * 1'000'000'000 /
@@ -126,7 +156,14 @@ Result<void> subscribe(StallBoard& board, const StallOptions& options, bool stop
     ++got;
   });
   if (!registration) return fail(registration.error());
-  if (stopped) board.stopped = ::getpid();
+  std::optional<Registration> answers;
+  if (stopped) {
+    board.stopped = ::getpid();
+  } else {
+    auto made = node->on(kCaughtUpTopic, [](const Event& event) { static_cast<void>(event.reply()); });
+    if (!made) return fail(made.error());
+    answers.emplace(std::move(*made));
+  }
   ++board.registered;
   if (auto over = await(board.over, 1, kCase, "the publisher to end"); !over) return over;
   for (auto seen = got.load(); seen < events_of(options); seen = got.load()) {

@@ -143,8 +143,8 @@ def jobs_by_client():
 
 def jobs_standing():
     def check(folder):
-        report = measure("jobs", "--standing", "1000", "--standing-seconds", "2", "--dir", folder)
-        expect(report, {"standing": 1000, "standing_seconds": 2, "level": "disk"},
+        report = measure("jobs", "--standing", "1000", "--standing-seconds", "0.5", "--dir", folder)
+        expect(report, {"standing": 1000, "standing_seconds": 0.5, "level": "disk"},
                ["adds_per_s", "both_per_s", "rss_mb", "rss_standing_mb"])
     in_scratch(check)
 

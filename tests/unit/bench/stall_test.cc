@@ -34,13 +34,10 @@ TEST_CASE("what a stopped subscriber has no window for is counted, and the other
   const auto result = measure_stall(options, {});
   INFO((result ? std::string() : result.error().message));
   REQUIRE(result);
-  // SIGSTOP takes effect with a delay, in which the subscriber may grant another window.
-  CHECK(result->dropped + result->left_out >= 800 - 2 * (limits::kLaneWindowBytes / options.size + 1));
-  CHECK(result->without.p50_us > 0);
-  CHECK(result->with.p50_us > 0);
-  // The last phase has 80 events, and try_publish() drops them all if the subscriber is 40 ms late.
-  CHECK((result->after.p50_us > 0 || (!options.wait && result->after.lost == 80)));
+  CHECK(result->dropped + result->left_out >= 800 - limits::kLaneWindowBytes / options.size - 1);
+  CHECK(result->after.lost == 0);  // The 80 events of the last phase fit into the window.
   for (const auto& heard : {result->without, result->with, result->after}) {
+    CHECK(heard.p50_us > 0);
     CHECK(heard.p50_us <= heard.p99_us);
     CHECK(heard.p99_us <= heard.p999_us);
     CHECK(heard.p999_us <= heard.most_us);
