@@ -27,6 +27,7 @@ from waiting import wait_for
 KILLS = int(os.environ.get("HEADRACE_RELAY_KILLS", "3"))
 SEED = int(os.environ.get("HEADRACE_RELAY_SEED", random.randrange(10**9)))
 BATCH, LEASE, PATIENCE = 20, 0.5, 120
+BACKLOG = 500  # Writers pause at this many unhandled rows, or a loaded machine never catches up.
 PYTHON_RELAY = f"""
 import importlib, os, sys, headrace, headrace._drivers
 data, seed, driver, url, doom = sys.argv[1:]
@@ -74,19 +75,29 @@ class Relays:
             process.close()
 
 
-def write(db: Database, writer: int, writers: int, enough: threading.Event) -> None:
+def write(
+    db: Database, writer: int, writers: int, enough: threading.Event, unhandled: set[str]
+) -> None:
     """Numbers its rows in the order of its commits."""
     chance, n = random.Random(f"{SEED} {writer}"), 0
     with closing(db.connect()) as connection:
         while not enough.wait(chance.expovariate(150 / writers)):
+            if len(unhandled) >= BACKLOG:
+                continue
+            ids = set()
             for _ in range(chance.randint(1, 4)):
                 n += 1
                 put = chance.choice([outbox.publish, outbox.publish, outbox.add])
                 id = put(connection, "order", {"writer": writer, "n": n})
                 connection.cursor().execute(f"INSERT INTO ledger VALUES ('{id}')")
+                ids.add(id)
             if chance.random() < 0.3:  # late
                 time.sleep(chance.random() * (0.005 if db.driver == "sqlite3" else 0.4))
-            connection.rollback() if chance.random() < 0.2 else connection.commit()
+            if chance.random() < 0.2:
+                connection.rollback()
+            else:
+                unhandled.update(ids)
+                connection.commit()
 
 
 @pytest.mark.parametrize("stores", [True, False], ids=["own stores", "one owner"])
@@ -101,6 +112,7 @@ def test_each_committed_row_has_one_effect(
     books.sql("CREATE TABLE effects (id text)")
     lock, enough = threading.Lock(), threading.Event()
     handled: Counter[str] = Counter()
+    unhandled: set[str] = set()
     events: list[headrace.Event] = []
 
     def handle(one: headrace.Event | headrace.RunningJob) -> None:
@@ -108,6 +120,7 @@ def test_each_committed_row_has_one_effect(
             if outbox.first_time(books.own, one.id):
                 books.own.execute("INSERT INTO effects VALUES (?)", (one.id,))
             handled[one.id] += 1
+            unhandled.discard(one.id)
             if isinstance(one, headrace.Event):
                 events.append(one)
 
@@ -125,7 +138,9 @@ def test_each_committed_row_has_one_effect(
         relays = stack.enter_context(closing(Relays(db, node.endpoint, tmp_path, stores)))
         pool = stack.enter_context(ThreadPoolExecutor(writers))
         stack.callback(enough.set)
-        writing = [pool.submit(write, db, writer, writers, enough) for writer in range(writers)]
+        writing = [
+            pool.submit(write, db, writer, writers, enough, unhandled) for writer in range(writers)
+        ]
         for kill in range(KILLS):
             goes_on()
             which = kill % 2 if kill < 2 else chance.randrange(2)  # so the holder is among them

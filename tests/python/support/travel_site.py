@@ -69,7 +69,9 @@ class Ran(list):
         return job.params.get("n")
 
     def expect(self, jobs):
-        wait_for(lambda: len(self) >= len(jobs), DEADLINE)
+        """Waits as long as jobs keep running, because thousands take long on a loaded machine."""
+        while (ran := len(self)) < len(jobs):
+            wait_for(lambda: len(self) > ran, DEADLINE, f"job {ran + 1} of {len(jobs)}", 0.02)
         assert self == [job.id for job in jobs]
 
 
