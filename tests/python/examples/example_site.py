@@ -10,20 +10,11 @@ from pathlib import Path
 
 import headrace
 import pytest
-from processes import Process, reserved_endpoint
+from processes import Process, children_of, reserved_endpoint
 from waiting import wait_for
 
 EXAMPLES = Path(__file__).parents[3] / "examples"
 DEADLINE = 120
-
-
-def children_of(pid):
-    found = []
-    for stat in Path("/proc").glob("[0-9]*/stat"):
-        with contextlib.suppress(OSError):  # The process has just ended.
-            if int(stat.read_text().rpartition(")")[2].split()[1]) == pid:
-                found.append(int(stat.parent.name))
-    return found
 
 
 class Example:

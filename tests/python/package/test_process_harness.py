@@ -69,6 +69,20 @@ def test_a_test_that_is_killed_leaves_no_process_behind():
         wait_for(lambda: not is_running(child))
 
 
+def test_a_command_that_fails_its_test_takes_its_children_with_it(tmp_path):
+    def interrupt(*_):
+        raise TimeoutError
+
+    script = "sleep 300 & echo $! >child; cat; kill -USR1 $PPID; wait"
+    before = signal.signal(signal.SIGUSR1, interrupt)  # pytest-timeout also raises in a handler.
+    try:
+        with pytest.raises(TimeoutError):
+            run_command(["sh", "-c", script], cwd=tmp_path, input="")
+    finally:
+        signal.signal(signal.SIGUSR1, before)
+    wait_for(lambda: not is_running(int((tmp_path / "child").read_text())))
+
+
 def test_a_child_with_its_own_environment_inherits_the_sanitizer_options(monkeypatch):
     monkeypatch.setenv("TSAN_OPTIONS", "exitcode=66")
     assert "TSAN_OPTIONS=exitcode=66" in run_command(["/usr/bin/env"], env={}).stdout

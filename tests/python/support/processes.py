@@ -333,15 +333,18 @@ def run_command(command, *, code=0, prefix=(), timeout=DEADLINE, input=None, tex
     The exit code must be `code`, unless that is None. Without `input`, the standard input is empty.
     """
     words = [str(word) for word in (*prefix, *command)]
-    defaults = {"stdout": subprocess.PIPE, "stderr": subprocess.PIPE}
-    defaults |= {"stdin": subprocess.DEVNULL} if input is None else {"input": input}
-    try:
-        done = subprocess.run(
-            words, timeout=timeout, text=text, check=False, **defaults | _inherit(options)
-        )
-    except subprocess.TimeoutExpired as late:
-        output = ((late.stdout or b"") + (late.stderr or b"")).decode(errors="replace")
-        raise AssertionError(f"{shlex.join(words)} ran for over {timeout} s:\n{output}") from None
+    stdin = subprocess.DEVNULL if input is None else subprocess.PIPE
+    defaults = {"stdin": stdin, "stdout": subprocess.PIPE, "stderr": subprocess.PIPE}
+    with subprocess.Popen(words, text=text, **defaults | _inherit(options)) as process:
+        try:
+            output = process.communicate(input, timeout)
+        except subprocess.TimeoutExpired as late:
+            shown = ((late.stdout or b"") + (late.stderr or b"")).decode(errors="replace")
+            raise AssertionError(f"{shlex.join(words)} ran over {timeout} s:\n{shown}") from None
+        finally:
+            if process.returncode is None:
+                _kill_with_descendants(process.pid)
+    done = subprocess.CompletedProcess(words, process.returncode, *output)
     assert code in (None, done.returncode), (
         f"{shlex.join(words)} has exit code {done.returncode}:\n{done.stdout}{done.stderr}"
     )
@@ -357,6 +360,14 @@ def run_script(code, *arguments, **options):
     """Runs Python code, which may be indented, as a program. Any exit code is accepted."""
     command = [sys.executable, "-X", "faulthandler", "-c", textwrap.dedent(code), *arguments]
     return run_command(command, code=None, cwd=Path(__file__).parent, **options)
+
+
+def _kill_with_descendants(pid):
+    children = children_of(pid)
+    with contextlib.suppress(ProcessLookupError):
+        os.kill(pid, signal.SIGKILL)
+    for child in children:
+        _kill_with_descendants(child)
 
 
 def _inherit(options):
@@ -386,6 +397,15 @@ def thread_states(pid):
                 stat = Path(f"/proc/{pid}/task/{thread}/stat").read_text()
                 states.add(stat.rpartition(")")[2].split()[0])
     return states
+
+
+def children_of(pid):
+    found = []
+    for stat in Path("/proc").glob("[0-9]*/stat"):
+        with contextlib.suppress(OSError):  # The process has just ended.
+            if int(stat.read_text().rpartition(")")[2].split()[1]) == pid:
+                found.append(int(stat.parent.name))
+    return found
 
 
 def is_running(pid):
