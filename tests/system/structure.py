@@ -24,14 +24,7 @@ WITHOUT_HARNESS = (
     f"{HARNESS}/waiting.py",
     "tests/golden/released/",
     "tests/manual/systemctl.py",  # A program whose services outlive it.
-    # These still have process classes of their own.
-    f"{HARNESS}/replica_sets.py",
-    "tests/fault/",
-    "tests/manual/",
-    "tests/netns/",
-    "tests/python/compatibility/",
-    "tests/python/replicas/",
-    "tests/system/",
+    "tests/manual/terminal.py",  # Its shell takes the terminal inside a namespace.
 )
 
 NETWORK = (
