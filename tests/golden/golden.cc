@@ -2,6 +2,7 @@
 
 #include <fstream>
 #include <map>
+#include <sstream>
 
 namespace headrace::wire {
 namespace {
@@ -10,7 +11,9 @@ const std::map<std::string, Bytes>& vectors() {
   static const auto all = [] {
     std::map<std::string, Bytes> read;
     std::map<std::string, std::string> digits;
-    std::ifstream file(HEADRACE_GOLDEN);
+    std::stringstream file;
+    file << std::ifstream(HEADRACE_GOLDEN "/messages.txt").rdbuf()
+         << std::ifstream(HEADRACE_GOLDEN "/calls.txt").rdbuf();
     std::string line, name;
     while (std::getline(file, line)) {
       line = line.substr(0, line.find('#'));

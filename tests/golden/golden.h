@@ -13,7 +13,7 @@
 
 namespace headrace::wire {
 
-const Bytes& golden(const std::string& name);  // of messages.txt
+const Bytes& golden(const std::string& name);  // of messages.txt or calls.txt
 
 template <typename Id>
 Id id_of(unsigned char byte, unsigned char last) {

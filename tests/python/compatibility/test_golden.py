@@ -102,7 +102,8 @@ def read_all(data: bytes) -> list:
 def vectors() -> dict[str, bytes]:
     found: dict[str, str] = {}
     name = ""
-    for line in (ROOT / "tests/golden/messages.txt").read_text().splitlines():
+    files = [ROOT / "tests/golden" / name for name in ("messages.txt", "calls.txt")]
+    for line in "".join(file.read_text() for file in files).splitlines():
         line = line.split("#")[0].strip()
         if line.startswith("["):
             name = line.strip("[]")
