@@ -7,6 +7,7 @@
 
 #include "headrace/limits/messages.h"
 #include "headrace/limits/sockets.h"
+#include "tests/unit/metric.h"
 #include "tests/unit/transport/support.h"
 #include "transport/interfaces.h"
 
@@ -102,7 +103,10 @@ TEST_CASE("a full lane leaves the frame untouched, is full until told, and then 
   }
   REQUIRE(to_a.room == std::vector{std::pair(link, Lane::kData)});
   CHECK(a.send(link, Lane::kData, frame) == Sent::kQueued);
-  CHECK(turn_until(b, to_b, [&] { return to_b.mail.size() == queued + 2; }));
+  CHECK(turn_until(b, to_b, [&] { return to_b.mail.size() >= queued + 2; }));
+  const auto data = std::ranges::count(to_b.mail, Lane::kData, &Mail::lane);
+  CAPTURE(data, headrace::test::metric(b, "frames_refused_total"));
+  CHECK(to_b.mail.size() == queued + 2);
 }
 
 TEST_CASE("a lane to a peer that is not there fills up and no more") {
