@@ -150,7 +150,7 @@ def test_a_signal_handler_may_publish_while_a_publish_waits(tmp_path: Path) -> N
         told = []
         with headrace.Node() as node:
             node.register("u", told.append)
-            signal.signal(signal.SIGUSR1, lambda *_: print(node.publish("u").dropped, flush=True))
+            signal.signal(signal.SIGUSR1, lambda *_: print(node.publish("u", timeout=50).dropped, flush=True))
             node.register("t", lambda event: time.sleep(0.002))
             while not node.try_publish("t", payload=bytes(1024)).dropped:
                 pass
