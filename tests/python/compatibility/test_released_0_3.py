@@ -5,6 +5,7 @@ import datetime
 import json
 import os
 import sqlite3
+import sys
 
 import headrace
 import pytest
@@ -128,6 +129,7 @@ def test_a_replica_set_elects_a_primary_and_runs_its_jobs(data, hosts, caplog):
 def test_a_worker_runs_the_waiting_tasks_and_the_tasks_in_an_outbox(data):
     endpoint = reserved_endpoint()
     environment = os.environ | {"HEADRACE_NODE": endpoint, "PYTHONDONTWRITEBYTECODE": "1"}
+    environment["VIRTUAL_ENV"] = sys.prefix
     options = ["--data", data / "tasks", "--database", f"sqlite:{data}/tasks.db", "--processes=1"]
     worker = Program("worker", "typed_tasks:app", *options, env=environment, cwd=RELEASE.files)
     with worker, headrace.connect(endpoint) as client:
