@@ -70,12 +70,21 @@ def test_an_open_request_fails_when_its_node_closes(node):
 
 def test_a_call_without_room_returns_none(site):
     payload = bytes(16 << 20)
+    with headrace.connect(site.endpoint, timeout=3600) as connected:
+        connected.metrics()  # A first dial to a frozen node would fail the calls after 3 s.
+        with site.frozen():
+            begun = [connected.jobs._add_later("large", payload=payload) for _ in range(5)]
+            assert begun[0] is not None
+            assert begun[-1] is None
+            connected.close(drain=0)
+    assert type(begun[0].exception(30)) is headrace.OutcomeUnknown
+
+
+def test_closing_fails_a_call_that_was_never_sent(site):
     with headrace.connect(site.endpoint, timeout=3600) as connected, site.frozen():
-        begun = [connected.jobs._add_later("large", payload=payload) for _ in range(5)]
-        assert begun[0] is not None
-        assert begun[-1] is None
+        unsent = connected.jobs._add_later("small")
         connected.close(drain=0)
-    assert type(begun[0].exception(30)) is headrace.Closed
+    assert type(unsent.exception(30)) is headrace.Closed
 
 
 def test_futures_need_no_threads_and_cancelled_ones_make_room(client):
