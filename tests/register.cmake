@@ -23,6 +23,7 @@ function(headrace_add_test name)
   cmake_parse_arguments(PARSE_ARGV 1 TEST "" "TIMEOUT;COST;PRINTS" "COMMAND;NEEDS;LABELS;ENVIRONMENT")
   if("cpu" IN_LIST TEST_LABELS)
     set(TEST_TIMEOUT 1800)  # Other tests may take the processor for minutes.
+    list(APPEND TEST_ENVIRONMENT PYTEST_TIMEOUT=${TEST_TIMEOUT})
   elseif(NOT TEST_TIMEOUT)
     set(TEST_TIMEOUT 300)
   endif()

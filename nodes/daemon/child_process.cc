@@ -64,7 +64,7 @@ int wait_for(pid_t pid) {
 // What the new process does before it is the program. It has our memory until then, so it only makes
 // system calls.
 [[noreturn]] void become(char* const* arguments, char* const* environment, const Streams& streams,
-                         bool tied, volatile int& error) {
+                         bool tied, int report) {
   struct sigaction usual {};
   usual.sa_handler = SIG_DFL;
   for (int signal = 1; signal < NSIG; ++signal) ::sigaction(signal, &usual, nullptr);
@@ -76,11 +76,36 @@ int wait_for(pid_t pid) {
   transport::restore_file_limit();
   if (::dup2(streams[0], STDIN_FILENO) >= 0 && ::dup2(streams[1], STDOUT_FILENO) >= 0 &&
       ::dup2(streams[2], STDERR_FILENO) >= 0) {
-    ::close_range(STDERR_FILENO + 1, ~0U, 0);
+    // execve closes the report.
+    ::close_range(STDERR_FILENO + 1, static_cast<unsigned>(report) - 1, 0);
+    ::close_range(static_cast<unsigned>(report) + 1, ~0U, 0);
     ::execve(arguments[0], arguments, environment);
   }
-  error = errno;
+  const int error = errno;
+  [[maybe_unused]] const auto written = ::write(report, &error, sizeof error);
   ::_exit(127);
+}
+
+struct Pipe {
+  Fd ours, theirs;
+};
+
+Result<Pipe> make_pipe() {
+  std::array<int, 2> ends{};
+  if (::pipe2(ends.data(), O_CLOEXEC) != 0)
+    return failed("cannot create a pipe for the command's output", errno);
+  ::fcntl(ends[0], F_SETFL, O_NONBLOCK);
+  return Pipe{Fd(ends[0]), Fd(ends[1])};
+}
+
+// Returns the errno that become() has written, or 0 once the program runs. Shared memory would not
+// do, because the thread sanitizer and emulators turn vfork into fork.
+int read_start_error(Pipe& report) {
+  report.theirs.reset();
+  pollfd readable{report.ours.get(), POLLIN, 0};
+  while (::poll(&readable, 1, -1) < 0 && errno == EINTR) continue;
+  int error = 0;
+  return ::read(readable.fd, &error, sizeof error) == sizeof error ? error : 0;
 }
 
 // Neither our descriptors, nor our signals' masks and handlers, nor our process group, nor our limit
@@ -88,16 +113,18 @@ int wait_for(pid_t pid) {
 Result<pid_t> start(const ChildProcess& child, const Streams& streams) {
   const auto arguments = pointers(child.arguments);
   const auto environment = pointers(child.environment);
-  volatile int error = 0;
+  auto report = make_pipe();
+  if (!report) return fail(report.error());
   // No handler of ours may run in the new process while it has our memory.
   sigset_t all;
   sigset_t before;
   sigfillset(&all);
   pthread_sigmask(SIG_SETMASK, &all, &before);
   const pid_t pid = ::vfork();  // NOLINT(clang-analyzer-security.insecureAPI.vfork)
-  if (pid == 0) become(arguments.data(), environment.data(), streams, child.stopping != nullptr, error);
-  if (pid < 0) error = errno;
+  if (pid == 0) become(arguments.data(), environment.data(), streams, child.stopping != nullptr, report->theirs.get());
+  int error = errno;
   pthread_sigmask(SIG_SETMASK, &before, nullptr);
+  if (pid > 0) error = read_start_error(*report);
   if (error == 0) return pid;
   if (child.start_error != nullptr) *child.start_error = error;
   if (pid > 0) wait_for(pid);
@@ -113,18 +140,6 @@ void read_some(pollfd& from, const std::function<void(BytesView)>& take) {
     if (size <= 0) from.fd = -1;
     if (size > 0) take({bytes.data(), static_cast<std::size_t>(size)});
   }
-}
-
-struct Pipe {
-  Fd ours, theirs;
-};
-
-Result<Pipe> make_pipe() {
-  std::array<int, 2> ends{};
-  if (::pipe2(ends.data(), O_CLOEXEC) != 0)
-    return failed("cannot create a pipe for the command's output", errno);
-  ::fcntl(ends[0], F_SETFL, O_NONBLOCK);
-  return Pipe{Fd(ends[0]), Fd(ends[1])};
 }
 
 }  // namespace
