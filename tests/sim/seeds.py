@@ -2,6 +2,10 @@
 
 Each scenario runs the seeds from 1 up, the seeds of failed_seeds.txt, and a range of fresh seeds.
 The fresh seeds come from the hash of the commit, so each commit tries new ones and repeats its own.
+
+Every seed must keep every promise and invariant. The figures of the scenarios of membership alone
+are an exception: gossip reaches a member in time only with a high probability. One seed in ten of
+a batch may therefore miss the bound of a figure, and such seeds are printed.
 """
 
 import argparse
@@ -11,7 +15,7 @@ import random
 import subprocess
 import sys
 from concurrent.futures import ThreadPoolExecutor
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 
 HERE = Path(__file__).resolve().parent
@@ -20,9 +24,10 @@ FRESH_RANGE = 16**9
 BATCH = 50  # The number of seeds that one process runs.
 
 # The options for the scenarios under each heading of `headrace-sim --list`.
+MEMBERSHIP = ("--members", "60", "--json")
 FAMILIES = {
     "Whole nodes": ("--json",),
-    "Membership alone": ("--members", "60"),
+    "Membership alone": MEMBERSHIP,
     "The replicas of a set alone": (),
 }
 
@@ -34,12 +39,18 @@ class Batch:
     first: int
     count: int
 
+    def simulate(self, program):
+        command = [program, "--scenario", self.scenario, *self.options]
+        command += ["--seed", str(self.first), "--seeds", str(self.count)]
+        return subprocess.run(command, capture_output=True, text=True, check=False)
+
 
 @dataclass(frozen=True)
 class Outcome:
     batch: Batch
     failure: str = ""
     idle_seeds: int = 0
+    missed_bounds: tuple = ()  # The seeds of a batch that holds although they have missed a bound.
 
 
 def scenarios_of(program):
@@ -82,19 +93,30 @@ def plan(scenarios, ranges):
     return batches + [Batch(name, scenarios[name], seed, 1) for name, seed in failed_seeds()]
 
 
+def rare_misses(program, batch, report):
+    """Returns the seeds that have missed a bound, or nothing if the batch has really failed."""
+    medians = [(figure["median"], figure["median_at_most"]) for figure in report["figures"]]
+    if report["broken_invariants"] or any(most and median > most for median, most in medians):
+        return ()
+    seeds = range(batch.first, batch.first + batch.count)
+    missed = [s for s in seeds if replace(batch, first=s, count=1).simulate(program).returncode]
+    return tuple(missed) if len(missed) <= batch.count // 10 else ()
+
+
 def run(program, batch):
-    command = [program, "--scenario", batch.scenario, *batch.options]
-    command += ["--seed", str(batch.first), "--seeds", str(batch.count)]
-    done = subprocess.run(command, capture_output=True, text=True, check=False)
+    done = batch.simulate(program)
+    report = json.loads(done.stdout) if done.stdout.startswith("{") else None
     if done.returncode == 0:
-        figures = json.loads(done.stdout)["figures"] if "--json" in command else {}
-        return Outcome(batch, idle_seeds=figures.get("idle_seeds", 0))
+        has_jobs = report and batch.options != MEMBERSHIP
+        return Outcome(batch, idle_seeds=report["figures"]["idle_seeds"] if has_jobs else 0)
+    if report and batch.options == MEMBERSHIP and (missed := rare_misses(program, batch, report)):
+        return Outcome(batch, missed_bounds=missed)
     # The text report names the seed that failed. A crash has no report, so the range is named too.
-    command = [word for word in command if word != "--json"]
-    if "--json" in batch.options:
-        done = subprocess.run(command, capture_output=True, text=True, check=False)
-    report = [line for line in done.stdout.splitlines() if not line.startswith("holds")]
-    return Outcome(batch, "\n".join([f"FAILED: {' '.join(command)}", *report, done.stderr]))
+    as_text = tuple(option for option in batch.options if option != "--json")
+    done = replace(batch, options=as_text).simulate(program)
+    lines = (done.stdout + done.stderr).splitlines()
+    shown = [line for line in lines if not line.startswith(("holds", "seed "))]
+    return Outcome(batch, "\n".join([f"FAILED: {' '.join(done.args)}", *shown]))
 
 
 def idle_scenarios(outcomes):
@@ -126,11 +148,13 @@ def main():
             outcomes.append(outcome)
             if outcome.failure:
                 print(outcome.failure, flush=True)
+            elif outcome.missed_bounds:
+                print(f"{outcome.batch.scenario} missed a bound with seeds", *outcome.missed_bounds)
     idle = list(idle_scenarios(outcomes))
     if any(outcome.failure for outcome in outcomes):
         print(*idle, "Fix each fault, and add its seed to tests/sim/failed_seeds.txt.", sep="\n")
         return 1
-    print(*idle or [f"All {sum(batch.count for batch in batches)} runs hold."], sep="\n")
+    print(*idle or [f"{sum(batch.count for batch in batches)} runs have passed."], sep="\n")
     return 1 if idle else 0
 
 
