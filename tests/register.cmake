@@ -12,7 +12,8 @@ add_custom_target(sanitized_tests)     # What CI builds with each sanitizer.
 find_program(HEADRACE_PYTHON3 python3 REQUIRED)
 set(HEADRACE_SCRIPT ${HEADRACE_PYTHON3} -B)
 set(HEADRACE_PYTEST ${PROJECT_SOURCE_DIR}/tests/python/run)
-if(HEADRACE_QUICK)
+# The cases with the marker `ci` spend their time in other programs, such as a browser, and run in the optimized build.
+if(HEADRACE_QUICK OR HEADRACE_SANITIZE)
   list(APPEND HEADRACE_PYTEST -m "not ci and not long")
 endif()
 
