@@ -18,6 +18,7 @@ from replica_audit import audit
 from replica_harness import NO_QUORUM, all_jobs, set_endpoint, under_load
 from replica_journal import Reader
 from replica_ledger import Ledger
+from waiting import wait_for
 
 ROUNDS = int(os.environ.get("HEADRACE_ROUNDS", "2"))
 
@@ -139,8 +140,12 @@ def test_workers_of_a_release_follow_the_set_through_restarts_and_a_kill(tmp_pat
     with under_load(tmp_path, "released", released=RELEASES[release].package) as load:
         cluster = load.cluster
         load.run()
-        workers = [member for member in cluster.node.members() if member.name.startswith("worker")]
-        assert [worker.version for worker in workers] == [release, release]
+
+        def versions():
+            return [one.version for one in cluster.node.members() if one.name.startswith("worker")]
+
+        # A member has no version until its advert has arrived.
+        wait_for(lambda: versions() == [release, release], what=versions)
         primary = cluster.wait_healthy()
         primary.kill()
         load.goes_on()
