@@ -32,16 +32,13 @@ set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/bin)
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 
 # Our own rules, never forced on those who link us, nor on those who build us as a part of theirs.
-# The quick build leaves these warnings out, which saves about 4% of its time.
+# The quick build and the sanitizer builds leave these warnings out, which saves about 4% of their time.
+set(HEADRACE_WARNINGS -Wall -Wextra -Wpedantic -Wshadow -Wconversion -Werror
+    # g++ 12 sees overlapping copies in `"text" + std::string` where there are none.
+    $<$<CXX_COMPILER_ID:GNU>:-Wno-restrict>)
 add_library(headrace_warnings INTERFACE)
-if(PROJECT_IS_TOP_LEVEL AND NOT HEADRACE_QUICK)
-  target_compile_options(headrace_warnings INTERFACE -Wall -Wextra -Wpedantic -Wshadow -Wconversion)
-  # With sanitizers g++ warns of what can't happen (its manual says so): there a warning is no error.
-  if(NOT HEADRACE_SANITIZE)
-    target_compile_options(headrace_warnings INTERFACE -Werror)
-  endif()
-  # g++ 12 sees overlapping copies in `"text" + std::string` where there are none.
-  target_compile_options(headrace_warnings INTERFACE $<$<CXX_COMPILER_ID:GNU>:-Wno-restrict>)
+if(PROJECT_IS_TOP_LEVEL AND NOT HEADRACE_QUICK AND NOT HEADRACE_SANITIZE)
+  target_compile_options(headrace_warnings INTERFACE ${HEADRACE_WARNINGS})
 endif()
 if(HEADRACE_SANITIZE)
   add_compile_options(-fsanitize=${HEADRACE_SANITIZE} -fno-omit-frame-pointer -fno-sanitize-recover=all)
@@ -53,11 +50,22 @@ if(HEADRACE_SANITIZE)
   if(HEADRACE_SANITIZE_SKIP)
     add_compile_options(-fno-sanitize=${HEADRACE_SANITIZE_SKIP})
   endif()
+  # These builds link some fifty large programs, and gold takes 40% less time than the default linker.
+  include(CheckLinkerFlag)
+  check_linker_flag(CXX -fuse-ld=gold HEADRACE_HAS_GOLD)
+  if(HEADRACE_HAS_GOLD AND NOT HEADRACE_FUZZ)
+    add_link_options(-fuse-ld=gold)
+  endif()
 endif()
 
 if(PROJECT_IS_TOP_LEVEL)
-  # g++ then collects its garbage less often, which saves about 5% of its time.
-  add_compile_options($<$<CXX_COMPILER_ID:GNU>:--param=ggc-min-heapsize=500000>)
+  # g++ collects its garbage only above this many kilobytes. The first size saves about 5% of its time, and the
+  # second size, which needs up to 4 GB for each compiler, saves another 5%.
+  set(heap 500000)
+  if(HEADRACE_SANITIZE)
+    set(heap 2500000)
+  endif()
+  add_compile_options($<$<CXX_COMPILER_ID:GNU>:--param=ggc-min-heapsize=${heap}>)
 endif()
 
 include(parts)

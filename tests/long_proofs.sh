@@ -27,6 +27,9 @@ pytest_all() { # arguments of pytest...
 
 network_check() { HEADRACE_BIN=$bin tests/fault/run "tests/netns/$1.py" "$2"; } # script, check
 
+subject lint "The linters, with clang-tidy on all folders"
+prove_lint() { tools/lint --all; }
+
 subject seeds "1,000 random seeds of each scenario, and the seeds that have failed"
 prove_seeds() { build/venv/bin/python -B tests/sim/seeds.py "$bin/headrace-sim" --fresh 1000 --random; }
 
@@ -37,10 +40,11 @@ prove_raft() {
   "$bin/replica_plants"
 }
 
-subject membership "Each scenario of membership with a thousand members"
+subject membership "Each scenario of membership with a thousand members, and a hundred real daemons"
 prove_membership() {
   build release test_sim_members
   "$bin/test_sim_members" 'a thousand*'
+  timeout 600 python3 -B tests/system/mesh/mesh.py "$bin/headrace" hundred_peers
 }
 
 subject unit "The C++ tests and the fuzzers' corpus in the optimized build, and a million keys"

@@ -23,7 +23,7 @@ endif()
 function(headrace_add_test name)
   cmake_parse_arguments(PARSE_ARGV 1 TEST "" "TIMEOUT;COST;PRINTS" "COMMAND;NEEDS;LABELS;ENVIRONMENT")
   if("cpu" IN_LIST TEST_LABELS)
-    set(TEST_TIMEOUT 1800)  # Other tests may take the processor for minutes.
+    set(TEST_TIMEOUT 3600)  # Other tests may take the processor for minutes.
     list(APPEND TEST_ENVIRONMENT PYTEST_TIMEOUT=${TEST_TIMEOUT})
   elseif(NOT TEST_TIMEOUT)
     set(TEST_TIMEOUT 300)
@@ -68,6 +68,9 @@ function(headrace_test name)
   add_executable(test_${name} ${TEST_SOURCES})
   headrace_groups(test_${name} KIND test APART ${TEST_APART} ALONE ${TEST_ALONE})
   target_link_libraries(test_${name} PRIVATE headrace_test_main headrace_warnings ${TEST_LIBRARIES})
+  if(HEADRACE_SANITIZE MATCHES "address" AND NOT HEADRACE_FUZZ)  # CI compiles most tests only here.
+    target_compile_options(test_${name} PRIVATE ${HEADRACE_WARNINGS} $<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>)
+  endif()
   if(NOT TEST_OPTIMIZED)
     list(APPEND TEST_LABELS sanitized)
   endif()

@@ -30,16 +30,16 @@ run_tests() { # waiting|cpu, build, labels, excluded labels
     grep -q '<testcase ' "$file"
 }
 
-# Queues a command at idle priority. The command starts when the previous one has ended.
+# Starts a command at idle priority. With --after, the command waits until that earlier one has ended.
 declare -A idle_pids=()
-last_idle=
-start_idle() { # name, command...
+start_idle() { # [--after name] name, command...
+  local earlier=
+  if [[ $1 == --after ]]; then earlier=${idle_pids[$2]} && shift 2; fi
   # Linux shares the processor between sessions before it looks at priorities, and each process of a test has a
   # session of its own. So the command needs a session with a low priority too.
   # shellcheck disable=SC2016  # the variables of the inner shell
   setsid bash -c 'source tools/steps.sh; source tools/testing.sh; run_idle "$@"' \
-    "$0" "$last_idle" "${@:2}" >"$logs/$1.log" 2>&1 </dev/null &
-  last_idle=$!
+    "$0" "$earlier" "${@:2}" >"$logs/$1.log" 2>&1 </dev/null &
   idle_pids[$1]=$!
   trap 'kill -- "${idle_pids[@]/#/-}" 2>/dev/null || true' EXIT
 }
