@@ -109,7 +109,7 @@ def test_a_sanitizer_report_fails_the_run_although_nobody_looks(tmp_path, fault,
 
 def simulator(tmp_path, body):
     """A stand-in with the real list of scenarios, which logs its calls."""
-    real = Path(os.environ["HEADRACE_BIN"]) / "headrace-sim"
+    real = Path(os.environ.get("HEADRACE_BIN", "build/release/bin")).resolve() / "headrace-sim"
     head = f'[ "$1" != --list ] || exec {real} --list\necho "$*" >> {tmp_path}/calls\n'
     return script(tmp_path / "simulator", head + body)
 
