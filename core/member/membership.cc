@@ -12,6 +12,7 @@ namespace headrace {
 Membership::Membership(MembershipOptions options, Random& random)
     : shared_(options.id, options.profile, random, options.lives),
       prober_(shared_),
+      reminders_(shared_),
       syncer_(shared_),
       adverts_(shared_),
       joiner_(shared_, options.seeds, options.owner, options.remembered),
@@ -75,7 +76,9 @@ void Membership::tick(MonoTime now) {
     suspect.numbers = failed.numbers;
     suspect.by = shared_.self_id;
     learn(suspect);
+    reminders_.add(failed.id);
   }
+  reminders_.tick();
   for (const auto& id : shared_.suspicions.expired(now)) {
     const MemberRecord* member = shared_.table.find(id);
     if (member == nullptr || member->state != MemberState::kSuspect) continue;
@@ -300,7 +303,7 @@ void Membership::finish() {
                                     last_gossip_ + shared_.profile.gossip_interval);
   }
   next_timer_ = std::min({prober_.next(), syncer_.next(), adverts_.next(), joiner_.next(),
-                          twin_.next(), shared_.suspicions.next(), gossip_at_});
+                          twin_.next(), reminders_.next(), shared_.suspicions.next(), gossip_at_});
   if (shared_.table.all().size() > 1) next_timer_ = std::min(next_timer_, sync_at_);
 }
 

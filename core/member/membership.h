@@ -23,6 +23,7 @@
 #include "core/member/generations.h"
 #include "core/member/joiner.h"
 #include "core/member/prober.h"
+#include "core/member/reminders.h"
 #include "core/member/shared.h"
 #include "core/member/suspicion.h"
 #include "core/member/syncer.h"
@@ -177,6 +178,7 @@ class Membership final {
 
   Shared shared_;
   Prober prober_;
+  Reminders reminders_;
   Syncer syncer_;
   Adverts adverts_;
   Joiner joiner_;

@@ -1,5 +1,7 @@
 #include "core/member/profile.h"
 
+#include <algorithm>
+
 namespace headrace {
 
 Profile Profile::fast() {
@@ -31,7 +33,9 @@ unsigned retransmit_limit(unsigned mult, std::size_t members) {
   // In integers, so that it is the same on every machine: ceil(log10(members + 1)).
   unsigned digits = 0;
   for (std::size_t reach = 1; reach < members + 1; reach *= 10) ++digits;
-  return mult * digits;
+  // A member misses an update with a probability of about exp(-limit), and then waits for a sync.
+  const auto least = static_cast<unsigned>(std::min<std::size_t>(members, 4 * mult));
+  return std::max(mult * digits, least);
 }
 
 }  // namespace headrace

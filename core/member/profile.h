@@ -48,7 +48,8 @@ struct Profile {
   static Profile wan();
 };
 
-// How often one update is sent before it is dropped: mult * ceil(log10(members + 1)).
+// How often one update is sent before it is dropped: mult * ceil(log10(members + 1)), and at least
+// once for each member up to 4 * mult.
 unsigned retransmit_limit(unsigned mult, std::size_t members);
 
 }  // namespace headrace

@@ -26,16 +26,16 @@ wire::Update suspect(std::uint64_t whom, std::uint64_t refutation = 0) {
 
 }  // namespace
 
-TEST_CASE("an update is told four times per decimal digit of the cluster") {
+TEST_CASE("an update is told once for each member up to 16 times, and four times per decimal digit of the cluster") {
   struct {
     std::size_t members;
     unsigned limit;
-  } const rows[] = {{1, 4}, {2, 4}, {9, 4}, {10, 8}, {99, 8}, {100, 12}, {999, 12}, {1000, 16}};
+  } const rows[] = {{1, 4}, {2, 4}, {4, 4}, {9, 9}, {16, 16}, {99, 16}, {1000, 16}, {10'000, 20}};
   for (const auto& row : rows) {
     INFO(row.members);
     CHECK(retransmit_limit(4, row.members) == row.limit);
   }
-  CHECK(retransmit_limit(2, 50) == 4);
+  CHECK(retransmit_limit(2, 50) == 8);
 }
 
 TEST_CASE("the least suspicion grows with the logarithm of the cluster") {
