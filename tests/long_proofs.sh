@@ -47,7 +47,7 @@ prove_membership() {
   timeout 600 python3 -B tests/system/mesh/mesh.py "$bin/headrace" hundred_peers
 }
 
-subject unit "The C++ tests and the fuzzers' corpus in the optimized build, and a million keys"
+subject unit "What CI runs only under a sanitizer, in the optimized build, and a million keys"
 prove_unit() {
   build release sanitized_tests
   run_tests cpu release sanitized
@@ -115,7 +115,7 @@ subject released "The programs and the nodes of each release, beside today's"
 prove_released() { tools/test-released; }
 
 sanitize() { # preset
-  build "$1" sanitized_tests headrace_cli
+  build "$1" sanitized_tests program_tests
   [[ $1 == tsan ]] || run_tests cpu "$1" sanitized
   run_tests waiting "$1" 'sanitized|program'
   report --strict

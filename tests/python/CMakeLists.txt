@@ -6,9 +6,10 @@ endif()
 
 # A plain interpreter cannot load a sanitizer's runtime. A sanitizer build therefore runs the folders that exercise
 # its program, and tools/test-python-asan runs the binding.
+set(program_folders cli console daemon operations)
 if(HEADRACE_SANITIZE)
-  foreach(folder cli console daemon operations)
-    headrace_add_test(python_${folder} LABELS program TIMEOUT 1200 COST 200
+  foreach(folder IN LISTS program_folders)
+    headrace_add_test(python_${folder} NEEDS headrace_cli LABELS program TIMEOUT 1200 COST 200
                       COMMAND ${PROJECT_SOURCE_DIR}/tests/sanitized ${HEADRACE_PYTEST} tests/python/${folder})
   endforeach()
   return()
@@ -23,6 +24,16 @@ foreach(file IN LISTS files)
   list(APPEND folders ${CMAKE_MATCH_1})
 endforeach()
 list(REMOVE_DUPLICATES folders)
+
+# CI runs only those cases of these folders here that the sanitizer build leaves out.
+list(REMOVE_ITEM folders ${program_folders})
+foreach(folder IN LISTS program_folders)
+  headrace_add_test(python_${folder} COMMAND ${HEADRACE_PYTEST} -m "not ci and not long" tests/python/${folder}
+                    NEEDS headrace_cli LABELS sanitized TIMEOUT 900 COST 30)
+endforeach()
+list(TRANSFORM program_folders PREPEND tests/python/)
+headrace_add_test(python_other_programs COMMAND ${HEADRACE_PYTEST} -m "ci and not long" ${program_folders}
+                  NEEDS headrace_cli LABELS ci TIMEOUT 900 COST 100)
 
 set(cost_database 200)
 set(cost_cluster 100)

@@ -2,10 +2,6 @@
 
 Each scenario runs the seeds from 1 up, the seeds of failed_seeds.txt, and a range of fresh seeds.
 The fresh seeds come from the hash of the commit, so each commit tries new ones and repeats its own.
-
-Every seed must keep every promise and invariant. The figures of the scenarios of membership alone
-are an exception: gossip reaches a member in time only with a high probability. One seed in ten of
-a batch may therefore miss the bound of a figure, and such seeds are printed.
 """
 
 import argparse
@@ -24,10 +20,9 @@ FRESH_RANGE = 16**9
 BATCH = 50  # The number of seeds that one process runs.
 
 # The options for the scenarios under each heading of `headrace-sim --list`.
-MEMBERSHIP = ("--members", "60", "--json")
 FAMILIES = {
     "Whole nodes": ("--json",),
-    "Membership alone": MEMBERSHIP,
+    "Membership alone": ("--members", "60"),
     "The replicas of a set alone": (),
 }
 
@@ -50,7 +45,6 @@ class Outcome:
     batch: Batch
     failure: str = ""
     idle_seeds: int = 0
-    missed_bounds: tuple = ()  # The seeds of a batch that holds although they have missed a bound.
 
 
 def scenarios_of(program):
@@ -93,24 +87,12 @@ def plan(scenarios, ranges):
     return batches + [Batch(name, scenarios[name], seed, 1) for name, seed in failed_seeds()]
 
 
-def rare_misses(program, batch, report):
-    """Returns the seeds that have missed a bound, or nothing if the batch has really failed."""
-    medians = [(figure["median"], figure["median_at_most"]) for figure in report["figures"]]
-    if report["broken_invariants"] or any(most and median > most for median, most in medians):
-        return ()
-    seeds = range(batch.first, batch.first + batch.count)
-    missed = [s for s in seeds if replace(batch, first=s, count=1).simulate(program).returncode]
-    return tuple(missed) if len(missed) <= batch.count // 10 else ()
-
-
 def run(program, batch):
     done = batch.simulate(program)
-    report = json.loads(done.stdout) if done.stdout.startswith("{") else None
     if done.returncode == 0:
-        has_jobs = report and batch.options != MEMBERSHIP
-        return Outcome(batch, idle_seeds=report["figures"]["idle_seeds"] if has_jobs else 0)
-    if report and batch.options == MEMBERSHIP and (missed := rare_misses(program, batch, report)):
-        return Outcome(batch, missed_bounds=missed)
+        if "--json" not in batch.options:
+            return Outcome(batch)
+        return Outcome(batch, idle_seeds=json.loads(done.stdout)["figures"]["idle_seeds"])
     # The text report names the seed that failed. A crash has no report, so the range is named too.
     as_text = tuple(option for option in batch.options if option != "--json")
     done = replace(batch, options=as_text).simulate(program)
@@ -148,8 +130,6 @@ def main():
             outcomes.append(outcome)
             if outcome.failure:
                 print(outcome.failure, flush=True)
-            elif outcome.missed_bounds:
-                print(f"{outcome.batch.scenario} missed a bound with seeds", *outcome.missed_bounds)
     idle = list(idle_scenarios(outcomes))
     if any(outcome.failure for outcome in outcomes):
         print(*idle, "Fix each fault, and add its seed to tests/sim/failed_seeds.txt.", sep="\n")

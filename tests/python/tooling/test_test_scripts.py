@@ -142,20 +142,3 @@ def test_a_seed_that_fails_crashes_or_does_nothing_is_named(tmp_path, body, mess
     done = run(sys.executable, TESTS / "sim/seeds.py", simulator(tmp_path, chaos), "--fixed", "2")
     assert done.returncode == 1
     assert message in done.stdout
-
-
-@pytest.mark.parametrize(
-    ("missing", "invariants", "code"), [("3", "", 0), ("3|4", "", 1), ("3", '"a rule"', 1)]
-)
-def test_one_seed_in_ten_may_miss_a_bound_of_membership(tmp_path, missing, invariants, code):
-    failure = f"""echo '{{"figures": [], "broken_invariants": [{invariants}]}}'; exit 1"""
-    program = simulator(
-        tmp_path,
-        f"""if echo "$*" | grep -qE 'join .*(--seeds 10|--seed ({missing}) --seeds 1)$'; then
-          {failure}
-        fi
-        echo '{{"figures": {{"idle_seeds": 0}}}}'""",
-    )
-    done = run(sys.executable, TESTS / "sim/seeds.py", program, "--fixed", "10")
-    assert done.returncode == code, done.stdout + done.stderr
-    assert ("join missed a bound with seeds 3\n" in done.stdout) == (code == 0)
