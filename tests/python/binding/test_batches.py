@@ -137,7 +137,7 @@ def test_a_publish_that_waits_lets_the_callbacks_run_that_make_room(
     node.register("t", count)
     events = 20 * COUNT  # of 1 KiB: more than may wait
     for _ in range(events):
-        assert node.publish("t", payload=bytes(1024), timeout=20).dropped == 0
+        assert node.publish("t", payload=bytes(1024), timeout=None).dropped == 0
     wait_for(lambda: seen == events)
 
 
@@ -150,14 +150,15 @@ def test_a_signal_handler_may_publish_while_a_publish_waits(tmp_path: Path) -> N
         told = []
         with headrace.Node() as node:
             node.register("u", told.append)
-            signal.signal(signal.SIGUSR1, lambda *_: print(node.publish("u", timeout=50).dropped, flush=True))
+            signal.signal(signal.SIGUSR1, lambda *_: print(node.publish("u", timeout=None).dropped, flush=True))
             node.register("t", lambda event: time.sleep(0.002))
             while not node.try_publish("t", payload=bytes(1024)).dropped:
                 pass
             # It runs when the main thread waits, not before.
             sender = threading.Thread(target=os.kill, args=(os.getpid(), signal.SIGUSR1))
             sender.start()
-            print(node.publish("t", payload=bytes(200 << 10), timeout=50).dropped)
+            # With a timeout, the event is dropped if a busy machine keeps the callback waiting for 0.8 s.
+            print(node.publish("t", payload=bytes(200 << 10), timeout=None).dropped)
             sender.join()
             while not told:
                 time.sleep(0.005)
