@@ -1,5 +1,9 @@
 // A checker that never fails checks nothing: each is shown a world with a mistake in it.
+#include <sys/wait.h>
+#include <unistd.h>
+
 #include <catch2/catch.hpp>
+#include <csignal>
 
 #include "tools/sim/world.h"
 
@@ -7,11 +11,20 @@ namespace headrace::sim {
 namespace {
 
 // True if one of the first seeds shows the mistake to the checker that is there for it.
+// With some seeds, the node's own checks abort first. Each seed therefore runs in a child process.
 bool caught(std::string_view name, Plant plant, Check check) {
   const Scenario& scenario = *find_scenario(name);
   for (std::uint64_t seed = 1; seed <= 10; ++seed) {
-    const auto report = World(scenario, seed, plant, nullptr).run();
-    if (!report.broken[static_cast<std::size_t>(check)].empty()) return true;
+    const pid_t child = ::fork();
+    REQUIRE(child >= 0);
+    if (child == 0) {
+      std::signal(SIGABRT, [](int) { ::_exit(2); });
+      const auto report = World(scenario, seed, plant, nullptr).run();
+      ::_exit(report.broken[static_cast<std::size_t>(check)].empty() ? 1 : 0);
+    }
+    int status = 0;
+    REQUIRE(::waitpid(child, &status, 0) == child);
+    if (status == 0) return true;
   }
   return false;
 }
