@@ -253,7 +253,7 @@ class Cluster:
             if row.spare:
                 spare = cleanup.enter_context(self.daemon(values["new"]))
                 if row.spare == "stopped":
-                    spare.terminate()
+                    assert spare.stop() == 0, spare.report()
                     self.wait_until(values["new"], "left", "dead")
             for line in filter(None, row.before.split(";")):
                 values["out"] = self.run(Template(line).substitute(values)).stdout.strip()
