@@ -14,7 +14,7 @@ namespace {
 // With some seeds, the node's own checks abort first. Each seed therefore runs in a child process.
 bool caught(std::string_view name, Plant plant, Check check) {
   const Scenario& scenario = *find_scenario(name);
-  for (std::uint64_t seed = 1; seed <= 10; ++seed) {
+  for (std::uint64_t seed = 1; seed <= 100; ++seed) {
     const pid_t child = ::fork();
     REQUIRE(child >= 0);
     if (child == 0) {

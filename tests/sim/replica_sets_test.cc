@@ -6,9 +6,9 @@
 namespace headrace::sim {
 namespace {
 
-// True if one of the first seeds shows the mistake to that check.
+// True if one of as many seeds as CI runs shows the mistake to that check.
 bool set_is_caught(const Scenario& scenario, Plant plant, Check check) {
-  for (std::uint64_t seed = 1; seed <= 10; ++seed) {
+  for (std::uint64_t seed = 1; seed <= 100; ++seed) {
     const auto report = World(scenario, seed, plant, nullptr).run();
     if (!report.broken.at(static_cast<std::size_t>(check)).empty()) return true;
   }
