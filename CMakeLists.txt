@@ -62,7 +62,7 @@ endif()
 
 if(PROJECT_IS_TOP_LEVEL)
   # g++ collects its garbage only above this many kilobytes. The first size saves about 5% of its time, and the
-  # second size, which needs up to 4 GB for each compiler, saves another 5%.
+  # second size, which needs several gigabytes for each compiler, saves as much again.
   set(heap 500000)
   if(HEADRACE_SANITIZE)
     set(heap 2500000)
