@@ -1,19 +1,14 @@
 // The simulator reaches the first moments of stores that start together, and finds events lost there.
 #include <catch2/catch.hpp>
 
+#include "tests/sim/caught.h"
 #include "tools/sim/world.h"
 
 namespace headrace::sim {
 namespace {
 
 TEST_CASE("stores that start together and trust each other are caught", "[durable]") {
-  bool caught = false;
-  for (std::uint64_t seed = 1; seed <= 10 && !caught; ++seed) {
-    const auto& scenario = *find_scenario("durable-start");
-    const auto report = World(scenario, seed, Plant::kTrustsAnyStore, nullptr).run();
-    caught = !report.broken[static_cast<std::size_t>(Check::kRowsKept)].empty();
-  }
-  REQUIRE(caught);
+  REQUIRE(caught("durable-start", Plant::kTrustsAnyStore, Check::kRowsKept));
 }
 
 TEST_CASE("stores that start together publish before they know the registrations", "[durable]") {

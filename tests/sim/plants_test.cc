@@ -1,33 +1,11 @@
 // A checker that never fails checks nothing: each is shown a world with a mistake in it.
-#include <sys/wait.h>
-#include <unistd.h>
-
 #include <catch2/catch.hpp>
-#include <csignal>
 
+#include "tests/sim/caught.h"
 #include "tools/sim/world.h"
 
 namespace headrace::sim {
 namespace {
-
-// True if one of the first seeds shows the mistake to the checker that is there for it.
-// With some seeds, the node's own checks abort first. Each seed therefore runs in a child process.
-bool caught(std::string_view name, Plant plant, Check check) {
-  const Scenario& scenario = *find_scenario(name);
-  for (std::uint64_t seed = 1; seed <= 100; ++seed) {
-    const pid_t child = ::fork();
-    REQUIRE(child >= 0);
-    if (child == 0) {
-      std::signal(SIGABRT, [](int) { ::_exit(2); });
-      const auto report = World(scenario, seed, plant, nullptr).run();
-      ::_exit(report.broken[static_cast<std::size_t>(check)].empty() ? 1 : 0);
-    }
-    int status = 0;
-    REQUIRE(::waitpid(child, &status, 0) == child);
-    if (status == 0) return true;
-  }
-  return false;
-}
 
 TEST_CASE("a disk that says synced too soon is caught") {
   REQUIRE(caught("steady", Plant::kCommitsTooSoon, Check::kBeforeCommit));

@@ -1,19 +1,11 @@
 // Whole clusters with a replica set: the faults really happen, and each check of a set can fail.
 #include <catch2/catch.hpp>
 
+#include "tests/sim/caught.h"
 #include "tools/sim/world.h"
 
 namespace headrace::sim {
 namespace {
-
-// True if one of as many seeds as CI runs shows the mistake to that check.
-bool set_is_caught(const Scenario& scenario, Plant plant, Check check) {
-  for (std::uint64_t seed = 1; seed <= 100; ++seed) {
-    const auto report = World(scenario, seed, plant, nullptr).run();
-    if (!report.broken.at(static_cast<std::size_t>(check)).empty()) return true;
-  }
-  return false;
-}
 
 TEST_CASE("the hosts of a simulated set fail over, lose their replicas, come and go") {
   std::map<std::string, std::uint64_t> seen;
@@ -31,17 +23,15 @@ TEST_CASE("the hosts of a simulated set fail over, lose their replicas, come and
 TEST_CASE("a set that reports commits before a quorum has them is caught losing jobs") {
   Scenario scenario = *find_scenario("replicas-failover");
   scenario.cuts = 6;
-  CHECK(set_is_caught(scenario, Plant::kSkipsQuorum, Check::kNothingLost));
+  CHECK(caught(scenario, Plant::kSkipsQuorum, Check::kNothingLost));
 }
 
 TEST_CASE("a set's node that goes on without its lease is caught") {
-  CHECK(
-      set_is_caught(*find_scenario("replicas-failover"), Plant::kIgnoresLease, Check::kOnePrimary));
+  CHECK(caught("replicas-failover", Plant::kIgnoresLease, Check::kOnePrimary));
 }
 
 TEST_CASE("a set that has a quorum and does not open its node is caught") {
-  CHECK(
-      set_is_caught(*find_scenario("replicas-failover"), Plant::kWaitsForCalm, Check::kSetServes));
+  CHECK(caught("replicas-failover", Plant::kWaitsForCalm, Check::kSetServes));
 }
 
 TEST_CASE("a set that misses its timers is caught leaving a job without a worker") {
@@ -49,12 +39,11 @@ TEST_CASE("a set that misses its timers is caught leaving a job without a worker
   scenario.span = std::chrono::seconds{100};
   scenario.owner_kills = scenario.power_cuts = scenario.pauses = scenario.cuts = 0;
   scenario.weather.loss = 0.1;
-  CHECK(set_is_caught(scenario, Plant::kMissesTimers, Check::kHasWorker));
+  CHECK(caught(scenario, Plant::kMissesTimers, Check::kHasWorker));
 }
 
 TEST_CASE("a replica with a row of its own is caught") {
-  CHECK(set_is_caught(*find_scenario("replicas-failover"), Plant::kSpoilsReplica,
-                      Check::kReplicasEqual));
+  CHECK(caught("replicas-failover", Plant::kSpoilsReplica, Check::kReplicasEqual));
 }
 
 }  // namespace

@@ -1,18 +1,11 @@
 // Schedules in whole nodes: a crash at each commit, and that each of their checkers can fail.
 #include <catch2/catch.hpp>
 
+#include "tests/sim/caught.h"
 #include "tools/sim/world.h"
 
 namespace headrace::sim {
 namespace {
-
-bool is_caught(Plant plant, Check check) {
-  for (std::uint64_t seed = 1; seed <= 30; ++seed) {
-    const auto report = World(*find_scenario("schedules"), seed, plant, nullptr).run();
-    if (!report.broken.at(static_cast<std::size_t>(check)).empty()) return true;
-  }
-  return false;
-}
 
 TEST_CASE("a home may crash at each beginning and end of each of its commits") {
   Scenario scenario = *find_scenario("schedules");
@@ -38,16 +31,16 @@ TEST_CASE("a home may crash at each beginning and end of each of its commits") {
 }
 
 TEST_CASE("nodes that do not tell what they have fired are caught") {
-  REQUIRE(is_caught(Plant::kHidesFirings, Check::kFiresOnce));
+  REQUIRE(caught("schedules", Plant::kHidesFirings, Check::kFiresOnce));
 }
 
 TEST_CASE("a stand-in for a schedule that wants none is caught") {
-  REQUIRE(is_caught(Plant::kAlwaysFailsOver, Check::kFiresOnce));
+  REQUIRE(caught("schedules", Plant::kAlwaysFailsOver, Check::kFiresOnce));
 }
 
 TEST_CASE("too few times that are caught up are caught, and too many") {
-  REQUIRE(is_caught(Plant::kForgetsCatchUp, Check::kFiresAll));
-  REQUIRE(is_caught(Plant::kAlwaysCatchesUp, Check::kFiresInTime));
+  REQUIRE(caught("schedules", Plant::kForgetsCatchUp, Check::kFiresAll));
+  REQUIRE(caught("schedules", Plant::kAlwaysCatchesUp, Check::kFiresInTime));
 }
 
 }  // namespace

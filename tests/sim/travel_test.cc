@@ -1,6 +1,7 @@
 // Jobs really travel in the scenarios that say so, and the checkers of a cluster's queue can fail.
 #include <catch2/catch.hpp>
 
+#include "tests/sim/caught.h"
 #include "tools/sim/world.h"
 
 namespace headrace::sim {
@@ -31,13 +32,8 @@ TEST_CASE("quick jobs are granted and share places") {
 
 TEST_CASE(
     "owners that each count for themselves break the limits and the order of a cluster's queue") {
-  const auto check = static_cast<std::size_t>(GENERATE(Check::kLimits, Check::kOrder));
-  std::uint64_t seed = 0;
-  while (World(*find_scenario("homes"), seed, Plant::kForgetsScope, nullptr)
-             .run()
-             .broken.at(check)
-             .empty())
-    REQUIRE(++seed < 20);
+  const auto check = GENERATE(Check::kLimits, Check::kOrder);
+  REQUIRE(caught("homes", Plant::kForgetsScope, check));
 }
 
 }  // namespace
