@@ -459,7 +459,6 @@ TEST_CASE("A consumer gets jobs of a topic that was new after it came") {
 
 TEST_CASE("A backlog longer than what is read ahead is worked off in order") {
   OwnerWorld w;
-  w.turns_per_check = 17;
   constexpr std::size_t kJobs = 12'000;
   std::vector<NewJob> jobs(kJobs, spec());
   const auto ids = w.add_many(std::move(jobs));

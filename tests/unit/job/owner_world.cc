@@ -107,7 +107,7 @@ TurnLog& OwnerWorld::log() {
 
 bool OwnerWorld::turn() {
   owner->end_turn(now);
-  if (owner->counts().lanes <= 1000 && ++turns_ % turns_per_check == 0) owner->invariants();  // else the checks would take the time
+  if (owner->counts().lanes <= 1000) owner->invariants();  // else the checks would take the time
   auto& asked = log();
   if (!asked.pending.empty()) REQUIRE(store.write(asked.pending, asked.sync));
   asked.pending.clear();

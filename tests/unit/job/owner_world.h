@@ -110,14 +110,12 @@ class OwnerWorld {
   std::vector<std::pair<JobId, JobState>> ends;
   std::map<std::uint64_t, Bytes> blobs;  // payloads that came in pieces
   std::function<bool()> read_fails;      // asked for each
-  std::uint64_t turns_per_check = 1;     // The invariants take time in proportion to the jobs in memory.
 
  private:
   bool deliver();
   bool collect();
   void receive(TestConsumer& consumer, const TurnLog::Sent& sent);
 
-  std::uint64_t turns_ = 0;
   TurnLog log_;
   std::vector<Continuation> read_;
   OwnerOptions options_;
