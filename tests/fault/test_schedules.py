@@ -493,6 +493,13 @@ def test_jobs_that_skip_queue_or_cancel_never_run_side_by_side(site, elsewhere):
             DEADLINE,
             "skipped times end DROPPED",
         )
+        home.do("node.schedules['skip'].suspend()")
+        wait_for(
+            lambda: home.info("skip")["counts"]["fired"] == len(other.jobs("skip")),
+            DEADLINE,
+            "each fired time has one job at the queue's home",
+        )
+        home.do("node.schedules['skip'].resume()")
     else:
         assert home.info("skip")["counts"]["fired"] == len(home.jobs("skip")) == 1
 

@@ -125,8 +125,9 @@ def test_a_publish_that_need_not_wait_gives_no_other_thread_its_turn(
     assert (before, noted) == ([], [20 * COUNT])
 
 
+@pytest.mark.parametrize("timeout", [None, 20])
 def test_a_publish_that_waits_lets_the_callbacks_run_that_make_room(
-    node: headrace.Node, no_turns: None
+    node: headrace.Node, no_turns: None, timeout: float | None
 ) -> None:
     seen = 0
 
@@ -136,9 +137,12 @@ def test_a_publish_that_waits_lets_the_callbacks_run_that_make_room(
 
     node.register("t", count)
     events = 20 * COUNT  # of 1 KiB: more than may wait
-    for _ in range(events):
-        assert node.publish("t", payload=bytes(1024), timeout=None).dropped == 0
-    wait_for(lambda: seen == events)
+    payload = bytes(1024)
+    dropped = sum(node.publish("t", payload=payload, timeout=timeout).dropped for _ in range(events))
+    assert seen > 0
+    # With a timeout, events are dropped if a busy machine keeps the callback waiting for 0.8 s.
+    assert dropped == 0 or timeout
+    wait_for(lambda: seen == events - dropped)
 
 
 def test_a_signal_handler_may_publish_while_a_publish_waits(tmp_path: Path) -> None:
