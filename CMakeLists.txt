@@ -61,6 +61,8 @@ if(HEADRACE_SANITIZE)
 endif()
 
 if(PROJECT_IS_TOP_LEVEL)
+  # A failed check names its file relative to the root of the sources, so ccache can share objects between checkouts.
+  add_compile_options(-fmacro-prefix-map=${PROJECT_SOURCE_DIR}/=)
   # g++ collects its garbage only above this many kilobytes. The first size saves about 5% of its time, and the
   # second size, which needs several gigabytes for each compiler, saves as much again.
   set(heap 500000)
