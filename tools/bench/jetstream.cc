@@ -14,10 +14,9 @@ namespace {
 constexpr std::size_t kNatsServers = 3;
 
 // Returns the URLs for clients, with commas between them.
-Result<std::string> start_nats_servers(Crew& servers, const Scratch& scratch) {
-  const auto ports = free_loopback_ports(2 * kNatsServers);
-  if (!ports) return fail(ports.error());
-  const auto address = [&](std::size_t index) { return "127.0.0.1:" + ports->at(index); };
+Result<std::string> start_nats_servers(Crew& servers, const Scratch& scratch,
+                                       const std::vector<ServerPort>& ports) {
+  const auto address = [&](std::size_t index) { return "127.0.0.1:" + ports.at(index).number; };
   std::string urls;
   std::string routes;
   for (std::size_t i = 0; i < kNatsServers; ++i) {
@@ -52,8 +51,10 @@ Result<nlohmann::json> measure_jetstream(const ReplicasOptions& options, const P
   const auto driver = build_driver(jetstream_peer(), scratch);
   if (!driver) return fail(driver.error());
 
+  const auto ports = reserve_loopback_ports(2 * kNatsServers);
+  if (!ports) return fail(ports.error());
   Crew servers;
-  const auto urls = start_nats_servers(servers, scratch);
+  const auto urls = start_nats_servers(servers, scratch, *ports);
   if (!urls) return fail(urls.error());
   const auto count = options.parts.contains("rate") ? options.count : 0;
   const auto starts = options.parts.contains("latency") ? options.starts : 0;

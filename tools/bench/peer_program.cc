@@ -46,22 +46,23 @@ Result<PeerDriver> build_driver(const PeerServer& peer, const Scratch& scratch) 
               built.error().message + "; install the packages " + peer.packages);
 }
 
-Result<std::vector<std::string>> free_loopback_ports(std::size_t count) {
-  std::vector<int> sockets;
-  std::vector<std::string> ports;
-  while (sockets.size() < count) {
+Result<std::vector<ServerPort>> reserve_loopback_ports(std::size_t count) {
+  std::vector<ServerPort> ports;
+  while (ports.size() < count) {
     sockaddr_in address{};
     address.sin_family = AF_INET;
     address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
     socklen_t size = sizeof address;
     auto* generic = static_cast<sockaddr*>(static_cast<void*>(&address));
-    const int fd = sockets.emplace_back(::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0));
-    if (::bind(fd, generic, size) != 0 || ::getsockname(fd, generic, &size) != 0) continue;
-    ports.push_back(std::to_string(ntohs(address.sin_port)));
+    transport::Descriptor socket(::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0));
+    const int on = 1;
+    if (::bind(socket.get(), generic, size) != 0 ||
+        ::getsockname(socket.get(), generic, &size) != 0 ||
+        ::setsockopt(socket.get(), SOL_SOCKET, SO_REUSEADDR, &on, sizeof on) != 0)
+      return fail(Code::kInUse, "cannot find free ports on loopback");
+    ports.push_back({std::move(socket), std::to_string(ntohs(address.sin_port))});
   }
-  for (const int fd : sockets) ::close(fd);
-  if (ports.size() == count) return ports;
-  return fail(Code::kInUse, "cannot find free ports on loopback");
+  return ports;
 }
 
 Result<void> start_logged(Crew& crew, std::vector<std::string> words, const std::string& log) {

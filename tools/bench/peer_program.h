@@ -10,6 +10,7 @@
 
 #include "tools/bench/process.h"
 #include "tools/bench/scratch.h"
+#include "transport/tcp.h"
 
 namespace headrace::bench {
 
@@ -29,8 +30,14 @@ struct PeerDriver {
 // Compiles the driver into `scratch`. An error names the packages to install.
 Result<PeerDriver> build_driver(const PeerServer& peer, const Scratch& scratch);
 
-// Returns different ports that are free on loopback.
-Result<std::vector<std::string>> free_loopback_ports(std::size_t count);
+// A port on loopback for a server that sets SO_REUSEADDR, as Redis and NATS do. While this object
+// exists, the kernel gives the port to no other connection or server.
+struct ServerPort {
+  transport::Descriptor socket;
+  std::string number;
+};
+Result<std::vector<ServerPort>> reserve_loopback_ports(std::size_t count);
+
 // Starts a program whose output and errors go to the file `log`. If the program fails, the crew's
 // error includes the last line of that file.
 Result<void> start_logged(Crew& crew, std::vector<std::string> words, const std::string& log);
