@@ -137,8 +137,8 @@ def test_a_publish_that_waits_lets_the_callbacks_run_that_make_room(
 
     node.register("t", count)
     events = 20 * COUNT  # of 1 KiB: more than may wait
-    payload = bytes(1024)
-    dropped = sum(node.publish("t", payload=payload, timeout=timeout).dropped for _ in range(events))
+    sent = [node.publish("t", payload=bytes(1024), timeout=timeout) for _ in range(events)]
+    dropped = sum(one.dropped for one in sent)
     assert seen > 0
     # With a timeout, events are dropped if a busy machine keeps the callback waiting for 0.8 s.
     assert dropped == 0 or timeout
