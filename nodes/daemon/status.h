@@ -1,6 +1,6 @@
 // The status of a cluster: its troubles, hosts, replica sets, queues, schedules and durable events.
 //
-// assess() is a pure function of a survey. docs/operations/monitoring.md lists the troubles. Texts
+// assess() is a pure function of a survey. docs/reference/status.md lists the troubles. Texts
 // contain users' names and errors as they are, so a printer must escape them.
 #pragma once
 

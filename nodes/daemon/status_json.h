@@ -1,4 +1,4 @@
-// The status of a cluster as JSON. docs/operations/monitoring.md describes the keys.
+// The status of a cluster as JSON. docs/reference/status.md describes the keys.
 #pragma once
 
 #include "nodes/daemon/event_json.h"

@@ -1,6 +1,6 @@
 // AuthorityFolder: the files `authority` and `issued` in the configuration folder. An object locks
 // the folder against other commands while it lives, so do not keep one while you wait for the
-// network. One thread. docs/operations/security.md describes the files.
+// network. One thread. docs/reference/security.md describes the files.
 #pragma once
 
 #include <filesystem>

@@ -176,7 +176,7 @@ struct JobInfo {
   // The handler's traceback for `error`, if any. Empty in lists, and once the job has succeeded.
   std::string traceback{};
   // Increases with each job that the owner node adds. 0 if the owner runs an old release, which
-  // does not report the fields below either (see CHANGELOG.md).
+  // does not report the fields below either (see docs/upgrading.md).
   std::uint64_t number = 0;
   std::optional<NodeId> added_by{};  // The node whose program, handler or client added the job.
   bool by_client = false;            // A client of `added_by` added the job.

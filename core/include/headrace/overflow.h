@@ -1,5 +1,5 @@
 // Overflow: which events a registration drops when they arrive faster than it handles them and its
-// buffer is full. See docs/guides/events.md.
+// buffer is full. See docs/reference/events.md.
 #pragma once
 
 #include <cstdint>
