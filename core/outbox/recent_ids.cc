@@ -9,6 +9,9 @@ namespace {
 constexpr Micros kIdsKept = std::chrono::minutes{10};
 constexpr Micros kRunGrows = std::chrono::seconds{10};
 constexpr Micros kRunsKept = kIdsKept + kRunGrows;
+// A client repeats its open calls when the node is back. The node's clock may then be far ahead, for
+// example at another host of a replica set. Generated ids never come again, so keeping them is safe.
+constexpr Micros kRunsKeptAfterStart = std::chrono::minutes{1};
 
 // Headers and options are left out: a repeated call may well carry a new trace id.
 std::uint32_t fingerprint_of(const EventRow& event) {
@@ -44,6 +47,7 @@ Result<void> RecentIds::open(Micros now, const Snapshot& store) {
       named_[first] = {began, fingerprint};
       named_ages_.emplace_back(began, first);
     } else {
+      began = std::max(began, now + kRunsKeptAfterStart - kRunsKept);
       runs_[first] = {last, run_ages_.emplace(run_ages_.end(), began, first)};
     }
     return true;

@@ -4,7 +4,8 @@
 // An id that a caller chose has an entry of its own, with a fingerprint of its event. The ids that a
 // node or client makes count up, and those of ten seconds share one entry, a run. Each entry is one
 // row, and each kind has limits::kRecentIdRuns entries at most. Times are those of the store's
-// clock, which also counts the time for which the node was down. One thread.
+// clock, which also counts the time for which the node was down. A start keeps all runs for one
+// more minute. One thread.
 #pragma once
 
 #include <tsl/robin_map.h>

@@ -82,6 +82,14 @@ TEST_CASE_METHOD(StoredIds, "A restart neither prolongs nor shortens the ten min
   CHECK(named(15min + 1s, 0) == Known::kSameEvent);
 }
 
+TEST_CASE_METHOD(StoredIds, "A generated id outlasts a start at which the clock is far ahead") {
+  made(0s, 1);
+  restart(2h);
+  made(2h, 5);
+  CHECK(made(2h + 1min, 1) == Known::kSameEvent);
+  CHECK_FALSE(ids.has(2h + 61s, id(1)));
+}
+
 TEST_CASE_METHOD(StoredIds, "A different event under a chosen id is told apart after a restart") {
   named(0s, 1, "x");
   named(0s, 2, "y");
