@@ -230,7 +230,7 @@ void CallRouter::ask_again(Ticket ticket) {
       (node_.jobs_travel && call.waits && call.searched)) {  // what owners have said is old by now
     call.searched->clear();
     call.unmet.clear();
-    call.last_round = false;
+    call.denied.clear();
   }
   if (std::exchange(call.seeks_anew, false)) {
     return seek_on(ticket, {Code::kNotFound, "no owner has job " + job_of(*call.question).hex()});
@@ -312,7 +312,7 @@ void CallRouter::on_reply(wire::Reader& in, const Bytes& source) {
             if (answer.owner == from) return ask_owner(reply.call);
             note_that_jobs_travel();
             call->searched.emplace();
-            call->last_round = false;
+            call->denied.clear();
             call->went_to = answer.owner;
             return forward(reply.call, call::WaitJob{answer.id}, answer.owner);
           }

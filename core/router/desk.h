@@ -53,17 +53,17 @@ class Desk final {
     bool last_part = false;             // of another's add, which it makes whole
     NodeId to{};                        // the node that answers it; zero: this one's owner
     std::optional<std::set<NodeId>>
-        searched{};            // owners that don't have the job, if it is sought at all of them
-    bool last_round = false;   // of that
-    NodeId asked_of{};         // last
-    NodeId went_to{};          // the job, as its last owner has said
-    std::set<NodeId> unmet{};  // owners that are online according to a LookupHint, but not here
-    MonoTime met_by = kNever;  // the end of the wait for them
-    bool seeks_anew = false;   // at `ask_at`
-    MonoTime ask_at = kNever;  // again
-    unsigned asked = 0;        // times, of `to`
-    unsigned put_off = 0;      // repeats, for a large answer that comes
-    std::string wait_cause{};  // as the node that answers it has last told
+        searched{};             // owners that don't have the job, if it is sought at all of them
+    std::set<NodeId> denied{};  // The owners that were searched in earlier rounds.
+    NodeId asked_of{};          // last
+    NodeId went_to{};           // the job, as its last owner has said
+    std::set<NodeId> unmet{};   // owners that are online according to a LookupHint, but not here
+    MonoTime met_by = kNever;   // the end of the wait for them
+    bool seeks_anew = false;    // at `ask_at`
+    MonoTime ask_at = kNever;   // again
+    unsigned asked = 0;         // times, of `to`
+    unsigned put_off = 0;       // repeats, for a large answer that comes
+    std::string wait_cause{};   // as the node that answers it has last told
     std::function<void(const Answer&)> then{};  // of a call that the node makes itself
   };
 

@@ -138,8 +138,10 @@ void CallRouter::seek_on(Ticket ticket, const Error& not_found) {
         (node_.jobs_travel || has_made(owner.id, job)))
       return forward(ticket, std::move(*call.question), owner.id);
   }
-  if (node_.jobs_travel &&
-      !std::exchange(call.last_round, true)) {  // it may have gone to one that had been asked
+  // The job may have left an owner for another that was asked earlier in this round. The search
+  // therefore ends only with a round in which no owner has denied the job for the first time.
+  if (node_.jobs_travel && !std::ranges::includes(call.denied, *call.searched)) {
+    call.denied.merge(*call.searched);
     call.searched->clear();
     return seek_on(ticket, not_found);
   }

@@ -74,6 +74,42 @@ TEST_CASE("A lookup waits two seconds to meet the job's owner, and then names th
   CHECK_THAT(error.message, Catch::Contains(fresh.id().hex()));
 }
 
+TEST_CASE("A lookup finds a job that leaves an owner which was offline in the first round") {
+  TravelWorld w;
+  TestPeer& asker = w.add(3, false);
+  TestPeer& holder = w.add(4, true);
+  w.meet();
+  w.share();
+  const JobId id = w.add_at(w.owner);
+  w.move(w.owner, holder);
+  holder.cut = true;
+  w.advance(Millis{30'000});
+
+  // The lookup stays in its second round at `other`, after `owner` has denied the job twice.
+  int answers = 0;
+  bool holds = true;
+  w.blocks = [&](const TestPeer& from, const TestPeer& to, wire::Lane /*lane*/) {
+    return holds && &from == &w.other && &to == &asker &&
+           kind_of(w.seen.back().second) == wire::Kind::kAnswer && ++answers > 1;
+  };
+  const auto lookup = w.begin(asker, call::GetJob{id});
+  w.settle();
+  REQUIRE(answers == 2);
+  holder.cut = false;
+  REQUIRE(w.restart(holder));
+  w.advance(Millis{200});
+  w.begin_move(holder, w.owner);
+  REQUIRE(w.until([&] { return w.unfinished(holder) == 0; }));
+  REQUIRE(asker.answers.empty());
+  holds = false;
+
+  REQUIRE(w.until([&] { return asker.answers.contains(lookup); }));
+  const auto& found = asker.answers.at(lookup);
+  INFO((found ? "" : found.error().message));
+  REQUIRE(found);
+  CHECK(std::get<JobInfo>(*found).owner == w.owner.id());
+}
+
 TEST_CASE("A lookup of a missing job does not wait for an owner that cannot have the job") {
   LaggingWorld w(GENERATE(false, true));
   w.add_owner();
