@@ -142,7 +142,7 @@ Porter::Aim Porter::aim_of(const Now& now, const job::QueueSpec& queue, const Ho
   const auto its_home = "node " + home.name + ", the home of queue " + queue.name;
   if (home.next == self_ && !home.gathers) {
     return {"queue " + queue.name + (home.undo_rank != 0 ? " moves back here" : " moves here") +
-            " from node " + home.name};
+            " from node " + home.name + (where().is_there(home.node) ? "" : ", which is offline")};
   }
   if (!heir().is_zero() ? where().takes_jobs(home.node) : where().is_there(home.node)) {
     if (home.takes_jobs_in()) return {"its jobs are being sent to " + its_home, home.node};

@@ -233,7 +233,9 @@ std::string Porter::what_is_left() const {
   for (const auto& [name, spec] : parts_.owner.queues().all()) {
     const job::Queue& queue = parts_.owner.queue(spec);
     const Home home = spec.cluster ? where().home(name) : Home{};
-    const bool homes = home.node == self_ || (home.next == self_ && where().is_there(home.node));
+    // The old home of an undone move still has the queue's unique keys, so it must await the queue.
+    const bool arrives = home.next == self_ && (home.undo_rank != 0 || where().is_there(home.node));
+    const bool homes = home.node == self_ || arrives;
     if (queue.unfinished == 0 && !homes) continue;
     return "queue " + name + " has " + std::to_string(queue.unfinished) + " jobs here, " +
            std::to_string(queue.running) + " of them running" +

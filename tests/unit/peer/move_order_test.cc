@@ -185,6 +185,36 @@ TEST_CASE("A move to a node that is away can be cancelled only while no job may 
   }
 }
 
+TEST_CASE("A node does not retire with the unique keys of a queue that is moving back to it") {
+  TravelWorld w;
+  TestPeer& third = w.add(3, true);
+  w.meet();
+  w.share();
+  const auto job = unique_job(UniqueUntil::kDone, std::chrono::hours{24});
+  const auto first = w.add_at(w.owner, job);
+  const call::ChangeJobs stop{{}, call::ChangeJobs::How::kStop, {w.info(first).number}};
+  REQUIRE(w.call_at(w.owner, stop).value().count == 1);
+  w.pass_parcels(0);
+  w.begin_move(w.owner, w.other);
+  w.advance(Millis{500});
+  w.other.cut = true;
+  REQUIRE(w.headway(w.owner, kCancelMove).value().move == Headway::Move::kUndone);
+  w.loses = {};
+  w.advance(Millis{20'000});
+
+  const call::HandOver retire{call::HandOver::Step::kGo, third.id().hex(), true};
+  for (int i = 0; i < 20; ++i) {
+    REQUIRE_FALSE(w.headway(w.owner, retire).value().awaited.empty());
+    w.advance(Millis{100});
+  }
+  CHECK_THAT(w.headway(w.owner, retire).value().awaited,
+             Catch::Contains("moves back here from node node-2, which is offline"));
+  w.other.cut = false;
+  REQUIRE(w.until([&] { return w.headway(w.owner, retire).value().awaited.empty(); }));
+  REQUIRE(w.until([&] { return w.is_home(third); }));
+  CHECK(w.add_at(third, job) == first);
+}
+
 TEST_CASE("A hand-over passes over an heir whose disk is full, or becomes full") {
   const std::size_t parcels_before = GENERATE(0U, 1U);
   TravelWorld w;
