@@ -134,6 +134,7 @@ class Ledger final {
   void expect_travel(const Travel& travel) { travel_ = travel; }
   std::set<NodeId> retired;
   void rows_sent(wire::Reader& in);
+  void left_set(MachineNumber host);
   const std::map<std::string, std::uint64_t>& travelled() const { return travelled_; }
 
   // At the end, with what the owner says of the job.
@@ -169,6 +170,7 @@ class Ledger final {
   bool is_promised(const Tracked& tracked) const;
   void check_limits(MachineNumber owner);
   void check_shared(const Tracked& tracked);
+  bool left_set_between(const Tracked& earlier, const Tracked& later) const;
   void final_places();
   void check_fate(const Tracked& tracked, const JobInfo& info);
   const Shadow::Row* row_of(const JobId& id, bool synced, MachineNumber* owner) const;
@@ -178,6 +180,7 @@ class Ledger final {
   std::optional<Travel> travel_;
   std::map<std::string, std::uint64_t> travelled_;
   std::uint64_t moments_ = 0;
+  std::vector<std::pair<MachineNumber, std::uint64_t>> left_set_at_;  // Each host with its moment.
   std::vector<Tracked> jobs_;  // by tag
   std::vector<const Shadow*> shadows_;
   std::vector<NodeId> ids_;

@@ -119,6 +119,7 @@ void ReplicaHost::remember(std::optional<replica::Config> config) {
   remembered_ = std::move(config);
   if (hosted() == before) return;
   tell(hosted() ? "uses the set" : "no longer uses the set");
+  if (!hosted()) world_.ledger.left_set(machine_.plan().number);
   machine_.set_hosted(hosted());
 }
 
