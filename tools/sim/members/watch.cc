@@ -39,6 +39,20 @@ void MemberWatch::reset(MonoTime now) {
   std::fill(peak_of_.begin(), peak_of_.end(), 0);
 }
 
+std::uint32_t MemberWatch::fewest_flaps() const {
+  std::uint32_t worst = 0;
+  for (Place subject = 0; subject < excused.size(); ++subject) {
+    if (!excused[subject]) continue;
+    std::uint32_t fewest = UINT32_MAX;
+    for (Place viewer = 0; viewer < excused.size(); ++viewer) {
+      const auto at = flaps_.find(pair(viewer, subject));
+      if (!excused[viewer]) fewest = std::min(fewest, at == flaps_.end() ? 0 : at->second);
+    }
+    worst = std::max(worst, fewest);
+  }
+  return worst;
+}
+
 void MemberWatch::changed(MonoTime now, Place viewer, Place subject, const MemberChanged& change) {
   if (change.what != MemberChanged::What::kState) return;
   if (change.after == MemberState::kSuspect) {

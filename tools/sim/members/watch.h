@@ -42,6 +42,8 @@ class MemberWatch final {
   Millis refuted_within(unsigned percent) const;  // that share of the refutations
   // The most changes to dead or back of one member in one view.
   std::uint32_t most_flaps() const { return most_flaps_; }
+  // The same for each excused member, in the view of another member that has seen the fewest changes.
+  std::uint32_t fewest_flaps() const;
 
   std::uint64_t messages() const { return messages_; }
   std::uint64_t sync_messages() const { return sync_messages_; }
