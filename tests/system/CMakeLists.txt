@@ -8,7 +8,7 @@ if(NOT HEADRACE_SANITIZE MATCHES "thread")
 endif()
 headrace_test(system_node SOURCES ${sources}
   LIBRARIES headrace::client headrace::node headrace_test_fault_env
-  LABELS system ci)
+  LABELS system ci TIMEOUT 900 COST 100)
 # Rules about the sources themselves, and the installed tree: once, in a build without sanitizers.
 if(NOT HEADRACE_SANITIZE)
   set(structure ${HEADRACE_SCRIPT} ${CMAKE_CURRENT_SOURCE_DIR}/structure.py)

@@ -61,7 +61,8 @@ def test_a_failed_job_counts_as_unhandled_until_it_is_retried_or_removed(node, l
 def test_a_job_beyond_the_retention_is_no_longer_unhandled(node):
     say(node, "queue set default keep_failed_count=2")
     node.consume("render", give_up)
-    failed_jobs(node, 3)
+    for _ in range(3):  # The third failure removes the first job, whose result must be read before.
+        failed_jobs(node, 1)
     wait_for(lambda: node.queues.info().unhandled == node.jobs.count(failed=True) == 2)
 
 

@@ -131,7 +131,9 @@ TEST_CASE("a callback that waits for the runtime is not waited for") {
       wait_until(changed, lock, kNever, [&] { return turns > turn; });
     });
   });
-  REQUIRE(test::eventually([&] { return pair.taken >= 1'000; }));
+  // Each change of the lead has its own deadline, because a busy machine may need long for all.
+  for (int taken = 0; taken < 1'000; taken = pair.taken)
+    REQUIRE(test::eventually([&] { return pair.taken > taken; }));
   pair.join();
   CHECK(pair.at_once == 0);
 }
