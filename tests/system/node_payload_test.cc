@@ -54,12 +54,12 @@ TEST_CASE("the largest payloads cross whole between nodes, and small events besi
 
 TEST_CASE("clients publish and hear payloads as large as nodes do") {
   auto node = must(Node::open());
-  auto publisher = must(Client::connect({.endpoint = node.endpoint(), .timeout = kLong}));
-  auto subscriber = must(Client::connect({.endpoint = node.endpoint(), .timeout = kLong}));
-  auto subscription = must(subscriber.subscribe("large", {}, kLong));
+  auto publisher = must(Client::connect({.endpoint = node.endpoint(), .timeout = kTransfer}));
+  auto subscriber = must(Client::connect({.endpoint = node.endpoint(), .timeout = kTransfer}));
+  auto subscription = must(subscriber.subscribe("large", {}, kTransfer));
   const auto payload = numbered(limits::kEventPayloadBytes);
-  CHECK(must(publisher.publish("large", {}, payload, kLong)).destinations == 1);
-  const auto event = must(subscription.next(kLong));
+  CHECK(must(publisher.publish("large", {}, payload, kTransfer)).destinations == 1);
+  const auto event = must(subscription.next(kTransfer));
   REQUIRE(event);
   CHECK((event->payload == payload));
   CHECK(publisher.publish("large", {}, payload + "x").error().code == Code::kInvalid);

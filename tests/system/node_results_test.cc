@@ -107,21 +107,21 @@ TEST_CASE("a result is as large as the largest payload, for whoever asks, and af
   {
     auto owner = open_owner(directory);
     auto worker = open_worker(owner);
-    auto client = must(Client::connect({.endpoint = owner.endpoint(), .timeout = kLong}));
+    auto client = must(Client::connect({.endpoint = owner.endpoint(), .timeout = kTransfer}));
     const auto there = must(worker.consume("there", handler));
     const auto here = must(owner.consume("here", handler));
     for (const auto* topic : {"there", "here"}) {
-      const auto job = must(worker.jobs().add(spec(topic), kLong));
+      const auto job = must(worker.jobs().add(spec(topic), kTransfer));
       ids.push_back(job.id());
-      CHECK((must(job.result(kLong)) == largest));
-      CHECK((must(owner.jobs().get(job.id(), kLong)).result == largest));
-      CHECK((must(client.wait(job.id(), kLong)).result == largest));
-      CHECK((must(client.get(job.id(), kLong)).result == largest));
+      CHECK((must(job.result(kTransfer)) == largest));
+      CHECK((must(owner.jobs().get(job.id(), kTransfer)).result == largest));
+      CHECK((must(client.wait(job.id(), kTransfer)).result == largest));
+      CHECK((must(client.get(job.id(), kTransfer)).result == largest));
     }
     for (const auto& job : must(owner.jobs().find({}))) CHECK_FALSE(job.result);
   }
   auto owner = open_owner(directory);
-  for (const auto& id : ids) CHECK((must(owner.jobs().get(id, kLong)).result == largest));
+  for (const auto& id : ids) CHECK((must(owner.jobs().get(id, kTransfer)).result == largest));
 }
 
 TEST_CASE("a time-out of 0 asks how a job stands, and does not wait for its end") {

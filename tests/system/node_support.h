@@ -37,6 +37,8 @@ inline JobSpec spec(std::string topic, ParamSet params = {}) {
 }
 
 inline constexpr Millis kLong{20'000};
+// For the largest payloads, which need many seconds of processor time under a sanitizer.
+inline constexpr Millis kTransfer{120'000};
 
 // Closes with a short drain. After the drain, close() waits only a moment for callbacks that return because the
 // node has closed. On a busy machine, a second call has to wait for them. Returns whether one call was enough,
