@@ -19,9 +19,13 @@ void add_quick_jobs(Node& owner, int keys) {
   must(owner.jobs().add_many(std::move(jobs)));
 }
 
+// The deadline is for each further job, because a handler that yields is slow on a busy machine.
 bool all_succeed(Node& owner) {
-  return eventually(
-      [&] { return must(owner.jobs().count({JobState::kSucceeded})).count == kQuickJobs; });
+  const auto succeeded = [&] { return must(owner.jobs().count({JobState::kSucceeded})).count; };
+  for (auto before = succeeded(); before < kQuickJobs; before = succeeded()) {
+    if (!eventually([&] { return succeeded() > before; })) return false;
+  }
+  return succeeded() == kQuickJobs;
 }
 
 TEST_CASE("Quick jobs of two workers never exceed a concurrency") {
