@@ -346,6 +346,8 @@ Result<void> ClientChannel::Impl::set_data_endpoint(const Endpoint& data) {
 Result<void> ClientChannel::Impl::send(Lane lane, Bytes& frame, Millis timeout) {
   auto& dealer = dealer_of(lane);
   if (!dealer.socket) return fail(Code::kInvalid, "the lane is not connected yet");
+  // libzmq may have stopped redialling, and a caller that only sends must notice that too.
+  if (lane == Lane::kControl && state_ != State::kConnected) renew_if_given_up(lane);
   // The frame would be lost with the DEALERs, which the next visit replaces.
   if (listener_ && ended_at_)
     return fail(Code::kUnreachable, "the connection to " + node_.text() + " broke");

@@ -110,9 +110,6 @@ TEST_CASE("a client dials again after a protocol error, on both lanes") {
   CHECK(turn_until(node, inbox, [&] {
     Bytes frame = "hello";
     static_cast<void>(client.send(lane, frame, Millis{0}));
-    // A client always receives too. Sending alone can need a full queue of 1,000 control frames
-    // to notice that libzmq has given up.
-    if (lane == Lane::kControl) static_cast<void>(client.recv(Millis{0}));
     return !inbox.mail.empty();
   }));
   CHECK(turn_until(node, inbox, [&] { return client.connect(Millis{10}).has_value(); }));
