@@ -9,6 +9,9 @@ namespace {
 constexpr Millis kFencedFor{5000};  // then it finds out whether the consumer still says so
 constexpr Millis kPlanAgain{1000};
 constexpr Millis kLookAtWaits{100};  // of the runs that a move is waiting for
+constexpr const char* kOfflineRemedy =
+    ", which is offline: to continue without that node, "
+    "move the queue with --force (Python: force=True)";
 
 }  // namespace
 
@@ -142,7 +145,7 @@ Porter::Aim Porter::aim_of(const Now& now, const job::QueueSpec& queue, const Ho
   const auto its_home = "node " + home.name + ", the home of queue " + queue.name;
   if (home.next == self_ && !home.gathers) {
     return {"queue " + queue.name + (home.undo_rank != 0 ? " moves back here" : " moves here") +
-            " from node " + home.name + (where().is_there(home.node) ? "" : ", which is offline")};
+            " from node " + home.name + (where().is_there(home.node) ? "" : kOfflineRemedy)};
   }
   if (!heir().is_zero() ? where().takes_jobs(home.node) : where().is_there(home.node)) {
     if (home.takes_jobs_in()) return {"its jobs are being sent to " + its_home, home.node};
@@ -172,8 +175,7 @@ Porter::Aim Porter::aim_at_home(const Now& now, const job::QueueSpec& queue, con
   if (!home.next.is_zero()) {
     return {named + " moves to node " + where().name_of(home.next) +
                 (where().is_there(home.next) ? " when its running jobs have finished"
-                                             : ", which is offline: to continue without that node, "
-                                               "move the queue with --force (Python: force=True)"),
+                                             : kOfflineRemedy),
             home.next, Purpose::kMove};
   }
   const auto at = fenced_.find(queue.name);

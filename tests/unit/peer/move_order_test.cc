@@ -208,8 +208,14 @@ TEST_CASE("A node does not retire with the unique keys of a queue that is moving
     w.advance(Millis{100});
   }
   CHECK_THAT(w.headway(w.owner, retire).value().awaited,
-             Catch::Contains("moves back here from node node-2, which is offline"));
-  w.other.cut = false;
+             Catch::Contains("moves back here from node node-2, which is offline") &&
+                 Catch::Contains("--force"));
+  const bool forced = GENERATE(false, true);
+  if (forced) {
+    REQUIRE(w.headway(w.owner, call::MoveQueue{{}, "default", w.owner.id(), true}));
+  } else {
+    w.other.cut = false;
+  }
   REQUIRE(w.until([&] { return w.headway(w.owner, retire).value().awaited.empty(); }));
   REQUIRE(w.until([&] { return w.is_home(third); }));
   CHECK(w.add_at(third, job) == first);
