@@ -34,4 +34,10 @@ inline double flaps_allowed(const MemberWorld& world) {
   return world.profile().probe_interval < Profile::lan().probe_interval ? 6 : small ? 4 : 2;
 }
 
+// In a small cluster, a view can miss a death that is refuted at once. That view damps less, and
+// declares one more death.
+inline double flaps_allowed_in_any_view(const MemberWorld& world) {
+  return flaps_allowed(world) + (world.size() < 1'000 ? 2 : 0);
+}
+
 }  // namespace headrace::sim

@@ -126,9 +126,8 @@ MemberFigures play_one_way(MemberWorld& world) {
   };
   world.run(300s);
   MemberFigures out{
-      // A view can miss a death that is refuted at once. That view damps less, and declares one more.
       count_of("changes to dead and back of one member in one view", world.watch.most_flaps(),
-               flaps_allowed(world) + (world.size() < 1'000 ? 2 : 0)),
+               flaps_allowed_in_any_view(world)),
       count_of("the same in the view with the fewest changes", world.watch.fewest_flaps(),
                flaps_allowed(world)),
       count_of("deaths of flapping members, over all views",
