@@ -15,6 +15,7 @@ if(HEADRACE_PYTHON)
 endif()
 option(HEADRACE_TESTS "Build the tests" ${whole})
 option(HEADRACE_TOOLS "Build the programs headrace and headrace-sim" ${tools})
+option(HEADRACE_WERROR "Treat warnings as errors, as the presets do" OFF)
 set(HEADRACE_SANITIZE "" CACHE STRING "Sanitizers for -fsanitize=, as address,undefined")
 set(HEADRACE_SANITIZE_SKIP "" CACHE STRING "Checks of these sanitizers to leave out, for -fno-sanitize=")
 
@@ -33,7 +34,7 @@ set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 
 # Our own rules, never forced on those who link us, nor on those who build us as a part of theirs.
 # The quick build and the sanitizer builds leave these warnings out, which saves about 4% of their time.
-set(HEADRACE_WARNINGS -Wall -Wextra -Wpedantic -Wshadow -Wconversion -Werror
+set(HEADRACE_WARNINGS -Wall -Wextra -Wpedantic -Wshadow -Wconversion $<$<BOOL:${HEADRACE_WERROR}>:-Werror>
     # g++ 12 sees overlapping copies in `"text" + std::string` where there are none.
     $<$<CXX_COMPILER_ID:GNU>:-Wno-restrict>)
 add_library(headrace_warnings INTERFACE)
@@ -70,6 +71,20 @@ if(PROJECT_IS_TOP_LEVEL)
     set(heap 2500000)
   endif()
   add_compile_options($<$<CXX_COMPILER_ID:GNU>:--param=ggc-min-heapsize=${heap}>)
+endif()
+
+# headrace_find_headers(HEADER...): finds libraries that are headers only. Their CMake packages are of no use here,
+# because some distributions ship none, and that of msgpack has changed its name and asks for Boost.
+function(headrace_find_headers)
+  foreach(header IN LISTS ARGN)
+    string(MAKE_C_IDENTIFIER HEADRACE_FOLDER_OF_${header} folder)
+    find_path(${folder} ${header} REQUIRED)
+    include_directories(SYSTEM ${${folder}})
+  endforeach()
+endfunction()
+headrace_find_headers(msgpack.hpp tl/expected.hpp tsl/robin_map.h zmq.hpp)
+if(HEADRACE_TOOLS)
+  headrace_find_headers(toml++/toml.h)
 endif()
 
 include(parts)

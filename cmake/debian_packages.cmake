@@ -2,6 +2,10 @@
 # looks for files and does not ask dpkg, so that a library under /usr/local or CMAKE_PREFIX_PATH counts.
 option(HEADRACE_CHECK_PACKAGES "Check that the Debian packages for this build are installed" ON)
 
+if(NOT HEADRACE_CHART_JS AND NOT "$ENV{HEADRACE_CHART_JS}" STREQUAL "")
+  set(HEADRACE_CHART_JS $ENV{HEADRACE_CHART_JS} CACHE FILEPATH "The file chart.min.js of Chart.js 3" FORCE)
+endif()
+
 # Sets `result` to the path of a header, a library, a script or a program, or to a false value.
 function(headrace_find_file result file)
   # CMake knows the folders of the architecture only after it has found the compiler.
@@ -37,7 +41,7 @@ function(headrace_check_packages)
   set(missing "")
   file(STRINGS ${CMAKE_CURRENT_FUNCTION_LIST_DIR}/debian_packages.txt rows REGEX "^[a-z]")
   foreach(row IN LISTS rows)
-    if(row MATCHES "^([^ ]+) +[^ ]*(${wanted})[^ ]* +([^ -][^ ]*)")
+    if(row MATCHES "^([^ ]+) +[^ ]*(${wanted})[^ ]* +[^ ]+ +([^ -][^ ]*)")
       set(package ${CMAKE_MATCH_1})
       headrace_find_file(found ${CMAKE_MATCH_3})
       if(NOT found)

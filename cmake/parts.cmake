@@ -34,7 +34,10 @@ if(HEADRACE_GROUPS AND PROJECT_IS_TOP_LEVEL AND CMAKE_CXX_COMPILER_ID STREQUAL "
       <algorithm> <chrono> <deque> <filesystem> <functional> <future> <list> <map> <memory> <optional> <set> <span>
       <thread> <unordered_map> <unordered_set> <variant> <tl/expected.hpp>)
   endforeach()
-  target_precompile_headers(headrace_test_headers PRIVATE <catch2/catch.hpp>)
+  if(HEADRACE_TESTS)
+    target_link_libraries(headrace_test_headers PRIVATE headrace_catch)
+    target_precompile_headers(headrace_test_headers PRIVATE <catch2/catch.hpp>)
+  endif()
 endif()
 
 # headrace_kind(TARGET hot|cold|test): gives a target the options and the precompiled header of its kind.

@@ -1,8 +1,15 @@
 include(register.cmake)
 
-find_package(Catch2 2.13 REQUIRED)
+# The tests use the header and the names of Catch2 2. For version 3, the folder catch3 provides both.
+find_package(Catch2 REQUIRED)
+add_library(headrace_catch INTERFACE)
+target_link_libraries(headrace_catch INTERFACE Catch2::Catch2)
+if(Catch2_VERSION_MAJOR GREATER_EQUAL 3)
+  target_include_directories(headrace_catch INTERFACE catch3)
+endif()
+
 add_library(headrace_test_main STATIC test_main.cc)
-target_link_libraries(headrace_test_main PUBLIC Catch2::Catch2)
+target_link_libraries(headrace_test_main PUBLIC headrace_catch)
 # Most of Catch2: with the optimizer it takes up to a minute.
 target_compile_options(headrace_test_main PRIVATE -O0 -fno-sanitize=undefined)
 

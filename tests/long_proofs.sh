@@ -155,4 +155,4 @@ prove_wheels() {
 }
 
 subject package "The Debian package, installed and used in namespaces"
-prove_package() { tools/deb --check; }
+prove_package() { tools/deb --check --build build/release; }

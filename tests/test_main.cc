@@ -9,11 +9,19 @@
 
 namespace {
 
+// Catch2 3 allows no class to derive from its reporter. In version 2, a listener would make Catch
+// format every assertion that passes.
+#if CATCH_VERSION_MAJOR >= 3
+using Observer = Catch::EventListenerBase;
+#else
+using Observer = Catch::ConsoleReporter;
+#endif
+
 // Catch's assertions are not thread-safe, and an assertion on another thread corrupts the run only
 // now and then. This reporter makes such a test fail every time.
-class OneThreadReporter final : public Catch::ConsoleReporter {
+class OneThreadReporter final : public Observer {
  public:
-  using ConsoleReporter::ConsoleReporter;
+  using Observer::Observer;
 
   void assertionStarting(const Catch::AssertionInfo& assertion) override {
     if (std::this_thread::get_id() == main_thread_) return;
@@ -25,7 +33,11 @@ class OneThreadReporter final : public Catch::ConsoleReporter {
   const std::thread::id main_thread_ = std::this_thread::get_id();
 };
 
+#if CATCH_VERSION_MAJOR >= 3
+CATCH_REGISTER_LISTENER(OneThreadReporter)
+#else
 CATCH_REGISTER_REPORTER("one-thread", OneThreadReporter)
+#endif
 
 }  // namespace
 

@@ -2,8 +2,8 @@
 # that is installed needs it, so tools/ adds this folder.
 find_package(nlohmann_json REQUIRED)
 find_path(HEADRACE_TOML toml++/toml.h REQUIRED)  # headers only
-pkg_check_modules(libcurl REQUIRED IMPORTED_TARGET libcurl>=7.85)
-pkg_check_modules(httplib REQUIRED IMPORTED_TARGET cpp-httplib>=0.11)
+headrace_pkg_config(libcurl libcurl>=7.85)
+headrace_pkg_config(httplib cpp-httplib>=0.11)
 
 file(GLOB sources CONFIGURE_DEPENDS *.cc)
 add_library(headrace_daemon STATIC ${sources})

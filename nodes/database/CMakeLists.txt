@@ -10,8 +10,8 @@ target_link_libraries(headrace_database
   PUBLIC headrace::node PRIVATE nlohmann_json::nlohmann_json PkgConfig::libsodium headrace_warnings)
 
 if(HEADRACE_TOOLS)
-  pkg_check_modules(libpq REQUIRED IMPORTED_TARGET libpq>=14)
-  pkg_check_modules(sqlite3 REQUIRED IMPORTED_TARGET sqlite3>=3.35)
+  headrace_pkg_config(libpq libpq>=14)
+  headrace_pkg_config(sqlite3 sqlite3>=3.35)
   add_library(headrace_database_drivers STATIC drivers.cc postgresql.cc sqlite.cc)
   headrace_groups(headrace_database_drivers)
   target_link_libraries(headrace_database_drivers

@@ -1,6 +1,6 @@
 # The measurements behind `headrace bench`, and that command.
 find_package(nlohmann_json REQUIRED)
-pkg_check_modules(libcurl REQUIRED IMPORTED_TARGET libcurl>=7.85)
+headrace_pkg_config(libcurl libcurl>=7.85)
 
 file(GLOB sources CONFIGURE_DEPENDS *.cc)
 set(command_sources ${sources})

@@ -1,5 +1,5 @@
 # The simulator: whole nodes in a virtual world. The library is for the tests too.
-find_package(Boost REQUIRED COMPONENTS program_options)
+find_package(Boost CONFIG REQUIRED COMPONENTS program_options)
 find_package(nlohmann_json REQUIRED)
 add_library(headrace_sim_trace STATIC trace.cc)
 target_include_directories(headrace_sim_trace PUBLIC ${PROJECT_SOURCE_DIR})
