@@ -19,7 +19,7 @@ REPORT = {
     "rounds": 3,
     "shrink": 1,
     "versions": {"redis": "7.0.15"},
-    "rows": [dict(zip(FIELDS, row, strict=True)) for row in ROWS],
+    "rows": [dict(zip(FIELDS, row, strict=True), small=False) for row in ROWS],
     "skipped": ["Zenoh was skipped"],
     "failed": [],
 }
@@ -40,7 +40,7 @@ def test_a_report_replaces_the_table_and_the_chart(tmp_path):
 
     done = rewrite(page, json.dumps(REPORT))
     assert (done.returncode, done.stderr) == (0, "warning: Zenoh was skipped\n")
-    head, generated, tail = page.read_text().split("<!--")
+    head, generated, tail = page.read_text().rsplit("<!--", 2)
     assert before.startswith(head) and before.endswith(tail)
     assert "| Adds & runs | 247,000/s | Redis Streams | 123,000/s | 2.00 |" in generated
     assert "| Round trip (less is better) | 80 µs | libzmq | 40 µs | 2.00 |" in generated
@@ -52,3 +52,18 @@ def test_a_report_replaces_the_table_and_the_chart(tmp_path):
     assert (faster.get("class"), slower.get("class")) == ("faster", "slower")
     assert faster.get("width") == slower.get("width")
     assert float(slower.get("x")) + float(slower.get("width")) == float(faster.get("x"))
+
+
+def test_a_report_of_small_events_replaces_only_their_table(tmp_path):
+    page = tmp_path / "performance.md"
+    shutil.copy(ROOT / "docs/reference/performance.md", page)
+    before = page.read_text()
+    ranges = {"headrace_range": [70.0, 1234.0], "baseline_range": [39.0, 41.5]}
+    rows = [REPORT["rows"][1] | ranges | {"small": True}]
+    done = rewrite(page, json.dumps(REPORT | {"rows": rows, "versions": {"nats": "2.9.10"}}))
+    assert done.returncode == 0, done.stderr
+    head, generated, tail = page.read_text().split("<!--", 2)
+    assert before.startswith(head) and before.endswith(tail)
+    assert "| 80 µs (70 to 1,230) | libzmq | 40 µs (39 to 41.5) | 2.00 |" in generated
+    assert "NATS 2.9.10" in generated
+    assert not (tmp_path / "performance.svg").exists()

@@ -8,7 +8,8 @@ list(FILTER command_sources INCLUDE REGEX "/bench_[a-z]+\\.cc$")
 list(REMOVE_ITEM sources ${command_sources})
 
 # The programs of `--python` and of the other systems are part of the binary, as C++ strings.
-foreach(source events_python.py jobs_python.py tasks_python.py events_zenoh.py jetstream_queue.c redis_queue.c)
+foreach(source events_python.py jobs_python.py tasks_python.py events_zenoh.py jetstream_queue.c nats_events.c
+               redis_queue.c)
   get_filename_component(name ${source} NAME_WE)
   file(READ ${source} program)
   file(CONFIGURE OUTPUT generated/tools/bench/${name}_program.h @ONLY CONTENT

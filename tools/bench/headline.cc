@@ -46,7 +46,8 @@ class HeadlineRun final {
         rows_(headline_rows()),
         measurements_(headline_measurements(options.setup)) {
     std::erase_if(rows_, [&](const HeadlineRow& row) {
-      return !options.groups.empty() && std::ranges::count(options.groups, row.group) == 0;
+      const auto has_row = [&](const std::string& group) { return is_in_group(row, group); };
+      return !options.groups.empty() && std::ranges::none_of(options.groups, has_row);
     });
     std::set<std::string> used;
     for (const HeadlineRow& row : rows_) {
@@ -116,19 +117,29 @@ class HeadlineRun final {
     return sum;
   }
 
+  // The lowest and the highest figure of the rounds, or null unless this is one measured figure.
+  nlohmann::json range_of(const std::vector<std::string>& names) const {
+    if (names.size() != 1 || !figures_.contains(names.front())) return nullptr;
+    const auto [lowest, highest] = std::ranges::minmax(figures_.at(names.front()));
+    return nlohmann::json::array({lowest, highest});
+  }
+
   nlohmann::json row_report(const HeadlineRow& row) const {
     const auto ours = sum_of({row.measurement});
     const auto theirs = sum_of(row.baseline.measurements, row.baseline.fixed);
     nlohmann::json ratio;
     if (ours.is_number() && theirs.is_number()) ratio = ours.get<double>() / theirs.get<double>();
     return {{"group", row.group},
+            {"small", is_in_group(row, "small")},
             {"name", row.name},
             {"title", row.title},
             {"unit", row.unit == HeadlineUnit::kPerSecond ? "per_s" : "us"},
             {"headrace", ours},
+            {"headrace_range", range_of({row.measurement})},
             {"against", row.baseline.title},
             {"peer", row.baseline.peer},
             {"baseline", theirs},
+            {"baseline_range", range_of(row.baseline.measurements)},
             {"ratio", ratio}};
   }
 
@@ -147,9 +158,11 @@ class HeadlineRun final {
 Result<HeadlineOptions> checked(HeadlineOptions options) {
   const auto rows = headline_rows();
   for (const std::string& group : options.groups) {
-    if (std::ranges::count(rows, group, &HeadlineRow::group) > 0) continue;
-    return fail(Code::kInvalid, "unknown group " + shown(group) +
-                                    ": give jobs, queues, events, python, secure or replicas");
+    if (std::ranges::any_of(rows, [&](const auto& row) { return is_in_group(row, group); }))
+      continue;
+    return fail(Code::kInvalid,
+                "unknown group " + shown(group) +
+                    ": give jobs, queues, events, python, secure, replicas or small");
   }
   for (const auto& good : {in_range("rounds", options.rounds, 1, 100),
                            in_range("shrink", options.setup.shrink, 1, 1'000'000),

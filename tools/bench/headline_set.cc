@@ -4,6 +4,7 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
+#include "tools/bench/core_nats.h"
 #include "tools/bench/events_python.h"
 #include "tools/bench/events_zenoh_program.h"
 #include "tools/bench/jetstream.h"
@@ -99,6 +100,16 @@ class HeadlineMaker final {
         return result.p50_us;
       });
     };
+  }
+
+  HeadlineMeasure nats_events(std::size_t size) const {
+    const CoreNatsOptions options{size, event_count(size), setup_.directory};
+    return [options] { return measure_nats_rate(options); };
+  }
+
+  HeadlineMeasure nats_round_trip() const {
+    const CoreNatsOptions options{LatencyOptions{}.size, round_trips(), setup_.directory};
+    return [options] { return measure_nats_round_trip(options); };
   }
 
   HeadlineMeasure python(std::size_t size, bool view = false) const {
@@ -205,6 +216,7 @@ std::vector<HeadlineNeed> headline_needs(const HeadlineSetup& setup) {
     return [=] { return package_version(name, check, setup); };
   };
   return {{"redis", "Redis", server(redis_peer())},
+          {"nats", "Core NATS", server(core_nats_peer())},
           {"jetstream", "NATS JetStream", server(jetstream_peer())},
           {"zenoh", "Zenoh", package("eclipse-zenoh", "import zenoh")},
           {"python", "Headrace for Python", package("headrace", "import headrace")},
@@ -239,6 +251,7 @@ std::vector<HeadlineMeasurement> headline_measurements(const HeadlineSetup& setu
 
       {"events_100b", make.events({})},
       {"zmq_100b", make.zmq_events(100)},
+      {"nats_100b", make.nats_events(100), "nats"},
       {"events_100b_tcp", make.events({.tcp = true})},
       {"secure_events_100b", make.events({.secure = true})},
       {"zmq_curve_100b", make.zmq_events(100, true)},
@@ -252,6 +265,7 @@ std::vector<HeadlineMeasurement> headline_measurements(const HeadlineSetup& setu
       {"zmq_1mib", make.zmq_events(kHeadlineMiB)},
       {"round_trip_us", make.round_trip({.pin = true})},
       {"zmq_round_trip_us", make.zmq_round_trip()},
+      {"nats_round_trip_us", make.nats_round_trip(), "nats"},
       {"round_trip_tcp_us", make.round_trip({.pin = true, .tcp = true})},
       {"secure_round_trip_us", make.round_trip({.pin = true, .secure = true})},
 
@@ -275,6 +289,7 @@ std::vector<HeadlineRow> headline_rows() {
     };
   };
   const auto redis = peer("Redis Streams");
+  const auto nats = peer("NATS over TCP");
   const auto zmq = peer("libzmq over TCP");
   const auto curve = peer("libzmq with CURVE");
   const auto zenoh = peer("Zenoh");
@@ -306,15 +321,26 @@ std::vector<HeadlineRow> headline_rows() {
        {"A sync and a round trip", {"sync_us", "round_trip_unpinned_us"}},
        kTime},
 
-      {"events", "events_100b", "Events of 100 B", "events_100b", zmq("zmq_100b")},
+      {"events", "events_100b_tcp_nats", "Events of 100 B over TCP", "events_100b_tcp",
+       nats("nats_100b")},
+      {"events", "round_trip_tcp_nats", "Round trip over TCP", "round_trip_tcp_us",
+       nats("nats_round_trip_us"), kTime},
+      {"events", "events_100b_nats", "Events of 100 B over Unix sockets", "events_100b",
+       nats("nats_100b")},
+      {"events", "round_trip_nats", "Round trip over Unix sockets", "round_trip_us",
+       nats("nats_round_trip_us"), kTime},
       {"events", "events_100b_tcp", "Events of 100 B over TCP", "events_100b_tcp", zmq("zmq_100b")},
-      {"events", "events_1kib", "Events of 1 KiB", "events_1kib", zmq("zmq_1kib")},
+      {"events", "round_trip_tcp", "Round trip over TCP", "round_trip_tcp_us",
+       zmq("zmq_round_trip_us"), kTime},
+      {"events", "events_100b", "Events of 100 B over Unix sockets", "events_100b",
+       zmq("zmq_100b")},
+      {"events", "round_trip", "Round trip over Unix sockets", "round_trip_us",
+       zmq("zmq_round_trip_us"), kTime},
+      {"events", "events_1kib", "Events of 1 KiB over Unix sockets", "events_1kib",
+       zmq("zmq_1kib")},
       {"events", "events_64kib_tcp", "Events of 64 KiB over TCP", "events_64kib_tcp",
        zmq("zmq_64kib")},
       {"events", "events_1mib_tcp", "Events of 1 MiB over TCP", "events_1mib_tcp", zmq("zmq_1mib")},
-      {"events", "round_trip", "Round trip", "round_trip_us", zmq("zmq_round_trip_us"), kTime},
-      {"events", "round_trip_tcp", "Round trip over TCP", "round_trip_tcp_us",
-       zmq("zmq_round_trip_us"), kTime},
 
       {"python", "python_64kib", "Python events of 64 KiB", "python_64kib", zenoh("zenoh_64kib")},
       {"python", "python_1mib", "Python events of 1 MiB", "python_1mib", zenoh("zenoh_1mib")},
@@ -343,6 +369,12 @@ std::vector<HeadlineRow> headline_rows() {
       {"replicas", "replicas_jetstream", "Jobs in a replica set", "replicated_jobs",
        peer("NATS JetStream")("jetstream_jobs")},
   };
+}
+
+bool is_in_group(const HeadlineRow& row, const std::string& group) {
+  if (group != "small") return row.group == group;
+  return row.measurement.find("events_100b") != std::string::npos ||
+         row.measurement.find("round_trip") != std::string::npos;
 }
 
 }  // namespace headrace::bench

@@ -54,5 +54,7 @@ std::vector<HeadlineNeed> headline_needs(const HeadlineSetup& setup);
 // In the order of a round, in which the two sides of a row are close to each other.
 std::vector<HeadlineMeasurement> headline_measurements(const HeadlineSetup& setup);
 std::vector<HeadlineRow> headline_rows();
+// Besides its own group, a row about events of 100 bytes or round trips is in the group "small".
+bool is_in_group(const HeadlineRow& row, const std::string& group);
 
 }  // namespace headrace::bench

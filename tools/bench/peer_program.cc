@@ -10,6 +10,7 @@
 #include <fstream>
 #include <sstream>
 #include <system_error>
+#include <utility>
 
 #include "tools/bench/meeting.h"
 
@@ -85,6 +86,31 @@ Result<std::string> first_line_of_run(std::vector<std::string> words, const std:
   const auto started = crew.start(
       words.front(), {}, [&] { return become_logged(words, log); }, first_line);
   return started.and_then([&] { return crew.wait(kCase); }).map(first_line);
+}
+
+Result<double> measure_with_server(const PeerServer& peer, const std::filesystem::path& directory,
+                                   const ServerFlags& flags, std::vector<std::string> arguments) {
+  const auto made = Scratch::make(directory);
+  if (!made) return fail(made.error());
+  const Scratch& scratch = **made;
+  const auto driver = build_driver(peer, scratch);
+  if (!driver) return fail(driver.error());
+  const auto ports = reserve_loopback_ports(1);
+  if (!ports) return fail(ports.error());
+  const std::string& port = ports->front().number;
+
+  Crew server;
+  auto command = flags(port, scratch);
+  command.insert(command.begin(), peer.server);
+  const auto started = start_logged(server, std::move(command), scratch.file("server.log"));
+  if (!started) return fail(started.error());
+  arguments.insert(arguments.begin(), {driver->program, port});
+  const auto line = first_line_of_run(std::move(arguments), scratch.file("log"));
+  if (const auto running = server.running(); !running) return fail(running.error());
+  if (!line) return fail(line.error());
+  double figure = 0;
+  if (std::istringstream(*line) >> figure) return figure;
+  return fail(Code::kInternal, "cannot read the driver's figure: " + *line);
 }
 
 }  // namespace headrace::bench

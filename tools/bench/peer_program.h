@@ -5,6 +5,8 @@
 #pragma once
 
 #include <cstddef>
+#include <filesystem>
+#include <functional>
 #include <string>
 #include <vector>
 
@@ -43,5 +45,12 @@ Result<std::vector<ServerPort>> reserve_loopback_ports(std::size_t count);
 Result<void> start_logged(Crew& crew, std::vector<std::string> words, const std::string& log);
 // Runs a program, and returns the first line of its output. An error includes that line.
 Result<std::string> first_line_of_run(std::vector<std::string> words, const std::string& log);
+
+// Starts one server and runs the driver, with the server's port and then `arguments`. Returns the
+// number that the driver prints. The temporary files are in `directory`.
+using ServerFlags =
+    std::function<std::vector<std::string>(const std::string& port, const Scratch& scratch)>;
+Result<double> measure_with_server(const PeerServer& peer, const std::filesystem::path& directory,
+                                   const ServerFlags& flags, std::vector<std::string> arguments);
 
 }  // namespace headrace::bench

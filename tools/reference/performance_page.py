@@ -1,6 +1,9 @@
-"""Writes the headline table of docs/reference/performance.md and its chart, performance.svg.
+"""Writes the two generated tables of docs/reference/performance.md and its chart, performance.svg.
 
 headrace bench all --json | python3 tools/reference/performance_page.py
+
+A table stays as it is if the report has no row for it. With `--only small`, the report therefore
+replaces only the table of small events.
 """
 
 import argparse
@@ -12,7 +15,7 @@ from pathlib import Path
 from typing import Any
 
 PAGE = Path(__file__).resolve().parents[2] / "docs/reference/performance.md"
-BEGIN = "<!-- Begin of the part that tools/reference/performance_page.py writes. -->\n"
+BEGIN = "<!-- Begin of the {} that tools/reference/performance_page.py writes. -->\n"
 END = "<!-- End of the generated part. -->\n"
 
 Row = dict[str, Any]
@@ -26,6 +29,7 @@ GROUPS = {
     "replicas": "Replica sets",
 }
 SYSTEMS = {"redis": "Redis", "zenoh": "Zenoh", "jetstream": "NATS"}
+SMALL_SYSTEMS = {"nats": "NATS"}
 
 # The chart's layout, in pixels. The space for the bars begins at LEFT.
 WIDTH, LEFT, BAR_SPACE, LINE = 760, 300, 390, 24
@@ -47,13 +51,16 @@ text { font: 13px sans-serif; fill: #1f2328 }
 """
 
 
+def digits(value: float) -> str:
+    """Formats a number with three significant digits."""
+    rounded = float(f"{value:.3g}")
+    return f"{rounded:,.0f}" if rounded >= 100 else f"{rounded:g}"
+
+
 def figure(value: float | None, unit: str) -> str:
-    """Formats a figure with three significant digits."""
     if value is None:
         return "not measured"
-    rounded = float(f"{value:.3g}")
-    digits = f"{rounded:,.0f}" if rounded >= 100 else f"{rounded:g}"
-    return digits + (" µs" if unit == "us" else "/s")
+    return digits(value) + (" µs" if unit == "us" else "/s")
 
 
 def ratio(value: float | None) -> str:
@@ -62,12 +69,16 @@ def ratio(value: float | None) -> str:
     return f"{value:.3f}" if value < 0.1 else f"{value:.2f}"
 
 
+def title_of(row: Row) -> str:
+    return f"{row['title']} (less is better)" if row["unit"] == "us" else str(row["title"])
+
+
 def table(rows: list[Row]) -> str:
     lines = ["| Group | Measurement | Headrace | Against | Baseline | Ratio |", "|---" * 6 + "|"]
     for row in rows:
         cells = [
             GROUPS[row["group"]],
-            row["title"] + (" (less is better)" if row["unit"] == "us" else ""),
+            title_of(row),
             figure(row["headrace"], row["unit"]),
             row["against"],
             figure(row["baseline"], row["unit"]),
@@ -77,15 +88,37 @@ def table(rows: list[Row]) -> str:
     return "\n".join(lines) + "\n"
 
 
-def caption(report: dict[str, Any]) -> str:
+def figure_with_range(row: Row, side: str) -> str:
+    text = figure(row[side], row["unit"])
+    if row[f"{side}_range"] is None:
+        return text
+    lowest, highest = (digits(value) for value in row[f"{side}_range"])
+    return f"{text} ({lowest} to {highest})"
+
+
+def small_table(rows: list[Row]) -> str:
+    lines = ["| Measurement | Headrace | Against | Baseline | Ratio |", "|---" * 5 + "|"]
+    for row in rows:
+        cells = [
+            title_of(row),
+            figure_with_range(row, "headrace"),
+            row["against"],
+            figure_with_range(row, "baseline"),
+            ratio(row["ratio"]),
+        ]
+        lines.append(f"| {' | '.join(cells)} |")
+    return "\n".join(lines) + "\n"
+
+
+def caption(report: dict[str, Any], names: dict[str, str]) -> str:
     rounds = report["rounds"]
     sentences = [f"The figures are medians of {rounds} rounds." if rounds > 1 else "One round ran."]
     if report["shrink"] > 1:
         sentences.append(f"The run had the option `--shrink {report['shrink']}`.")
     versions = report["versions"]
-    systems = [f"{title} {versions[name]}" for name, title in SYSTEMS.items() if name in versions]
+    systems = [f"{title} {versions[name]}" for name, title in names.items() if name in versions]
     if systems:
-        sentences.append(f"The other systems are {', '.join(systems)}.")
+        sentences.append(f"The run used {', '.join(systems)}.")
     return " ".join(sentences) + "\n"
 
 
@@ -144,22 +177,33 @@ def chart(rows: list[Row]) -> str:
     )
 
 
+def with_part(text: str, name: str, part: str) -> str:
+    begin = BEGIN.format(name)
+    before, _, rest = text.partition(begin)
+    _, end, after = rest.partition(END)
+    if not end:
+        sys.exit(f"the page lacks these two lines:\n{begin}{END}")
+    return f"{before}{begin}\n{part}\n{END}{after}"
+
+
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--page", type=Path, default=PAGE, help="the page to rewrite")
     page = parser.parse_args().page
     try:
         report = json.load(sys.stdin)
-        rows = report["rows"]
+        small = [row for row in report["rows"] if row["small"]]
+        others = [row for row in report["rows"] if not row["small"]]
     except (ValueError, KeyError):
         sys.exit("the input is not a report of `headrace bench all --json`")
-    before, _, rest = page.read_text(encoding="utf-8").partition(BEGIN)
-    _, end, after = rest.partition(END)
-    if not end:
-        sys.exit(f"{page} lacks these two lines:\n{BEGIN}{END}")
-    generated = f"{BEGIN}\n{table(rows)}\n{caption(report)}\n{END}"
-    page.with_suffix(".svg").write_text(chart(rows), encoding="utf-8")
-    page.write_text(before + generated + after, encoding="utf-8")
+    text = page.read_text(encoding="utf-8")
+    if small:
+        part = f"{small_table(small)}\n{caption(report, SMALL_SYSTEMS)}"
+        text = with_part(text, "table of small events", part)
+    if others:
+        text = with_part(text, "headline table", f"{table(others)}\n{caption(report, SYSTEMS)}")
+        page.with_suffix(".svg").write_text(chart(others), encoding="utf-8")
+    page.write_text(text, encoding="utf-8")
     for note in report["skipped"] + report["failed"]:
         print(f"warning: {note}", file=sys.stderr)
 

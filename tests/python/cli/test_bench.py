@@ -115,3 +115,24 @@ def test_an_installed_peer_is_measured(group: str) -> None:
     done = bench("--only", group, *SMALL_HEADLINE, what="all")
     assert done.returncode == 0, done.stderr
     assert [row["baseline"] > 0 for row in json.loads(done.stdout)["rows"]] == [True] * 3
+
+
+@pytest.mark.long
+def test_core_nats_is_measured_in_turns_with_tcp_and_unix_sockets() -> None:
+    done = bench("--only", "small", "--shrink", "500", "--rounds", "2", "--json", what="all")
+    assert done.returncode == 0, done.stderr
+    report = json.loads(done.stdout)
+    assert report["skipped"] == [] and report["versions"]["nats"]
+    assert {row["group"] for row in report["rows"]} == {"events", "secure"}
+    expected = [
+        ("Events of 100 B over TCP", "events_100b_tcp", "nats_100b"),
+        ("Round trip over TCP", "round_trip_tcp_us", "nats_round_trip_us"),
+        ("Events of 100 B over Unix sockets", "events_100b", "nats_100b"),
+        ("Round trip over Unix sockets", "round_trip_us", "nats_round_trip_us"),
+    ]
+    for row, (title, ours, theirs) in zip(report["rows"][:4], expected, strict=True):
+        assert (row["title"], row["against"]) == (title, "NATS over TCP")
+        for side, measurement in ("headrace", ours), ("baseline", theirs):
+            lowest, highest = sorted(report["every_round"][measurement])
+            assert row[f"{side}_range"] == [lowest, highest] and lowest > 0
+            assert row[side] == pytest.approx((lowest + highest) / 2)

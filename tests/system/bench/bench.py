@@ -347,9 +347,10 @@ def headline():
         expect(report, {"rounds": 1, "shrink": 1000, "failed": [], "versions": {}}, ["seconds"])
         for package in "libhiredis-dev", "libnats-dev", "eclipse-zenoh":
             assert any(package in note for note in report["skipped"]), report["skipped"]
+        assert any(note.startswith("Core NATS was skipped") for note in report["skipped"]), report["skipped"]
         for row in report["rows"]:
             assert (row["headrace"] is None) == (row["group"] == "python"), row
-            if row["against"] in ("Redis Streams", "Zenoh", "NATS JetStream"):
+            if row["against"] in ("Redis Streams", "Zenoh", "NATS JetStream", "NATS over TCP"):
                 assert row["baseline"] is None and row["ratio"] is None, row
             else:
                 assert math.isclose(row["ratio"], row["headrace"] / row["baseline"]), row
@@ -359,7 +360,7 @@ def headline():
 
         done = run("all", "--only", "jobs", "--shrink", "1000", "--rounds", "2", "--dir", folder)
         assert done.returncode == 0, done.stderr
-        for words in "Adds through a client", "Rounds: 2", "Redis was skipped":
+        for words in "Adds through a client", "SPREAD", "Rounds: 2", "Redis was skipped":
             assert words in done.stdout, done.stdout
         assert "Events" not in done.stdout
     in_scratch(check)
