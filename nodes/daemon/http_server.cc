@@ -1,26 +1,29 @@
-// cpp-httplib parses the requests and writes the responses. This file keeps the sockets and threads,
-// because the library's own listener shares its port with other processes (SO_REUSEPORT), accepts
-// connections without close-on-exec, and limits neither the number of waiting connections nor the
-// size or duration of a request.
+// One thread polls all sockets, and passes only complete requests to the threads of the handler.
+//
+// Boost.Beast parses the requests. Its parser is a public interface without I/O, and the program
+// needs Boost anyway. A complete server library would leave most of this file to be written around
+// it: cpp-httplib gives each connection a thread, and libmicrohttpd limits only a connection's idle
+// time and refuses new connections at its limit. With either, slow clients keep quick clients out.
 #include "nodes/daemon/http_server.h"
 
-#include <httplib.h>
+#include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <poll.h>
 #include <sys/socket.h>
 
 #include <algorithm>
-#include <array>
 #include <cerrno>
-#include <charconv>
-#include <chrono>
-#include <mutex>
-#include <optional>
+#include <condition_variable>
+#include <iterator>
+#include <list>
 #include <thread>
 #include <utility>
 #include <vector>
 
 #include "core/base/utf8.h"
+#include "headrace/limits/http.h"
+#include "nodes/daemon/http_connection.h"
+#include "transport/mutex.h"
 #include "transport/tcp.h"
 #include "transport/thread.h"
 #include "transport/waker.h"
@@ -28,191 +31,166 @@
 namespace headrace::daemon {
 namespace {
 
-using HttpClock = std::chrono::steady_clock;
+// A connection belongs to the thread whose list holds it, and moves between lists by splicing.
+using HttpConnections = std::list<HttpConnection>;
 
-std::string http_url(const transport::Endpoint& at) {
-  return "http://" + (at.is_ipv6() ? '[' + at.host + ']' : at.host) + ':' + std::to_string(at.port);
-}
-
-// One accepted connection, within the limits of size and time.
-class HttpConnection final : public httplib::Stream {
+// Passes connections from the polling thread to the threads of the handler, and back.
+class HttpHandOver final {
  public:
-  HttpConnection(transport::Descriptor socket, const transport::Waker& stop)
-      : socket_(std::move(socket)), stop_(stop) {}
-
-  bool is_readable() const override { return taken_ < received_.size() || await(POLLIN); }
-  bool is_writable() const override { return true; }  // write() waits by itself.
-  socket_t socket() const override { return socket_.get(); }
-  void get_remote_ip_and_port(std::string& /*ip*/, int& /*port*/) const override {}
-  void get_local_ip_and_port(std::string& /*ip*/, int& /*port*/) const override {}
-
-  ssize_t read(char* into, std::size_t size) override {
-    while (taken_ == received_.size()) {
-      if (!receive()) return -1;
-    }
-    const auto copied = received_.copy(into, size, taken_);
-    taken_ += copied;
-    return static_cast<ssize_t>(copied);
+  void submit(HttpConnections& from, HttpConnections::iterator connection) {
+    const transport::MutexLock lock(mutex_);
+    ready_.splice(ready_.end(), from, connection);
+    changed_.notify_one();
   }
 
-  ssize_t write(const char* bytes, std::size_t size) override {
-    if (!std::exchange(answering_, true)) deadline_ = HttpClock::now() + limits::kHttpAnswerTime;
-    for (std::size_t done = 0; done < size;) {
-      const auto sent = ::send(socket_.get(), bytes + done, size - done, MSG_NOSIGNAL);
-      if (sent >= 0) {
-        done += static_cast<std::size_t>(sent);
-      } else if ((errno != EAGAIN && errno != EINTR) || !await(POLLOUT)) {
-        return -1;
+  void respond_until_stopped(const HttpServer::Handler& handler) {
+    transport::MutexLock lock(mutex_);
+    while (!stopped_) {
+      if (ready_.empty()) {
+        changed_.wait(lock.native());
+        continue;
       }
+      HttpConnections own;
+      own.splice(own.end(), ready_, ready_.begin());
+      lock.unlock();
+      own.front().respond(handler);
+      lock.lock();
+      answered_.splice(answered_.end(), own);
+      waker_.wake();
     }
-    return static_cast<ssize_t>(size);
   }
 
-  // Returns fewer than `length` bytes if the connection ends or the time runs out.
-  std::string read_body(std::size_t length) {
-    received_.erase(0, std::exchange(taken_, 0));
-    while (received_.size() < length && await(POLLIN)) {
-      const auto most = std::min(length, received_.size() + limits::kHttpRequestBytes);
-      if (!transport::tcp_receive(socket_, received_, most)) break;
-    }
-    taken_ = std::min(length, received_.size());
-    return received_.substr(0, taken_);
+  // Readable when take_answered() or stopped() has news.
+  int fd() const { return waker_.fd(); }
+
+  HttpConnections take_answered() {
+    waker_.clear();
+    const transport::MutexLock lock(mutex_);
+    return std::exchange(answered_, {});
   }
 
-  // Many clients read the response only after they have sent their whole body.
-  void await_end() {
-    ::shutdown(socket_.get(), SHUT_WR);
-    received_.clear();
-    while (receive()) received_.clear();
+  void stop() {
+    const transport::MutexLock lock(mutex_);
+    stopped_ = true;
+    ready_.clear();
+    changed_.notify_all();
+    waker_.wake();
   }
 
-  // Closing a socket with unread bytes resets the connection, and the client could then lose the
-  // response. So this function reads the bytes that have already arrived.
-  void discard_input() {
-    received_.clear();
-    transport::tcp_receive(socket_, received_, limits::kHttpRequestBytes);
+  bool stopped() {
+    const transport::MutexLock lock(mutex_);
+    return stopped_;
   }
 
  private:
-  bool receive() {
-    return received_.size() < limits::kHttpRequestBytes && await(POLLIN) &&
-           transport::tcp_receive(socket_, received_, limits::kHttpRequestBytes);
-  }
-
-  // False at the deadline, and when the server stops.
-  bool await(short event) const {
-    std::array<pollfd, 2> watched{{{socket_.get(), event, 0}, {stop_.fd(), POLLIN, 0}}};
-    const auto left = std::chrono::ceil<Millis>(deadline_ - HttpClock::now()).count();
-    if (left <= 0) return false;
-    const int ready = ::poll(watched.data(), watched.size(), static_cast<int>(left));
-    return ready < 0 ? errno == EINTR : ready > 0 && watched[1].revents == 0;
-  }
-
-  const transport::Descriptor socket_;
-  const transport::Waker& stop_;
-  HttpClock::time_point deadline_ = HttpClock::now() + limits::kHttpRequestTime;
-  bool answering_ = false;
-  Bytes received_;
-  std::size_t taken_ = 0;
+  transport::Waker waker_;
+  transport::Mutex mutex_;
+  std::condition_variable changed_;
+  HttpConnections ready_ HEADRACE_GUARDED_BY(mutex_);
+  HttpConnections answered_ HEADRACE_GUARDED_BY(mutex_);
+  bool stopped_ HEADRACE_GUARDED_BY(mutex_) = false;
 };
 
-std::string only_header(const httplib::Request& request, const std::string& name) {
-  return request.get_header_value_count(name) == 1 ? request.get_header_value(name) : "";
-}
-
-// Empty if the request does not state a valid length, as a chunked request does not.
-std::optional<std::size_t> body_length(const httplib::Request& request) {
-  if (request.has_header("Transfer-Encoding")) return {};
-  if (!request.has_header("Content-Length")) return 0;
-  const auto text = only_header(request, "Content-Length");
-  std::size_t length = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), length);
-  if (error != std::errc() || end != text.data() + text.size()) return {};
-  return length;
-}
-
-// The library would cut a value at an equals sign, which people type in `where=size=3`.
-httplib::Params query_of(const httplib::Request& request) {
-  httplib::Params query;
-  const auto mark = request.target.find('?');
-  if (mark == std::string::npos) return query;
-  std::string escaped;
-  bool in_value = false;
-  for (const char byte : std::string_view(request.target).substr(mark + 1)) {
-    escaped += byte == '=' && in_value ? std::string("%3D") : std::string(1, byte);
-    in_value = byte != '&' && (in_value || byte == '=');
-  }
-  httplib::detail::parse_query_text(escaped, query);
-  return query;
-}
-
-// The library's constructor makes the process ignore SIGPIPE, as a daemon does anyway.
-class HttpProtocol final : private httplib::Server {
+// Accepts connections, and does all the waiting for their clients.
+class HttpPoller final {
  public:
-  HttpProtocol(HttpServer::Handler handler, const HttpOptions& options)
-      : handler_(std::move(handler)), body_bytes_(options.body_bytes), compress_(options.compress) {
-    httplib::Headers headers{{"Cache-Control", "no-store"}, {"X-Content-Type-Options", "nosniff"}};
-    headers.insert(options.headers.begin(), options.headers.end());
-    set_default_headers(std::move(headers));
-    set_pre_routing_handler([this](const httplib::Request& request, httplib::Response& response) {
-      const HttpResponse answer = respond(request);
-      response.status = answer.status;
-      response.headers.insert(answer.headers.begin(), answer.headers.end());
-      response.set_content(answer.body, answer.content_type);
-      return HandlerResponse::Handled;
-    });
-  }
+  HttpPoller(const transport::Descriptor& listener, const HttpOptions& options,
+             HttpHandOver& hand_over)
+      : listener_(listener), options_(options), hand_over_(hand_over) {}
 
-  void serve(HttpConnection& connection) {
-    bool closed = false, body_refused = false;
-    process_request(connection, true, closed, [&](httplib::Request& request) {
-      drop_costly_wishes(request);
-      if (!takes_body(request)) return;
-      // The library's own reader would also decompress a body, without a limit.
-      const auto length = body_length(request);
-      body_refused = !length || *length > body_bytes_;
-      if (!body_refused) request.body = connection.read_body(*length);
-    });
-    if (body_refused) connection.await_end();
-    connection.discard_input();
+  void run() {
+    while (!hand_over_.stopped()) {
+      const std::vector<pollfd> events = wait();
+      auto connection = waiting_.begin();
+      for (std::size_t index = kFirstConnection; index < events.size(); ++index) {
+        attend(connection++, events[index].revents != 0);
+      }
+      if (events[kHandOver].revents != 0) take_back_answered();
+      if (events[kListener].revents != 0) accept();
+    }
   }
 
  private:
-  // The library would copy the body once for each range, and runs Brotli at its slowest setting.
-  void drop_costly_wishes(httplib::Request& request) const {
-    request.ranges.clear();
-    const bool gzip = request.get_header_value("Accept-Encoding").find("gzip") != std::string::npos;
-    request.headers.erase("Accept-Encoding");
-    if (gzip && compress_) request.headers.emplace("Accept-Encoding", "gzip");
-  }
+  using Clock = HttpConnection::Clock;
+  using Phase = HttpConnection::Phase;
+  static constexpr std::size_t kHandOver = 0, kListener = 1, kFirstConnection = 2;
 
-  bool takes_body(const httplib::Request& request) const {
-    return request.method == "POST" && body_bytes_ > 0;
-  }
-
-  HttpResponse respond(const httplib::Request& request) const {
-    if (takes_body(request)) {
-      const auto length = body_length(request);
-      if (!length) return {411, "a POST needs a valid Content-Length header\n"};
-      if (*length > body_bytes_)
-        return {413,
-                "the body is too large; the limit is " + std::to_string(body_bytes_) + " bytes\n"};
-      if (request.body.size() < *length) return {400, "the body is incomplete\n"};
-    } else if (request.method != "GET" && request.method != "HEAD") {
-      const bool posts = body_bytes_ > 0;
-      return {.status = 405,
-              .body = posts ? "only GET, HEAD and POST are allowed\n"
-                            : "only GET and HEAD are allowed\n",
-              .headers = {{"Allow", posts ? "GET, HEAD, POST" : "GET, HEAD"}}};
+  std::vector<pollfd> wait() const {
+    const auto now = Clock::now();
+    const bool paused = now < paused_until_;
+    // While all threads of the handler are busy, new connections wait in the kernel.
+    const bool accepts = !paused && handed_over_ < options_.threads;
+    std::vector<pollfd> events{{hand_over_.fd(), POLLIN, 0},
+                               {accepts ? listener_.get() : -1, POLLIN, 0}};
+    auto until = paused ? paused_until_ : Clock::time_point::max();
+    for (const HttpConnection& connection : waiting_) {
+      events.push_back(connection.awaited());
+      until = std::min(until, connection.deadline());
     }
-    return handler_({takes_body(request), request.path, query_of(request),
-                     only_header(request, "Host"), only_header(request, "Authorization"),
-                     request.body});
+    const auto left = std::chrono::ceil<Millis>(std::max(until, now) - now).count();
+    const int timeout = until == Clock::time_point::max() ? -1 : static_cast<int>(left);
+    // poll() fails at once without memory, or with more entries than the limit of descriptors.
+    if (::poll(events.data(), events.size(), timeout) < 0) std::this_thread::sleep_for(kPause);
+    return events;
   }
 
-  const HttpServer::Handler handler_;
-  const std::size_t body_bytes_;
-  const bool compress_;
+  void attend(HttpConnections::iterator connection, bool has_event) {
+    if (has_event) connection->advance();
+    if (connection->phase() == Phase::kReady) {
+      ++handed_over_;
+      hand_over_.submit(waiting_, connection);
+    } else if (connection->phase() == Phase::kEnded || connection->deadline() <= Clock::now()) {
+      waiting_.erase(connection);
+    }
+  }
+
+  // Closes the oldest slow readers if their responses take too much memory.
+  void take_back_answered() {
+    HttpConnections answered = hand_over_.take_answered();
+    handed_over_ -= answered.size();
+    answered.remove_if([](const HttpConnection& one) { return one.phase() == Phase::kEnded; });
+    waiting_.splice(waiting_.end(), answered);
+    std::size_t bytes = 0;
+    for (const HttpConnection& one : waiting_) bytes += one.response_bytes();
+    for (auto one = waiting_.begin(); bytes > limits::kHttpWaitingBytes;) {
+      const auto own = one->response_bytes();
+      if (own == bytes) break;
+      bytes -= own;
+      one = own > 0 ? waiting_.erase(one) : std::next(one);
+    }
+  }
+
+  // One connection for each poll, so that a flood of new connections cannot starve the others.
+  void accept() {
+    if (handed_over_ >= options_.threads) return;
+    if (waiting_.size() + handed_over_ >= limits::kHttpConnections) close_oldest();
+    transport::Descriptor socket(
+        ::accept4(listener_.get(), nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC));
+    if (socket) {
+      attend(waiting_.emplace(waiting_.end(), std::move(socket), options_), true);
+    } else if (errno == EMFILE || errno == ENFILE) {
+      close_oldest();
+    } else if (errno != EAGAIN) {
+      pause();
+    }
+  }
+
+  void close_oldest() {
+    if (waiting_.empty()) return pause();
+    waiting_.pop_front();
+  }
+
+  // A connection that cannot be accepted stays in the kernel's queue, so the loop would spin.
+  void pause() { paused_until_ = Clock::now() + kPause; }
+
+  static constexpr Millis kPause{100};
+
+  const transport::Descriptor& listener_;
+  const HttpOptions& options_;
+  HttpHandOver& hand_over_;
+  HttpConnections waiting_;  // In the order in which they began to wait for their clients.
+  std::size_t handed_over_ = 0;
+  Clock::time_point paused_until_{};
 };
 
 }  // namespace
@@ -233,51 +211,31 @@ Result<transport::Endpoint> parse_http_address(std::string_view text) {
 struct HttpServer::Parts {
   transport::Endpoint address;
   transport::Descriptor listener;
-  HttpProtocol protocol;
-  transport::Waker stop{};  // It is never cleared, so it wakes all threads.
+  Handler handler;
+  HttpOptions options;
+  HttpHandOver hand_over{};
   std::vector<std::thread> threads{};
-  // Only one thread waits for the listener, so that a connection does not wake all threads.
-  std::mutex accepting{};
-
-  // Returns no descriptor when the server stops.
-  transport::Descriptor accept() {
-    constexpr int kPauseMs = 100;
-    const std::lock_guard lock(accepting);
-    std::array<pollfd, 2> watched{{{stop.fd(), POLLIN, 0}, {listener.get(), POLLIN, 0}}};
-    while (::poll(watched.data(), watched.size(), -1) < 0 || watched[0].revents == 0) {
-      transport::Descriptor socket(
-          ::accept4(listener.get(), nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC));
-      if (socket) return socket;
-      // Without a free descriptor, the connection stays in the queue and the loop would spin.
-      if (errno != EAGAIN) ::poll(watched.data(), 1, kPauseMs);
-    }
-    return transport::Descriptor();
-  }
-
-  void accept_until_stopped() {
-    while (auto socket = accept()) {
-      HttpConnection connection(std::move(socket), stop);
-      protocol.serve(connection);
-    }
-  }
 };
 
 Result<std::unique_ptr<HttpServer>> HttpServer::start(transport::Endpoint address, Handler handler,
                                                       const HttpOptions& options) {
   auto listener = transport::tcp_listen(address);
   if (!listener) return fail(listener.error());
-  // The kernel holds a connection back until it has data, so that the spare connections of browsers
-  // occupy no thread. Accepted sockets inherit TCP_NODELAY.
+  // The kernel holds a connection back until it has data, so that the time for a request does not
+  // run for the spare connections of browsers. Accepted sockets inherit TCP_NODELAY.
   constexpr int kSilentSeconds = 30;
   constexpr int kOn = 1;
   ::setsockopt(listener->get(), IPPROTO_TCP, TCP_DEFER_ACCEPT, &kSilentSeconds, sizeof(int));
   ::setsockopt(listener->get(), IPPROTO_TCP, TCP_NODELAY, &kOn, sizeof(int));
-  std::unique_ptr<Parts> made(new Parts{std::move(address), std::move(*listener),
-                                        HttpProtocol(std::move(handler), options)});
+  std::unique_ptr<Parts> made(
+      new Parts{std::move(address), std::move(*listener), std::move(handler), options});
   Parts& parts = *made;
   std::unique_ptr<HttpServer> server(new HttpServer(std::move(made)));
-  while (parts.threads.size() < options.threads) {
-    auto thread = transport::start_thread("hr-http", [&parts] { parts.accept_until_stopped(); });
+  const auto poll = [&parts] { HttpPoller(parts.listener, parts.options, parts.hand_over).run(); };
+  const auto respond = [&parts] { parts.hand_over.respond_until_stopped(parts.handler); };
+  while (parts.threads.size() <= options.threads) {
+    auto thread = parts.threads.empty() ? transport::start_thread("hr-http-poll", poll)
+                                        : transport::start_thread("hr-http", respond);
     if (!thread) return fail(thread.error());
     parts.threads.push_back(std::move(*thread));
   }
@@ -287,10 +245,13 @@ Result<std::unique_ptr<HttpServer>> HttpServer::start(transport::Endpoint addres
 HttpServer::HttpServer(std::unique_ptr<Parts> parts) : parts_(std::move(parts)) {}
 
 HttpServer::~HttpServer() {
-  parts_->stop.wake();
+  parts_->hand_over.stop();
   for (std::thread& thread : parts_->threads) thread.join();
 }
 
-std::string HttpServer::url() const { return http_url(parts_->address); }
+std::string HttpServer::url() const {
+  const transport::Endpoint& at = parts_->address;
+  return "http://" + (at.is_ipv6() ? '[' + at.host + ']' : at.host) + ':' + std::to_string(at.port);
+}
 
 }  // namespace headrace::daemon

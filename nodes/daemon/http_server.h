@@ -1,9 +1,10 @@
 // HttpServer: a small HTTP/1.1 server for GET, HEAD and POST, with one request for each connection.
 //
-// Each of the server's threads serves one connection at a time, and further connections wait in the
-// kernel. A client loses its connection if its request without the body is larger than
-// limits::kHttpRequestBytes, or if the client is slower than kHttpRequestTime or kHttpAnswerTime.
-// The server has no TLS and no authentication.
+// A slow client holds no thread, so it delays no other client. A client loses its connection if its
+// request without the body is larger than limits::kHttpRequestBytes, or if the client is slower
+// than kHttpRequestTime or kHttpAnswerTime. At kHttpConnections or kHttpWaitingBytes, the server
+// closes the connections that have waited longest for their clients. While all threads run the
+// handler, new connections wait in the kernel. The server has no TLS and no authentication.
 //
 // One owner. The destructor closes all connections, and waits for the handlers that still run.
 #pragma once
@@ -46,7 +47,7 @@ struct HttpResponse {
 };
 
 struct HttpOptions {
-  std::size_t threads = limits::kHttpThreads;
+  std::size_t threads = limits::kHttpThreads;  // For the handler. Fewer than kHttpConnections.
   std::size_t body_bytes = 0;  // The limit for the body of a POST. 0 refuses the method.
   bool compress = true;        // Whether to use gzip if the client accepts it.
   HttpHeaders headers{};       // For every response.

@@ -11,6 +11,7 @@
 #include "headrace/limits/durable.h"
 #include "headrace/limits/events.h"
 #include "headrace/limits/fields.h"
+#include "headrace/limits/http.h"
 #include "headrace/limits/jobs.h"
 #include "headrace/limits/membership.h"
 #include "headrace/limits/messages.h"
