@@ -128,6 +128,28 @@ def test_a_slow_connection_gives_up_the_last_descriptor(tmp_path: Path) -> None:
         resource.prlimit(daemon.pid, resource.RLIMIT_NOFILE, before)
 
 
+def test_the_server_pauses_while_it_has_no_descriptor(tmp_path: Path) -> None:
+    with HttpDaemon(tmp_path) as daemon, ExitStack() as links:
+        wait_for(lambda: daemon.get("/readyz") == OK)
+        threads = {}
+        for thread in Path(f"/proc/{daemon.pid}/task").iterdir():
+            with suppress(OSError):  # The thread has ended.
+                threads[(thread / "comm").read_text().strip()] = thread
+
+        def sleeps() -> int:
+            """A thread that spins never gives up the processor voluntarily."""
+            status = (threads["hr-http-poll"] / "status").read_text()
+            return int(status.partition("\nvoluntary_ctxt_switches:")[2].split()[0])
+
+        before = resource.prlimit(daemon.pid, resource.RLIMIT_NOFILE)
+        resource.prlimit(daemon.pid, resource.RLIMIT_NOFILE, (3, before[1]))
+        link = begin(links, daemon.address[1], GET)
+        enough = sleeps() + 5
+        wait_for(lambda: sleeps() >= enough)
+        resource.prlimit(daemon.pid, resource.RLIMIT_NOFILE, before)
+        assert finish(link, b"").endswith(b"ok\n")
+
+
 def test_connections_are_closed_on_exec(daemon: HttpDaemon) -> None:
     def flags_of_the_accepted_socket() -> int | None:
         ends = f":{daemon.address[1]:04X} 0100007F:{link.getsockname()[1]:04X} "
