@@ -14,6 +14,7 @@ from functools import partial
 from types import FunctionType, MethodType
 from typing import Any
 
+from ._annotations import signature_of
 from ._headrace import Invalid
 
 
@@ -38,7 +39,7 @@ def check_signature(function: Callable[..., object], what: str, arguments: str) 
         return
     try:
         # A decorator may supply arguments, so only the outermost function counts.
-        signature = inspect.signature(function, follow_wrapped=False)
+        signature = signature_of(function, follow_wrapped=False)
     except (TypeError, ValueError):
         return
     try:

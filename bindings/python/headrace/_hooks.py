@@ -13,6 +13,8 @@ class Hook:
     def __init__(self, decorator: str, function: Callable[..., Any], *parameters: str) -> None:
         import inspect  # noqa: PLC0415 - slow to import
 
+        from ._annotations import signature_of  # noqa: PLC0415
+
         self._description = f"the {decorator} hook {getattr(function, '__name__', function)}"
         if not callable(function) or inspect.iscoroutinefunction(function):
             raise TypeError(
@@ -20,7 +22,7 @@ class Hook:
                 "returns a context manager"
             )
         try:
-            inspect.signature(function).bind(*parameters)
+            signature_of(function).bind(*parameters)
         except TypeError:
             takes = f"one argument, the {parameters[0]}" if parameters else "no arguments"
             raise TypeError(f"{self._description} must take {takes}") from None

@@ -173,7 +173,12 @@ print("ends", flush=True)
     assert (done.returncode, done.stdout) == (0, "ends\n"), done.stderr
 
 
-FORK = HEAD + """
+# Python 3.12 and later warn of a fork beside threads, which these scripts do on purpose.
+FORK_HEAD = HEAD + """
+import warnings
+warnings.filterwarnings("ignore", "This process .* is multi-threaded", DeprecationWarning)
+"""
+FORK = FORK_HEAD + """
 job = node.jobs.add("work")
 registration = node.register("t", print)
 consumer = node.consume("other", print)
@@ -219,7 +224,7 @@ def test_a_forked_child_never_touches_its_parents_node(tmp_path: Path, end: str)
 
 def test_a_closed_node_does_no_harm_in_a_forked_child(tmp_path: Path) -> None:
     done = run_script(
-        HEAD + """
+        FORK_HEAD + """
 job = node.jobs.add("work")
 node.close()
 del node
@@ -236,7 +241,7 @@ print(os.waitstatus_to_exitcode(os.waitpid(child, 0)[1]))
 
 def test_a_process_that_a_callback_forks_off_ends_when_it_returns_there(tmp_path: Path) -> None:
     done = run_script(
-        HEAD + """
+        FORK_HEAD + """
 def fork(_):
     child = os.fork()
     if child == 0:

@@ -102,7 +102,10 @@ def test_help_on_a_module_shows_every_public_name_with_its_text(module):
 
 def test_help_on_node_shows_signatures_and_texts_and_no_types_of_the_binding():
     text = shown(headrace.Node)
-    assert "Node(*, name=None, data=None, listen=None, join=(), " in text
+    # Python 3.13 and later give each parameter of a long signature its own line.
+    assert "Node(*,name=None,data=None,listen=None,join=()," in "".join(
+        text.replace("|", "").split()
+    )
     assert "close(self, /, drain=5.0, *, hand_over=False, retire=False)\n" in text
     for name, value in MEMBERS.items():
         if name.startswith("Node."):

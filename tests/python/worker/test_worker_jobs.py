@@ -254,6 +254,24 @@ def test_a_fork_and_another_app_enqueue_at_the_node_of_the_worker(site):
     assert client.jobs.count(topic="mail.send") == 2
 
 
+def test_a_task_can_use_a_fork_server_which_is_the_default_of_python_3_14(site):
+    app = write_app(
+        site,
+        """
+        import multiprocessing
+        @app.task
+        def square(n: int) -> int:
+            return n * n
+        @app.task(max_attempts=1)
+        def start() -> list[int]:
+            with multiprocessing.get_context("forkserver").Pool(1) as pool:
+                return pool.map(square, [2, 3])
+        """,
+    )
+    _, client = site.back_end(app=app)
+    assert client.jobs.add("shop.start").result(DEADLINE) == [4, 9]
+
+
 def test_a_worker_says_once_that_it_waits_for_its_sqlite_file(site):
     worker, client = site.back_end("--database=sqlite:shop.db", "--database=sqlite:never.db")
     file = site.folder / "shop.db"

@@ -14,6 +14,7 @@ from datetime import date, datetime, time, timedelta
 from enum import Enum
 from typing import Any, ForwardRef, NamedTuple, TypeVar, get_args, get_origin
 
+from .._annotations import annotations_of, signature_of
 from .._headrace import Ext
 from . import scalars
 from .containers import UNTYPED, Entries, FixedTuple, Items
@@ -64,6 +65,7 @@ _MAPPINGS: dict[type, type] = {
 }
 # Special forms are recognized by name, because typing_extensions has its own copies of some.
 _QUALIFIERS = ("Annotated", "Final", "Required", "NotRequired", "ReadOnly")
+IMPORT_ADVICE = "define or import its names at run time, not only under TYPE_CHECKING"
 
 
 class Scope(NamedTuple):
@@ -181,7 +183,7 @@ class Compiler:
         annotations = {
             name: (annotation, scope)
             for base, scope in self._bases(cls, arguments)
-            for name, annotation in inspect.get_annotations(base).items()
+            for name, annotation in annotations_of(base).items()
         }
         for name, required in _fields(cls).items():
             annotation, scope = annotations.get(name, (Any, self._scope_of(cls)))
@@ -236,8 +238,7 @@ def _evaluate(text: str, scope: Scope) -> Any:
         return eval(text, scope.globals, scope.locals)
     except (NameError, AttributeError, SyntaxError, TypeError) as error:
         raise Unsupported(
-            f"cannot evaluate the annotation {text!r}: {error}; define or import its names at "
-            "run time, not only under TYPE_CHECKING"
+            f"cannot evaluate the annotation {text!r}: {error}; {IMPORT_ADVICE}"
         ) from None
 
 
@@ -252,8 +253,8 @@ def _is_record(cls: type) -> bool:
 def _fields(cls: Any) -> dict[str, bool]:
     """Returns the names of a record's fields, and whether each is required."""
     if issubclass(cls, dict):
-        return {name: name in vars(cls)["__required_keys__"] for name in cls.__annotations__}
-    parameters = inspect.signature(cls).parameters
+        return {name: name in vars(cls)["__required_keys__"] for name in annotations_of(cls)}
+    parameters = signature_of(cls).parameters
     if issubclass(cls, tuple):
         return {name: parameters[name].default is inspect.Parameter.empty for name in parameters}
     fields = {

@@ -7,7 +7,8 @@ from collections.abc import Callable, Mapping, Sequence
 from inspect import Parameter
 from typing import Any
 
-from .compiler import Compiler, Scope, nullable
+from .._annotations import signature_of
+from .compiler import IMPORT_ADVICE, Compiler, Scope, nullable
 from .containers import UNTYPED, Items
 from .converter import Converter, Mismatch, Unsupported
 
@@ -24,8 +25,8 @@ class Parameters:
 
     def __init__(self, function: Callable[..., Any], local_names: Mapping[str, Any]) -> None:
         try:
-            self._signature = inspect.signature(function)
-        except (NameError, ValueError) as error:  # Python 3.14 evaluates the annotations here.
+            self._signature = signature_of(function)
+        except ValueError as error:
             raise Unsupported(f"cannot read the signature: {error}") from None
         compiler = Compiler(local_names)
         scope = _scope_of(function, local_names)
@@ -37,6 +38,8 @@ class Parameters:
                 return compiler.compile(annotation, scope)
             except Unsupported as error:
                 raise Unsupported(f"{what}: {error}") from None
+            except NameError as error:  # A `type` statement or a type variable's bound is lazy.
+                raise Unsupported(f"{what}: {error}; {IMPORT_ADVICE}") from None
 
         self.result = compile("the result", self._signature.return_annotation)
         self._converters: dict[str, Converter] = {}

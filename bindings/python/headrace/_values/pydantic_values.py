@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-import inspect
 import json
 import sys
 from datetime import datetime
 from typing import Any, get_args, get_origin
 
+from .._annotations import signature_of
 from .converter import REJECTIONS, Converter, Mismatch, Unsupported
 
 
@@ -46,7 +46,7 @@ class Model(Converter):
         self._validation_error = pydantic.ValidationError
         # A field can have different aliases for input and output, so names are safer. Versions
         # before 2.11 can read only aliases.
-        by_name = "by_name" in inspect.signature(self._adapter.validate_json).parameters
+        by_name = "by_name" in signature_of(self._adapter.validate_json).parameters
         self._reading = {"by_name": True, "by_alias": False} if by_name else {}
         self._writing = {"mode": "json", "round_trip": True, "by_alias": not by_name}
 

@@ -49,11 +49,10 @@ class Signature:
 
     def required_names(self) -> list[str]:
         """Returns the parameters without a default, and does not resolve annotations."""
-        import inspect  # noqa: PLC0415 - slow to import
-
+        from .._annotations import signature_of  # noqa: PLC0415 - inspect is slow to import
         from .parameters import required_names  # noqa: PLC0415
 
-        return required_names(inspect.signature(self.function))
+        return required_names(signature_of(self.function))
 
     def encode_arguments(self, args: Sequence[Any], kwargs: Mapping[str, Any]) -> dict[str, Any]:
         """Returns the parameters of a job. Raises TypeError if the arguments do not bind."""

@@ -14,6 +14,7 @@ from typing import Any
 from asgiref.sync import sync_to_async
 from django.conf import settings
 
+from .._annotations import signature_of
 from .._headrace import Error, Invalid
 from .._job_context import current_job
 from .._outcome import Cancel, GiveUp, HandBack
@@ -79,7 +80,7 @@ def define(backend: Backend, task: Any) -> None:
     if "schedule" in options:
         options.setdefault("tz", settings.TIME_ZONE)
         try:
-            inspect.signature(task.func).bind(*["context"] * task.takes_context)
+            signature_of(task.func).bind(*["context"] * task.takes_context)
         except TypeError as error:
             raise Invalid(
                 f"the task {task.module_path} has a schedule, so it runs without arguments, but it "
