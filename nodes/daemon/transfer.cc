@@ -12,6 +12,7 @@
 #include "nodes/daemon/proxy.h"
 #include "nodes/daemon/secrets.h"
 #include "nodes/daemon/smtp_talk.h"
+#include "nodes/daemon/system_certificates.h"
 
 namespace headrace::daemon {
 namespace {
@@ -115,7 +116,19 @@ bool may_pass(CURLcode result) {
   }
 }
 
-void trust_only(CURL* curl, const std::string& ca_file) {
+// The system's authorities hold for an HTTPS proxy too. A `ca_file` replaces them for the server.
+void set_authorities(CURL* curl, const std::string& ca_file) {
+  char* built_in = nullptr;
+  curl_easy_getinfo(curl, CURLINFO_CAINFO, &built_in);
+  const auto system = find_system_certificates(built_in);
+  if (system.file != nullptr || system.folders != nullptr) {
+    curl_easy_setopt(curl, CURLOPT_CAINFO, system.file);
+    curl_easy_setopt(curl, CURLOPT_PROXY_CAINFO, system.file);
+  }
+  if (system.folders != nullptr) {
+    curl_easy_setopt(curl, CURLOPT_CAPATH, system.folders);
+    curl_easy_setopt(curl, CURLOPT_PROXY_CAPATH, system.folders);
+  }
   if (ca_file.empty()) return;
   curl_easy_setopt(curl, CURLOPT_CAINFO, ca_file.c_str());
   curl_easy_setopt(curl, CURLOPT_CAPATH, static_cast<const char*>(nullptr));
@@ -181,6 +194,9 @@ Result<void> Transfer::perform(const std::string& url, const std::string& proxy,
   if (result == CURLE_ABORTED_BY_CALLBACK) return fail(Code::kClosed, "stopped");
   std::string text = why[0] != '\0' ? why.data() : curl_easy_strerror(result);
   if (result == CURLE_PEER_FAILED_VERIFICATION) text += "; to trust a private authority, set ca";
+  if (result == CURLE_SSL_CACERT_BADFILE) {
+    text += "; install the system's CA certificates, or name a PEM file in ca or SSL_CERT_FILE";
+  }
   if (quotes_proxy(text, proxy)) text = "the proxy's URL is malformed or unsupported";
   return fail(result == CURLE_OPERATION_TIMEDOUT ? Code::kTimeout
               : may_pass(result)                 ? Code::kUnreachable
@@ -218,7 +234,7 @@ Result<void> Transfer::try_post(const HttpPost& post, const std::stop_token& sto
     curl_easy_setopt(curl, CURLOPT_POSTFIELDS, post.body.empty() ? "" : post.body.data());
   }
   curl_easy_setopt(curl, CURLOPT_CUSTOMREQUEST, post.method.c_str());
-  trust_only(curl, post.ca_file);
+  set_authorities(curl, post.ca_file);
   const auto proxy = proxy_to(post.url);
   const auto done = perform(post.url, proxy, stop, post.timeout);
   if (!done && done.error().code == Code::kClosed) return done;
@@ -259,7 +275,7 @@ Result<std::vector<Refusal>> Transfer::try_send(const SmtpMail& mail, const std:
     curl_easy_setopt(curl, CURLOPT_SSL_VERIFYPEER, 0L);
     curl_easy_setopt(curl, CURLOPT_SSL_VERIFYHOST, 0L);
   }
-  trust_only(curl, mail.ca_file);
+  set_authorities(curl, mail.ca_file);
   curl_easy_setopt(curl, CURLOPT_MAIL_FROM, mail.from.c_str());
   curl_easy_setopt(curl, CURLOPT_MAIL_RCPT, to.get());
   curl_easy_setopt(curl, kOthersGoOn, 1L);

@@ -134,6 +134,8 @@ relative path is ignored. |
 | `TZDIR` | All | The time zone database. The default is `/usr/share/zoneinfo`. |
 | `http_proxy`, `https_proxy`, `all_proxy`, `no_proxy` | The program | The proxy for webhooks to \
 other machines. The upper-case names work too, except `HTTP_PROXY`. |
+| `SSL_CERT_FILE`, `SSL_CERT_DIR` | The program | The [certificates](daemon.md#certificates) that \
+webhooks and mails trust. |
 | `PATH` | The program | Where `headrace job run` looks for its command. |
 | `VIRTUAL_ENV` | The program | `headrace worker` runs the first Python interpreter that has the \
 package. It looks beside the program, in this virtual environment, and in `PATH`. |

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import os
 import pathlib
 import shutil
 import ssl
@@ -12,9 +13,9 @@ from collections.abc import Iterator
 
 import pytest
 from commands import at, complaint
-from processes import Daemon, run
+from processes import Daemon, run, run_command
 from receiving_servers import Request, SmtpServer, WebServer
-from registrations import publish, register, row
+from registrations import FROM, publish, register, row
 from waiting import wait_for
 
 ODD = 'Küche "1" \\ /?&=#%{n}\r\nBcc: other@example.org'
@@ -166,6 +167,56 @@ def test_a_ca_file_decides_which_server_is_trusted(daemon: Daemon, tmp_path: pat
                 wait_for(lambda number=number: row(daemon, number)["failed"] == 1)
                 assert "set ca" in row(daemon, number)["error"]
     assert (len(web.requests), len(smtp.mails)) == (1, 1)
+
+
+# Hides this machine's certificates in a mount namespace, and copies the file $0 to the path $1.
+OTHER_SYSTEM = """
+mount -t tmpfs none /etc && install -D "$0" "$1" && shift && exec "$@"
+"""
+
+
+@pytest.mark.ci  # Some systems let only root make a namespace.
+@pytest.mark.parametrize(
+    ("path", "variables"),
+    [
+        ("/etc/ssl/certs/ca-certificates.crt", {"SSL_CERT_FILE": "/nowhere"}),
+        ("/etc/pki/ca-trust/extracted/pem/tls-ca-bundle.pem", {}),
+        ("/etc/pki/tls/certs/ca-bundle.crt", {}),
+        ("/etc/ssl/ca-bundle.pem", {}),
+        ("/etc/ssl/cert.pem", {}),
+        ("/etc/office.pem", {"SSL_CERT_FILE": "/etc/office.pem"}),
+        ("/etc/office/{hash}.0", {"SSL_CERT_DIR": "/nowhere:/etc/office"}),
+    ],
+)
+def test_the_certificates_of_each_distribution_are_found(
+    tmp_path: pathlib.Path, path: str, variables: dict[str, str]
+) -> None:
+    ours, other = certificate(tmp_path / "ours"), certificate(tmp_path / "other")
+    name = run_command(["openssl", "x509", "-noout", "-hash", "-in", tmp_path / "ours"]).stdout
+    prefix = ["unshare", "--map-root-user", "--mount", "sh", "-c", OTHER_SYSTEM]
+    prefix += [str(tmp_path / "ours"), path.format(hash=name.strip())]
+    env = {key: value for key, value in os.environ.items() if not key.startswith("SSL_CERT_")}
+    with (
+        WebServer(ours) as web,
+        SmtpServer(ours) as smtp,
+        WebServer(other) as stranger,
+        Daemon(
+            "--allow-exec", "--data", str(tmp_path / "data"), prefix=prefix, env=env | variables
+        ) as node,
+    ):
+        mail = ["email", "to=a@example.org", FROM, f"smtp=smtps://{smtp.address}"]
+        for action in (["webhook", f"url={web.url}"], mail):
+            register(node, "tls", *action)
+        refused = [
+            register(node, "tls", "webhook", f"url={stranger.url}"),
+            register(node, "tls", "webhook", f"url={web.url}", f"ca={tmp_path}/other"),
+        ]
+        publish(node, "tls")
+        wait_for(lambda: web.requests and smtp.mails)
+        for number in refused:
+            wait_for(lambda number=number: row(node, number)["failed"] == 1)
+            assert "set ca" in row(node, number)["error"]
+    assert (len(web.requests), len(stranger.requests)) == (1, 0)
 
 
 def test_a_mail_has_values_and_display_names(daemon: Daemon) -> None:
