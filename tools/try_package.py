@@ -5,21 +5,31 @@ tools/wheel runs this program in each fresh virtual environment. The environment
 
 import json
 import os
+import signal
 import subprocess
 import sys
 import tempfile
 from http.client import HTTPConnection
-from importlib.metadata import version
+from importlib.metadata import files, version
 from pathlib import Path
 
 import headrace
 
 PROGRAM = Path(sys.executable).with_name("headrace")
-APP = """
+# From Python 3.14 on, an annotation needs no quotes to name a class that is missing at run time.
+MISSING = "Missing" if sys.version_info >= (3, 14) else "'Missing'"
+APP = f"""
 import sys
 import headrace
 
 app = headrace.App("shop")
+
+@app.around_job
+def hook(job: {MISSING}):
+    yield
+
+def handler(job: {MISSING}):
+    pass
 
 @app.task
 def prefix() -> str:
@@ -27,7 +37,12 @@ def prefix() -> str:
 """
 TEST = """
 import sys
-from shop import prefix
+import headrace
+from shop import handler, prefix
+
+def test_the_annotations_of_a_handler_are_not_needed():
+    with headrace.Node() as node:
+        node.consume("work", handler)
 
 def test_the_plugin_provides_its_fixture(headrace_app):
     assert prefix.enqueue().result() == sys.prefix
@@ -81,6 +96,37 @@ def try_http() -> None:
             daemon.terminate()
 
 
+def try_closed_pipe() -> None:
+    """Checks that the program ends silently, as in `headrace --help | true`."""
+    reader, writer = os.pipe()
+    os.close(reader)
+    done = subprocess.run([PROGRAM, "--help"], stdout=writer, stderr=subprocess.PIPE, check=False)
+    os.close(writer)
+    expect("the end at a closed pipe", (done.returncode, done.stderr), (-signal.SIGPIPE, b""))
+
+
+def try_environment() -> None:
+    """Checks that the program neither depends on Python's variables nor changes the environment."""
+    command = [str(PROGRAM), "node", "--data", "bare", "--listen", "tcp://127.0.0.1:*"]
+    variables = {"HEADRACE_BEACON": "off", "PYTHONHOME": "/nowhere"}
+    with subprocess.Popen(command, env=variables, stdout=subprocess.PIPE) as daemon:
+        try:
+            line = daemon.stdout.readline() if daemon.stdout else b""
+            expect("the daemon's first word", line.split()[:1], [b"ready"])
+            found = Path(f"/proc/{daemon.pid}/environ").read_text().split("\0")[:-1]
+        finally:
+            daemon.terminate()
+    expect("the daemon's environment", dict(each.split("=", 1) for each in found), variables)
+
+
+def try_licenses() -> None:
+    """Checks that the list of licences names each library that the package brings."""
+    installed = files("headrace") or []
+    listed = "".join(each.read_text() for each in installed if each.match("third-party/README.txt"))
+    libraries = [each.name for each in installed if each.match("headrace.libs/*")]
+    expect("the list of unlicensed libraries", [one for one in libraries if one not in listed], [])
+
+
 def main() -> None:
     with tempfile.TemporaryDirectory() as folder:
         os.chdir(folder)
@@ -95,6 +141,9 @@ def main() -> None:
         expect("the program's version", printed, f"headrace {headrace.__version__}")
         try_worker()
         try_http()
+        try_closed_pipe()
+        try_environment()
+        try_licenses()
         output_of(sys.executable, "-m", "pytest", "test_shop.py")
     print(f"{printed} works on Python {sys.version.split()[0]}")
 
