@@ -29,7 +29,7 @@ std::vector<std::string> python_interpreters() {
   std::error_code unknown;
   const auto program = std::filesystem::read_symlink("/proc/self/exe", unknown);
   if (!unknown) folders.push_back(program.parent_path());
-  // A wheel that bundles its libraries starts this program from a script beside the interpreter.
+  // A link or a script beside the interpreter may have started this program.
   const std::filesystem::path invoked = program_invocation_name;
   if (invoked.has_parent_path() && invoked != program) folders.push_back(invoked.parent_path());
   if (const char* environment = std::getenv("VIRTUAL_ENV"); environment && *environment) {
