@@ -173,10 +173,10 @@ Porter::Aim Porter::aim_at_home(const Now& now, const job::QueueSpec& queue, con
         " when its running jobs have finished, and one of them waits for a job at another node"};
   }
   if (!home.next.is_zero()) {
-    return {named + " moves to node " + where().name_of(home.next) +
-                (where().is_there(home.next) ? " when its running jobs have finished"
-                                             : kOfflineRemedy),
-            home.next, Purpose::kMove};
+    return {
+        named + " moves to node " + where().name_of(home.next) +
+            (where().is_there(home.next) ? " when its running jobs have finished" : kOfflineRemedy),
+        home.next, Purpose::kMove};
   }
   const auto at = fenced_.find(queue.name);
   if (at == fenced_.end() || at->second.version <= home.version || at->second.time <= now.mono)
