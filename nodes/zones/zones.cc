@@ -110,7 +110,11 @@ class ZoneDatabase final {
     const auto city = "/" + key.substr(key.rfind('/') + 1);
     for (const auto& [other, file] : files_)
       if (other.ends_with(city)) return " is not a time zone: did you mean " + file.name + "?";
-    return " is not a time zone: give an IANA name, such as Europe/Berlin, America/New_York or UTC";
+    std::string text =
+        " is not a time zone: give an IANA name, such as Europe/Berlin, America/New_York or UTC";
+    if (!files_.contains(plain_name("US/Eastern")))
+      text += "; for older names, such as US/Eastern or Asia/Calcutta, install tzdata-legacy";
+    return text;
   }
 
   transport::Mutex mutex_;

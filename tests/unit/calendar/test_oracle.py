@@ -257,3 +257,9 @@ def test_utc_needs_no_database(tmp_path):
     )
     assert utc == [DAY]
     assert "install tzdata" in berlin
+
+
+def test_a_database_without_the_older_names_says_which_package_has_them(tmp_path):
+    (tmp_path / "Japan").write_bytes(pathlib.Path("/usr/share/zoneinfo/Asia/Tokyo").read_bytes())
+    (answer,) = ask([("Asia/Calcutta", 0, 1, "@daily")], TZDIR=str(tmp_path))
+    assert "install tzdata-legacy" in answer
