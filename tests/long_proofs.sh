@@ -156,3 +156,22 @@ prove_wheels() {
 
 subject package "The Debian package, installed and used in namespaces"
 prove_package() { tools/deb --check --build build/release; }
+
+subject debian13 "The README's commands in a new Debian 13"
+prove_debian13() {
+  setup_groups=long setup_apt
+  tests/platforms/debian-root new build/debian13
+  tests/platforms/debian-root run build/debian13 \
+    'tools/demo && tools/test && tools/setup && build/venv/bin/python -I tools/try_package.py'
+}
+
+subject conda "tools/demo and tools/test with the compiler and the libraries of conda-forge, which needs micromamba"
+prove_conda() { tests/platforms/conda; }
+
+subject arm64 "The unit tests that compute, under an emulator of arm64, and jobs and events between arm64 and this machine"
+prove_arm64() {
+  setup_groups=long setup_apt
+  tests/platforms/debian-root new build/arm64
+  tests/platforms/debian-root run build/arm64 tests/platforms/arm64
+  HEADRACE_ARM64_ROOT=$root/build/arm64 pytest_all tests/platforms/test_mixed_processors.py
+}
