@@ -123,14 +123,34 @@ class Process:
                 self.process.wait()
 
 
-def package_lists() -> dict[str, bytes]:
+def library_lists() -> dict[str, bytes]:
+    """Lists in dpkg's format, one for each module of Python's standard library."""
+    library = Path(os.__file__).parent
+    lists: dict[str, bytes] = {}
+    for name in sorted(sys.stdlib_module_names):
+        for path in [*library.glob(f"{name}.py"), *sorted(library.glob(f"{name}/*.py"))]:
+            digest = hashlib.md5(path.read_bytes(), usedforsecurity=False).hexdigest()
+            lists[name] = lists.get(name, b"") + os.fsencode(f"{digest}  {str(path)[1:]}\n")
+    return lists
+
+
+def package_lists(folder: Path = INFO) -> dict[str, bytes]:
     lists = {
         path.name.removesuffix(".md5sums"): path.read_bytes()
-        for path in sorted(INFO.glob("*.md5sums"))
+        for path in sorted(folder.glob("*.md5sums"))
     }
     if not lists:
-        raise Failed(f"no package lists under {INFO}: is this a Debian machine?")
-    return lists
+        say("This system has no dpkg, so the modules of Python's library stand in for packages.")
+    return lists or library_lists()
+
+
+def log_text(packages: list[str], log: Path = LOG) -> bytes:
+    if log.exists() and log.stat().st_size > 0:
+        return log.read_bytes()
+    say(f"  {log} is missing or empty, so the tour makes up two lines for each package.")
+    now = f"{datetime.now():%Y-%m-%d %H:%M:%S}"
+    lines = (f"{now} install {name}\n{now} status installed {name}\n" for name in packages)
+    return "".join(lines).encode()
 
 
 def size_of(line: bytes) -> int:
@@ -240,12 +260,10 @@ def check_with_md5sum(lists: dict[str, bytes]) -> tuple[set[bytes], set[bytes]]:
     return differ, unread
 
 
-def route_log(endpoint: str, folder: Path) -> None:
+def route_log(endpoint: str, folder: Path, text: bytes) -> None:
     """Publishes every line of a copy of dpkg.log and compares the counts with awk's over it."""
     copy = folder / "dpkg.log"
-    if not LOG.exists():
-        raise Failed(f"{LOG} is missing: is this a Debian machine?")
-    shutil.copyfile(LOG, copy)
+    copy.write_bytes(text)
     lines = copy.read_text(errors="replace").splitlines()
     expected_status = int(
         subprocess.check_output(["awk", '$3 == "status" {n++} END {print n + 0}', copy])
@@ -400,7 +418,7 @@ def run(args: argparse.Namespace, folder: Path) -> None:
                 f" worker-2 had its first job {waited * 1000:.0f} ms after it joined"
             )
             say("4. every line of dpkg.log as an event")
-            route_log(endpoint, folder)
+            route_log(endpoint, folder, log_text(list(lists)))
             say("5. the outcome")
             summarise(node, lists, names, kill, repeats)
     finally:

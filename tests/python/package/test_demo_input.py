@@ -30,3 +30,14 @@ def test_the_number_of_packages_is_bounded(tmp_path):
     chosen = DEMO["sample"](lists)
     assert len(chosen) == DEMO["MOST_PACKAGES"]
     assert all(chosen.values())
+
+
+def test_a_system_without_dpkg_gets_lists_that_md5sum_accepts_and_a_log(tmp_path):
+    lists = DEMO["package_lists"](tmp_path)
+    assert b"json/decoder.py\n" in lists["json"]
+    assert DEMO["check_with_md5sum"](lists) == (set(), set())
+    lines = DEMO["log_text"](["json"], tmp_path / "dpkg.log").splitlines()
+    assert [line.split()[2:] for line in lines] == [
+        [b"install", b"json"],
+        [b"status", b"installed", b"json"],
+    ]
