@@ -4,7 +4,9 @@
 #include <iconv.h>
 #include <sys/stat.h>
 
+#include <algorithm>
 #include <cstdint>
+#include <vector>
 
 #include "core/base/utf8.h"
 #include "headrace/limits/daemon.h"
@@ -28,19 +30,32 @@ std::string utf16_to_utf8(std::string bytes) {
   return unread == 0 ? text.substr(0, text.size() - room) : bytes;
 }
 
+bool is_blank_line(std::string_view line) {
+  while (!line.empty()) {
+    if (!is_blank_or_control(take_code_point(line))) return false;
+  }
+  return true;
+}
+
 Result<std::string> only_line_of(std::string text) {
   constexpr std::string_view kByteOrderMark = "\xEF\xBB\xBF";
   if (text.starts_with(kByteOrderMark)) text.erase(0, kByteOrderMark.size());
   if (!is_utf8(text) || text.find('\0') != std::string::npos) {
     return fail(Code::kInvalid, "its encoding is unknown; save it as UTF-8");
   }
-  text.erase(text.find_last_not_of("\r\n") + 1);
-  text.erase(0, text.find_first_not_of("\r\n"));
-  if (text.empty()) return fail(Code::kInvalid, "it is empty");
-  if (text.find_first_of("\r\n") != std::string::npos) {
+  std::vector<std::string> lines;
+  for (std::size_t begin = 0; begin < text.size();) {
+    const auto end = std::min(text.find_first_of("\r\n", begin), text.size());
+    if (end > begin) lines.push_back(text.substr(begin, end - begin));
+    begin = end + 1;
+  }
+  // A single line is the secret, even if it has only spaces.
+  if (lines.size() > 1) std::erase_if(lines, is_blank_line);
+  if (lines.empty()) return fail(Code::kInvalid, "it is empty");
+  if (lines.size() > 1) {
     return fail(Code::kInvalid, "it has several lines; write only the secret into it");
   }
-  return text;
+  return lines.front();
 }
 
 }  // namespace

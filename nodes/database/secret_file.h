@@ -8,7 +8,7 @@
 namespace headrace::database {
 
 // The only line of the file at `path`, as UTF-8. The file is UTF-8, or UTF-16 with a byte order
-// mark. Line ends around the secret are dropped, but spaces belong to the secret.
+// mark. Blank lines around the secret are dropped, but spaces on its line belong to the secret.
 // A leading `~` is the home directory. kInvalid. No error quotes the contents.
 Result<std::string> read_secret_file(const std::string& path);
 

@@ -30,6 +30,7 @@ std::string authority_text(const trust::Key& seed) {
 }
 
 std::optional<trust::Key> parse_authority(std::string_view text) {
+  text.remove_prefix(std::min(text.find_first_not_of(" \n"), text.size()));
   if (!text.starts_with(kAuthorityPrefix)) return std::nullopt;
   const auto bytes = trust::from_base64(text.substr(kAuthorityPrefix.size()));
   if (!bytes) return std::nullopt;

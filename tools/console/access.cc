@@ -10,6 +10,7 @@
 
 #include "core/base/check.h"
 #include "headrace/limits/console.h"
+#include "headrace/limits/daemon.h"
 #include "nodes/trust/private_file.h"
 
 namespace headrace::console {
@@ -30,13 +31,14 @@ Result<std::string> token_from_file(const std::filesystem::path& path) {
   }
   auto file = runtime::PrivateFile::open(path, O_RDONLY);
   if (!file) return fail(file.error());
-  auto token = file->read(2 * limits::kConsoleLongestToken).map(runtime::ascii_of);
+  auto token = file->read(limits::kSecretFileBytes).map(runtime::ascii_of);
   if (!token) return token;
   // systemd protects a service's secrets by other means than their mode.
   if (path.parent_path() != runtime::service_secrets_folder()) {
     if (auto hidden = file->check_private(); !hidden) return fail(hidden.error());
   }
   token->erase(token->find_last_not_of(" \n") + 1);
+  token->erase(0, token->find_first_not_of(" \n"));
   const auto fits_a_link = [](unsigned char byte) {
     return std::isalnum(byte) != 0 || byte == '-' || byte == '_';
   };

@@ -240,7 +240,7 @@ def test_a_token_file_keeps_the_token_and_hides_it_from_a_log(
         assert re.fullmatch(r"http://127\.0\.0\.1:\d+/", first.line())
     assert file.read_text().strip() != served.token
     for token in [file.read_text().strip(), "a" * 16, "a" * 256]:
-        file.write_text(f"{token}\r\n")
+        file.write_text(f" \r\n{token}\r\n \r\n", encoding="utf-16")
         with Server(birch, "--token-file", str(file)) as server:
             assert server.token == token
     for token in ["", "a" * 15, "a" * 257, "a" * 16 + "&"]:

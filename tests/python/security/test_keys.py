@@ -111,7 +111,7 @@ def test_a_readable_or_damaged_file_of_the_authority_is_refused(tmp_path, name):
     assert f"chmod 600 {file}" in complaint("keygen", "b", code=1, **inside(tmp_path))
     file.chmod(0o600)
     text = file.read_text()
-    file.write_text(text.replace("\n", "\r\n"), encoding="utf-16")
+    file.write_text(f" \n{text} \n".replace("\n", "\r\n"), encoding="utf-16")
     assert states(tmp_path, "a") == [False]
     file.write_text(text[:35] + ("A" if text[35] != "A" else "B") + text[36:])
     assert f"{file} is damaged" in complaint("keygen", "b", code=1, **inside(tmp_path))

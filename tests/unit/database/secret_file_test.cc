@@ -39,7 +39,12 @@ TEST_CASE("A secret file is read as editors and shells save it") {
     CAPTURE(bytes);
     CHECK(file.read(bytes) == "p \xC3\xBC");
   }
-  CHECK(file.read(" p \n") == " p ");
+  for (const auto& bytes :
+       {" p \n"s, " p \n  \n"s, "\t\r\n p \r\n \xC2\xA0"s, "\xEF\xBB\xBF \n p "s}) {
+    CAPTURE(bytes);
+    CHECK(file.read(bytes) == " p ");
+  }
+  CHECK(file.read("  \n") == "  ");
   CHECK(file.read("\xFF\xFE\x3D\xD8\x00\xDE"s) == "\xF0\x9F\x98\x80");
 }
 
@@ -50,6 +55,7 @@ TEST_CASE("The error of a secret file names the file and the cause, but not the 
         "cannot open " + file.path + ": No such file or directory");
   CHECK(file.read("") == refusal + "it is empty");
   CHECK(file.read("\xEF\xBB\xBF\r\n") == refusal + "it is empty");
+  CHECK(file.read(" \n \n") == refusal + "it is empty");
   CHECK(file.read("a\nb") == refusal + "it has several lines; write only the secret into it");
   for (const auto& bytes : {"p\xFC"s, "p\0w\0"s, "\xFF\xFEp\0w"s}) {
     CHECK(file.read(bytes) == refusal + "its encoding is unknown; save it as UTF-8");
