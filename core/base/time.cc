@@ -18,16 +18,22 @@ int number(std::string_view text, std::size_t at, std::size_t digits) {
 
 bool has(std::string_view text, std::size_t at, char c) { return at < text.size() && text[at] == c; }
 
-// Minutes east of UTC of the zone that starts at `at` and ends the text; false if there is none.
-bool zone(std::string_view text, std::size_t at, int& minutes) {
-  minutes = 0;
+// Seconds east of UTC of the zone that starts at `at` and ends the text; false if there is none.
+// Beyond RFC 3339, `date` writes " +0100", and PostgreSQL writes "+01" and, for old dates, "+00:53:28".
+bool zone(std::string_view text, std::size_t at, int& seconds) {
+  seconds = 0;
+  if (has(text, at, ' ')) ++at;
   if ((has(text, at, 'Z') || has(text, at, 'z')) && text.size() == at + 1) return true;
   if (!has(text, at, '+') && !has(text, at, '-')) return false;
-  const int hour = number(text, at + 1, 2);
-  const int minute = number(text, at + 4, 2);
-  if (hour < 0 || hour > 23 || minute < 0 || minute > 59) return false;
-  if (!has(text, at + 3, ':') || text.size() != at + 6) return false;
-  minutes = (hour * 60 + minute) * (text[at] == '-' ? -1 : 1);
+  const auto offset = text.substr(at + 1);
+  const bool has_seconds = offset.size() == 8 && offset[2] == ':' && offset[5] == ':';
+  const bool has_colon = has_seconds || (offset.size() == 5 && offset[2] == ':');
+  if (!has_colon && offset.size() != 2 && offset.size() != 4) return false;
+  const int hour = number(offset, 0, 2);
+  const int minute = offset.size() == 2 ? 0 : number(offset, has_colon ? 3 : 2, 2);
+  const int second = has_seconds ? number(offset, 6, 2) : 0;
+  if (hour < 0 || hour > 23 || minute < 0 || minute > 59 || second < 0 || second > 59) return false;
+  seconds = (hour * 3600 + minute * 60 + second) * (text[at] == '-' ? -1 : 1);
   return true;
 }
 
@@ -68,7 +74,7 @@ Result<WallTime> parse_rfc3339(std::string_view text) {
 
   std::size_t at = 19;
   std::int64_t micros = 0;
-  if (has(text, at, '.')) {
+  if (has(text, at, '.') || has(text, at, ',')) {  // `date -Ins` writes a comma.
     std::int64_t unit = 100'000;
     const std::size_t first = ++at;
     for (; at < text.size() && text[at] >= '0' && text[at] <= '9'; ++at, unit /= 10) micros += (text[at] - '0') * unit;
@@ -76,8 +82,8 @@ Result<WallTime> parse_rfc3339(std::string_view text) {
   }
   int east = 0;
   if (!zone(text, at, east)) return refuse();
-  return std::chrono::sys_days{date} + std::chrono::hours{hour} + std::chrono::minutes{minute - east} +
-         std::chrono::seconds{second} + Micros{micros};
+  return std::chrono::sys_days{date} + std::chrono::hours{hour} + std::chrono::minutes{minute} +
+         std::chrono::seconds{second - east} + Micros{micros};
 }
 
 }  // namespace headrace

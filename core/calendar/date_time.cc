@@ -49,23 +49,26 @@ std::optional<Micros> take_time_of_day(std::string_view& text) {
   if (!take(text, ":")) return time;
   const auto second = take_below(text, 60);
   if (!second) return {};
-  if (!take(text, ".")) return time + chrono::seconds{*second};
+  if (!take(text, ".") && !take(text, ",")) return time + chrono::seconds{*second};
   std::string micros(take_digits(text, 9));
   if (micros.empty()) return {};
   micros.resize(6, '0');
   return time + chrono::seconds{*second} + Micros{*whole_number(micros)};
 }
 
-std::optional<chrono::minutes> offset_of(std::string_view text) {
+std::optional<chrono::seconds> offset_of(std::string_view text) {
   take(text, " ");
-  if (text == "z" || text == "utc") return chrono::minutes{0};
+  if (text == "z" || text == "utc") return chrono::seconds{0};
   const bool west = take(text, "-");
   if (!west && !take(text, "+")) return {};
   const auto hours = take_below(text, 24);
   std::optional<unsigned> minutes = 0;
-  if (take(text, ":") || !text.empty()) minutes = take_below(text, 60);
-  if (!hours || !minutes || !text.empty()) return {};
-  const chrono::minutes offset{*hours * 60 + *minutes};
+  const bool has_colon = take(text, ":");
+  if (has_colon || !text.empty()) minutes = take_below(text, 60);
+  std::optional<unsigned> seconds = 0;
+  if (has_colon && take(text, ":")) seconds = take_below(text, 60);
+  if (!hours || !minutes || !seconds || !text.empty()) return {};
+  const chrono::seconds offset{*hours * 3600 + *minutes * 60 + *seconds};
   return west ? -offset : offset;
 }
 

@@ -9,6 +9,7 @@ from datetime import date, datetime, time, timedelta, timezone
 from enum import Enum, Flag
 from typing import Any
 
+from .._times import parse_datetime, parse_time
 from .converter import REJECTIONS, Converter, Mismatch
 
 
@@ -158,7 +159,7 @@ class Date(Text):
 
 class Time(Text):
     def __init__(self) -> None:
-        super().__init__(time, time.fromisoformat)
+        super().__init__(time, parse_time)
 
     def encode(self, value: Any) -> Any:
         if isinstance(value, time) and value.tzinfo is not None and value.utcoffset() is None:
@@ -172,8 +173,7 @@ class DateTime(Text):
     is_text = False
 
     def __init__(self) -> None:
-        # Python 3.10 does not read the suffix Z.
-        super().__init__(datetime, lambda text: datetime.fromisoformat(text.replace("Z", "+00:00")))
+        super().__init__(datetime, parse_datetime)
 
     def encode(self, value: Any) -> Any:
         if not isinstance(value, datetime):

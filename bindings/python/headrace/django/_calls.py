@@ -12,6 +12,7 @@ from typing import Any
 from django.conf import settings
 from django.utils import timezone
 
+from .._times import parse_datetime
 from ._framework import backends, base
 
 # The lowest Django priority of each job priority from 1 to 9. The steps are finest around zero,
@@ -49,9 +50,9 @@ def new_result(task: Any, alias: str, id: str, params: Mapping[str, Any], added:
     """Returns the TaskResult of a job that has not started. A scheduled job has no parameters."""
     using = dict(params.get("using", {}))
     if "run_after" in using:
-        using["run_after"] = local(datetime.fromisoformat(using["run_after"]))
+        using["run_after"] = local(parse_datetime(using["run_after"]))
     if "enqueued_at" in params:
-        added = datetime.fromisoformat(params["enqueued_at"])
+        added = parse_datetime(params["enqueued_at"])
     return base.TaskResult(
         task=_using(task, alias, using),
         id=id,
