@@ -296,7 +296,7 @@ void JobIntake::complete(Turn& turn, RunId run, const Running& running, JobEnd e
   if (end.kind == JobEnd::Kind::kGiveUp && !running.job->added) end.kind = JobEnd::Kind::kCancel;
   end.error.resize(std::min(end.error.size(), limits::kErrorBytes));
   end.traceback.resize(std::min(end.traceback.size(), wire::kTracebackBytes));
-  if (end.retry_after) end.retry_after = std::clamp(*end.retry_after, Millis{0}, Millis{UINT32_MAX});
+  if (end.retry_after) end.retry_after = std::clamp(*end.retry_after, Millis{0}, kLongestDuration);
   const auto most = std::clamp<std::uint64_t>(running.job->result_bytes, limits::kResultInRow, limits::kResultBytes);
   if (end.result.size() > most) {
     end = JobEnd{JobEnd::Kind::kCancel, {}, "its result has " + std::to_string(end.result.size()) +

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <tuple>
 
+#include "core/base/words.h"
 #include "core/wire/kinds.h"
 #include "headrace/limits/fields.h"
 #include "headrace/limits/jobs.h"
@@ -91,13 +92,16 @@ bool decode(Reader& in, JobItem& item) {
 
 void encode(Bytes& bytes, const JobDone& done) {
   Writer out(bytes);
-  const bool flagged = done.cannot_run || done.may_pause;
-  const std::size_t more = done.took ? (flagged ? 7 : 5) : done.blob != 0 ? 2 : done.traceback.empty() ? 0 : 1;
+  // Owners up to release 0.3 refuse more than 32 bits in `retry after`, and ignore the last field.
+  constexpr Millis kLongestInPlace{UINT32_MAX};
+  const bool is_long = done.retry_after > kLongestInPlace;
+  const bool flagged = done.cannot_run || done.may_pause || is_long;
+  const std::size_t more = done.took ? (is_long ? 8 : flagged ? 7 : 5) : done.blob != 0 ? 2 : done.traceback.empty() ? 0 : 1;
   out.array(8 + more).u64(number(Kind::kJobDone));
   out.u64(done.token.life).u64(done.token.number).u64(done.job_number);
   out.u64(done.end).bin(done.result).bin(done.error);
   if (done.retry_after) {
-    out.i64(done.retry_after->count());
+    out.i64(std::min(*done.retry_after, kLongestInPlace).count());
   } else {
     out.nil();
   }
@@ -105,6 +109,7 @@ void encode(Bytes& bytes, const JobDone& done) {
   if (more > 1) out.u64(done.blob);
   if (done.took) out.i64(done.took->count()).bin(done.notes).u64(done.outputs);
   if (done.took && flagged) out.boolean(done.cannot_run).boolean(done.may_pause);
+  if (done.took && is_long) out.i64(done.retry_after->count());
 }
 
 bool decode(Reader& in, JobDone& done) {
@@ -124,6 +129,7 @@ bool decode(Reader& in, JobDone& done) {
   if (in.at_end()) return in.ok();
   done.cannot_run = in.boolean();
   done.may_pause = in.boolean();
+  if (!in.at_end()) done.retry_after = Millis{in.u64(kLongestDuration.count())};
   return in.ok();
 }
 

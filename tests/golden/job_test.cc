@@ -156,6 +156,10 @@ TEST_CASE("Completions and their answers have the bytes of the specification") {
   REQUIRE(decode(in, done));
   CHECK(done.cannot_run);
   CHECK_FALSE(done.may_pause);
+  in = check_bytes("job_done_long_delay", Kind::kJobDone,
+                   JobDone{kToken, 300, 1, {}, {}, Millis{1LL << 32}, {}, 0, Micros{5}});
+  REQUIRE(decode(in, done));
+  CHECK(done.retry_after == Millis{1LL << 32});
   in = check_bytes("job_done_ack", Kind::kJobDoneAck, JobDoneAck{kToken.life, {9, 10}, {11}});
   JobDoneAck ack;
   REQUIRE(decode(in, ack));

@@ -160,6 +160,9 @@ EXPECTED = {
     "job_done_failed": [[41, LIFE, 9, 300, 1, b"", b"nope", 5000]],
     "job_done_traceback": [[41, LIFE, 9, 300, 2, b"", b"nope", None, b"at"]],
     "job_done_large": [[41, LIFE, 9, 300, 0, b"", b"", None, b"", 7]],
+    "job_done_long_delay": [
+        [41, LIFE, 9, 300, 1, b"", b"", 2**32 - 1, b"", 0, 5, b"", 0, False, False, 2**32]
+    ],
     "job_done_cannot_run": [[41, LIFE, 9, 300, 3, b"", b"nope", None, b"", 0, 5, b"", 0, True, False]],
     "job_done_ack": [[42, LIFE, [9, 10], [11]]],
     "job_hand_back": [[43, [[300, LIFE, 9]]]],

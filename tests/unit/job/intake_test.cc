@@ -414,8 +414,8 @@ TEST_CASE("A handler's error is cut, and its pause is brought to what the wire c
   w.end(1, {JobEnd::Kind::kFail, {}, "", Millis{-7}, Bytes(wire::kTracebackBytes + 1, 't')});
   CHECK(w.dones.back().traceback.size() == wire::kTracebackBytes);
   CHECK(w.dones.back().retry_after == Millis{0});
-  w.end(2, {JobEnd::Kind::kFail, {}, "", Millis{1LL << 40}});
-  CHECK(w.dones.back().retry_after == Millis{UINT32_MAX});
+  w.end(2, {JobEnd::Kind::kFail, {}, "", Millis::max()});
+  CHECK(w.dones.back().retry_after == std::chrono::hours{24 * 36'525});
 }
 
 // --- Stopping.
