@@ -1,10 +1,10 @@
 #include "bindings/python/client.h"
 
-#include <algorithm>
 #include <cstdlib>
 #include <optional>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "bindings/python/convert.h"
 #include "bindings/python/errors.h"
@@ -21,18 +21,6 @@ namespace headrace::python {
 
 namespace {
 
-Result<std::string> checked_endpoint(const std::string& text) {
-  if (std::ranges::all_of(text, [](char c) { return c >= '0' && c <= '9'; })) {
-    return fail(Code::kInvalid, "endpoint \"" + text + "\" has no host: write it as " +
-                                    std::string(kDefaultEndpoint));
-  }
-  const bool has_scheme = text.find("://") != std::string::npos;
-  const auto endpoint = transport::Endpoint::parse(has_scheme ? text : "tcp://" + text);
-  if (!endpoint) return fail(endpoint.error());
-  if (auto good = check_dialable(*endpoint); !good) return fail(good.error());
-  return endpoint->text();
-}
-
 // Returns a comma-separated list. Empty if neither the argument nor the environment names a node.
 std::optional<std::string> named_endpoint(const py::object& node) {
   std::string text = text_or_empty(node, "node");
@@ -41,17 +29,11 @@ std::optional<std::string> named_endpoint(const py::object& node) {
   if (const char* named = std::getenv("HEADRACE_NODE"); !given && named != nullptr) text = named;
   if (text.empty()) return std::nullopt;
   const std::string source = given ? "node: " : "$HEADRACE_NODE: ";
-  auto endpoints = client::split_endpoints(text);
-  for (auto& endpoint : endpoints) {
-    auto checked = checked_endpoint(endpoint);
-    if (!checked) raise_invalid(source + checked.error().message);
-    endpoint = std::move(*checked);
-  }
-  text = client::join_endpoints(endpoints);
-  if (const auto all = client::endpoints_of({.endpoint = text}); !all) {
-    raise_invalid(source + all.error().message);
-  }
-  return text;
+  const auto nodes = client::endpoints_of({.endpoint = text});
+  if (!nodes) raise_invalid(source + nodes.error().message);
+  std::vector<std::string> endpoints;
+  for (const auto& one : *nodes) endpoints.push_back(one.text());
+  return client::join_endpoints(endpoints);
 }
 
 std::shared_ptr<OpenClient> open_client(const py::object& node, const py::object& cluster,

@@ -58,7 +58,7 @@ bool is_datetime(py::handle object);
 bool is_timedelta(py::handle object);
 WallTime to_time(py::handle object, const std::string& what);  // naive: Invalid
 py::object from_time(WallTime time);                           // aware, UTC
-// Seconds or a timedelta; rounded up to a millisecond.
+// Seconds, a timedelta, or a str for parse_duration(); rounded up to a millisecond.
 Millis to_millis(py::handle object, const char* what);
 std::optional<Millis> to_millis_or_none(py::handle object, const char* what);
 

@@ -1,12 +1,13 @@
 #include "bindings/python/supervised_node.h"
 
 #include <chrono>
+#include <limits>
 #include <string>
 #include <utility>
 
 #include "bindings/python/convert.h"
 #include "bindings/python/errors.h"
-#include "core/base/words.h"
+#include "transport/address.h"
 
 namespace headrace::python {
 
@@ -35,8 +36,13 @@ std::optional<runtime::Supervisor> take_supervisor() { return std::exchange(next
 
 void bind_supervised_node(py::module_& module) {
   module.def("_open_supervised", open_supervised);
-  module.def("_parse_duration", [](py::handle text) {
-    return std::chrono::duration<double>(take(parse_duration(to_text(text, "duration")))).count();
+  module.def("_to_seconds", [](py::handle duration, const std::string& what) {
+    const auto span = to_millis(duration, what.c_str());
+    return span == Millis::max() ? std::numeric_limits<double>::infinity()
+                                 : std::chrono::duration<double>(span).count();
+  });
+  module.def("_complete_address", [](py::handle address) {
+    return from_text(transport::complete_address(to_text(address, "address")));
   });
 }
 

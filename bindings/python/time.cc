@@ -8,6 +8,7 @@
 
 #include "bindings/python/convert.h"
 #include "bindings/python/errors.h"
+#include "core/base/words.h"
 
 namespace headrace::python {
 
@@ -39,7 +40,8 @@ double to_seconds(py::handle object, const char* what) {
     PyErr_Clear();
     return kLongestSeconds;
   }
-  raise_invalid(std::string(what) + ": expected seconds or a timedelta, found " +
+  raise_invalid(std::string(what) +
+                ": expected seconds, a timedelta or a string such as \"30s\", found " +
                 Py_TYPE(raw)->tp_name);
 }
 
@@ -85,6 +87,11 @@ py::object from_time(WallTime time) {
 }
 
 Millis to_millis(py::handle object, const char* what) {
+  if (PyUnicode_Check(object.ptr())) {
+    const auto span = parse_duration(to_text(object, what));
+    if (!span) raise_invalid(std::string(what) + ": " + span.error().message);
+    return *span;
+  }
   const double seconds = to_seconds(object, what);
   if (!(seconds >= 0)) {
     raise_invalid(std::string(what) + ": expected 0 or more seconds, found " +

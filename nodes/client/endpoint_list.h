@@ -12,8 +12,6 @@
 
 namespace headrace::client {
 
-// Splits at commas, and drops the spaces around each item. Returns at least one item.
-std::vector<std::string> split_endpoints(std::string_view list);
 std::string join_endpoints(std::span<const std::string> endpoints);
 
 // `endpoint` and `fallbacks` in their order, each endpoint once. kInvalid: an endpoint cannot be

@@ -14,6 +14,7 @@
 #include "nodes/client/follow_node.h"
 #include "nodes/trust/credential_files.h"
 #include "nodes/trust/protection.h"
+#include "transport/address.h"
 #include "transport/interfaces.h"
 
 namespace headrace {
@@ -124,11 +125,15 @@ Result<NodeOptions> options_to_join(std::string endpoint, NodeOptions options) {
   if (!migrate) return fail(migrate.error());
   options.migrate = *migrate;
   // The node that has answered comes first.
-  auto seeds = client::split_endpoints(via.endpoint);
-  std::ranges::stable_partition(seeds, [&](const std::string& seed) {
-    return transport::Endpoint::parse(seed) == client::connection_of(*client)->node();
+  auto nodes = client::endpoints_of(via);
+  if (!nodes) return fail(nodes.error());
+  std::ranges::stable_partition(*nodes, [&](const transport::Endpoint& one) {
+    return one == client::connection_of(*client)->node();
   });
+  std::vector<std::string> seeds;
+  for (const auto& one : *nodes) seeds.push_back(one.text());
   options.join.insert(options.join.begin(), seeds.begin(), seeds.end());
+  options.listen = transport::complete_address(options.listen);
   options.cluster = client->cluster();
   return client::follow_node(*node, std::move(options));
 }

@@ -15,6 +15,7 @@
 #include "headrace/limits/messages.h"
 #include "nodes/runtime/hosting.h"
 #include "nodes/storage/data_directory.h"
+#include "transport/address.h"
 #include "transport/beacon.h"
 #include "transport/interfaces.h"
 #include "transport/zones.h"
@@ -75,6 +76,16 @@ Result<void> check_dialled(const std::string& what, const std::string& text) {
   return {};
 }
 
+// Membership compares endpoints as text, so it gets only their complete form.
+void complete_peers(NodeOptions& options) {
+  for (const auto& list : std::exchange(options.join, {})) {
+    for (const auto& seed : transport::split_addresses(list)) {
+      options.join.push_back(transport::complete_address(seed));
+    }
+  }
+  if (!is_node_name(options.owner)) options.owner = transport::complete_address(options.owner);
+}
+
 Result<void> check_peers(const NodeOptions& options) {
   if (options.join.size() > limits::kSeeds) {
     return invalid("join", std::to_string(options.join.size()) + " endpoints were given; at most " +
@@ -117,7 +128,7 @@ Result<std::string> number_of(const std::string& option, const std::string& host
 }
 
 Result<transport::Endpoint> in_numbers(const std::string& option, const std::string& text) {
-  auto endpoint = transport::Endpoint::parse(text);
+  auto endpoint = transport::parse_address(text);
   if (!endpoint) return fail(endpoint.error().code, option + ": " + endpoint.error().message);
   if (endpoint->is_numeric() || endpoint->is_wildcard()) return endpoint;
   auto number = number_of(option, endpoint->host);
@@ -175,6 +186,7 @@ Result<Setup> make_setup(NodeOptions options, InternalOptions internal) {
   }
   if (auto good = check_word("the cluster", options.cluster); !good) return fail(good.error());
   if (auto good = check_tags(options.tags); !good) return fail(good.error());
+  complete_peers(options);
   if (auto good = check_peers(options); !good) return fail(good.error());
   if (auto good = check_kept(options); !good) return fail(good.error());
   options.data = data_directory(options.data);

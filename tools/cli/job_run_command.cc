@@ -18,7 +18,7 @@
 #include "tools/cli/service_manager.h"
 #include "tools/cli/table.h"
 #include "tools/cli/worker_options.h"
-#include "transport/endpoint.h"
+#include "transport/address.h"
 
 namespace headrace::cli {
 namespace {
@@ -140,7 +140,7 @@ Result<NodeOptions> wait_for_daemon(const Options& options, const NodeOptions& g
 Result<Node> join_as_worker(const Options& options, NodeOptions given, DaemonSignals& signals,
                             const LogWriter& writer) {
   given.name = options.text_or_empty("name");
-  given.listen = listen_option(options);
+  given.listen = transport::complete_address(options.text_or_empty("listen"));
   given.lan = options.has("lan");
   if (const auto read = read_security(options, given); !read) return fail(read.error());
   const auto chosen = wait_for_daemon(options, given, signals, writer.log());

@@ -6,18 +6,18 @@
 #include "core/base/utf8.h"
 #include "tools/cli/data_option.h"
 #include "tools/cli/log_options.h"
-#include "tools/cli/reach.h"
 #include "tools/cli/security_options.h"
 #include "tools/cli/worker_options.h"
-#include "transport/endpoint.h"
+#include "transport/address.h"
 
 namespace headrace::cli {
 namespace {
 
 Result<transport::Endpoint> listen_endpoint(const Options& options) {
   const bool lan = options.has("lan");
-  if (!options.has("listen")) return transport::Endpoint{lan ? "*" : "127.0.0.1", kDaemonPort};
-  auto endpoint = transport::Endpoint::parse(listen_option(options));
+  if (!options.has("listen"))
+    return transport::Endpoint{lan ? "*" : "127.0.0.1", transport::kDefaultPort};
+  auto endpoint = transport::parse_address(options.text("listen"));
   if (endpoint && lan && !endpoint->is_wildcard()) {
     return fail(Code::kInvalid, "--lan listens on all interfaces, but --listen names only " +
                                     endpoint->text() +
@@ -132,7 +132,7 @@ Result<NodeOptions> node_options(const Options& options) {
   if (node.name.find_first_not_of(' ') != std::string::npos)
     std::ranges::replace(node.name, ' ', '-');
   node.cluster = options.text("cluster");
-  for (const auto& seed : options.all("join")) node.join.push_back(complete_endpoint(seed));
+  node.join = options.all("join");
   if (const auto read = read_security(options, node); !read) return fail(read.error());
   node.moved = options.has("moved");
   node.lan = options.has("lan");
@@ -152,7 +152,7 @@ Result<NodeOptions> node_options(const Options& options) {
   auto listen = listen_endpoint(options);
   if (!listen) return fail(listen.error());
   node.listen = listen->text();
-  node.replica_listen = listen_option(options, "replica-listen");
+  node.replica_listen = options.text_or_empty("replica-listen");
   node.owner = options.text_or_empty("owner");
   return node;
 }

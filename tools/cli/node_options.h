@@ -1,8 +1,6 @@
 // The options of `headrace node`, from its command line and from its configuration file.
 #pragma once
 
-#include <cstdint>
-
 #include "headrace/node.h"
 #include "nodes/daemon/node_file.h"
 #include "tools/cli/options.h"
@@ -10,8 +8,6 @@
 namespace headrace::cli {
 
 // The port on which a daemon listens without --listen.
-inline constexpr std::uint16_t kDaemonPort = 7420;
-
 void declare_node(Options& options);
 
 // Sets one option, unless the command line has set that option. kInvalid names the line.

@@ -21,7 +21,7 @@
 #include "tools/cli/reach.h"
 #include "tools/cli/reload_calls.h"
 #include "tools/cli/service_manager.h"
-#include "transport/endpoint.h"
+#include "transport/address.h"
 
 namespace headrace::cli {
 
@@ -34,8 +34,8 @@ constexpr Millis kLook{1000};        // for registrations that could not be made
 // Warns about a set-up that works, but probably not as the operator expects.
 void warn_at_start(const Options& options, const Node& node, const Log& log) {
   const auto bound = transport::Endpoint::parse(node.endpoint());
-  if (!options.has("listen") && bound && bound->port != kDaemonPort) {
-    log(LogCode::warning("daemon.port_taken"), "port " + std::to_string(kDaemonPort) +
+  if (!options.has("listen") && bound && bound->port != transport::kDefaultPort) {
+    log(LogCode::warning("daemon.port_taken"), "port " + std::to_string(transport::kDefaultPort) +
                                                    " is taken, so commands reach this daemon "
                                                    "only with --node " +
                                                    node.endpoint() + " or $HEADRACE_NODE");

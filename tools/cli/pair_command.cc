@@ -10,6 +10,7 @@
 #include "tools/cli/new_credential.h"
 #include "tools/cli/pairing_listener.h"
 #include "tools/cli/pairing_newcomer.h"
+#include "transport/address.h"
 #include "transport/interfaces.h"
 
 namespace headrace::cli {
@@ -18,15 +19,13 @@ namespace {
 constexpr std::uint16_t kPairingPort = 7419;
 constexpr std::chrono::seconds kCodeLifetime{600};
 
-// Accepts HOST and HOST:PORT, also behind tcp://. An IPv6 address needs brackets only with a port.
+// Like any address, but an IPv6 address needs brackets only with a port.
 Result<transport::Endpoint> pairing_endpoint(std::string text, std::uint64_t default_port) {
   constexpr std::string_view kScheme = "tcp://";
   if (text.starts_with(kScheme)) text.erase(0, kScheme.size());
-  if (!text.starts_with('[') && std::count(text.begin(), text.end(), ':') > 1)
+  if (const transport::Endpoint bare{text}; bare.is_ipv6() && bare.is_numeric())
     text = "[" + text + "]";
-  if (text.ends_with(']') || text.find(':') == std::string::npos)
-    text += ":" + std::to_string(default_port);
-  return transport::Endpoint::parse(std::string(kScheme) + text);
+  return transport::parse_address(text, static_cast<std::uint16_t>(default_port));
 }
 
 // As pairing_endpoint() and a shell read it.

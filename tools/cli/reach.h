@@ -6,15 +6,6 @@
 
 namespace headrace::cli {
 
-// Completes an address as people type it. "anvil", "anvil:7420" and "TCP://anvil/" all become
-// "tcp://anvil:7420". A port alone is on this machine. Text with another scheme is returned as it is,
-// for the parser to refuse.
-std::string complete_endpoint(std::string_view typed);
-// Like complete_endpoint(), for each item of a comma-separated list.
-std::string complete_endpoints(std::string_view typed);
-// The text of --listen, with "tcp://" in front of a bare HOST:PORT. Empty without the option.
-std::string listen_option(const Options& options, const std::string& name = "listen");
-
 // The endpoint in --node, or a comma-separated list, which ClientOptions::endpoint takes too.
 // If --node has no port and is the name of a member of the default node's
 // cluster, returns the endpoint of that member, which takes a call to find out.

@@ -13,7 +13,6 @@
 
 #include "tools/cli/commands.h"
 #include "tools/cli/help_page.h"
-#include "tools/cli/reach.h"
 
 namespace headrace::cli {
 namespace {
@@ -77,30 +76,12 @@ HelpPage worker_manual_page() {
       .examples = {"headrace worker shop.tasks:app --processes 4"}};
 }
 
-// The Python package accepts only complete endpoints.
-Arguments with_complete_endpoints(Arguments words) {
-  for (std::size_t i = 0; i < words.size(); ++i) {
-    const auto equals = words[i].find('=');
-    const auto option = words[i].substr(0, equals);
-    if (option != "--node" && option != "--join") continue;
-    if (equals != std::string::npos) {
-      words[i] = option + '=' + complete_endpoints(words[i].substr(equals + 1));
-    } else if (i + 1 < words.size() && !words[i + 1].starts_with('-')) {
-      words[i + 1] = complete_endpoints(words[i + 1]);
-    }
-  }
-  return words;
-}
-
 }  // namespace
 
 int run_worker(const Arguments& arguments) {
   if (is_collecting_help()) {
     show_help(worker_manual_page());
     return kDone;
-  }
-  if (const char* node = std::getenv("HEADRACE_NODE")) {
-    ::setenv("HEADRACE_NODE", complete_endpoints(node).c_str(), 1);
   }
   std::string tried;
   for (const auto& python : python_interpreters()) {
@@ -112,7 +93,6 @@ int run_worker(const Arguments& arguments) {
     }
     Arguments words{python, "-m", "headrace", "worker"};
     words.insert(words.end(), arguments.begin(), arguments.end());
-    words = with_complete_endpoints(std::move(words));
     ::execvp(python.c_str(), to_argv(words).data());
     return failure({Code::kInternal,
                     "cannot execute " + python + ": " + std::generic_category().message(errno)});

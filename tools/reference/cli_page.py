@@ -68,8 +68,7 @@ one in `HEADRACE_NODE`, and otherwise `tcp://127.0.0.1:7420`. They do not use di
 answers, the command fails within 5 s. If you name no node and the default address belongs to
 another ordinary user (ID 1000 and above), the command prints a warning.
 
-You can leave out `tcp://` and the port 7420, so `192.168.1.11` means `tcp://192.168.1.11:7420`. A
-port alone, such as `7421`, is on this machine. The same holds for `--join`.
+An [address](formats.md#addresses) can be as short as `anvil` or `7421`.
 
 These commands take no `--node`: {without_node}.
 
@@ -93,16 +92,8 @@ reply is under `payload` if it is UTF-8, and under `payload_base64` otherwise.
 
 ## Durations and times
 
-| Placeholder | Format | Examples |
-|---|---|---|
-| `DURATION` | Seconds, or numbers with the units `us`, `ms`, `s`, `m`, `h`, `d` and `w`. | `90`, \
-`250ms`, `1h30m` |
-| `AGE` | A duration, counted back from now. | `2h` |
-| `TIME` | A date, optionally with a time and an offset. | `2027-01-01`, `2027-01-01T09:00`, \
-`2027-01-01T09:00:00+01:00` |
-
-A `TIME` without an offset is in UTC. Only `--first` and `--last` of a schedule use the schedule's
-time zone instead.
+`DURATION` is a [duration](formats.md#durations) such as `90` or `1h30m`, and `AGE` is a duration
+that counts back from now. `TIME` is a [time](formats.md#times) such as `2027-01-01T09:00`.
 
 ## Abbreviated IDs
 
@@ -115,7 +106,7 @@ least four. The command fails if several jobs match. Event IDs and the option `-
 
 | Variable | Read by | Effect |
 |---|---|---|
-| `HEADRACE_NODE` | The program | The default for `--node`. |
+| `HEADRACE_NODE` | The program and Python | The default for `--node`, `connect()` and `App()`. |
 | `COLUMNS` | The program | The width to which tables are fitted in a terminal. |
 | `HEADRACE_CREDENTIAL` | All | The path or the text of a credential. The option `credential` \
 takes precedence. |

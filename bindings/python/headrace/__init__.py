@@ -12,10 +12,11 @@ Each program opens a `Node`. This worker joins a daemon and runs jobs until you 
 
         node.run()
 
-Pass durations as seconds or as a `timedelta`, and times as aware `datetime` objects. Returned
-durations are seconds. The IDs of nodes, jobs and events are strings of 32 hex digits. Failed calls
-raise a subclass of `Error`. A call raises `Timeout` when its `timeout` passes, unless its
-description says otherwise.
+Pass durations as seconds, as a `timedelta` or as a string such as `"30s"`, and times as aware
+`datetime` objects. See docs/reference/formats.md for the forms of durations, times and addresses.
+Returned durations are seconds. The IDs of nodes, jobs and events are strings of 32 hex digits.
+Failed calls raise a subclass of `Error`. A call raises `Timeout` when its `timeout` passes, unless
+its description says otherwise.
 
 Parameters, results and settings can hold `None`, `bool`, 64-bit `int`, `float`, `str`, `bytes`,
 `bytearray`, `memoryview`, aware `datetime` and `Ext`, also nested in lists, tuples and dicts with

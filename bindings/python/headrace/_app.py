@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any, ClassVar, ParamSpec, Protocol, TypeVar, o
 
 from . import _headrace
 from ._connect import connect, endpoint_list
-from ._headrace import Invalid, Node, RunningJob
+from ._headrace import Invalid, Node, RunningJob, _to_seconds
 from ._hooks import Hook
 from ._job_context import has_failed, running
 from ._task import AsyncTask, Task
@@ -99,6 +99,8 @@ class App:
         timeout: Seconds | None = None,
     ) -> None:
         _check_topic(name, "the app's name")
+        if timeout is not None:
+            _to_seconds(timeout, "timeout")
         self.name = name
         self.endpoint = endpoint_list(node)
         self.table = table

@@ -39,8 +39,8 @@ def connect(
     a web server forks.
 
     Args:
-        node: The node's endpoint, as `tcp://HOST:PORT` or `HOST:PORT`. For failover, a list of up
-            to 16 nodes of one cluster, or a comma-separated string. By default, `HEADRACE_NODE`,
+        node: The node's address, in any form of docs/reference/formats.md. For failover, a list of
+            up to 16 nodes of one cluster, or a comma-separated string. By default, `HEADRACE_NODE`,
             or else `tcp://127.0.0.1:7420`. If that last address belongs to another ordinary user,
             the client warns on standard error.
         cluster: The cluster that the node must belong to. By default, any cluster.

@@ -62,7 +62,11 @@ def _options_to_join(endpoint: str | None, /, **node_keywords: Any) -> dict[str,
     forms and the default of `connect()`.
     """
 
-def _parse_duration(text: str, /) -> float: ...
+def _to_seconds(duration: Seconds, what: str, /) -> float:
+    """Reads a duration as every argument does, or raises `Invalid` with the name `what`."""
+
+def _complete_address(address: str, /) -> str:
+    """Adds the scheme, the host or the port that an address leaves out. It checks nothing."""
 
 # Opens the node of a worker process. See nodes/runtime/supervisor.h.
 def _open_supervised(
@@ -83,8 +87,8 @@ class Node:
         name: The display name. By default, two words derived from the ID.
         data: The data directory, with a leading `~` or `$HOME` expanded. Without one, the owner
             node stores this node's jobs and durable events.
-        listen: The endpoint to listen on. By default, a free port on loopback.
-        join: The endpoints of nodes to join through (seeds).
+        listen: The address to listen on. By default, a free port on loopback.
+        join: The addresses of nodes to join through (seeds). See docs/reference/formats.md.
         owner: The name of the replica set or node that stores this node's jobs and durable events.
             A node without a store may give an endpoint instead. By default, the replica set that
             this node hosts, or else this node if it has a store, or else the first seed with one.
@@ -241,7 +245,7 @@ class Node:
         Raises:
             NotFound: No member has this name or ID.
             Invalid: Several running members have this name.
-            Unreachable: The member is offline, or runs release 0.1 or 0.2.
+            Unreachable: The member is offline.
         """
 
     def registrations(self) -> list[RegistrationInfo]:
@@ -399,8 +403,7 @@ class Node:
         other outcomes, raise `Retry`, `HandBack`, `GiveUp` or `Cancel`.
 
         Args:
-            topics: A topic or a pattern, or a list of them whose jobs share the slots. An owner
-                node that runs release 0.1 or 0.2 serves only one item of a list.
+            topics: A topic or a pattern, or a list of them whose jobs share the slots.
             parallel: The most jobs that run at once, up to 1,024.
             hwm: The prefetch limit: the most jobs that the consumer holds. By default, automatic.
             lwm: The consumer receives more jobs when it holds this few. By default, automatic.

@@ -7,12 +7,11 @@ import re
 import sys
 import uuid
 import warnings
-from datetime import timedelta
 from typing import Any
 
 from . import _headrace
 from ._connections import Statement, Steps, Target
-from ._headrace import Invalid
+from ._headrace import Invalid, _to_seconds
 from ._outbox_row import Row
 from ._types import Seconds
 
@@ -53,10 +52,10 @@ def first_time(table: str, id: str, consumer: str, target: Target) -> Steps[bool
 
 def purge(table: str, older_than: Seconds, target: Target) -> Steps[int]:
     processed = _native._table(table, "_processed")
-    seconds = older_than.total_seconds() if isinstance(older_than, timedelta) else older_than
-    if not 0 <= seconds <= 1e9:
+    seconds = _to_seconds(older_than, "older_than")
+    if seconds > 1e9:
         raise Invalid(f"older_than {older_than}: give a time from zero to thirty years")
-    ago = _native._ago(target.sqlite, float(seconds))
+    ago = _native._ago(target.sqlite, seconds)
     sql = f"DELETE FROM {processed} WHERE at < {ago}"
     if target.sqlite:
         return int((yield Statement(sql)))

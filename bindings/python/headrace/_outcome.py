@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from datetime import timedelta
+from ._headrace import _to_seconds
+from ._types import Seconds
 
 _AGAIN = "its handler asked for another attempt"
 
@@ -37,12 +38,13 @@ class HandBack(Exception):
     After a soft time limit, handing the job back counts as a failed attempt.
     """
 
-    after: float | timedelta | None = None
-    """How long the job waits before it may run again."""
+    after: Seconds | None = None
+    """How long the job waits before it may run again. More than 100 years count as 100 years."""
 
-    def __init__(self, *args: object, after: float | timedelta | None = None) -> None:
+    def __init__(self, *args: object, after: Seconds | None = None) -> None:
         super().__init__(*args)
         if after is not None:
+            _to_seconds(after, "HandBack: after")
             self.after = after
 
 
@@ -53,9 +55,11 @@ class Retry(Exception):
     counts against `max_attempts`, and `why` becomes the job's error.
     """
 
-    after: float | timedelta | None
-    """The delay before the next attempt."""
+    after: Seconds | None
+    """The delay before the next attempt. More than 100 years count as 100 years."""
 
-    def __init__(self, why: str = _AGAIN, after: float | timedelta | None = None) -> None:
+    def __init__(self, why: str = _AGAIN, after: Seconds | None = None) -> None:
         super().__init__(why)
+        if after is not None:
+            _to_seconds(after, f"Retry({why!r}): after")
         self.after = after

@@ -46,7 +46,7 @@ class _Timing(TypedDict, total=False):
 
 
 class _OfJob(_CommonJobOptions, total=False):
-    expires: Seconds | str | None
+    expires: Seconds | None
     """A duration from the firing, after which no attempt starts."""
     payload: bytes | bytearray | memoryview | None
 

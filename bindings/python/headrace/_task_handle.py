@@ -6,7 +6,7 @@ import sys
 from collections.abc import Generator
 from typing import TYPE_CHECKING, Any, Generic, TypeVar
 
-from ._headrace import Invalid
+from ._headrace import Invalid, _to_seconds
 from ._job_context import running
 from ._types import Seconds
 
@@ -64,12 +64,12 @@ class TaskHandle(Generic[R_co]):
                 f"result() would block the loop of all async tasks, so job {self.id} might never "
                 "run; in an async task, use `await job` or `await job.aresult(timeout)`"
             )
-        plain = self._job.result(timeout)
+        plain = self._job.result(_time_to_wait(timeout))
         return self._decode(plain, self._task or self._app.tasks.get(self.info().topic or ""))
 
     async def aresult(self, timeout: Seconds | None = None) -> R_co:
         """The async form of `result()`. Cancelling the wait does not stop the job."""
-        plain = await self._job.aresult(timeout)
+        plain = await self._job.aresult(_time_to_wait(timeout))
         task = self._task or self._app.tasks.get((await self.ainfo()).topic or "")
         return self._decode(plain, task)
 
@@ -78,15 +78,20 @@ class TaskHandle(Generic[R_co]):
 
     def info(self, timeout: Seconds = 5.0) -> TaskInfo:
         """Fetches the job's current status, or raises `NotFound`."""
-        return self._job.info(timeout)
+        return self._job.info(_to_seconds(timeout, "timeout"))
 
     async def ainfo(self, timeout: Seconds = 5.0) -> TaskInfo:
         """The async form of `info()`."""
-        return await self._job.ainfo(timeout)
+        return await self._job.ainfo(_to_seconds(timeout, "timeout"))
 
     def _decode(self, plain: Any, task: Task[..., Any] | None) -> R_co:
         result: R_co = plain if task is None else task._signature.decode_result(plain)
         return result
+
+
+def _time_to_wait(timeout: Seconds | None) -> float | None:
+    """Refuses a wrong timeout also for a job that needs no wait, such as a job in a test."""
+    return None if timeout is None else _to_seconds(timeout, "timeout")
 
 
 def _is_on_loop_of_tasks() -> bool:

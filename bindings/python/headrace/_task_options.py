@@ -25,7 +25,7 @@ class TaskOptions(_CommonJobOptions, total=False):
 
     name: str | None
     """The topic of the task's jobs. By default, the app's name, a dot and the function's name."""
-    expires: Seconds | str | None
+    expires: Seconds | None
     """A duration from enqueueing, after which no attempt starts."""
     level: Level
     """The durability level, `"disk"` by default."""
@@ -55,6 +55,12 @@ def check_keywords(function: str, given: Mapping[str, object], known: Collection
             from ._hints import unknown_keyword  # noqa: PLC0415 - only needed for the error
 
             raise unknown_keyword(function, keyword, known)
+
+
+def check_jitter(options: Mapping[str, Any]) -> None:
+    """Raises Invalid at the task's definition, instead of later when a worker starts."""
+    if options.get("jitter") is not None:
+        _native._to_seconds(options["jitter"], "jitter")
 
 
 def merge_job_options(base: Mapping[str, Any], changes: Mapping[str, Any]) -> dict[str, Any]:

@@ -5,13 +5,12 @@ from __future__ import annotations
 import time
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
-from datetime import timedelta
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
 from . import _outbox_steps as steps
 from ._connections import _is_async, run, run_async
-from ._headrace import Error, Invalid, JobFailed, NotFound, Timeout, Unreachable
+from ._headrace import Error, Invalid, JobFailed, NotFound, Timeout, Unreachable, _to_seconds
 from ._outbox_row import Row, make_row
 from ._task_info import TaskInfo
 from ._task_jobs import JobRef, StoredJob
@@ -172,7 +171,7 @@ class _Arrival:
 
     def __init__(self, id: str, timeout: Seconds | None) -> None:
         self._id = id
-        self._timeout = timeout.total_seconds() if isinstance(timeout, timedelta) else timeout
+        self._timeout = None if timeout is None else _to_seconds(timeout, "timeout")
         self._began = time.monotonic()
         self._pause = _FIRST_PAUSE
 
@@ -190,7 +189,7 @@ class _Arrival:
         left = self.left()
         if left == 0:
             raise Timeout(
-                f"job {self._id} has not reached a node within {self._timeout} s; commit the "
+                f"job {self._id} has not reached a node within {self._timeout:g} s; commit the "
                 "transaction, and run a relay such as `headrace worker --database URL`"
             )
         pause, self._pause = self._pause, min(2 * self._pause, _LONGEST_PAUSE)

@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING, Any
 from . import _log
 from ._headrace import Closed, Error, Invalid, Node, NotFound
 from ._schedule_spec import schedule_fields, when_texts
+from ._task_options import check_jitter
 
 if TYPE_CHECKING:
     from ._app import App
@@ -32,6 +33,7 @@ def definition(task: Task[..., Any], timing: dict[str, Any]) -> dict[str, Any]:
             f"the task {task.topic} has a schedule, so it runs without arguments; give a default "
             f"to {', '.join(required)}"
         )
+    check_jitter(timing)
     options = {**task.options, **timing}
     when = when_texts(options.pop("schedule"))
     options.pop("level", None)

@@ -18,8 +18,8 @@ class _Array(Protocol):
     def __array_interface__(self) -> dict[str, Any]: ...
 
 
-Seconds = Union[float, timedelta]
-"""A duration, as a number of seconds or a `timedelta`."""
+Seconds = Union[float, timedelta, str]
+"""A duration: seconds, a `timedelta` or text such as `"10m"`. See docs/reference/formats.md."""
 Params = Mapping[str, Any]
 """Named values. See docs/guides/python.md for the types that a value can have."""
 Payload = Union["Buffer", _Array]
@@ -57,17 +57,17 @@ class _CommonJobOptions(TypedDict, total=False):
     """An existing queue to use instead of the one that matches the topic."""
     key: str | None
     """The ordering key. A queue runs jobs with the same key one at a time, in order."""
-    delay: Seconds | str | None
+    delay: Seconds | None
     """How long the job waits before it may start."""
     unique: str | None
     """The deduplication key. While a job of this topic holds it, no other job is added."""
     unique_until: Literal["done", "started"] | None
     """When the job releases its `unique` key, `"done"` by default."""
-    unique_for: Seconds | str | None
+    unique_for: Seconds | None
     """Holds the `unique` key for this long after the job is added, instead of `unique_until`."""
-    time_limit: Seconds | str | None
+    time_limit: Seconds | None
     """An attempt fails after this long. Its thread is not killed."""
-    soft_time_limit: Seconds | str | None
+    soft_time_limit: Seconds | None
     """Sets `job.stopping` after this long."""
     title: str | None
     """The display name."""
@@ -80,13 +80,13 @@ class _CommonJobOptions(TypedDict, total=False):
 class JobOptions(_CommonJobOptions, total=False):
     """The keyword options of `Jobs.add()`, where `None` selects the default.
 
-    A duration can be a string such as `"10m"`, and a time can be a string in RFC 3339. See
-    docs/reference/jobs.md for the exact rules.
+    A time can be a string, as in docs/reference/formats.md. See docs/reference/jobs.md for the
+    exact rules of each option.
     """
 
     not_before: datetime | str | None
     """The earliest time at which the job may start."""
-    expires: datetime | Seconds | str | None
+    expires: datetime | Seconds | None
     """A time, or a duration from now, after which no attempt starts."""
     level: Level
     """Whether the job survives a power cut (`"disk"`, the default), a crash (`"os"`) or neither."""

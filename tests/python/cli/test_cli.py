@@ -86,7 +86,7 @@ USAGE: List[Tuple[Sequence[str], str, str]] = [
     (("register", "add", "a", "log", "x"), "setting 1", "headrace register add --help"),
     (("register", "add", "a", "log", "k=1", "k=2"), "'k'", "headrace register add --help"),
     (("node", "--config", "/nowhere/file"), "/nowhere/file", "headrace node --help"),
-    (("node", "--listen", "7420"), '"7420"', "headrace node --help"),
+    (("node", "--listen", "74200"), ":74200", "headrace node --help"),
     (("node", "--join", "udp://127.0.0.1:1"), "udp://", "headrace node --help"),
     (("node", "--lan"), "--insecure", "headrace node --help"),
     (("node", "--listen", "tcp://0.0.0.0:0"), "--insecure", "headrace node --help"),

@@ -28,8 +28,8 @@ def test_the_endpoint_is_the_argument_or_the_variable_or_the_default(monkeypatch
     ("endpoint", "cause"),
     [
         ("redis://localhost:6379", "does not begin with tcp://"),
-        ("localhost", "has no port"),
-        ("7420", "has no host"),
+        ("localhost:http", "has a port that is neither"),
+        ("74200", "has a port that is neither"),
         ("0.0.0.0:7420", "valid only for listening"),
     ],
 )

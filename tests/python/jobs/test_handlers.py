@@ -47,7 +47,7 @@ def test_a_job_that_failed_once_is_tried_again(node: headrace.Node) -> None:
     assert job.info().errors == ["not yet"]
 
 
-@pytest.mark.parametrize("after", [3600, 3600.0, timedelta(hours=1)])
+@pytest.mark.parametrize("after", [3600, 3600.0, timedelta(hours=1), "1h"])
 def test_retry_says_when(node: headrace.Node, after: Any) -> None:
     def handler(job: headrace.RunningJob) -> None:
         raise headrace.Retry("in an hour", after=after)
@@ -74,7 +74,7 @@ def test_retry_without_a_time_takes_the_backoff(node: headrace.Node) -> None:
 
 def test_a_retry_with_a_bad_time_still_fails_the_attempt(node: headrace.Node) -> None:
     def handler(job: headrace.RunningJob) -> None:
-        raise headrace.Retry("when?", after="later")  # type: ignore[arg-type]
+        raise headrace.Retry("when?", after="later")
 
     node.consume("work", handler)
     job = node.jobs.add("work", max_attempts=1)

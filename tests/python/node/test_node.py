@@ -88,8 +88,8 @@ def test_two_nodes_of_one_machine_find_each_other_without_being_told(
     ("options", "error", "message"),
     [
         ({"listen": "nonsense"}, headrace.Invalid, "nonsense"),
-        ({"join": ["nonsense"]}, headrace.Invalid, "nonsense"),
-        ({"join": "nonsense"}, headrace.Invalid, "nonsense"),
+        ({"join": ["non sense"]}, headrace.Invalid, "non sense"),
+        ({"join": "non:sense"}, headrace.Invalid, "non:sense"),
         ({"join": [5]}, headrace.Invalid, "join"),
         ({"owner": "non:sense"}, headrace.Invalid, "non:sense"),
             ({"owner": "two words"}, headrace.Invalid, "two words"),

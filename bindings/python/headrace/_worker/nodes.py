@@ -8,12 +8,12 @@ from typing import Any
 
 from .._app import App
 from .._connect import connect
-from .._headrace import InUse, Node, Timeout, Unreachable, _options_to_join
+from .._headrace import InUse, Node, Timeout, Unreachable, _complete_address, _options_to_join
 from .errors import UsageError, WorkerError
 from .options import Options
 
 _DEFAULT_ENDPOINT = "tcp://127.0.0.1:7420"
-_LOOPBACK = re.compile(r"(tcp://)?(localhost|127(\.\d+){3}|\[::1\]):\d+")
+_LOOPBACK = re.compile(r"tcp://(localhost|127(\.\d+){3}|\[::1\]):\d+")
 _QUEUES_TAG = "headrace.queues"  # kQueuesTag in core/queue/queue_spec.h
 _JOIN_WITHIN = 30.0
 
@@ -24,7 +24,8 @@ def open_node(options: Options, app: App) -> tuple[Node, dict[str, Any]]:
     cluster = options.cluster or app.connect_options.get("cluster")
     if options.data is None:
         return _join(options, named, cluster)
-    return _open_store(options, (named or _DEFAULT_ENDPOINT).partition(",")[0].strip(), cluster)
+    first = (named or _DEFAULT_ENDPOINT).partition(",")[0]
+    return _open_store(options, _complete_address(first), cluster)
 
 
 def _join(options: Options, named: str | None, cluster: str | None) -> tuple[Node, dict[str, Any]]:
@@ -93,7 +94,7 @@ def _open_store(
 
 def _listen_endpoint(options: Options, client_endpoint: str) -> str:
     if options.listen is not None:
-        if options.lan and not re.match(r"(tcp://)?(\*|0\.0\.0\.0|\[::\]):", options.listen):
+        if options.lan and not re.match(r"tcp://(\*|0\.0\.0\.0|\[::\]):", options.listen):
             raise UsageError(
                 f"--lan listens on all interfaces, but --listen names only {options.listen}; "
                 "leave out --lan, or pass --listen 'tcp://*:PORT'"

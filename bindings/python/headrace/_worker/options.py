@@ -10,7 +10,7 @@ from dataclasses import dataclass, fields
 from functools import partial
 from typing import Any, NoReturn
 
-from .._headrace import Invalid, __version__, _parse_duration
+from .._headrace import Invalid, __version__, _complete_address, _to_seconds
 from .errors import UsageError
 
 _MOST_AT_ONCE = 1024  # The limit for the slots of a consumer.
@@ -75,6 +75,12 @@ def from_values(values: Mapping[str, Any]) -> Options:
     given = {field.name: values[field.name] for field in fields(Options)}
     if isinstance(given["node"], list):
         given["node"] = ",".join(given["node"])
+    if given["listen"] is not None:
+        given["listen"] = _complete_address(given["listen"])
+    try:
+        given["drain"] = _to_seconds(given["drain"], "argument --drain")
+    except Invalid as error:
+        raise UsageError(str(error)) from None
     options = Options(**given)
     if options.data is not None and options.node is not None:
         raise UsageError(
@@ -162,7 +168,6 @@ def _add_job_options(add: Callable[..., object]) -> None:
     )
     add(
         "--drain",
-        type=_duration,
         default=30.0,
         metavar="DURATION",
         help="How long running jobs may continue after SIGINT or SIGTERM, or after another job in "
@@ -230,13 +235,6 @@ def _count(most: int) -> Callable[[str], int]:
         return int(text)
 
     return read
-
-
-def _duration(text: str) -> float:
-    try:
-        return _parse_duration(text)
-    except Invalid as error:
-        raise argparse.ArgumentTypeError(str(error)) from None
 
 
 def _names(text: str) -> list[str]:

@@ -9,12 +9,11 @@ import threading
 from collections.abc import Callable, Coroutine
 from concurrent.futures import Future
 from contextlib import suppress
-from datetime import timedelta
 from functools import partial, wraps
 from queue import SimpleQueue
 from typing import Any, Concatenate, ParamSpec, TypeVar
 
-from .._headrace import Invalid
+from .._headrace import _to_seconds
 from .._types import Seconds
 
 P = ParamSpec("P")
@@ -142,11 +141,7 @@ class Deadline:
     """The time by which a wait ends. A `timeout` of `None` never passes."""
 
     def __init__(self, timeout: Seconds | None, what: str = "timeout") -> None:
-        seconds = timeout.total_seconds() if isinstance(timeout, timedelta) else timeout
-        if seconds is None:
-            seconds = math.inf
-        if not isinstance(seconds, (int, float)) or not seconds >= 0:
-            raise Invalid(f"{what}: expected 0 or more seconds, or a timedelta, found {timeout!r}")
+        seconds = math.inf if timeout is None else _to_seconds(timeout, what)
         self._now = asyncio.get_running_loop().time
         self._at = self._now() + seconds
         self._pause = _FIRST_PAUSE

@@ -14,7 +14,13 @@ from django.conf import settings
 from django.urls import get_resolver
 from django.utils.module_loading import module_has_submodule
 
-from .._task_options import SCHEDULE_KEYWORDS, TASK_KEYWORDS, check_keywords, merge_job_options
+from .._task_options import (
+    SCHEDULE_KEYWORDS,
+    TASK_KEYWORDS,
+    check_jitter,
+    check_keywords,
+    merge_job_options,
+)
 from ._framework import base
 
 if TYPE_CHECKING:
@@ -40,6 +46,7 @@ def task_options(**options: Unpack[TaskOptions]) -> Callable[[_Decorated], _Deco
         if name in options:
             raise TypeError(f"task_options() does not take {name}; use @task({ours}=...)")
     check_keywords("task_options", options, _KEYWORDS)
+    check_jitter(options)
     merge_job_options({}, without_schedule(options))
 
     def decorate(task: _Decorated) -> _Decorated:

@@ -8,7 +8,7 @@ from datetime import datetime, timezone
 from typing import Any
 
 from .. import _headrace
-from .._headrace import Closed, Invalid
+from .._headrace import Closed, Invalid, _to_seconds
 from .._outbox_row import make_row
 from .._reports import Progress
 from .._task import Task
@@ -151,6 +151,7 @@ class Attempt:
         self._live().log.append(str(line))
 
     def keep(self, name: str, value: Any, timeout: Seconds = 5.0) -> bool:
+        _to_seconds(timeout, "timeout")
         _native._check_params({name: value})
         self._live().kept[name] = as_stored(value)
         return True
