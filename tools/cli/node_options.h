@@ -7,7 +7,6 @@
 
 namespace headrace::cli {
 
-// The port on which a daemon listens without --listen.
 void declare_node(Options& options);
 
 // Sets one option, unless the command line has set that option. kInvalid names the line.
