@@ -32,12 +32,24 @@ void close_classes(const pybind11::module_& module) {
   }
 }
 
+// Threads of the node find the GIL's state by the thread (PyGILState), and that is the main
+// interpreter's: in another one the import would wait for itself for ever. Sets the ImportError.
+bool refuses_this_interpreter() {
+  if (PyInterpreterState_Get() == PyInterpreterState_Main()) return false;
+  PyErr_SetString(PyExc_ImportError,
+                  "headrace works in the main interpreter only, and this is a sub-interpreter; "
+                  "under mod_wsgi, set WSGIApplicationGroup %{GLOBAL}");
+  return true;
+}
+
 }  // namespace
 
 // What Python calls to import the module; pybind11's goes by another name.
 #define PyInit__headrace init_by_pybind11
 PYBIND11_MODULE(_headrace, module) {
   using namespace headrace::python;
+  // Python 3.13 and later call PyInit__headrace() in the main interpreter, whichever one imports.
+  if (refuses_this_interpreter()) throw py::error_already_set();
   module.attr("__version__") = HEADRACE_VERSION;
   py::options options;
   options.disable_function_signatures();  // they show C++ types; the stubs have better ones
@@ -63,12 +75,6 @@ PYBIND11_MODULE(_headrace, module) {
 }
 #undef PyInit__headrace
 
-// Threads of the node find the GIL's state by the thread (PyGILState), and that is the main
-// interpreter's: in another one the import would wait for itself for ever.
 extern "C" PYBIND11_EXPORT PyObject* PyInit__headrace() {
-  if (PyInterpreterState_Get() == PyInterpreterState_Main()) return init_by_pybind11();
-  PyErr_SetString(PyExc_ImportError,
-                  "headrace works in the main interpreter only, and this is a sub-interpreter; "
-                  "under mod_wsgi, set WSGIApplicationGroup %{GLOBAL}");
-  return nullptr;
+  return refuses_this_interpreter() ? nullptr : init_by_pybind11();
 }

@@ -60,7 +60,7 @@ headrace\._(headrace|{PARTS})\.\w+
 headrace\._({PARTS})\.(?!Ext|_JobInbox|_Wakeups)\w+\.__init__
 (headrace\._jobs\.RunningJob\.__buffer__)?
 (headrace\._events\.Loan\.__buffer__)?
-headrace\._reports\.Tally
+(headrace\._reports\.Tally)?
 headrace\._types\.\w+
 headrace\.django\..*
 """
@@ -96,14 +96,16 @@ def test_a_sub_interpreter_is_told_that_it_cannot_import_headrace() -> None:
         """
         try:
             import _xxsubinterpreters as interpreters
+            like_mod_wsgi = interpreters.create(isolated=False)
         except ImportError:
             import _interpreters as interpreters
+            like_mod_wsgi = interpreters.create("legacy")
         import headrace  # here it works
-        interpreters.run_string(interpreters.create(), '''
+        interpreters.run_string(like_mod_wsgi, '''
         try:
             import headrace
         except ImportError as error:
-            print(error)
+            print(error, flush=True)
         '''.replace("        ", ""))
         """,
         timeout=20,
