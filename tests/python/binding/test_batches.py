@@ -162,7 +162,7 @@ def test_a_signal_handler_may_publish_while_a_publish_waits(tmp_path: Path) -> N
             sender = threading.Thread(target=os.kill, args=(os.getpid(), signal.SIGUSR1))
             sender.start()
             # With a timeout, the event is dropped if a busy machine keeps the callback waiting for 0.8 s.
-            print(node.publish("t", payload=bytes(200 << 10), timeout=None).dropped)
+            print(node.publish("t", payload=bytes(200 << 10), timeout=None).dropped, flush=True)
             sender.join()
             while not told:
                 time.sleep(0.005)

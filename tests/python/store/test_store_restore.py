@@ -79,6 +79,7 @@ def test_the_jobs_of_a_backup_are_listed_as_a_node_lists_them(host):
 @pytest.mark.parametrize("release", [".", "0.2.0"])
 def test_the_jobs_in_a_store_of_a_release_are_listed(host, release):
     with tarfile.open(RELEASED / release / "data.tar.gz") as archive:
+        archive.extraction_filter = lambda entry, _: entry
         archive.extractall(host.home() / "old")
     data = host.home() / "old" / "data"
     listed = ask(host, "job", "list", "--data", data)
