@@ -1,7 +1,6 @@
 # What the program `headrace node` adds to a node: kept registrations and their actions. No library
 # that is installed needs it, so tools/ adds this folder.
 find_package(nlohmann_json REQUIRED)
-find_path(HEADRACE_TOML toml++/toml.h REQUIRED)  # headers only
 headrace_pkg_config(libcurl libcurl>=7.85)
 find_package(Boost 1.74 CONFIG REQUIRED)  # the headers of Beast
 
