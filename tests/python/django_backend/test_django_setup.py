@@ -9,7 +9,7 @@ from django_site import Site, postgresql, sqlite
 from processes import reserved_endpoint
 
 
-@pytest.fixture(params=["sqlite", "postgresql"])
+@pytest.fixture(params=["sqlite", pytest.param("postgresql", marks=pytest.mark.ci)])
 def site(request, tmp_path):
     if request.param == "sqlite":
         return Site(tmp_path)
