@@ -133,6 +133,7 @@ class Ledger final {
   };
   void expect_travel(const Travel& travel) { travel_ = travel; }
   std::set<NodeId> retired;
+  void rows_stored(const WriteBatch& batch);
   void rows_sent(wire::Reader& in);
   void left_set(MachineNumber host);
   const std::map<std::string, std::uint64_t>& travelled() const { return travelled_; }

@@ -3,6 +3,7 @@
 #include "core/job_store/parcel.h"
 #include "core/outbox/messages.h"
 #include "tools/sim/ledger.h"
+#include "tools/sim/story.h"
 
 namespace headrace::sim {
 
@@ -14,6 +15,18 @@ bool Ledger::is_promised(const Tracked& tracked) const {
   return is_shared(tracked) && !travel_->forced;
 }
 
+// A job gives up its order once a hand-over has put it into a parcel, even if that parcel never leaves.
+void Ledger::rows_stored(const WriteBatch& batch) {
+  if (!travel_) return;
+  for (const Changes changes(batch); const auto& [name, line] : changes.lines) {
+    for (const BytesView row : line.appended) {
+      const auto parcel = job::read_parcel(row);
+      if (!parcel || parcel->label.purpose != job::ParcelLabel::Purpose::kBequest) continue;
+      for (const auto& one : parcel->jobs) job(tag_of(one.params)).handed_over = true;
+    }
+  }
+}
+
 void Ledger::rows_sent(wire::Reader& in) {
   outbox::Rows rows;
   if (!travel_ || !outbox::read_message(in, rows) || rows.rows.empty()) return;
@@ -22,8 +35,6 @@ void Ledger::rows_sent(wire::Reader& in) {
   static constexpr std::array kPurposes{"jobs sent home", "jobs moved", "jobs handed over"};
   travelled_[kPurposes.at(static_cast<std::size_t>(parcel->label.purpose))] += parcel->jobs.size();
   travelled_["unique keys moved"] += parcel->label.keys.size();
-  if (parcel->label.purpose != job::ParcelLabel::Purpose::kBequest) return;
-  for (const auto& one : parcel->jobs) job(tag_of(one.params)).handed_over = true;
 }
 
 // By what is on record at all owners, as this one dispatches.

@@ -25,7 +25,10 @@ std::size_t index(wire::Lane lane) { return static_cast<std::size_t>(lane); }
 }  // namespace
 
 void Machine::carry_out(TurnOutput output) {
-  for (auto& commit : output.commits) submit(std::move(commit));
+  for (auto& commit : output.commits) {
+    world_.ledger.rows_stored(commit.batch);
+    submit(std::move(commit));
+  }
   for (auto& read : output.reads) process_->reads.push_back(std::move(read));
   submit_reads();
   const auto life = life_;

@@ -236,6 +236,19 @@ bool World::views_agree(bool tell) {
   return agree;
 }
 
+// A disk can fail during the lookup. Its node then starts again, and must still have the job.
+void World::ask_finally(MachineNumber owner, Tag tag) {
+  machine(owner).get(*ledger_.job(tag).id, [this, owner, tag](const Result<Answer>& answer) {
+    if (answer) return ledger_.final_info(tag, std::get<JobInfo>(*answer));
+    if (answer.error().code != Code::kStore) return ledger_.final_info(tag, fail(answer.error()));
+    ++lookups_to_repeat_;
+    events_.after(kRest / 2, [this, owner, tag] {
+      --lookups_to_repeat_;
+      ask_finally(owner, tag);
+    });
+  });
+}
+
 // Asks for every job that was acknowledged, then listens to the silence.
 void World::finish() {
   // A disk that was to fail at its next write may do so only now: then the silence begins anew.
@@ -250,10 +263,7 @@ void World::finish() {
     if (travels() && ended_at_retired(*tracked.id)) continue;
     const auto owner = travels() ? 0 : tracked.owner.value_or(tracked.adder);
     if (!machine(owner).up() || !machine(owner).plan().has_store) continue;
-    machine(owner).get(*tracked.id, [this, tag = tracked.plan.tag](const Result<Answer>& answer) {
-      if (!answer) return ledger_.final_info(tag, fail(answer.error()));
-      ledger_.final_info(tag, std::get<JobInfo>(*answer));
-    });
+    ask_finally(owner, tracked.plan.tag);
   }
   events_.run_until(events_.now() + kRest + 10 * scenario_.disk.sync);
   for (const auto& one : machines_) {
@@ -280,6 +290,7 @@ void World::finish() {
                      "m" + std::to_string(one->plan().number) + " could not read a frame");
     }
   }
+  if (lookups_to_repeat_ > 0) ledger_.broken(Check::kAnswers, "a store fails each look at a job");
   ledger_.final_rows();
 }
 

@@ -50,6 +50,7 @@ class World final {
   void settle();
   bool settled();
   bool views_agree(bool tell);
+  void ask_finally(MachineNumber owner, Tag tag);
   void finish();
   Report report() const;
 
@@ -127,6 +128,7 @@ class World final {
   std::unique_ptr<ReplicaSet> set_;              // likewise
   std::vector<bool> gone_;  // left for good
   unsigned adds_waiting_ = 0;
+  unsigned lookups_to_repeat_ = 0;
 };
 
 }  // namespace headrace::sim
