@@ -212,7 +212,9 @@ TEST_CASE("A node does not retire with the unique keys of a queue that is moving
                  Catch::Contains("--force"));
   const bool forced = GENERATE(false, true);
   if (forced) {
-    REQUIRE(w.headway(w.owner, call::MoveQueue{{}, "default", w.owner.id(), true}));
+    REQUIRE(w.headway(w.owner, call::HandOver{call::HandOver::Step::kStay}));
+    const call::MoveQueue force{{}, "default", w.owner.id(), true};
+    REQUIRE(w.headway(w.owner, force).value().awaited.empty());
   } else {
     w.other.cut = false;
   }
