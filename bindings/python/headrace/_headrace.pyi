@@ -65,8 +65,7 @@ def _options_to_join(endpoint: str | None, /, **node_keywords: Any) -> dict[str,
 def _to_seconds(duration: Seconds, what: str, /) -> float:
     """Reads a duration as every argument does, or raises `Invalid` with the name `what`."""
 
-def _complete_address(address: str, /) -> str:
-    """Adds the scheme, the host or the port that an address leaves out. It checks nothing."""
+def _complete_address(address: str, /) -> str: ...
 
 # Opens the node of a worker process. See nodes/runtime/supervisor.h.
 def _open_supervised(

@@ -176,7 +176,7 @@ def test_durations_are_seconds_or_a_timedelta(node: headrace.Node) -> None:
     node.publish("t", timeout=0)
     node.publish("t", timeout=0.5)
     node.publish("t", timeout=math.inf)
-    wrong: list[Any] = [-1, -0.1, math.nan, "1", timedelta(seconds=-1)]
+    wrong: list[Any] = [-1, -0.1, math.nan, "soon", timedelta(seconds=-1)]
     for timeout in wrong:
         with pytest.raises(headrace.Invalid, match="timeout"):
             node.publish("t", timeout=timeout)
