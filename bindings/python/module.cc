@@ -33,14 +33,11 @@ void close_classes(const pybind11::module_& module) {
 }
 
 // Threads of the node find the GIL's state by the thread (PyGILState), and that is the main
-// interpreter's: in another one the import would wait for itself for ever. Sets the ImportError.
-bool refuses_this_interpreter() {
-  if (PyInterpreterState_Get() == PyInterpreterState_Main()) return false;
-  PyErr_SetString(PyExc_ImportError,
-                  "headrace works in the main interpreter only, and this is a sub-interpreter; "
-                  "under mod_wsgi, set WSGIApplicationGroup %{GLOBAL}");
-  return true;
-}
+// interpreter's: in another one the import would wait for itself for ever.
+bool is_main_interpreter() { return PyInterpreterState_Get() == PyInterpreterState_Main(); }
+constexpr const char* kMainInterpreterOnly =
+    "headrace works in the main interpreter only, and this is a sub-interpreter; "
+    "under mod_wsgi, set WSGIApplicationGroup %{GLOBAL}";
 
 }  // namespace
 
@@ -49,7 +46,7 @@ bool refuses_this_interpreter() {
 PYBIND11_MODULE(_headrace, module) {
   using namespace headrace::python;
   // Python 3.13 and later call PyInit__headrace() in the main interpreter, whichever one imports.
-  if (refuses_this_interpreter()) throw py::error_already_set();
+  if (!is_main_interpreter()) throw py::import_error(kMainInterpreterOnly);
   module.attr("__version__") = HEADRACE_VERSION;
   py::options options;
   options.disable_function_signatures();  // they show C++ types; the stubs have better ones
@@ -76,5 +73,7 @@ PYBIND11_MODULE(_headrace, module) {
 #undef PyInit__headrace
 
 extern "C" PYBIND11_EXPORT PyObject* PyInit__headrace() {
-  return refuses_this_interpreter() ? nullptr : init_by_pybind11();
+  if (is_main_interpreter()) return init_by_pybind11();
+  PyErr_SetString(PyExc_ImportError, kMainInterpreterOnly);
+  return nullptr;
 }
