@@ -2,6 +2,8 @@
 
 #include <cstdio>
 
+#include "core/base/utc_offset.h"
+
 namespace headrace {
 namespace {
 
@@ -18,26 +20,22 @@ int number(std::string_view text, std::size_t at, std::size_t digits) {
 
 bool has(std::string_view text, std::size_t at, char c) { return at < text.size() && text[at] == c; }
 
-// Seconds east of UTC of the zone that starts at `at` and ends the text; false if there is none.
-// Beyond RFC 3339, `date` writes " +0100", and PostgreSQL writes "+01" and, for old dates, "+00:53:28".
-bool zone(std::string_view text, std::size_t at, int& seconds) {
-  seconds = 0;
-  if (has(text, at, ' ')) ++at;
-  if ((has(text, at, 'Z') || has(text, at, 'z')) && text.size() == at + 1) return true;
-  if (!has(text, at, '+') && !has(text, at, '-')) return false;
-  const auto offset = text.substr(at + 1);
+}  // namespace
+
+std::optional<std::chrono::seconds> parse_utc_offset(std::string_view text) {
+  if (has(text, 0, ' ')) text.remove_prefix(1);
+  if (text == "Z" || text == "z") return std::chrono::seconds{0};
+  if (!has(text, 0, '+') && !has(text, 0, '-')) return {};
+  const auto offset = text.substr(1);
   const bool has_seconds = offset.size() == 8 && offset[2] == ':' && offset[5] == ':';
   const bool has_colon = has_seconds || (offset.size() == 5 && offset[2] == ':');
-  if (!has_colon && offset.size() != 2 && offset.size() != 4) return false;
+  if (!has_colon && offset.size() != 2 && offset.size() != 4) return {};
   const int hour = number(offset, 0, 2);
   const int minute = offset.size() == 2 ? 0 : number(offset, has_colon ? 3 : 2, 2);
   const int second = has_seconds ? number(offset, 6, 2) : 0;
-  if (hour < 0 || hour > 23 || minute < 0 || minute > 59 || second < 0 || second > 59) return false;
-  seconds = (hour * 3600 + minute * 60 + second) * (text[at] == '-' ? -1 : 1);
-  return true;
+  if (hour < 0 || hour > 23 || minute < 0 || minute > 59 || second < 0 || second > 59) return {};
+  return std::chrono::seconds{(hour * 3600 + minute * 60 + second) * (text[0] == '-' ? -1 : 1)};
 }
-
-}  // namespace
 
 std::string format_rfc3339(WallTime time) {
   const auto day = std::chrono::floor<std::chrono::days>(time);
@@ -80,10 +78,10 @@ Result<WallTime> parse_rfc3339(std::string_view text) {
     for (; at < text.size() && text[at] >= '0' && text[at] <= '9'; ++at, unit /= 10) micros += (text[at] - '0') * unit;
     if (at == first || at - first > 9) return refuse();
   }
-  int east = 0;
-  if (!zone(text, at, east)) return refuse();
+  const auto east = parse_utc_offset(text.substr(at));
+  if (!east) return refuse();
   return std::chrono::sys_days{date} + std::chrono::hours{hour} + std::chrono::minutes{minute} +
-         std::chrono::seconds{second - east} + Micros{micros};
+         std::chrono::seconds{second} - *east + Micros{micros};
 }
 
 }  // namespace headrace

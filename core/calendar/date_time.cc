@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <string>
 
+#include "core/base/utc_offset.h"
 #include "core/calendar/local_time.h"
 #include "core/calendar/text.h"
 
@@ -57,19 +58,7 @@ std::optional<Micros> take_time_of_day(std::string_view& text) {
 }
 
 std::optional<chrono::seconds> offset_of(std::string_view text) {
-  take(text, " ");
-  if (text == "z" || text == "utc") return chrono::seconds{0};
-  const bool west = take(text, "-");
-  if (!west && !take(text, "+")) return {};
-  const auto hours = take_below(text, 24);
-  std::optional<unsigned> minutes = 0;
-  const bool has_colon = take(text, ":");
-  if (has_colon || !text.empty()) minutes = take_below(text, 60);
-  std::optional<unsigned> seconds = 0;
-  if (has_colon && take(text, ":")) seconds = take_below(text, 60);
-  if (!hours || !minutes || !seconds || !text.empty()) return {};
-  const chrono::seconds offset{*hours * 3600 + *minutes * 60 + *seconds};
-  return west ? -offset : offset;
+  return text == "utc" || text == " utc" ? chrono::seconds{0} : parse_utc_offset(text);
 }
 
 tl::unexpected<Error> no_time(const std::string& why) {

@@ -79,7 +79,7 @@ def test_unfinished_requests_block_neither_others_nor_the_shutdown(tmp_path: Pat
         def begin(request: bytes) -> None:
             links.enter_context(socket.create_connection(daemon.address)).sendall(request)
 
-        for _ in range(8):  # One for each thread.
+        for _ in range(8):
             begin(b"GET /healthz HT")
         assert daemon.get("/healthz") == OK
         begin(b"GET /healthz HT")
