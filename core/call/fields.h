@@ -172,6 +172,13 @@ class Put final {
     if (value == usual) needed_ = needed, end_ = end;  // unless one behind it is needed
     return *this;
   }
+  // Like later(), for a field of any type, which `field` names. The field is left out unless it is set.
+  Put& later_if(bool is_set, const auto& field) {
+    const auto needed = needed_, end = end_;
+    field();
+    if (!is_set) needed_ = needed, end_ = end;
+    return *this;
+  }
   template <typename T>
   Put& maybe(std::optional<T> value) {
     return value ? one(*value) : wrote(writer_.nil());
@@ -377,6 +384,10 @@ class Get final {
     } else {
       return number(value);
     }
+  }
+  Get& later_if(bool /*is_set*/, const auto& field) {
+    if (more()) field();
+    return *this;
   }
   template <typename T>
   Get& maybe(std::optional<T>& value) {

@@ -42,10 +42,19 @@ struct ReplicaView {
     bool full = false;
     std::uint64_t lag_entries = 0, lag_bytes = 0;
     std::string other_set{};  // The name of the set that it hosts instead.
+    // Release 0.3 does not measure the following fields.
+    std::uint64_t lag_millis = 0;  // How long the host takes to store what the primary appends.
+    std::uint64_t disk_wait_millis = 0;  // The age of its oldest unfinished write.
+    std::vector<NodeId> unreached{};     // The hosts that do not answer its probes.
+    bool misses_node = false;            // Its messages do not reach the set's node.
+    bool wrong_clock = false;            // Its clock disagrees with the clocks of a quorum.
 
     void fields(auto& f) {
       f.id(id).text(name, limits::kNameBytes).flag(voter).flag(in_touch).flag(copying).flag(full);
       f.number(lag_entries).number(lag_bytes).text(other_set, limits::kNameBytes);
+      f.later(lag_millis, std::uint64_t{0}).later(disk_wait_millis, std::uint64_t{0});
+      f.later_if(!unreached.empty(), [&] { f.ids(unreached, limits::kReplicaHosts); });
+      f.later(misses_node, false).later(wrong_clock, false);
     }
   };
 
@@ -61,13 +70,14 @@ struct ReplicaView {
   bool open = false;             // The set's node runs at this host.
   bool changing = false;         // The last change of `hosts` or `phase` is not committed yet.
   std::vector<Host> hosts{};
+  std::uint64_t last_term = 0;  // Of the entry at `last_index`. Release 0.3 reports 0.
 
   void fields(auto& f) {
     f.number(state, static_cast<std::uint64_t>(State::kRecovering));
     f.text(trouble, limits::kErrorBytes).id(set).text(name, limits::kNameBytes).number(generation);
     f.number(phase, static_cast<std::uint64_t>(SetPhase::kDissolving));
     f.number(term).number(last_index).id(primary).flag(open).flag(changing);
-    f.list(hosts, limits::kReplicaHosts);
+    f.list(hosts, limits::kReplicaHosts).later(last_term, std::uint64_t{0});
   }
 };
 

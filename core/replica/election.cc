@@ -72,8 +72,8 @@ void Election::on_request(const NodeId& from, const Head& head, const VoteReques
   const bool is_free =
       pre_vote ? head.term >= ballot.term
                : head.term == ballot.term && (ballot.vote.is_zero() || ballot.vote == head.from);
-  const bool up_to_date = std::pair(request.last_term, request.last) >=
-                          std::pair(self_.log.last_term(), self_.log.last());
+  const bool up_to_date =
+      LogEnd{request.last_term, request.last} >= LogEnd{self_.log.last_term(), self_.log.last()};
   const VoteReply reply{pre_vote, head.term, !protects_lease && is_free && up_to_date,
                         self_.hears_primary() ? self_.primary : NodeId{}};
   if (pre_vote || !reply.granted) return self_.send(from, head.from, reply);

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <algorithm>
+#include <compare>
 #include <cstdint>
 #include <functional>
 #include <string>
@@ -22,6 +23,14 @@ using ReplicaId = Id128<struct ReplicaTag>;
 
 // No real term or index comes near this bound, which keeps sums of decoded numbers from wrapping.
 inline constexpr std::uint64_t kHighestNumber = UINT64_MAX / 4;
+
+// The last entry of a log. Of two logs, the one with the greater end is more recent.
+struct LogEnd {
+  Term term = 0;
+  Index index = 0;
+
+  auto operator<=>(const LogEnd&) const = default;
+};
 
 struct Member {
   NodeId host{};

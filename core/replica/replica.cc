@@ -294,7 +294,8 @@ call::ReplicaView Replica::view() const {
                          .term = self_.ballot.term,
                          .last_index = self_.log.last(),
                          .primary = primary,
-                         .changing = self_.log.is_changing()};
+                         .changing = self_.log.is_changing(),
+                         .last_term = self_.log.last_term()};
   view.state = primary.is_zero() ? State::kElecting : State::kBackup;
   if (self_.is_blank()) view.state = State::kEmpty;
   if (backup_.copy().is_active()) view.state = State::kCopying;

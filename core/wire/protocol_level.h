@@ -37,6 +37,8 @@ enum class Feature : std::uint8_t {
   kWorkerPauses = 3,
   kRemoteOutbox = 3,
   kDurableReaders = 3,
+
+  kReplicaProgress = 4,  // A host of a replica set measures disks, links and clocks.
 };
 
 // A level above kProtocolLevel supports every feature, and kUnknownLevel supports none.

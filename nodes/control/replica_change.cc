@@ -39,11 +39,6 @@ bool may_pass(const Error& error) {
          error.code == Code::kUnreachable || error.code == Code::kOutcomeUnknown;
 }
 
-bool has_intact_replica(const call::ReplicaView& view) {
-  return view.state == ReplicaState::kPrimary || view.state == ReplicaState::kBackup ||
-         view.state == ReplicaState::kElecting;
-}
-
 bool has_quorum_online(const ReplicaSetInfo& set) {
   const auto online = std::ranges::count_if(set.hosts, [](const ReplicaInfo& host) {
     return host.voter &&
@@ -349,37 +344,7 @@ Result<ReplicaSetInfo> ReplicaChange::promote(const std::string& name, const std
   });
 }
 
-Result<ReplicaChange::Host> ReplicaChange::survivor(const std::string& name) const {
-  if (!name.empty()) {
-    const auto member = find_running_store(survey_, name);
-    if (!member) return fail(member.error());
-    if (survey_.view(member->id, set_.info.id) != nullptr) return Host{member->id, member->name};
-    return fail(Code::kInvalid, "node " + printable(member->name) + " reports no replica of " +
-                                    set_.info.name + "; choose a host that still has its disk");
-  }
-  std::vector<Host> survivors;
-  std::optional<Host> best;
-  std::uint64_t longest = 0;
-  for (const ReplicaInfo& host : set_.info.hosts) {
-    const call::ReplicaView* view = survey_.view(host.id, set_.info.id);
-    if (view == nullptr || view->generation != set_.view.generation) continue;
-    survivors.push_back({host.id, host.name});
-    if (!has_intact_replica(*view) || (best && view->last_index <= longest)) continue;
-    best = survivors.back();
-    longest = view->last_index;
-  }
-  if (best) return *best;
-  if (survivors.size() == 1) return survivors.front();
-  if (survivors.empty()) {
-    return fail(Code::kUnreachable, "no host of the replica set " + set_.info.name +
-                                        " answers; start a host, or restore one from a backup");
-  }
-  return fail(Code::kInvalid, "no host of the replica set " + set_.info.name +
-                                  " has an intact replica; name the host whose damaged or " +
-                                  "restored replica is the most recent");
-}
-
-ReplicaChange::Step ReplicaChange::begin_recovery(const std::string& name, Host& host) {
+ReplicaChange::Step ReplicaChange::begin_recovery(const std::string& name, RecoveryPlan& plan) {
   const Error works{Code::kInvalid, "the replica set " + set_.info.name +
                                         " has a primary, so it needs no recovery; replace a lost " +
                                         "host with `headrace replicas remove` and `add`"};
@@ -392,28 +357,32 @@ ReplicaChange::Step ReplicaChange::begin_recovery(const std::string& name, Host&
   }
   if (quorum && runtime::mono_now() - started_ < kObstacleLasts)
     return waiting_for("an election, because a quorum of the hosts is online");
-  auto chosen = survivor(name);
-  if (!chosen) return fail(chosen.error());
-  host = std::move(*chosen);
+  auto planned = plan_recovery(survey_, set_, name);
+  if (!planned) return fail(planned.error());
+  plan = std::move(*planned);
+  const Host& host = plan.host;
   generation_ = survey_.view(host.id)->generation;
   return send(host.id, How::kRecover, {host}, printable(host.name) + " to recover the set");
 }
 
 Result<ReplicaSetInfo> ReplicaChange::recover(const std::string& name, const std::string& host) {
   if (auto begun = begin(name); !begun) return fail(begun.error());
-  Host chosen;
-  return repeat([&]() -> Step {
+  RecoveryPlan plan;
+  auto set = repeat([&]() -> Step {
+    const Host& chosen = plan.host;
     const call::ReplicaView* view = survey_.view(chosen.id, set_.info.id);
     const auto node = printable(chosen.name);
     if (view != nullptr && view->state == ReplicaState::kRecovering)
       return waiting_for(node + " to recover the set");
     if (view != nullptr && view->generation > generation_)
       return view->state == ReplicaState::kElecting ? waiting_for("an election") : until_served();
-    if (!accepted_) return begin_recovery(host, chosen);
+    if (!accepted_) return begin_recovery(host, plan);
     if (view == nullptr) return Pending({Code::kUnreachable, "node " + node + " does not answer"});
     return Pending({Code::kStore, "node " + node + " has not recovered the set: " +
                                       (view->trouble.empty() ? "see its log" : view->trouble)});
   });
+  if (set) set->warnings.insert(set->warnings.begin(), plan.warnings.begin(), plan.warnings.end());
+  return set;
 }
 
 Result<void> ReplicaChange::dissolve(const std::string& name, const std::string& heir) {

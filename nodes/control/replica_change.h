@@ -9,6 +9,7 @@
 #include <memory>
 #include <optional>
 
+#include "nodes/control/replica_recovery.h"
 #include "nodes/control/replica_survey.h"
 
 namespace headrace::control {
@@ -49,8 +50,7 @@ class ReplicaChange final {
   Pending until_replicated(const NodeId& host) const;
   Result<Host> host_to_remove(const std::string& name) const;
   Step leave(const Host& host);
-  Result<Host> survivor(const std::string& name) const;
-  Step begin_recovery(const std::string& name, Host& host);
+  Step begin_recovery(const std::string& name, RecoveryPlan& plan);
 
   std::weak_ptr<CallTarget> target_;
   Millis timeout_;

@@ -210,7 +210,7 @@ int run_replicas_recover(const Arguments& arguments) {
       "results that only the lost hosts had are lost, and finished jobs may run again. If a lost "
       "host can return, start that host instead.\n\n"
       "The surviving host NODE becomes the set's only host. By default, NODE is the survivor with "
-      "the longest log. NODE may also have a damaged replica, or one restored from a backup. "
+      "the most recent log. NODE may also have a damaged replica, or one restored from a backup. "
       "Afterwards, add hosts with \"headrace replicas add\".");
   options.positional("name");
   options.rest("host");

@@ -56,7 +56,7 @@ class Replicas:
         Work that only the lost hosts had is lost. Raises `Invalid` if the set has a primary.
 
         Args:
-            host: The survivor. By default, the host with the longest log.
+            host: The survivor. By default, the host with the most recent log.
         """
 
     def dissolve(self, name: str, heir: str, *, timeout: Seconds = 600.0) -> None:

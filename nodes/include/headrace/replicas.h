@@ -73,7 +73,8 @@ class Replicas {
                                  Millis timeout = Millis{30000});
   // For a set whose quorum is lost for good: restarts the set with one surviving host as its only
   // host. Work that only the lost hosts had is lost. An empty `host` means the surviving host with
-  // the longest log. kInvalid: the set has a primary.
+  // the most recent log. The warnings say which host was chosen, and what may be lost.
+  // kInvalid: the set has a primary.
   Result<ReplicaSetInfo> recover(const std::string& name, const std::string& host = {},
                                  Millis timeout = Millis{600000});
   // Hands the set's jobs and queues over to `heir`, and ends the set.

@@ -1,0 +1,28 @@
+// What the views of a set's hosts say about failures: how many hosts may fail, and from which host
+// a set without a quorum is recovered. The commands and the simulator both call these pure functions.
+#pragma once
+
+#include <vector>
+
+#include "core/replica/members.h"
+
+namespace headrace::replica {
+
+// Whether the host's disk or its replica has fallen behind by limits::kReplicaLateAfter.
+bool is_late(const call::ReplicaView::Host& host);
+// Whether a quorum can rely on this host: it votes, answers, has room and stores entries in time.
+bool is_dependable(const call::ReplicaView::Host& host);
+
+// How many hosts may fail, whichever they are, according to the view of a primary. The rest must
+// include a quorum of dependable hosts that all reach each other, and one with a correct clock.
+unsigned survivable_losses(const call::ReplicaView& primary);
+
+// Whether the host has opened its replica, and has found no damage.
+bool is_intact(const call::ReplicaView& view);
+// Of these views of one generation, the intact one with the most recent log. That log holds every
+// acknowledged entry of the others. Null if none is intact. kInvalid if the logs cannot be compared,
+// because a host of release 0.3 does not report the term of its last entry.
+Result<const call::ReplicaView*> most_recent_log(
+    const std::vector<const call::ReplicaView*>& survivors);
+
+}  // namespace headrace::replica
