@@ -17,16 +17,24 @@ void Backup::on_heartbeat(const NodeId& from, const Head& head, const Heartbeat&
   answer(from, head, heartbeat);
 }
 
+bool Backup::has_diverged_from(const Heartbeat& heartbeat) const {
+  return !self_.is_blank() && heartbeat.position &&
+         has_diverged(self_.log, *heartbeat.position, false);
+}
+
 void Backup::answer(const NodeId& from, const Head& head, const Heartbeat& heartbeat) {
   // The answer to a heartbeat of another term must not extend a lease.
   const Nanos sent = head.term == self_.ballot.term ? heartbeat.sent : Nanos::min();
+  Condition condition = self_.condition();
+  condition.diverged = has_diverged_from(heartbeat);
   self_.send(from, head.from,
              HeartbeatReply{.addressed = head.to,
                             .sent = sent,
                             .blank = self_.is_blank(),
                             .room = self_.room,
                             .applied = self_.log.applied(),
-                            .copy = copy_.progress()});
+                            .copy = copy_.progress(),
+                            .condition = std::move(condition)});
 }
 
 // How much has arrived of the entry after `index`.

@@ -14,6 +14,7 @@ class Backup final {
   void on_append(const NodeId& from, const Head& head, Append append);
   // Also answers a heartbeat of an earlier term or for another replica ID, to tell the sender so.
   void answer(const NodeId& from, const Head& head, const Heartbeat& heartbeat);
+  bool has_diverged_from(const Heartbeat& heartbeat) const;
 
   CopyReceiver& copy() { return copy_; }
   const CopyReceiver& copy() const { return copy_; }

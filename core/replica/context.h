@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "core/base/check.h"
 #include "core/base/random.h"
 #include "core/replica/log.h"
 #include "core/replica/messages.h"
@@ -12,8 +13,14 @@
 
 namespace headrace::replica {
 
+// For a message or a view.
+inline std::uint64_t whole_millis(Nanos span) {
+  return static_cast<std::uint64_t>(std::clamp<Nanos::rep>(span / Millis{1}, 0, UINT32_MAX));
+}
+
 struct Context {
-  explicit Context(Options given) : options(std::move(given)), random(options.seed) {}
+  explicit Context(Options given)
+      : options(std::move(given)), random(options.seed), clocks(options.host) {}
 
   // A blank replica has no store and no log. It never votes, and waits for a copy.
   bool is_blank() const { return blank.has_value(); }
@@ -23,10 +30,25 @@ struct Context {
   // A primary may hold a lease that rests on this replica.
   bool hears_primary() const { return turn.mono < heard_at + limits::kReplicaSilence; }
 
+  ClockReading read_clock() const { return clocks.read(turn, config()); }
+  bool has_wrong_clock(const NodeId& host) const { return clocks.is_wrong(turn, config(), host); }
+  Nanos disk_wait() const { return writing_since == kNever ? Nanos{} : turn.mono - writing_since; }
+  Condition condition() const {
+    return {position_of(log), false, read_clock(), whole_millis(disk_wait()), unreached};
+  }
+  call::ReplicaView::Host describe() const {
+    return {.id = options.host,
+            .in_touch = !is_blank(),
+            .full = !room,
+            .disk_wait_millis = whole_millis(disk_wait()),
+            .unreached = unreached};
+  }
+
   void save_ballot() {
     if (!blank) put_row(turn.batch(Level::kDisk), ballot);
   }
   void enter_term(Term term, const ReplicaId& vote = {}) {
+    HEADRACE_CHECK(term > ballot.term);
     ballot.term = term;
     ballot.vote = vote;
     primary = {};
@@ -54,6 +76,7 @@ struct Context {
 
   Options options;
   Random random;
+  Clocks clocks;
   Turn turn;
   BallotRow ballot;
   Log log;
@@ -62,6 +85,9 @@ struct Context {
   NodeId primary;       // Of this term, if known.
   MonoTime heard_at{};  // When a primary was last heard, or else when this replica started.
   bool room = true;
+  bool node_is_open = false;        // The set's node runs at this host.
+  std::vector<NodeId> unreached;    // The members that do not answer probes.
+  MonoTime writing_since = kNever;  // When the oldest unfinished write began.
   // The last number given to an Append or a copy. All feeds share the series, because a member that
   // is removed and added again gets a new feed, and must not take a new copy for the rest of an old one.
   std::uint64_t serial = 0;

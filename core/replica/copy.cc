@@ -20,16 +20,18 @@ CopySender::CopySender(Context& context, Member to, std::uint64_t number)
       progress_at_(context.turn.mono),
       repeat_at_(progress_at_ + kRepeatPiecesAfter) {}
 
-void CopySender::on_progress(const CopyProgress& progress) {
+bool CopySender::on_progress(const CopyProgress& progress) {
   const bool possible = progress.copy == number_ && progress.written <= progress.received &&
                         progress.received <= progress_.written + pieces_.size();
-  if (!possible) return;
-  if (progress.received <= progress_.received && progress.written <= progress_.written) return;
+  if (!possible) return false;
+  if (progress.received <= progress_.received && progress.written <= progress_.written)
+    return false;
   for (; progress_.written < progress.written; ++progress_.written) pieces_.pop_front();
   progress_.received = std::max(progress_.received, progress.received);
   sent_ = std::max(sent_, progress_.received);
   progress_at_ = self_.turn.mono;
   repeat_at_ = progress_at_ + kRepeatPiecesAfter;
+  return true;
 }
 
 void CopySender::pump() {

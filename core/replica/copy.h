@@ -19,7 +19,8 @@ class CopySender final {
  public:
   CopySender(Context& context, Member to, std::uint64_t number);
 
-  void on_progress(const CopyProgress& progress);
+  // Returns whether the receiver has come further.
+  bool on_progress(const CopyProgress& progress);
   // Reads and sends as much as the window allows.
   void pump();
 

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "core/replica/survival.h"
+
 namespace headrace::replica {
 namespace {
 
@@ -19,7 +21,7 @@ void Feed::beat(Index trim) {
   const Log& log = self_.log;
   self_.send(member_.host, member_.replica,
              Heartbeat{self_.config().name, self_.turn.mono.time_since_epoch(), match_,
-                       log.term_at(match_), log.committed(), trim});
+                       log.term_at(match_), log.committed(), trim, position_of(log)});
 }
 
 void Feed::on_reply(const Head& head, const HeartbeatReply& reply) {
@@ -32,12 +34,14 @@ void Feed::on_reply(const Head& head, const HeartbeatReply& reply) {
     confirmed_at_ = MonoTime::min();
     return;
   }
-  if (sent < confirmed_at_ || stranger_) return;
+  if (sent < confirmed_at_ || stranger_ || diverged_) return;
   confirmed_at_ = sent;
+  condition_ = reply.condition;
+  if (condition_) self_.clocks.record(self_.turn, member_.host, sent, condition_->clock);
   room_ = reply.room;
   needs_copy_ = needs_copy_ || reply.blank;
   if (!copy_) return;
-  copy_->on_progress(reply.copy);
+  on_reply(reply.copy);
   if (!copy_->is_complete_at(reply.applied)) return;
   holds_log_until_ = self_.turn.mono + limits::kReplicaCopyStall;
   needs_copy_ = false;
@@ -46,10 +50,18 @@ void Feed::on_reply(const Head& head, const HeartbeatReply& reply) {
 }
 
 void Feed::on_reply(const CopyProgress& progress) {
-  if (copy_) copy_->on_progress(progress);
+  if (copy_ && copy_->on_progress(progress)) lag_.on_progress(self_.turn.mono);
+}
+
+void Feed::on_divergence() {
+  diverged_ = true;
+  confirmed_at_ = MonoTime::min();
+  needs_copy_ = false;
+  copy_.reset();
 }
 
 void Feed::on_reply(const AppendReply& reply) {
+  if (diverged_) return;
   const Log& log = self_.log;
   const bool current = reply.serial > outdated_ && reply.serial <= self_.serial && !copy_;
   if (!reply.accepted) {
@@ -61,12 +73,15 @@ void Feed::on_reply(const AppendReply& reply) {
   if (reply.index > log.last()) return;
   if (reply.index > match_ && self_.turn.mono < holds_log_until_)
     holds_log_until_ = self_.turn.mono + limits::kReplicaCopyStall;
+  if (reply.index > match_) lag_.on_progress(self_.turn.mono);
   match_ = std::max(match_, reply.index);
   if (!current) return;
   probing_ = false;
   probe_at_ = self_.turn.mono + limits::kReplicaHeartbeat;
-  for (; !in_flight_.empty() && in_flight_.front().first <= reply.serial; in_flight_.pop_front())
+  for (; !in_flight_.empty() && in_flight_.front().first <= reply.serial; in_flight_.pop_front()) {
     bytes_in_flight_ -= in_flight_.front().second;
+    lag_.on_progress(self_.turn.mono);
+  }
   if (has_caught_up()) holds_log_until_ = MonoTime::min();
 }
 
@@ -82,6 +97,7 @@ void Feed::go_back(Index index, std::uint64_t offset) {
 }
 
 void Feed::pump() {
+  lag_.follow(self_.turn.mono, match_, self_.log.last());
   if (needs_copy_) return pump_copy();
   if (!in_touch()) return;
   const Log& log = self_.log;
@@ -153,17 +169,23 @@ bool Feed::has_caught_up() const {
 
 Index Feed::may_trim(Index limit) const {
   if (copy_) return copy_->needs();
-  if (needs_copy_ || stranger_ || member_.replica.is_zero()) return self_.log.last();
+  if (needs_copy_ || stranger_ || diverged_ || member_.replica.is_zero()) return self_.log.last();
   return self_.turn.mono < holds_log_until_ ? match_ : std::max(match_, limit);
 }
 
-void Feed::describe(call::ReplicaView::Host& host) const {
-  host.in_touch = in_touch();
-  host.copying = copy_ != nullptr;
-  host.full = !room_;
-  host.lag_entries = self_.log.last() - std::max(match_, self_.log.base());
-  host.lag_bytes = self_.log.bytes_after(match_);
-  host.other_set = other_set_;
+call::ReplicaView::Host Feed::describe() const {
+  return {.id = member_.host,
+          .in_touch = in_touch(),
+          .copying = copy_ != nullptr,
+          .full = !room_,
+          .lag_entries = self_.log.last() - std::max(match_, self_.log.base()),
+          .lag_bytes = self_.log.bytes_after(match_),
+          .other_set = other_set_,
+          .lag_millis = whole_millis(lag_.at(self_.turn.mono)),
+          .disk_wait_millis = condition_ ? condition_->disk_wait_millis : 0,
+          .unreached = condition_ ? condition_->unreached : std::vector<NodeId>()};
 }
+
+bool Feed::keeps_up() const { return in_touch() && !is_late(describe()); }
 
 }  // namespace headrace::replica

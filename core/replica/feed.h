@@ -11,6 +11,7 @@
 
 #include "core/replica/context.h"
 #include "core/replica/copy.h"
+#include "core/replica/lag.h"
 
 namespace headrace::replica {
 
@@ -22,6 +23,8 @@ class Feed final {
   void on_reply(const Head& head, const HeartbeatReply& reply);
   void on_reply(const AppendReply& reply);
   void on_reply(const CopyProgress& progress);
+  // The member's history differs from the primary's, so the member counts for nothing.
+  void on_divergence();
   // Sends what is due. Once a turn.
   void pump();
 
@@ -32,6 +35,11 @@ class Feed final {
   bool in_touch() const { return self_.turn.mono < confirmed_at_ + limits::kReplicaLease; }
   bool has_room() const { return room_; }
   bool has_caught_up() const;
+  // It answers, and its disk and its replica are not late.
+  bool keeps_up() const;
+  bool has_diverged() const { return diverged_; }
+  bool sends_probes() const { return condition_.has_value(); }
+  MonoTime stalled_since() const { return lag_.stalled_since(); }
   // The log may be trimmed up to here. `limit` is the index that the log's size limit demands.
   Index may_trim(Index limit) const;
   // The host has answered with another replica than the member's.
@@ -40,7 +48,7 @@ class Feed final {
     bool blank = false;
   };
   const std::optional<Stranger>& stranger() const { return stranger_; }
-  void describe(call::ReplicaView::Host& host) const;
+  call::ReplicaView::Host describe() const;
 
  private:
   void go_back(Index index, std::uint64_t offset = 0);
@@ -54,6 +62,9 @@ class Feed final {
   bool room_ = true;
   std::optional<Stranger> stranger_;
   std::string other_set_;
+  std::optional<Condition> condition_;  // From the last answer.
+  bool diverged_ = false;
+  Lag lag_;
 
   Index match_ = 0;
   Index sent_;                // The last entry that has been sent completely.

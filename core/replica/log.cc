@@ -75,6 +75,7 @@ void Log::push(Entry entry) {
 }
 
 void Log::append(WriteBatch& batch, Entry entry) {
+  HEADRACE_CHECK(entry.term() >= last_term());
   batch.put(entry_key(last() + 1), entry.sealed());
   push(std::move(entry));
 }

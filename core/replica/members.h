@@ -42,6 +42,18 @@ struct Member {
   void fields(auto& f) { f.id(host).text(name, limits::kNameBytes).id(replica).flag(voter); }
 };
 
+// The first entry of a term. After a rollback of a host's files, two primaries can have the same
+// term. The random ID tells their entries apart.
+struct TermStart {
+  Term term = 0;
+  Index index = 0;
+  std::uint32_t id = 0;  // Never 0.
+
+  bool operator==(const TermStart&) const = default;
+  void fields(auto& f) { f.number(term, kHighestNumber).number(index, kHighestNumber).number(id); }
+};
+inline constexpr std::size_t kRememberedTerms = 32;
+
 struct Config {
   NodeId set{};  // The ID of the set's node.
   std::string name{};
@@ -50,12 +62,15 @@ struct Config {
   NodeId heir{};  // Of Phase::kDissolving.
   std::vector<Member> members{};
   std::vector<NodeId> former{};  // Hosts that a recovery has left behind. They are told to stop.
+  // The latest terms of the log, in ascending order. Release 0.3 adds none, and drops the list.
+  std::vector<TermStart> terms{};
 
   bool operator==(const Config&) const = default;
   void fields(auto& f) {
     f.id(set).text(name, limits::kNameBytes).number(generation, kHighestNumber);
     f.number(phase, static_cast<std::uint64_t>(Phase::kDissolving)).id(heir);
     f.list(members, limits::kReplicaHosts).ids(former, limits::kReplicaHosts);
+    f.later_if(!terms.empty(), [&] { f.list(terms, kRememberedTerms); });
   }
 
   const Member* find(const NodeId& host) const {

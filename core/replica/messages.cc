@@ -40,7 +40,10 @@ std::optional<Message> decode(wire::Reader& in) {
 }
 
 wire::Lane lane_of(const Body& body) {
-  const bool bulk = std::holds_alternative<Append>(body) || std::holds_alternative<CopyPiece>(body);
+  const auto* probe = std::get_if<Probe>(&body);
+  const bool bulk = std::holds_alternative<Append>(body) ||
+                    std::holds_alternative<CopyPiece>(body) ||
+                    (probe != nullptr && probe->way != Probe::Way::kToNodeControl);
   return bulk ? wire::Lane::kData : wire::Lane::kControl;
 }
 

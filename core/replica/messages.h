@@ -6,6 +6,8 @@
 #include <optional>
 #include <variant>
 
+#include "core/replica/clocks.h"
+#include "core/replica/history.h"
 #include "core/replica/members.h"
 #include "core/wire/frame.h"
 
@@ -29,11 +31,13 @@ struct Heartbeat {
   Index match = 0;      // What the receiver has acknowledged.
   Term match_term = 0;  // 0 if the primary no longer knows.
   Index committed = 0;
-  Index trim = 0;  // No replica is to keep the entries up to here.
+  Index trim = 0;                      // No replica is to keep the entries up to here.
+  std::optional<Position> position{};  // Release 0.3 sends none.
 
   void fields(auto& f) {
     f.text(name, limits::kNameBytes).span(sent).number(match, kHighestNumber);
     f.number(match_term, kHighestNumber).number(committed).number(trim);
+    f.later_if(position.has_value(), [&] { f.maybe(position); });
   }
 };
 
@@ -42,6 +46,20 @@ struct CopyProgress {
   std::uint64_t copy = 0, received = 0, written = 0;
 
   void fields(auto& f) { f.number(copy).number(received).number(written); }
+};
+
+// What a host has measured about itself.
+struct Condition {
+  Position position{};
+  bool diverged = false;  // Its history differs from the history of the heartbeat's sender.
+  ClockReading clock{};
+  std::uint64_t disk_wait_millis = 0;  // The age of its oldest unfinished write.
+  std::vector<NodeId> unreached{};     // The hosts that do not answer its probes.
+
+  void fields(auto& f) {
+    f.one(position).flag(diverged).one(clock).number(disk_wait_millis, UINT32_MAX);
+    f.ids(unreached, limits::kReplicaHosts);
+  }
 };
 
 // The answer to a Heartbeat. It does not wait for the disk.
@@ -53,10 +71,12 @@ struct HeartbeatReply {
   Index applied = 0;
   CopyProgress copy{};
   std::string other_set{};  // If not empty, the host refuses, because it hosts this set.
+  std::optional<Condition> condition{};  // Release 0.3 sends none.
 
   void fields(auto& f) {
     f.id(addressed).span(sent).flag(blank).flag(room).number(applied).one(copy);
     f.text(other_set, limits::kNameBytes);
+    f.later_if(condition.has_value(), [&] { f.maybe(condition); });
   }
 };
 
@@ -117,10 +137,10 @@ struct TakeOver {
 
 // The receiver is to stop.
 struct Dismissal {
-  enum class Why : std::uint8_t { kRemoved, kReplaced, kDissolved, kSuperseded };
+  enum class Why : std::uint8_t { kRemoved, kReplaced, kDissolved, kSuperseded, kDiverged };
   Why why = Why::kRemoved;
 
-  void fields(auto& f) { f.number(why, static_cast<std::uint64_t>(Why::kSuperseded)); }
+  void fields(auto& f) { f.number(why, static_cast<std::uint64_t>(Why::kDiverged)); }
 };
 
 // A copy is a series of entries, each cut into pieces. The last entry is a Config.
@@ -137,9 +157,29 @@ struct CopyPiece {
   }
 };
 
+// Tests a link. The set's node passes the probes that it receives to its host, and sends no answer.
+struct Probe {
+  enum class Way : std::uint8_t { kToHost, kToNodeControl, kToNodeData };
+  Way way = Way::kToHost;
+  Nanos sent{};  // By the sender's clock.
+  Bytes padding{};
+
+  void fields(auto& f) {
+    f.number(way, static_cast<std::uint64_t>(Way::kToNodeData)).span(sent);
+    f.bin(padding, limits::kFrameBytes);
+  }
+};
+
+struct ProbeReply {
+  Nanos sent{};  // Probe::sent.
+  ClockReading clock{};
+
+  void fields(auto& f) { f.span(sent).one(clock); }
+};
+
 // Append only: the positions are part of the protocol.
 using Body = std::variant<Heartbeat, HeartbeatReply, Append, AppendReply, VoteRequest, VoteReply,
-                          TakeOver, Dismissal, CopyPiece, CopyProgress>;
+                          TakeOver, Dismissal, CopyPiece, CopyProgress, Probe, ProbeReply>;
 
 struct Message {
   Head head;

@@ -43,6 +43,7 @@ struct Output {
 struct Ending {
   enum class Why : std::uint8_t {
     kDamaged,     // Never use these files again. Keep them until a copy replaces them.
+    kDiverged,    // The set lacks entries of these files. Keep the files, and wait for a copy.
     kRemoved,     // With these three, the host has left the set.
     kDissolved,   //
     kSuperseded,  // The set has been recovered elsewhere. Keep the files.

@@ -20,10 +20,13 @@ Primary::Primary(Context& context)
       tell_former_at_(elected_at_) {
   self_.primary = self_.options.host;
   follow_config();
-  first_ = propose({});
+  const auto id = static_cast<std::uint32_t>(1 + self_.random.below(UINT32_MAX));
+  first_ = append(Entry(term_, with_new_term(self_.log, term_, id)));
 }
 
 Index Primary::append(Entry entry) {
+  HEADRACE_CHECK(term_ == self_.ballot.term);
+  appended_at_ = self_.turn.mono;
   self_.log.append(self_.turn.batch(Level::kDisk), std::move(entry));
   return self_.log.last();
 }
@@ -38,12 +41,22 @@ void Primary::on_reply(const NodeId& from, const Head& head, const Body& reply) 
   if (at == feeds_.end()) return;
   Feed& feed = at->second;
   const bool is_member = head.from == feed.replica();
+  // Such a member may have any term, and must not depose a primary that has a quorum.
+  if (is_member && finds_divergence(head, reply)) feed.on_divergence();
+  if (is_member && feed.has_diverged()) return;
   if (is_member && head.term > term_) return self_.enter_term(head.term);
   if (is_member && head.term < term_) return;
   if (const auto* beat = std::get_if<HeartbeatReply>(&reply)) return feed.on_reply(head, *beat);
   if (!is_member) return;
   if (const auto* appended = std::get_if<AppendReply>(&reply)) feed.on_reply(*appended);
   if (const auto* copied = std::get_if<CopyProgress>(&reply)) feed.on_reply(*copied);
+}
+
+bool Primary::finds_divergence(const Head& head, const Body& reply) const {
+  const auto* beat = std::get_if<HeartbeatReply>(&reply);
+  if (beat == nullptr || beat->blank || !beat->condition) return false;
+  return beat->condition->diverged ||
+         has_diverged(self_.log, beat->condition->position, head.term <= term_);
 }
 
 void Primary::on_vote_request(const NodeId& from, const Head& head) {
@@ -56,9 +69,15 @@ void Primary::on_vote_request(const NodeId& from, const Head& head) {
 void Primary::end_turn() {
   advance_commit();
   if (may_change()) tend_members();
-  if (self_.turn.mono >= beat_at_) beat();
+  const MonoTime now = self_.turn.mono;
+  if (now >= appended_at_ + limits::kReplicaIdleWrite && !feeds_.empty() && lease()) propose({});
+  if (now >= beat_at_) beat();
   if (disbanded_at_ != kNever) return;
-  for (auto& [host, feed] : feeds_) feed.pump();
+  for (auto& [host, feed] : feeds_) {
+    feed.pump();
+    node_reach_.expect(now, host, self_.node_is_open && feed.in_touch() && feed.sends_probes());
+  }
+  if (had_wrong_clock_) static_cast<void>(transfer({}));
   if (!transfer_ || transfer_->told) return;
   const Feed& heir = feeds_.at(transfer_->to);
   transfer_->told = heir.match() == self_.log.last();
@@ -98,6 +117,9 @@ void Primary::beat() {
     // A replica ID that has been replaced never becomes a member again.
     if (const auto& other = feed.stranger(); other && !other->blank && may_change())
       self_.send(host, other->replica, Dismissal{Dismissal::Why::kReplaced});
+    // The lease shows that a quorum shares this primary's history.
+    if (feed.has_diverged() && lease())
+      self_.send(host, feed.replica(), Dismissal{Dismissal::Why::kDiverged});
   }
   if (now < tell_former_at_) return;
   tell_former_at_ = now + kTellFormerEvery;
@@ -124,9 +146,38 @@ MonoTime Primary::lease_end() const {
 
 std::optional<Lease> Primary::lease() const {
   const MonoTime until = lease_end();
-  if (transfer_ || disbanded_at_ != kNever || self_.readable < first_ || self_.turn.mono >= until)
+  if (transfer_ || had_wrong_clock_ || disbanded_at_ != kNever || self_.readable < first_ ||
+      self_.turn.mono >= until)
     return {};
   return Lease{term_, until};
+}
+
+// The set's node reads the clock before it proposes, so nothing that follows from a wrong time is
+// committed. The primary stays in office without a lease, because its log may be the only complete one.
+void Primary::check_clock() {
+  if (had_wrong_clock_ || !self_.has_wrong_clock(self_.options.host)) return;
+  had_wrong_clock_ = true;
+  self_.note(LogCode::warning("replica.clock_wrong"),
+             "the clock of this host disagrees with the clocks of the other hosts, so another host "
+             "becomes the primary; synchronize the clocks");
+}
+
+bool Primary::cannot_commit() const {
+  const auto since = self_.config().reached_by_quorum<MonoTime>([this](const Member& member) {
+    return is_self(member) ? kNever : feeds_.at(member.host).stalled_since();
+  });
+  return since <= self_.turn.mono - limits::kReplicaDiskHang;
+}
+
+bool Primary::hides_node() const {
+  const auto is_missed = [this](const Member& member) {
+    return node_reach_.misses(self_.turn.mono, member.host, limits::kReplicaNodeUnreached);
+  };
+  const auto reaches = [&](const Member& member) {
+    return is_self(member) || (feeds_.at(member.host).in_touch() && !is_missed(member));
+  };
+  return std::ranges::any_of(self_.config().members, is_missed) &&
+         !self_.config().has_quorum(reaches);
 }
 
 std::optional<std::string> Primary::why_over() const {
@@ -135,6 +186,8 @@ std::optional<std::string> Primary::why_over() const {
   if (disbanded_at_ != kNever) return {};
   if (transfer_ && transfer_->told) return "another host takes over";
   if (transfer_ && now >= transfer_->until) return "its successor did not catch up in time";
+  if (had_wrong_clock_ && !transfer_ && !self_.has_wrong_clock(self_.options.host))
+    return "its lease ended while its clock was wrong";
   const bool has_served = self_.readable >= first_;
   if (now < lease_end() || (!has_served && now < elected_at_ + limits::kReplicaLease)) return {};
   return "it has lost contact with a quorum";
@@ -156,7 +209,9 @@ Result<void> Primary::transfer(const NodeId& host) {
   NodeId to;
   for (const auto& [id, feed] : feeds_) {
     const bool wanted = host.is_zero() || host == id;
-    if (!wanted || !self_.config().is_voter(id, feed.replica()) || !feed.has_caught_up()) continue;
+    if (!wanted || !self_.config().is_voter(id, feed.replica()) || !feed.has_caught_up() ||
+        !feed.keeps_up() || self_.has_wrong_clock(id))
+      continue;
     const auto rank = [](const Feed& one) { return std::pair(one.has_room(), one.match()); };
     if (best != nullptr && rank(feed) <= rank(*best)) continue;
     best = &feed;
@@ -164,6 +219,11 @@ Result<void> Primary::transfer(const NodeId& host) {
   }
   if (best == nullptr) {
     const Member* member = self_.config().find(host);
+    if (member != nullptr && self_.has_wrong_clock(host)) {
+      return fail(Code::kInvalid,
+                  "the clock of node " + member->name +
+                      " disagrees with the clocks of the other hosts; correct it first");
+    }
     return fail(Code::kUnreachable,
                 member != nullptr
                     ? "node " + member->name + " is offline, or its replica is not up to date"
@@ -274,7 +334,7 @@ Result<void> Primary::check_quorum_stays(const Config& rest, const Member& leavi
   const auto has_quorum_since = [&](MonoTime since) {
     return rest.has_quorum([&](const Member& one) {
       return is_self(one) ||
-             (feeds_.at(one.host).in_touch() && feeds_.at(one.host).confirmed_at() >= since);
+             (feeds_.at(one.host).keeps_up() && feeds_.at(one.host).confirmed_at() >= since);
     });
   };
   const bool in_touch = has_quorum_since(MonoTime::min());
@@ -282,9 +342,10 @@ Result<void> Primary::check_quorum_stays(const Config& rest, const Member& leavi
     return fail(Code::kFull, "the primary checks that the other hosts are online");
   removals_.erase(request);
   if (in_touch) return {};
-  return fail(Code::kInvalid, "node " + leaving.name +
-                                  " cannot be removed, because the hosts that are online would no "
-                                  "longer be a quorum; start or remove the other hosts first");
+  return fail(Code::kInvalid,
+              "node " + leaving.name +
+                  " cannot be removed, because the hosts that are working would no "
+                  "longer be a quorum; start, repair or remove the other hosts first");
 }
 
 Result<void> Primary::set_phase(Phase phase, const NodeId& heir) {
@@ -297,8 +358,16 @@ Result<void> Primary::set_phase(Phase phase, const NodeId& heir) {
   return {};
 }
 
-void Primary::describe(call::ReplicaView::Host& host) const {
-  if (const Feed* feed = feed_of(host.id)) feed->describe(host);
+call::ReplicaView::Host Primary::describe(const Member& member) const {
+  const Feed* feed = feed_of(member.host);
+  auto host = feed != nullptr ? feed->describe() : self_.describe();
+  host.misses_node =
+      node_reach_.misses(self_.turn.mono, member.host, limits::kReplicaNodeUnreached);
+  // A host of release 0.3 answers no probes.
+  std::erase_if(host.unreached, [this](const NodeId& other) {
+    return feed_of(other) != nullptr && !feed_of(other)->sends_probes();
+  });
+  return host;
 }
 
 }  // namespace headrace::replica

@@ -10,6 +10,7 @@
 
 #include "core/replica/context.h"
 #include "core/replica/feed.h"
+#include "core/replica/node_reach.h"
 
 namespace headrace::replica {
 
@@ -20,6 +21,11 @@ class Primary final {
   void on_reply(const NodeId& from, const Head& head, const Body& reply);
   // A replica hears no primary. If it is no member, it is told so.
   void on_vote_request(const NodeId& from, const Head& head);
+  void on_probe_of_node(const NodeId& from, Probe::Way way) {
+    node_reach_.on_probe(self_.turn.mono, from, way);
+  }
+  // Ends the lease if this host's clock is wrong. Call it whenever the time or the clocks change.
+  void check_clock();
   void end_turn();
   MonoTime next_timer() const;
 
@@ -35,8 +41,11 @@ class Primary final {
 
   // Why this replica must step down now, if it must.
   std::optional<std::string> why_over() const;
+  // What keeps this primary from serving, although a quorum answers its heartbeats.
+  bool cannot_commit() const;
+  bool hides_node() const;
   Index matched_by_all() const;
-  void describe(call::ReplicaView::Host& host) const;
+  call::ReplicaView::Host describe(const Member& member) const;
 
  private:
   struct Transfer {
@@ -53,6 +62,7 @@ class Primary final {
   void advance_commit();
   void tend_members();
   void beat();
+  bool finds_divergence(const Head& head, const Body& reply) const;
   MonoTime lease_end() const;
   bool quorum_has_room() const;
   const Feed* feed_of(const NodeId& host) const;
@@ -63,7 +73,10 @@ class Primary final {
   const MonoTime elected_at_;
   Index first_ = 0;  // The first entry of this term.
   std::map<NodeId, Feed> feeds_;
+  NodeReach node_reach_;
   MonoTime beat_at_, tell_former_at_;
+  MonoTime appended_at_{};
+  bool had_wrong_clock_ = false;
   std::map<NodeId, MonoTime> removals_;  // When each pending removal was first requested.
   std::optional<Member> removed_;        // To be told, once its removal is committed.
   std::optional<Transfer> transfer_;

@@ -21,6 +21,7 @@ Result<void> Replica::open(const Now& now, const Snapshot& store) {
   if (!ballot->place.empty() && !options.place.empty() && ballot->place != options.place)
     return fail(Code::kStore, "it has been copied or restored, so it may be out of date");
   if (auto opened = self_.log.open(store); !opened) return opened;
+  if (ballot->term < self_.log.last_term()) return fail(Code::kStore, "its term has gone back");
   self_.ballot = std::move(*ballot);
   if (!options.place.empty()) self_.ballot.place = options.place;
   self_.save_ballot();  // Also syncs what has been found, before anything is promised.
@@ -85,12 +86,19 @@ void Replica::take(const NodeId& from, Message& message) {
   Body& body = message.body;
   const bool for_me = head.to == self_.ballot.id;
   if (const auto* heartbeat = std::get_if<Heartbeat>(&body)) {
-    if (for_me && follows(from, head)) return backup_.on_heartbeat(from, head, *heartbeat);
+    if (for_me && !backup_.has_diverged_from(*heartbeat) && follows(from, head))
+      return backup_.on_heartbeat(from, head, *heartbeat);
     if (self_.is_blank()) self_.heard_at = self_.turn.mono;
     return backup_.answer(from, head, *heartbeat);
   }
   if (const auto* dismissal = std::get_if<Dismissal>(&body))
     return on_dismissal(head, dismissal->why);
+  if (const auto* probe = std::get_if<Probe>(&body)) {
+    if (probe->way == Probe::Way::kToHost) return probes_.on_probe(from, head, *probe);
+    if (primary_) primary_->on_probe_of_node(from, probe->way);
+    return;
+  }
+  if (const auto* reply = std::get_if<ProbeReply>(&body)) return probes_.on_reply(from, *reply);
   if (const auto* request = std::get_if<VoteRequest>(&body)) {
     if (primary_) primary_->on_vote_request(from, head);
     if (for_me && !self_.is_blank())
@@ -129,6 +137,11 @@ void Replica::on_dismissal(const Head& head, Dismissal::Why why) {
   if (why == kRemoved) self_.end(Ending::Why::kRemoved, "this host has been removed from the set");
   if (why == kReplaced)
     self_.end(Ending::Why::kDamaged, "the set has replaced it with another one");
+  if (why == kDiverged && !self_.is_blank()) {
+    self_.end(Ending::Why::kDiverged,
+              "the other hosts have gone on without entries of this host's replica, probably "
+              "because the files of a host were rolled back");
+  }
 }
 
 // --- The office of the primary.
@@ -142,15 +155,28 @@ void Replica::review_office() {
                "this host is the primary in term " + std::to_string(self_.ballot.term));
   }
   if (!primary_) return;
-  if (const auto why = primary_->why_over()) return leave_office(*why);
-  const bool hangs =
-      !writes_.empty() && self_.turn.mono >= writes_.front().since + limits::kReplicaDiskHang;
-  if (hangs && !self_.is_sole_voter() && abstain_ == Millis{0}) {
-    abstain_ = kAbstainFor;
-    self_.note(LogCode::warning("replica.disk_hangs"),
-               "the disk of this host does not answer, so another host becomes the primary");
-    if (!primary_->transfer({})) leave_office("its disk does not answer");
+  primary_->check_clock();
+  if (const auto why = primary_->why_over()) leave_office(*why);
+}
+
+// A primary can keep its lease and yet be of no use.
+void Replica::review_service() {
+  if (!primary_ || self_.is_sole_voter() || abstain_ != Millis{0}) return;
+  if (self_.disk_wait() >= limits::kReplicaDiskHang) {
+    give_way(LogCode::warning("replica.disk_hangs"), "the disk of this host does not answer", true);
+  } else if (primary_->cannot_commit()) {
+    give_way(LogCode::warning("replica.cannot_commit"),
+             "the other hosts answer this host, but do not store its entries", false);
+  } else if (primary_->hides_node()) {
+    give_way(LogCode::warning("replica.node_unreached"),
+             "the other hosts do not reach the ports of the set's node at this host", true);
   }
+}
+
+void Replica::give_way(LogCode code, const std::string& why, bool may_transfer) {
+  abstain_ = kAbstainFor;
+  self_.note(code, why + ", so another host becomes the primary");
+  if (!may_transfer || !primary_->transfer({})) leave_office(why);
 }
 
 void Replica::leave_office(const std::string& why) {
@@ -223,6 +249,7 @@ void Replica::on_commit(const Now& now, CommitNumber written, CommitNumber synce
     return write.number <= (write.level == Level::kDisk ? synced_ : written_);
   };
   while (!writes_.empty() && is_done(writes_.front())) writes_.pop_front();
+  self_.writing_since = writes_.empty() ? kNever : writes_.front().since;
   at(now);
 }
 
@@ -238,14 +265,17 @@ Output Replica::end_turn(const Now& now) {
   if (!is_over()) {
     if (!primary_) election_.tick(synced_ < last_to_sync_);
     review_office();
+    review_service();
     if (primary_) primary_->end_turn();
     review_office();
+    probes_.tick();
     log.apply(self_.turn.batch(Level::kOs));
     // A backup that lags by more than a window is served from the disk.
     log.evict(!primary_ ? log.last()
                         : std::max(primary_->matched_by_all(),
                                    log.index_keeping(2 * self_.options.window_bytes)));
   }
+  check_marks();
   hand_out_writes(log.applied() > applied);
   Output& output = self_.output;
   for (; !promises_.empty() && promises_.front().first <= synced_; promises_.pop_front())
@@ -253,6 +283,19 @@ Output Replica::end_turn(const Now& now) {
   for (; !reads_.empty() && reads_.front().after <= written_; reads_.pop_front())
     output.reads.push_back(std::move(reads_.front().task));
   return std::exchange(output, {});
+}
+
+// A mistake here would damage every replica, so the process ends before it writes or sends anything.
+void Replica::check_marks() {
+  if (self_.is_blank()) return;
+  const Log& log = self_.log;
+  const Marks now{self_.ballot.term, log.base(), log.applied(), log.committed()};
+  const Marks before = std::exchange(marks_, now);
+  HEADRACE_CHECK(now.term >= before.term && now.term >= log.last_term());
+  HEADRACE_CHECK(now.base >= before.base && now.applied >= before.applied);
+  HEADRACE_CHECK(now.committed >= before.committed);
+  HEADRACE_CHECK(now.base <= now.applied && now.applied <= now.committed);
+  HEADRACE_CHECK(now.committed <= log.last());
 }
 
 void Replica::hand_out_writes(bool applied) {
@@ -264,6 +307,7 @@ void Replica::hand_out_writes(bool applied) {
     writes_.push_back({commit.number, commit.level, self_.turn.mono,
                        BaseRow{log.last(), log.last_term()}, log.applied(), self_.ballot.term});
   }
+  if (!writes_.empty()) self_.writing_since = writes_.front().since;
   self_.output.commits = std::move(turn.commits);
   for (Read& read : turn.reads) reads_.push_back(std::move(read));
   for (Send& promise : std::exchange(self_.promises, {}))
@@ -272,7 +316,7 @@ void Replica::hand_out_writes(bool applied) {
 
 MonoTime Replica::next_timer() const {
   if (is_over()) return kNever;
-  return primary_ ? primary_->next_timer() : election_.next_timer();
+  return std::min(probes_.next_timer(), primary_ ? primary_->next_timer() : election_.next_timer());
 }
 
 // --- What it knows.
@@ -301,12 +345,13 @@ call::ReplicaView Replica::view() const {
   if (backup_.copy().is_active()) view.state = State::kCopying;
   if (primary_) view.state = State::kPrimary;
   for (const Member& member : latest.members) {
-    const bool is_self = member.host == self_.options.host;
-    call::ReplicaView::Host host{.id = member.host, .name = member.name, .voter = member.voter};
-    host.in_touch =
-        is_self ? !self_.is_blank() : member.host == primary || election_.has_heard(member.host);
-    host.full = is_self && !self_.room;
-    if (primary_) primary_->describe(host);
+    call::ReplicaView::Host host{
+        .id = member.host, .in_touch = member.host == primary || election_.has_heard(member.host)};
+    if (member.host == self_.options.host) host = self_.describe();
+    if (primary_) host = primary_->describe(member);
+    host.name = member.name;
+    host.voter = member.voter;
+    host.wrong_clock = self_.has_wrong_clock(member.host);
     view.hosts.push_back(std::move(host));
   }
   return view;

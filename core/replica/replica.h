@@ -18,6 +18,7 @@
 #include "core/replica/context.h"
 #include "core/replica/election.h"
 #include "core/replica/primary.h"
+#include "core/replica/probes.h"
 
 namespace headrace::replica {
 
@@ -36,12 +37,14 @@ class Replica final {
   void open_blank(const Now& now, std::optional<Config> remembered);
 
   // --- Inputs.
-  // A message of the kind wire::Kind::kReplica. `in` stands behind the kind.
+  // A message of the kind wire::Kind::kReplica, for this host or for the set's node that runs at
+  // this host. `in` stands behind the kind.
   void receive(const Now& now, const NodeId& from, wire::Reader& in);
   void on_commit(const Now& now, CommitNumber written, CommitNumber synced);
   void on_read(const Now& now, const Continuation& continuation) { continuation(at(now)); }
   void on_copied(const Now& now);
   void set_room(bool room) { self_.room = room; }
+  void set_node_open(bool open) { self_.node_is_open = open; }
 
   // --- For the primary. Errors have the meaning that call::ChangeReplicas describes.
   // Appends an entry, and returns its index. Returns 0 without a lease. While the lease has the same
@@ -92,6 +95,12 @@ class Replica final {
     Term term = 0;  // Of the ballot.
   };
 
+  // What never goes back while a replica is open.
+  struct Marks {
+    Term term = 0;
+    Index base = 0, applied = 0, committed = 0;
+  };
+
   Turn& at(const Now& now);
   bool is_over() const { return self_.ending || backup_.copy().is_complete(); }
   bool is_of_this_set(const NodeId& from, const Message& message);
@@ -99,7 +108,10 @@ class Replica final {
   bool follows(const NodeId& from, const Head& head);
   void on_dismissal(const Head& head, Dismissal::Why why);
   void review_office();
+  void review_service();
+  void give_way(LogCode code, const std::string& why, bool may_transfer);
   void leave_office(const std::string& why);
+  void check_marks();
   void hand_out_writes(bool applied);
   template <typename Use>
   Result<void> as_primary(const Now& now, const Use& use);
@@ -107,7 +119,9 @@ class Replica final {
   Context self_;
   Election election_{self_};
   Backup backup_{self_};
+  Probes probes_{self_};
   std::optional<Primary> primary_;
+  Marks marks_;        // As of the last turn.
   Millis abstain_{0};  // Delays the next campaign after this term.
 
   std::deque<Write> writes_;

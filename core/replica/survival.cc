@@ -36,6 +36,16 @@ bool is_dependable(const ReplicaView::Host& host) {
   return host.voter && host.in_touch && !host.copying && !host.full && !is_late(host);
 }
 
+std::vector<std::string> unreached_by(const ReplicaView& primary, const ReplicaView::Host& host) {
+  std::vector<std::string> names;
+  for (const ReplicaView::Host& other : primary.hosts) {
+    if (other.in_touch && std::ranges::count(other.unreached, host.id) > 0)
+      names.push_back(other.name);
+  }
+  std::ranges::sort(names);
+  return names;
+}
+
 unsigned survivable_losses(const ReplicaView& primary) {
   if (primary.state != ReplicaView::State::kPrimary) return 0;
   const HostMask all = (1U << primary.hosts.size()) - 1;

@@ -2,6 +2,7 @@
 // a set without a quorum is recovered. The commands and the simulator both call these pure functions.
 #pragma once
 
+#include <string>
 #include <vector>
 
 #include "core/replica/members.h"
@@ -12,6 +13,10 @@ namespace headrace::replica {
 bool is_late(const call::ReplicaView::Host& host);
 // Whether a quorum can rely on this host: it votes, answers, has room and stores entries in time.
 bool is_dependable(const call::ReplicaView::Host& host);
+
+// The names of the hosts that are in touch with the primary, and whose probes `host` does not answer.
+std::vector<std::string> unreached_by(const call::ReplicaView& primary,
+                                      const call::ReplicaView::Host& host);
 
 // How many hosts may fail, whichever they are, according to the view of a primary. The rest must
 // include a quorum of dependable hosts that all reach each other, and one with a correct clock.

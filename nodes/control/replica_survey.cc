@@ -5,6 +5,7 @@
 #include <tuple>
 
 #include "core/base/shell_word.h"
+#include "core/replica/survival.h"
 #include "core/rows/hosts.h"
 #include "core/wire/protocol_level.h"
 #include "nodes/threads/interrupt.h"
@@ -82,15 +83,30 @@ std::string trouble_of_offline_host(const ReplicaSurvey& survey, const std::stri
          words + "` and then `headrace replicas add " + words + "`";
 }
 
+std::string in_whole_seconds(std::uint64_t millis) {
+  return format_duration(std::chrono::seconds{std::min<std::uint64_t>(millis, UINT32_MAX) / 1000});
+}
+
 // What only the primary can tell about a host that has answered.
 std::string trouble_seen_by_primary(const ReplicaView& primary, const ReplicaView::Host& host) {
   if (!host.other_set.empty()) return "it hosts the replica set " + host.other_set + " instead";
   if (host.full) return "its disk is full";
-  if (host.id == primary.primary) {
-    const bool should_run = primary.phase == call::SetPhase::kActive;
-    return should_run && !primary.open ? "it has not started the set's node yet" : "";
-  }
   if (!host.in_touch) return "the primary does not reach it";
+  if (host.disk_wait_millis >= static_cast<std::uint64_t>(limits::kReplicaLateAfter.count()))
+    return "its disk has not finished a write for " + in_whole_seconds(host.disk_wait_millis);
+  if (const auto names = replica::unreached_by(primary, host); !names.empty()) {
+    return "data from " + listed_names(names) +
+           " does not reach it; check the firewalls for both of its ports, and the MTU";
+  }
+  if (host.id == primary.primary) {
+    if (primary.phase != call::SetPhase::kActive || primary.open) return {};
+    return host.wrong_clock
+               ? "its clock disagrees with the other hosts, so the set does not run there"
+               : "it has not started the set's node yet";
+  }
+  if (host.voter && replica::is_late(host))
+    return "it is " + in_whole_seconds(host.lag_millis) + " behind the primary";
+  if (host.misses_node) return "it does not reach the ports of the set's node at the primary";
   return host.lag_bytes > kBackupIsBehindBytes ? "it is far behind the primary" : "";
 }
 
@@ -142,6 +158,30 @@ void warn_of_clock_skew(const ReplicaSurvey& survey, ReplicaSetInfo& info) {
                           ", so a failover shifts delays and schedules; synchronize the clocks");
 }
 
+bool warn_of_wrong_clocks(const ReplicaView& latest, ReplicaSetInfo& info) {
+  for (const ReplicaView::Host& host : latest.hosts) {
+    if (!host.wrong_clock) continue;
+    info.warnings.push_back("the clock of " + host.name +
+                            " disagrees with the other hosts, so the set does not run at " +
+                            host.name + "; synchronize the clocks");
+  }
+  return std::ranges::any_of(latest.hosts, &ReplicaView::Host::wrong_clock);
+}
+
+void warn_of_unmeasured_hosts(const ReplicaSurvey& survey, ReplicaSetInfo& info) {
+  std::vector<std::string> names;
+  for (const ReplicaInfo& host : info.hosts) {
+    const Member* member = survey.member(host.id);
+    if (member != nullptr && is_known_to_lack(member->protocol_level, Feature::kReplicaProgress))
+      names.push_back(host.name);
+  }
+  if (names.empty()) return;
+  info.warnings.push_back(
+      "release 0.3 does not check disks, links and clocks, so the set may "
+      "survive fewer losses than it reports; upgrade " +
+      listed_names(names));
+}
+
 const char* state_of_set(const SurveyedSet& set) {
   if (!set.has_primary()) return "unavailable";
   if (set.view.phase == call::SetPhase::kForming) return "forming";
@@ -155,17 +195,15 @@ const char* state_of_set(const SurveyedSet& set) {
 SurveyedSet describe_set(const ReplicaSurvey& survey, const ReplicaView& latest) {
   SurveyedSet set{{.id = latest.set, .name = latest.name, .term = latest.term}, latest};
   ReplicaSetInfo& info = set.info;
-  unsigned voters = 0;
-  unsigned working = 0;
-  for (const ReplicaView::Host& host : latest.hosts) {
+  // The survey may know of a failure that the primary has not noticed yet.
+  ReplicaView confirmed = latest;
+  for (ReplicaView::Host& host : confirmed.hosts) {
     const auto& state = info.hosts.emplace_back(describe_set_host(survey, set, host)).state;
     if (state == "primary") info.primary = host.name;
-    if (host.voter) ++voters;
-    if (host.in_touch && (state == "primary" || state == "backup")) ++working;
+    if (state != "primary" && state != "backup") host.in_touch = false;
   }
   std::ranges::stable_sort(info.hosts, {}, &ReplicaInfo::name);
-  const unsigned quorum = voters / 2 + 1;
-  if (set.has_primary() && working > quorum) info.survives = working - quorum;
+  info.survives = replica::survivable_losses(confirmed);
   info.state = state_of_set(set);
   if (info.hosts.size() == 1) {
     info.warnings.emplace_back("the set has one host, so it keeps no second copy; add two hosts");
@@ -175,7 +213,8 @@ SurveyedSet describe_set(const ReplicaSurvey& survey, const ReplicaView& latest)
         "offline; add a third host");
   }
   warn_of_shared_machines(survey, info);
-  warn_of_clock_skew(survey, info);
+  if (!warn_of_wrong_clocks(latest, info)) warn_of_clock_skew(survey, info);
+  warn_of_unmeasured_hosts(survey, info);
   return set;
 }
 

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "core/base/words.h"
+#include "core/replica/survival.h"
 #include "nodes/replica/make_host.h"
 
 namespace headrace::hosting {
@@ -191,10 +192,12 @@ void Host::metrics(MetricList& out) const {
   const auto seen = keeper_.view();
   if (seen.state == call::ReplicaView::State::kNone) return;
   const bool is_primary = seen.state == call::ReplicaView::State::kPrimary;
-  std::uint64_t healthy = 0, lag_bytes = 0, log_bytes = 0;
+  std::uint64_t healthy = 0, lag_bytes = 0, lag_millis = 0, log_bytes = 0;
   for (const auto& host : seen.hosts) {
-    if (is_primary && host.voter && host.in_touch && !host.copying && !host.full) ++healthy;
+    if (is_primary && replica::is_dependable(host) && replica::unreached_by(seen, host).empty())
+      ++healthy;
     lag_bytes = std::max(lag_bytes, host.lag_bytes);
+    lag_millis = std::max(lag_millis, host.lag_millis);
   }
   if (const auto* replica = keeper_.replica()) {
     const replica::Log& log = replica->context().log;
@@ -208,7 +211,12 @@ void Host::metrics(MetricList& out) const {
   out.gauge("headrace_replica_term", seen.term, "The term, which grows with each election.");
   out.gauge("headrace_replica_hosts", seen.hosts.size(), "Hosts of the replica set.");
   out.gauge("headrace_replica_hosts_healthy", healthy,
-            "Hosts that are online, vote and have disk space. 0 except at the primary.");
+            "Hosts that vote, have disk space, store entries in time, and can be reached by the "
+            "other hosts. 0 except at the primary.");
+  out.gauge("headrace_replica_survivable_losses", replica::survivable_losses(seen),
+            "How many more hosts may fail before the set stops. 0 except at the primary.");
+  out.gauge("headrace_replica_lag_seconds", lag_millis / 1000,
+            "How long the slowest host takes to store an entry. 0 except at the primary.");
   out.gauge("headrace_replica_lag_bytes", lag_bytes,
             "Bytes of the log that the slowest host lacks. 0 except at the primary.");
   out.gauge("headrace_replica_log_bytes", log_bytes, "Bytes in this host's replicated log.");

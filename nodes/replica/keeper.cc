@@ -120,6 +120,7 @@ void Keeper::write_copy(const Now& now, replica::CopyWrite write) {
 void Keeper::on_ending(const replica::Ending& ending) {
   switch (ending.why) {
     case replica::Ending::Why::kDamaged: return mark_damaged(ending.text);
+    case replica::Ending::Why::kDiverged: return set_aside_diverged(ending.text);
     case replica::Ending::Why::kRemoved:
       return leave(LogCode::info("replica.left"), ending.text, is_damaged());
     case replica::Ending::Why::kDissolved:
@@ -164,6 +165,19 @@ Result<void> Keeper::recover() {
 // been announced.
 void Keeper::mark_damaged(const std::string& why) {
   reopen(State::kEmpty, {[why](Disk& disk) { return disk.directory().mark_damaged(why); }});
+}
+
+// The host stays a member, and gets a copy as if it had lost its replica.
+void Keeper::set_aside_diverged(const std::string& why) {
+  const auto step = [text = about_set(shared_.set_name, why),
+                     mailbox = shared_.mailbox](Disk& disk) {
+    return disk.directory().set_aside().map([&](const std::filesystem::path& kept) {
+      mailbox->note(LogCode::error("replica.diverged"),
+                    text + "; acknowledged work may be missing from the set; the files of this " +
+                        "replica are kept in " + kept.string());
+    });
+  };
+  reopen(State::kEmpty, {step});
 }
 
 void Keeper::leave(LogCode code, const std::string& why, bool keep_files) {

@@ -62,6 +62,7 @@ class Keeper final {
   void open_blank();
   void write_copy(const Now& now, replica::CopyWrite write);
   void on_ending(const replica::Ending& ending);
+  void set_aside_diverged(const std::string& why);
 
   Shared& shared_;
   Memory& memory_;

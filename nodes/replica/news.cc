@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "core/replica/survival.h"
 #include "core/value/value_codec.h"
 
 namespace headrace::hosting {
@@ -60,7 +61,9 @@ News::Names News::missing_in(const call::ReplicaView& view) const {
     const auto member = std::ranges::find(members, host.id, &Member::id);
     const bool is_alive = member != members.end() && member->state == "alive";
     const bool is_there = host.in_touch || (host.id != shared_.host() && is_alive);
-    if (!is_there || !host.voter) missing.push_back(host.name);
+    const bool is_impaired = view.state == State::kPrimary &&
+                             (replica::is_late(host) || !replica::unreached_by(view, host).empty());
+    if (!is_there || !host.voter || is_impaired) missing.push_back(host.name);
   }
   return missing;
 }
@@ -92,7 +95,8 @@ bool News::has_degraded(MonoTime now, const call::ReplicaView& view, const Names
     shared_.note(LogCode::info("replica.healthy"), "all hosts have a replica again");
   } else {
     shared_.note(LogCode::warning("replica.degraded"),
-                 "these hosts are offline or have no complete replica: " + joined_hosts(missing));
+                 "these hosts are offline, cannot be reached, or have no current replica: " +
+                     joined_hosts(missing));
   }
   return !missing.empty();
 }

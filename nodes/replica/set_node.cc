@@ -19,6 +19,8 @@ bool store_has_retired(Store& store) {
 }  // namespace
 
 void SetNode::before_turn(const Now& now, replica::Replica& replica) {
+  replica.set_node_open(is_open());
+  probes_->pass_to(now, replica);
   if (!tenure_) return;
   tenure_->propose(now, replica);
   const replica::Config* config = replica.config();
@@ -140,7 +142,8 @@ runtime::InternalOptions SetNode::internal_options_for(const replica::Config& co
   runtime::SetNodeOptions set{.id = config.set,
                               .place = "generation " + std::to_string(config.generation),
                               .protection = host.protection,
-                              .access = tenure_};
+                              .access = tenure_,
+                              .probes = probes_};
   set.protection.warnings.clear();
   if (auto& revocations = set.protection.revocations) {
     revocations = std::make_shared<trust::Revocations>(*revocations);

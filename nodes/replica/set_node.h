@@ -8,6 +8,7 @@
 #include <string>
 
 #include "headrace/node.h"
+#include "nodes/replica/node_probes.h"
 #include "nodes/replica/shared.h"
 #include "nodes/replica/tenure.h"
 
@@ -51,6 +52,7 @@ class SetNode final {
   runtime::InternalOptions internal_options_for(const replica::Config& config) const;
 
   Shared& shared_;
+  const std::shared_ptr<NodeProbes> probes_ = std::make_shared<NodeProbes>();
   std::shared_ptr<Tenure> tenure_;
   std::shared_ptr<Slot> slot_;  // Only hr-replica looks inside.
   Stage stage_ = Stage::kClosed;

@@ -65,6 +65,7 @@ struct SetNodeOptions {
   Protection protection{};             // The host's, with revocations of its own.
   std::vector<std::string> members{};  // Endpoints of the members that the host knows.
   std::shared_ptr<SetAccess> access{};
+  std::shared_ptr<ReplicaPort> probes{};  // Receives the probes of the other hosts.
 };
 
 }  // namespace headrace::runtime

@@ -125,6 +125,7 @@ PeerConfig Loop::peer_config(Incarnation incarnation) const {
   config.hosted = hosted_;
   if (const auto& set = setup.internal.set) {
     config.is_replica_set = true;
+    config.replicas = set->probes.get();
     config.place = set->place;
     config.remembered = set->members;
     config.jobs.early_dispatch = false;

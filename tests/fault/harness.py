@@ -54,9 +54,9 @@ class Programs(contextlib.ExitStack):
         self.push(functools.partial(Process.__exit__, process))
         return process
 
-    def daemon(self, name, *options, listen=ANY_PORT, prefix=(), data=None):
+    def daemon(self, name, *options, listen=ANY_PORT, prefix=(), data=None, **more):
         options = ("--json", "--name", name, "--data", data or self.folder / f"{name}.data", *options)
-        return self.keep(Daemon(*options, listen=listen, prefix=prefix, name=name))
+        return self.keep(Daemon(*options, listen=listen, prefix=prefix, name=name, **more))
 
 
 class Refused(Exception):

@@ -16,7 +16,7 @@ import time
 import headrace
 import replica_ledger
 from harness import HERE, Programs
-from processes import Process, reserved_endpoint, run, run_command
+from processes import PROGRAM, Process, reserved_endpoint, run, run_command
 from replica_journal import Journal, Reader
 from waiting import wait_for
 
@@ -60,6 +60,7 @@ class Host:
             *(f"{variable}={path}" for variable, path in self.files.items()),
         )
         self.options = []
+        self.program = PROGRAM
         self.daemon = self.id = None
 
     def note(self, fault):
@@ -70,7 +71,9 @@ class Host:
         seeds = [f"--join={host.endpoint}" for host in self.cluster.others(self)]
         options = [f"--cluster={self.cluster.name}", *seeds, *self.options]
         start = self.cluster.programs.daemon
-        self.daemon = start(self.name, *options, listen=self.endpoint, prefix=self.prefix)
+        self.daemon = start(
+            self.name, *options, listen=self.endpoint, prefix=self.prefix, program=self.program
+        )
         self.id = self.daemon.ready["id"]
 
     def kill(self):
@@ -444,13 +447,15 @@ def set_endpoint(node):
 
 
 @contextlib.contextmanager
-def under_load(folder, title, network=None, released=None):
-    """Yields a Load, still paused, on a new Cluster."""
+def under_load(folder, title, network=None, released=None, program=PROGRAM):
+    """Yields a Load, still paused, on a new Cluster whose hosts run `program`."""
     with (
         Programs(folder) as programs,
         contextlib.closing(Cluster(programs, title, network)) as cluster,
         contextlib.closing(Load(cluster, released)) as load,
     ):
+        for host in cluster.hosts:
+            host.program = program
         cluster.start()
         load.start()
         yield load

@@ -13,6 +13,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import headrace
 import pytest
+from processes import PROGRAM
 from releases import RELEASES, since
 from replica_audit import audit
 from replica_harness import NO_QUORUM, all_jobs, set_endpoint, under_load
@@ -151,3 +152,23 @@ def test_workers_of_a_release_follow_the_set_through_restarts_and_a_kill(tmp_pat
         load.goes_on()
         primary.start()
         restart_in_turn(cluster, load)
+
+
+@pytest.mark.long
+@pytest.mark.released
+@pytest.mark.parametrize("release", since("0.3.0"))
+def test_a_set_of_a_release_is_upgraded_host_by_host_and_each_version_leads(tmp_path, release):
+    with under_load(tmp_path, "upgrade", program=RELEASES[release].program) as load:
+        cluster = load.cluster
+        load.run()
+        for upgraded in cluster.hosts:
+            upgraded.close()
+            upgraded.program = PROGRAM
+            upgraded.start()
+            for host in cluster.hosts:
+                cluster.wait_healthy()
+                cluster.promote(host)
+                load.goes_on()
+        cluster.wait_until("no host is old", lambda info: "release" not in str(info.warnings))
+        load.verify()
+        assert not [path for host in cluster.hosts for path in host.data.glob("replica.kept-*")]

@@ -66,6 +66,31 @@ TEST_CASE("The messages and entries of replicas have the bytes of the specificat
   check_replica_body("replica_base_body", BaseRow{4, 2});
 }
 
+TEST_CASE("What replicas measure has the bytes of the specification") {
+  using namespace replica;
+  const Position position{5, 1, 7, 2, 8};
+  const ClockReading clock{10, true};
+  check_replica_message("replica_heartbeat_with_position",
+                        Heartbeat{"s", Nanos{9}, 6, 2, 5, 4, position});
+  check_replica_message("replica_heartbeat_reply_with_condition",
+                        HeartbeatReply{kReplicaA,
+                                       Nanos{9},
+                                       false,
+                                       true,
+                                       5,
+                                       {7, 4, 3},
+                                       "",
+                                       Condition{position, false, clock, 11, {kTwo}}});
+  check_replica_message("replica_probe", Probe{Probe::Way::kToNodeData, Nanos{9}, "p"});
+  check_replica_message("replica_probe_reply", ProbeReply{Nanos{9}, clock});
+  check_replica_body("replica_config_with_terms_body",
+                     Config{.set = kOne, .name = "s", .generation = 1, .terms = {{2, 6, 8}}});
+  check_replica_body(
+      "replica_measured_host_body",
+      call::ReplicaView::Host{
+          kTwo, "h", true, true, false, false, 7, 8, "", 9, 10, {kOne}, false, true});
+}
+
 TEST_CASE("The calls, adverts and greetings of replica sets have the bytes of the specification") {
   using call::ChangeReplicas;
   using call::ReplicaView;

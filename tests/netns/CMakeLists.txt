@@ -18,4 +18,4 @@ headrace_network_checks(under_load.py revocation upgrade)
 headrace_network_checks(tampering.py plain_recording secure_recording altered stalled)
 
 # A replica set on a network that fails.
-headrace_network_checks(replicas.py replica_link replica_partition)
+headrace_network_checks(replicas.py replica_link replica_partition replica_ports)

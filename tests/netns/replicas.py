@@ -12,8 +12,8 @@ import time
 from network import Network
 
 # isort: split
-from harness import LIBC, main
-from replica_harness import under_load
+from harness import LIBC, Programs, main
+from replica_harness import PATIENCE, Cluster, under_load
 
 CLONE_NEWNET = 0x40000000
 # Two of the longest election timeouts, which are 3.5 s.
@@ -21,14 +21,19 @@ WATCHED_SECONDS = 7
 
 
 @contextlib.contextmanager
-def on_a_network(folder, title):
+def entered_network(folder):
     with contextlib.closing(Network(folder, nodes=4)) as network:
         with open(f"/run/netns/{network.name(4)}", "rb") as namespace:
             assert LIBC.setns(namespace.fileno(), CLONE_NEWNET) == 0
-        with under_load(folder, title, network) as load:
-            load.run()
-            yield network, load.cluster, load
-            load.verify()
+        yield network
+
+
+@contextlib.contextmanager
+def on_a_network(folder, title):
+    with entered_network(folder) as network, under_load(folder, title, network) as load:
+        load.run()
+        yield network, load.cluster, load
+        load.verify()
 
 
 def make_primary(cluster, number):
@@ -75,5 +80,58 @@ def replica_partition(folder):
             network.heal()
 
 
+def names_a_backup_with_a_blocked_data_port(network, cluster):
+    make_primary(cluster, 1)
+    network.rules(3, "tcp dport 7421 drop")
+    info = cluster.wait_until("the port is named", lambda info: "ports" in str(info.hosts[2]))
+    assert (info.state, info.survives) == ("degraded", 0), info
+
+
+def counts_no_spare_host_while_the_backups_are_cut_apart(network, cluster):
+    make_primary(cluster, 1)
+    network.partition([2], [3])
+    cluster.wait_until(
+        "the cut counts", lambda info: (info.state, info.survives) == ("degraded", 0)
+    )
+
+
+def replaces_a_primary_whose_large_packets_are_lost(network, cluster):
+    primary = make_primary(cluster, 1)
+    for backup in (2, 3):
+        network.rules(
+            backup, f"ip saddr {network.address(1)} tcp dport 7421 meta length > 1400 drop"
+        )
+    cluster.wait_primary(cluster.others(primary))
+
+
+def replaces_a_primary_whose_set_node_is_blocked(network, cluster):
+    primary = make_primary(cluster, 1)
+    network.rules(1, "iifname eth0 tcp dport 7430-7431 drop")
+    cluster.wait_primary(cluster.others(primary))
+
+
+def replica_ports(folder):
+    """Heartbeats pass, but other traffic does not. The set is idle, so only its probes can tell."""
+    with (
+        entered_network(folder) as network,
+        Programs(folder) as programs,
+        contextlib.closing(Cluster(programs, "replica_ports", network)) as cluster,
+    ):
+        for number, host in enumerate(cluster.hosts, 1):
+            host.options.append(f"--replica-listen={network.address(number)}:7430")
+        cluster.start()
+        for fault in (
+            counts_no_spare_host_while_the_backups_are_cut_apart,
+            names_a_backup_with_a_blocked_data_port,
+            replaces_a_primary_whose_large_packets_are_lost,
+            replaces_a_primary_whose_set_node_is_blocked,
+        ):
+            fault(network, cluster)
+            network.heal()
+            cluster.node.jobs.add("works", timeout=PATIENCE)
+        cluster.wait_healthy()
+
+
 if __name__ == "__main__":
-    sys.exit(main({check.__name__: check for check in (replica_link, replica_partition)}))
+    checks = (replica_link, replica_partition, replica_ports)
+    sys.exit(main({check.__name__: check for check in checks}))

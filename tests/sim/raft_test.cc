@@ -16,7 +16,9 @@ TEST_CASE("Replicas keep every guarantee in 200 seeds, which reach the rare case
   for (const char* what :
        {"a copy replaces a lagging replica", "a write has failed", "cut off from the primary alone",
         "does not open", "recover", "remove", "replica.disk_hangs", "replica.primary_full",
-        "rolled back", "replica.replaced", "transfer"}) {
+        "rolled back", "replica.replaced", "transfer", "replica.cannot_commit",
+        "replica.clock_wrong", "replica.node_unreached", "rolled back, and votes",
+        "the set claims to survive 0", "the set claims to survive 1"}) {
     INFO(what);
     CHECK(sum[what] > 0);
   }

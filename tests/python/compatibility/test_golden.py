@@ -365,6 +365,14 @@ EXPECTED = {
     "replica_dismissal": [[17, 7, REPLICA_HEAD, 3]],
     "replica_copy_piece": [[17, 8, REPLICA_HEAD, 7, 4, sealed(CONFIG_ENTRY), False, 5]],
     "replica_copy_progress": [[17, 9, REPLICA_HEAD, 7, 4, 3]],
+    "replica_heartbeat_with_position": [[17, 0, REPLICA_HEAD, "s", 9, 6, 2, 5, 4, [5, 1, 7, 2, 8]]],
+    "replica_heartbeat_reply_with_condition": [
+        [17, 1, REPLICA_HEAD, REPLICA_A, 9, False, True, 5, [7, 4, 3], "", [[5, 1, 7, 2, 8], False, [10, True], 11, [TWO]]]
+    ],
+    "replica_probe": [[17, 10, REPLICA_HEAD, 2, 9, b"p"]],
+    "replica_probe_reply": [[17, 11, REPLICA_HEAD, 9, [10, True]]],
+    "replica_config_with_terms_body": [[ONE, "s", 1, 0, bytes(16), [], [], [[2, 6, 8]]]],
+    "replica_measured_host_body": [[TWO, "h", True, True, False, False, 7, 8, "", 9, 10, [ONE], False, True]],
     "replica_ballot_body": [[REPLICA_A, ONE, b"p", 2, REPLICA_B]],
     "replica_base_body": [[4, 2]],
     "call_view_replica": [[150, 5, ONE]],

@@ -60,6 +60,7 @@ class ThreeHosts final {
     if (host.dead) return;
     const Output output = host.replica->end_turn(now_);
     for (const Send& send : output.sends) {
+      if (send.to.low() >= hosts_.size()) continue;  // For the set's node, which does not run here.
       wire::Reader in(send.message);
       in.array(SIZE_MAX);
       in.u64();

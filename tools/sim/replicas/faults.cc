@@ -1,5 +1,7 @@
 #include "tools/sim/replicas/faults.h"
 
+#include "core/replica/survival.h"
+
 namespace headrace::sim::raft {
 
 using replica::Replica;
@@ -14,7 +16,7 @@ Faults::Faults(Stage& stage, World& world)
     for (const Kind kind : {&Faults::kill, &Faults::cut_power, &Faults::cut_all_power,
                             &Faults::harm_disk, &Faults::trouble_disk, &Faults::pause,
                             &Faults::isolate, &Faults::split, &Faults::trouble_link, &Faults::storm,
-                            &Faults::change_members, &Faults::change_primary}) {
+                            &Faults::change_members, &Faults::change_primary, &Faults::impair}) {
       if (stage.random.chance(share)) kinds_.insert(kinds_.end(), 1 + stage.random.below(3), kind);
     }
   }
@@ -35,6 +37,7 @@ void Faults::strike_at_random() {
   if (stopped_) return;
   stage_.after(stage_.between({}, 2 * every_), [this] { strike_at_random(); });
   any_host().back_up();
+  best_survivor({&any_member(), &any_member()});  // Its check holds for any hosts at any time.
   if (reckless_ && stage_.random.chance(0.3)) recover_if_needed();
   Host* primary = world_.lease_holder();
   Host& host = primary != nullptr && stage_.random.chance(0.4) ? *primary : any_member();
@@ -151,9 +154,7 @@ void Faults::trouble_link(Host& host) {
   World::Link& link =
       stage_.random.chance(0.6) ? world_.link(host, other) : world_.link(other, host);
   switch (stage_.random.below(4)) {
-    case 2:
-      world_.link(host, other).cut_until = world_.link(other, host).cut_until = begin(host, "cut");
-      break;
+    case 2: cut_both_ways(host, other, begin(host, "cut")); break;
     case 0: link.cut_until = begin(host, "one-way cut"); break;
     case 1: link.held_until = begin(host, "stalled link"); break;
     default: link.data_held_until = begin(host, "stalled data lane");
@@ -161,6 +162,41 @@ void Faults::trouble_link(Host& host) {
 }
 
 void Faults::storm(Host& host) { world_.storm_until = begin(host, "storm"); }
+
+// --- Partial failures, during which heartbeats still pass.
+
+void Faults::impair(Host& host) { impair_until(host, begin(host, "partial failure")); }
+
+void Faults::impair_until(Host& host, MonoTime until) {
+  const auto cut = [&](MonoTime World::Link::*how, const char* what) {
+    stage_.record(host.name(), what);
+    const bool outward = stage_.random.chance(0.5);
+    const Host* only = stage_.random.chance(0.4) ? &any_member() : nullptr;
+    for (const Host& other : world_.hosts()) {
+      if (only != nullptr && only != &other) continue;
+      (outward ? world_.link(host, other) : world_.link(other, host)).*how = until;
+    }
+  };
+  switch (stage_.random.below(6)) {
+    case 0: return cut(&World::Link::data_cut_until, "blocked data lane");
+    case 1: return cut(&World::Link::large_cut_until, "dropped large frames");
+    case 2: host.condition.hung_until = until; return stage_.record(host.name(), "hung disk");
+    case 3: host.condition.full_until = until; return stage_.record(host.name(), "full disk");
+    case 4: return cut_both_ways(host, any_member(), until);
+    default: return spoil_clock(host, until);
+  }
+}
+
+void Faults::cut_both_ways(const Host& host, const Host& other, MonoTime until) {
+  world_.link(host, other).cut_until = world_.link(other, host).cut_until = until;
+}
+
+void Faults::spoil_clock(Host& host, MonoTime until) {
+  using std::chrono::hours;
+  host.condition.clock_wrong_until = until;
+  host.condition.clock_error = stage_.one_of({hours{1}, hours{-1}, hours{960}, hours{-500'000}});
+  stage_.record(host.name(), "wrong clock");
+}
 
 // --- The operator.
 
@@ -211,8 +247,36 @@ bool Faults::recover_if_needed() {
     if (world_.standing(host)) survivors.push_back(&host);
   }
   if (survivors.empty()) return false;
-  world_.recover(*survivors[stage_.random.below(survivors.size())]);
+  // The operator may also name a host.
+  Host* chosen = stage_.random.chance(0.3) ? survivors[stage_.random.below(survivors.size())]
+                                           : best_survivor(survivors);
+  if (chosen != nullptr) world_.recover(*chosen);
   return true;
+}
+
+// Chooses as `headrace replicas recover` does, among the survivors that are running.
+Host* Faults::best_survivor(std::vector<Host*> survivors) {
+  std::erase_if(survivors, [this](const Host* host) {
+    return host->replica() == nullptr || !world_.standing(*host) ||
+           !replica::is_intact(host->replica()->view());
+  });
+  std::vector<call::ReplicaView> views;
+  std::vector<const call::ReplicaView*> pointers;
+  views.reserve(survivors.size());
+  pointers.reserve(survivors.size());
+  for (const Host* host : survivors)
+    pointers.push_back(&views.emplace_back(host->replica()->view()));
+  const call::ReplicaView* best = replica::most_recent_log(pointers).value();
+  if (best == nullptr) return nullptr;
+  Host* chosen = survivors[static_cast<std::size_t>(best - views.data())];
+  const auto kept_by = [this](const Host* host) {
+    return world_.ledger().last_acknowledged_in(host->replica()->context().log);
+  };
+  for (const Host* host : survivors) {
+    require(kept_by(chosen) >= kept_by(host),
+            "A recovery keeps every acknowledged entry that a survivor has.");
+  }
+  return chosen;
 }
 
 }  // namespace headrace::sim::raft

@@ -17,6 +17,10 @@ class Faults final {
   // Recovers the set if its quorum is lost permanently. Returns false if no replica is left.
   bool recover_if_needed();
   bool has_disbanded() const { return disbanded_; }
+  Host& any_member();
+  // One of the faults during which heartbeats still pass.
+  void impair_until(Host& host, MonoTime until);
+  void spoil_clock(Host& host, MonoTime until);
 
  private:
   using Kind = void (Faults::*)(Host&);
@@ -24,12 +28,12 @@ class Faults final {
   void strike_at_random();
   void aim(Host& host, Moment moment);
   Host& any_host();
-  Host& any_member();
   // Records the fault, and returns when it ends.
   MonoTime begin(const Host& host, const char* what);
   void restart_later(Host& host, const char* what);
   std::size_t intact_voters(const replica::Config& config, const Host* except);
   bool may_lose(const Host& host);
+  Host* best_survivor(std::vector<Host*> survivors);
 
   void kill(Host& host);
   void cut_power(Host& host);
@@ -40,7 +44,9 @@ class Faults final {
   void isolate(Host& host);
   void split(Host& host);
   void trouble_link(Host& host);
+  void cut_both_ways(const Host& host, const Host& other, MonoTime until);
   void storm(Host& host);
+  void impair(Host& host);
   void change_members(Host& host);
   void change_primary(Host& host);
 

@@ -8,6 +8,7 @@ namespace headrace::sim::raft {
 namespace {
 
 constexpr std::int64_t kMostDrift = 50;
+constexpr WallTime kFirstWallTime{std::chrono::days{20'000}};
 constexpr std::size_t kMostProposals = 12;  // That wait for their acknowledgement.
 
 // Writes the numbers among the fields of a message.
@@ -25,6 +26,12 @@ struct NumberPrinter {
     out << ' ' << value.hex().substr(0, 4);
     return *this;
   }
+  NumberPrinter& maybe(auto& value) { return value ? one(*value) : *this; }
+  NumberPrinter& later_if(bool /*is_set*/, const auto& field) {
+    field();
+    return *this;
+  }
+  NumberPrinter& ids(const auto& values, auto... /*most*/) { return number(values.size()); }
   NumberPrinter& bins(const auto& values, auto... /*most*/) { return number(values.size()); }
   NumberPrinter& bin(const auto&... /*ignored*/) { return *this; }
   NumberPrinter& text(const auto&... /*ignored*/) { return *this; }
@@ -36,7 +43,7 @@ struct NumberPrinter {
 std::string describe(replica::Message message) {
   constexpr std::array kNames{"Heartbeat",   "HeartbeatReply", "Append",   "AppendReply",
                               "VoteRequest", "VoteReply",      "TakeOver", "Dismissal",
-                              "CopyPiece",   "CopyProgress"};
+                              "CopyPiece",   "CopyProgress",   "Probe",    "ProbeReply"};
   NumberPrinter printer;
   printer.one(message.head).out << ' ' << kNames.at(message.body.index());
   std::visit([&](auto& body) { printer.one(body); }, message.body);
@@ -54,8 +61,10 @@ Host::Host(Stage& stage, Surroundings& world, std::string name, replica::Options
       booted_at_(stage.now() - stage.up_to(std::chrono::hours{1})) {}
 
 Now Host::clock() const {
+  const Micros error =
+      stage_.now() < condition.clock_wrong_until ? condition.clock_error : Micros{};
   return {MonoTime{(stage_.now() - booted_at_) * (1000 + drift_) / 1000},
-          WallTime{std::chrono::duration_cast<Micros>(stage_.now().time_since_epoch())}};
+          kFirstWallTime + std::chrono::floor<Micros>(stage_.now().time_since_epoch()) + error};
 }
 
 std::optional<replica::Lease> Host::lease() const {
@@ -240,6 +249,7 @@ void Host::turn() {
   turn_due_ = false;
   const Now now = clock();
   replica_->set_room(stage_.now() >= condition.full_until);
+  replica_->set_node_open(lease().has_value());
   replica::Output output = replica_->end_turn(now);
   replica_->invariants();
   for (const Note& note : output.notes) stage_.record(name_, note.code.name(), note.text);
@@ -327,7 +337,15 @@ void Host::on_ending(replica::Ending::Why why) {
   using enum replica::Ending::Why;
   stage_.record(name_, "ends: " + replica_->ending()->text);
   const replica::Context& self = replica_->context();
-  if (!self.is_blank() && (why == kRemoved || (why == kDamaged && !harmed_))) {
+  if (why == kDiverged) {
+    require(world_.ledger(generation()).has_forked(), "Only a rollback makes histories differ.");
+    kept_rows_ = rows();
+    close();
+    replace_store(nullptr);
+    return open();
+  }
+  if (!self.is_blank() && !world_.ledger(generation()).has_forked() &&
+      (why == kRemoved || (why == kDamaged && !harmed_))) {
     const auto* member = world_.ledger(generation()).config().find(id());
     require(member == nullptr || member->replica != self.ballot.id,
             "An intact replica is given up only when it is no longer a member.");

@@ -32,6 +32,9 @@ class Host final {
   // What the faults may change at any time.
   struct Condition {
     MonoTime paused_until{}, hung_until{}, slow_until{}, full_until{};
+    MonoTime node_blocked_until{};  // Nothing reaches the set's node at this host.
+    MonoTime clock_wrong_until{};
+    Micros clock_error{};
     Nanos sync_time{};
     bool lies = false;  // The disk reports a sync that it has not done.
   };
@@ -58,6 +61,7 @@ class Host final {
   bool is_harmed() const { return harmed_; }
   MonoTime copied_at() const { return copied_at_; }  // When the last copy became complete.
   Rows rows() const { return shared_rows(*snapshot()); }
+  const Rows& kept_rows() const { return kept_rows_; }  // Of a replica that had diverged.
 
   // These two return the first Config of a generation. The host must be stopped.
   replica::Config found(std::vector<replica::Member> hosts);
@@ -111,6 +115,7 @@ class Host final {
   std::unique_ptr<MemoryStore> store_, copy_;
   std::optional<replica::Config> remembered_;
   WriteBatch backup_;
+  Rows kept_rows_;
   bool harmed_ = false;   // A fault has changed the store.
   bool refused_ = false;  // The store is never to be opened again.
 

@@ -39,6 +39,7 @@ Ledger::Ledger(replica::Config config, Rows rows)
     : history_{{.digest = digest_of(rows)}}, config_(std::move(config)), rows_(std::move(rows)) {}
 
 void Ledger::on_open(const replica::Context& self) {
+  if (forked_) return;
   const Promises& made = promises_[self.ballot.id];
   const Term term = self.ballot.term;
   require(term > made.vote_term || (term == made.vote_term && self.ballot.vote == made.vote) ||
@@ -49,6 +50,7 @@ void Ledger::on_open(const replica::Context& self) {
 }
 
 void Ledger::on_write(const WriteBatch& batch) {
+  if (forked_) return;
   const auto put = [this](BytesView key, BytesView value) {
     if (!key.starts_with(replica::local_key('l').view())) return;
     const auto index = load_big_endian<Index>(key.data() + key.size() - sizeof(Index));
@@ -70,6 +72,7 @@ void Ledger::on_vote(const replica::ReplicaId& voter, Term term,
 }
 
 void Ledger::on_send(const replica::Message& message) {
+  if (forked_) return;
   const replica::Head& head = message.head;
   if (const auto* vote = std::get_if<replica::VoteReply>(&message.body)) {
     if (vote->granted && !vote->pre_vote) on_vote(head.from, head.term, head.to);
@@ -87,6 +90,7 @@ void Ledger::on_send(const replica::Message& message) {
 }
 
 void Ledger::on_turn(const replica::Replica& replica, Index seen) {
+  if (forked_) return;
   const replica::Context& self = replica.context();
   const replica::Log& log = self.log;
   const Term term = self.ballot.term;
@@ -127,6 +131,7 @@ void Ledger::commit(Term term, Term known_in) {
 }
 
 void Ledger::on_lease(Term term, const Snapshot& store) {
+  if (forked_) return;
   require(term > lease_term_, "Each lease has a higher term than all earlier leases.");
   lease_term_ = term;
   require(applied_in(store) >= acknowledged_,
@@ -135,6 +140,7 @@ void Ledger::on_lease(Term term, const Snapshot& store) {
 }
 
 void Ledger::on_acknowledged(Index index, Term term, const WriteBatch& rows) {
+  if (forked_) return;
   require(index <= committed() && history_[index].term == term &&
               entries_.at({index, term}).sealed() == replica::Entry(term, rows).sealed(),
           "An acknowledged proposal is committed.");
@@ -142,9 +148,18 @@ void Ledger::on_acknowledged(Index index, Term term, const WriteBatch& rows) {
 }
 
 void Ledger::check_store(const Snapshot& store) const {
+  if (forked_) return;
   const Index applied = applied_in(store);
   require(applied <= committed() && history_[applied].digest == digest_of(shared_rows(store)),
           "A store holds exactly the rows of the entries that it has applied.");
+}
+
+Index Ledger::last_acknowledged_in(const replica::Log& log) const {
+  Index index = std::min(log.last(), acknowledged_);
+  while (index > 0 && !(history_[index].known_in == history_[index].term &&
+                        log.contains(index, history_[index].term)))
+    --index;
+  return index;
 }
 
 void Ledger::check_recovered(const Snapshot& store, replica::BaseRow last) const {

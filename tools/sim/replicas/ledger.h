@@ -33,6 +33,13 @@ class Ledger final {
   // `store` has been recovered from a log that ended with that entry.
   void check_recovered(const Snapshot& store, replica::BaseRow last) const;
 
+  // The last entry of this log that has been acknowledged in the term in which it was proposed.
+  Index last_acknowledged_in(const replica::Log& log) const;
+
+  // A replica that was rolled back is about to vote. Raft promises nothing then, so the checks end.
+  void fork() { forked_ = true; }
+  bool has_forked() const { return forked_; }
+
   Index committed() const { return history_.size() - 1; }
   const replica::Config& config() const { return config_; }  // The last committed one.
   const Rows& rows() const { return rows_; }
@@ -61,6 +68,7 @@ class Ledger final {
   std::map<replica::ReplicaId, Promises> promises_;
   Term lease_term_ = 0;
   Index acknowledged_ = 0;
+  bool forked_ = false;
 };
 
 }  // namespace headrace::sim::raft

@@ -1,8 +1,10 @@
 #include "tools/sim/replicas/run.h"
 
 #include <iostream>
+#include <span>
 
 #include "core/base/invariant.h"
+#include "core/replica/survival.h"
 #include "tools/sim/replicas/faults.h"
 
 namespace headrace::sim::raft {
@@ -12,6 +14,9 @@ constexpr Millis kFaultsFor{40'000};
 constexpr Millis kLateMessagesFor{13'000};
 constexpr Millis kMendWithin{120'000};
 constexpr Millis kCutFor{6'000};
+// A fault shows in the count of survivable losses after this time at the latest.
+constexpr Millis kMeasuredWithin =
+    limits::kReplicaIdleWrite + limits::kReplicaLateAfter + Millis{2'000};
 
 class Script final {
  public:
@@ -30,10 +35,18 @@ class Script final {
     if (world_.ledger().config().members.size() >= 3) {
       if (stage_.random.chance(0.3)) roll_back_one_backup();
       if (stage_.random.chance(0.3)) spoil_disk_of_primary();
+      if (stage_.random.chance(0.2)) cut_off_service_of_primary();
+      if (stage_.random.chance(0.2)) spoil_one_clock();
+      if (stage_.random.chance(0.5)) lose_as_many_hosts_as_claimed();
     }
     rest();
-    if (stage_.random.chance(0.2)) disband();
     stage_.counts["committed entries"] += world_.ledger().committed();
+    const std::size_t members = world_.ledger().config().members.size();
+    if (stage_.random.chance(0.2)) {
+      disband();
+    } else if (members >= 3 && members % 2 == 1 && stage_.random.chance(0.4)) {
+      let_a_rolled_back_host_vote();
+    }
   }
 
  private:
@@ -158,6 +171,124 @@ class Script final {
       return holder != nullptr && holder != &primary && holder->replica()->has_room();
     });
     world_.end_faults();
+  }
+
+  // Returns the host at which a new proposal has been acknowledged.
+  Host& await_commit(const char* guarantee, const Host* except = nullptr) {
+    std::map<const Host*, std::uint64_t> before;
+    for (const Host& host : world_.hosts()) before[&host] = host.acknowledged();
+    await(guarantee, [&] {
+      Host* holder = world_.lease_holder();
+      if (holder == nullptr || holder == except) return false;
+      holder->propose({});
+      return holder->acknowledged() > before[holder];
+    });
+    return *world_.lease_holder();
+  }
+
+  void cut_off_service_of_primary() {
+    settle();
+    Host& primary = *world_.lease_holder();
+    if (stage_.random.chance(0.5)) {
+      primary.condition.node_blocked_until = kNever;
+    } else {
+      for (const Host& other : world_.hosts()) world_.link(primary, other).data_cut_until = kNever;
+    }
+    world_.working = stage_.random.chance(0.5);
+    await_commit("Another host takes over from a primary that cannot serve.", &primary);
+    world_.end_faults();
+  }
+
+  void spoil_one_clock() {
+    settle();
+    world_.working = false;
+    stage_.run_for(Millis{3'000});  // Each host reads the other clocks.
+    Host& wrong = faults_.any_member();
+    const auto before = wrong.acknowledged();
+    faults_.spoil_clock(wrong, kNever);
+    wrong.propose({});
+    world_.working = true;
+    const char* const guarantee = "The set runs at a host with a correct clock.";
+    await_commit(guarantee, &wrong).stop();
+    await_commit(guarantee, &wrong);
+    require(wrong.acknowledged() == before, "A host with a wrong clock commits nothing.");
+    world_.end_faults();
+  }
+
+  void lose_as_many_hosts_as_claimed() {
+    settle();
+    world_.working = stage_.random.chance(0.5);
+    for (auto left = stage_.one_of({1, 1, 2, 3}); left > 0; --left)
+      faults_.impair_until(faults_.any_member(), kNever);
+    stage_.run_for(kMeasuredWithin + stage_.up_to(Millis{20'000}));
+    Host* primary = world_.lease_holder();
+    auto losses = primary != nullptr ? replica::survivable_losses(primary->replica()->view()) : 0;
+    stage_.record("world", "the set claims to survive " + std::to_string(losses));
+    if (losses > 0) {
+      while (losses > 0) {
+        Host& host = stage_.random.chance(0.4) ? *primary : faults_.any_member();
+        if (!host.is_up()) continue;
+        host.cut_power();
+        --losses;
+      }
+      await_commit("The set survives as many losses as it has claimed.");
+    }
+    world_.end_faults();
+  }
+
+  // The hosts that have missed a commit elect a primary, with the vote of a host that has forgotten it.
+  void let_a_rolled_back_host_vote() {
+    world_.working = false;
+    Host* const first = world_.lease_holder();
+    std::vector<Host*> backups;
+    for (const replica::Member& member : world_.ledger().config().members) {
+      if (member.host != first->id()) backups.push_back(&world_.host(member.host));
+    }
+    const std::span absent(backups.data() + backups.size() / 2, backups.size() / 2);
+    Host& forgetful = *backups.front();
+    for (Host* host : absent) host->stop();
+    forgetful.back_up();
+    if (stage_.random.chance(0.5)) {  // The term of the commit is then used twice.
+      first->stop();
+      first->start();
+    }
+    const auto key = keys::Key(keys::Space::kPayload).u64(UINT64_MAX);
+    WriteBatch rows;
+    record::put(rows, key, 1, "acknowledged");
+    const auto has_row = [&](const Rows& all) { return all.contains(key.view()); };
+    await("A quorum commits.", [&] {
+      if (Host* holder = world_.lease_holder()) holder->propose(rows);
+      return has_row(world_.ledger().rows());
+    });
+    stage_.run_for(Millis{1'000});
+    for (Host& host : world_.hosts()) host.stop();
+    world_.ledger().fork();
+    stage_.record(forgetful.name(), "rolled back, and votes");
+    forgetful.restore(true);
+    forgetful.start();
+    for (Host* host : absent) host->start();
+    world_.working = stage_.random.chance(0.5);
+    stage_.run_for(stage_.between({}, Millis{15'000}));
+    world_.end_faults();
+    world_.working = false;
+    backups.push_back(first);
+    await("After a rollback, all replicas become equal again.", [&] { return are_equal(backups); });
+    require(std::ranges::any_of(backups,
+                                [&](const Host* host) {
+                                  return has_row(host->rows()) || has_row(host->kept_rows());
+                                }),
+            "After a rollback, acknowledged work is in the set or in files that are kept.");
+  }
+
+  bool are_equal(const std::vector<Host*>& hosts) {
+    const Host* primary = world_.lease_holder();
+    return primary != nullptr && std::ranges::all_of(hosts, [&](const Host* host) {
+             const auto standing = host->standing();
+             return standing &&
+                    primary->replica()->context().config().is_voter(host->id(), standing->id) &&
+                    host->replica()->applied() == primary->replica()->context().log.last() &&
+                    host->rows() == primary->rows();
+           });
   }
 
   void rest() {

@@ -7,6 +7,7 @@ namespace {
 
 constexpr std::uint64_t kSpareHosts = 2;
 constexpr std::uint64_t kWorkloadKeys = 48;
+constexpr std::size_t kLargeFrom = 1'400;
 
 }  // namespace
 
@@ -58,14 +59,26 @@ WriteBatch World::make_batch() {
   return batch;
 }
 
+// A message for the set's node goes to the host that runs the node.
+Host* World::receiver(const NodeId& id) {
+  if (const auto at = std::ranges::find(hosts_, id, &Host::id); at != hosts_.end()) return &*at;
+  Host* holder = lease_holder();
+  return holder != nullptr && stage_.now() >= holder->condition.node_blocked_until ? holder
+                                                                                   : nullptr;
+}
+
 void World::send(const Host& from, Send send) {
-  Host& to = host(send.to);
+  Host* const found = receiver(send.to);
+  if (found == nullptr) return;
+  Host& to = *found;
   Link& way = link(from, to);
   const MonoTime now = stage_.now();
   stage_.trace.mix(send.message);
   const auto by_storm = [&] { return now < storm_until && stage_.random.chance(storm_share_); };
   if (now < way.cut_until || by_storm()) return;
   const bool is_data = send.lane == wire::Lane::kData;
+  if (is_data && now < way.data_cut_until) return;
+  if (send.message.size() >= kLargeFrom && now < way.large_cut_until) return;
   MonoTime& last = way.last_arrival.at(is_data ? 1 : 0);
   const MonoTime leaves = std::max({now, way.held_until, is_data ? way.data_held_until : now});
   last = std::max(last, leaves + stage_.between(latency_ / 4, latency_));

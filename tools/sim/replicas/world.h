@@ -16,6 +16,8 @@ class World final : public Surroundings {
     MonoTime cut_until{};
     MonoTime held_until{};       // Messages arrive afterwards.
     MonoTime data_held_until{};  // The same for the data lane alone.
+    MonoTime data_cut_until{};   // As if a firewall blocked the data port.
+    MonoTime large_cut_until{};  // As if the MTU were wrong.
     std::array<MonoTime, 2> last_arrival{};
   };
 
@@ -47,6 +49,7 @@ class World final : public Surroundings {
 
  private:
   void work();
+  Host* receiver(const NodeId& id);
   WriteBatch make_batch();
 
   Stage& stage_;
