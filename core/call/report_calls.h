@@ -34,10 +34,13 @@ struct NodeReport {
   Disk disk{};
   std::optional<Micros> last_backup{};  // The age of the backup.
   Bytes outbox{};                       // An encoded OutboxInfo. Empty without a store.
+  Bytes move{};  // An encoded MoveReport. Empty without a store, and from release 0.3.
+  // An endpoint that the node was told to join, and at which it has never met a node.
+  std::string silent_seed{};
 
   void fields(auto& f) {
     f.list(consumers, limits::kValueElements).one(disk).span(last_backup);
-    f.bin(outbox, limits::kFrameBytes);
+    f.bin(outbox, limits::kFrameBytes).later(move, Bytes{}).later(silent_seed, Bytes{});
   }
 };
 

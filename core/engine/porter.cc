@@ -16,7 +16,11 @@ Result<void> Porter::open(const Snapshot& store) {
   job::JobReader reader(store);
   for (const auto& [to, row] : *rows) {
     auto parcel = job::read_parcel(row).value_or(job::Parcel{});
-    UnderWay& sent = under_way_[to] = {std::move(parcel.label)};
+    UnderWay& sent = under_way_[to] = {parcel.label};
+    if (StoreMover::has_packed(sent.label)) {
+      mover_.restore(std::move(parcel), reader);
+      continue;
+    }
     for (job::Job& job : parcel.jobs) {
       const auto here = reader.standing(job.number).value_or(nullptr);
       if (!here || is_terminal(here->state) || here->dispatch) continue;
@@ -36,19 +40,22 @@ void Porter::end_turn(Turn& turn) {
     sweeper_.end_turn(turn);
     sweep_at_ = sweeper_.next_timer(turn);
   }
-  if (plan_at_ <= turn.mono) return;
+  if (plan_at_ <= turn.mono || mover_.is_reading()) return;
   auto at = routes_.upper_bound(served_);
   for (auto left = routes_.size(); left > 0 && read_ == Read::kNone; --left, ++at) {
     if (at == routes_.end()) at = routes_.begin();
     advance(turn, at->first, at->second);
   }
+  if (may_advance_mover()) send_at_ = std::min(send_at_, mover_.advance(turn));
 }
 
 void Porter::advance(Turn& turn, const std::string& queue, Route& route) {
   using Step = job::PackOrder::Step;
   if (!route.open || under_way_.contains(route.aim.to)) return;
-  if (route.queue->running > 0 && !may_pass_runs(turn, route)) return;
   if (turn.mono < route.retry_at) return void(send_at_ = std::min(send_at_, route.retry_at));
+  if (auto ended = holds_.ended_runs(*route.queue, route.aim.to); !ended.empty())
+    return send_held_jobs(turn, queue, std::move(ended));
+  if (route.queue->running > 0 && !may_pass_runs(turn, route)) return;
   if (route.aim.purpose == Purpose::kMove) {
     // From here on, undoing the move means bringing jobs back.
     if (Home home = where().home(queue); std::exchange(home.untouched, false)) {
@@ -69,6 +76,8 @@ void Porter::advance(Turn& turn, const std::string& queue, Route& route) {
     route.order = {};  // A job that was passed while it ran may be waiting again.
     route.passed_runs = 0;
     send_at_ = turn.mono;
+  } else {
+    route.caught_up = true;
   }
 }
 
@@ -94,6 +103,30 @@ void Porter::pack(Turn& turn, const Route& route) {
                     });
 }
 
+// Those of the jobs that wait again go ahead of their keys. When none is left, their places are free.
+void Porter::send_held_jobs(Turn& turn, const std::string& queue, std::vector<std::uint64_t> jobs) {
+  served_ = queue;
+  read_ = Read::kUnderWay;
+  const auto done = [this](Turn& later, Result<job::Packing> packing) {
+    if (std::exchange(read_, Read::kNone) == Read::kOutdated) return;
+    Route& route = routes_.at(served_);
+    if (!packing) return put_off(later, route, packing.error().message);
+    if (!route.open) return;
+    if (!packing->jobs.empty()) return send(later, route, std::move(packing->jobs), {}, true);
+    holds_.release(served_, route.aim.to, packing->listed);
+    route.order = {};  // One of them may have changed during the read.
+  };
+  parts_.owner.pack(turn, {.queue = queue, .listed = std::move(jobs)}, done);
+}
+
+void Porter::send_for_mover(Turn& turn, const job::ParcelLabel& label, const Bytes& row) {
+  const NodeId to = mover_.target().node;
+  const bool is_new = under_way_.emplace(to, UnderWay{label}).second;
+  HEADRACE_CHECK(is_new);
+  parts_.relay.parcels_to(to).append_parcel(turn, row, 0);
+  reconsider();
+}
+
 // The jobs have left. The unique keys that outlast their jobs follow, and then the home changes.
 void Porter::finish_move(Turn& turn, const std::string& queue, Route& route) {
   const Home home = where().home(queue);
@@ -107,19 +140,23 @@ void Porter::finish_move(Turn& turn, const std::string& queue, Route& route) {
 
 void Porter::packed(Turn& turn, Route& route, job::Packing packing) {
   if (!route.open) return;
+  std::erase_if(packing.jobs, [&](const job::PackedJob& one) {
+    return holds_.is_held(served_, route.aim.to, one.job->number);
+  });
   if (!packing.jobs.empty()) route.before_parcel = route.order;
   route.order.packed(packing);
   if (!packing.jobs.empty()) send(turn, route, std::move(packing.jobs));
 }
 
 void Porter::send(Turn& turn, Route& route, std::vector<job::PackedJob> jobs,
-                  std::vector<job::TravellingKey> keys) {
+                  std::vector<job::TravellingKey> keys, bool ahead) {
   const auto& queue = route.queue->spec.name;
   const Home home = where().home(queue);
   job::ParcelLabel label{self_, route.aim.purpose, queue, home.forces};
   const auto [at, is_new] = under_way_.emplace(route.aim.to, UnderWay{label});
   HEADRACE_CHECK(is_new);
   label.keys = std::move(keys);
+  label.ahead = ahead;
   const auto first_late = home.node == self_ && home.first_late != 0 ? home.first_late : UINT64_MAX;
   for (const auto& one : jobs) {
     if (parts_.owner.lacks_key(turn, *one.job, first_late))
@@ -149,6 +186,7 @@ void Porter::settled(Turn& turn, const NodeId& to, const std::optional<std::stri
   if (!over) return;
   reconsider();
   const auto& [label, jobs] = over.mapped();
+  if (StoreMover::has_packed(label)) return mover_.settled(turn, to, label, refusal);
   bool rewound = false;
   if (const auto at = routes_.find(label.queue); at != routes_.end() && at->second.aim.to == to) {
     Route& route = at->second;

@@ -8,6 +8,8 @@
 // Owned by the StoreEngine; one thread; nothing blocks but open().
 #pragma once
 
+#include "core/engine/place_holds.h"
+#include "core/engine/store_mover.h"
 #include "core/engine/tombstone_sweeper.h"
 #include "core/engine/whereabouts.h"
 #include "core/job/job_owner.h"
@@ -26,6 +28,18 @@ class Porter final : private outbox::Relay::Carrier {
     Whereabouts where;
     std::function<void(const job::Job& job, const NodeId& to)> left;
     TombstoneSweeper::Ask ask;
+    bool is_set = false;  // This is the node of a replica set.
+  };
+  // How far the waiting jobs of a queue have come on their way to the node that keeps this node's.
+  struct Departure {
+    enum class State : std::uint8_t {
+      kDone,
+      kMoving,
+      kBehindRuns,  // They leave when the queue's running jobs have finished.
+      kStalled,     // The home of their cluster queue is another node, which takes no jobs now.
+    };
+    State state = State::kDone;
+    std::string trouble{};
   };
 
   Porter(NodeId self, Parts parts) : self_(self), parts_(std::move(parts)) {}
@@ -53,9 +67,16 @@ class Porter final : private outbox::Relay::Carrier {
   // porter_standing.cc. Once a turn: the other node that takes this node's jobs, or zero.
   void keep_jobs_at(const NodeId& owner);
   // At the end of each turn. True once, when new jobs can no longer overtake earlier ones.
-  bool end_first_hand_over();
+  bool end_first_hand_over(const Now& now);
   bool has_handed_over(const NodeId& owner) const;
-  std::string why_not_handed_over() const;
+  std::string why_not_handed_over() const { return standing_.awaited; }
+  // The replica set to which everything in this store moves now, or zero.
+  NodeId set_that_takes_store() const {
+    return standing_.set_is_there ? standing_.owner : NodeId{};
+  }
+  Departure departure(const Now& now, const job::Queue& queue) const;
+  bool keys_must_follow(const Now& now);
+  StoreMover& mover() { return mover_; }
 
   void invariants() const;  // see core/base/invariant.h
 
@@ -79,12 +100,17 @@ class Porter final : private outbox::Relay::Carrier {
     MonoTime retry_at{};
     MonoTime passes_at = kNever;    // from when its jobs leave although others still run
     std::uint64_t passed_runs = 0;  // the most that ran while `order` went on
+    bool caught_up = false;         // All jobs that could leave have left, at least once.
   };
   struct StandingHandOver {
     NodeId owner{};
     std::uint64_t records = 0;  // up to which it must have them
     bool shared = false;        // it has them
-    bool done = false;          // the first jobs have left
+    bool set_is_there = false;  // It is a replica set that takes jobs, and has the records.
+    MonoTime shared_at = kNever;
+    bool jobs_left = false;  // the first waiting jobs have left
+    bool done = false;       // ... and so has everything else that new jobs must not overtake
+    std::string awaited{};   // until then
   };
   struct UnderWay {
     job::ParcelLabel label;
@@ -126,7 +152,7 @@ class Porter final : private outbox::Relay::Carrier {
   // porter_arrivals.cc
   void on_rows(Turn& turn, const NodeId& from, outbox::Rows rows) override;
   void deliver(Turn& turn, const NodeId& from, const outbox::Rows& rows, job::Parcel parcel);
-  std::optional<outbox::Refusal> take_parcel(const Now& now, BytesView row) override;
+  std::optional<outbox::Refusal> take_parcel(Turn& turn, BytesView row) override;
   std::string why_refused(const Now& now, const job::Parcel& parcel);
 
   // porter.cc
@@ -135,10 +161,12 @@ class Porter final : private outbox::Relay::Carrier {
   void advance(Turn& turn, const std::string& queue, Route& route);
   void sort_places(Turn& turn, const Route& route);
   void pack(Turn& turn, const Route& route);
+  void send_held_jobs(Turn& turn, const std::string& queue, std::vector<std::uint64_t> jobs);
+  void send_for_mover(Turn& turn, const job::ParcelLabel& label, const Bytes& row);
   void finish_move(Turn& turn, const std::string& queue, Route& route);
   void packed(Turn& turn, Route& route, job::Packing packing);
   void send(Turn& turn, Route& route, std::vector<job::PackedJob> jobs,
-            std::vector<job::TravellingKey> keys = {});
+            std::vector<job::TravellingKey> keys = {}, bool ahead = false);
   void put_off(const Now& now, Route& route, std::string why);
 
   // porter_standing.cc
@@ -146,6 +174,9 @@ class Porter final : private outbox::Relay::Carrier {
   void prepare_standing(Turn& turn);
   bool is_standing(const Aim& aim) const;
   bool may_pass_runs(const Now& now, Route& route);
+  std::string first_jobs_here() const;
+  void aim_mover();
+  bool may_advance_mover() const;
 
   // porter_wishes.cc
   Result<void> begin_move(const job::QueueSpec& queue, const Home& home,
@@ -154,6 +185,7 @@ class Porter final : private outbox::Relay::Carrier {
   bool may_undo(const Home& home) const;
   Result<void> undo_move(const std::string& queue, const Home& home);
   void count_handed_over(const std::vector<job::JobPtr>& jobs);
+  void follow_dissolution(Turn& turn);
   Result<std::string> choose_heir(const call::HandOver& call);
   std::string what_is_left() const;
   std::string events_left(const Now& now) const;
@@ -162,6 +194,11 @@ class Porter final : private outbox::Relay::Carrier {
   const NodeId self_;
   Parts parts_;
   TombstoneSweeper sweeper_{parts_.owner, parts_.where, parts_.ask};
+  PlaceHolds holds_{self_, parts_.owner, parts_.where, parts_.settings};
+  StoreMover mover_{self_, parts_.owner, parts_.relay,
+                    [this](Turn& turn, const job::ParcelLabel& label, const Bytes& row) {
+                      send_for_mover(turn, label, row);
+                    }};
   std::map<std::string, Route> routes_;                  // by queue
   std::map<std::string, job::QueueSpec::Shape> shapes_;  // for which the routes were made
   std::map<NodeId, UnderWay> under_way_;
@@ -172,6 +209,8 @@ class Porter final : private outbox::Relay::Carrier {
   std::optional<Leaving> leaving_;
   std::optional<Attempt> attempt_;
   StandingHandOver standing_;
+  bool dissolves_ = false;        // This set has begun a hand-over, perhaps at an earlier primary.
+  MonoTime resumes_by_ = kNever;  // Unless that hand-over has gone on by then, it is over.
   std::set<std::string> bequeathed_;  // queues whose moves were begun for a hand-over
   std::uint64_t handed_over_ = 0;
   std::string served_;  // the queue that was packed last

@@ -38,15 +38,21 @@ void Porter::deliver(Turn& turn, const NodeId& from, const outbox::Rows& rows, j
   parts_.relay.take_rows(turn, from, rows);
   offered_.reset();
   // The jobs and the stream's mark are written in one batch.
-  if (auto taken = std::exchange(taken_, {}))
-    parts_.owner.receive(turn, std::move(*taken), parts_.relay.seal(turn));
+  auto taken = std::exchange(taken_, {});
+  if (!taken) return;
+  const bool inherited = taken->label.purpose == Purpose::kBequest && where().is_set(from);
+  const job::QueueSpec* queue = parts_.owner.queues().find(taken->label.queue);
+  parts_.owner.receive(turn, std::move(*taken), parts_.relay.seal(turn));
+  if (inherited && queue != nullptr) holds_.on_inherited(parts_.owner.queue(*queue), from);
 }
 
-std::optional<outbox::Refusal> Porter::take_parcel(const Now& now, BytesView row) {
+std::optional<outbox::Refusal> Porter::take_parcel(Turn& turn, BytesView row) {
   auto parcel = std::exchange(offered_, {});
   if (!parcel && job::read_parcel(row))
     return outbox::Refusal{false, "it accepts one transfer at a time"};
-  auto why = parcel ? why_refused(now, *parcel) : "it cannot read them";
+  auto why = parcel ? why_refused(turn, *parcel) : "it cannot read them";
+  if (why.empty() && parcel->label.purpose == Purpose::kEvents)
+    why = parts_.relay.take_events(turn, parcel->events);
   if (!why.empty()) return outbox::Refusal{true, std::move(why)};
   if (parcel->label.purpose == Purpose::kMove)
     parcel->undo_rank = where().home(parcel->label.queue).undo_rank;
@@ -58,7 +64,8 @@ std::string Porter::why_refused(const Now& now, const job::Parcel& parcel) {
   const job::ParcelLabel& label = parcel.label;
   if (parts_.settings.is_retired(self_)) return "it has retired";
   if (!parts_.relay.conditions().room) return "its disk is full";
-  if (label.purpose == Purpose::kBequest) return leaving_ ? "it is leaving the cluster too" : "";
+  if (label.purpose != Purpose::kToHome && label.purpose != Purpose::kMove)
+    return leaving_ ? "it is leaving the cluster too" : "";
   const job::QueueSpec* queue = parts_.owner.queues().find(label.queue);
   if (queue == nullptr || !queue->cluster) return "it does not know this cluster queue";
   const Home home = where().home(label.queue);

@@ -50,6 +50,9 @@ void Porter::plan(Turn& turn) {
   if (conditions.view && !conditions.held && where().is_full(self_) == conditions.room)
     static_cast<void>(parts_.where.set_full(!conditions.room));
   prepare_standing(turn);
+  follow_dissolution(turn);
+  aim_mover();
+  plan_at_ = std::min(plan_at_, holds_.plan(turn, heir(), conditions.view && !conditions.held));
   for (const auto& [name, queue] : parts_.owner.queues().all()) follow(turn, queue);
 }
 
@@ -141,13 +144,18 @@ bool Porter::move_has_failed(const std::string& queue, const Home& home) const {
 
 Porter::Aim Porter::aim_of(const Now& now, const job::QueueSpec& queue, const Home& home) {
   if (parts_.settings.has_retired_itself(self_)) return {"its owner has retired"};
+  if (dissolves_ && !has_heir() && (!queue.cluster || (home.node == self_ && home.next.is_zero())))
+    return {"its replica set is being dissolved"};
   if (home.node == self_) return aim_at_home(now, queue, home);
   const auto its_home = "node " + home.name + ", the home of queue " + queue.name;
   if (home.next == self_ && !home.gathers) {
     return {"queue " + queue.name + (home.undo_rank != 0 ? " moves back here" : " moves here") +
             " from node " + home.name + (where().is_there(home.node) ? "" : kOfflineRemedy)};
   }
-  if (!heir().is_zero() ? where().takes_jobs(home.node) : where().is_there(home.node)) {
+  // A move can wait for a long run at the home, and this node's adds wait for its own jobs to leave.
+  const bool precedes_queue = !has_heir() && !home.next.is_zero() && home.next == standing_heir();
+  if (!precedes_queue &&
+      (!heir().is_zero() ? where().takes_jobs(home.node) : where().is_there(home.node))) {
     if (home.takes_jobs_in()) return {"its jobs are being sent to " + its_home, home.node};
     return {"queue " + queue.name + " moves to node " + where().name_of(home.next)};
   }

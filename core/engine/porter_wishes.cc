@@ -165,6 +165,18 @@ void Porter::count_handed_over(const std::vector<job::JobPtr>& jobs) {
   }
 }
 
+// After a failover, the set's node is asked to hand over again. Until then it must start no job,
+// because earlier jobs of the same key may be running at the successor.
+void Porter::follow_dissolution(Turn& turn) {
+  constexpr Millis kResumesWithin{10'000};
+  dissolves_ = parts_.is_set && where().has_begun_to_leave(self_);
+  if (!dissolves_ || leaving_) return void(resumes_by_ = kNever);
+  resumes_by_ = std::min<MonoTime>(resumes_by_, turn.mono + kResumesWithin);
+  if (turn.mono < resumes_by_) return void(plan_at_ = std::min(plan_at_, resumes_by_));
+  dissolves_ = false;
+  static_cast<void>(parts_.where.stay());
+}
+
 // Returns what is awaited, if there is no heir yet.
 Result<std::string> Porter::choose_heir(const call::HandOver& call) {
   if (where().may_inherit(leaving_->heir)) return "";
@@ -208,6 +220,8 @@ Result<std::string> Porter::leave_on(Turn& turn, const call::HandOver& call) {
   // Holding adds helps neither against a handler that runs, nor against events that stand still or
   // wait for a callback. A handler or callback may itself be waiting for an add.
   bool holding_helps = leaving.begun && parts_.owner.counts().active == 0;
+  if (left.empty() && parts_.is_set && (!leaving.begun || keys_must_follow(turn)))
+    left = "its unique keys are being transferred";
   if (left.empty() && call.retire) {
     attempt_->was_empty = true;
     left = events_left(turn);

@@ -129,6 +129,8 @@ void ScheduleService::end_turn() {
   });
   const bool open = conditions.view && conditions.room && !conditions.held && !node_.closing;
   parts_.scheduler->fire_due(turn_, {conditions.view, open});
+  if (const NodeId set = parts_.porter->set_that_takes_store(); !set.is_zero())
+    parts_.scheduler->move_to(turn_, set);
 }
 
 void ScheduleService::change_schedule(Ticket ticket, const call::ChangeSchedule& call) {

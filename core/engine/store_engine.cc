@@ -228,7 +228,7 @@ void StoreEngine::end_turn(bool can_send) {
   if (!parts_.scheduler->holds_jobs()) parts_.porter->plan(turn_);
   // Jobs are dispatched, and everything is written.
   parts_.writer->end_turn(*parts_.porter, *parts_.scheduler);
-  if (parts_.porter->end_first_hand_over()) node_.renew_advert();
+  if (parts_.porter->end_first_hand_over(turn_)) node_.renew_advert();
   parts_.for_adds.end_turn(turn_);
   jobs_.end_turn();
   parts_.settings.end_turn(turn_);

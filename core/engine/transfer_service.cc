@@ -23,7 +23,8 @@ Result<void> TransferService::open(const Snapshot& store) {
       Porter::Parts{
           *parts_.owner, parts_.intake, *parts_.relay, settings_,
           Whereabouts(node_.config.id, settings_, node_.membership, node_.owners, node_.random),
-          [this](const job::Job& job, const NodeId& to) { left(job, to); }, ask});
+          [this](const job::Job& job, const NodeId& to) { left(job, to); }, ask,
+          node_.config.is_replica_set});
   const auto retired = meta::retired(store);
   if (!retired || !retired->empty()) return fail(retired ? has_retired() : retired.error());
   parts_.records.subscribe(Whereabouts::concerns, [this] { follow_whereabouts(); });

@@ -14,6 +14,7 @@ namespace {
 constexpr std::string_view kHomeRecords = "$home.";  // and a queue's name
 constexpr std::string_view kHeirRecords = "$heir.";  // and the id of who has handed over
 constexpr std::string_view kFullRecords = "$full.";  // and the id of a node whose disk is full
+constexpr std::string_view kHoldRecords = "$hold.";  // and the ids of two nodes and a queue's name
 
 NodeId node_at(const ParamSet& record, std::string_view field) {
   return NodeId::parse(record.get<std::string>(field).value_or("")).value_or(NodeId{});
@@ -36,7 +37,8 @@ Result<void> Whereabouts::write(std::string_view kind, const std::string& name,
 
 bool Whereabouts::concerns(std::string_view record) {
   return record.starts_with(kHomeRecords) || record.starts_with(kHeirRecords) ||
-         record.starts_with(kFullRecords) || record.starts_with(kStoreNames);
+         record.starts_with(kFullRecords) || record.starts_with(kHoldRecords) ||
+         record.starts_with(kStoreNames);
 }
 
 bool Whereabouts::jobs_travel() const {
@@ -85,10 +87,33 @@ bool Whereabouts::may_inherit(const NodeId& node) const {
   return advert && supports(advert->level(), Feature::kJobTransfer) && !is_leaving(node);
 }
 
+// A set goes on with its dissolution after a failover.
 bool Whereabouts::is_leaving(const NodeId& node) const {
+  if (is_set(node) && has_begun_to_leave(node) && takes_whole_stores(node)) return true;
   const auto* member = members_.find(node);
   return member != nullptr &&
          read(kHeirRecords, node.hex()).get<std::uint64_t>("leaving") == member->life->incarnation;
+}
+
+bool Whereabouts::has_begun_to_leave(const NodeId& node) const {
+  return read(kHeirRecords, node.hex()).contains("leaving");
+}
+
+std::vector<NodeId> Whereabouts::hosts_of(const NodeId& set) const {
+  std::vector<NodeId> hosts;
+  for (const auto& member : members_.members()) {
+    if (owners_.role(member.id()).hosts == set) hosts.push_back(member.id());
+  }
+  return hosts;
+}
+
+bool Whereabouts::takes_whole_stores(const NodeId& node) const {
+  const auto lacks_feature = [this](const NodeId& one) {
+    const auto bytes = members_.advert(one);
+    const auto advert = decode_advert(bytes);
+    return !bytes.empty() && advert && is_known_to_lack(advert->level(), Feature::kStoreMoves);
+  };
+  return !lacks_feature(node) && std::ranges::none_of(hosts_of(node), lacks_feature);
 }
 
 NodeId Whereabouts::used_by(const NodeId& node) const {
@@ -132,6 +157,33 @@ Result<void> Whereabouts::set_home(const std::string& queue, const Home& home) {
   if (home.first_late != 0) record.set("late", home.first_late);
   if (home.undo_rank != 0) record.set("undo", std::uint64_t{home.undo_rank});
   return write(kHomeRecords, queue, record);
+}
+
+std::vector<Hold> Whereabouts::holds() const {
+  std::vector<Hold> holds;
+  const auto& all = settings_.table().all();
+  for (auto at = all.lower_bound(kHoldRecords);
+       at != all.end() && at->first.starts_with(kHoldRecords); ++at) {
+    if (Hold hold; at->second.value && call::from_bytes(*at->second.value, hold))
+      holds.push_back(std::move(hold));
+  }
+  return holds;
+}
+
+Result<void> Whereabouts::set_hold(const Hold& hold) {
+  const auto name =
+      std::string(kHoldRecords) + hold.holder.hex() + '.' + hold.at.hex() + '.' + hold.queue;
+  const bool ends = hold.runs.empty() && hold.set.is_zero();
+  if (ends && settings_.find(name) == nullptr) return {};
+  const Bytes value = call::to_bytes(hold);
+  return settings_
+      .change(name, ends ? std::nullopt : std::optional<BytesView>(value),
+              random_id<wire::ChangeId>(random_))
+      .map([](const auto&) {});
+}
+
+Result<void> Whereabouts::stay() {
+  return set_heir(node_at(read(kHeirRecords, self_.hex()), "node"), false);
 }
 
 Result<void> Whereabouts::set_heir(const NodeId& heir, bool leaving) {

@@ -2,9 +2,11 @@
 // jobs to whom, and who has retired. It keeps nothing itself. One thread.
 #pragma once
 
+#include "core/call/fields.h"
 #include "core/context/owner_directory.h"
 #include "core/member/membership.h"
 #include "core/settings/shared_settings.h"
+#include "headrace/limits/fields.h"
 
 namespace headrace {
 
@@ -29,6 +31,34 @@ struct Home {
   bool takes_jobs_in() const { return next.is_zero() || gathers; }
 };
 
+// Places of a queue that `holder` takes at another owner. See place_holds.h.
+struct Hold {
+  struct Run {
+    std::uint64_t job = 0;  // Its number at the holder.
+    bool grouped = false;
+    std::string group{};
+    bool lends = false;  // It waits for another job, so it does not count for the concurrency.
+
+    bool operator==(const Run&) const = default;
+    void fields(auto& f) {
+      f.number(job).flag(grouped).text(group, limits::kJobKeyBytes).flag(lends);
+    }
+  };
+  NodeId holder{}, at{};
+  std::string queue{};
+  std::vector<Run> runs{};  // By ascending number.
+  NodeId set{};             // Not zero: all groups are held for the jobs of this dissolved set.
+
+  bool operator==(const Hold&) const = default;
+  void fields(auto& f) {
+    f.id(holder)
+        .id(at)
+        .text(queue, limits::kQueueNameBytes)
+        .list(runs, limits::kParcelJobs)
+        .id(set);
+  }
+};
+
 class Whereabouts final {
  public:
   Whereabouts(NodeId self, SharedSettings& settings, const Membership& members,
@@ -43,7 +73,12 @@ class Whereabouts final {
   bool is_retired(const NodeId& node) const { return settings_.is_retired(node); }
   bool is_full(const NodeId& node) const;  // its disk, as that node has last said
   bool takes_jobs(const NodeId& node) const { return is_there(node) && !is_full(node); }
-  bool is_leaving(const NodeId& node) const;  // in its present life
+  bool is_leaving(const NodeId& node) const;          // in its present life, or a set in any life
+  bool has_begun_to_leave(const NodeId& node) const;  // in any life
+  bool is_set(const NodeId& node) const { return owners_.is_set(node); }
+  std::vector<NodeId> hosts_of(const NodeId& set) const;
+  // False if the node, or a host at which it may run next, is known to lack Feature::kStoreMoves.
+  bool takes_whole_stores(const NodeId& node) const;
   bool may_inherit(const NodeId& node) const;
   // The node that takes the new jobs of `node`. Zero if `node` keeps them itself.
   NodeId used_by(const NodeId& node) const;
@@ -53,7 +88,10 @@ class Whereabouts final {
   NodeId find_heir(const std::string& wanted) const;
 
   Home home(const std::string& queue) const;
-  // These four: kFull.
+  std::vector<Hold> holds() const;
+  // These six: kFull.
+  Result<void> set_hold(const Hold& hold);  // A hold without runs and set is removed.
+  Result<void> stay();                      // This node is no longer leaving.
   Result<void> set_full(bool full);
   Result<void> set_home(const std::string& queue, const Home& home);
   Result<void> set_heir(const NodeId& heir, bool leaving);

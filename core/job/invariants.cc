@@ -49,7 +49,7 @@ void lane_invariants(const Lane& lane, bool regrouped) {
   const auto most = std::max<std::uint64_t>(lane.queue->spec.shape.per_key, 1);
   HEADRACE_INVARIANT(lane.offered == 0 || group.busy + lane.offered <= most,
                      "A group offers no more jobs than it has free places.");
-  HEADRACE_INVARIANT(waiting == 0 || group.busy >= most || group.next != nullptr,
+  HEADRACE_INVARIANT(waiting == 0 || places_taken_in(group) >= most || group.next != nullptr,
                      "A group with a free place offers a waiting job.");
 }
 

@@ -110,6 +110,8 @@ void JobOwner::give_way(const JobId& id, std::function<void()> done) {
 
 // Whether it is as was asked, then.
 Result<bool> JobOwner::change_one(Turn& turn, const JobPtr& job, How how, Adder by) {
+  if (sent_failures_.contains(job->number))
+    return fail(Code::kUnreachable, "job " + job->id.hex() + " can't be changed now: " + kIsSent);
   if (how == How::kRetry) return retry(turn, job, by).map([] { return true; });
   if (how == How::kErase) {
     if (is_terminal(job->state)) erase(turn, job);

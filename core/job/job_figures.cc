@@ -49,6 +49,8 @@ std::string JobOwner::why_waits(const Lane& lane) {
         (spec.shape.type == QueueType::kOrdered ? " runs jobs" : " runs the jobs of each key") +
         " in order, and ";
     if (group->next != nullptr) return behind + why_waits(*group->next);
+    if (lane.queue->elsewhere.in_group(group->name) > 0)
+      return behind + "earlier jobs at node " + lane.queue->elsewhere.node + " have not finished";
     const bool pauses = lane.pausing > 0 || lane.queue->running == 0;
     if (pauses) {
       return behind + "the job ahead waits for its next attempt" +

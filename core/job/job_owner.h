@@ -27,6 +27,7 @@
 #include "core/job/delayed_set.h"
 #include "core/job/dispatcher.h"
 #include "core/job/job_intake.h"
+#include "core/job/limited.h"
 #include "core/job/owner_options.h"
 #include "core/job/queue_census.h"
 #include "core/job/pack_order.h"
@@ -137,6 +138,21 @@ class JobOwner final {
   // Below the max_length of the parcel's queue, which must exist. If not, room is reserved for it.
   bool has_room_for(const Now& now, const Parcel& parcel);
   void receive(Turn& turn, Parcel parcel, const WriteBatch& beside);
+
+  // A store that moves as a whole: job_relocation.cc.
+  std::vector<RunningJob> running_jobs(const Queue& queue);  // by ascending number
+  bool has_grouped_jobs_below(const Queue& queue, std::uint64_t number);
+  void set_places_elsewhere(const QueueSpec& spec, const PlacesElsewhere& places) {
+    queues_.set_elsewhere(queues_.of(spec), places);
+  }
+  void forget_keys(Turn& turn, const std::vector<TravellingKey>& keys);
+  struct Failures {
+    std::uint64_t kept = 0, so_far = 0;  // stored and unhandled; since the start
+  };
+  Failures failures(const Now& now);
+  // A failed job that is sent cannot change. `taker` is zero if the jobs were refused.
+  void send_failure(const Standing& packed) { sent_failures_.insert(packed.number); }
+  void settle_failures(Turn& turn, const std::vector<JobPtr>& sent, const NodeId& taker);
 
   // One id is one job, wherever the job is: job_ids.cc.
   using Screened = std::function<void(Turn& turn, Parcel parcel)>;
@@ -317,6 +333,7 @@ class JobOwner final {
   bool end_sending(const Standing& job);
   std::uint64_t excess_of(const Queue& queue);  // jobs that drop_oldest is to drop
   void take_in(Turn& turn, Job job, const Parcel& parcel);
+  void take_in_failure(Turn& turn, Job& job);
   bool take_key(Turn& turn, Job& job, bool held_at_home);
   bool end_if_outranked(Turn& turn, const JobPtr& job);
 
@@ -530,6 +547,7 @@ class JobOwner final {
   ByNumber<Sought> sought_;
   ByNumber<bool> sent_;  // to other owners, who have not answered; true: it has left its lane
   std::map<LaneNumber, std::uint64_t> sent_by_lane_;  // how many of them
+  std::set<std::uint64_t> sent_failures_;
   RoomClaims claims_;
   std::optional<std::set<std::uint64_t>> changed_while_packing_;
 

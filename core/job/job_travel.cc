@@ -29,7 +29,7 @@ std::string held_by(const JobId& holder) {
 
 // Whether a job that arrives with its queue goes before the jobs that wait here.
 bool goes_ahead(const Job& job, const Lane& lane, const Parcel& parcel) {
-  if (parcel.label.purpose != ParcelLabel::Purpose::kMove) return false;
+  if (parcel.label.purpose != ParcelLabel::Purpose::kMove && !parcel.label.ahead) return false;
   if (job.due && !(job.pauses() && lane.strict())) return false;  // it will join the end
   // An undone move also brings the jobs that were added at its target, and those were never ahead.
   if (parcel.undo_rank != 0) return !lane.in || job.course->ahead;
@@ -108,6 +108,12 @@ void JobOwner::pack(Turn& turn, Packing wanted, Packed done) {
       const auto changed = *std::exchange(changed_while_packing_, {});
       if (!read) later.found_damage();
       if (!read) return done(later, fail(read.error()));
+      if (packing->failures) {
+        std::erase_if(packing->jobs, [&](const PackedJob& one) {
+          return changed.contains(one.job->number) || !is_shown(later, *one.job);
+        });
+        return done(later, std::move(*packing));
+      }
       std::erase_if(packing->jobs, [&](const PackedJob& one) {
         return changed.contains(one.job->number) || !waits(*one.job) ||
                (packing->retries_only && !queues_.lane(one.job->lane).strict());
@@ -124,10 +130,12 @@ void JobOwner::pack(Turn& turn, Packing wanted, Packed done) {
 std::vector<std::uint64_t> JobOwner::begin_range(Packing& packing, const Viewpoint& view) {
   JobQuery query;
   query.above = packing.from;
-  auto chapters = journal_.chapters().after(
-      {}, *Filter::make({.states = {JobState::kQueued}}, query), kParcelChapters);
+  const JobState state = packing.failures ? JobState::kGivenUp : JobState::kQueued;
+  auto chapters =
+      journal_.chapters().after({}, *Filter::make({.states = {state}}, query), kParcelChapters);
   if (chapters.size() == kParcelChapters)
     packing.end = std::min(packing.end, job_at(chapters.back() + 1, 0));
+  if (packing.failures) return chapters;
   std::size_t bytes = 0;
   unstored_.walk(packing.from, [&](const JobPtr& job) {
     if (packing.takes(*job) && queue_of(*job, view) == packing.queue)
@@ -254,8 +262,11 @@ void JobOwner::receive(Turn& turn, Parcel parcel, const WriteBatch& beside) {
   journal_.attach(beside);
   for (Job& job : parcel.jobs) take_in(turn, std::move(job), parcel);
   for (auto& key : parcel.label.keys) {
-    // The target of an undone move was never the home, so its keys replace none of the home's.
-    if (parcel.undo_rank != 0 && unique_.find(key.name, turn) != nullptr) continue;
+    // Only the keys of a queue's previous home replace the keys of this owner. The target of an
+    // undone move was never the home.
+    const bool of_home =
+        parcel.label.purpose == ParcelLabel::Purpose::kMove && parcel.undo_rank == 0;
+    if (!of_home && unique_.find(key.name, turn) != nullptr) continue;
     unique_.hold(turn, std::move(key.name),
                  {key.holder, journal_.numbers().take(turn, Numbering::kJobs), Level::kDisk,
                   time(turn) + key.left, parcel.label.queue});
@@ -280,6 +291,7 @@ void JobOwner::take_in(Turn& turn, Job job, const Parcel& parcel) {
   journal_.chapters().arrived(job.id);
   if (job.course) job.course.edit().travel = {};
   if (job.course) job.course.edit().lapsed = {};  // its token was another owner's
+  if (is_terminal(job.state)) return take_in_failure(turn, job);
   if (!freed_key && !take_key(turn, job, held_at_home)) return;
   Lane& lane = queues_.admit(job.lane_name());
   const bool ahead = goes_ahead(job, lane, parcel);

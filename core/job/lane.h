@@ -36,6 +36,21 @@ struct Rank {
   auto operator<=>(const Rank&) const = default;
 };
 
+// The places of a queue that jobs at another owner take: see core/engine/place_holds.h.
+struct PlacesElsewhere {
+  std::map<std::string, std::uint64_t, std::less<>> groups{};  // The places taken in each group.
+  bool all_groups = false;                                     // No job of any group may start.
+  std::uint64_t running = 0;                                   // Counts for the concurrency.
+  std::string node{};                                          // The name of that owner.
+
+  std::uint64_t in_group(std::string_view name) const {
+    if (all_groups) return kNoLimit / 2;
+    const auto at = groups.empty() ? groups.end() : groups.find(name);
+    return at != groups.end() ? at->second : 0;
+  }
+  bool operator==(const PlacesElsewhere&) const = default;
+};
+
 // Lanes whose jobs start in one order, and only so many at a time: all of an ordered queue, or those of a key.
 struct Group {
   Queue* queue = nullptr;
@@ -72,6 +87,7 @@ struct Queue {
   std::uint64_t borrowers = 0;  // running jobs that use the place of a waiting run
   std::uint64_t sharers = 0;    // running jobs that are lined up in another job's place
   bool departs = false;         // it is halted only so that its jobs can leave
+  PlacesElsewhere elsewhere{};
   std::size_t bundles = 0;
   std::size_t grouped = 0;   // lanes
   std::size_t outdated = 0;  // lanes that may be in the wrong group; nothing starts meanwhile
@@ -93,10 +109,14 @@ struct Queue {
   Micros oldest_wait{};
 
   std::uint64_t places_taken() const {
-    return running - borrowers - sharers;
+    return running - borrowers - sharers + elsewhere.running;
   }  // of its concurrency
   std::uint64_t length() const { return unfinished - running; }
 };
+
+inline std::uint64_t places_taken_in(const Group& group) {
+  return group.busy + group.queue->elsewhere.in_group(group.name);
+}
 
 struct BundleName {
   std::string topic{};

@@ -22,6 +22,15 @@ inline bool is_limited(const Lane& lane) {
 // Whether that may be true of any job that this owner has in the queue.
 inline bool is_limited(const Queue& queue) { return is_limited(queue.spec, queue.grouped > 0); }
 
+struct RunningJob {
+  std::uint64_t number = 0;
+  JobId id{};
+  bool limited = false;
+  bool grouped = false;
+  std::string group{};
+  bool lends = false;  // Its handler waits for a job that this owner does not have.
+};
+
 // For how long after the last word of its consumer such a job keeps its place.
 inline Millis place_is_kept_for(Millis lease) { return lease * 11 / 10; }
 

@@ -87,6 +87,7 @@ class Queues final {
   // While they are held nothing starts.
   void hold(bool held);
   void halt(Queue& queue, std::string why);
+  void set_elsewhere(Queue& queue, const PlacesElsewhere& places);
   // How many of its jobs may start now, as far as the queue as a whole is concerned.
   std::uint64_t room(const Queue& queue) const;
   // Whether that waiting job may borrow a place now. `in_group`: the lender is in the job's group.

@@ -126,9 +126,10 @@ void Queues::changed(Lane& lane) {
 
 void Queues::offer_next(Group& group) {
   const auto most = std::max<std::uint64_t>(group.queue->spec.shape.per_key, 1);
-  Lane* next = group.busy < most && !group.heads.empty() ? group.heads.begin()->second : nullptr;
+  const auto taken = places_taken_in(group);
+  Lane* next = taken < most && !group.heads.empty() ? group.heads.begin()->second : nullptr;
   if (group.next != nullptr && group.next != next) offer(*group.next, 0);
-  if (next != nullptr) offer(*next, std::min(most - group.busy, next->waiting.size()));
+  if (next != nullptr) offer(*next, std::min(most - taken, next->waiting.size()));
   group.next = next;
 }
 
@@ -199,7 +200,7 @@ bool Queues::may_borrow(const Lane& lane, std::uint64_t job, bool in_group) cons
   if (!lane.in) return true;
   const Group& group = *lane.in->group;
   if (lane.strict()) return group.next == &lane && lane.head.job == job;
-  return in_group || group.busy < queue.spec.shape.per_key;
+  return in_group || places_taken_in(group) < queue.spec.shape.per_key;
 }
 
 void Queues::pay(Queue& queue) {
@@ -245,6 +246,19 @@ void Queues::halt(Queue& queue, std::string why) {
   const bool goes_on = !queue.halted.empty() && why.empty();
   queue.halted = std::move(why);
   if (goes_on) reopen(queue);
+}
+
+void Queues::set_elsewhere(Queue& queue, const PlacesElsewhere& places) {
+  if (queue.elsewhere == places) return;
+  auto before = std::exchange(queue.elsewhere, places);
+  if (before.all_groups != places.all_groups) {
+    for (auto& [name, group] : queue.groups) offer_next(group);
+  }
+  before.groups.insert(places.groups.begin(), places.groups.end());
+  for (const auto& [name, count] : before.groups) {
+    if (const auto at = queue.groups.find(name); at != queue.groups.end()) offer_next(at->second);
+  }
+  reopen(queue);
 }
 
 void Queues::advance(MonoTime now, std::uint64_t next_job) {

@@ -79,6 +79,12 @@ std::uint64_t History::unhandled(const std::string& queue) const {
   return at == shelves_.end() ? 0 : at->second[kFailed].unhandled;
 }
 
+std::uint64_t History::unhandled() const {
+  std::uint64_t count = 0;
+  for (const auto& [name, shelves] : shelves_) count += shelves[kFailed].unhandled;
+  return count;
+}
+
 void History::invariants() const {
   for (const auto& [name, shelves] : shelves_) {
     std::uint64_t counted = 0;

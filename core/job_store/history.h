@@ -43,7 +43,8 @@ class History final {
   void retried(const Standing& ended);
   // The retained jobs that are Standing::unhandled(). `queue` is as in Course::ended_in.
   std::uint64_t unhandled(const std::string& queue) const;
-  void invariants() const;  // See core/base/invariant.h.
+  std::uint64_t unhandled() const;  // of all queues
+  void invariants() const;          // See core/base/invariant.h.
 
   void trim(StoreTime now, const std::function<void(std::uint64_t job, Kept)>& gone);
   StoreTime next_trim() const { return next_trim_; }

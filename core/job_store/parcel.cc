@@ -12,7 +12,7 @@
 namespace headrace::job {
 namespace {
 
-bool unpack_job(wire::Reader& in, Job& job) {
+bool unpack_job(wire::Reader& in, Job& job, bool failed) {
   const auto part = [&] { return in.bin(limits::kDurableRowBytes); };
   job.number = in.u64();
   BytesView tail;
@@ -21,8 +21,9 @@ bool unpack_job(wire::Reader& in, Job& job) {
   if (const auto notes = part(); !notes.empty() && !call::from_bytes(notes, job.notes.edit()))
     return false;
   if (const auto payload = part(); job.payload_apart()) job.payload = payload;
-  const bool waits = !is_terminal(job.state) && !job.dispatch && !job.course->removed;
-  return in.ok() && waits && job.payload.size() == job.payload_bytes && job.stamp >= StoreTime{} &&
+  const bool fits = (failed ? job.unhandled() && !job.purged : !is_terminal(job.state)) &&
+                    !job.dispatch && !job.course->removed;
+  return in.ok() && fits && job.payload.size() == job.payload_bytes && job.stamp >= StoreTime{} &&
          job.stamp <= 2 * kLongestDuration;
 }
 
@@ -122,9 +123,15 @@ std::optional<Parcel> read_parcel(BytesView row) {
   wire::Reader in(row.substr(std::min(row.size(), EventRow::kFixedBytes)));
   Parcel parcel;
   call::Get::whole(in, parcel.label);
+  if (in.ok() && parcel.label.purpose == ParcelLabel::Purpose::kEvents) {
+    parcel.events = in.rest();
+    return parcel;
+  }
+  const bool failed = parcel.label.purpose == ParcelLabel::Purpose::kFailures;
   parcel.jobs.reserve(std::min(row.size() / 50, limits::kParcelJobs));
   for (std::string checked; in.ok() && !in.at_end();) {
-    if (parcel.jobs.size() == limits::kParcelJobs || !unpack_job(in, parcel.jobs.emplace_back()))
+    if (parcel.jobs.size() == limits::kParcelJobs ||
+        !unpack_job(in, parcel.jobs.emplace_back(), failed))
       return {};
     const auto& topic = parcel.jobs.back().topic;
     if (!topic.empty() && topic == checked) continue;
@@ -147,8 +154,8 @@ Result<void> Packing::read(const Snapshot& store, const std::vector<std::uint64_
     const auto job = std::make_shared<Job>();
     static_cast<Standing&>(*job) = standing;
     Result<bool> whole = *topic && reader.contents(*job);
-    if (*whole && (job->topic.empty() || queue_of(*job, view) != queue)) {
-      of_others.insert(job->lane);
+    if (*whole && (job->topic.empty() || (!failures && queue_of(*job, view) != queue))) {
+      if (!failures) of_others.insert(job->lane);  // A finished job's lane may have other jobs now.
       return {};
     }
     if (*whole) whole = read_rest(reader, *job);

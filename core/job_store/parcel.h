@@ -23,8 +23,10 @@ struct TravellingKey {
 struct ParcelLabel {
   enum class Purpose : std::uint8_t {
     kToHome,
-    kMove,     // from a home to the next
-    kBequest,  // of a node that leaves
+    kMove,      // from a home to the next
+    kBequest,   // of a node that leaves
+    kFailures,  // jobs that have failed for good, of any queue
+    kEvents,    // durable events instead of jobs
   };
   NodeId from{};
   Purpose purpose = Purpose::kToHome;
@@ -32,10 +34,12 @@ struct ParcelLabel {
   std::uint64_t forces = 0;  // of that queue's home, when it was packed
   std::vector<TravellingKey> keys{};
   std::vector<std::uint64_t> keyless{};  // the numbers of jobs that have lost their unique key
+  bool ahead = false;  // The jobs have run at the sender, and go before the others of their keys.
 
   void fields(auto& f) {
-    f.id(from).number(purpose, 2).text(queue, limits::kQueueNameBytes).number(forces);
+    f.id(from).number(purpose, 4).text(queue, limits::kQueueNameBytes).number(forces);
     f.list(keys, limits::kParcelJobs).numbers(keyless, limits::kParcelJobs, UINT64_MAX);
+    f.later(ahead, false);
   }
 };
 
@@ -53,6 +57,7 @@ struct Parcel {
   std::vector<Job> jobs{};
   // Set by the receiver if the jobs come back because their move is undone: see Travel::rank.
   std::uint32_t undo_rank = 0;
+  Bytes events{};  // Of Purpose::kEvents, as outbox::Relay has packed them.
 };
 std::optional<Parcel> read_parcel(BytesView row);
 
@@ -62,6 +67,7 @@ struct Packing {
   std::string queue;
   std::uint64_t from = 0, end = 0;
   bool retries_only = false;  // of that range, only the jobs that wait for a retry
+  bool failures = false;      // of that range, the unhandled failures of all queues instead
   std::vector<std::uint64_t> listed{};
   std::size_t most = limits::kParcelJobs;
   std::vector<PackedJob> jobs{};
@@ -72,7 +78,8 @@ struct Packing {
   Result<void> read(const Snapshot& store, const std::vector<std::uint64_t>& chapters,
                     const Viewpoint& view);
   bool takes(const Standing& job) const {
-    return !is_terminal(job.state) && job.number >= from && job.number < end &&
+    const bool wanted = failures ? job.unhandled() && !job.purged : !is_terminal(job.state);
+    return wanted && job.number >= from && job.number < end &&
            (!retries_only || (job.due && job.pauses()));
   }
 };

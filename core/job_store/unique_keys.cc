@@ -81,6 +81,11 @@ bool UniqueKeys::release(const Job& job) {
   return true;
 }
 
+void UniqueKeys::forget(const std::string& name, const JobId& holder) {
+  if (const auto at = holders_.find(name); at != holders_.end() && at->second.id == holder)
+    erase(at);
+}
+
 void UniqueKeys::forget_old(const Now& now) {
   constexpr unsigned kAtOnce = 4096;
   for (unsigned i = 0;

@@ -36,6 +36,8 @@ class UniqueKeys final {
   const Holders& all() const { return holders_; }
   // Before its standing is written. False if it held none.
   bool release(const Job& job);
+  // Another owner has the key now. Does nothing if the key has a different holder.
+  void forget(const std::string& name, const JobId& holder);
   void forget_old(const Now& now);
 
  private:

@@ -244,6 +244,11 @@ void Line::shed(Turn& turn) {
   if (stamp_) shedding_ = head_.done < head_.drop_to || why_expired(turn) != nullptr;
   while (!hand_.empty()) {
     const Chunk& chunk = hand_.front();
+    if (chunk.readable() && head_.done < head_.stream.moved_to) {
+      shedding_ = true;
+      advance(turn, head_.done + 1);
+      continue;
+    }
     const char* why = !chunk.readable() ? "lost to damage in the store"
                       : head_.done < head_.drop_to
                           ? "dropped by an operator, or because the registration was removed"
@@ -314,6 +319,13 @@ std::uint64_t Line::drop(Turn& turn) {
   return count;
 }
 
+void Line::part_with(Turn& turn, Number last) {
+  Head& mine = change(turn, Level::kDisk);
+  mine.stream.moved_to = std::min(last, mine.tail);
+  mine.drop_to = std::max(mine.drop_to, mine.stream.moved_to);
+  wake();
+}
+
 void Line::set_generation(Turn& turn, std::uint64_t generation) {
   if (head_.generation == generation) return;
   const auto before = std::exchange(change(turn).generation, generation);
@@ -335,6 +347,7 @@ std::string Line::why() const {
 
 DestinationInfo Line::info(MonoTime now) const {
   const Head::Counts& counts = head_.counts;
+  const Number gone = std::max(head_.done, head_.stream.moved_to);
   DestinationInfo info{.name = name_.name,
                        .node = name_.node,
                        .inbox = name_.kind == LineName::Kind::kInbox,
@@ -345,7 +358,7 @@ DestinationInfo Line::info(MonoTime now) const {
                        .attempts = head_.front.attempts,
                        .dead = counts.dead,
                        .sent = counts.sent,
-                       .dropped = counts.dropped + (head_.tail - head_.done - pending()),
+                       .dropped = counts.dropped + (head_.tail - gone - pending()),
                        .unreadable = counts.unreadable,
                        .skipped = counts.skipped,
                        .diverged = counts.diverged,

@@ -30,8 +30,9 @@ class Line {
   // No row behind this one is handed on, for the reason `why`; kLastNumber lets all.
   void set_bound(Number last, const char* why = "");
   void pause(Turn& turn, bool paused);
-  virtual void nudge();            // what waits for its time is tried now
-  std::uint64_t drop(Turn& turn);  // all that wait
+  virtual void nudge();                     // what waits for its time is tried now
+  std::uint64_t drop(Turn& turn);           // all that wait
+  void part_with(Turn& turn, Number last);  // Another store has taken the rows up to this one.
 
   // Of its registration. What is of an earlier one is dropped, and its pause is over.
   void set_generation(Turn& turn, std::uint64_t generation);

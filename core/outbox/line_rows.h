@@ -68,9 +68,10 @@ struct Head {
     bool rejoining = false;  // a divergence is counted
     // For kParcels: the jobs in all rows that the receiver has taken, and in the row under way.
     std::uint64_t jobs = 0, jobs_under_way = 0;
+    Number moved_to = 0;  // The rows up to this one that had not left have moved to another store.
     void fields(auto& f) {
       f.number(acked).flag(rejoining).later(jobs, std::uint64_t{0});
-      f.later(jobs_under_way, std::uint64_t{0});
+      f.later(jobs_under_way, std::uint64_t{0}).later(moved_to, Number{0});
     }
   } stream{};
   struct OfInbox {

@@ -123,7 +123,8 @@ void Marks::on_rows(Turn& turn, const NodeId& from, const Rows& rows) {
     end.mark = {rows.epoch, rows.before.number + rows.skip};
     end.past.skip({rows.epoch, rows.before.number + 1, end.mark.number});
     put(turn, at, true);
-    return taker_.skipped(turn, from, rows.name, rows.skip);
+    if (!rows.moved) taker_.skipped(turn, from, rows.name, rows.skip);
+    return;
   }
   const bool retried = take(turn, end, rows);
   if (end.mark == rows.before) return;

@@ -73,11 +73,12 @@ struct Rows {
   std::uint64_t skip = 0;  // so many will not come
   Bytes rows{};            // else: a bin for each
   std::uint64_t jobs = 0;  // For kParcels: the jobs of the stream so far, including these rows.
+  bool moved = false;      // The skipped rows will come from another store.
 
   void fields(auto& f) {
     f.text(name, limits::kDurableNameBytes).number(receiver).number(round).number(settled);
     f.one(before).number(epoch).number(skip, kLastNumber - before.number).payload(rows);
-    f.later(jobs, std::uint64_t{0});
+    f.later(jobs, std::uint64_t{0}).later(moved, false);
   }
 };
 

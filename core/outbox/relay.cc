@@ -87,6 +87,7 @@ Inbox& Relay::inbox(const std::string& name) {
 
 void Relay::bound(Line& line) const {
   if (line.name().name == kParcels) return;
+  if (&line == moving_) return line.set_bound(0, "its events are moving to a replica set");
   const bool stopped = !running_ && line.name().kind == LineName::Kind::kStream;
   line.set_bound(conditions_.held || stopped ? 0 : kLastNumber,
                  conditions_.held ? kHeld : "the relay is stopped");

@@ -46,7 +46,7 @@ class Relay final : private Marks::Taker {
     virtual ~Carrier() = default;
     // Rows that have arrived. The carrier passes them to take_rows(), now or in a later turn.
     virtual void on_rows(Turn& turn, const NodeId& from, Rows rows) = 0;
-    virtual std::optional<Refusal> take_parcel(const Now& now, BytesView row) = 0;
+    virtual std::optional<Refusal> take_parcel(Turn& turn, BytesView row) = 0;
     virtual void settled(Turn& turn, const NodeId& to,
                          const std::optional<std::string>& refusal) = 0;
   };
@@ -87,6 +87,17 @@ class Relay final : private Marks::Taker {
   }
   std::vector<std::uint64_t> receipts() const { return marks_.receipts(kParcels); }
 
+  // relay_moves.cc
+  std::uint64_t events_to_move() const;
+  // Reads the next events of a stream that stands still, and returns false if there is none.
+  // `packed` gets no bytes if the read has found nothing.
+  bool pack_events(Turn& turn, std::function<void(Turn&, Bytes)> packed);
+  // Packed events are sent, and are then parted with or kept.
+  void send_events(BytesView events);
+  void part_with_events(Turn& turn, BytesView events);
+  void keep_events() { set_moving(nullptr); }
+  std::string take_events(Turn& turn, BytesView events);  // Returns why they are refused.
+
   Inbox& inbox(const std::string& name);
   void hear_plain(Turn& turn, const std::string& name, BytesView row);
   void leave(Turn& turn);  // callbacks that still run have not crashed
@@ -126,6 +137,11 @@ class Relay final : private Marks::Taker {
   void diverged(Turn& turn, const NodeId& from, const std::string& name,
                 const Rejoin& rejoin) override;
 
+  // relay_moves.cc
+  bool may_move(const Stream& stream) const;
+  void set_moving(Stream* stream);
+  Stream* stream_of_moved(BytesView events, Number& last) const;
+
   // relay_publish.cc
   Result<void> open_retained(Turn& turn, const Snapshot& store);
   Result<void> check(const Now& now, const std::vector<BytesView>& rows, bool of_job);
@@ -149,6 +165,8 @@ class Relay final : private Marks::Taker {
   std::unique_ptr<Unrouted> unrouted_;
   std::set<NodeId> there_;
   Carrier* carrier_ = nullptr;
+  Stream* moving_ = nullptr;  // It sends nothing, because its events go to another store.
+  std::set<const Stream*> unreadable_;
   Conditions conditions_;
   TopicCounters topics_;
   bool running_ = true;

@@ -218,6 +218,7 @@ void Stream::pump(Turn& turn) {
     Rows skip = next_rows();
     sent_ = std::clamp(head().done, acked + 1, end_of_life(acked + 1));
     skip.skip = sent_ - acked;
+    skip.moved = sent_ <= head().stream.moved_to;
     change(turn, Level::kDisk);
     return turn.send(name().node, wire::Lane::kData, to_message(std::move(skip)),
                      turn.after(Level::kDisk));

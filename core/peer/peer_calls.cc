@@ -1,5 +1,6 @@
 // The calls that a node answers without a store, or passes on to the event plane and the daemon.
 #include "core/base/check.h"
+#include "core/engine/move_report.h"
 #include "core/engine/store_parts.h"
 #include "core/peer/peer.h"
 
@@ -75,12 +76,18 @@ Result<Answer> Peer::answer(const Caller&, call::ReadReport&) const {
   call::NodeReport report;
   for (auto& load : intake_.loads())
     report.consumers.push_back({std::move(load.topics), load.slots, load.running});
+  for (const std::string& seed : node_.membership.silent_seeds()) {
+    const auto is_there = [&](const auto& one) { return one.about().control_endpoint == seed; };
+    if (std::ranges::none_of(node_.membership.members(), is_there))
+      report.silent_seed = seed;
+  }
   if (const StoreParts* parts = store()) {
     if (config.disk) report.disk = config.disk();
     report.disk.full = !parts->room;
     if (const auto backup = config.last_backup ? config.last_backup() : std::nullopt)
       report.last_backup = turn_.wall - std::clamp(*backup, WallTime{}, turn_.wall);
     report.outbox = call::to_body(parts->relay->info(turn_.mono, {}));
+    report.move = call::to_bytes(report_move(*parts));
   }
   return call::to_bytes(std::move(report));
 }

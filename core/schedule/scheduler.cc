@@ -169,6 +169,7 @@ void Scheduler::assign(const Now& now, Entry& entry) {
                                                                            : Role::kStandIn;
   if (role == Role::kHome && entry.record.definition.failover && port_.is_set(self_))
     to_mend_.insert(entry.name());
+  may_be_home_ |= role == Role::kHome;
   if (std::exchange(entry.role, role) != role) {
     entry.informed = role == Role::kHome && fires_alone(entry.record);
     wants_round_ |= role != Role::kNone;

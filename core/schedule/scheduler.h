@@ -69,6 +69,9 @@ class Scheduler final {
   // scheduler_calls.cc
   void change(Turn& turn, const call::ChangeSchedule& call, bool room, const Answered& answered);
   bool would_prune(const call::ChangeSchedule& call) const;
+  // Makes the replica set the home of this node's schedules. Call it in every turn.
+  void move_to(Turn& turn, const NodeId& set);
+  std::size_t homed_here() const;
   // scheduler_view.cc
   Result<ScheduleAnswer> view(const Now& now, const call::ViewSchedules& call,
                               const NodeId& caller = {}) const;
@@ -177,6 +180,7 @@ class Scheduler final {
   std::set<NodeId> away_;              // those whose time has come
   MonoTime assign_at_ = kNever;
   bool wants_round_ = false;
+  bool may_be_home_ = false;       // of some schedule
   std::set<std::string> to_mend_;  // this set is their home, and their records allow failover
   std::uint64_t doubts_ = 0;       // so far: what was decided before the last is decided again
   bool holds_jobs_ = false, holding_ = false;

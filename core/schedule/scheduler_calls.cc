@@ -65,6 +65,27 @@ void Scheduler::mend_failover(Turn& turn) {
   }
 }
 
+// The record tells the set how far the schedule has come, because the mark may arrive later.
+void Scheduler::move_to(Turn& turn, const NodeId& set) {
+  if (!conditions_.open || !std::exchange(may_be_home_, false)) return;
+  for (const auto& [name, entry] : entries_) {
+    if (entry.role != Role::kHome) continue;
+    if (entry.informed && !entry.firing) {
+      Record record = entry.record;
+      record.home = set;
+      record.home_name = port_.name_of(set);
+      record.since = entry.floor();
+      static_cast<void>(put(turn, name, std::move(record), random_id<wire::ChangeId>(random_)));
+    }
+    may_be_home_ |= entry.role == Role::kHome;
+  }
+}
+
+std::size_t Scheduler::homed_here() const {
+  return static_cast<std::size_t>(std::ranges::count_if(
+      entries_, [](const auto& one) { return one.second.role == Role::kHome; }));
+}
+
 Result<void> Scheduler::put(Turn& turn, const std::string& name, std::optional<Record> record,
                             const wire::ChangeId& change) {
   if (record) withhold_failover(*record);

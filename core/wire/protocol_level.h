@@ -39,6 +39,7 @@ enum class Feature : std::uint8_t {
   kDurableReaders = 3,
 
   kReplicaProgress = 4,  // A host of a replica set measures disks, links and clocks.
+  kStoreMoves = 4,       // An owner heeds held places, and takes failed jobs and durable events.
 };
 
 // A level above kProtocolLevel supports every feature, and kUnknownLevel supports none.

@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "core/replica/phase_rules.h"
+
 namespace headrace::hosting {
 namespace {
 
@@ -18,7 +20,7 @@ void Memory::take(std::optional<replica::Config> config) {
   hosted_.reset();
   if (!config_) return;
   shared_.set_name = config_->name;
-  if (config_->phase == replica::Phase::kActive && !retired_)
+  if (replica::hosts_use_set(config_->phase) && !retired_)
     hosted_ = HostedSet{config_->set, config_->name};
 }
 

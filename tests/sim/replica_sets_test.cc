@@ -42,6 +42,10 @@ TEST_CASE("a set that misses its timers is caught leaving a job without a worker
   CHECK(caught(scenario, Plant::kMissesTimers, Check::kHasWorker));
 }
 
+TEST_CASE("hosts that use their own stores before the set has retired are caught") {
+  CHECK(caught("replicas-dissolve", Plant::kLeavesSetEarly, Check::kOrder));
+}
+
 TEST_CASE("a replica with a row of its own is caught") {
   CHECK(caught("replicas-failover", Plant::kSpoilsReplica, Check::kReplicasEqual));
 }

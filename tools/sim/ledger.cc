@@ -243,6 +243,7 @@ void Ledger::holds(MachineNumber machine, std::uint64_t occupancy, std::uint64_t
 
 void Ledger::row_put(MachineNumber machine, const Shadow::Row* before, const Shadow::Row& now) {
   if (before == nullptr || !is_terminal(before->state) || before->body == now.body) return;
+  if (now.moved && !before->moved && now.state == before->state && is_failure(now.state)) return;
   broken(Check::kOneOutcome, "machine " + std::to_string(machine) + ": " + now.id.hex() + " was " +
                                  std::string(to_string(before->state)) +
                                  " and is written again as " + std::string(to_string(now.state)));

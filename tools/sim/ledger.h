@@ -130,6 +130,7 @@ class Ledger final {
   struct Travel {
     bool forced = false;
     std::uint64_t concurrency = 0;
+    bool keeps_order = false;  // The jobs of one adder and key stay in order at whichever owners.
   };
   void expect_travel(const Travel& travel) { travel_ = travel; }
   std::set<NodeId> retired;
@@ -172,6 +173,7 @@ class Ledger final {
   void check_limits(MachineNumber owner);
   void check_shared(const Tracked& tracked);
   bool left_set_between(const Tracked& earlier, const Tracked& later) const;
+  void check_order_of_adder(const Tracked& tracked);
   void final_places();
   void check_fate(const Tracked& tracked, const JobInfo& info);
   const Shadow::Row* row_of(const JobId& id, bool synced, MachineNumber* owner) const;

@@ -18,6 +18,7 @@ void Ledger::check_company(MachineNumber machine, const job::HeldJob& held) {
       broken(Check::kProbation, beside + ", and one is to run alone");
     }
   }
+  if (travel_ && travel_->keeps_order && !key.second.empty()) check_order_of_adder(tracked);
   runs_[held.token] = {tag, machine, key, held.terms->alone};
   if (held.attempt > tracked.plan.max_attempts)
     broken(Check::kDeliveries, name + " has more attempts than it may");

@@ -32,7 +32,8 @@ void Ledger::rows_sent(wire::Reader& in) {
   if (!travel_ || !outbox::read_message(in, rows) || rows.rows.empty()) return;
   const auto parcel = job::read_parcel(wire::Reader(rows.rows).bin(SIZE_MAX));
   if (!parcel) return broken(Check::kProtocol, "a parcel cannot be read");
-  static constexpr std::array kPurposes{"jobs sent home", "jobs moved", "jobs handed over"};
+  static constexpr std::array kPurposes{"jobs sent home", "jobs moved", "jobs handed over",
+                                        "failed jobs moved", "parcels of events"};
   travelled_[kPurposes.at(static_cast<std::size_t>(parcel->label.purpose))] += parcel->jobs.size();
   travelled_["unique keys moved"] += parcel->label.keys.size();
 }
@@ -77,6 +78,22 @@ void Ledger::check_shared(const Tracked& tracked) {
         other.asked_as > tracked.added_as && !tracked.handed_over &&
         !left_set_between(tracked, other))
       broken(Check::kOrder, pair() + " of its key, which was added later");
+  }
+}
+
+// Of a job that begins, and is not yet among the runs.
+void Ledger::check_order_of_adder(const Tracked& tracked) {
+  const auto is_in_line = [&](const Tracked& other) {
+    return other.plan.key == tracked.plan.key && other.adder == tracked.adder;
+  };
+  const auto name = "job " + std::to_string(tracked.plan.tag) + " begins ";
+  for (const Tracked& other : jobs_) {
+    if (is_in_line(other) && other.runs > 0 && other.asked_as > tracked.added_as)
+      broken(Check::kOrder, name + "after the later job " + std::to_string(other.plan.tag));
+  }
+  for (const auto& [token, run] : runs_) {
+    if (is_in_line(job(run.tag)) && !run.stood_still)
+      broken(Check::kOrder, name + "beside job " + std::to_string(run.tag) + " of its adder");
   }
 }
 

@@ -76,6 +76,7 @@ enum class Plant : std::uint8_t {
   kWaitsForCalm,      // the set's node does not open again until faults are over
   kMissesTimers,      // ... or misses its timers until then
   kSpoilsReplica,     // one replica has a row that the others lack
+  kLeavesSetEarly,    // a host uses its own store as soon as a dissolution begins
 };
 
 struct Disk {

@@ -28,6 +28,7 @@ std::map<Bytes, Bytes> replicated_rows(MemoryStore& store) {
 }  // namespace
 
 void ReplicaSet::watch() {
+  if (scenario_.dissolves && node().has_retired()) return;
   check_service();
   check_workers();
   world_.events.after(std::chrono::seconds{1}, [this] { watch(); });
@@ -92,6 +93,7 @@ std::string ReplicaSet::difference() const {
 }
 
 void ReplicaSet::finish() {
+  if (scenario_.dissolves) return;
   if (world_.plant == Plant::kSpoilsReplica) {
     WriteBatch stray;
     stray.put(keys::meta("stray"), "row");

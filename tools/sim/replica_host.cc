@@ -4,6 +4,7 @@
 #include "core/base/invariant.h"
 #include "core/job_store/numbering.h"
 #include "core/replica/founding.h"
+#include "core/replica/phase_rules.h"
 #include "core/store/meta.h"
 
 namespace headrace::sim {
@@ -124,7 +125,9 @@ void ReplicaHost::remember(std::optional<replica::Config> config) {
 }
 
 std::optional<HostedSet> ReplicaHost::hosted() const {
-  if (!remembered_ || remembered_->phase != replica::Phase::kActive) return {};
+  if (!remembered_ || !replica::hosts_use_set(remembered_->phase) || has_retired_) return {};
+  if (world_.plant == Plant::kLeavesSetEarly && remembered_->phase != replica::Phase::kActive)
+    return {};
   if (remembered_->find(machine_.id()) == nullptr) return {};
   return HostedSet{remembered_->set, remembered_->name};
 }
@@ -161,8 +164,12 @@ Result<void> ReplicaHost::change(const call::ChangeReplicas& /*call*/) {
 }
 
 void ReplicaHost::on_retired(const NodeId& set) {
-  if (set == node_.id())
+  if (set != node_.id() || std::exchange(has_retired_, true)) return;
+  if (!may_retire_)
     world_.ledger.broken(Check::kSetServes, "the set has retired, and nobody dissolved it");
+  world_.events.after(Micros{5}, [this] {
+    if (machine_.up()) machine_.set_hosted(hosted());
+  });
 }
 
 void ReplicaHost::command(const Input& what) {
@@ -222,8 +229,10 @@ bool ReplicaHost::has_lease() const {
 void ReplicaHost::tend_node() {
   if (!has_lease()) close_node();
   const auto lease = replica_->lease();
-  if (!lease || replica_->config()->phase != replica::Phase::kActive) return;
+  if (!lease || replica_->config()->phase == replica::Phase::kForming) return;
   if (std::exchange(term_, lease->term) != lease->term) close_node();
+  if (!runs_node() && may_retire_ && !meta::retired(*store()->snapshot().value()).value().empty())
+    return static_cast<void>(replica_->disband(machine_.now()));
   if (!runs_node()) return open_node();
   CommitNumber done = 0;
   for (; !proposed_.empty() && proposed_.front().first <= replica_->applied();

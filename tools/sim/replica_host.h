@@ -26,6 +26,7 @@ class ReplicaHost final : public Tenant, public Lodging {
   void lose_replica();
   // Ends the set's node, if that runs here.
   void close_node(bool power = false);
+  void expect_retirement() { may_retire_ = true; }
   // Gives an operator's command to the Replica.
   void command(const std::function<void(replica::Replica& replica, const Now& now)>& what);
 
@@ -89,7 +90,8 @@ class ReplicaHost final : public Tenant, public Lodging {
   std::optional<Opening> opening_;
   std::deque<std::pair<replica::Index, CommitNumber>> proposed_;
   unsigned opened_ = 0;
-  bool room_ = true;  // As the set's node was last told.
+  bool may_retire_ = false, has_retired_ = false;  // The set's node.
+  bool room_ = true;                               // As the set's node was last told.
 };
 
 }  // namespace headrace::sim

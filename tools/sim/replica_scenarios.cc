@@ -88,10 +88,26 @@ Scenario set_schedules() {
   return s;
 }
 
+Scenario set_dissolved() {
+  Scenario s = with_hosts(3, 3, 3);
+  s.name = "replicas-dissolve";
+  s.line = "a replica set is dissolved under load, and the jobs of each key keep their order";
+  s.weather = {Micros{100}, Millis{3}, 0.01, Millis{80}, 0.03};
+  s.span = std::chrono::seconds{12};
+  s.owner_kills = s.promotions = s.moves = 1;
+  s.power_cuts = 0;
+  s.jobs = 80;
+  s.keyed = 0.9;
+  s.slow = 0.3;
+  s.dissolves = true;
+  return s;
+}
+
 }  // namespace
 
 std::vector<Scenario> replica_set_scenarios() {
-  return {set_of_one(), set_of_several(), set_failover(), set_durable(), set_schedules()};
+  return {set_of_one(),  set_of_several(), set_failover(),
+          set_durable(), set_schedules(),  set_dissolved()};
 }
 
 }  // namespace headrace::sim

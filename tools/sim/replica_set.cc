@@ -69,9 +69,17 @@ void ReplicaSet::plan() {
   sometimes(scenario_.lost_replicas, [this] { return lose_a_replica(); });
   sometimes(scenario_.member_changes, [this] { return change_members(); });
   sometimes(scenario_.promotions, [this] { return promote(); });
+  if (!scenario_.dissolves) return;
+  const auto span = Millis{scenario_.span}.count();
+  world_.events.after(Millis{world_.random.between(span / 4, span * 3 / 4)},
+                      [this] { dissolve(); });
 }
 
 void ReplicaSet::settle() {
+  if (scenario_.dissolves) {
+    if (run_until([this] { return is_dissolved(); })) return;
+    return world_.ledger.broken(Check::kSetServes, "the set is not dissolved after minutes");
+  }
   if (run_until([this] { return is_whole(); })) return;
   world_.ledger.broken(Check::kSetServes, "the set is not whole after minutes without faults");
 }

@@ -49,6 +49,11 @@ class ReplicaSet final {
   bool change_members();
   bool promote();
 
+  // replica_dissolution.cc
+  void dissolve();  // Goes on until the set is gone.
+  void hand_over_at(ReplicaHost& host);
+  bool is_dissolved() const;
+
   // replica_checks.cc
   void watch();
   bool has_quorum() const;

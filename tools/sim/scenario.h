@@ -59,6 +59,7 @@ struct Scenario {
   // A replica set, which begins with this many hosts. See replica_set.h.
   unsigned least_hosts = 0, most_hosts = 0;
   unsigned lost_replicas = 0, member_changes = 0, promotions = 0;
+  bool dissolves = false;
   bool has_set() const { return most_hosts > 0; }
   MachineNumber first_program() const { return has_set() ? 1 : 0; }  // the set's node has none
 

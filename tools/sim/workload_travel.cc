@@ -22,7 +22,7 @@ void World::prepare_travel() {
   static constexpr std::array kTypes{"unordered", "ordered", "keyed"};
   const std::uint64_t concurrency =
       random_.chance(scenario_.quick > 0 ? 0.8 : 0.5) ? 1 + random_.below(3) : 1000;
-  ledger_.expect_travel({scenario_.forces > 0, concurrency});
+  ledger_.expect_travel({scenario_.forces > 0, concurrency, scenario_.dissolves});
   const ParamSet options{{"scope", plant_ == Plant::kForgetsScope ? "owner" : "cluster"},
                          {"topics", "work.*"},
                          {"type", kTypes.at(random_.below(kTypes.size()))},

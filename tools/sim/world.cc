@@ -116,11 +116,13 @@ void World::plan_for_set(MachinePlan& plan) {
   if (plan.is_set) plan.jobs.early_dispatch = false;
   if (plan.number <= permanent) return;
   if (!plan.has_store) {
-    plan.owner = random_.chance(0.5) ? kSetName : control_endpoint(some(1, permanent));
+    const bool by_name = random_.chance(0.5) && !scenario_.dissolves;
+    plan.owner = by_name ? kSetName : control_endpoint(some(1, permanent));
     return;
   }
   // A store that joins the set hands its own jobs over, which only the checkers of travel allow.
   const bool may_own = travels() || scenario_.member_changes == 0;
+  if (scenario_.dissolves) return;  // A node that restarts would not find the set by its name.
   if (!may_own || random_.chance(0.2)) plan.owner = kSetName;
 }
 
@@ -153,6 +155,10 @@ Report World::run() {
   events_.run_until(events_.now() + scenario_.span);
   calm();
   if (set_) set_->settle();
+  if (scenario_.dissolves) {
+    gone_[0] = true;
+    ledger_.retired.insert(machine(0).id());
+  }
   if (durable_) durable_->drain();
   if (schedules_) schedules_->stop();
   settle();
@@ -261,7 +267,8 @@ void World::finish() {
   for (auto& tracked : ledger_.jobs()) {
     if (tracked.call != Ledger::AddState::kAdded) continue;
     if (travels() && ended_at_retired(*tracked.id)) continue;
-    const auto owner = travels() ? 0 : tracked.owner.value_or(tracked.adder);
+    const MachineNumber first_owner = scenario_.dissolves ? 1 : 0;
+    const auto owner = travels() ? first_owner : tracked.owner.value_or(tracked.adder);
     if (!machine(owner).up() || !machine(owner).plan().has_store) continue;
     ask_finally(owner, tracked.plan.tag);
   }

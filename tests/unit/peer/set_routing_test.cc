@@ -1,5 +1,6 @@
 // Nodes that keep their jobs in a replica set, or at an owner that they name. The set's node is an
 // ordinary Peer here, whose store stands for the replicated one.
+#include "core/engine/move_report.h"
 #include "core/engine/store_parts.h"
 #include "tests/unit/peer/travel_world.h"
 
@@ -85,6 +86,20 @@ struct SetWorld : TravelWorld {
     }
     return ids;
   }
+  // Goes on with the dissolution until `holds`, or until the set has retired.
+  bool dissolve_until(const std::function<bool()>& holds) {
+    const call::HandOver retire{call::HandOver::Step::kGo, "node-1", true};
+    bool retired = false;
+    REQUIRE(until([&] { return holds() || (retired = headway(*set, retire)->awaited.empty()); }));
+    if (retired) {
+      for (TestPeer* one : {&host, &other}) one->peer->set_hosted(now, {});
+    }
+    return retired;
+  }
+  call::MoveReport report(TestPeer& at) { return report_move(*at.peer->store()); }
+  static DestinationInfo destination(const TestPeer& at, const std::string& label) {
+    return at.peer->store()->relay->info({}, label).destinations.at(0);
+  }
   NodeId greeted_owner(TestPeer& at) { return call_at(at, call::Hello{}).value().owner; }
   ScheduleAnswer schedule_call(TestPeer& at, call::Any question) {
     const auto number = begin(at, std::move(question));
@@ -103,11 +118,17 @@ struct SetWorld : TravelWorld {
   }
 };
 
-call::Transact durable_publish(bool local = false) {
+NewJob job_with_key(const std::string& key) {
+  NewJob job = new_job();
+  job.extras.edit().key = key;
+  return job;
+}
+
+call::Transact durable_publish(bool local = false, std::uint64_t number = 1) {
   DurableEvent event{.topic = "news"};
   event.local = local;
   call::Transact publish;
-  REQUIRE(append_item(publish.items, event, EventId::from_halves(1, 1)));
+  REQUIRE(append_item(publish.items, event, EventId::from_halves(1, number)));
   return publish;
 }
 
@@ -145,6 +166,198 @@ TEST_CASE("A long run at a new host holds up neither its adds nor its waiting jo
   w.finish(worker, 0, end);
   REQUIRE(w.until([&] { return w.unfinished(w.host) == 0; }));
   CHECK(w.info(ids[0]).owner == (succeeds ? w.host.id() : SetWorld::kSet));
+}
+
+TEST_CASE("A long run under an order holds up only the jobs of its key, which wait in the set") {
+  SetWorld w;
+  w.TravelWorld::set({{"type", "keyed"}});
+  auto& worker = w.worker(4);
+  auto ids = w.add_jobs(3, job_with_key("long"));
+  REQUIRE(worker.started.size() == 1);
+  w.start();
+  ids.push_back(w.add_at(w.host, job_with_key("long")));
+  const JobId unrelated = w.add_at(w.host, job_with_key("other"));
+  CHECK(w.run(worker, 1, 1) == std::vector{unrelated});
+  CHECK(w.unfinished(w.host) == 1);
+  CHECK_THAT(w.info(ids[1]).why, Catch::Contains("earlier jobs at node node-1"));
+  CHECK(w.report(w.host).moving == 0);
+  CHECK_THAT(w.report(w.host).stays.at(0), Catch::Contains(ids[0].hex()));
+
+  const int restarts = GENERATE(0, 1, 2);
+  if (restarts == 1) w.fail_over();
+  if (restarts == 2) w.start_again(w.host);
+  w.advance(Millis{3000});
+  REQUIRE(worker.started.size() == 2);
+  const auto kind = GENERATE(JobEnd::Kind::kOk, JobEnd::Kind::kFail, JobEnd::Kind::kHandBack);
+  JobEnd end;
+  end.kind = kind;
+  w.finish(worker, 0, end);
+  if (kind == JobEnd::Kind::kOk) ids.erase(ids.begin());
+  CHECK(w.run(worker, ids.size(), 2) == ids);
+  CHECK(w.set->peer->store()->porter->where().holds().empty());
+}
+
+TEST_CASE("A run at a host counts for the concurrency in the set, until the host's lease is over") {
+  SetWorld w;
+  w.TravelWorld::set({{"concurrency", 1}});
+  auto& worker = w.worker(4);
+  w.add_jobs(2);
+  w.start();
+  w.add_at(w.host);
+  w.advance(Millis{3000});
+  CHECK(w.unfinished(*w.set) == 2);
+  w.host.cut = true;
+  w.advance(Millis{30'000});
+  CHECK(worker.started.size() == 1);
+  CHECK(w.until([&] { return worker.started.size() == 2; }));
+  CHECK(w.set->peer->store()->porter->where().holds().empty());
+}
+
+TEST_CASE("With a host of release 0.3, ordered jobs stay behind a run, and failed jobs stay") {
+  SetWorld w;
+  w.reopen(w.other, [](PeerConfig& config) { config.advertised_level = 3; });
+  auto& worker = w.worker(4);
+  w.add_jobs(1);
+  JobEnd end;
+  end.kind = JobEnd::Kind::kGiveUp;
+  w.finish(worker, 0, end);
+  auto ids = w.add_jobs(2, job_with_key("long"));
+  w.start();
+  w.advance(Millis{5000});
+  CHECK(w.unfinished(*w.set) == 0);
+  CHECK_THAT(w.report(w.host).stays.at(0), Catch::Contains("1 waiting job that will move"));
+  CHECK_THAT(w.report(w.host).stays.at(1), Catch::Contains("1 failed job, until all hosts"));
+  CHECK(w.run(worker, 2, 1) == ids);
+}
+
+TEST_CASE("Failed jobs and unique keys move to the set once, also through a restart of the host") {
+  SetWorld w;
+  auto& worker = w.worker();
+  NewJob unique = new_job();
+  unique.extras.edit().unique = "once";
+  unique.extras.edit().unique_for = std::chrono::hours{1};
+  const JobId holder = w.add_at(w.host, unique);
+  w.run(worker, 1);
+  const JobId failed = w.add_at(w.host, {.topic = "work", .payload = Bytes(2000, 'x')});
+  JobEnd end;
+  end.kind = JobEnd::Kind::kGiveUp;
+  end.error = "broken";
+  w.finish(worker, 1, end);
+  const auto number = w.info(failed).number;
+  const auto passing = GENERATE(0U, 1U, 2U);
+  w.pass_parcels(passing);
+  w.start();
+  w.advance(Millis{1000});
+  w.start_again(w.host);
+  CHECK((w.report(w.host).moving == 0) == (passing == 2));
+  if (passing == 1) {
+    const call::ChangeJobs retry{w.host.id(), call::ChangeJobs::How::kRetry, {number}};
+    CHECK(w.call_at(w.host, retry)->refused == 1);
+  }
+  w.loses = {};
+  CHECK(w.add_at(w.host, unique) == holder);
+  REQUIRE(w.until([&] { return w.report(w.host).moving == 0; }));
+  CHECK(w.report(w.host).stays.empty());
+  const JobInfo info = w.info(failed);
+  CHECK(std::tie(info.owner, info.error) == std::tuple(SetWorld::kSet, "broken"));
+  CHECK(w.count(JobState::kGivenUp) == 1);
+  w.call_at(w.host, call::ChangeJobs{info.owner, call::ChangeJobs::How::kRetry, {info.number}})
+      .value();
+  REQUIRE(w.until([&] { return worker.started.size() == 3; }));
+  CHECK(worker.started[2].job->payload == Bytes(2000, 'x'));
+}
+
+TEST_CASE("The durable events for an offline node move to the set, and arrive once and in order") {
+  SetWorld w;
+  auto& reader = w.node(true);
+  w.call_at(reader, call::Declare{"audit", {.wanted = {.topic = "news"}}}).value();
+  w.advance(Millis{1000});
+  reader.cut = true;
+  w.advance(Millis{15'000});
+  for (std::uint64_t n = 1; n <= 3; ++n) w.call_at(w.host, durable_publish(false, n)).value();
+  const bool paused = GENERATE(false, true);
+  using How = call::ChangeOutbox::How;
+  if (paused) w.call_at(w.host, call::ChangeOutbox{.how = How::kPause}).value();
+  w.pass_parcels(0);
+  w.create();
+  w.advance(Millis{15'000});
+  CHECK(w.report(w.host).moving == 3);
+  if (GENERATE(false, true)) w.start_again(w.host);
+  const auto late = w.begin(w.host, durable_publish(false, 4));
+  w.advance(Millis{1000});
+  w.loses = {};
+  REQUIRE(w.until([&] { return w.host.answers.contains(late); }));
+  CHECK(w.report(w.host).moving == 0);
+  CHECK(w.destination(w.host, "audit").pending + w.destination(w.host, "audit").dropped == 0);
+  CHECK(w.destination(*w.set, "audit").paused == paused);
+  w.call_at(*w.set, call::ChangeOutbox{.how = How::kResume}).value();
+
+  reader.cut = false;
+  REQUIRE(w.until([&] { return w.destination(*w.set, "audit").sent == 4; }));
+  w.advance(Millis{5000});
+  CHECK(w.destination(reader, "audit/inbox").skipped == 0);
+  RowPage page;
+  const call::ViewOutbox view{
+      .destination = "audit/inbox", .state = RowState::kPending, .limit = 10};
+  REQUIRE(call::from_body(w.call_at(reader, view).value(), page));
+  std::vector<std::uint64_t> numbers;
+  for (const auto& row : page.rows) numbers.push_back(row.id.low());
+  CHECK(numbers == std::vector<std::uint64_t>{1, 2, 3, 4});
+}
+
+TEST_CASE("A host's schedule moves to the set, and fires each time once") {
+  SetWorld w;
+  w.schedule_call(w.host, w.every_second(DeclaredBy::kPerson));
+  const WallTime since = w.now.wall;
+  w.advance(Millis{3000});
+  // The set has to rely on the record alone.
+  w.loses = [](BytesView message) { return kind_of(message) == wire::Kind::kMarksTell; };
+  w.start();
+  w.advance(Millis{5000});
+  CHECK(w.schedule_call(w.host, call::ViewSchedules{"tick"}).rows.at(0).info.home ==
+        SetWorld::kSet);
+  CHECK(w.report(w.host).moving == 0);
+  w.host.cut = true;
+  w.advance(Millis{5000});
+  using std::chrono::seconds;
+  const auto times = std::chrono::floor<seconds>(w.now.wall) - std::chrono::floor<seconds>(since);
+  CHECK(w.unfinished(*w.set) == static_cast<std::uint64_t>(times.count()));
+}
+
+TEST_CASE("The jobs of a key keep their order while the set is dissolved, at each host") {
+  SetWorld w;
+  w.TravelWorld::set({{"type", "keyed"}});
+  w.start();
+  auto& worker = w.worker(4);
+  TestPeer& adder = GENERATE(true, false) ? w.host : w.other;
+  NewJob unique = new_job();
+  unique.extras.edit().unique = "once";
+  unique.extras.edit().unique_for = std::chrono::hours{1};
+  const JobId holder = w.add_at(adder, unique);
+  w.run(worker, 1);
+  std::vector<JobId> ids;
+  const auto add = [&] { ids.push_back(w.add_at(adder, job_with_key("account"))); };
+  for (int i = 0; i < 3; ++i) add();
+  int steps = 0;
+  REQUIRE(!w.dissolve_until([&] { return ++steps > 5; }));
+  add();
+  w.finish(worker, 1);
+  REQUIRE(w.until([&] { return worker.started.size() == 3; }));  // It runs at the successor.
+  if (GENERATE(false, true)) {
+    w.fail_over();
+    w.advance(Millis{1000});
+  }
+  add();
+  w.advance(Millis{1000});
+  REQUIRE(w.dissolve_until([] { return false; }));
+  add();
+  for (std::size_t i = 2; i <= ids.size(); ++i) {
+    w.advance(Millis{3000});
+    REQUIRE(worker.started.size() == i + 1);
+    CHECK(worker.started[i].job->id == ids[i - 1]);
+    w.finish(worker, i);
+  }
+  CHECK(w.add_at(w.host, unique) == holder);
 }
 
 TEST_CASE("A node without a store moves from its host to the new set, and stores each add once") {

@@ -1,0 +1,30 @@
+// What a store has yet to move to the node that keeps its jobs, such as a replica set.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "core/call/fields.h"
+#include "headrace/limits/fields.h"
+
+namespace headrace::call {
+
+struct MoveReport {
+  static constexpr std::size_t kMostLines = 64;
+
+  NodeId to{};  // Zero if the store keeps its own jobs.
+  // The jobs, durable events, schedules and queues that are on their way. All unique keys count as
+  // one.
+  std::uint64_t moving = 0;
+  std::string awaited{};  // What the move is busy with, or why it stands still.
+  // What stays on this disk for now, each with the reason or a remedy.
+  std::vector<std::string> stays{};
+
+  void fields(auto& f) {
+    f.id(to).number(moving).text(awaited, limits::kErrorBytes);
+    f.texts(stays, kMostLines, limits::kErrorBytes);
+  }
+};
+
+}  // namespace headrace::call

@@ -1,0 +1,176 @@
+#include "core/engine/place_holds.h"
+
+#include <algorithm>
+#include <set>
+
+namespace headrace {
+namespace {
+
+constexpr Millis kReviewHoldsEvery{200};
+// The hosts of a dissolved set may send adds to its successor until they have left the set.
+constexpr Millis kHostsLeaveWithin{2'000};
+
+const Hold::Run* find_run(const Hold& hold, std::uint64_t job) {
+  const auto at = std::ranges::lower_bound(hold.runs, job, {}, &Hold::Run::job);
+  return at != hold.runs.end() && at->job == job ? &*at : nullptr;
+}
+
+void take_places(job::PlacesElsewhere& places, const Hold& hold) {
+  places.all_groups |= !hold.set.is_zero();
+  for (const Hold::Run& run : hold.runs) {
+    if (run.grouped) ++places.groups[run.group];
+    if (!run.lends) ++places.running;
+  }
+}
+
+}  // namespace
+
+MonoTime PlaceHolds::plan(const Now& now, const NodeId& heir, bool may_write) {
+  const std::vector<Hold> holds = where_.holds();
+  auto before = std::exchange(own_, {});
+  for (const Hold& hold : holds) {
+    if (hold.holder != self_) continue;
+    const Name name{hold.queue, hold.at};
+    const auto known = before.find(name);
+    Own& own = own_[name] =
+        known != before.end() ? std::move(known->second) : Own{.records = settings_.table().top()};
+    own.hold = hold;
+    if (may_write) review(now, own, heir);
+  }
+  const MonoTime next = apply(now, holds, may_write);
+  return own_.empty() ? next : std::min<MonoTime>(next, now.mono + kReviewHoldsEvery);
+}
+
+// --- The holds of other nodes.
+
+MonoTime PlaceHolds::apply(const Now& now, const std::vector<Hold>& holds, bool may_write) {
+  MonoTime next = kNever;
+  std::map<std::string, job::PlacesElsewhere> taken;
+  const auto before = std::exchange(lapses_at_, {});
+  for (const Hold& hold : holds) {
+    const job::QueueSpec* queue = owner_.queues().find(hold.queue);
+    if (hold.holder == self_ || where_.successor(hold.at) != self_ || queue == nullptr) continue;
+    if (!where_.is_there(hold.holder)) {
+      const Name name{hold.queue, hold.holder};
+      const MonoTime lapses = lapses_at_[name] =
+          before.contains(name) ? before.at(name) : now.mono + job::place_is_kept_for(queue->lease);
+      if (now.mono >= lapses) {
+        if (may_write) static_cast<void>(where_.set_hold({hold.holder, hold.at, hold.queue}));
+        continue;
+      }
+      next = std::min(next, lapses);
+    }
+    taken[hold.queue].node = where_.name_of(hold.holder);
+    take_places(taken[hold.queue], hold);
+  }
+  for (const auto& [name, queue] : owner_.queues().all()) {
+    const auto places = taken.find(name);
+    owner_.set_places_elsewhere(queue,
+                                places != taken.end() ? places->second : job::PlacesElsewhere{});
+  }
+  return next;
+}
+
+// --- This node's holds.
+
+bool PlaceHolds::write(Own& own, Hold hold) {
+  if (hold == own.hold) return true;
+  if (!where_.set_hold(hold)) return false;
+  own.hold = std::move(hold);
+  return true;
+}
+
+void PlaceHolds::review(const Now& now, Own& own, const NodeId& heir) {
+  Hold hold = own.hold;
+  const job::QueueSpec* spec = owner_.queues().find(hold.queue);
+  if (spec == nullptr) return void(write(own, {self_, hold.at, hold.queue}));
+  const job::Queue& queue = owner_.queue(*spec);
+  if (!hold.set.is_zero() && !has_inherited_jobs(now, own, queue)) hold.set = {};
+  const auto running = owner_.running_jobs(queue);
+  for (Hold::Run& run : hold.runs) {
+    const auto at = std::ranges::lower_bound(running, run.job, {}, &job::RunningJob::number);
+    run.lends = at != running.end() && at->number == run.job && at->lends;
+  }
+  write(own, std::move(hold));
+  // The Porter releases the jobs that it can send after their runs. The other jobs stay here.
+  const bool follow = own.hold.at == heir && !spec->cluster;
+  if (!follow) release(spec->name, own.hold.at, ended_runs(queue, own.hold.at));
+}
+
+bool PlaceHolds::cover(const Now& now, const job::Queue& queue, const NodeId& at) {
+  const Name name{queue.spec.name, at};
+  const auto known = own_.find(name);
+  Hold hold = known != own_.end() ? known->second.hold : Hold{self_, at, queue.spec.name};
+  const auto held = hold.runs.size();
+  for (const job::RunningJob& run : owner_.running_jobs(queue)) {
+    if (!run.limited || find_run(hold, run.number) != nullptr) continue;
+    hold.runs.insert(std::ranges::lower_bound(hold.runs, run.number, {}, &Hold::Run::job),
+                     {run.number, run.grouped, run.group, run.lends});
+  }
+  if (hold.runs.empty()) return true;
+  Own& own = own_[name];
+  if (hold.runs.size() > held) {
+    if (queue.spec.cluster || hold.runs.size() > limits::kParcelJobs || !where_.may_inherit(at) ||
+        !where_.takes_whole_stores(at) || !write(own, std::move(hold)))
+      return false;
+    own.records = settings_.table().top();
+    own.shared = false;
+  }
+  own.shared = own.shared || settings_.share_with(now.mono, at, own.records);
+  return own.shared;
+}
+
+bool PlaceHolds::is_held(const std::string& queue, const NodeId& at, std::uint64_t job) const {
+  const auto own = own_.find({queue, at});
+  return own != own_.end() && find_run(own->second.hold, job) != nullptr;
+}
+
+std::vector<std::uint64_t> PlaceHolds::ended_runs(const job::Queue& queue, const NodeId& at) {
+  const auto own = own_.find({queue.spec.name, at});
+  if (own == own_.end()) return {};
+  std::set<std::uint64_t> running;
+  std::set<std::string> busy_groups;
+  for (const job::RunningJob& run : owner_.running_jobs(queue)) {
+    if (find_run(own->second.hold, run.number) == nullptr) continue;
+    running.insert(run.number);
+    if (run.grouped) busy_groups.insert(run.group);
+  }
+  std::vector<std::uint64_t> ended;
+  for (const Hold::Run& run : own->second.hold.runs) {
+    if (!running.contains(run.job) && !(run.grouped && busy_groups.contains(run.group)))
+      ended.push_back(run.job);
+  }
+  return ended;
+}
+
+void PlaceHolds::release(const std::string& queue, const NodeId& at,
+                         const std::vector<std::uint64_t>& jobs) {
+  const auto own = own_.find({queue, at});
+  if (own == own_.end()) return;
+  Hold hold = own->second.hold;
+  std::erase_if(hold.runs,
+                [&](const Hold::Run& run) { return std::ranges::binary_search(jobs, run.job); });
+  // If the record cannot be written, the next plan() reads the old record, and the release repeats.
+  if (!write(own->second, hold)) own->second.hold = std::move(hold);
+}
+
+// --- The successor of a replica set.
+
+void PlaceHolds::on_inherited(const job::Queue& queue, const NodeId& set) {
+  if (queue.spec.cluster || queue.grouped == 0) return;
+  for (const NodeId& host : where_.hosts_of(set)) {
+    if (host == self_) continue;
+    Own& own = own_[{queue.spec.name, host}];
+    write(own, {self_, host, queue.spec.name, own.hold.runs, set});
+  }
+}
+
+bool PlaceHolds::has_inherited_jobs(const Now& now, Own& own, const job::Queue& queue) {
+  if (!where_.is_retired(own.hold.set)) return where_.is_leaving(own.hold.set);
+  own.settles_at = std::min<MonoTime>(own.settles_at, now.mono + kHostsLeaveWithin);
+  if (now.mono < own.settles_at) return true;
+  if (own.below == 0) own.below = owner_.next_number();
+  return owner_.has_grouped_jobs_below(queue, own.below);
+}
+
+}  // namespace headrace

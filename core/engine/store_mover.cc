@@ -1,0 +1,142 @@
+#include "core/engine/store_mover.h"
+
+#include <utility>
+
+namespace headrace {
+namespace {
+
+constexpr Millis kLookForMoreEvery{200};
+constexpr Millis kPauseAfterTrouble{1'000};
+
+}  // namespace
+
+void StoreMover::aim_at(const Target& target) {
+  if (std::exchange(target_, target) == target) return;
+  keys_ = {};
+  keys_done_ = false;
+  failures_before_pass_.reset();
+  pass_from_ = pass_end_ = 0;
+  trouble_.clear();
+  look_at_ = {};
+  if (events_.empty()) relay_.keep_events();
+}
+
+bool StoreMover::has_keys(const Now& now) {
+  if (target_.node.is_zero() || keys_done_) return false;
+  for (const auto& [name, queue] : owner_.queues().all()) {
+    if (!keys_.keys.empty()) break;
+    if (queue.cluster) continue;  // These keys move with the queue's home.
+    keys_ = {self_, Purpose::kBequest, name, 0, owner_.pack_keys(now, name, {}, UINT64_MAX)};
+  }
+  keys_done_ = keys_.keys.empty();
+  return !keys_done_;
+}
+
+// The target may refuse for any length of time, and an add that it accepts must not wait for that.
+std::string StoreMover::what_precedes_adds(const Now& now) {
+  if (!trouble_.empty()) return {};
+  if (has_keys(now)) return "its unique keys are still here";
+  const auto events = events_left();
+  return events > 0 ? std::to_string(events) + " durable events are still here" : "";
+}
+
+std::uint64_t StoreMover::failures_left(const Now& now) {
+  if (target_.only_keys) return 0;
+  const auto failures = owner_.failures(now);
+  const bool passed = pass_from_ >= pass_end_ && failures_before_pass_ == failures.so_far;
+  return passed ? failures_.size() : failures.kept;
+}
+
+MonoTime StoreMover::advance(Turn& turn) {
+  if (target_.node.is_zero()) return kNever;
+  if (turn.mono < look_at_) return look_at_;
+  if (has_keys(turn)) {
+    send_(turn, keys_, job::parcel_row(keys_, {}));
+    return kNever;
+  }
+  if (target_.only_keys || pack_events(turn)) return kNever;
+  if (failures_left(turn) > 0) {
+    pack_failures(turn);
+    return kNever;
+  }
+  look_at_ = turn.mono + kLookForMoreEvery;
+  return events_left() > 0 ? look_at_ : kNever;
+}
+
+bool StoreMover::pack_events(Turn& turn) {
+  reading_ = relay_.pack_events(turn, [this, target = target_](Turn& later, Bytes events) {
+    reading_ = false;
+    if (target != target_) return;
+    if (events.empty()) return void(look_at_ = later.mono + kLookForMoreEvery);
+    events_ = std::move(events);
+    relay_.send_events(events_);
+    const job::ParcelLabel label{self_, Purpose::kEvents};
+    send_(later, label, job::parcel_row(label, {}) + events_);
+  });
+  return reading_;
+}
+
+void StoreMover::pack_failures(Turn& turn) {
+  if (pass_from_ >= pass_end_) {
+    pass_from_ = 0;
+    pass_end_ = owner_.next_number();
+    failures_before_pass_ = owner_.failures(turn).so_far;
+  }
+  reading_ = true;
+  const auto packed = [this, target = target_](Turn& later, Result<job::Packing> packing) {
+    reading_ = false;
+    if (target != target_) return;
+    if (!packing) return put_off(later, packing.error().message);
+    pass_from_ = packing->end;
+    if (packing->jobs.empty()) return;
+    for (const job::PackedJob& one : packing->jobs) {
+      owner_.send_failure(*one.job);
+      failures_.push_back(one.job);
+    }
+    const job::ParcelLabel label{self_, Purpose::kFailures};
+    send_(later, label, job::parcel_row(label, packing->jobs));
+  };
+  owner_.pack(turn, {.queue = {}, .from = pass_from_, .end = pass_end_, .failures = true}, packed);
+}
+
+void StoreMover::put_off(const Now& now, std::string why) {
+  trouble_ = std::move(why);
+  look_at_ = now.mono + kPauseAfterTrouble;
+}
+
+bool StoreMover::has_packed(const job::ParcelLabel& label) {
+  return label.purpose == Purpose::kFailures || label.purpose == Purpose::kEvents ||
+         (label.purpose == Purpose::kBequest && !label.keys.empty());
+}
+
+void StoreMover::restore(job::Parcel parcel, job::JobReader& reader) {
+  if (parcel.label.purpose == Purpose::kEvents) {
+    events_ = std::move(parcel.events);
+    relay_.send_events(events_);
+  }
+  for (const job::Job& sent : parcel.jobs) {
+    const auto here = reader.standing(sent.number).value_or(nullptr);
+    if (!here || here->purged || !here->unhandled()) continue;
+    owner_.send_failure(*here);
+    failures_.push_back(here);
+  }
+}
+
+void StoreMover::settled(Turn& turn, const NodeId& to, const job::ParcelLabel& label,
+                         const std::optional<std::string>& refusal) {
+  trouble_.clear();
+  if (refusal) put_off(turn, "it was refused, because " + *refusal);
+  if (label.purpose == Purpose::kEvents) {
+    const Bytes events = std::exchange(events_, {});
+    if (!refusal) relay_.part_with_events(turn, events);
+    if (refusal || to != target_.node) relay_.keep_events();
+  } else if (label.purpose == Purpose::kFailures) {
+    owner_.settle_failures(turn, std::exchange(failures_, {}), refusal ? NodeId{} : to);
+    if (refusal) pass_from_ = 0;
+  } else {
+    if (!refusal) owner_.forget_keys(turn, label.keys);
+    keys_ = {};
+  }
+}
+
+}  // namespace headrace

@@ -1,0 +1,78 @@
+// StoreMover: packs what follows the waiting jobs when a store moves into a replica set. These are
+// the unique keys that outlast their jobs, the waiting durable events, and the jobs that have
+// failed for good. The keys also follow the jobs of a set that is dissolved.
+//
+// Everything travels as parcels, which the Porter sends. The content of a parcel stays here, and
+// cannot change, until the other node has taken or refused the parcel.
+//
+// Owned by the Porter. One thread. The references must outlive this object.
+#pragma once
+
+#include <functional>
+#include <string>
+#include <vector>
+
+#include "core/job/job_owner.h"
+#include "core/outbox/relay.h"
+
+namespace headrace {
+
+class StoreMover final {
+ public:
+  struct Target {
+    NodeId node{};  // Zero if nothing is to move.
+    bool only_keys = true;
+
+    bool operator==(const Target&) const = default;
+  };
+  using Send = std::function<void(Turn& turn, const job::ParcelLabel& label, const Bytes& row)>;
+
+  StoreMover(NodeId self, job::JobOwner& owner, outbox::Relay& relay, Send send)
+      : self_(self), owner_(owner), relay_(relay), send_(std::move(send)) {}
+
+  void aim_at(const Target& target);
+  const Target& target() const { return target_; }
+  // Sends the next parcel, now or after a read. Call only while no other parcel is being packed or
+  // is under way to the target. Returns when to call again at the latest.
+  MonoTime advance(Turn& turn);
+  bool is_reading() const { return reading_; }
+
+  static bool has_packed(const job::ParcelLabel& label);
+  // At the start, for a parcel that is still under way.
+  void restore(job::Parcel parcel, job::JobReader& reader);
+  void settled(Turn& turn, const NodeId& to, const job::ParcelLabel& label,
+               const std::optional<std::string>& refusal);
+
+  bool has_keys(const Now& now);
+  // Keys and events must reach the target before new jobs and events do. Empty if they have.
+  std::string what_precedes_adds(const Now& now);
+  std::uint64_t events_left() const { return target_.only_keys ? 0 : relay_.events_to_move(); }
+  std::uint64_t failures_left(const Now& now);
+  const std::string& trouble() const { return trouble_; }
+
+ private:
+  using Purpose = job::ParcelLabel::Purpose;
+
+  bool pack_events(Turn& turn);
+  void pack_failures(Turn& turn);
+  void put_off(const Now& now, std::string why);
+
+  const NodeId self_;
+  job::JobOwner& owner_;
+  outbox::Relay& relay_;
+  const Send send_;
+  Target target_;
+  bool reading_ = false;
+  std::string trouble_;
+  MonoTime look_at_{};
+
+  job::ParcelLabel keys_;  // The next to go. They stay until the target has taken them.
+  bool keys_done_ = false;
+  Bytes events_;                       // Under way.
+  std::vector<job::JobPtr> failures_;  // Under way.
+  // A pass over all jobs looks for failures. The next failure starts another pass.
+  std::uint64_t pass_from_ = 0, pass_end_ = 0;
+  std::optional<std::uint64_t> failures_before_pass_;
+};
+
+}  // namespace headrace
