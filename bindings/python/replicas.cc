@@ -1,5 +1,7 @@
 #include "bindings/python/replicas.h"
 
+#include <functional>
+
 #include "bindings/python/convert.h"
 #include "bindings/python/errors.h"
 
@@ -35,16 +37,20 @@ auto change_replicas(const ReplicasObject& self, Method method, const py::object
   Replicas replicas(self.host->target());
   const std::string set(to_text(name, "name"));
   const auto wait = to_millis(timeout, "timeout");
-  return waiting([&] { return (replicas.*method)(set, arguments..., wait); });
+  return waiting([&] { return std::invoke(method, replicas, set, arguments..., wait); });
 }
 
 py::object create_replica_set(const ReplicasObject& self, const py::object& name,
-                              const py::object& hosts, const py::object& timeout) {
+                              const py::object& hosts, bool wait, bool force,
+                              const py::object& timeout) {
   if (py::isinstance<py::str>(hosts) || !py::isinstance<py::iterable>(hosts))
     throw py::type_error("hosts must be a list of node names, such as ['a', 'b', 'c']");
   std::vector<std::string> names;
   for (const py::handle host : hosts) names.emplace_back(to_text(host, "a host"));
-  return from_replica_set(change_replicas(self, &Replicas::create, name, timeout, names));
+  const auto create = [&](Replicas& replicas, const std::string& set, Millis limit) {
+    return replicas.create(set, names, limit, {.wait = wait, .force = force});
+  };
+  return from_replica_set(change_replicas(self, create, name, timeout));
 }
 
 py::list list_all_replica_sets(const ReplicasObject& self, const py::object& timeout) {
@@ -56,11 +62,19 @@ py::list list_all_replica_sets(const ReplicasObject& self, const py::object& tim
   return sets;
 }
 
-template <auto kMethod>
-py::object change_replica_host(const ReplicasObject& self, const py::object& name,
-                               const py::object& host, const py::object& timeout) {
+py::object add_replica_host(const ReplicasObject& self, const py::object& name,
+                            const py::object& host, bool wait, const py::object& timeout) {
   const std::string node(to_text(host, "host"));
-  return from_replica_set(change_replicas(self, kMethod, name, timeout, node));
+  const auto add = [&](Replicas& replicas, const std::string& set, Millis limit) {
+    return replicas.add(set, node, limit, wait);
+  };
+  return from_replica_set(change_replicas(self, add, name, timeout));
+}
+
+py::object promote_replica_host(const ReplicasObject& self, const py::object& name,
+                                const py::object& host, const py::object& timeout) {
+  const std::string node(to_text(host, "host"));
+  return from_replica_set(change_replicas(self, &Replicas::promote, name, timeout, node));
 }
 
 py::object remove_replica_host(const ReplicasObject& self, const py::object& name,
@@ -85,15 +99,16 @@ void dissolve_replica_set(const ReplicasObject& self, const py::object& name,
 void bind_replicas(py::module_& module) {
   const auto name = py::arg("name");
   const auto host = py::arg("host");
+  const auto wait = py::arg("wait").noconvert() = true;
   const auto timeout = [](double seconds) { return py::arg("timeout") = seconds; };
   py::class_<ReplicasObject>(module, "Replicas")
-      .def("create", create_replica_set, name, py::arg("hosts"), py::kw_only(), timeout(60))
+      .def("create", create_replica_set, name, py::arg("hosts"), py::kw_only(), wait,
+           py::arg("force").noconvert() = false, timeout(60))
       .def("list", list_all_replica_sets, timeout(5))
-      .def("add", change_replica_host<&Replicas::add>, name, host, py::kw_only(), timeout(600))
+      .def("add", add_replica_host, name, host, py::kw_only(), wait, timeout(600))
       .def("remove", remove_replica_host, name, host, py::kw_only(),
            py::arg("force").noconvert() = false, timeout(30))
-      .def("promote", change_replica_host<&Replicas::promote>, name, host, py::kw_only(),
-           timeout(30))
+      .def("promote", promote_replica_host, name, host, py::kw_only(), timeout(30))
       .def("recover", recover_replica_set, name, py::arg("host") = py::none(), py::kw_only(),
            timeout(600))
       .def("dissolve", dissolve_replica_set, name, py::arg("heir"), py::kw_only(), timeout(600));

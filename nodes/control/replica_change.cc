@@ -138,7 +138,10 @@ Result<ReplicaSetInfo> ReplicaChange::repeat(const std::function<Step()>& step) 
                                       " after " + format_duration(timeout_) +
                                       "; repeat the call to go on waiting");
     }
-    if (progress_) progress_(why.code == Code::kTimeout ? why.message : "waiting for the hosts");
+    if (progress_) {
+      progress_({why.code == Code::kTimeout ? why.message : "waiting for the hosts",
+                 move_.total() - move_.left(), move_.total()});
+    }
     const auto paused = pause_surveys(spent < kObstacleLasts ? kSurveyEvery : kSlowSurveyEvery);
     if (!paused) return fail(paused.error());
   }
@@ -198,9 +201,46 @@ ReplicaChange::Pending ReplicaChange::until_replicated(const NodeId& host) const
                                        replicas_command("remove", set_.info.name, info.name) + "`"};
 }
 
+// The set works by now. A move of any size must fit into the timeout, so progress restarts it.
+Result<ReplicaSetInfo> ReplicaChange::follow_move(const std::vector<NodeId>& hosts, bool wait) {
+  std::uint64_t least = UINT64_MAX;
+  const auto step = [&]() -> Step {
+    if (auto seen = move_.look({target_, kChangeAnswersWithin}, set_.info, hosts); !seen)
+      return Pending(seen.error());
+    if (move_.left() < least) started_ = runtime::mono_now();
+    least = std::min(least, move_.left());
+    if (!wait) return Pending();
+    if (!set_.has_primary()) return Pending(no_primary_error(set_.info));
+    return move_.left() > 0 ? waiting_for(move_.awaited()) : Pending();
+  };
+  auto set = repeat(step);
+  if (progress_) progress_({});
+  if (set) std::ranges::copy(move_.warnings(), std::back_inserter(set->warnings));
+  return set;
+}
+
+// Hosts that have lost their disks know nothing of their earlier set. Only the hosts that they join
+// can tell, so all of those must have answered.
+Result<void> ReplicaChange::check_seeds(const std::vector<Host>& hosts) {
+  const auto deadline = runtime::mono_now() + std::min(timeout_, kChangeAnswersWithin);
+  for (auto host = hosts.begin(); host != hosts.end();) {
+    const auto answer = Line{target_, kChangeAnswersWithin}(call::ReadReport{host->id});
+    if (!answer) return fail(answer.error());
+    call::NodeReport report;
+    if (!call::from_bytes(*answer, report) || report.silent_seed.empty()) {
+      ++host;
+    } else if (runtime::mono_now() >= deadline) {
+      return fail(silent_seed_error(set_.info.name, host->name, report.silent_seed));
+    } else if (auto paused = pause_surveys(kSurveyEvery); !paused) {
+      return paused;
+    }
+  }
+  return {};
+}
+
 // Sorted by ID, so that two operators who create the same set at once ask the same host.
 Result<std::vector<ReplicaChange::Host>> ReplicaChange::founders(
-    const std::vector<std::string>& names) {
+    const std::vector<std::string>& names, bool force) {
   std::vector<Host> hosts;
   for (const std::string& name : names) {
     const auto member = find_new_host(survey_, name, {});
@@ -212,10 +252,22 @@ Result<std::vector<ReplicaChange::Host>> ReplicaChange::founders(
     hosts.push_back({member->id, member->name});
   }
   std::ranges::sort(hosts, std::less(), &Host::id);
-  const auto known =
-      Line{target_, kChangeAnswersWithin}(call::ViewQueues{.node = hosts.front().id});
-  if (!known) return fail(known.error());
-  return check_set_name_is_free(survey_, known->owners, set_.info.name).map([&] { return hosts; });
+  const auto ask_owners = [&] {
+    return Line{target_, kChangeAnswersWithin}(call::ViewQueues{.node = hosts.front().id});
+  };
+  const auto check_name = [&](const QueueView& known) {
+    return check_set_name_is_free(survey_, known.owners, set_.info.name);
+  };
+  const auto known = ask_owners();
+  if (auto free = known.and_then(check_name); !free) return fail(free.error());
+  // A cluster that remembers an offline store would also remember a set.
+  if (force || std::ranges::any_of(known->owners, &OwnerInfo::away)) return hosts;
+  // A node that has answered meanwhile may know the name.
+  return check_seeds(hosts)
+      .and_then([this] { return look(); })
+      .and_then(ask_owners)
+      .and_then(check_name)
+      .map([&] { return hosts; });
 }
 
 ReplicaChange::Step ReplicaChange::found(const std::vector<Host>& hosts) {
@@ -234,7 +286,8 @@ ReplicaChange::Step ReplicaChange::found(const std::vector<Host>& hosts) {
 }
 
 Result<ReplicaSetInfo> ReplicaChange::create(const std::string& name,
-                                             const std::vector<std::string>& hosts) {
+                                             const std::vector<std::string>& hosts,
+                                             CreateSetOptions options) {
   if (auto valid = check_new_set(name, hosts); !valid) return fail(valid.error());
   set_.info.name = name;
   if (auto looked = look_for(hosts); !looked) return fail(looked.error());
@@ -251,12 +304,13 @@ Result<ReplicaSetInfo> ReplicaChange::create(const std::string& name,
       return fail(Code::kInUse, "the replica set " + name + " already exists with other hosts; " +
                                     "change its hosts with `headrace replicas add` and `remove`");
     }
+    if (auto same = check_hosts_have_their_disks(survey_, set_); !same) return fail(same.error());
   } else {
-    auto checked = founders(hosts);
+    auto checked = founders(hosts, options.force);
     if (!checked) return fail(checked.error());
     first = std::move(*checked);
   }
-  return repeat([&]() -> Step {
+  auto formed = repeat([&]() -> Step {
     if (set_.info.id.is_zero()) return found(first);
     if (set_.view.phase == call::SetPhase::kDissolving)
       return fail(Code::kInUse, "the replica set " + name + " is being dissolved; try again later");
@@ -268,9 +322,17 @@ Result<ReplicaSetInfo> ReplicaChange::create(const std::string& name,
     }
     return set_.has_primary() ? waiting_for("the set to start") : no_primary_error(set_.info);
   });
+  if (!formed) return formed;
+  // A repeated call does not wait for a host that has failed since the first call.
+  std::vector<NodeId> ids;
+  for (const ReplicaInfo& host : formed->hosts) {
+    if (!first.empty() || host.state != "offline") ids.push_back(host.id);
+  }
+  return follow_move(ids, options.wait);
 }
 
-Result<ReplicaSetInfo> ReplicaChange::add(const std::string& name, const std::string& host) {
+Result<ReplicaSetInfo> ReplicaChange::add(const std::string& name, const std::string& host,
+                                          bool wait) {
   const auto member =
       begin(name, {host}).and_then([&] { return find_new_host(survey_, host, set_.info.id); });
   if (!member) return fail(member.error());
@@ -281,12 +343,13 @@ Result<ReplicaSetInfo> ReplicaChange::add(const std::string& name, const std::st
                                   "first run `" +
                                   replicas_command("remove", set_.info.name, old.name) + "`");
   }
-  return repeat([&]() -> Step {
+  const auto added = repeat([&]() -> Step {
     if (host_in(set_.info, member->id) == nullptr)
       return ask_primary(How::kAdd, {member->id, member->name}, "the primary to add the host");
     if (auto pending = until_replicated(member->id)) return pending;
     return until_served();
   });
+  return added ? follow_move({member->id}, wait) : added;
 }
 
 // A known node that is no host counts as removed, so that the call can be repeated.

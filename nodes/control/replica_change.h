@@ -9,6 +9,7 @@
 #include <memory>
 #include <optional>
 
+#include "nodes/control/replica_moves.h"
 #include "nodes/control/replica_recovery.h"
 #include "nodes/control/replica_survey.h"
 
@@ -16,13 +17,18 @@ namespace headrace::control {
 
 class ReplicaChange final {
  public:
-  // Is told after each survey what the change waits for.
-  using Progress = std::function<void(const std::string&)>;
+  struct Waiting {
+    std::string what{};
+    std::uint64_t moved = 0, total = 0;  // While the hosts move their work into the set.
+  };
+  // Is told after each survey what the change waits for, and gets no text when a move is over.
+  using Progress = std::function<void(const Waiting&)>;
 
   ReplicaChange(std::weak_ptr<CallTarget> target, Millis timeout, Progress progress = {});
 
-  Result<ReplicaSetInfo> create(const std::string& name, const std::vector<std::string>& hosts);
-  Result<ReplicaSetInfo> add(const std::string& name, const std::string& host);
+  Result<ReplicaSetInfo> create(const std::string& name, const std::vector<std::string>& hosts,
+                                CreateSetOptions options);
+  Result<ReplicaSetInfo> add(const std::string& name, const std::string& host, bool wait);
   Result<ReplicaSetInfo> remove(const std::string& name, const std::string& host, bool force);
   Result<ReplicaSetInfo> promote(const std::string& name, const std::string& host);
   Result<ReplicaSetInfo> recover(const std::string& name, const std::string& host);
@@ -44,8 +50,10 @@ class ReplicaChange final {
   Step send(const NodeId& node, How how, std::vector<Host> hosts, const std::string& awaited);
   Step ask_primary(How how, const Host& host, const std::string& awaited);
   Pending until_served();
+  Result<ReplicaSetInfo> follow_move(const std::vector<NodeId>& hosts, bool wait);
 
-  Result<std::vector<Host>> founders(const std::vector<std::string>& names);
+  Result<std::vector<Host>> founders(const std::vector<std::string>& names, bool force);
+  Result<void> check_seeds(const std::vector<Host>& hosts);
   Step found(const std::vector<Host>& hosts);
   Pending until_replicated(const NodeId& host) const;
   Result<Host> host_to_remove(const std::string& name) const;
@@ -57,6 +65,7 @@ class ReplicaChange final {
   MonoTime started_;
   Progress progress_;
   ReplicaSurvey survey_;
+  MoveWatch move_;
   SurveyedSet set_;               // As of the last survey that found the set.
   std::uint64_t generation_ = 0;  // That a recovery ends.
   bool accepted_ = false;         // A host has accepted the call that begins the change.

@@ -114,6 +114,8 @@ Result<void> check_set_name_is_free(const ReplicaSurvey& survey,
                                   "jobs; start it, choose another name, or give up its jobs with " +
                                   "`headrace host forget " + name + "`");
   }
+  if (std::ranges::any_of(survey.sets, [&](const auto& set) { return set.info.name == name; }))
+    return fail(Code::kInUse, "the replica set " + name + " exists; see `headrace replicas list`");
   // The survey lists every set that still exists, so the node of any other set has retired.
   const bool taken = std::ranges::any_of(survey.members, [&](const Member& member) {
     return member.name == name && (is_live(member) || !is_set_node(member));
@@ -124,7 +126,61 @@ Result<void> check_set_name_is_free(const ReplicaSurvey& survey,
                                 "names of its hosts");
 }
 
+Result<void> check_hosts_have_their_disks(const ReplicaSurvey& survey, const SurveyedSet& set) {
+  std::vector<std::string> wiped;
+  for (const ReplicaInfo& host : set.info.hosts) {
+    const auto has_its_name = [&](const Member& member) {
+      return member.name == host.name && member.id != host.id && is_live(member);
+    };
+    if (host.state == "offline" && std::ranges::any_of(survey.members, has_its_name))
+      wiped.push_back(printable(host.name));
+  }
+  if (wiped.empty()) return {};
+  const auto name = shell_word(set.info.name);
+  return fail(Code::kInUse,
+              "the replica set " + set.info.name +
+                  " already exists, and has lost the data directory of " + listed_names(wiped) +
+                  "; to keep its jobs, run `headrace replicas " +
+                  (set.has_primary() ? "remove " + name + " NODE`"
+                                     : "recover " + name + " --force` once,") +
+                  " and then `headrace replicas add " + name + " NODE` for each of these nodes");
+}
+
+Error silent_seed_error(const std::string& set, const std::string& host, const std::string& seed) {
+  return {Code::kUnreachable,
+          "cannot create the replica set " + set + ", because node " + printable(host) + " joins " +
+              printable(seed) + ", where no node has answered yet; if the hosts have lost their " +
+              "disks, that node may still have the jobs of a set with this name; start that " +
+              "node, or pass --force (Python: force=True) if no such set exists"};
+}
+
+// The text is that of Replica::open(), also in release 0.3.
+bool has_copied_replica(const ReplicaInfo& host) {
+  return host.state == "damaged" &&
+         host.trouble.find("has been copied or restored") != std::string::npos;
+}
+
+bool stops_for_copied_replicas(const ReplicaSetInfo& set) {
+  const auto is_intact_or_copied = [](const ReplicaInfo& host) {
+    return host.state == "electing" || has_copied_replica(host);
+  };
+  const auto copied = std::ranges::count_if(set.hosts, has_copied_replica);
+  return copied > 0 && 2 * copied >= std::ssize(set.hosts) &&
+         std::ranges::all_of(set.hosts, is_intact_or_copied);
+}
+
 Error no_primary_error(const ReplicaSetInfo& set) {
+  if (stops_for_copied_replicas(set)) {
+    return {Code::kUnreachable,
+            "the replica set " + set.name +
+                " has no primary, because too many hosts run on copies of their data directories, "
+                "and a copy does not vote; if the original directories still exist, start the "
+                "hosts on those, and move one host at a time; otherwise run `headrace replicas "
+                "recover " +
+                shell_word(set.name) +
+                " NODE --force` with the host that was the primary last, and then `headrace "
+                "replicas add` for each other host"};
+  }
   std::vector<std::string> missing;
   for (const ReplicaInfo& host : set.hosts) {
     if (host.state != "electing" && host.state != "backup")

@@ -20,9 +20,20 @@ Result<Member> find_new_host(const ReplicaSurvey& survey, const std::string& nam
 
 // kInvalid.
 Result<void> check_new_set(const std::string& name, const std::vector<std::string>& hosts);
-// kInUse if a member or one of the `owners` has the name.
+// kInUse if a member, a set or one of the `owners` has the name.
 Result<void> check_set_name_is_free(const ReplicaSurvey& survey,
                                     const std::vector<OwnerInfo>& owners, const std::string& name);
+
+// kInUse if a host of the existing set is offline, and a new node has the host's name.
+Result<void> check_hosts_have_their_disks(const ReplicaSurvey& survey, const SurveyedSet& set);
+// Why a set is not created while its future `host` has never met a node at the endpoint `seed`.
+Error silent_seed_error(const std::string& set, const std::string& host, const std::string& seed);
+
+// Whether the host's replica is unusable only because its files are a copy, as after a move to
+// another disk. The state of such a host is "damaged".
+bool has_copied_replica(const ReplicaInfo& host);
+// Whether the set has no primary because of such hosts, although all hosts are online.
+bool stops_for_copied_replicas(const ReplicaSetInfo& set);
 
 // Says which hosts are missing from a set without a primary, and what to do.
 Error no_primary_error(const ReplicaSetInfo& set);

@@ -5,8 +5,9 @@
 namespace headrace {
 
 Result<ReplicaSetInfo> Replicas::create(const std::string& name,
-                                        const std::vector<std::string>& hosts, Millis timeout) {
-  return control::ReplicaChange(target_, timeout).create(name, hosts);
+                                        const std::vector<std::string>& hosts, Millis timeout,
+                                        CreateSetOptions options) {
+  return control::ReplicaChange(target_, timeout).create(name, hosts, options);
 }
 
 Result<std::vector<ReplicaSetInfo>> Replicas::list(Millis timeout) const {
@@ -16,8 +17,8 @@ Result<std::vector<ReplicaSetInfo>> Replicas::list(Millis timeout) const {
 }
 
 Result<ReplicaSetInfo> Replicas::add(const std::string& name, const std::string& host,
-                                     Millis timeout) {
-  return control::ReplicaChange(target_, timeout).add(name, host);
+                                     Millis timeout, bool wait) {
+  return control::ReplicaChange(target_, timeout).add(name, host, wait);
 }
 
 Result<ReplicaSetInfo> Replicas::remove(const std::string& name, const std::string& host,

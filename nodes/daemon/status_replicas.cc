@@ -5,6 +5,7 @@
 
 #include "core/base/shell_word.h"
 #include "core/rows/hosts.h"
+#include "nodes/control/replica_checks.h"
 
 namespace headrace::status {
 namespace {
@@ -77,6 +78,8 @@ class ReplicaTroubleFinder final {
                 (namesake_of(host) == nullptr
                      ? " is offline."
                      : " is offline, and a node with another data directory has its name.");
+      } else if (control::has_copied_replica(host)) {
+        text += " Host " + host.name + " runs on a copy of its data directory.";
       } else if (host.state == "damaged") {
         text += " Host " + host.name + " has no usable replica.";
       } else if (!host.trouble.empty()) {
@@ -114,7 +117,14 @@ class ReplicaTroubleFinder final {
     std::string message = title_ + " accepts and starts no jobs, because it has no ";
     std::vector<Remedy> remedies;
     suggest_starts(remedies);
-    if (lacks_quorum()) {
+    if (control::stops_for_copied_replicas(set_)) {
+      message +=
+          "quorum. A copied replica does not vote. If the original data directories still "
+          "exist, start the hosts on those, and move one host at a time.";
+      remedies.push_back({"Otherwise, to go on with the copy of the last primary",
+                          command("recover", "LAST_PRIMARY --force")});
+      remedies.push_back({"Then, for each other host", command("add", "HOST")});
+    } else if (lacks_quorum()) {
       message += "quorum.";
       remedies.push_back({"If the missing hosts are gone for good (this may lose recent work)",
                           command("recover", "--force")});
@@ -163,6 +173,16 @@ class ReplicaTroubleFinder final {
   }
 
   void report_damaged(const ReplicaInfo& host) {
+    if (control::has_copied_replica(host)) {
+      return troubles_.push_back(
+          {"replicas.damaged",
+           Severity::kWarning,
+           host.name,
+           host.name + " does not use its replica of " + set_.name +
+               ", because its data directory was copied, moved or restored. A primary sends it "
+               "a new replica. Move no further host until then.",
+           {{"To follow the transfer", command("list")}}});
+    }
     troubles_.push_back(
         {"replicas.damaged",
          Severity::kWarning,

@@ -1,4 +1,6 @@
 // `headrace replicas`: creates, shows and changes replica sets.
+#include <unistd.h>
+
 #include <algorithm>
 #include <iostream>
 
@@ -33,31 +35,67 @@ void print_replica_set(const ReplicaSetInfo& set, bool wide) {
                {"ID", Fit::kWide}});
   const auto number = [](const auto& lag) { return lag ? std::to_string(*lag) : "-"; };
   for (const ReplicaInfo& host : set.hosts) {
-    table.add({cell(host.name), host.state, host.voter ? "yes" : "no", number(host.lag_entries),
+    const auto state = control::has_copied_replica(host) ? "moved" : host.state;
+    table.add({cell(host.name), state, host.voter ? "yes" : "no", number(host.lag_entries),
                number(host.lag_bytes), host.id.hex()});
   }
   std::cout << replica_set_summary(set) << '\n' << (table.empty() ? "" : table.text(wide));
   for (const ReplicaInfo& host : set.hosts) {
-    if (!host.trouble.empty()) std::cout << cell(host.name) << ": " << cell(host.trouble) << '\n';
+    if (host.trouble.empty()) continue;
+    const auto trouble = control::has_copied_replica(host)
+                             ? "its data directory is a copy, so its replica may be out of date"
+                             : host.trouble;
+    std::cout << cell(host.name) << ": " << cell(trouble) << '\n';
   }
   std::cout << std::flush;
   for (const std::string& warning : set.warnings) print_warning(cell(warning));
   if (set.primary.empty() && !set.hosts.empty()) print_hint(control::no_primary_error(set).message);
 }
 
-// Reports a step once it has taken two seconds, and then every ten seconds.
-ReplicaChange::Progress replica_progress_printer() {
-  using Clock = std::chrono::steady_clock;
-  using std::chrono::seconds;
-  return [start = Clock::now(), due = Clock::time_point(),
-          current = std::string()](const std::string& step) mutable {
+// Shows on standard error what a change waits for.
+class ChangeDisplay final {
+ public:
+  // A terminal gets a bar for a move. Any other step is reported once it has taken two seconds, and
+  // then every ten seconds.
+  void show(const ReplicaChange::Waiting& waiting) {
+    using std::chrono::seconds;
+    const auto counts = std::to_string(waiting.moved) + " of " + std::to_string(waiting.total);
+    if (terminal_ && waiting.total > 0) {
+      constexpr std::uint64_t kBarWidth = 16;
+      const auto filled = kBarWidth * waiting.moved / waiting.total;
+      const auto text = "[" + std::string(filled, '#') + std::string(kBarWidth - filled, '-') +
+                        "] " + counts + ", " + cell(waiting.what);
+      std::cerr << '\r' << shortened(text, terminal_width() - 1) << "\x1b[K" << std::flush;
+      has_bar_ = true;
+      return;
+    }
     const auto now = Clock::now();
-    if (std::exchange(current, step) != step) due = now + seconds(2);
-    if (now < due) return;
-    due = now + seconds(10);
-    std::cerr << "headrace: " << cell(step) << " ("
-              << format_duration(std::chrono::floor<seconds>(now - start)) << ")\n";
-  };
+    if (std::exchange(step_, waiting.what) != waiting.what) due_ = now + seconds(2);
+    if (now < due_) return;
+    due_ = now + seconds(10);
+    std::cerr << "headrace: " << cell(step_) << " (" << (waiting.total > 0 ? counts + ", " : "")
+              << format_duration(std::chrono::floor<seconds>(now - start_)) << ")\n";
+  }
+
+  void clear() {
+    if (std::exchange(has_bar_, false)) std::cerr << "\r\x1b[K" << std::flush;
+  }
+
+ private:
+  using Clock = std::chrono::steady_clock;
+
+  const bool terminal_ = ::isatty(STDERR_FILENO) != 0;
+  const Clock::time_point start_ = Clock::now();
+  Clock::time_point due_;
+  std::string step_;
+  bool has_bar_ = false;
+};
+
+void declare_move(Options& options) {
+  options.add()("no-wait",
+                "Do not wait until the earlier work of a new host has moved into the set. Until "
+                "then, that work is on one disk. A wait for the move times out only if the move "
+                "makes no progress.");
 }
 
 void declare_replica_change(Options& options, const char* timeout) {
@@ -72,8 +110,12 @@ int with_replica_change(const Options& options, const std::function<int(ReplicaC
   if (!timeout) return options.wrong(timeout.error().message);
   const auto client = reach(options);
   if (!client) return ended(options, client.error());
-  ReplicaChange change(client::connection_of(*client), *timeout,
-                       options.json() ? nullptr : replica_progress_printer());
+  ChangeDisplay display;
+  const auto show = [&](const ReplicaChange::Waiting& waiting) {
+    if (options.json()) return;
+    waiting.what.empty() ? display.clear() : display.show(waiting);
+  };
+  ReplicaChange change(client::connection_of(*client), *timeout, show);
   return use(change);
 }
 
@@ -90,13 +132,18 @@ int tell_replica_set(const Options& options, const Result<ReplicaSetInfo>& set) 
 int run_replicas_create(const Arguments& arguments) {
   Options options(
       "replicas create", "NAME NODE... [OPTION...]",
-      "Create the replica set NAME on one to five running nodes with a data directory, and wait "
-      "until the set works. These hosts then keep their jobs, durable events and new schedules in "
-      "the set, and move their waiting jobs there.\n\n"
+      "Create the replica set NAME on one to five running nodes with a data directory. These "
+      "hosts then keep their jobs, durable events and schedules in the set. The command waits "
+      "until the set works and the hosts have moved their earlier work there. It names what stays "
+      "on one disk, such as running jobs.\n\n"
       "The set works while a majority of its hosts is online. Three hosts survive the loss of one, "
       "and five survive the loss of two. You can safely repeat the command.");
   options.positional("name");
   options.rest("hosts");
+  declare_move(options);
+  options.add()("force",
+                "Create the set although a node that the hosts join has never answered. If that "
+                "node hosts a set with this name, you get two sets.");
   declare_replica_change(options, "1m");
   options.example("headrace replicas create main anvil birch cedar");
   if (const auto code = options.parse(arguments)) return *code;
@@ -105,7 +152,8 @@ int run_replicas_create(const Arguments& arguments) {
   if (auto valid = control::check_new_set(name, hosts); !valid)
     return options.wrong(valid.error().message);
   return with_replica_change(options, [&](ReplicaChange& change) {
-    return tell_replica_set(options, change.create(name, hosts));
+    const CreateSetOptions how{.wait = !options.has("no-wait"), .force = options.has("force")};
+    return tell_replica_set(options, change.create(name, hosts, how));
   });
 }
 
@@ -153,15 +201,18 @@ int run_replicas_add(const Arguments& arguments) {
   Options options(
       "replicas add", "NAME NODE [OPTION...]",
       "Add the running node NODE to the replica set NAME, and wait until NODE has a full copy of "
-      "the set's data. The set keeps working during the copy.\n\n"
+      "the set's data and has moved its earlier work into the set. The set keeps working "
+      "meanwhile. The command names what stays on the disk of NODE, such as running jobs.\n\n"
       "To replace a lost host, first remove it, and then add the new node.");
   options.positional("name");
   options.positional("host");
+  declare_move(options);
   declare_replica_change(options, "10m");
   options.example("headrace replicas add main dune");
   if (const auto code = options.parse(arguments)) return *code;
   return with_replica_change(options, [&](ReplicaChange& change) {
-    return tell_replica_set(options, change.add(options.text("name"), options.text("host")));
+    return tell_replica_set(
+        options, change.add(options.text("name"), options.text("host"), !options.has("no-wait")));
   });
 }
 

@@ -20,18 +20,37 @@ class Replicas:
     a change needs a credential with the role `node`.
     """
 
-    def create(self, name: str, hosts: Iterable[str], *, timeout: Seconds = 60.0) -> ReplicaSetInfo:
+    def create(
+        self,
+        name: str,
+        hosts: Iterable[str],
+        *,
+        wait: bool = True,
+        force: bool = False,
+        timeout: Seconds = 60.0,
+    ) -> ReplicaSetInfo:
         """Creates a set on one to five running nodes with a data directory.
 
         Does nothing if the set exists with these hosts. Raises `InUse` if the name is taken, or if
         a node hosts another set.
+
+        With `wait`, returns when the hosts have moved their earlier work into the set. The timeout
+        starts again whenever that move makes progress. `warnings` names what stays on one disk.
+
+        Raises `Unreachable` if a node that the hosts join has never answered, because that node
+        may host a set with this name. `force` creates the set anyway.
         """
 
     def list(self, timeout: Seconds = 5.0) -> builtins.list[ReplicaSetInfo]:
         """Returns the sets of the cluster, sorted by name."""
 
-    def add(self, name: str, host: str, *, timeout: Seconds = 600.0) -> ReplicaSetInfo:
-        """Adds a running node to the set, and waits until that node has a full copy."""
+    def add(
+        self, name: str, host: str, *, wait: bool = True, timeout: Seconds = 600.0
+    ) -> ReplicaSetInfo:
+        """Adds a running node to the set, and waits until that node has a full copy.
+
+        With `wait`, also waits until the node has moved its earlier work into the set.
+        """
 
     def remove(
         self, name: str, host: str, *, force: bool = False, timeout: Seconds = 30.0

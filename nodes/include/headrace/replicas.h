@@ -51,19 +51,28 @@ struct ReplicaSetInfo {
   std::vector<std::string> warnings{};  // For example, that two hosts share a machine.
 };
 
+struct CreateSetOptions {
+  // Wait until the hosts have moved their earlier work into the set. The timeout then starts again
+  // whenever the move makes progress. `warnings` names what stays on one disk.
+  bool wait = true;
+  // Create the set although a node that the hosts join has never answered.
+  bool force = false;
+};
+
 class Replicas {
  public:
   explicit Replicas(std::weak_ptr<CallTarget> target) : target_(std::move(target)) {}
 
   // Creates a set on one to five running nodes with a data directory, and waits until it works.
   // Does nothing if the set exists with these hosts. kInUse: the name or a host is taken.
+  // kUnreachable: a node that the hosts join has never answered, so it may host such a set.
   Result<ReplicaSetInfo> create(const std::string& name, const std::vector<std::string>& hosts,
-                                Millis timeout = Millis{60000});
+                                Millis timeout = Millis{60000}, CreateSetOptions options = {});
   Result<std::vector<ReplicaSetInfo>> list(Millis timeout = Millis{5000}) const;  // By name.
 
-  // Adds a host, and waits until its copy is complete.
+  // Adds a host, and waits until its copy is complete. `wait` is as in CreateSetOptions.
   Result<ReplicaSetInfo> add(const std::string& name, const std::string& host,
-                             Millis timeout = Millis{600000});
+                             Millis timeout = Millis{600000}, bool wait = true);
   // Removes a host, which may be offline. kInvalid: the other hosts would be no quorum. With
   // `force`, a running host whose set has no primary leaves the set without asking the others.
   Result<ReplicaSetInfo> remove(const std::string& name, const std::string& host,

@@ -1,0 +1,62 @@
+#include "nodes/control/replica_moves.h"
+
+#include <algorithm>
+
+#include "core/base/utf8.h"
+
+namespace headrace::control {
+
+Result<void> MoveWatch::look(const Line& ask, const ReplicaSetInfo& set,
+                             const std::vector<NodeId>& hosts) {
+  for (const ReplicaInfo& info : set.hosts) {
+    if (std::ranges::count(hosts, info.id) == 0) continue;
+    Host host{printable(info.name)};
+    const auto answer = ask(call::ReadReport{info.id});
+    call::NodeReport report;
+    if (!answer || !call::from_bytes(*answer, report)) {
+      return fail(Code::kUnreachable, "node " + host.name + " does not answer, so its earlier " +
+                                          "jobs may not be in the replica set " + set.name +
+                                          " yet; start that node, and repeat the call");
+    }
+    if (!call::from_bytes(report.move, host.report)) {
+      host.warning = host.name + " runs release 0.3, so its waiting jobs may not be in the set " +
+                     "yet, and its durable events, failed jobs, unique keys and schedules stay " +
+                     "on its disk until you upgrade it";
+    } else if (host.report.to != set.id) {
+      host.report = {};
+      host.warning = host.name + " keeps its jobs outside the set, because of its option `owner`";
+    }
+    hosts_[info.id] = std::move(host);
+  }
+  total_ = std::max(total_, left());
+  return {};
+}
+
+std::uint64_t MoveWatch::left() const {
+  std::uint64_t count = 0;
+  for (const auto& [id, host] : hosts_) count += host.report.moving;
+  return count;
+}
+
+std::string MoveWatch::awaited() const {
+  for (const auto& [id, host] : hosts_) {
+    if (host.report.moving > 0) return host.name + " to move " + host.report.awaited;
+  }
+  return {};
+}
+
+std::vector<std::string> MoveWatch::warnings() const {
+  std::vector<std::string> lines;
+  for (const auto& [id, host] : hosts_) {
+    if (!host.warning.empty()) lines.push_back(host.warning);
+    if (host.report.moving > 0) {
+      lines.push_back(host.name + " is still moving its earlier work into the set, so that work " +
+                      "is on one disk; repeat the call to wait for the move");
+    }
+    for (const std::string& line : host.report.stays)
+      lines.push_back("only on the disk of " + host.name + ": " + line);
+  }
+  return lines;
+}
+
+}  // namespace headrace::control
