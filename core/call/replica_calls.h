@@ -48,13 +48,14 @@ struct ReplicaView {
     std::vector<NodeId> unreached{};     // The hosts that do not answer its probes.
     bool misses_node = false;            // Its messages do not reach the set's node.
     bool wrong_clock = false;            // Its clock disagrees with the clocks of a quorum.
+    bool damaged = false;                // Its replica still votes, but waits for a rebuild.
 
     void fields(auto& f) {
       f.id(id).text(name, limits::kNameBytes).flag(voter).flag(in_touch).flag(copying).flag(full);
       f.number(lag_entries).number(lag_bytes).text(other_set, limits::kNameBytes);
       f.later(lag_millis, std::uint64_t{0}).later(disk_wait_millis, std::uint64_t{0});
       f.later_if(!unreached.empty(), [&] { f.ids(unreached, limits::kReplicaHosts); });
-      f.later(misses_node, false).later(wrong_clock, false);
+      f.later(misses_node, false).later(wrong_clock, false).later(damaged, false);
     }
   };
 
@@ -71,6 +72,8 @@ struct ReplicaView {
   bool changing = false;         // The last change of `hosts` or `phase` is not committed yet.
   std::vector<Host> hosts{};
   std::uint64_t last_term = 0;  // Of the entry at `last_index`. Release 0.3 reports 0.
+  // The path of a replica that a recovery has superseded, until its jobs have been salvaged.
+  std::string set_aside{};
 
   void fields(auto& f) {
     f.number(state, static_cast<std::uint64_t>(State::kRecovering));
@@ -78,6 +81,7 @@ struct ReplicaView {
     f.number(phase, static_cast<std::uint64_t>(SetPhase::kDissolving));
     f.number(term).number(last_index).id(primary).flag(open).flag(changing);
     f.list(hosts, limits::kReplicaHosts).later(last_term, std::uint64_t{0});
+    f.later(set_aside, Bytes{});
   }
 };
 
