@@ -13,6 +13,7 @@ void Backup::on_heartbeat(const NodeId& from, const Head& head, const Heartbeat&
       return self_.end(Ending::Why::kDamaged, "it has lost entries that it had acknowledged");
     log.commit(std::min(heartbeat.committed, heartbeat.match));
     log.trim(self_.turn.batch(Level::kOs), heartbeat.trim);
+    self_.announced = {self_.turn.mono, heartbeat.committed, head.term};
   }
   answer(from, head, heartbeat);
 }

@@ -34,14 +34,15 @@ struct Context {
   bool has_wrong_clock(const NodeId& host) const { return clocks.is_wrong(turn, config(), host); }
   Nanos disk_wait() const { return writing_since == kNever ? Nanos{} : turn.mono - writing_since; }
   Condition condition() const {
-    return {position_of(log), false, read_clock(), whole_millis(disk_wait()), unreached};
+    return {position_of(log), false, read_clock(), whole_millis(disk_wait()), unreached, damaged};
   }
   call::ReplicaView::Host describe() const {
     return {.id = options.host,
             .in_touch = !is_blank(),
             .full = !room,
             .disk_wait_millis = whole_millis(disk_wait()),
-            .unreached = unreached};
+            .unreached = unreached,
+            .damaged = damaged};
   }
 
   void save_ballot() {
@@ -95,6 +96,10 @@ struct Context {
   BaseRow synced;
   Term synced_term = 0;  // Of the ballot.
   Index readable = 0;    // The highest applied index that a snapshot shows.
+
+  bool damaged = false;                  // Its files have damage, but it can still vote.
+  MonoTime intact_at = MonoTime::min();  // When the last verification that found nothing began.
+  CommitPoint announced;                 // By the last heartbeat.
 
   Output output;
   std::vector<Send> promises;  // Of this turn.

@@ -39,6 +39,8 @@ void Feed::on_reply(const Head& head, const HeartbeatReply& reply) {
   condition_ = reply.condition;
   if (condition_) self_.clocks.record(self_.turn, member_.host, sent, condition_->clock);
   room_ = reply.room;
+  const bool damaged = dismissed_ || (condition_ && condition_->damaged);
+  damaged_since_ = damaged ? std::min(damaged_since_, self_.turn.mono) : kNever;
   needs_copy_ = needs_copy_ || reply.blank;
   if (!copy_) return;
   on_reply(reply.copy);
@@ -183,7 +185,8 @@ call::ReplicaView::Host Feed::describe() const {
           .other_set = other_set_,
           .lag_millis = whole_millis(lag_.at(self_.turn.mono)),
           .disk_wait_millis = condition_ ? condition_->disk_wait_millis : 0,
-          .unreached = condition_ ? condition_->unreached : std::vector<NodeId>()};
+          .unreached = condition_ ? condition_->unreached : std::vector<NodeId>(),
+          .damaged = is_damaged()};
 }
 
 bool Feed::keeps_up() const { return in_touch() && !is_late(describe()); }

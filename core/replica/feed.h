@@ -40,6 +40,12 @@ class Feed final {
   bool has_diverged() const { return diverged_; }
   bool sends_probes() const { return condition_.has_value(); }
   MonoTime stalled_since() const { return lag_.stalled_since(); }
+  // Since when the member has reported damage, or kNever.
+  MonoTime damaged_since() const { return damaged_since_; }
+  bool is_damaged() const { return damaged_since_ != kNever; }
+  // The member is told to give up its replica, and may do so at any moment.
+  void dismiss() { dismissed_ = true; }
+  bool is_dismissed() const { return dismissed_; }
   // The log may be trimmed up to here. `limit` is the index that the log's size limit demands.
   Index may_trim(Index limit) const;
   // The host has answered with another replica than the member's.
@@ -65,6 +71,8 @@ class Feed final {
   std::optional<Condition> condition_;  // From the last answer.
   bool diverged_ = false;
   Lag lag_;
+  MonoTime damaged_since_ = kNever;
+  bool dismissed_ = false;
 
   Index match_ = 0;
   Index sent_;                // The last entry that has been sent completely.

@@ -55,10 +55,11 @@ struct Condition {
   ClockReading clock{};
   std::uint64_t disk_wait_millis = 0;  // The age of its oldest unfinished write.
   std::vector<NodeId> unreached{};     // The hosts that do not answer its probes.
+  bool damaged = false;                // Its replica works, but should be rebuilt.
 
   void fields(auto& f) {
     f.one(position).flag(diverged).one(clock).number(disk_wait_millis, UINT32_MAX);
-    f.ids(unreached, limits::kReplicaHosts);
+    f.ids(unreached, limits::kReplicaHosts).later(damaged, false);
   }
 };
 

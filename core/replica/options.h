@@ -52,6 +52,13 @@ struct Ending {
   std::string text{};
 };
 
+// What the primary of `term` had committed at about the time `at`.
+struct CommitPoint {
+  MonoTime at = MonoTime::min();
+  Index index = 0;
+  Term term = 0;
+};
+
 // While a primary holds a lease, no other replica can become primary.
 struct Lease {
   Term term = 0;

@@ -69,6 +69,7 @@ void Primary::on_vote_request(const NodeId& from, const Head& head) {
 void Primary::end_turn() {
   advance_commit();
   if (may_change()) tend_members();
+  if (may_change()) tend_damage();
   const MonoTime now = self_.turn.mono;
   if (now >= appended_at_ + limits::kReplicaIdleWrite && !feeds_.empty() && lease()) propose({});
   if (now >= beat_at_) beat();
@@ -205,6 +206,10 @@ Result<void> Primary::transfer(const NodeId& host) {
   if (host == self_.options.host && !transfer_) return {};
   if (transfer_ && (host.is_zero() || host == transfer_->to)) return {};
   if (transfer_) return fail(Code::kFull, "the primary is already handing over to another host");
+  if (const Feed* named = feed_of(host); named != nullptr && named->is_damaged()) {
+    return fail(Code::kUnreachable, "the replica of node " + self_.config().find(host)->name +
+                                        " is damaged, and has not been rebuilt yet");
+  }
   const Feed* best = nullptr;
   NodeId to;
   for (const auto& [id, feed] : feeds_) {

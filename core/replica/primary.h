@@ -38,6 +38,8 @@ class Primary final {
   Result<void> set_phase(Phase phase, const NodeId& heir);
   Result<void> transfer(const NodeId& host);
   void disband();
+  bool wants_verification() const;
+  bool may_keep_vote() const;
 
   // Why this replica must step down now, if it must.
   std::optional<std::string> why_over() const;
@@ -61,6 +63,10 @@ class Primary final {
   void follow_config();
   void advance_commit();
   void tend_members();
+  void tend_damage();
+  // Counts only the hosts that have answered a heartbeat of the time `since` or later.
+  bool quorum_works_without(const NodeId& host, MonoTime since = MonoTime::min()) const;
+  NodeId intact_successor() const;
   void beat();
   bool finds_divergence(const Head& head, const Body& reply) const;
   MonoTime lease_end() const;
@@ -78,6 +84,7 @@ class Primary final {
   MonoTime appended_at_{};
   bool had_wrong_clock_ = false;
   std::map<NodeId, MonoTime> removals_;  // When each pending removal was first requested.
+  std::map<NodeId, MonoTime> rebuilds_;  // Since when each rebuild has seemed safe.
   std::optional<Member> removed_;        // To be told, once its removal is committed.
   std::optional<Transfer> transfer_;
   MonoTime disbanded_at_ = kNever;

@@ -45,6 +45,13 @@ class Replica final {
   void on_copied(const Now& now);
   void set_room(bool room) { self_.room = room; }
   void set_node_open(bool open) { self_.node_is_open = open; }
+  // What the driver knows about the files. A damaged replica works on until the primary can spare
+  // its vote, and then ends as kDamaged. `intact_at` is when the last verification that found nothing
+  // began.
+  void set_damage(bool damaged, MonoTime intact_at) {
+    self_.damaged = damaged;
+    self_.intact_at = intact_at;
+  }
 
   // --- For the primary. Errors have the meaning that call::ChangeReplicas describes.
   // Appends an entry, and returns its index. Returns 0 without a lease. While the lease has the same
@@ -72,6 +79,10 @@ class Replica final {
   Index applied() const { return self_.readable; }
   // This replica and a quorum have room for new work.
   bool has_room() const { return primary_ && primary_->has_room(); }
+  // The rebuild of a backup waits for a new verification of this replica's files.
+  bool wants_verification() const { return primary_ && primary_->wants_verification(); }
+  // If this primary is damaged, a host with an intact replica can take over and arrange the rebuild.
+  bool may_keep_vote() const { return primary_ && primary_->may_keep_vote(); }
   // The committed Config, or the remembered one. Null while a blank replica remembers none.
   const Config* config() const;
   // If set, the replica does nothing more.

@@ -33,7 +33,8 @@ bool is_late(const ReplicaView::Host& host) {
 }
 
 bool is_dependable(const ReplicaView::Host& host) {
-  return host.voter && host.in_touch && !host.copying && !host.full && !is_late(host);
+  return host.voter && host.in_touch && !host.copying && !host.full && !host.damaged &&
+         !is_late(host);
 }
 
 std::vector<std::string> unreached_by(const ReplicaView& primary, const ReplicaView::Host& host) {

@@ -11,7 +11,8 @@ namespace headrace::replica {
 
 // Whether the host's disk or its replica has fallen behind by limits::kReplicaLateAfter.
 bool is_late(const call::ReplicaView::Host& host);
-// Whether a quorum can rely on this host: it votes, answers, has room and stores entries in time.
+// Whether a quorum can rely on this host: it votes, answers, has room, is intact and stores entries
+// in time.
 bool is_dependable(const call::ReplicaView::Host& host);
 
 // The names of the hosts that are in touch with the primary, and whose probes `host` does not answer.

@@ -15,7 +15,7 @@ void Errands::add(std::function<void()> task) {
 
 Result<void> Errands::start() {
   if (!queue_ || thread_.joinable()) return {};
-  auto thread = runtime::start_thread("hr-replica", [queue = queue_] { run(*queue); });
+  auto thread = runtime::start_thread(thread_name_, [queue = queue_] { run(*queue); });
   if (!thread) return fail(thread.error());
   thread_ = std::move(*thread);
   return {};

@@ -1,5 +1,6 @@
 // Errands: hr-replica, the thread that does for a host whatever may block. It runs its tasks in
 // order. So a task that ends the set's node is done before a later task closes the node's store.
+// Work that must not delay these tasks has an Errands with another name.
 //
 // The host's loop calls it. The thread starts with the first task.
 #pragma once
@@ -18,7 +19,7 @@ namespace headrace::hosting {
 
 class Errands final {
  public:
-  Errands() = default;
+  explicit Errands(const char* thread_name = "hr-replica") : thread_name_(thread_name) {}
   ~Errands() { close(Millis{0}); }
   Errands(const Errands&) = delete;
   Errands& operator=(const Errands&) = delete;
@@ -40,6 +41,7 @@ class Errands final {
   };
   static void run(Queue& queue);
 
+  const char* const thread_name_;
   std::shared_ptr<Queue> queue_;
   std::thread thread_;
 };

@@ -40,7 +40,7 @@ Host::Output Host::end_turn(MonoTime loop_time) {
   if (!memory_.config()) leave_at_ = kNever;
   if (replica != nullptr && keeper_.store() != nullptr) {
     if (const auto damage = node_.after_turn(*replica, *keeper_.store(), !resigning_))
-      keeper_.mark_damaged(*damage);
+      keeper_.on_damaged_row(*damage);
   }
   if (now.mono >= look_at_) {
     look_at_ = now.mono + kLookAtViewEvery;

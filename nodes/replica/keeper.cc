@@ -26,7 +26,8 @@ Keeper::Keeper(Shared& shared, Memory& memory, std::function<void()> end_node)
       memory_(memory),
       end_node_(std::move(end_node)),
       disk_(std::make_shared<Disk>(Directory(shared.setup.options.data),
-                                   replica_store_options(shared), shared.host())) {
+                                   replica_store_options(shared), shared.host())),
+      verifier_(disk_->directory().replica() / "db", shared.mailbox) {
   if (!memory.config() && !disk_->directory().is_used()) return;
   // The host must know its set before its first add, which would otherwise go to its own disk.
   if (const auto stored = memory.config() ? std::nullopt : disk_->stored_config())
@@ -38,7 +39,8 @@ call::ReplicaView Keeper::view() const {
   call::ReplicaView view;
   if (open_.replica) {
     view = open_.replica->view();
-    if (is_damaged()) view.trouble = "its replica is damaged: " + open_.damage;
+    if (is_damaged()) view.trouble = "its replica is damaged: " + damage();
+    if (is_damaged() && open_.store != nullptr) view.trouble += "; " + damage_advice();
     return view;
   }
   view.state = meanwhile_;
@@ -69,7 +71,10 @@ std::vector<Send> Keeper::end_turn(const Now& now) {
   }
   const auto machine = open_.replica;
   if (!machine) return {};
-  if (open_.store != nullptr) machine->set_room(open_.store->room());
+  if (open_.store != nullptr) {
+    machine->set_room(open_.store->room());
+    verify(now.mono, *machine);
+  }
   auto output = machine->end_turn(now);
   for (Note& note : output.notes) shared_.mailbox->note(note.code, std::move(note.text));
   if (open_.store != nullptr) {
@@ -119,7 +124,7 @@ void Keeper::write_copy(const Now& now, replica::CopyWrite write) {
 
 void Keeper::on_ending(const replica::Ending& ending) {
   switch (ending.why) {
-    case replica::Ending::Why::kDamaged: return mark_damaged(ending.text);
+    case replica::Ending::Why::kDamaged: return mark_damaged(is_damaged() ? damage() : ending.text);
     case replica::Ending::Why::kDiverged: return set_aside_diverged(ending.text);
     case replica::Ending::Why::kRemoved:
       return leave(LogCode::info("replica.left"), ending.text, is_damaged());
@@ -131,6 +136,40 @@ void Keeper::on_ending(const replica::Ending& ending) {
                        "is not in the set; to use this host again, run `headrace replicas add`",
                    true);
   }
+}
+
+// --- Damage.
+
+const std::string& Keeper::damage() const {
+  if (!open_.damage.empty()) return open_.damage;
+  return damaged_row_.empty() ? verifier_.damage() : damaged_row_;
+}
+
+std::string Keeper::damage_advice() const {
+  const auto hosts = open_.replica->context().config().members.size();
+  if (hosts == 1) {
+    return "no other host has a copy, so stop the node, run `headrace store repair` and `headrace "
+           "store restore`, start the node, and run `headrace replicas recover`";
+  }
+  if (hosts == 2) {
+    return "the quorum needs this replica, so add a third host, or remove this host from the set "
+           "and add it again";
+  }
+  return "the primary rebuilds the replica as soon as the other hosts are a quorum without it";
+}
+
+void Keeper::verify(MonoTime now, replica::Replica& machine) {
+  verifier_.turn(now, machine.wants_verification());
+  machine.set_damage(is_damaged(), verifier_.intact_at());
+  if (std::exchange(told_damage_, is_damaged()) || !is_damaged()) return;
+  shared_.note(LogCode::error("replica.damaged"),
+               "this host's replica is damaged: " + damage() + "; " + damage_advice());
+}
+
+void Keeper::on_damaged_row(const std::string& why) {
+  if (!open_.replica || !open_.replica->may_keep_vote()) return mark_damaged(why);
+  damaged_row_ = why;
+  shared_.mailbox->wake();
 }
 
 // --- The steps.
@@ -206,6 +245,9 @@ void Keeper::stop() {
   end_node_();
   ++epoch_;
   open_ = {};
+  verifier_.reset();
+  damaged_row_.clear();
+  told_damage_ = false;
   unwritten_copy_bytes_ = 0;
   reopen_at_ = discard_copy_at_ = kNever;
   shared_.errands.add([disk = disk_] { disk->close(); });

@@ -14,6 +14,7 @@
 #include "nodes/replica/disk.h"
 #include "nodes/replica/memory.h"
 #include "nodes/replica/shared.h"
+#include "nodes/replica/verifier.h"
 
 namespace headrace::hosting {
 
@@ -27,7 +28,7 @@ class Keeper final {
   // True at a node that has nothing to do with any set.
   bool is_idle() const { return !open_.replica && meanwhile_ == State::kNone && !busy_; }
   bool is_busy() const { return busy_; }  // It is being reopened.
-  bool is_damaged() const { return !open_.damage.empty(); }
+  bool is_damaged() const { return !damage().empty(); }
   replica::Replica* replica() const { return open_.replica.get(); }
   Store* store() const { return open_.store; }
   call::ReplicaView view() const;
@@ -38,7 +39,8 @@ class Keeper final {
 
   void found(const std::string& name, std::vector<replica::Member> hosts);
   Result<void> recover();
-  void mark_damaged(const std::string& why);
+  // The set's node has met damage at this host.
+  void on_damaged_row(const std::string& why);
   // Leaves the set. `code` and `why` make the log message.
   void leave(LogCode code, const std::string& why, bool keep_files);
   void close();
@@ -52,6 +54,10 @@ class Keeper final {
     std::string failure{};
   };
 
+  const std::string& damage() const;
+  std::string damage_advice() const;
+  void verify(MonoTime now, replica::Replica& machine);
+  void mark_damaged(const std::string& why);
   void stop();
   void reopen(State meanwhile, Step step);
   runtime::Storage::Reports reports();
@@ -69,6 +75,9 @@ class Keeper final {
   const std::function<void()> end_node_;
   const std::shared_ptr<Disk> disk_;
   Disk::Opened open_;
+  Verifier verifier_;
+  std::string damaged_row_;  // What the set's node has met in the replica that is still open.
+  bool told_damage_ = false;
   std::uint64_t epoch_ = 0;  // Counts the Replicas, so that reports for an earlier one are dropped.
   bool busy_ = false;
   State meanwhile_ = State::kNone;  // What the view says while there is no Replica.

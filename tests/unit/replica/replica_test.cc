@@ -5,6 +5,7 @@
 #include <catch2/catch.hpp>
 
 #include "core/replica/founding.h"
+#include "core/replica/survival.h"
 #include "core/store/memory_store.h"
 
 namespace headrace::replica {
@@ -37,6 +38,11 @@ class ThreeHosts final {
   void add(std::size_t number) {
     REQUIRE(primary().add(now_, host_id(number), "h" + std::to_string(number)));
     pass(Millis{2'000});
+  }
+  // As a driver does after Ending::Why::kDamaged.
+  void rebuild(std::size_t number) {
+    hosts_.at(number).store = std::make_unique<MemoryStore>();
+    open(number);
   }
   void pass(Millis time) {
     for (const MonoTime end = now_.mono + time; now_.mono < end;) {
@@ -136,6 +142,59 @@ TEST_CASE("A host is removed only after the remaining quorum has answered again"
   CHECK(remove(1));
   set.pass(Millis{100});
   CHECK(set.primary().config()->members.size() == 2);
+}
+
+TEST_CASE("Damaged backups are rebuilt one at a time, and never at the cost of the quorum") {
+  ThreeHosts set;
+  set.add(1);
+  set.add(2);
+  const auto has_ended = [&](std::size_t number) { return set[number].replica->ending(); };
+  set.primary().set_damage(false, set.now().mono);
+  set[1].replica->set_damage(true, MonoTime::min());
+  CHECK(survivable_losses(set.primary().view()) == 1);
+  set.pass(Millis{500});
+  CHECK(survivable_losses(set.primary().view()) == 0);
+  set[2].replica->set_damage(true, MonoTime::min());
+  set.pass(Millis{1'000});
+  CHECK_FALSE(has_ended(1));  // The primary's verification is older than the report.
+  CHECK(set.primary().wants_verification());
+  CHECK_FALSE(set.primary().transfer(set.now(), host_id(1)));
+
+  set[2].dead = true;  // It still counts as in touch when the verification ends.
+  set.primary().set_damage(false, set.now().mono);
+  set.pass(Millis{3'000});
+  CHECK_FALSE(set.primary().wants_verification());
+  CHECK_FALSE(has_ended(1));
+  CHECK(set.primary().lease());
+
+  set[2].dead = false;
+  set.pass(Millis{1'000});
+  REQUIRE(has_ended(1));
+  CHECK_FALSE(has_ended(2));
+  set.rebuild(1);
+  set.pass(Millis{2'000});
+  REQUIRE(has_ended(2));
+  set.rebuild(2);
+  set.pass(Millis{2'000});
+  CHECK(set.primary().lease());
+  CHECK(set.primary().config()->voters() == 3);
+}
+
+TEST_CASE("A damaged primary hands over to an intact host, and keeps a vote that the set needs") {
+  ThreeHosts set;
+  set.add(1);
+  const bool both_damaged = GENERATE(false, true);
+  set[1].replica->set_damage(both_damaged, MonoTime::min());
+  set.pass(Millis{500});
+  CHECK(set.primary().may_keep_vote() == !both_damaged);
+
+  set[0].replica->set_damage(true, MonoTime::min());
+  set.pass(Millis{1'000});
+  set[1].replica->set_damage(both_damaged, set.now().mono);
+  set.pass(Millis{1'000});
+  CHECK(set[both_damaged ? 0 : 1].replica->lease());
+  CHECK_FALSE(set[0].replica->ending());
+  CHECK_FALSE(set[1].replica->ending());
 }
 
 TEST_CASE("An entry is committed when two disks have it, even if neither is the primary's") {

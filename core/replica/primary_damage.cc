@@ -1,0 +1,69 @@
+// What the primary does about a replica that is damaged but still works.
+//
+// Such a replica keeps voting and storing entries, because a blank replica can be replaced only while
+// the other voters are a quorum. Only the primary starts a rebuild, so two damaged backups cannot give
+// up their votes together.
+#include <algorithm>
+
+#include "core/replica/primary.h"
+
+namespace headrace::replica {
+
+void Primary::tend_damage() {
+  if (self_.damaged) {
+    if (const NodeId to = intact_successor(); !to.is_zero() && transfer(to)) {
+      self_.note(LogCode::warning("replica.primary_damaged"),
+                 "the replica of this host is damaged, so another host becomes the primary");
+    }
+    return;
+  }
+  if (self_.turn.mono < beat_at_) return;
+  for (auto& [host, feed] : feeds_) {
+    // A copy that meets damage in the primary's files would end a second replica.
+    if (feed.damaged_since() > self_.intact_at || !feed.in_touch() || !quorum_works_without(host)) {
+      rebuilds_.erase(host);
+      continue;
+    }
+    // A host that has just died still counts as in touch, so the quorum must answer once more.
+    MonoTime& asked_at = rebuilds_.try_emplace(host, self_.turn.mono).first->second;
+    if (self_.turn.mono >= asked_at + limits::kReplicaLease) asked_at = self_.turn.mono;
+    if (feed.confirmed_at() < asked_at || !quorum_works_without(host, asked_at)) continue;
+    rebuilds_.erase(host);
+    feed.dismiss();
+    self_.send(host, feed.replica(), Dismissal{Dismissal::Why::kReplaced});
+  }
+}
+
+bool Primary::wants_verification() const {
+  return !self_.damaged && std::ranges::any_of(feeds_, [this](const auto& one) {
+    return one.second.is_damaged() && one.second.damaged_since() > self_.intact_at;
+  });
+}
+
+// A primary of release 0.3 starts no rebuild, so it takes over only if the vote is needed.
+bool Primary::may_keep_vote() const {
+  const Feed* successor = feed_of(intact_successor());
+  return successor != nullptr &&
+         (successor->sends_probes() || !quorum_works_without(self_.options.host));
+}
+
+bool Primary::quorum_works_without(const NodeId& host, MonoTime since) const {
+  return self_.config().has_quorum([&](const Member& member) {
+    if (member.host == host || is_self(member)) return member.host != host;
+    const Feed& feed = feeds_.at(member.host);
+    return feed.has_caught_up() && feed.keeps_up() && !feed.is_dismissed() &&
+           feed.confirmed_at() >= since;
+  });
+}
+
+// A full host would hand the office back.
+NodeId Primary::intact_successor() const {
+  for (const auto& [host, feed] : feeds_) {
+    if (self_.config().is_voter(host, feed.replica()) && feed.has_caught_up() && feed.keeps_up() &&
+        feed.has_room() && !feed.is_damaged() && !self_.has_wrong_clock(host))
+      return host;
+  }
+  return {};
+}
+
+}  // namespace headrace::replica
