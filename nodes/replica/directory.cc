@@ -2,12 +2,14 @@
 
 #include <fcntl.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <array>
 #include <fstream>
 #include <system_error>
 
+#include "core/store/coding.h"
 #include "core/store/files.h"
 #include "core/store/record.h"
 #include "nodes/threads/clock.h"
@@ -17,6 +19,7 @@ namespace headrace::hosting {
 namespace {
 
 constexpr std::uint8_t kConfigFileVersion = 1;
+constexpr std::uint8_t kFreshnessFileVersion = 1;
 
 tl::unexpected<Error> cannot(const char* what, const std::filesystem::path& path,
                              const std::error_code& error) {
@@ -93,6 +96,30 @@ std::optional<std::string> Directory::damage() const {
   std::getline(file, why);
   return why.empty() ? "it was marked as damaged" : why;
 }
+
+// The record has a fixed size and is overwritten in place, which also works on a full disk.
+void Directory::note_fresh_at(std::optional<WallTime> time) const {
+  const int fd =
+      ::open(freshness_file().c_str(), O_WRONLY | O_CREAT | O_CLOEXEC, S_IRUSR | S_IWUSR);
+  if (fd < 0) return;
+  if (time) {
+    const auto micros = static_cast<std::uint64_t>(time->time_since_epoch().count());
+    Bytes body;
+    for (unsigned shift = 0; shift < 64; shift += 8) body += static_cast<char>(micros >> shift);
+    const Bytes sealed = record::seal(kFreshnessFileVersion, body);
+    [[maybe_unused]] const auto written = ::write(fd, sealed.data(), sealed.size());
+  }
+  ::close(fd);
+}
+
+std::optional<WallTime> Directory::fresh_at() const {
+  const Bytes sealed = read_file(freshness_file()).value_or(Bytes{});
+  const auto opened = record::open(sealed);
+  if (!opened || opened->version != kFreshnessFileVersion) return {};
+  return WallTime{Micros{static_cast<Micros::rep>(coding::little_endian(opened->body))}};
+}
+
+bool Directory::notes_freshness() const { return is_there(freshness_file()).value_or(true); }
 
 Result<void> Directory::discard_staging() const {
   auto unfinished = staging();

@@ -33,6 +33,13 @@ class Directory final {
   Result<void> mark_damaged(const std::string& why) const;
   std::optional<std::string> damage() const;
 
+  // The time up to which the replica has all acknowledged work. The file is not synced. Without a
+  // `time`, the function only creates the file.
+  void note_fresh_at(std::optional<WallTime> time) const;
+  std::optional<WallTime> fresh_at() const;
+  // False for a replica that only release 0.3 has opened.
+  bool notes_freshness() const;
+
   Result<void> discard_staging() const;
   // Replaces the replica by the staging directory, which is complete and synced. With `keep`, the
   // old replica is set aside.
@@ -48,6 +55,7 @@ class Directory final {
   std::filesystem::path old() const { return data_ / "replica.old"; }
   std::filesystem::path config_file() const { return data_ / "replica.config"; }
   std::filesystem::path marker() const { return replica() / "damaged"; }
+  std::filesystem::path freshness_file() const { return replica() / "fresh-at"; }
   Result<void> move_if_there(const std::filesystem::path& from,
                              const std::filesystem::path& to) const;
 

@@ -80,6 +80,7 @@ std::vector<Send> Keeper::end_turn(const Now& now) {
   if (open_.store != nullptr) {
     if (!output.commits.empty()) open_.commits->submit(std::move(output.commits));
     for (ReadTask& read : output.reads) open_.reads->submit(std::move(read));
+    freshness_.follow(now, *machine);
   }
   if (const auto& ending = machine->ending()) {
     on_ending(*ending);
@@ -245,6 +246,7 @@ void Keeper::stop() {
   end_node_();
   ++epoch_;
   open_ = {};
+  freshness_.reset();
   verifier_.reset();
   damaged_row_.clear();
   told_damage_ = false;

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "nodes/replica/disk.h"
+#include "nodes/replica/freshness.h"
 #include "nodes/replica/memory.h"
 #include "nodes/replica/shared.h"
 #include "nodes/replica/verifier.h"
@@ -75,6 +76,7 @@ class Keeper final {
   const std::function<void()> end_node_;
   const std::shared_ptr<Disk> disk_;
   Disk::Opened open_;
+  Freshness freshness_{disk_->directory()};
   Verifier verifier_;
   std::string damaged_row_;  // What the set's node has met in the replica that is still open.
   bool told_damage_ = false;

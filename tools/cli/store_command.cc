@@ -2,6 +2,7 @@
 #include <iostream>
 
 #include "core/base/utf8.h"
+#include "core/base/words.h"
 #include "core/job_store/numbering.h"
 #include "core/store/backup.h"
 #include "core/store/backup_mark.h"
@@ -44,16 +45,22 @@ Result<std::filesystem::path> data_to_back_up(const Options& options) {
 }  // namespace
 
 int run_store_backup(const Arguments& arguments) {
-  Options options("store backup", "DIR [OPTION...]",
-                  "Copy a node's data directory to the new directory DIR. Run this on the node's "
-                  "machine, while the node runs or is stopped. The copy holds all jobs, settings "
-                  "and registrations as they were at one moment. The copy of a replica set's host "
-                  "includes the replica, and so the set's jobs.\n\n"
-                  "Name the data directory with --data, --config or --node. The copy includes the "
-                  "node's private key and is the same node, so never run both. To use the copy, "
-                  "see \"headrace store restore\".");
+  Options options(
+      "store backup", "DIR [OPTION...]",
+      "Copy a node's data directory to the new directory DIR. Run this on the node's "
+      "machine, while the node runs or is stopped. The copy holds all jobs, settings "
+      "and registrations as they were at one moment. The copy of a replica set's host "
+      "includes the replica, and so the set's jobs. The command waits until a running host "
+      "has caught up with its set, and fails if the host does not.\n\n"
+      "Name the data directory with --data, --config or --node. The copy includes the "
+      "node's private key and is the same node, so never run both. To use the copy, "
+      "see \"headrace store restore\".");
   options.positional("dir");
   declare_data(options);
+  auto add = options.group("At a host of a replica set");
+  add("timeout", text_value("DURATION")->default_value("10s"),
+      "How long to wait for the host to catch up.");
+  add("allow-stale", "Make the backup even if the host does not catch up.");
   options.reaches_node();
   options.example("headrace store backup /backup/monday --config /etc/headrace/node.toml");
   if (const auto code = options.parse(arguments)) return *code;
@@ -61,20 +68,48 @@ int run_store_backup(const Arguments& arguments) {
   if (!data) return ended(options, data.error());
   const auto target = runtime::data_directory(options.text("dir"));
   if (target.empty()) return options.wrong("DIR must not be empty");
+  const auto patience = options.duration("timeout");
+  if (!patience) return options.wrong(patience.error().message);
   transport::raise_file_limit();
   const auto began = runtime::wall_now();
+  using State = ReplicaFreshness::State;
+  auto freshness = await_fresh_replica(*data, began, *patience);
+  const auto check_fresh = [&]() -> Result<void> {
+    if (freshness.state != State::kBehind || options.has("allow-stale")) return {};
+    return fail(Code::kUnreachable, "no backup was made: " + freshness.warning() +
+                                        "; back up another host, or pass --allow-stale");
+  };
+  if (const auto fresh = check_fresh(); !fresh) return failure(fresh.error());
   std::optional<BackupInfo> replica;
   const auto made = back_up(*data, target, job::renumber_copy, [&](const auto& copy) {
-    return back_up_replica(*data, copy).map([&](const auto& info) { replica = info; });
+    return back_up_replica(*data, copy).and_then([&](const auto& info) {
+      replica = info;
+      // The host may have lost its replica since the wait.
+      if (!replica && !freshness.set.empty()) {
+        freshness.fresh_at.reset();
+        if (freshness.state == State::kFresh) freshness.state = State::kBehind;
+      }
+      return check_fresh();
+    });
   });
   if (!made) return ended(options, made.error());
-  if (const auto noted = note_backup(*data, began); !noted) {
+  if (freshness.state != State::kFresh) print_warning(freshness.warning());
+  // For `headrace status`, a stale backup is as old as its replica.
+  const bool is_stale = freshness.state == State::kBehind || freshness.state == State::kStopped;
+  const auto as_of = is_stale ? freshness.fresh_at : began;
+  if (const auto noted = as_of ? note_backup(*data, std::min(*as_of, began)) : Result<void>();
+      !noted) {
     print_warning("the backup is complete, but `headrace status` will not know of it: " +
                   noted.error().message);
   }
   if (options.json()) {
     Json json{{"dir", target.string()}, {"rows", made->rows}, {"bytes", made->bytes}};
     if (replica) json["replica"] = {{"rows", replica->rows}, {"bytes", replica->bytes}};
+    if (replica || !freshness.set.empty()) {
+      json["stale"] = freshness.state == State::kUnknown ? Json() : Json(is_stale);
+      json["fresh_at"] =
+          as_of && freshness.state != State::kUnknown ? Json(format_time(*as_of)) : Json();
+    }
     std::cout << line(json) << '\n';
   } else {
     std::cout << target.string() << ": " << made->rows << " rows, " << made->bytes << " bytes\n";

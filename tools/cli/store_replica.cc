@@ -1,6 +1,12 @@
 #include "tools/cli/store_replica.h"
 
+#include <thread>
+
+#include "core/base/utf8.h"
+#include "core/base/words.h"
+#include "core/store/directory.h"
 #include "nodes/replica/directory.h"
+#include "nodes/threads/clock.h"
 #include "tools/cli/command.h"
 #include "tools/cli/stored_jobs.h"
 
@@ -19,7 +25,56 @@ Result<bool> copy_remembered_set(const hosting::Directory& from, const hosting::
   });
 }
 
+bool is_held_by_a_node(const std::filesystem::path& data) {
+  const auto hold = DirectoryHold::share(data);
+  return !hold && hold.error().code == Code::kInUse;
+}
+
 }  // namespace
+
+std::string ReplicaFreshness::warning() const {
+  const auto work = "the work that the replica set " + printable(set) + " has accepted" +
+                    (fresh_at ? " since " + format_time(*fresh_at) : " recently");
+  switch (state) {
+    case State::kFresh: break;
+    case State::kBehind:
+      return "this host has not caught up with a primary, so its replica is stale and may lack " +
+             work;
+    case State::kStopped:
+      return "this host is stopped, so its replica is stale and may lack " + work;
+    case State::kUnknown:
+      return "this host runs release 0.3 and cannot tell whether its replica is stale, so the "
+             "backup may lack " +
+             work;
+  }
+  return {};
+}
+
+ReplicaFreshness await_fresh_replica(const std::filesystem::path& data, WallTime began,
+                                     Millis patience) {
+  using State = ReplicaFreshness::State;
+  constexpr Millis kLookEvery{50};
+  const hosting::Directory directory(data);
+  const auto config = directory.remembered();
+  if (config ? config->members.size() == 1 : !directory.has_replica().value_or(true)) return {};
+  ReplicaFreshness found{State::kStopped, config ? config->name : "of this host",
+                         directory.fresh_at()};
+  if (!is_held_by_a_node(data)) return found;
+  const auto deadline = runtime::deadline_after(runtime::mono_now(), patience);
+  for (unsigned unnoted = 0;; std::this_thread::sleep_for(kLookEvery)) {
+    const bool is_usable = directory.has_replica().value_or(false) && !directory.damage();
+    if (const auto time = directory.fresh_at()) found.fresh_at = time;
+    // A time in the future was recorded before the clock was set back.
+    const bool is_fresh = found.fresh_at >= began && found.fresh_at <= runtime::wall_now();
+    found.state = is_usable && is_fresh ? State::kFresh : State::kBehind;
+    // A new copy lacks the file until the host has opened the copy.
+    unnoted = is_usable && !directory.notes_freshness() ? unnoted + 1 : 0;
+    if (unnoted > 0) found.state = State::kUnknown;
+    if (found.state == State::kFresh || unnoted * kLookEvery > Millis{1'000} ||
+        runtime::mono_now() >= deadline)
+      return found;
+  }
+}
 
 Result<std::optional<BackupInfo>> back_up_replica(const std::filesystem::path& data,
                                                   const std::filesystem::path& copy) {

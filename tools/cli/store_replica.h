@@ -4,11 +4,33 @@
 
 #include <filesystem>
 #include <optional>
+#include <string>
 
 #include "core/store/backup.h"
 #include "core/store/repair.h"
+#include "headrace/time.h"
 
 namespace headrace::cli {
+
+// Whether a replica has all the work that its set had acknowledged at a certain time.
+struct ReplicaFreshness {
+  enum class State : std::uint8_t {
+    kFresh,    // Also if the node hosts no set, or is the only host.
+    kBehind,   // The host runs, but has not caught up.
+    kStopped,  // The host does not run, and the set may have gone on without it.
+    kUnknown,  // The host runs release 0.3.
+  };
+  State state = State::kFresh;
+  std::string set{};                   // The set's name. Empty unless the set has other hosts.
+  std::optional<WallTime> fresh_at{};  // The replica has all work up to this time.
+
+  // Says what a backup may lack, and why. Empty for kFresh.
+  std::string warning() const;
+};
+
+// Waits at most `patience` until the replica of a running host has all work up to the time `began`.
+ReplicaFreshness await_fresh_replica(const std::filesystem::path& data, WallTime began,
+                                     Millis patience);
 
 // Copies the replica of `data` into the new data directory `copy`, also while its host runs.
 Result<std::optional<BackupInfo>> back_up_replica(const std::filesystem::path& data,

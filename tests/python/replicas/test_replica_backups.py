@@ -1,0 +1,38 @@
+"""`headrace store backup` at a host never passes a stale replica off as a fresh one."""
+
+import json
+
+import pytest
+from replica_sets import cluster  # noqa: F401
+
+
+@pytest.mark.ci
+def test_a_backup_waits_for_its_host_to_catch_up_or_says_that_it_is_stale(cluster):  # noqa: F811
+    def back_up(target, *options, code=0):
+        return cluster.run("store", "backup", target, "--data", "c", "--json", *options, code=code)
+
+    cluster.create()
+    cluster.run("replicas", "promote", "main", "a")
+    first = json.loads(back_up("first").stdout)
+    assert first["stale"] is False
+
+    cluster["c"].stop()
+    missed = cluster.json("job", "add", "idle")["id"]
+    done = back_up("stopped")
+    assert json.loads(done.stdout)["stale"] is True and "stale" in done.stderr
+
+    # The host returns, but reaches no other host.
+    for name in "ab":
+        cluster[name].process.pause()
+    cluster["c"].start()
+    error = json.loads(back_up("refused", "--timeout", "1.5s", code=1).stderr)["error"]
+    assert error["code"] == "Unreachable" and "--allow-stale" in error["message"]
+    assert not list(cluster.folder.glob("refused*"))
+    stale = json.loads(back_up("stale", "--timeout", "0s", "--allow-stale").stdout)
+    assert stale["stale"] is True and stale["fresh_at"] >= first["fresh_at"]
+
+    for name in "ab":
+        cluster[name].process.resume()
+    assert json.loads(back_up("fresh", "--timeout", "60s").stdout)["stale"] is False
+    assert missed in cluster.run("job", "list", "--data", "fresh/replica", "--json").stdout
+    assert missed not in cluster.run("job", "list", "--data", "stale/replica", "--json").stdout
