@@ -112,8 +112,12 @@ Result<Survey> take_survey(const std::shared_ptr<CallTarget>& target, Millis tim
     if (member.has_store)
       asked.back().queues.emplace(*target, call::ViewQueues{ViewPart::kQueues, member.id}, timeout);
   }
-  if (auto sets = control::list_replica_sets(*target, timeout))
-    survey.replica_sets = std::move(*sets);
+  if (auto replicas = control::survey_replicas(*target, timeout)) {
+    for (auto& set : replicas->sets) survey.replica_sets.push_back(std::move(set.info));
+    for (SurveyedNode& node : survey.nodes) {
+      if (const auto* view = replicas->view(node.member.id)) node.set_aside = view->set_aside;
+    }
+  }
   if (survey.owners.empty()) {
     survey.schedules.emplace();
   } else if (owners) {

@@ -33,6 +33,7 @@ struct SurveyedNode {
   // The queues of an owner node that answered. Only a queue with unconsumed jobs has its topics and
   // consumers.
   std::optional<std::vector<QueueInfo>> queues{};
+  std::string set_aside{};  // As in call::ReplicaView.
 };
 
 // The ID of the home node of each cluster queue. QueueInfo has only the home's name, which a host

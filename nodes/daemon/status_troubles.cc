@@ -187,6 +187,14 @@ class TroubleFinder final {
               "move, this ends by itself. Otherwise, stop the other node that has its identity.",
           {{"To read the reason, on that host", "journalctl -u headrace"}});
     }
+    if (!node.set_aside.empty()) {
+      add("replicas.set_aside", kWarning, name,
+          name + " has set a replica aside, because its replica set was recovered or rolled back " +
+              "at another host. The set may lack acknowledged jobs that this replica has.",
+          {{"To add its unfinished jobs to the set, on that host",
+            command_at(member, "store salvage " + shell_word(node.set_aside))},
+           {"To give these jobs up instead, on that host", "rm -r " + shell_word(node.set_aside)}});
+    }
     if (!member.has_store) return;
     if (member.clock_skew && std::chrono::abs(*member.clock_skew) >= kLargestSkew) {
       add("clock.skewed", kWarning, name,

@@ -20,6 +20,9 @@ namespace {
 
 constexpr std::uint8_t kConfigFileVersion = 1;
 constexpr std::uint8_t kFreshnessFileVersion = 1;
+constexpr const char* kKeptPrefix = "replica.kept-";
+constexpr const char* kSupersededMarker = "superseded";
+constexpr const char* kUnsalvagedMarker = "unsalvaged";
 
 tl::unexpected<Error> cannot(const char* what, const std::filesystem::path& path,
                              const std::error_code& error) {
@@ -163,7 +166,7 @@ Result<std::filesystem::path> Directory::set_aside() const {
   if (!there) return fail(there.error());
   if (!*there) return std::filesystem::path();
   const auto millis = std::chrono::duration_cast<Millis>(runtime::wall_now().time_since_epoch());
-  auto kept = data_ / ("replica.kept-" + std::to_string(millis.count()));
+  auto kept = data_ / (kKeptPrefix + std::to_string(millis.count()));
   return move_if_there(replica(), kept).map([&] { return kept; });
 }
 
@@ -172,6 +175,42 @@ Result<void> Directory::remove() const {
   return delete_tree(old())
       .and_then([this] { return move_if_there(replica(), old()); })
       .and_then([this] { return delete_tree(old()); });
+}
+
+Result<std::filesystem::path> Directory::set_aside_for_salvage(bool superseded) const {
+  const auto mark = [this](const char* marker) {
+    return runtime::PrivateFile::open(replica() / marker, O_WRONLY | O_CREAT)
+        .and_then([this](const auto&) { return runtime::sync_folder(replica()); });
+  };
+  if (has_replica().value_or(true)) {
+    auto marked = superseded ? mark(kSupersededMarker) : Result<void>();
+    if (marked) marked = mark(kUnsalvagedMarker);
+    if (!marked) return fail(marked.error());
+  }
+  return set_aside();
+}
+
+std::vector<std::filesystem::path> Directory::awaiting_salvage() const {
+  std::vector<std::filesystem::path> found;
+  std::error_code error;
+  for (std::filesystem::directory_iterator at(data_, error), end; at != end; at.increment(error)) {
+    if (at->path().filename().string().starts_with(kKeptPrefix) && awaits_salvage(at->path()))
+      found.push_back(at->path());
+  }
+  std::ranges::sort(found);
+  return found;
+}
+
+bool awaits_salvage(const std::filesystem::path& kept) {
+  return is_there(kept / kUnsalvagedMarker).value_or(true);
+}
+
+bool was_superseded(const std::filesystem::path& kept) {
+  return is_there(kept / kSupersededMarker).value_or(false);
+}
+
+Result<void> mark_salvaged(const std::filesystem::path& kept) {
+  return delete_tree(kept / kUnsalvagedMarker).and_then([&] { return runtime::sync_folder(kept); });
 }
 
 }  // namespace headrace::hosting

@@ -7,6 +7,7 @@
 #include <optional>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "core/replica/members.h"
 
@@ -49,6 +50,11 @@ class Directory final {
   // Returns the new path, which is empty if there was no replica.
   Result<std::filesystem::path> set_aside() const;
   Result<void> remove() const;
+  // Like set_aside(), for a replica that may have work which its set lacks. `superseded` says that
+  // the set has a newer generation.
+  Result<std::filesystem::path> set_aside_for_salvage(bool superseded) const;
+  // The replicas that were set aside in that way and have not been salvaged, oldest first.
+  std::vector<std::filesystem::path> awaiting_salvage() const;
 
  private:
   std::filesystem::path complete() const { return data_ / "replica.complete"; }
@@ -61,5 +67,10 @@ class Directory final {
 
   std::filesystem::path data_;
 };
+
+// `kept` is a replica that was set aside. The first function costs one stat().
+bool awaits_salvage(const std::filesystem::path& kept);
+bool was_superseded(const std::filesystem::path& kept);
+Result<void> mark_salvaged(const std::filesystem::path& kept);
 
 }  // namespace headrace::hosting

@@ -102,6 +102,7 @@ void Host::close() {
 call::ReplicaView Host::view() const {
   auto view = keeper_.view();
   view.open = node_.is_open();
+  view.set_aside = keeper_.set_aside();
   if (view.trouble.empty() && boot_time() < shared_.failure_shown_until)
     view.trouble = shared_.failure;
   view.trouble = fit_text(view.trouble, limits::kErrorBytes);

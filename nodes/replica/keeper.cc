@@ -56,6 +56,11 @@ call::ReplicaView Keeper::view() const {
   return view;
 }
 
+std::string Keeper::set_aside() const {
+  const auto at = std::ranges::find_if(awaiting_salvage_, awaits_salvage);
+  return at != awaiting_salvage_.end() ? at->string() : std::string();
+}
+
 // --- Turns.
 
 void Keeper::receive(const NodeId& from, wire::Reader& in) {
@@ -133,9 +138,11 @@ void Keeper::on_ending(const replica::Ending& ending) {
       return leave(LogCode::info("replica.left"), ending.text, false);
     case replica::Ending::Why::kSuperseded:
       return leave(LogCode::error("replica.superseded"),
-                   ending.text + ", so this host has left the set; work that only this host had " +
-                       "is not in the set; to use this host again, run `headrace replicas add`",
-                   true);
+                   ending.text + ", so this host has left the set; work that the recovered " +
+                       "host lacked is not in the set; to add the unfinished jobs again, run " +
+                       "`headrace store salvage` on this host's files; to use this host again, " +
+                       "run `headrace replicas add`",
+                   true, true);
   }
 }
 
@@ -209,9 +216,11 @@ void Keeper::mark_damaged(const std::string& why) {
 
 // The host stays a member, and gets a copy as if it had lost its replica.
 void Keeper::set_aside_diverged(const std::string& why) {
-  const auto step = [text = about_set(shared_.set_name, why),
+  const auto step = [this, text = about_set(shared_.set_name, why),
                      mailbox = shared_.mailbox](Disk& disk) {
-    return disk.directory().set_aside().map([&](const std::filesystem::path& kept) {
+    const Directory& directory = disk.directory();
+    return directory.set_aside_for_salvage(false).map([&](const std::filesystem::path& kept) {
+      mailbox->post([this, all = directory.awaiting_salvage()] { awaiting_salvage_ = all; });
       mailbox->note(LogCode::error("replica.diverged"),
                     text + "; acknowledged work may be missing from the set; the files of this " +
                         "replica are kept in " + kept.string());
@@ -220,14 +229,16 @@ void Keeper::set_aside_diverged(const std::string& why) {
   reopen(State::kEmpty, {step});
 }
 
-void Keeper::leave(LogCode code, const std::string& why, bool keep_files) {
-  const auto step = [code, text = about_set(shared_.set_name, why), keep_files,
+void Keeper::leave(LogCode code, const std::string& why, bool keep_files, bool superseded) {
+  const auto step = [this, code, text = about_set(shared_.set_name, why), keep_files, superseded,
                      mailbox = shared_.mailbox](Disk& disk) -> Result<void> {
     const Directory& directory = disk.directory();
     if (auto settled = directory.settle(); !settled) return settled;
-    const auto kept = keep_files ? directory.set_aside()
-                                 : directory.remove().map([] { return std::filesystem::path(); });
+    const auto kept = superseded   ? directory.set_aside_for_salvage(true)
+                      : keep_files ? directory.set_aside()
+                                   : directory.remove().map([] { return std::filesystem::path(); });
     if (!kept) return fail(kept.error());
+    mailbox->post([this, all = directory.awaiting_salvage()] { awaiting_salvage_ = all; });
     mailbox->note(code, text + (kept->empty() ? "" : "; its files are kept in " + kept->string()));
     return directory.forget();
   };

@@ -33,6 +33,9 @@ class Keeper final {
   replica::Replica* replica() const { return open_.replica.get(); }
   Store* store() const { return open_.store; }
   call::ReplicaView view() const;
+  // The path of a set-aside replica whose jobs wait for a salvage, or an empty string. Costs a
+  // stat() at a host that has had such a replica.
+  std::string set_aside() const;
 
   void receive(const NodeId& from, wire::Reader& in);
   std::vector<Send> end_turn(const Now& now);
@@ -43,7 +46,7 @@ class Keeper final {
   // The set's node has met damage at this host.
   void on_damaged_row(const std::string& why);
   // Leaves the set. `code` and `why` make the log message.
-  void leave(LogCode code, const std::string& why, bool keep_files);
+  void leave(LogCode code, const std::string& why, bool keep_files, bool superseded = false);
   void close();
 
  private:
@@ -80,6 +83,7 @@ class Keeper final {
   Verifier verifier_;
   std::string damaged_row_;  // What the set's node has met in the replica that is still open.
   bool told_damage_ = false;
+  std::vector<std::filesystem::path> awaiting_salvage_ = disk_->directory().awaiting_salvage();
   std::uint64_t epoch_ = 0;  // Counts the Replicas, so that reports for an earlier one are dropped.
   bool busy_ = false;
   State meanwhile_ = State::kNone;  // What the view says while there is no Replica.

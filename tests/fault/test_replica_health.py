@@ -6,6 +6,7 @@ import shutil
 import headrace
 import pytest
 from harness import Programs
+from processes import run
 from replica_harness import PATIENCE, SET, Cluster, rebuilt
 from waiting import wait_for
 
@@ -84,3 +85,10 @@ def test_work_that_a_rolled_back_host_has_denied_is_reported_and_its_files_are_k
     idle.node.jobs.add("after", timeout=PATIENCE)
     idle.promote(holder)
     assert [job.topic for job in idle.node.jobs.find(timeout=PATIENCE)] == ["after"]
+
+    (kept,) = holder.data.glob("replica.kept-*")
+    status = run("status", "--json", "--node", holder.endpoint, code=None, timeout=PATIENCE)
+    assert "replicas.set_aside" in status.stdout
+    run("store", "salvage", kept, "--node", holder.endpoint, timeout=PATIENCE)
+    topics = [job.topic for job in idle.node.jobs.find(timeout=PATIENCE)]
+    assert topics == ["after", "before", "before"]

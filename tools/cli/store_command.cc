@@ -16,6 +16,7 @@
 #include "tools/cli/store_offline.h"
 #include "tools/cli/store_replica.h"
 #include "tools/cli/store_restore.h"
+#include "tools/cli/store_salvage.h"
 #include "tools/cli/stored_jobs.h"
 #include "transport/file_limit.h"
 
@@ -126,7 +127,8 @@ int run_store(const Arguments& arguments) {
        {"restore", "put a backup in the place of a stopped node's data", run_store_restore},
        {"check", "read a data directory or backup, and report damage", run_store_check},
        {"dump", "print the rows of a data directory or backup", run_store_dump},
-       {"repair", "copy what can be read into a new directory", run_store_repair}},
+       {"repair", "copy what can be read into a new directory", run_store_repair},
+       {"salvage", "add the jobs of a set-aside replica to its set", run_store_salvage}},
       arguments,
       {"headrace store backup /backup/monday --node anvil", "headrace store check /backup/monday"});
 }

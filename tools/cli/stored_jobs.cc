@@ -22,6 +22,8 @@ bool is_bulk_row(BytesView key) {
       [&](Space space) { return keys::in_space(key, space); });
 }
 
+}  // namespace
+
 // A job's queue follows from its topic and the queues' options.
 Result<job::QueueTablePtr> read_stored_queues(const Snapshot& rows) {
   SettingsTable settings;
@@ -46,8 +48,6 @@ std::vector<std::uint64_t> stored_chapters(const Snapshot& rows) {
   }
   return chapters;
 }
-
-}  // namespace
 
 NodeId owner_of_directory(const std::filesystem::path& data) {
   std::error_code ignored;

@@ -39,6 +39,11 @@ class StoredJobs final {
   bool sound_ = false;
 };
 
+// The queues whose settings the store has. kStore.
+Result<job::QueueTablePtr> read_stored_queues(const Snapshot& rows);
+// The chapters that have jobs, in ascending order.
+std::vector<std::uint64_t> stored_chapters(const Snapshot& rows);
+
 // The ID of the node that a data directory belongs to. Zero if `identity.key` is missing or damaged.
 NodeId owner_of_directory(const std::filesystem::path& data);
 

@@ -172,6 +172,7 @@ ALL_ROWS += [
     Row("replicas remove", "main solo", ""),
     Row("replicas recover", "main --force", ""),
     Row("replicas dissolve", "main --heir solo --yes", ""),
+    Row("store salvage", "replica.kept-1", ""),  # In replicas/test_replica_salvage.py.
 ]
 KEY_COMMANDS = {"pair", "keygen", "keys", "revoke"}
 # These take --node, but a missing node is not an immediate error for them.

@@ -66,7 +66,7 @@ function cause({ code, subject }) {
   if (kind === "jobs" || kind === "queue") return ["Queue", href("/queue", { name: subject })];
   if (kind === "schedule") return ["Schedule", href("/schedules", { name: subject })];
   if (kind === "durable") return ["Events", href("/durable", { name: subject })];
-  if (kind === "replicas" && code !== "replicas.damaged") {
+  if (kind === "replicas" && code !== "replicas.damaged" && code !== "replicas.set_aside") {
     return ["Replica set", href("/host", { name: subject })];
   }
   return ["Host", href("/host", { name: host })];

@@ -1,0 +1,86 @@
+"""A recovery by mistake sets the majority's work aside, and `headrace store salvage` returns it."""
+
+import json
+import shlex
+
+import headrace
+import pytest
+from replica_sets import DEADLINE, cluster  # noqa: F401
+from waiting import wait_for
+
+OPTIONS = ("id", "topic", "queue", "params", "priority", "max_attempts", "key", "title", "tags")
+OPTIONS += ("unique", "state", "not_before", "expires")
+
+
+def set_aside(site):
+    """The remedy for each host that has set a replica aside, as the arguments of a command."""
+    status = json.loads(site.run("status", "--json", at=site["c"], code=None).stdout)
+    found = [one for one in status.get("troubles", []) if one["code"] == "replicas.set_aside"]
+    return {one["subject"]: shlex.split(one["remedies"][0]["command"])[1:] for one in found}
+
+
+def described(client, jobs):
+    infos = [client.jobs.get(job) for job in jobs]
+    return [[getattr(info, name) for name in OPTIONS] for info in infos]
+
+
+@pytest.mark.ci
+def test_the_jobs_of_a_superseded_majority_are_reported_and_added_again(cluster):  # noqa: F811
+    a, b, c = cluster.hosts
+    cluster.create()
+    cluster.run("replicas", "promote", "main", "a")
+    cluster.run("queue", "set", "small", "topics=small")
+    cluster.run("register", "add", "order", "null", "durable=billing", at=c)
+    wait_for(lambda: "billing" in cluster.run("outbox", "list", "--node", "main").stdout, DEADLINE)
+    shared = cluster.json("job", "add", "idle")["id"]
+    cluster.wait(lambda info: not any(host["lag_entries"] for host in info["hosts"]))
+    c.stop()
+
+    payload = bytes(range(256)) * 6_000
+    with headrace.connect(a.endpoint) as client:
+        add = client.jobs.add
+        ordered = [add("step", {"n": n}, key="k").id for n in range(20)]
+        special = [
+            add("idle", payload=payload, priority=7, max_attempts=3, title="large", tags=["t"]).id,
+            add("idle", delay="1h", expires="2h", unique="later").id,
+        ]
+        small = [add("small").id for _ in range(3)]
+        twin = add("idle", unique="twin").id
+        before = described(client, ordered + special)
+    cluster.run("pub", "order", "--durable", "--require", "1")
+    last = cluster.json("job", "add", "idle")["id"]
+    # The last entry of a killed backup is usually not applied yet.
+    b.kill()
+    a.kill()
+
+    c.start()
+    cluster.wait(lambda info: info["state"] == "unavailable")
+    cluster.run("replicas", "recover", "main", "--force")
+    holder = cluster.json("job", "add", "idle", "--unique", "twin")["id"]
+    cluster.run("queue", "set", "small", "max_length=1")
+    a.start()
+    b.start()
+    wait_for(lambda: set(set_aside(cluster)) == {"a", "b"}, DEADLINE)
+    b.stop()
+    b.start()
+    remedies = wait_for(lambda: len(found := set_aside(cluster)) == 2 and found, DEADLINE)
+
+    first = cluster.json(*remedies["b"], code=1)
+    assert [job["id"] for job in first["failed"]] == small[1:]
+    assert "max_length" in first["failed"][0]["reason"]
+    assert [job["id"] for job in first["duplicates"]] == [twin]
+    assert holder in first["duplicates"][0]["reason"]
+    assert first["durable_events"] == 1
+    assert "b" in set_aside(cluster)
+    cluster.run("queue", "set", "small", "max_length=10", at=c)
+    second = cluster.json(*remedies["b"])
+    assert (second["added"], second["earlier"], second["failed"]) == (2, first["added"] + 1, [])
+    assert "Duplicates" in cluster.run(*remedies["a"]).stdout
+    assert set_aside(cluster) == {}
+
+    with headrace.connect(c.endpoint) as client:
+        assert described(client, ordered + special) == before
+        assert client.jobs.payload(special[0]) == payload
+        in_set = [job.id for job in client.jobs.find(limit=1_000)]
+        assert in_set == [shared, holder, *ordered, *special, small[0], last, *small[1:]]
+    assert not list(b.data.glob("*.salvaging"))

@@ -1,0 +1,63 @@
+// KeptReplica: the work in a replica that its host has set aside, as a recovery would find it.
+//
+// The replica itself is never changed. Its rows are read from a temporary copy beside it, which also
+// has the entries of the log that were not applied. Every function blocks on the disk. One thread.
+#pragma once
+
+#include <filesystem>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "core/call/new_job.h"
+#include "core/job_store/chapter.h"
+#include "core/job_store/info.h"
+#include "core/store/leveldb_store.h"
+
+namespace headrace::cli {
+
+class KeptReplica final {
+ public:
+  struct Summary {
+    NodeId set{};
+    std::string name{};
+    std::uint64_t generation = 0;      // 0 if it cannot be read.
+    bool superseded = false;           // The set has a newer generation.
+    bool damaged = false;              // Jobs may be missing.
+    std::uint64_t durable_events = 0;  // That were waiting for their receivers.
+  };
+  struct UnfinishedJob {
+    NewJob job{};  // With its ID, which is missing if that cannot be read.
+    std::string queue{};
+    std::string damage{};  // Why the job cannot be added, if it cannot.
+  };
+
+  // kInvalid: `directory` is no replica. kInUse: a node or another command uses it. kStore.
+  static Result<std::unique_ptr<KeptReplica>> open(const std::filesystem::path& directory);
+  ~KeptReplica();
+  KeptReplica(const KeptReplica&) = delete;
+  KeptReplica& operator=(const KeptReplica&) = delete;
+
+  const Summary& summary() const { return summary_; }
+  // The numbers of the unfinished jobs, so ordered that the jobs of a key keep their order.
+  const std::vector<std::uint64_t>& unfinished() const { return unfinished_; }
+  UnfinishedJob read(std::uint64_t number);
+
+ private:
+  KeptReplica(std::filesystem::path work, DirectoryHold hold)
+      : work_(std::move(work)), hold_(std::move(hold)) {}
+  Result<void> copy_from(const std::filesystem::path& directory);
+  Result<void> list_work();
+
+  const std::filesystem::path work_;  // Holds the copy.
+  const DirectoryHold hold_;
+  std::unique_ptr<LevelDbStore> store_;
+  std::unique_ptr<Snapshot> rows_;
+  std::unique_ptr<job::JobReader> reader_;
+  job::QueueTablePtr queues_;
+  Summary summary_;
+  std::vector<std::uint64_t> unfinished_;
+};
+
+}  // namespace headrace::cli
