@@ -54,6 +54,12 @@ struct Greeting {
   bool owner_away =
       false;  // That owner is a replica set, which the node does not reach at present.
   ProtocolLevel stated_level = kUnknownLevel;  // Releases 0.1 to 0.3 state none.
+  // Release 0.3 sends none of the fields below.
+  std::string owner_name{};  // Empty if the owner is this node.
+  bool owner_is_set = false;
+  bool outside_set = false;  // The cluster has a replica set, and the owner is a single disk.
+  bool set_is_gone = false;  // The set in call::Hello is dissolving, dissolved or forgotten.
+  bool hands_over = false;   // New jobs may wait until the node's earlier jobs reach the owner.
 
   ProtocolLevel level() const {
     return derive_level(stated_level, {.has_queues = has_queues, .has_metrics = has_metrics});
@@ -69,6 +75,8 @@ struct Greeting {
     f.numbers(admitted_users, limits::kAllowedUsers + 2,
               UINT32_MAX);  // With its own user and root.
     f.later(owner, NodeId{}).later(owner_away, false).later(stated_level, kUnknownLevel);
+    f.later(owner_name, std::string{}).later(owner_is_set, false).later(outside_set, false);
+    f.later(set_is_gone, false).later(hands_over, false);
   }
 };
 

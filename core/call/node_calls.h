@@ -25,10 +25,11 @@ struct Hello {
   static constexpr Action kAction = Action::kConnect;
   using Answer = Greeting;
   std::string user{};  // Who runs the client, for the log. The node does not verify this.
+  NodeId set{};        // The replica set in which the client keeps its jobs, or zero.
 
   template <typename Fields>
   void fields(Fields& f) {
-    f.later(user, std::string{});
+    f.later(user, std::string{}).later(set, NodeId{});
   }
 };
 

@@ -15,9 +15,13 @@ namespace {
 constexpr std::size_t kRoleFields = 6;
 
 void write_role(wire::Writer& out, const OwnerRole& role) {
-  out.array(kRoleFields).boolean(role.is_set).id(role.uses).boolean(role.handed_over);
+  out.array(kRoleFields + (role.all_hosts.empty() ? 0 : 1));
+  out.boolean(role.is_set).id(role.uses).boolean(role.handed_over);
   out.id(role.hosts).text(role.set_name).array(role.missing.size());
   for (const auto& name : role.missing) out.text(name);
+  if (role.all_hosts.empty()) return;
+  out.map(role.all_hosts.size());
+  for (const auto& [id, name] : role.all_hosts) out.id(id).text(name);
 }
 
 OwnerRole read_role(wire::Reader& in) {
@@ -31,7 +35,11 @@ OwnerRole read_role(wire::Reader& in) {
   role.set_name = in.text(limits::kNameBytes);
   for (auto left = in.array(limits::kReplicaHosts); left > 0 && in.ok(); --left)
     role.missing.emplace_back(in.text(limits::kNameBytes));
-  for (; fields > kRoleFields && in.ok(); --fields) in.skip();
+  for (auto left = fields > kRoleFields ? in.map(limits::kReplicaHosts) : 0; left > 0 && in.ok(); --left) {
+    const auto id = in.id<NodeId>();
+    role.all_hosts[id] = in.text(limits::kNameBytes);
+  }
+  for (; fields > kRoleFields + 1 && in.ok(); --fields) in.skip();
   return role;
 }
 

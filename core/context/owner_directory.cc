@@ -21,7 +21,7 @@ const OwnerRole& OwnerDirectory::role(const NodeId& node) const {
 
 bool OwnerDirectory::is_set(const NodeId& node) const {
   if (node.is_zero()) return false;
-  return role(node).is_set ||
+  return role(node).is_set || node == kept_.id ||
          std::ranges::any_of(roles_, [&](const auto& one) { return one.second.hosts == node; });
 }
 
@@ -37,12 +37,42 @@ NodeId OwnerDirectory::find_set(const std::string& name) const {
   return found;
 }
 
+std::optional<HostedSet> OwnerDirectory::find_set_of_namesake(const NodeId& node) const {
+  const std::string name = name_of(node);
+  const auto is_namesake = [&](const MemberRecord& member) {
+    return member.id() != node && member.about().name == name;
+  };
+  std::optional<HostedSet> found;
+  for (const auto& [host, role] : roles_) {
+    if (role.all_hosts.contains(node)) return {};
+    const auto has_name = [&](const auto& one) { return one.second == name; };
+    // A host of release 0.3 names only the missing hosts, and without their IDs.
+    const bool is_named = role.all_hosts.empty()
+                              ? std::ranges::count(role.missing, name) > 0 &&
+                                    std::ranges::any_of(members_.members(), is_namesake)
+                              : std::ranges::any_of(role.all_hosts, has_name);
+    if (is_named && !found) found = HostedSet{role.hosts, role.set_name};
+  }
+  return found;
+}
+
+bool OwnerDirectory::is_outside_sets(const NodeId& node) const {
+  bool has_set = false;
+  for (const auto& [host, role] : roles_) {
+    const auto* member = members_.find(host);
+    if (role.all_hosts.empty() || member == nullptr || !member->live()) continue;
+    if (role.all_hosts.contains(node)) return false;
+    has_set = true;
+  }
+  return has_set && !is_set(node);
+}
+
 std::string OwnerDirectory::name_of(const NodeId& node) const {
   if (const auto* member = members_.find(node)) return member->about().name;
   for (const auto& [host, role] : roles_) {
     if (role.hosts == node) return role.set_name;
   }
-  return node.hex();
+  return node == kept_.id && !node.is_zero() ? kept_.name : node.hex();
 }
 
 std::set<std::string> OwnerDirectory::missing_hosts(const NodeId& set) const {

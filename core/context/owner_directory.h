@@ -7,10 +7,12 @@
 #pragma once
 
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
 
+#include "core/context/replica_port.h"
 #include "core/member/membership.h"
 
 namespace headrace {
@@ -23,6 +25,7 @@ struct OwnerRole {
   NodeId hosts{};            // The set of which this store has a replica, or zero.
   std::string set_name{};
   std::vector<std::string> missing{};  // The hosts of that set that do not take part at present.
+  std::map<NodeId, std::string> all_hosts{};  // With their names. Release 0.3 sends none.
 
   bool operator==(const OwnerRole&) const = default;
 };
@@ -35,11 +38,17 @@ class OwnerDirectory final {
   bool set(const NodeId& node, const OwnerRole& role);
   void forget(const NodeId& node) { roles_.erase(node); }
   const OwnerRole& role(const NodeId& node) const;
+  // The set that this node uses stays known, even while no host is.
+  void keep(const HostedSet& set) { kept_ = set; }
 
   // Also true for a set that only its hosts have named.
   bool is_set(const NodeId& node) const;
   // The set with this name or ID that some host names, or zero. Live hosts count first.
   NodeId find_set(const std::string& name) const;
+  // A set of which `node` is no host, but another node with the name of `node` is.
+  std::optional<HostedSet> find_set_of_namesake(const NodeId& node) const;
+  // Whether a live host names a set, and `node` is certainly neither a set nor a host.
+  bool is_outside_sets(const NodeId& node) const;
   std::string name_of(const NodeId& node) const;
   // Why the set does not answer, with the names of its missing hosts. Empty if `node` is no set,
   // or if nothing seems to be wrong.
@@ -51,6 +60,7 @@ class OwnerDirectory final {
   const Membership& members_;
   std::map<NodeId, OwnerRole> roles_;  // Without the ordinary stores.
   const OwnerRole ordinary_{};
+  HostedSet kept_;
 };
 
 }  // namespace headrace

@@ -101,11 +101,13 @@ MonoTime GenerationService::next_timer() const {
 }
 
 bool GenerationService::adds_wait() const {
-  return parts_.generation.is_asking() && turn_.mono < adds_wait_until_ && !node_.closing;
+  const bool asks = parts_.generation.is_asking() || router_.used_set().is_undecided();
+  return asks && turn_.mono < adds_wait_until_ && !node_.closing;
 }
 
-// What a superseded store acknowledged would never be done. So the first adds wait while the node
-// asks, but for no more than half of the time that a caller has given.
+// What a superseded store acknowledged would never be done, and a new store may have to use a
+// replica set. So the first adds wait while the node asks, but for no more than half of the time
+// that a caller has given.
 bool GenerationService::hold_early_add(Ticket ticket, call::Any& call) {
   if ((!parts_.waiting.any(Awaits::kGeneration) && !adds_wait()) || !call::adds(call)) return false;
   const auto deadline = desk_.at(ticket).deadline;

@@ -32,8 +32,9 @@ void StoreEngine::invariants() const {
                      "The relay knows whether the disk is full.");
   HEADRACE_INVARIANT(!is_superseded() || node_.membership.left(),
                      "A superseded store has left the cluster.");
-  HEADRACE_INVARIANT(!parts_.waiting.any(Awaits::kGeneration) || parts_.generation.is_asking(),
-                     "Adds wait for the generation only while the store asks for it.");
+  HEADRACE_INVARIANT(!parts_.waiting.any(Awaits::kGeneration) || parts_.generation.is_asking() ||
+                         parts_.router.used_set().is_undecided(),
+                     "Early adds wait only while the store asks for its generation or its set.");
   HEADRACE_INVARIANT(!parts_.waiting.any(Awaits::kRoutes) || !parts_.relay->conditions().routes(),
                      "Durable events wait only while their destinations are not known.");
 }

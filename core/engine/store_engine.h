@@ -37,6 +37,7 @@ class StoreEngine final : public StorePort {
   void look_at(Ticket ticket, const JobId& job) override { jobs_.look_at(ticket, job); }
   bool has_room_for_adds() const override { return !parts_.for_adds.used_up(); }
   bool is_superseded() const override { return parts_.generation.is_superseded(); }
+  bool has_unfinished_jobs() const override { return parts_.owner->counts().unfinished > 0; }
   bool has_added_lately(const JobId& job) const override {
     return parts_.owner->has_added_lately(job);
   }
@@ -47,6 +48,7 @@ class StoreEngine final : public StorePort {
   NodeId successor(const NodeId& node) const override {
     return parts_.porter->where().successor(node);
   }
+  bool is_retired(const NodeId& node) const override { return parts_.settings.is_retired(node); }
   std::string why_not_ready() const override { return parts_.settings.why_incomplete(); }
   void describe_owners(std::map<NodeId, OwnerInfo>& owners) const override;
 

@@ -8,6 +8,18 @@
 #include "core/store/meta.h"
 
 namespace headrace {
+namespace {
+
+constexpr std::size_t kIdBytes = 16;
+
+// A host writes the row again, so an unreadable row must not prevent the start.
+std::optional<HostedSet> read_used_set(const Snapshot& store) {
+  const Bytes row = meta::used_set(store).value_or(Bytes{});
+  if (row.size() <= kIdBytes) return {};
+  return HostedSet{NodeId::from_raw(row.substr(0, kIdBytes)), row.substr(kIdBytes)};
+}
+
+}  // namespace
 
 Peer::Peer(PeerConfig config, EventPort& events)
     : node_(std::move(config), events),
@@ -20,9 +32,12 @@ Peer::~Peer() = default;
 Result<void> Peer::open(const Now& now, const Snapshot* store) {
   HEADRACE_CHECK(node_.config.has_store == (store != nullptr));
   node_.opened = at(now).mono;
+  bool is_new = false;
   if (store != nullptr) {
     const auto last = meta::commits(*store);
     if (!last) return fail(last.error());
+    is_new = *last == 0;
+    stored_set_ = read_used_set(*store);
     turn_ = Turn(now, *last);
     meta::set_format_version(turn_.batch(Level::kDisk), meta::kFormatVersion);
     gate_.hold_until_synced(turn_.commit());
@@ -30,7 +45,7 @@ Result<void> Peer::open(const Now& now, const Snapshot* store) {
     if (auto opened = engine->open(*store); !opened) return opened;
     engine_ = std::move(engine);
   }
-  router_.open(engine_.get());
+  router_.open(engine_.get(), {stored_set_, is_new});
   if (!is_superseded()) node_.membership.start(now.mono);
   publish_advert();
   sample_activity();
@@ -51,6 +66,13 @@ void Peer::set_hosted(const Now& now, std::optional<HostedSet> set) {
   node_.renew_advert();
   router_.review_owner();
   if (engine_) engine_->report_retired_set();
+}
+
+void Peer::store_used_set() {
+  const auto& set = router_.used_set().get();
+  if (set == stored_set_) return;
+  stored_set_ = set;
+  meta::set_used_set(turn_.batch(Level::kDisk), set ? Bytes(set->id.raw()) + set->name : Bytes{});
 }
 
 void Peer::on_read(const Now& now, const Continuation& continuation) { continuation(at(now)); }
@@ -192,6 +214,7 @@ TurnOutput Peer::end_turn(const Now& now) {
   if ((advert_due || node_.members_changed) && intake_.has_topic_list()) topic_list_warning_.ask_new_owners();
   declarations_.end_turn(!node_.closing && !(engine_ && store()->retired));
   intake_.end_turn(turn_);
+  store_used_set();
   if (engine_) engine_->end_turn(gate_.is_open());
   if (now.mono >= activity_.next_sample()) sample_activity();
 

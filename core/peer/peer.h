@@ -135,6 +135,7 @@ class Peer final : private NodePort {
   bool is_superseded() const;
   void resume();
   void follow_listening();
+  void store_used_set();
 
   // peer_members.cc
   Now by_clock_of(const NodeId& node, const Now& now) const;
@@ -195,6 +196,7 @@ class Peer final : private NodePort {
   std::map<NodeId, Release> releases_;  // From the adverts. Kept while a member is offline.
   LoopbackWarning loopback_warning_;
   MonoTime held_up_at_ = MonoTime::min();
+  std::optional<HostedSet> stored_set_;  // The router's UsedSet, as the store has it.
   bool was_ready_ = false;
 
   std::uint64_t bad_frames_ = 0;

@@ -32,31 +32,24 @@ void Peer::serve(Ticket ticket, call::Any& call) {
   std::visit(serve_call, call);
 }
 
-Result<Answer> Peer::answer(const Caller&, call::Hello&) {
+Result<Answer> Peer::answer(const Caller&, call::Hello& call) {
   const PeerConfig& config = node_.config;
-  const NodeId owner = router_.choose_owner();
-  // Through other members, a host can still see a set as alive to which it has no link.
-  const bool hears_no_primary = config.hosted && config.hosted->id == owner &&
-                                config.replicas != nullptr &&
-                                config.replicas->view().primary.is_zero();
-  const bool owner_away = owner != config.id && node_.owners.is_set(owner) &&
-                          (hears_no_primary || !node_.is_live(owner));
-  return Greeting{config.id,
-                  config.incarnation,
-                  config.name,
-                  config.cluster,
-                  config.data_endpoint,
-                  config.has_store,
-                  /*has_queues=*/true,
-                  /*has_metrics=*/true,
-                  /*has_security=*/true,
-                  config.listen_host,
-                  config.lan,
-                  std::string(trust::mode_name(config.security)),
-                  config.admitted_users,
-                  owner,
-                  owner_away,
-                  kProtocolLevel};
+  Greeting greeting{.id = config.id,
+                    .incarnation = config.incarnation,
+                    .name = config.name,
+                    .cluster = config.cluster,
+                    .data_endpoint = config.data_endpoint,
+                    .has_store = config.has_store,
+                    .has_queues = true,
+                    .has_metrics = true,
+                    .has_security = true,
+                    .listen_host = config.listen_host,
+                    .lan = config.lan,
+                    .security = std::string(trust::mode_name(config.security)),
+                    .admitted_users = config.admitted_users,
+                    .stated_level = kProtocolLevel};
+  router_.describe_owner(call.set, greeting);
+  return greeting;
 }
 
 Result<Answer> Peer::answer(const Caller&, call::ListMembers&) const { return members(turn_); }
@@ -103,7 +96,13 @@ Result<Answer> Peer::answer(const Caller&, call::ViewReplica&) const {
 
 Result<Answer> Peer::answer(const Caller&, call::ChangeReplicas& call) {
   const PeerConfig& config = node_.config;
-  if (config.replicas != nullptr) return config.replicas->change(call).map([] { return Bytes{}; });
+  if (config.replicas != nullptr) {
+    const bool leaves = call.how == call::ChangeReplicas::How::kLeave && config.hosted;
+    return config.replicas->change(call).map([&] {
+      if (leaves) router_.used_set().leave_by_force();
+      return Bytes{};
+    });
+  }
   return fail(Code::kNoStore, "node " + config.name +
                                   " cannot host a replica set, because it has no data directory");
 }

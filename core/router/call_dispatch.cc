@@ -199,7 +199,8 @@ void CallRouter::dispatch(Ticket ticket, call::Any& call) {
     if (here && store_ != nullptr) {
       const Desk::Entry& open = desk_.at(ticket);
       if (!to.is_zero() || !goes_to_owner(open.caller, call)) return store_->serve(ticket, call);
-      if (open.deadline == kNever) desk_.set_deadline(ticket, turn_.mono + kOwnerAnswers);
+      const bool waits = std::holds_alternative<call::WaitJob>(call);
+      if (open.deadline == kNever && !waits) desk_.set_deadline(ticket, turn_.mono + kOwnerAnswers);
       return pass_on(ticket, which, to);
     }
     const NodeId next = to.is_zero() && server == call::Server::kAnyStore ? any_owner(call) : to;

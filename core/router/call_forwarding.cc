@@ -237,6 +237,7 @@ void CallRouter::ask_again(Ticket ticket) {
   }
   if (store_ != nullptr && call.to.is_zero() && !owner_is_alive() &&
       (!call.changes || call.state == Desk::State::kToAsk) &&
+      !(call.searched && call.searched->contains(node_.config.id)) &&
       route_of(call.caller, *call.question) == Route::kOwnerIfAlive)
     return serve_here(ticket);
   const auto owner = call.to.is_zero() ? owner_choice_.chosen() : call.to;

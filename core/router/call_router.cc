@@ -64,9 +64,9 @@ Added unknown_outcomes(const std::vector<JobId>& ids, const std::string& why) {
 
 CallRouter::CallRouter(NodeContext& node, NodePort& server) : node_(node), server_(server) {}
 
-void CallRouter::open(StorePort* store) {
+void CallRouter::open(StorePort* store, UsedSet::Start start) {
   store_ = store;
-  owner_choice_.open(store, turn_.mono);
+  owner_choice_.open(store, std::move(start), turn_.mono);
 }
 
 void CallRouter::ask(CallNumber number, call::Any call, MonoTime deadline) {

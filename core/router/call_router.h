@@ -30,7 +30,7 @@ class CallRouter final {
   // Both arguments must outlive the router.
   CallRouter(NodeContext& node, NodePort& server);
   // Once, first. `store` is null if the node has none.
-  void open(StorePort* store);
+  void open(StorePort* store, UsedSet::Start start);
 
   // --- Calls that arrive.
   // A call of the node's own program.
@@ -68,6 +68,9 @@ class CallRouter final {
   // The node that stores the jobs which are added here from now on. Zero if that is not known yet.
   NodeId owner_of_new_jobs() const;
   NodeId choose_owner();  // The same, but it chooses an owner first if it can.
+  // Fills in the fields about the owner. `set` is that of call::Hello.
+  void describe_owner(const NodeId& set, Greeting& greeting);
+  UsedSet& used_set() { return owner_choice_.used_set(); }
 
   Desk& desk() { return desk_; }
   const Desk& desk() const { return desk_; }
@@ -143,6 +146,7 @@ class CallRouter final {
   Route route_of(const Caller& caller, const call::Any& call) const;
   static bool is_schedule_by_hand(const call::Any& call);
   bool has_stored_all(const std::vector<NewJob>& jobs) const;
+  bool looks_in_set_first(const JobId& job) const;
   bool goes_to_owner(const Caller& caller, const call::Any& call) const;
   bool owner_is_alive() const;
   bool awaits_hand_over() const;

@@ -14,8 +14,9 @@ bool is_live_store(const MemberRecord& member) { return member.live() && member.
 
 }  // namespace
 
-void OwnerChoice::open(const StorePort* store, MonoTime now) {
+void OwnerChoice::open(const StorePort* store, UsedSet::Start start, MonoTime now) {
   store_ = store;
+  if (store != nullptr) used_set_.open(*store, std::move(start));
   const PeerConfig& config = node_.config;
   if (is_node_name(config.owner) && !config.is_replica_set) name_ = config.owner;
   if (store == nullptr && config.discovery > Millis{0}) discovery_ends_ = now + config.discovery;
@@ -44,10 +45,11 @@ const std::optional<NodeId>& OwnerChoice::choose() {
 std::optional<NodeId> OwnerChoice::find() const {
   if (!name_.empty()) return named_.is_zero() ? std::nullopt : std::optional(named_);
   if (!node_.config.owner.empty()) return store_at(node_.config.owner);
+  if (const auto set = seed_of_a_set()) return set;
+  // The first seed with a store is the owner, unless a seed that answers later leads to a set.
+  if (node_.config.seeds.size() > 1 && !members_.ready()) return {};
   for (const auto& seed : node_.config.seeds) {
     if (const auto store = store_at(seed)) return store;
-    // The first seed with a store is the owner, even if a later seed answers sooner.
-    if (!members_.ready() && members_.met_at(seed).is_zero()) return {};
   }
   // Any other store will do. To choose the same one at each start, all of them must be known.
   if (!members_.ready() || (discovery_ends_ != kNever && !members_.has_view())) return {};
@@ -58,6 +60,25 @@ std::optional<NodeId> OwnerChoice::find() const {
     if (!lowest || member.id() < *lowest) lowest = member.id();
   }
   return lowest ? successor_of(*lowest).value_or(*lowest) : lowest;
+}
+
+// The first seed that leads to a replica set.
+std::optional<NodeId> OwnerChoice::seed_of_a_set() const {
+  for (const auto& seed : node_.config.seeds) {
+    const auto store = store_at(seed);
+    if (store && node_.owners.is_set(resolve(*store))) return store;
+    // An earlier seed may lead to another set.
+    if (!members_.ready() && members_.met_at(seed).is_zero()) break;
+  }
+  return {};
+}
+
+// Where a node without a store goes from its present owner.
+NodeId OwnerChoice::follow(const NodeId& owner) const {
+  const NodeId next = resolve(owner);
+  if (!node_.config.owner.empty() || !node_.owners.is_outside_sets(next)) return next;
+  const auto seed = seed_of_a_set();
+  return seed ? resolve(*seed) : next;
 }
 
 // A node may tell another of its addresses than the one that was dialled, so both count.
@@ -118,14 +139,15 @@ NodeId OwnerChoice::resolve(NodeId node) const {
 NodeId OwnerChoice::wanted() const {
   if (store_ == nullptr) return {};
   if (!name_.empty()) return named_;
-  return node_.config.hosted ? node_.config.hosted->id : NodeId{};
+  return used_set_.get() ? used_set_.get()->id : NodeId{};
 }
 
 void OwnerChoice::review() {
   if (store_ == nullptr && !chosen_) return;
+  used_set_.review();
   find_named();
   const NodeId self = node_.config.id;
-  const NodeId target = store_ == nullptr    ? resolve(*chosen_)
+  const NodeId target = store_ == nullptr    ? follow(*chosen_)
                         : wanted().is_zero() ? self
                                              : resolve(self);
   next_.reset();

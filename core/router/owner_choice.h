@@ -1,12 +1,13 @@
 // Which other node takes this node's new jobs.
 //
-// A node without a store always needs such an owner. A node with a store has one only if it hosts
-// a replica set, or if its program has named an owner. If the node that is found keeps its own jobs
-// elsewhere, as a host does, the choice follows it there.
+// A node without a store always needs such an owner. A node with a store has one only if it uses a
+// replica set (used_set.h), or if its program has named an owner. If the node that is found keeps
+// its own jobs elsewhere, as a host does, the choice follows it there.
 //
 // An add that is repeated at another node could become a second job. So the owner changes only to
-// the node that continues the old owner's work, and in two steps. First the change is pending, and
-// no new call is sent. When the old owner has answered the open calls, the router ends the change.
+// the node that continues the old owner's work, or from a single disk to the set of another seed.
+// The change has two steps. First the change is pending, and no new call is sent. When the old
+// owner has answered the open calls, the router ends the change.
 //
 // Owned by the CallRouter and called by its thread. `node` must outlive this object.
 #pragma once
@@ -18,14 +19,17 @@
 
 #include "core/context/node_context.h"
 #include "core/router/ports.h"
+#include "core/router/used_set.h"
 
 namespace headrace {
 
 class OwnerChoice final {
  public:
-  explicit OwnerChoice(const NodeContext& node) : node_(node) {}
+  explicit OwnerChoice(NodeContext& node) : node_(node), used_set_(node) {}
   // Once, first. `store` is null if the node has none.
-  void open(const StorePort* store, MonoTime now);
+  void open(const StorePort* store, UsedSet::Start start, MonoTime now);
+  UsedSet& used_set() { return used_set_; }
+  const UsedSet& used_set() const { return used_set_; }
 
   // True once, when beacons can bring no more news of a store.
   bool end_discovery(MonoTime now);
@@ -65,12 +69,15 @@ class OwnerChoice final {
  private:
   std::optional<NodeId> find() const;
   std::optional<NodeId> store_at(const std::string& endpoint) const;
+  std::optional<NodeId> seed_of_a_set() const;
+  NodeId follow(const NodeId& owner) const;
   void find_named();
   NodeId resolve(NodeId node) const;
 
   const NodeContext& node_;
   const Membership& members_ = node_.membership;
   const StorePort* store_ = nullptr;
+  UsedSet used_set_;
   std::string name_;  // PeerConfig::owner, unless that is an endpoint.
   NodeId named_;
   MonoTime discovery_ends_ = kNever;  // kNever: it is over, or there is no beacon.

@@ -21,13 +21,15 @@ CallRouter::Route CallRouter::route_of(const Caller& caller, const call::Any& ca
   if (is_schedule_by_hand(call)) return Route::kOwner;
   // Another node asks this one for what any store knows only if its own owner cannot answer.
   if (caller.kind == Caller::Kind::kNode) return Route::kOwnStore;
+  if (std::holds_alternative<call::GetJob>(call) || std::holds_alternative<call::WaitJob>(call))
+    return looks_in_set_first(job_of(call)) ? Route::kOwnerIfAlive : Route::kOwnStore;
   // The owner must know a new queue before the next add, and callers expect to read their changes.
   const auto* view = std::get_if<call::ViewQueues>(&call);
   const bool of_shared_records = std::holds_alternative<call::ChangeSchedule>(call) ||
                                  std::holds_alternative<call::ViewSchedules>(call) ||
                                  std::holds_alternative<call::ChangeQueue>(call) ||
                                  (view != nullptr && view->part == call::ViewQueues::Part::kQueues);
-  // The own store also begins each lookup, and puts the parts of a large add together.
+  // The own store also puts the parts of a large add together.
   return of_shared_records ? Route::kOwnerIfAlive : Route::kOwnStore;
 }
 
@@ -45,6 +47,14 @@ bool CallRouter::has_stored_all(const std::vector<NewJob>& jobs) const {
   return !jobs.empty() && std::ranges::all_of(jobs, [this](const NewJob& job) {
     return job.id && store_->has_added_lately(*job.id);
   });
+}
+
+// A result must not depend on this node's disk, which may hang. Jobs move only from this store to
+// the set. So a lookup may ask the set first once no job is left to move.
+bool CallRouter::looks_in_set_first(const JobId& job) const {
+  return node_.owners.is_set(owner_choice_.chosen().value_or(NodeId{})) &&
+         !has_made(node_.config.id, job) && !store_->has_added_lately(job) &&
+         !store_->has_unfinished_jobs();
 }
 
 bool CallRouter::goes_to_owner(const Caller& caller, const call::Any& call) const {
@@ -65,6 +75,24 @@ NodeId CallRouter::owner_of_new_jobs() const {
 }
 
 NodeId CallRouter::choose_owner() { return owner_choice_.choose().value_or(owner_of_new_jobs()); }
+
+void CallRouter::describe_owner(const NodeId& set, Greeting& greeting) {
+  const PeerConfig& config = node_.config;
+  const NodeId owner = greeting.owner = choose_owner();
+  greeting.set_is_gone =
+      !set.is_zero() && (used_set().is_gone(set) || owner_choice_.successor_of(set));
+  if (owner.is_zero()) return;
+  greeting.owner_is_set = node_.owners.is_set(owner);
+  greeting.outside_set = node_.owners.is_outside_sets(owner);
+  if (owner == config.id) return;
+  greeting.owner_name = node_.owners.name_of(owner);
+  greeting.hands_over = store_ != nullptr && !store_->has_handed_over(owner);
+  // Through other members, a host can still see a set as alive to which it has no link.
+  const bool hears_no_primary = config.hosted && config.hosted->id == owner &&
+                                config.replicas != nullptr &&
+                                config.replicas->view().primary.is_zero();
+  greeting.owner_away = greeting.owner_is_set && (hears_no_primary || !node_.is_live(owner));
+}
 
 // The jobs that this node has stored must reach the owner before newer jobs do.
 bool CallRouter::awaits_hand_over() const {
@@ -141,6 +169,12 @@ std::string CallRouter::owner_trouble(const Desk::Entry& call) const {
   if (call.state == Desk::State::kHere) return {};
   const NodeId to = call.to.is_zero() ? owner_choice_.chosen().value_or(NodeId{}) : call.to;
   auto trouble = node_.owners.trouble_of(to);
+  const auto& used = owner_choice_.used_set().get();
+  if (!trouble.empty() && used && used->id == to && !node_.config.hosted) {
+    trouble += "; node " + node_.config.name +
+               " is no host, and uses its own disk alone if you start it with --owner " +
+               node_.config.name;
+  }
   if (!trouble.empty() || !call.to.is_zero()) return trouble;
   if (owner_choice_.awaits_name()) {
     return "the owner " + node_.config.owner +

@@ -43,6 +43,7 @@ class StorePort {
   // False while too many bytes of other callers' adds wait for the disk.
   virtual bool has_room_for_adds() const = 0;
   virtual bool is_superseded() const = 0;
+  virtual bool has_unfinished_jobs() const = 0;
   // Whether one of the newest jobs that were added here has this ID.
   virtual bool has_added_lately(const JobId& job) const = 0;
   // Whether the jobs that the store had when `owner` became its owner node have left.
@@ -50,6 +51,8 @@ class StorePort {
   virtual std::string why_not_handed_over() const = 0;
   // The last successor of a node that has retired, or else the node itself.
   virtual NodeId successor(const NodeId& node) const = 0;
+  // Also true for a node that an operator has forgotten.
+  virtual bool is_retired(const NodeId& node) const = 0;
   // What the store's shared records wait for. Empty if they are complete.
   virtual std::string why_not_ready() const = 0;
   // Adds what the shared records say about owners, including owners that are no members now.

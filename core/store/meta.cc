@@ -18,6 +18,7 @@ constexpr std::string_view kPlace = "place";
 constexpr std::string_view kGeneration = "generation";
 constexpr std::string_view kHighestGeneration = "generation-seen";
 constexpr std::string_view kRetired = "retired";
+constexpr std::string_view kUsedSet = "used-set";
 constexpr std::string_view kSettingsForgotten = "settings-forgotten";
 
 constexpr std::uint8_t kRecordVersion = 1;
@@ -100,6 +101,8 @@ Result<Bytes> place(const Snapshot& snapshot) { return get_or_empty(snapshot, kP
 void set_place(WriteBatch& batch, BytesView place) { put(batch, kPlace, place); }
 Result<Bytes> retired(const Snapshot& snapshot) { return get_or_empty(snapshot, kRetired); }
 void set_retired(WriteBatch& batch, BytesView heir) { put(batch, kRetired, heir); }
+Result<Bytes> used_set(const Snapshot& snapshot) { return get_or_empty(snapshot, kUsedSet); }
+void set_used_set(WriteBatch& batch, BytesView set) { put(batch, kUsedSet, set); }
 
 bool has_moved(const Snapshot& snapshot, BytesView now, bool moved) {
   if (now.empty()) return false;

@@ -53,6 +53,9 @@ void set_generation(WriteBatch& batch, const Generation& generation);
 // Its heir, once it has retired and another node knows that.
 Result<Bytes> retired(const Snapshot& snapshot);
 void set_retired(WriteBatch& batch, BytesView heir);
+// The ID and the name of the replica set in which the node keeps its jobs. Empty if there is none.
+Result<Bytes> used_set(const Snapshot& snapshot);
+void set_used_set(WriteBatch& batch, BytesView set);
 
 // The highest counter of a shared record that was removed and has been forgotten; 0 if none was.
 Result<std::uint64_t> settings_forgotten(const Snapshot& snapshot);

@@ -274,7 +274,7 @@ class Load:
         self.called = {}  # The times of calls that are not known to be complete.
         self.done = collections.defaultdict(float)  # By stream, the time of its last complete call.
         self.counts = collections.Counter()
-        self.acknowledged = collections.defaultdict(float)  # The same for acknowledged calls.
+        self.last_acknowledged = 0  # The time of the latest call that was acknowledged.
         self.verified = False
         self.held, self.held_runs, self.may_finish = None, [], threading.Event()
 
@@ -333,7 +333,7 @@ class Load:
                 self.called[stream, record["n"]] = record["at"]
             if what == "ack":
                 called = self.called[stream, record["n"]]
-                self.acknowledged[stream] = max(self.acknowledged[stream], called)
+                self.last_acknowledged = max(self.last_acknowledged, called)
             if what == ("ack" if stream == "event" else "result"):
                 self.done[stream] = max(self.done[stream], self.called.pop((stream, record["n"])))
 
@@ -346,14 +346,10 @@ class Load:
             look, PATIENCE, lambda: f"{what}; open calls: {[*self.called][:10]}", interval=0.05
         )
 
-    def goes_on(self, without_results=()):
-        """Waits until, in each stream, a call that is made from now on has had its result.
-
-        In the streams `without_results`, an acknowledgement is enough.
-        """
+    def goes_on(self):
+        """Waits until, in each stream, a call that is made from now on has had its result."""
         since = time.monotonic()
-        times = {s: self.acknowledged if s in without_results else self.done for s in STREAMS}
-        self.wait("the work goes on", lambda: all(times[s][s] > since for s in STREAMS))
+        self.wait("the work goes on", lambda: all(self.done[s] > since for s in STREAMS))
 
     def wait_client_blocked(self):
         """Waits until the client has sent a call that the frozen hosts leave unanswered.

@@ -31,9 +31,7 @@ def test_the_set_works_around_a_bad_disk_and_needs_no_restart(cluster, load, dis
         cluster.wait_primary(cluster.others(victim))
     if disk in ("full", "failing"):
         cluster.wait_until("the set reports the disk", lambda info: info.state == "degraded")
-    # A host looks for a job in its own store first, so a hung disk can delay its clients' results.
-    # verify() checks that these results arrive once the disk works again.
-    load.goes_on(without_results=["client"] if disk == "hung" else [])
+    load.goes_on()
     victim.set_disk()
     cluster.wait_healthy()
     cluster.promote(victim)

@@ -43,7 +43,7 @@ def test_without_a_quorum_nothing_is_acknowledged_but_events_go_on(cluster, load
             for host in missing:
                 assert host.name in str(raised.value)
     load.follow()
-    assert max(load.acknowledged.values(), default=0) < lost
+    assert load.last_acknowledged < lost
     for host in missing:
         host.start()
     load.verify()

@@ -129,6 +129,15 @@ TEST_CASE("The calls, adverts and greetings of replica sets have the bytes of th
   advert.role = {false, kOne, true, kTwo, "s", {"h"}};
   CHECK(to_hex(encode_advert(advert)) == to_hex(golden("advert_role_body")));
   CHECK(decode_advert(golden("advert_role_body")).value().role == advert.role);
+  advert.role.all_hosts = {{kOne, "h"}};
+  CHECK(to_hex(encode_advert(advert)) == to_hex(golden("advert_hosts_body")));
+  CHECK(decode_advert(golden("advert_hosts_body")).value().role == advert.role);
+
+  Greeting greeting{kOne, 1000, "one", "default", "d:2", true, true, true, true, "*"};
+  greeting.stated_level = 4;
+  greeting.owner_name = "s";
+  greeting.owner_is_set = greeting.set_is_gone = greeting.hands_over = true;
+  check_replica_body("hello_with_set_body", greeting);
 }
 
 }  // namespace headrace::wire

@@ -82,8 +82,8 @@ struct NodeOptions {
   // Empty: a free port on loopback, or on all interfaces with `lan`.
   std::string listen{};
   std::vector<std::string> join{};  // Seeds: endpoints of nodes through which to join the cluster.
-  // For a node without a store: the endpoint of its owner node. Empty: the first seed that has a
-  // store, or else the node with the lowest ID among those with a store.
+  // The name or ID of the replica set or node that stores this node's jobs. A node without a store
+  // may give an endpoint instead. Empty: the node chooses as docs/concepts.md describes.
   std::string owner{};
   std::string cluster{"default"};             // Nodes with another cluster name are ignored.
   std::map<std::string, std::string> tags{};  // Labels that a queue's `nodes` option can select.

@@ -568,6 +568,94 @@ TEST_CASE("A dissolved set leaves its jobs and its callers to a host") {
   CHECK(w.unfinished(w.other) == 1);
 }
 
+TEST_CASE("A removed host keeps its jobs in the set, until an operator names another owner") {
+  SetWorld w;
+  w.start();
+  w.other.peer->set_hosted(w.now, {});
+  w.add_at(w.other);
+  REQUIRE(w.restart(w.other));
+  w.add_at(w.other);
+  CHECK(w.unfinished(*w.set) == 2);
+  w.lose_set(Millis{15'000});
+  CHECK_THAT(w.error_of(w.other, call::AddJobs{false, {new_job()}}).message,
+             Catch::Contains("--owner node-2"));
+  for (const char* owner : {"node-2", ""}) {
+    w.reopen(w.other, [&](PeerConfig& config) { config.owner = owner; });
+    w.add_at(w.other);
+  }
+  CHECK(w.unfinished(w.other) == 2);
+}
+
+TEST_CASE("A new store with the name of a host acknowledges not even its first job itself") {
+  SetWorld w;
+  w.replica.shown.hosts.push_back({NodeId::from_halves(9, 9), "node-50"});
+  w.start();
+  w.advance(Millis{2000});
+  auto& wiped = w.add(50, true);
+  w.pass_parcels(0);
+  w.ids_of(wiped, {w.begin_add(wiped)});
+  CHECK(w.unfinished(*w.set) == 1);
+  w.loses = {};
+  w.replica.shown.hosts.pop_back();
+  w.advance(Millis{2000});
+  REQUIRE(w.restart(wiped));
+  CHECK(w.greeted_owner(wiped) == SetWorld::kSet);
+}
+
+TEST_CASE("A store that starts with jobs stays their owner, even under the name of a host") {
+  SetWorld w;
+  auto& third = w.node(true);
+  w.add_at(third);
+  REQUIRE(w.restart(third));
+  w.replica.shown.hosts.push_back({NodeId::from_halves(9, 9), third.peer->config().name});
+  w.start();
+  w.advance(Millis{3000});
+  w.add_at(third);
+  CHECK(w.unfinished(third) == 2);
+}
+
+TEST_CASE("A node without a store prefers the seed that leads to a set") {
+  SetWorld w;
+  auto& third = w.node(true);
+  const auto add_node = [&]() -> TestPeer& {
+    w.configure = [&](PeerConfig& config) {
+      config.seeds = {third.peer->config().control_endpoint, "c1"};
+    };
+    return w.add(60 + w.peers.size(), false);
+  };
+  auto& early = add_node();
+  w.add_at(early);
+  w.start();
+  w.advance(Millis{2000});
+  w.add_at(early);
+  w.add_at(add_node());
+  CHECK(w.unfinished(third) == 1);
+  CHECK(w.unfinished(*w.set) == 2);
+}
+
+TEST_CASE("A host whose disk hangs returns the results of the set's jobs") {
+  SetWorld w;
+  NewJob job = new_job();
+  job.id = JobId::from_halves(9, 9);
+  w.add_at(w.host, job);
+  auto& worker = w.worker();
+  w.run(worker, 1);
+  w.reopen(w.host, [](PeerConfig& /*config*/) {});  // It forgets its recent IDs.
+  w.start();
+  const auto id = w.add_at(w.host);
+  w.host.reads_stand_still = true;
+  const auto wait = w.next_call();
+  w.host.peer->ask(w.now, wait, call::WaitJob{id}, kNever);
+  w.advance(Millis{40'000});
+  CHECK(!w.host.answers.contains(wait));
+  w.finish(worker, 1);
+  REQUIRE(w.until([&] { return w.host.answers.contains(wait); }));
+  CHECK(std::get<JobInfo>(w.host.answers.at(wait).value()).state == JobState::kSucceeded);
+  w.host.reads_stand_still = false;
+  CHECK(w.call_at(w.host, call::GetJob{*job.id}).value().owner == w.host.id());
+  CHECK(w.call_at(w.host, call::GetJob{JobId::from_halves(9, 10)}).error().code == Code::kNotFound);
+}
+
 TEST_CASE("The option owner takes a name or an ID, and a node with a store ignores an endpoint") {
   SetWorld w;
   const bool with_store = GENERATE(true, false);
