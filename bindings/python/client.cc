@@ -38,14 +38,16 @@ std::optional<std::string> named_endpoint(const py::object& node) {
 
 std::shared_ptr<OpenClient> open_client(const py::object& node, const py::object& cluster,
                                         const py::object& credential, bool migrate, bool insecure,
-                                        const py::object& timeout) {
+                                        const py::object& timeout, const py::object& owner) {
   const auto named = named_endpoint(node);
   ClientOptions options{.endpoint = named.value_or(std::string(kDefaultEndpoint)),
                         .cluster = text_or_empty(cluster, "cluster"),
                         .timeout = to_millis(timeout, "timeout"),
                         .credential = to_credential(credential),
                         .migrate = migrate,
-                        .insecure = insecure};
+                        .insecure = insecure,
+                        .owner = text_or_empty(owner, "owner")};
+  if (const auto good = client::check_owner(options.owner); !good) raise(good.error());
   return std::make_shared<OpenClient>(std::move(options), !named);
 }
 

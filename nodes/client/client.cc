@@ -26,12 +26,14 @@ Result<std::shared_ptr<client::Connection>> open_connection(const ClientOptions&
                                                             bool is_default = false) {
   auto nodes = client::endpoints_of(options);
   if (!nodes) return fail(nodes.error());
+  if (auto good = client::check_owner(options.owner); !good) return fail(good.error());
   auto protection = runtime::protect_client(options);
   if (!protection) return fail(protection.error());
   for (const auto& warning : protection->warnings)  // A client has no log.
     std::fputs(("headrace: warning: " + warning.text + '\n').c_str(), stderr);
   return client::Connection::open(
-      {std::move(*nodes), options.cluster, time_to_answer(options.timeout), on_demand, is_default},
+      {std::move(*nodes), options.cluster, time_to_answer(options.timeout), on_demand, is_default,
+       options.owner},
       std::move(protection->security));
 }
 

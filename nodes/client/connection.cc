@@ -285,6 +285,7 @@ void Connection::unsubscribe(std::uint64_t number) {
 }
 
 void Connection::send(std::uint64_t number, Pending& pending) {
+  if (is_held(pending)) return;
   const bool sent_before = std::exchange(pending.sent, true);
   if (!sent_before) pending.owner = hello_.owner;
   // A paused node may pass an add on to the owner long after another node has passed on its repeat.
@@ -307,7 +308,7 @@ wire::Lane Connection::send(std::uint64_t number, call::Any& call, bool repeat) 
 }
 
 void Connection::send_adds() {
-  if (!online_ || adds_.empty()) return;
+  if (!online_ || adds_.empty() || holds_work()) return;
   const auto now = to_mono(Steady::now());
   while (const auto next = adds_.next(now)) {
     Pending& pending = pending_.at(next->number);
@@ -328,7 +329,7 @@ void Connection::say_hello(Steady::time_point now) {
   auto& control = lane(wire::Lane::kControl);
   const auto head = control.head();
   control.set_head({});  // to whoever is there
-  call::Any hello(call::Hello{user_});
+  call::Any hello(call::Hello{user_, rule_.set()});
   send(hello_call_, hello);
   control.set_head(head);
 }

@@ -9,8 +9,11 @@
 // second until their deadline. Adds are repeated in their order (core/call/add_order.h).
 //
 // With several endpoints, the client says hello each second, which also keeps Greeting::owner
-// fresh. When the connection breaks or the node stays silent, a NodeSearch finds another node.
-// Everything that is open is asked again there, but a change only if the same owner will get it.
+// fresh. When the connection breaks, the node stays silent or calls stall, a NodeSearch finds
+// another node. Everything that is open is asked again there, but a change only if the same owner
+// will get it.
+//
+// While the OwnerRule refuses the node, the calls for the owner are held back. Other calls go on.
 #pragma once
 
 #include <atomic>
@@ -38,7 +41,9 @@
 #include "nodes/client/callback_thread.h"
 #include "nodes/client/channel_slot.h"
 #include "nodes/client/node_search.h"
+#include "nodes/client/owner_rule.h"
 #include "nodes/client/request.h"
+#include "nodes/client/stall_watch.h"
 #include "nodes/control/call_target.h"
 #include "nodes/threads/signal_mask.h"
 #include "transport/client_channel.h"
@@ -55,6 +60,7 @@ struct Dialing {
   // and fails as soon as the dial does. Otherwise such a call waits for the node until its deadline.
   bool on_demand = false;
   bool is_default = false;  // The program has named no node. See default_node.h.
+  std::string owner{};      // As ClientOptions::owner.
 };
 
 class Connection final : public CallTarget, public std::enable_shared_from_this<Connection> {
@@ -114,6 +120,7 @@ class Connection final : public CallTarget, public std::enable_shared_from_this<
     Steady::time_point due{};  // of its newest entry in due_
     bool pauses = false;  // between two rounds
     std::shared_ptr<std::vector<Request::Done>> adders{};  // Of a joined add: one for each job.
+    bool parked = false;  // It was sent to an earlier node, and the present node is refused.
   };
   // The newest adds, which are not yet a call.
   struct Joining {
@@ -137,14 +144,26 @@ class Connection final : public CallTarget, public std::enable_shared_from_this<
 
   bool has_fallbacks() const { return dialing_.nodes.size() > 1; }
   // Whether a hello is due each second. With several endpoints, the search greets while offline.
-  bool says_hello() const { return has_fallbacks() ? online_ : !online_; }
+  bool says_hello() const {
+    return has_fallbacks() ? online_ : !online_ || is_refused() || rule_.has_demand();
+  }
+  bool is_refused() const { return fit_ == OwnerRule::Fit::kRefused; }
+  bool holds_work() const { return is_refused() || leaving_for_.has_value(); }
+  bool is_held(const Pending& pending) const {
+    return holds_work() && needs_owner(pending.request.call);
+  }
   Result<void> greet_any();
   Steady::time_point next_search() const;
   void keep_a_node();
   void begin_search();
+  void weigh_other_node(Result<NodeSearch::Found> found);
+  void leave_when_quiet();
   void move_to(NodeSearch::Found found);
   void end_changes_for_other_owners(const Greeting& hello, Ended& ended);
   void follow_owner(const Greeting& hello);
+  void judge_node(Ended& ended);
+  void end_held(std::uint64_t last, Ended& ended);
+  void watch_for_stall(Steady::time_point now, const Pending& pending);
   std::string why_late() const;
 
   Result<void> greet();
@@ -240,11 +259,19 @@ class Connection final : public CallTarget, public std::enable_shared_from_this<
   std::optional<Steady::time_point> owner_away_since_;  // See Greeting::owner_away.
   std::size_t rotations_ = 0;  // Of the endpoints, for the searches during that time.
   std::size_t at_before_ = 0;
+  StallWatch stalls_;
+  Steady::time_point look_for_set_at_{};  // While the node is outside the cluster's set.
+  Millis look_for_set_every_ = kRepeat;
+  Steady::time_point leave_by_{};
 
   std::mutex mutex_;
   std::condition_variable room_;
   std::condition_variable drained_;
   Greeting hello_;  // the node as it is now
+  // Only the client's thread changes these three.
+  OwnerRule rule_{dialing_.owner, has_fallbacks()};
+  OwnerRule::Fit fit_ = OwnerRule::Fit::kAllowed;  // Of hello_.
+  std::optional<NodeSearch::Found> leaving_for_;   // A better node, while open changes finish.
   wire::FrameBuilder lanes_[2];
   Bytes scratch_;  // the message being written
   std::unordered_map<std::uint64_t, Pending> pending_;

@@ -105,6 +105,7 @@ void Connection::split_joined_adds() {
           call::single_add(add, i), joined.request.deadline, {}, std::move((*joined.adders)[i])};
       open_call(number + 1 + i,
                 {std::move(request), bytes, joined.lane, joined.sent, joined.owner});
+      pending_.at(number + 1 + i).parked = joined.parked;
     }
   }
 }

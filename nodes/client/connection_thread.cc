@@ -146,6 +146,7 @@ void Connection::on_reply(const wire::AnswerMessage& reply, bool from_node) {
     const std::lock_guard lock(mutex_);
     const auto at = pending_.find(reply.call);
     if (!from_node || at == pending_.end()) return;
+    stalls_.on_answered(at->second.request.call);
     if (at->second.request.in_rounds) {
       answer = answer_for(at->second.request.call);
       if (begin_next_round(reply.call, at->second, *answer)) return;
@@ -183,10 +184,13 @@ void Connection::on_hello(const Greeting& hello) {
   }
   Ended ended;
   {
-    const std::lock_guard lock(mutex_);
+    std::unique_lock lock(mutex_);
     hello_call_ = 0;
     if (online_ && hello.id == hello_.id && hello.incarnation == hello_.incarnation) {
-      return follow_owner(hello);
+      follow_owner(hello);
+      judge_node(ended);
+      lock.unlock();
+      return finish(ended);
     }
     // Its two ROUTERs are bound to one interface: it is reached for data where it was for control.
     const auto told = transport::Endpoint::parse(hello.data_endpoint);
@@ -196,7 +200,7 @@ void Connection::on_hello(const Greeting& hello) {
     } else if (!hello.owner.is_zero()) {
       // The node has restarted. It knows its own store, but not what an earlier owner has got.
       const auto went_elsewhere = [&](const Pending& pending) {
-        return call::changes(pending.request.call) && !pending.owner.is_zero() &&
+        return call::changes(pending.request.call) && !pending.parked && !pending.owner.is_zero() &&
                pending.owner != hello.id && pending.owner != hello.owner;
       };
       end_sent(went_elsewhere, "node " + hello.name + " has restarted with another owner", ended);
@@ -215,6 +219,8 @@ void Connection::on_hello(const Greeting& hello) {
     if (!supports(hello.level(), Feature::kJoinedAdds)) split_joined_adds();
     hello_ = hello;
     owner_away_since_.reset();
+    stalls_.on_moved(Steady::now());
+    judge_node(ended);
     online_ = true;
     hello_deadline_.reset();
     for (auto& builder : lanes_) {
@@ -311,8 +317,13 @@ void Connection::look_at(Steady::time_point now, std::uint64_t number, bool& sil
   const auto& request = pending.request;
   if (now >= request.deadline) {
     const bool has_cause = (online_ || has_fallbacks()) && !pending.wait_cause.empty();
-    const auto why = why_late() + (has_cause ? ": " + pending.wait_cause : "");
-    ended.emplace_back(request.done, given_up(pending, why));
+    const bool is_unwanted = online_ && is_refused() && is_held(pending);
+    const auto why = is_unwanted ? rule_.why_refused(hello_)
+                                 : why_late() + (has_cause ? ": " + pending.wait_cause : "");
+    auto error = given_up(pending, why);
+    if (is_unwanted && !pending.sent) error.code = Code::kUnreachable;
+    watch_for_stall(now, pending);
+    ended.emplace_back(request.done, std::move(error));
     remove(at);
     return;
   }
@@ -324,6 +335,7 @@ void Connection::look_at(Steady::time_point now, std::uint64_t number, bool& sil
   const bool comes = now - piece_at_ < kRepeat && pending.put_off++ < kPutOff;
   if (online_ && request.repeatable() && !comes) {
     silent = true;
+    watch_for_stall(now, pending);
     // A lane that holds frames back needs no more of them.
     if (!adds_.has(number) && lane(pending.lane).empty()) send(number, pending);
   }
@@ -331,7 +343,7 @@ void Connection::look_at(Steady::time_point now, std::uint64_t number, bool& sil
 }
 
 std::string Connection::why_late() const {
-  if (has_fallbacks() && (!online_ || search_)) {
+  if (has_fallbacks() && (!online_ || (search_ && (unheard_since_ || owner_away_since_)))) {
     std::string all;
     for (const auto& one : dialing_.nodes) all += (all.empty() ? "" : ", ") + one.text();
     return "none of the nodes at " + all + " answered in the time given";

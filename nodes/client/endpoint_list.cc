@@ -3,7 +3,10 @@
 #include <algorithm>
 #include <utility>
 
+#include "core/base/utf8.h"
+#include "core/context/owner_name.h"
 #include "headrace/limits/clients.h"
+#include "nodes/runtime/setup.h"
 #include "transport/address.h"
 
 namespace headrace::client {
@@ -29,6 +32,13 @@ Result<std::vector<transport::Endpoint>> endpoints_of(const ClientOptions& optio
     if (std::ranges::find(nodes, *node) == nodes.end()) nodes.push_back(std::move(*node));
   }
   return nodes;
+}
+
+Result<void> check_owner(const std::string& owner) {
+  if (owner.empty()) return {};
+  if (is_node_name(owner) && runtime::check_node_name(owner)) return {};
+  return fail(Code::kInvalid, "invalid owner " + shown(owner) +
+                                  ": give the name or ID of a replica set or of a node");
 }
 
 }  // namespace headrace::client

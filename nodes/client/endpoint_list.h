@@ -18,4 +18,7 @@ std::string join_endpoints(std::span<const std::string> endpoints);
 // dialled, or there are too many.
 Result<std::vector<transport::Endpoint>> endpoints_of(const ClientOptions& options);
 
+// kInvalid: ClientOptions::owner is neither empty nor a possible name or ID.
+Result<void> check_owner(const std::string& owner);
+
 }  // namespace headrace::client

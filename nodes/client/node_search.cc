@@ -13,12 +13,16 @@ namespace headrace::client {
 namespace {
 
 constexpr Millis kSearchHeadStart{250};
+// How long the other nodes may take to do better. The second time applies if a better node is
+// known to exist.
+constexpr Millis kLookForSet{250};
+constexpr Millis kWaitForSet{2000};
 constexpr Millis kSearchHelloAgain{1000};
 // No call of a Connection gets this number, so a late second answer is ignored there.
 constexpr std::uint64_t kSearchHello = std::uint64_t{1} << 62U;
 
-Bytes hello_frame(const std::string& user) {
-  call::Any hello(call::Hello{user});
+Bytes hello_frame(const NodeSearch::Plan& plan) {
+  call::Any hello(call::Hello{plan.user, plan.rule.set()});
   Bytes message;
   encode(message, kSearchHello, hello, false, [](BytesView) { return std::uint64_t{0}; });
   wire::FrameBuilder frame({});
@@ -80,13 +84,14 @@ NodeSearch::~NodeSearch() {
 
 std::optional<Result<NodeSearch::Found>> NodeSearch::take() {
   const std::lock_guard lock(mutex_);
-  if (found_) return Result<Found>(std::move(*found_));
-  if (over_) return Result<Found>(fail(summary()));
-  return std::nullopt;
+  if (!over_) return std::nullopt;
+  return found_ ? Result<Found>(std::move(*found_)) : Result<Found>(fail(summary()));
 }
 
 void NodeSearch::run(std::size_t index) {
-  if (wait_for_turn(index)) record(index, reach(index));
+  if (!wait_for_turn(index)) return;
+  record(index, reach(index));
+  wait_for_better();
 }
 
 // Returns false if the search is over.
@@ -96,7 +101,7 @@ bool NodeSearch::wait_for_turn(std::size_t index) {
   const auto head_start = std::min(kSearchHeadStart, plan_.timeout / (2 * count));
   std::unique_lock lock(mutex_);
   changed_.wait_until(lock, began_ + head_start * static_cast<Millis::rep>(index),
-                      [&] { return over_ || failures_ >= index; });
+                      [&] { return over_ || found_ || ended_ >= index; });
   return !over_;
 }
 
@@ -122,7 +127,7 @@ Result<Greeting> NodeSearch::greet(transport::ClientChannel& channel) {
   auto ask_at = Steady::now();
   for (auto now = ask_at; now < deadline_ && !is_over(); now = Steady::now()) {
     if (now >= ask_at) {
-      Bytes hello = hello_frame(plan_.user);
+      Bytes hello = hello_frame(plan_);
       static_cast<void>(channel.send(wire::Lane::kControl, hello, Millis{0}));  // It is repeated.
       ask_at = now + kSearchHelloAgain;
     }
@@ -138,15 +143,29 @@ void NodeSearch::record(std::size_t index, Result<Greeting> outcome) {
   {
     const std::lock_guard lock(mutex_);
     if (over_) return;
-    if (outcome) {
-      found_ = Found{plan_.nodes[index], std::move(attempts_[index].channel), std::move(*outcome)};
-    } else {
+    const auto fit = [this](const Greeting& node) { return plan_.rule.fit(node); };
+    if (!outcome) {
       attempts_[index].failure = outcome.error();
-      ++failures_;
+    } else if (!found_ || fit(*outcome) > fit(found_->greeting)) {
+      const bool set_exists = outcome->outside_set || fit(*outcome) == OwnerRule::Fit::kRefused;
+      settle_at_ = std::min(deadline_, Steady::now() + (set_exists ? kWaitForSet : kLookForSet));
+      found_ = Found{plan_.nodes[index], std::move(attempts_[index].channel), std::move(*outcome)};
     }
-    over_ = found_ || failures_ == attempts_.size();
+    over_ = ++ended_ == attempts_.size() ||
+            (found_ && fit(found_->greeting) == OwnerRule::Fit::kPreferred);
     changed_.notify_all();
     if (!over_) return;
+  }
+  on_end_();
+}
+
+void NodeSearch::wait_for_better() {
+  {
+    std::unique_lock lock(mutex_);
+    if (!found_) return;
+    while (!over_ && Steady::now() < settle_at_) changed_.wait_until(lock, settle_at_);
+    if (std::exchange(over_, true)) return;
+    changed_.notify_all();
   }
   on_end_();
 }

@@ -1,8 +1,11 @@
-// NodeSearch: finds the first of several nodes that answers a hello, in the background.
+// NodeSearch: finds the best of several nodes that answer a hello, in the background.
 //
 // Each node is tried on a thread of its own. An attempt begins when the attempts before it have
 // failed, or else 250 ms after the previous one. So the order is kept among nodes that answer, and
 // a silent node causes little delay.
+//
+// The first node that the OwnerRule prefers ends the search. After the answer of any other node,
+// the remaining nodes are tried at once, and have a short time to do better.
 //
 // One thread owns the search. The destructor cancels the attempts and joins their threads.
 #pragma once
@@ -17,6 +20,7 @@
 #include <vector>
 
 #include "nodes/client/channel_slot.h"
+#include "nodes/client/owner_rule.h"
 #include "nodes/client/request.h"
 
 namespace headrace::client {
@@ -29,6 +33,7 @@ class NodeSearch final {
     std::string cluster;  // Nodes of other clusters are skipped. Empty: any cluster.
     std::string user;     // As in call::Hello.
     Millis timeout;       // For the whole search.
+    OwnerRule rule;
   };
   struct Found {
     transport::Endpoint node;
@@ -58,6 +63,7 @@ class NodeSearch final {
   Result<Greeting> reach(std::size_t index);
   Result<Greeting> greet(transport::ClientChannel& channel);
   void record(std::size_t index, Result<Greeting> outcome);
+  void wait_for_better();
   bool is_over();
   Error summary() const;
 
@@ -69,8 +75,9 @@ class NodeSearch final {
   std::mutex mutex_;
   std::condition_variable changed_;
   std::vector<Attempt> attempts_;
-  std::size_t failures_ = 0;
+  std::size_t ended_ = 0;  // Attempts.
   std::optional<Found> found_;
+  Steady::time_point settle_at_{};  // For `found_`, unless a preferred node answers.
   bool over_ = false;
 };
 

@@ -62,7 +62,10 @@ def test_the_cli_page_is_current_in_any_environment(programs):
 def test_the_cli_page_has_every_command_with_its_flags(flags):
     sections = find(r"^#+ headrace (.+)\n\n```text\n([^\0]*?)^```", read("docs/reference/cli.md"))
     shown = {tuple(title.split()): flags_in_help(text) for title, text in sections}
-    assert shown == {command: own - SHARED_FLAGS for command, own in flags.items()}
+    # A daemon and a worker describe their own --owner.
+    shared = {name: SHARED_FLAGS | {"owner"} for name in flags}
+    shared["node",] = shared["worker",] = SHARED_FLAGS
+    assert shown == {command: own - shared[command] for command, own in flags.items()}
 
 
 def unknown_flags(markdown, flags):

@@ -122,10 +122,11 @@ std::size_t leading_options(const Arguments& arguments) {
   std::size_t count = 0;
   while (count < arguments.size()) {
     const auto& word = arguments[count];
-    if (word == "--node" || word == "--credential") {
+    if (word == "--node" || word == "--credential" || word == "--owner") {
       count += 2;
     } else if (word == "--json" || word == "--wide" || word == "--insecure" || word == "--migrate" ||
-               word.starts_with("--node=") || word.starts_with("--credential=")) {
+               word.starts_with("--node=") || word.starts_with("--credential=") ||
+               word.starts_with("--owner=")) {
       count += 1;
     } else {
       break;

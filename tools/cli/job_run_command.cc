@@ -141,6 +141,7 @@ Result<Node> join_as_worker(const Options& options, NodeOptions given, DaemonSig
                             const LogWriter& writer) {
   given.name = options.text_or_empty("name");
   given.listen = transport::complete_address(options.text_or_empty("listen"));
+  given.owner = options.text_or_empty("owner");
   given.lan = options.has("lan");
   if (const auto read = read_security(options, given); !read) return fail(read.error());
   const auto chosen = wait_for_daemon(options, given, signals, writer.log());

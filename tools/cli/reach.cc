@@ -52,11 +52,15 @@ Result<Client> reach(const Options& options) { return reach_at(options, node_to_
 Result<ClientOptions> client_options(const Options& options, std::string endpoint, Millis timeout) {
   auto credential = credential_path(options);
   if (!credential) return fail(credential.error());
+  // An unset shell variable must not silently turn the demand off.
+  if (options.has("owner") && options.text("owner").empty())
+    return fail(Code::kInvalid, "option --owner: the name is empty; give a replica set or a node");
   return ClientOptions{.endpoint = std::move(endpoint),
                        .timeout = timeout,
                        .credential = std::move(*credential),
                        .migrate = options.has("migrate"),
-                       .insecure = options.has("insecure")};
+                       .insecure = options.has("insecure"),
+                       .owner = options.text_or_empty("owner")};
 }
 
 Result<Client> reach_at(const Options& options, std::string endpoint, Millis timeout) {

@@ -14,6 +14,8 @@ VIRTUAL_ENV = sys.prefix if importlib.util.find_spec("headrace") else str(BUILD 
 # An option that the page explains once, with the continuation lines of its description.
 SHARED_NAMES = "json|wide|help|version|node|credential|migrate|insecure"
 SHARED_OPTION = re.compile(rf"^  (?:-h, )?--(?:{SHARED_NAMES})(?: .*)?\n(?: {{4,}}.*\n)*", re.M)
+# A daemon and a worker have options of their own with this name.
+OWNER_OPTION = re.compile(r"^  --owner NAME +Store new work only.*\n(?: {4,}.*\n)*", re.M)
 # The title of a group that has no options left.
 EMPTY_GROUP = re.compile(r"^(?:Connection|General options|Security):\n(?:\n|\Z)", re.M)
 
@@ -42,6 +44,8 @@ always gets them. |
 | `-h`, `--help` | Print the help text. |
 | `--version` | Print the version. |
 | `--node ENDPOINT` | Connect to the node at this address, or to the member with this name. |
+| `--owner NAME` | With `--node`: store new jobs, durable events and schedules only in this \
+[replica set or node](replication.md#clients), and fail if no endpoint leads there. |
 | `--credential FILE` | Use the credential in this file. The default is `HEADRACE_CREDENTIAL`, or \
 else the credential that `headrace pair` has stored. |
 | `--migrate` | Also connect to nodes that listen in plain text, during a rolling upgrade. |
@@ -179,7 +183,7 @@ def without_node(texts: dict[Command, str]) -> str:
 
 
 def section(command: Command, text: str) -> str:
-    text = EMPTY_GROUP.sub("", SHARED_OPTION.sub("", text))
+    text = EMPTY_GROUP.sub("", SHARED_OPTION.sub("", OWNER_OPTION.sub("", text)))
     text = "\n".join(line.rstrip() for line in text.strip().splitlines())
     heading = "###" if len(command) > 1 else "##"
     return f"\n{heading} {title(command)}\n\n```text\n{text}\n```\n"

@@ -71,6 +71,8 @@ class App:
         migrate: Also connects to a node that listens in plain text, as for `connect()`.
         insecure: Connects in plain text to any address, as for `connect()`.
         timeout: How long to wait for the connection, as for `connect()`.
+        owner: The replica set or node that must store the jobs, as for `connect()`. It is also
+            the default of `headrace worker --owner`.
     """
 
     _interceptor: ClassVar[Interceptor | None] = None
@@ -97,6 +99,7 @@ class App:
         migrate: bool | None = None,
         insecure: bool | None = None,
         timeout: Seconds | None = None,
+        owner: str | None = None,
     ) -> None:
         _check_topic(name, "the app's name")
         if timeout is not None:
@@ -110,6 +113,7 @@ class App:
             "migrate": migrate,
             "insecure": insecure,
             "timeout": timeout,
+            "owner": owner,
         }
         self.connect_options = {key: value for key, value in options.items() if value is not None}
         self._tasks: dict[str, Task[..., Any]] = {}

@@ -27,11 +27,13 @@ class Client:
     A call raises `Unreachable` within a second if nothing listens at the endpoint. It raises
     `Forbidden` if the node belongs to another cluster or refuses the credential.
 
-    With several endpoints, the client uses the first node that answers. It moves to another node
-    when the connection breaks, or when the node is silent for 2 to 3 s. An unanswered add or other
-    change is repeated there only if both nodes use the same owner node, such as a replica set.
-    Otherwise the call raises `OutcomeUnknown`. Once such a client has reached a node, its calls
-    wait up to their timeout while no endpoint answers.
+    With several endpoints, the client uses the first node that leads to a replica set, or else the
+    first node that answers. It moves to another node when the connection breaks, when the node is
+    silent for 2 to 3 s, or when calls stay unanswered. An unanswered add or other change is
+    repeated there only if both nodes use the same owner node, such as a replica set. Otherwise the
+    call raises `OutcomeUnknown`. Once such a client has reached a node, its calls wait up to their
+    timeout while no endpoint answers. A client that has used a set sends no job to a single disk
+    until the set is dissolved.
     """
 
     def __enter__(self) -> Self: ...

@@ -32,6 +32,7 @@ def connect(
     migrate: bool = False,
     insecure: bool = False,
     timeout: Seconds = 5.0,
+    owner: str | None = None,
 ) -> Client:
     """Returns a `Client` of a running node, such as a daemon or `headrace worker --data`.
 
@@ -50,8 +51,10 @@ def connect(
             rolling upgrade.
         insecure: Lets a client with a credential use a node that listens in plain text.
         timeout: How long to wait for a host that neither accepts nor refuses the connection.
+        owner: The name or ID of the replica set or node that must store the client's jobs, durable
+            events and schedules. If no endpoint leads there, these calls raise `Unreachable`.
 
     Raises:
-        Invalid: The endpoint is malformed.
+        Invalid: The endpoint or the owner is malformed.
     """
-    return _open_client(endpoint_list(node), cluster, credential, migrate, insecure, timeout)
+    return _open_client(endpoint_list(node), cluster, credential, migrate, insecure, timeout, owner)

@@ -53,7 +53,7 @@ _OnJob = TypeVar("_OnJob", bound=Callable[[RunningJob], object])
 """A job handler, which the decorator returns unchanged."""
 
 def _open_client(
-    node: Any, cluster: Any, credential: Any, migrate: bool, insecure: bool, timeout: Seconds, /
+    node: Any, cluster: Any, credential: Any, migrate: Any, insecure: Any, timeout: Any, owner: Any
 ) -> Client: ...
 def _options_to_join(endpoint: str | None, /, **node_keywords: Any) -> dict[str, Any]:
     """Completes the keywords of a `Node` that joins the node at `endpoint` as a worker.
@@ -89,8 +89,8 @@ class Node:
         listen: The address to listen on. By default, a free port on loopback.
         join: The addresses of nodes to join through (seeds). See docs/reference/formats.md.
         owner: The name of the replica set or node that stores this node's jobs and durable events.
-            A node without a store may give an endpoint instead. By default, the replica set that
-            this node hosts, or else this node if it has a store, or else the first seed with one.
+            A node without a store may give an endpoint instead. By default, a store's replica set
+            or the store itself. Without a store, a seed's set, or else the first seed with a store.
         cluster: The cluster name. Nodes of other clusters are ignored.
         tags: Labels that other nodes see, and that a queue's `nodes` option selects by.
         insecure: Listens in plain text on any address, without authentication or encryption.

@@ -8,10 +8,12 @@
 // - Retries: an unanswered call is sent again every second, even across a restart of the node.
 //   Subscriptions are renewed too. The client gives each job an ID, so a retry cannot create a
 //   second job. A best-effort event or a request is never sent again.
-// - Failover: with several endpoints, the client uses the first node that answers. It moves to
-//   another node when the connection breaks, or when the node is silent for 2 to 3 s. An unanswered
-//   add or other change is sent again there only if both nodes use the same owner node, such as a
-//   replica set. Otherwise it fails with kOutcomeUnknown.
+// - Failover: with several endpoints, the client uses the first node that leads to a replica set,
+//   or else the first node that answers. It moves to another node when the connection breaks, when
+//   the node is silent for 2 to 3 s, or when calls stay unanswered. An unanswered add or other
+//   change is sent again there only if both nodes use the same owner node, such as a replica set.
+//   Otherwise it fails with kOutcomeUnknown. A client that has used a set sends no job to a single
+//   disk until the set is dissolved.
 // - Errors: functions return a Result and do not throw. Besides the node's own errors, expect
 //   kUnreachable (the node cannot be reached), kTimeout (it did not answer), kClosed (the Client
 //   was destroyed) and kOutcomeUnknown (the add, publish or change may have happened). After
@@ -66,6 +68,9 @@ struct ClientOptions {
   bool insecure = false;
   // Further nodes of the same cluster, which the client uses while `endpoint` does not answer.
   std::vector<std::string> fallbacks{};
+  // The name or ID of the replica set or node that must store the client's jobs, durable events and
+  // schedules. If no endpoint leads there, these calls fail with kUnreachable. Empty: any owner.
+  std::string owner{};
 };
 
 // How a node listens. A worker uses these values to listen like the node that it joins.
@@ -219,8 +224,8 @@ class Client {
 
 // Completes `options` for a worker that joins the running node at `endpoint`. Pass the result to
 // Node::open(). The function asks that node, so it blocks and fails as Client::connect() does.
-// `endpoint` may be a comma-separated list. The worker then follows the first node that answers,
-// and joins through all of them.
+// `endpoint` may be a comma-separated list. The worker then follows the node that a client would
+// use, and joins through all of them.
 //
 // The worker joins the node's cluster and listens as the node does: on loopback, on one address or
 // on all interfaces, and securely or in plain text. It migrates if the node does, and admits the

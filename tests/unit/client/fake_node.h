@@ -53,6 +53,7 @@ class FakeNode final : private transport::TransportEvents {
     std::string cluster = "default";
     bool says_hello = true;
     bool is_current = false;  // Otherwise it greets like a released node.
+    std::function<void(const call::Hello&, Greeting&)> describe{};  // Changes each greeting.
   };
 
   FakeNode(const Options& options, Answer answer)
@@ -172,8 +173,9 @@ class FakeNode final : private transport::TransportEvents {
   void on_room(transport::LinkId, wire::Lane) override {}
 
   void greet(const SeenCall& call) {
-    const Greeting greeting{id(), options_.incarnation, "fake", options_.cluster,
+    Greeting greeting{id(), options_.incarnation, "fake", options_.cluster,
                             transport_.data_endpoint().text(), true, options_.is_current, options_.is_current};
+    if (options_.describe) options_.describe(call.as<call::Hello>(), greeting);
     reply(call, call::to_body(headrace::Answer(greeting), {}).value());
   }
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import dataclasses
 import os
 import re
 from typing import Any
@@ -22,6 +23,7 @@ def open_node(options: Options, app: App) -> tuple[Node, dict[str, Any]]:
     """Returns the parent's node, and the keywords for the node of each child."""
     named = options.node or app.endpoint or os.environ.get("HEADRACE_NODE")
     cluster = options.cluster or app.connect_options.get("cluster")
+    options = dataclasses.replace(options, owner=options.owner or app.connect_options.get("owner"))
     if options.data is None:
         return _join(options, named, cluster)
     first = (named or _DEFAULT_ENDPOINT).partition(",")[0]

@@ -58,6 +58,7 @@ def connect(
     migrate: bool = False,
     insecure: bool = False,
     timeout: Seconds = 5.0,
+    owner: str | None = None,
 ) -> Client:
     """Returns an async client, with the arguments of `headrace.connect()`.
 
@@ -71,5 +72,6 @@ def connect(
             migrate=migrate,
             insecure=insecure,
             timeout=timeout,
+            owner=owner,
         )
     )

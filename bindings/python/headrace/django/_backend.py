@@ -52,7 +52,8 @@ class Backend(BaseTaskBackend):
     def app(self) -> App:
         """The app that holds the connection to the node."""
         node = endpoint_list(self.options.get("NODE"))
-        return _shared_app(self.prefix, node, self.options.get("CREDENTIAL"))
+        credential, owner = self.options.get("CREDENTIAL"), self.options.get("OWNER")
+        return _shared_app(self.prefix, node, credential, owner)
 
     def topic(self, task: Any) -> str:
         """Returns the topic of a task's jobs."""
@@ -134,9 +135,9 @@ class Backend(BaseTaskBackend):
 
 
 @cache
-def _shared_app(name: str, node: str | None, credential: str | None) -> App:
+def _shared_app(name: str, node: str | None, credential: str | None, owner: str | None) -> App:
     """Django creates a backend for each thread, but a process needs only one connection."""
-    return App(name, node=node, credential=credential)
+    return App(name, node=node, credential=credential, owner=owner)
 
 
 def _now() -> datetime:

@@ -18,7 +18,7 @@ from .._task_options import merge_job_options
 if TYPE_CHECKING:
     from ._backend import Backend
 
-_OPTIONS = ("DATABASE", "NODE", "CREDENTIAL", "MAX_ATTEMPTS", "IMPORTS", "PREFIX")
+_OPTIONS = ("DATABASE", "NODE", "CREDENTIAL", "OWNER", "MAX_ATTEMPTS", "IMPORTS", "PREFIX")
 
 
 def check(backend: Backend) -> Iterator[Any]:
