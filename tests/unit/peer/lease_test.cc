@@ -6,7 +6,7 @@ namespace {
 
 using namespace std::chrono_literals;
 
-NewJob job_with_key(const std::string& key) {
+NewJob leased_job(const std::string& key) {
   auto job = new_job();
   job.extras.edit().key = key;
   return job;
@@ -32,7 +32,7 @@ TEST_CASE("A job under a limit stops at 0.8 of the lease, and its place is free 
   JobWorld w;
   w.set(options);
   auto& first = w.worker();
-  const auto ids = w.add_jobs(2, job_with_key(key));
+  const auto ids = w.add_jobs(2, leased_job(key));
   const auto& second = w.worker();
   REQUIRE(first.started.size() == 1);
   first.cut = true;
@@ -54,7 +54,7 @@ TEST_CASE("A revoked run under a limit keeps its place through a restart of its 
   w.add(2, true);
   w.set(options);
   auto& worker = w.worker();
-  const auto id = w.add_jobs(1, job_with_key(key)).at(0);
+  const auto id = w.add_jobs(1, leased_job(key)).at(0);
   REQUIRE(w.until([&] { return worker.started.size() == 1; }));
   REQUIRE(w.until([&] {
     REQUIRE(w.request(call::HandOver{call::HandOver::Step::kPress, {}, false}));
@@ -76,12 +76,12 @@ TEST_CASE("A queue that is moved by force starts no job under a limit for 1.1 le
   TestPeer& next = w.add(2, true);
   const TestPeer& worker = w.worker(4);
   w.set(options.set("scope", "cluster").set("lease", 10));
-  w.add_jobs(1, job_with_key(key));
+  w.add_jobs(1, leased_job(key));
   REQUIRE(w.until([&] { return worker.started.size() == 1; }));
   w.owner.cut = true;
   next.peer->ask(w.now, w.next_call(), call::MoveQueue{{}, "default", next.id(), true}, kNever);
   w.advance(2500ms);
-  next.peer->ask(w.now, w.next_call(), call::AddJobs{false, {job_with_key(key)}}, kNever);
+  next.peer->ask(w.now, w.next_call(), call::AddJobs{false, {leased_job(key)}}, kNever);
   w.advance(8s);
   CHECK(worker.stopped.size() == 1);
   CHECK(worker.started.size() == 1);
