@@ -22,7 +22,7 @@ class Verifier final {
   // bounds.
   static constexpr int kRestFactor = 20;
   static constexpr Millis kShortestRest{60'000};
-  static constexpr Millis kLongestRest{24 * 3'600'000};
+  static constexpr Millis kLongestRest = std::chrono::hours{24};
 
   Verifier(std::filesystem::path database, std::shared_ptr<Mailbox> mailbox)
       : database_(std::move(database)), mailbox_(std::move(mailbox)) {}

@@ -116,11 +116,11 @@ class JobSalvage final {
     bytes_ = 0;
     std::vector<NewJob> jobs;
     for (const Found& found : batch) jobs.push_back(found.job);
-    const auto together = jobs.empty() ? Result<void>() : add(jobs);
+    auto together = jobs.empty() ? Result<void>() : add(jobs);
     if (together || !is_refusal(together.error())) return together;
     for (const Found& found : batch) {
       if (is_held_back(found)) continue;
-      const auto alone = add({found.job});
+      auto alone = add({found.job});
       if (alone) continue;
       if (!is_refusal(alone.error())) return alone;
       report_.failed.push_back({found.job.id, alone.error().message});

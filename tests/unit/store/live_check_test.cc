@@ -1,5 +1,6 @@
 #include "core/store/live_check.h"
 
+#include "core/store/log_records.h"
 #include "core/store/record.h"
 #include "tests/unit/store/fixture.h"
 
@@ -55,7 +56,7 @@ TEST_CASE("The check of an open store finds damage that no checksum of LevelDB c
   LiveStore live;
   SECTION("a block of the log that reads as zeros") {
     auto bytes = read_file(live.file(".log"));
-    bytes.replace(2 * 32'768, 32'768, 32'768, '\0');
+    bytes.replace(2 * kLogBlock, kLogBlock, kLogBlock, '\0');
     write_file(live.file(".log"), bytes);
   }
   SECTION("a table that is cut short") { fs::resize_file(live.file(".ldb"), 1'000); }
