@@ -27,6 +27,7 @@ struct NumberPrinter {
     return *this;
   }
   NumberPrinter& maybe(auto& value) { return value ? one(*value) : *this; }
+  NumberPrinter& later(auto value, auto /*usual*/) { return number(value); }
   NumberPrinter& later_if(bool /*is_set*/, const auto& field) {
     field();
     return *this;
