@@ -48,7 +48,7 @@ py::object create_replica_set(const ReplicasObject& self, const py::object& name
   std::vector<std::string> names;
   for (const py::handle host : hosts) names.emplace_back(to_text(host, "a host"));
   const auto create = [&](Replicas& replicas, const std::string& set, Millis limit) {
-    return replicas.create(set, names, limit, {.wait = wait, .force = force});
+    return replicas.create_with(set, names, {.wait = wait, .force = force}, limit);
   };
   return from_replica_set(change_replicas(self, create, name, timeout));
 }
@@ -66,7 +66,7 @@ py::object add_replica_host(const ReplicasObject& self, const py::object& name,
                             const py::object& host, bool wait, const py::object& timeout) {
   const std::string node(to_text(host, "host"));
   const auto add = [&](Replicas& replicas, const std::string& set, Millis limit) {
-    return replicas.add(set, node, limit, wait);
+    return replicas.add_with(set, node, {.wait = wait}, limit);
   };
   return from_replica_set(change_replicas(self, add, name, timeout));
 }

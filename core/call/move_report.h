@@ -14,16 +14,16 @@ struct MoveReport {
   static constexpr std::size_t kMostLines = 64;
 
   NodeId to{};  // Zero if the store keeps its own jobs.
-  // The jobs, durable events, schedules and queues that are on their way. All unique keys count as
-  // one.
+  // The jobs, durable events, unique keys, schedules and queues that are on their way.
   std::uint64_t moving = 0;
-  std::string awaited{};  // What the move is busy with, or why it stands still.
+  std::string awaited{};  // What the move is busy with, or why it is stalled.
   // What stays on this disk for now, each with the reason or a remedy.
   std::vector<std::string> stays{};
+  std::string named_owner{};  // The store's option `owner`, if that is a name or an ID.
 
   void fields(auto& f) {
     f.id(to).number(moving).text(awaited, limits::kErrorBytes);
-    f.texts(stays, kMostLines, limits::kErrorBytes);
+    f.texts(stays, kMostLines, limits::kErrorBytes).text(named_owner, limits::kNameBytes);
   }
 };
 

@@ -2,6 +2,7 @@
 
 #include "core/base/shell_word.h"
 #include "core/base/utf8.h"
+#include "core/context/owner_name.h"
 #include "core/engine/store_parts.h"
 
 namespace headrace {
@@ -38,10 +39,15 @@ void report_queue(const StoreParts& parts, const job::Queue& queue, call::MoveRe
   }
   if (queue.running == 0) return;
   const bool holds_others = departure.state != State::kMoving && departure.state != State::kStalled;
-  report.stays.push_back(name_running_jobs(parts.owner->running_jobs(queue)) + " of " + name +
+  auto running = parts.owner->running_jobs(queue);
+  report.stays.push_back(name_running_jobs(running) + " of " + name +
                          (holds_others && queue.length() > 0
                               ? ", and " + waiting + " that will move when the runs have ended"
                               : ""));
+  std::erase_if(running, [](const job::RunningJob& job) { return !job.holds_key; });
+  if (running.empty() || queue.spec.cluster) return;
+  report.stays.push_back("the unique key of each of " + name_running_jobs(running) + " of " + name +
+                         ", so the set accepts a second job with such a key");
 }
 
 // Inboxes belong to this node. A dead letter has its place in a stream, which does not move.
@@ -57,7 +63,11 @@ void report_events(const StoreParts& parts, call::MoveReport& report) {
                              ": deliver again with `headrace outbox retry " +
                              shell_word(one.label()) + at_node);
     }
-    if (one.node != parts.node.config.id) {
+    if (one.node != parts.node.config.id && one.paused && one.pending > 0) {
+      report.stays.push_back(count_of(one.pending, "durable event") + " for " + one.label() +
+                             ", whose stream is paused or frozen: continue with " +
+                             "`headrace outbox resume " + shell_word(one.label()) + at_node);
+    } else if (one.node != parts.node.config.id) {
       outgoing += one.pending;
     } else if (one.pending > 0) {
       report.stays.push_back(count_of(one.pending, "durable event") + " for " + one.label() +
@@ -74,20 +84,24 @@ void report_events(const StoreParts& parts, call::MoveReport& report) {
 call::MoveReport report_move(const StoreParts& parts) {
   const Now& now = parts.node.turn;
   call::MoveReport report{.to = parts.router.owner_of_new_jobs()};
-  if (report.to == parts.node.config.id || report.to.is_zero()) return {};
+  if (is_node_name(parts.node.config.owner))
+    report.named_owner = fit_text(parts.node.config.owner, limits::kNameBytes);
+  if (report.to == parts.node.config.id) report.to = {};
+  if (report.to.is_zero()) return report;
   for (const auto& [name, spec] : parts.owner->queues().all())
     report_queue(parts, parts.owner->queue(spec), report);
   StoreMover& mover = parts.porter->mover();
-  add_moving(report, parts.porter->keys_must_follow(now) ? 1 : 0, "unique keys");
+  if (parts.porter->keys_must_follow(now))
+    add_moving(report, std::max<std::uint64_t>(parts.owner->keys_with_window(), 1), "unique keys");
   report_events(parts, report);
   const auto failures = mover.failures_left(now);
   add_moving(report, failures, "failed jobs");
   if (!mover.trouble().empty()) report.awaited += ": " + mover.trouble();
   if (const auto kept = parts.owner->failures(now).kept; kept > failures) {
     report.stays.push_back(count_of(kept - failures, "failed job") +
-                           (mover.target().only_keys
-                                ? ", until all hosts of the set run a release after 0.3"
-                                : " whose data is damaged"));
+                           (mover.target().takes_failures
+                                ? " whose data is damaged"
+                                : ", until all hosts of the set run a release after 0.3"));
   }
   add_moving(report, parts.scheduler->homed_here(), "schedules");
 

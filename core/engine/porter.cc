@@ -186,7 +186,10 @@ void Porter::settled(Turn& turn, const NodeId& to, const std::optional<std::stri
   if (!over) return;
   reconsider();
   const auto& [label, jobs] = over.mapped();
-  if (StoreMover::has_packed(label)) return mover_.settled(turn, to, label, refusal);
+  if (StoreMover::has_packed(label)) {
+    if (parts_.is_set && attempt_ && !refusal) ++attempt_->progress;
+    return mover_.settled(turn, to, label, refusal);
+  }
   bool rewound = false;
   if (const auto at = routes_.find(label.queue); at != routes_.end() && at->second.aim.to == to) {
     Route& route = at->second;

@@ -195,7 +195,7 @@ class Porter final : private outbox::Relay::Carrier {
   Parts parts_;
   TombstoneSweeper sweeper_{parts_.owner, parts_.where, parts_.ask};
   PlaceHolds holds_{self_, parts_.owner, parts_.where, parts_.settings};
-  StoreMover mover_{self_, parts_.owner, parts_.relay,
+  StoreMover mover_{self_, parts_.is_set, parts_.owner, parts_.relay,
                     [this](Turn& turn, const job::ParcelLabel& label, const Bytes& row) {
                       send_for_mover(turn, label, row);
                     }};

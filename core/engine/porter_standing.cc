@@ -63,10 +63,15 @@ bool Porter::may_pass_runs(const Now& now, Route& route) {
 // --- What follows the jobs.
 
 void Porter::aim_mover() {
-  if (parts_.is_set) return mover_.aim_at({has_heir() ? leaving_->heir : NodeId{}});
+  if (parts_.is_set) {
+    const NodeId to = has_heir() ? leaving_->heir : NodeId{};
+    const bool takes_failures = !to.is_zero() && where().takes_whole_stores(to);
+    return mover_.aim_at({.node = to, .takes_failures = takes_failures});
+  }
   const NodeId owner = standing_heir();
   if (!where().is_set(owner)) return mover_.aim_at({});
-  mover_.aim_at({owner, !where().takes_whole_stores(owner)});
+  const bool takes_all = where().takes_whole_stores(owner);
+  mover_.aim_at({.node = owner, .takes_failures = takes_all, .takes_events = takes_all});
 }
 
 bool Porter::may_advance_mover() const {

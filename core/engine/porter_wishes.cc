@@ -222,6 +222,10 @@ Result<std::string> Porter::leave_on(Turn& turn, const call::HandOver& call) {
   bool holding_helps = leaving.begun && parts_.owner.counts().active == 0;
   if (left.empty() && parts_.is_set && (!leaving.begun || keys_must_follow(turn)))
     left = "its unique keys are being transferred";
+  if (left.empty() && parts_.is_set && mover_.failures_left(turn) > 0) {
+    left = "its failed jobs are being transferred" +
+           (mover_.trouble().empty() ? "" : ": " + mover_.trouble());
+  }
   if (left.empty() && call.retire) {
     attempt_->was_empty = true;
     left = events_left(turn);

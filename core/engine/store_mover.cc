@@ -1,5 +1,6 @@
 #include "core/engine/store_mover.h"
 
+#include <algorithm>
 #include <utility>
 
 namespace headrace {
@@ -12,8 +13,7 @@ constexpr Millis kPauseAfterTrouble{1'000};
 
 void StoreMover::aim_at(const Target& target) {
   if (std::exchange(target_, target) == target) return;
-  keys_ = {};
-  keys_done_ = false;
+  restart_keys();
   failures_before_pass_.reset();
   pass_from_ = pass_end_ = 0;
   trouble_.clear();
@@ -21,14 +21,16 @@ void StoreMover::aim_at(const Target& target) {
   if (events_.empty()) relay_.keep_events();
 }
 
+void StoreMover::restart_keys() {
+  keys_.clear();
+  last_key_.clear();
+  keys_done_ = false;
+}
+
 bool StoreMover::has_keys(const Now& now) {
   if (target_.node.is_zero() || keys_done_) return false;
-  for (const auto& [name, queue] : owner_.queues().all()) {
-    if (!keys_.keys.empty()) break;
-    if (queue.cluster) continue;  // These keys move with the queue's home.
-    keys_ = {self_, Purpose::kBequest, name, 0, owner_.pack_keys(now, name, {}, UINT64_MAX)};
-  }
-  keys_done_ = keys_.keys.empty();
+  if (keys_.empty()) keys_ = owner_.pack_next_keys(now, last_key_);
+  keys_done_ = keys_.empty();
   return !keys_done_;
 }
 
@@ -41,7 +43,7 @@ std::string StoreMover::what_precedes_adds(const Now& now) {
 }
 
 std::uint64_t StoreMover::failures_left(const Now& now) {
-  if (target_.only_keys) return 0;
+  if (!target_.takes_failures) return 0;
   const auto failures = owner_.failures(now);
   const bool passed = pass_from_ >= pass_end_ && failures_before_pass_ == failures.so_far;
   return passed ? failures_.size() : failures.kept;
@@ -51,10 +53,12 @@ MonoTime StoreMover::advance(Turn& turn) {
   if (target_.node.is_zero()) return kNever;
   if (turn.mono < look_at_) return look_at_;
   if (has_keys(turn)) {
-    send_(turn, keys_, job::parcel_row(keys_, {}));
+    const auto& [queue, keys] = *keys_.begin();
+    const job::ParcelLabel label{self_, Purpose::kBequest, queue, 0, keys};
+    send_(turn, label, job::parcel_row(label, {}));
     return kNever;
   }
-  if (target_.only_keys || pack_events(turn)) return kNever;
+  if (target_.takes_events && pack_events(turn)) return kNever;
   if (failures_left(turn) > 0) {
     pack_failures(turn);
     return kNever;
@@ -133,9 +137,16 @@ void StoreMover::settled(Turn& turn, const NodeId& to, const job::ParcelLabel& l
   } else if (label.purpose == Purpose::kFailures) {
     owner_.settle_failures(turn, std::exchange(failures_, {}), refusal ? NodeId{} : to);
     if (refusal) pass_from_ = 0;
+  } else if (refusal) {
+    restart_keys();
   } else {
-    if (!refusal) owner_.forget_keys(turn, label.keys);
-    keys_ = {};
+    if (!keeps_keys_) owner_.forget_keys(turn, label.keys);
+    // The parcel may be from before a restart or for an earlier target, and hold other keys.
+    const auto packed = keys_.find(label.queue);
+    const auto name = &job::TravellingKey::name;
+    if (to == target_.node && packed != keys_.end() &&
+        std::ranges::equal(packed->second, label.keys, {}, name, name))
+      keys_.erase(packed);
   }
 }
 

@@ -1,6 +1,6 @@
 // StoreMover: packs what follows the waiting jobs when a store moves into a replica set. These are
 // the unique keys that outlast their jobs, the waiting durable events, and the jobs that have
-// failed for good. The keys also follow the jobs of a set that is dissolved.
+// failed permanently. The keys and the failed jobs also follow the jobs of a set that is dissolved.
 //
 // Everything travels as parcels, which the Porter sends. The content of a parcel stays here, and
 // cannot change, until the other node has taken or refused the parcel.
@@ -9,6 +9,7 @@
 #pragma once
 
 #include <functional>
+#include <map>
 #include <string>
 #include <vector>
 
@@ -21,14 +22,20 @@ class StoreMover final {
  public:
   struct Target {
     NodeId node{};  // Zero if nothing is to move.
-    bool only_keys = true;
+    bool takes_failures = false;
+    bool takes_events = false;
 
     bool operator==(const Target&) const = default;
   };
   using Send = std::function<void(Turn& turn, const job::ParcelLabel& label, const Bytes& row)>;
 
-  StoreMover(NodeId self, job::JobOwner& owner, outbox::Relay& relay, Send send)
-      : self_(self), owner_(owner), relay_(relay), send_(std::move(send)) {}
+  // A set takes adds until it has retired, and its dissolution may fail. So a set keeps its keys.
+  StoreMover(NodeId self, bool keeps_keys, job::JobOwner& owner, outbox::Relay& relay, Send send)
+      : self_(self),
+        keeps_keys_(keeps_keys),
+        owner_(owner),
+        relay_(relay),
+        send_(std::move(send)) {}
 
   void aim_at(const Target& target);
   const Target& target() const { return target_; }
@@ -46,18 +53,20 @@ class StoreMover final {
   bool has_keys(const Now& now);
   // Keys and events must reach the target before new jobs and events do. Empty if they have.
   std::string what_precedes_adds(const Now& now);
-  std::uint64_t events_left() const { return target_.only_keys ? 0 : relay_.events_to_move(); }
+  std::uint64_t events_left() const { return target_.takes_events ? relay_.events_to_move() : 0; }
   std::uint64_t failures_left(const Now& now);
   const std::string& trouble() const { return trouble_; }
 
  private:
   using Purpose = job::ParcelLabel::Purpose;
 
+  void restart_keys();
   bool pack_events(Turn& turn);
   void pack_failures(Turn& turn);
   void put_off(const Now& now, std::string why);
 
   const NodeId self_;
+  const bool keeps_keys_;
   job::JobOwner& owner_;
   outbox::Relay& relay_;
   const Send send_;
@@ -66,7 +75,9 @@ class StoreMover final {
   std::string trouble_;
   MonoTime look_at_{};
 
-  job::ParcelLabel keys_;  // The next to go. They stay until the target has taken them.
+  // One pass over all keys, in the order of their names, packs them a few thousand at a time.
+  std::map<std::string, std::vector<job::TravellingKey>> keys_;  // The next to go, by queue.
+  std::string last_key_;                                         // The last that was packed.
   bool keys_done_ = false;
   Bytes events_;                       // Under way.
   std::vector<job::JobPtr> failures_;  // Under way.

@@ -145,6 +145,9 @@ class JobOwner final {
   void set_places_elsewhere(const QueueSpec& spec, const PlacesElsewhere& places) {
     queues_.set_elsewhere(queues_.of(spec), places);
   }
+  // The next unique keys with a window, by queue, except those of cluster queues. Advances `after`.
+  std::map<std::string, std::vector<TravellingKey>> pack_next_keys(const Now& now, std::string& after) const;
+  std::uint64_t keys_with_window() const { return unique_.with_window(); }
   void forget_keys(Turn& turn, const std::vector<TravellingKey>& keys);
   struct Failures {
     std::uint64_t kept = 0, so_far = 0;  // stored and unhandled; since the start

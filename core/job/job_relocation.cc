@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "core/job/job_owner.h"
+#include "headrace/limits/queues.h"
 
 namespace headrace::job {
 
@@ -12,18 +13,23 @@ std::vector<RunningJob> JobOwner::running_jobs(const Queue& queue) {
     const Lane& lane = queues_.lane(active.job->lane);
     if (lane.queue != &queue) continue;
     const Waits::Wait* wait = waits_.find(number);
+    const auto key =
+        unique_.all().find(UniqueKeys::name_of(active.job->topic, active.job->extras->unique));
+    const bool holds_key = key != unique_.all().end() && key->second.number == number &&
+                           key->second.until == StoreTime::max();
     jobs.push_back({.number = number,
                     .id = active.job->id,
                     .limited = is_limited(lane),
                     .grouped = lane.in != nullptr,
                     .group = std::string(lane.in ? lane.in->group->name : ""),
-                    .lends = wait != nullptr && wait->absent});
+                    .lends = wait != nullptr && wait->absent,
+                    .holds_key = holds_key});
   }
   std::ranges::sort(jobs, {}, &RunningJob::number);
   return jobs;
 }
 
-// The number of a job that waits for its retry is not known, so each such job counts.
+// A group that waits for a retry starts nothing else, so the job that started last is that job.
 bool JobOwner::has_grouped_jobs_below(const Queue& queue, std::uint64_t number) {
   std::map<std::string, std::uint64_t, std::less<>> running;
   for (const RunningJob& job : running_jobs(queue)) {
@@ -32,9 +38,28 @@ bool JobOwner::has_grouped_jobs_below(const Queue& queue, std::uint64_t number) 
   }
   return std::ranges::any_of(queue.groups, [&](const auto& one) {
     const auto& [name, group] = one;
-    return group.busy > (running.contains(name) ? running.at(name) : 0) ||
+    const bool awaits_retry = group.busy > (running.contains(name) ? running.at(name) : 0);
+    return (awaits_retry && group.last_started < number) ||
            (!group.heads.empty() && group.heads.begin()->first.job < number);
   });
+}
+
+std::map<std::string, std::vector<TravellingKey>> JobOwner::pack_next_keys(
+    const Now& now, std::string& after) const {
+  std::map<std::string, std::vector<TravellingKey>> keys;
+  const auto& all = unique_.all();
+  auto at = all.upper_bound(after);
+  for (std::size_t count = 0; at != all.end() && count < limits::kParcelJobs; ++at) {
+    const auto& [name, holder] = *at;
+    if (holder.until == StoreTime::max() || holder.until <= time(now)) continue;
+    const QueueSpec& queue = queues().of(UniqueKeys::topic_of(name), holder.queue);
+    if (queue.cluster) continue;  // These keys move with the queue's home.
+    keys[queue.name].push_back(
+        {name, holder.id, std::chrono::ceil<Millis>(holder.until - time(now))});
+    after = name;
+    ++count;
+  }
+  return keys;
 }
 
 void JobOwner::forget_keys(Turn& turn, const std::vector<TravellingKey>& keys) {

@@ -59,6 +59,7 @@ struct Group {
   Lane* next = nullptr;          // the first, if it may start
   std::uint64_t busy = 0;
   std::size_t lanes = 0;
+  std::uint64_t last_started = 0;  // The number of that job, or 0 if it is not known.
 };
 
 // What the consumers of one set of topics get from one queue.

@@ -28,7 +28,8 @@ struct RunningJob {
   bool limited = false;
   bool grouped = false;
   std::string group{};
-  bool lends = false;  // Its handler waits for a job that this owner does not have.
+  bool lends = false;      // Its handler waits for a job that this owner does not have.
+  bool holds_key = false;  // It holds a unique key without a window, which cannot move without it.
 };
 
 // For how long after the last word of its consumer such a job keeps its place.

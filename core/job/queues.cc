@@ -219,6 +219,7 @@ void Queues::remove(Lane& lane, std::uint64_t job) {
 Place Queues::start(Lane& lane) {
   HEADRACE_CHECK(lane.offered > 0 && (!lane.strict() || lane.in->group->busy == 0));
   const Place first = lane.waiting.pop();
+  if (lane.in) lane.in->group->last_started = first.job;
   ++lane.running;
   ++lane.bundle.running;
   ++lane.queue->running;

@@ -34,6 +34,7 @@ class UniqueKeys final {
   void hold(Turn& turn, const Job& added);
   void hold(Turn& turn, std::string name, const Holder& holder);
   const Holders& all() const { return holders_; }
+  std::size_t with_window() const { return by_time_.size(); }
   // Before its standing is written. False if it held none.
   bool release(const Job& job);
   // Another owner has the key now. Does nothing if the key has a different holder.

@@ -13,17 +13,16 @@ struct MovedRows {
   std::string name{};
   std::uint64_t generation = 0;
   Number last = 0;  // In the sender's stream.
-  bool paused = false;
 
   void fields(auto& f) {
     f.id(node).text(name, limits::kDurableNameBytes).number(generation);
-    f.number(last, kLastNumber).flag(paused);
+    f.number(last, kLastNumber);
   }
 };
 
 Bytes encode_moved_rows(const Line& line, const Page& page) {
-  MovedRows moved{line.name().node, line.name().name, line.head().generation, 0,
-                  line.head().paused};
+  if (line.head().paused) return {};  // The pause has begun during the read.
+  MovedRows moved{line.name().node, line.name().name, line.head().generation};
   Bytes rows;
   for (const Shelved& one : page.rows) {
     if (one.number <= line.head().tail - line.pending()) continue;  // It has left meanwhile.
@@ -37,9 +36,10 @@ Bytes encode_moved_rows(const Line& line, const Page& page) {
 }  // namespace
 
 // The events for this node's own registrations go to an inbox on the same disk, so they stay.
+// A paused stream stays too. The other store has one stream for all hosts, which must keep flowing.
 bool Relay::may_move(const Stream& stream) const {
   const LineName& name = stream.name();
-  return stream.pending() > 0 && running_ && name.node != config_.self &&
+  return stream.pending() > 0 && running_ && !stream.head().paused && name.node != config_.self &&
          registrations_.find(name.node, name.name) != nullptr && !unreadable_.contains(&stream);
 }
 
@@ -105,7 +105,6 @@ std::string Relay::take_events(Turn& turn, BytesView events) {
   if (registration == nullptr || registration->record.generation != moved.generation)
     return "it does not know the durable registration " + moved.name;
   for (const BytesView row : rows) registration->stream->append(turn, row);
-  if (moved.paused) registration->stream->pause(turn, true);
   return {};
 }
 

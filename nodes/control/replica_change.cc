@@ -207,8 +207,10 @@ Result<ReplicaSetInfo> ReplicaChange::follow_move(const std::vector<NodeId>& hos
   const auto step = [&]() -> Step {
     if (auto seen = move_.look({target_, kChangeAnswersWithin}, set_.info, hosts); !seen)
       return Pending(seen.error());
-    if (move_.left() < least) started_ = runtime::mono_now();
-    least = std::min(least, move_.left());
+    if (move_.knows_all_work() && move_.left() < least) {
+      started_ = runtime::mono_now();
+      least = move_.left();
+    }
     if (!wait) return Pending();
     if (!set_.has_primary()) return Pending(no_primary_error(set_.info));
     return move_.left() > 0 ? waiting_for(move_.awaited()) : Pending();
@@ -220,7 +222,7 @@ Result<ReplicaSetInfo> ReplicaChange::follow_move(const std::vector<NodeId>& hos
 }
 
 // Hosts that have lost their disks know nothing of their earlier set. Only the hosts that they join
-// can tell, so all of those must have answered.
+// can tell, so all of those must have answered. A host that was wiped looks like one that is new.
 Result<void> ReplicaChange::check_seeds(const std::vector<Host>& hosts) {
   const auto deadline = runtime::mono_now() + std::min(timeout_, kChangeAnswersWithin);
   for (auto host = hosts.begin(); host != hosts.end();) {
@@ -258,10 +260,8 @@ Result<std::vector<ReplicaChange::Host>> ReplicaChange::founders(
   const auto check_name = [&](const QueueView& known) {
     return check_set_name_is_free(survey_, known.owners, set_.info.name);
   };
-  const auto known = ask_owners();
-  if (auto free = known.and_then(check_name); !free) return fail(free.error());
-  // A cluster that remembers an offline store would also remember a set.
-  if (force || std::ranges::any_of(known->owners, &OwnerInfo::away)) return hosts;
+  if (auto free = ask_owners().and_then(check_name); !free) return fail(free.error());
+  if (force) return hosts;
   // A node that has answered meanwhile may know the name.
   return check_seeds(hosts)
       .and_then([this] { return look(); })

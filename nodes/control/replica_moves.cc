@@ -1,6 +1,7 @@
 #include "nodes/control/replica_moves.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "core/base/utf8.h"
 
@@ -10,26 +11,40 @@ Result<void> MoveWatch::look(const Line& ask, const ReplicaSetInfo& set,
                              const std::vector<NodeId>& hosts) {
   for (const ReplicaInfo& info : set.hosts) {
     if (std::ranges::count(hosts, info.id) == 0) continue;
-    Host host{printable(info.name)};
     const auto answer = ask(call::ReadReport{info.id});
     call::NodeReport report;
     if (!answer || !call::from_bytes(*answer, report)) {
-      return fail(Code::kUnreachable, "node " + host.name + " does not answer, so its earlier " +
-                                          "jobs may not be in the replica set " + set.name +
+      return fail(Code::kUnreachable, "node " + printable(info.name) + " does not answer, so its " +
+                                          "earlier jobs may not be in the replica set " + set.name +
                                           " yet; start that node, and repeat the call");
     }
-    if (!call::from_bytes(report.move, host.report)) {
-      host.warning = host.name + " runs release 0.3, so its waiting jobs may not be in the set " +
-                     "yet, and its durable events, failed jobs, unique keys and schedules stay " +
-                     "on its disk until you upgrade it";
-    } else if (host.report.to != set.id) {
-      host.report = {};
-      host.warning = host.name + " keeps its jobs outside the set, because of its option `owner`";
-    }
-    hosts_[info.id] = std::move(host);
+    record(set, info, report.move);
   }
   total_ = std::max(total_, left());
   return {};
+}
+
+void MoveWatch::record(const ReplicaSetInfo& set, const ReplicaInfo& info, BytesView report) {
+  Host& host = hosts_[info.id] = {printable(info.name)};
+  if (!call::from_bytes(report, host.report)) {
+    host.warning = host.name + " runs release 0.3, so its waiting jobs may not be in the set " +
+                   "yet, and its durable events, failed jobs, unique keys and schedules stay " +
+                   "on its disk until you upgrade it";
+    return;
+  }
+  if (host.report.to == set.id) return;
+  const std::string named = std::exchange(host.report, {}).named_owner;
+  if (named.empty() || named == set.name || NodeId::parse(named) == set.id) {
+    host.has_begun = false;
+    host.report.moving = 1;
+    host.report.awaited = "its work (it has not yet learned that the set is active)";
+  } else {
+    host.warning = host.name + " keeps its jobs outside the set, because of its option `owner`";
+  }
+}
+
+bool MoveWatch::knows_all_work() const {
+  return std::ranges::all_of(hosts_, [](const auto& one) { return one.second.has_begun; });
 }
 
 std::uint64_t MoveWatch::left() const {

@@ -18,8 +18,12 @@ class MoveWatch final {
  public:
   // Asks these hosts of `set` what they have yet to move. Fails if a host does not answer.
   Result<void> look(const Line& ask, const ReplicaSetInfo& set, const std::vector<NodeId>& hosts);
+  // Takes the answer of one host, which is an encoded MoveReport.
+  void record(const ReplicaSetInfo& set, const ReplicaInfo& info, BytesView report);
 
-  // These count jobs, durable events, schedules and queues.
+  // False while a host has yet to begin its move. The work of such a host counts as 1.
+  bool knows_all_work() const;
+  // These count jobs, durable events, unique keys, schedules and queues.
   std::uint64_t left() const;
   std::uint64_t total() const { return total_; }
   std::string awaited() const;  // For example "a to move queue mail".
@@ -31,6 +35,7 @@ class MoveWatch final {
     std::string name{};
     call::MoveReport report{};
     std::string warning{};  // Why this host's work does not move, or cannot be followed.
+    bool has_begun = true;
   };
 
   std::map<NodeId, Host> hosts_;

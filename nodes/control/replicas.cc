@@ -5,8 +5,13 @@
 namespace headrace {
 
 Result<ReplicaSetInfo> Replicas::create(const std::string& name,
-                                        const std::vector<std::string>& hosts, Millis timeout,
-                                        CreateSetOptions options) {
+                                        const std::vector<std::string>& hosts, Millis timeout) {
+  return create_with(name, hosts, {}, timeout);
+}
+
+Result<ReplicaSetInfo> Replicas::create_with(const std::string& name,
+                                             const std::vector<std::string>& hosts,
+                                             CreateSetOptions options, Millis timeout) {
   return control::ReplicaChange(target_, timeout).create(name, hosts, options);
 }
 
@@ -17,8 +22,13 @@ Result<std::vector<ReplicaSetInfo>> Replicas::list(Millis timeout) const {
 }
 
 Result<ReplicaSetInfo> Replicas::add(const std::string& name, const std::string& host,
-                                     Millis timeout, bool wait) {
-  return control::ReplicaChange(target_, timeout).add(name, host, wait);
+                                     Millis timeout) {
+  return add_with(name, host, {}, timeout);
+}
+
+Result<ReplicaSetInfo> Replicas::add_with(const std::string& name, const std::string& host,
+                                          AddHostOptions options, Millis timeout) {
+  return control::ReplicaChange(target_, timeout).add(name, host, options.wait);
 }
 
 Result<ReplicaSetInfo> Replicas::remove(const std::string& name, const std::string& host,

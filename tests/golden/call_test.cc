@@ -1,5 +1,6 @@
 // The bytes of calls and replies.
 #include "core/call/calls.h"
+#include "core/call/move_report.h"
 #include "core/call/queue_metrics.h"
 #include "core/context/node_advert.h"
 #include "core/wire/call.h"
@@ -132,6 +133,10 @@ TEST_CASE("A node's report and an owner's backlog have the bytes of the specific
   CHECK(check_call("call_read_report", call::ReadReport{kTwo}).node == kTwo);
   const call::NodeReport report{{{"a", 4, 3}}, {1000, 10, 100, true}, Micros{300}};
   CHECK(to_hex(call::to_bytes(report)) == to_hex(golden("report_body")));
+  const call::NodeReport with_move{.move = "x", .silent_seed = "e"};
+  CHECK(to_hex(call::to_bytes(with_move)) == to_hex(golden("report_with_move_body")));
+  const call::MoveReport move{kTwo, 3, "q", {"s"}, "o"};
+  CHECK(to_hex(call::to_bytes(move)) == to_hex(golden("move_report_body")));
   const QueueView view{.owners = {{kTwo, "two", true, 3, Micros{300}, {{"q", 3}}, Micros{1000}}}};
   CHECK(to_hex(call::to_body(view)) == to_hex(golden("owners_body")));
 }

@@ -1,4 +1,5 @@
 // The bytes of what is said of runs and queues.
+#include "core/engine/whereabouts.h"
 #include "core/event/question.h"
 #include "core/job/messages.h"
 #include "core/job_store/parcel.h"
@@ -97,6 +98,14 @@ TEST_CASE("A parcel has the bytes of the specification") {
   CHECK(std::tie(job->number, job->id, job->topic, job->payload) ==
         std::tuple(30U, kJob, "a.b", "x"));
   CHECK(to_hex(job::parcel_row(parcel.label, {job::pack_job(job, {})})) == to_hex(row));
+  const job::ParcelLabel ahead{
+      .from = kOne, .purpose = job::ParcelLabel::Purpose::kBequest, .queue = "q", .ahead = true};
+  CHECK(to_hex(call::to_bytes(ahead)) == to_hex(golden("parcel_label_ahead_body")));
+}
+
+TEST_CASE("A hold has the bytes of the specification") {
+  const Hold hold{kOne, kTwo, "q", {{30, true, "k", false}}};
+  CHECK(to_hex(call::to_bytes(hold)) == to_hex(golden("hold_body")));
 }
 
 TEST_CASE("Questions and verdicts have the bytes of the specification") {

@@ -25,6 +25,7 @@ TEST_CASE("Streams have the bytes of the specification") {
   same("stream_open_lost_jobs",
        outbox::Open{7, "/jobs", 1, 4, {{8, {7, 2}, {7, 4}, 2, {{7, 3, 4}}, 30, 12}}});
   same("stream_rows_jobs", outbox::Rows{7, "/jobs", 8, 2, 3, {7, 4}, 7, 0, "x", 30});
+  same("stream_rows_moved", outbox::Rows{7, "b", 8, 2, 3, {7, 4}, 7, 2, "", 0, true});
   same("stream_ack_jobs", outbox::Ack{7, "/jobs", 8, 1, 9, {7, 4}, 100, "", {}, {}, {}, 30});
 }
 

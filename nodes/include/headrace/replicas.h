@@ -59,6 +59,10 @@ struct CreateSetOptions {
   bool force = false;
 };
 
+struct AddHostOptions {
+  bool wait = true;  // As in CreateSetOptions, for the earlier work of the new host.
+};
+
 class Replicas {
  public:
   explicit Replicas(std::weak_ptr<CallTarget> target) : target_(std::move(target)) {}
@@ -67,12 +71,16 @@ class Replicas {
   // Does nothing if the set exists with these hosts. kInUse: the name or a host is taken.
   // kUnreachable: a node that the hosts join has never answered, so it may host such a set.
   Result<ReplicaSetInfo> create(const std::string& name, const std::vector<std::string>& hosts,
-                                Millis timeout = Millis{60000}, CreateSetOptions options = {});
+                                Millis timeout = Millis{60000});
+  Result<ReplicaSetInfo> create_with(const std::string& name, const std::vector<std::string>& hosts,
+                                     CreateSetOptions options, Millis timeout = Millis{60000});
   Result<std::vector<ReplicaSetInfo>> list(Millis timeout = Millis{5000}) const;  // By name.
 
-  // Adds a host, and waits until its copy is complete. `wait` is as in CreateSetOptions.
+  // Adds a host, and waits until its copy is complete and its earlier work is in the set.
   Result<ReplicaSetInfo> add(const std::string& name, const std::string& host,
-                             Millis timeout = Millis{600000}, bool wait = true);
+                             Millis timeout = Millis{600000});
+  Result<ReplicaSetInfo> add_with(const std::string& name, const std::string& host,
+                                  AddHostOptions options, Millis timeout = Millis{600000});
   // Removes a host, which may be offline. kInvalid: the other hosts would be no quorum. With
   // `force`, a running host whose set has no primary leaves the set without asking the others.
   Result<ReplicaSetInfo> remove(const std::string& name, const std::string& host,

@@ -5,6 +5,7 @@ import threading
 
 import headrace
 import pytest
+from processes import reserved_endpoint
 from replica_sets import DEADLINE, Cluster, cluster  # noqa: F401
 from waiting import wait_for
 
@@ -77,6 +78,19 @@ def test_wiped_hosts_get_no_second_set_with_the_same_name(cluster):  # noqa: F81
     assert "lost the data directory of a and b" in refused
     assert "replicas recover main --force" in refused
     assert cluster.info()["id"] == created["id"]
+
+
+def test_an_unrelated_offline_store_does_not_excuse_a_silent_seed(tmp_path):
+    with Cluster(tmp_path) as site:
+        site.start("a", "b")
+        site.run("job", "add", "idle", at=site["b"])
+        site["b"].stop()
+        site["a"].stop()
+        site["a"].start("--join", reserved_endpoint())
+        assert [owner["name"] for owner in site.json("queue", "list")["away"]] == ["b"]
+        refused = site.run("replicas", "create", "main", "a", "--timeout=1s", code=1).stderr
+        assert "where no node has answered" in refused
+        assert "pass --force" in refused
 
 
 def test_a_host_may_have_its_own_address_among_its_seeds(tmp_path):
