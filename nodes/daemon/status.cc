@@ -6,14 +6,11 @@
 
 #include "core/rows/hosts.h"
 #include "core/store/space.h"
+#include "nodes/daemon/status_single_disk.h"
 #include "nodes/daemon/status_troubles.h"
 
 namespace headrace::status {
 namespace {
-
-std::uint64_t unfinished_in(const JobFigures& figures) {
-  return figures.queued + figures.delayed + figures.active;
-}
 
 HostStatus host_of_node(const SurveyedNode& node, WallTime now) {
   const Member& member = node.member;
@@ -193,6 +190,8 @@ Status assess(const Survey& survey, const Criteria& criteria) {
   status.queues = queues_of(survey);
   count_durable_events(survey, status);
   status.troubles = find_troubles(survey, status.queues, criteria);
+  for (Trouble& found : find_single_disk_work(survey, criteria))
+    (found.severity == Severity::kOk ? status.notes : status.troubles).push_back(std::move(found));
   std::ranges::stable_sort(status.troubles, std::greater(), &Trouble::severity);
   if (!status.troubles.empty()) status.severity = status.troubles.front().severity;
   if (survey.schedules) status.schedules = count_schedules(*survey.schedules, status.troubles);

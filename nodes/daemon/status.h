@@ -76,6 +76,7 @@ struct Status {
   WallTime time{};
   Severity severity = Severity::kOk;
   std::vector<Trouble> troubles{};    // The critical ones come first.
+  std::vector<Trouble> notes{};       // Worth knowing, but no trouble. Their severity is kOk.
   std::vector<HostStatus> hosts{};    // Sorted by name.
   std::vector<QueueStatus> queues{};  // Sorted by name.
   std::vector<ReplicaSetStatus> replica_sets{};

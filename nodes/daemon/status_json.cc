@@ -100,6 +100,7 @@ Json status_json(const Status& status) {
               {"dead", status.durable_dead},
               {"complete", status.durable_known}}}};
   if (!status.replica_sets.empty()) json["replica_sets"] = json_list(status.replica_sets);
+  if (!status.notes.empty()) json["notes"] = json_list(status.notes);
   return json;
 }
 

@@ -18,10 +18,6 @@ constexpr Severity kWarning = Severity::kWarning, kCritical = Severity::kCritica
 // A busy node answers pings late, so a smaller difference may be an error of the measurement.
 constexpr Millis kLargestSkew{5'000};
 
-std::string count_of(std::uint64_t count, const std::string& noun) {
-  return std::to_string(count) + ' ' + noun + (count == 1 ? "" : "s");
-}
-
 std::string last_backup_sentence(const std::optional<Micros>& age) {
   return age ? "Its last backup was " + format_age(*age) + " ago." : "No backup of it is known.";
 }
@@ -61,22 +57,9 @@ class TroubleFinder final {
         {code, severity, std::move(subject), std::move(message), std::move(remedies)});
   }
 
-  std::string node_option() const {
-    return criteria_.node.empty() ? "" : " --node " + shell_word(criteria_.node);
-  }
-
   // A command that any node can serve.
   std::string command(const std::string& words) const {
-    return "headrace " + words + node_option();
-  }
-
-  // The name of an owner for a command, or its ID if another node has the same name.
-  std::string word_for(const OwnerInfo& owner) const {
-    const bool shared = std::ranges::count(survey_.owners, owner.name, &OwnerInfo::name) > 1 ||
-                        std::ranges::any_of(survey_.nodes, [&](const SurveyedNode& node) {
-                          return node.member.name == owner.name && node.member.id != owner.id;
-                        });
-    return shared ? owner.id.hex() : shell_word(owner.name);
+    return "headrace " + words + node_option(criteria_);
   }
 
   // An owner that could take over a queue: the node that was asked, if possible.
@@ -93,8 +76,8 @@ class TroubleFinder final {
   void suggest_new_home(const QueueStatus& queue, std::vector<Remedy>& remedies) const {
     if (const OwnerInfo* home = new_home()) {
       remedies.push_back(
-          {"To continue without its jobs",
-           command("queue move " + shell_word(queue.name) + ' ' + word_for(*home) + " --force")});
+          {"To continue without its jobs", command("queue move " + shell_word(queue.name) + ' ' +
+                                                   owner_word(survey_, *home) + " --force")});
     }
   }
 
@@ -149,7 +132,7 @@ class TroubleFinder final {
     remedies.push_back({hosts_a_set(owner)
                             ? "If it is gone for good, once it is out of its replica set"
                             : "If it is gone for good",
-                        command("host forget " + word_for(owner))});
+                        command("host forget " + owner_word(survey_, owner))});
     add("owner.offline", is_home || owner.unfinished != 0U ? kCritical : kWarning, owner.name,
         message + ' ' + last_backup_sentence(owner.last_backup), std::move(remedies));
   }
@@ -165,7 +148,7 @@ class TroubleFinder final {
           facts.at_stake += " It is the home of queue " + queue.name + ", which is stalled.";
       }
     }
-    facts.node_option = node_option();
+    facts.node_option = node_option(criteria_);
     for (Trouble& trouble : replica_troubles(survey_, set, facts))
       troubles_.push_back(std::move(trouble));
   }
@@ -435,6 +418,22 @@ class TroubleFinder final {
 };
 
 }  // namespace
+
+std::string count_of(std::uint64_t count, const std::string& noun) {
+  return std::to_string(count) + ' ' + noun + (count == 1 ? "" : "s");
+}
+
+std::string node_option(const Criteria& criteria) {
+  return criteria.node.empty() ? "" : " --node " + shell_word(criteria.node);
+}
+
+std::string owner_word(const Survey& survey, const OwnerInfo& owner) {
+  const bool shared = std::ranges::count(survey.owners, owner.name, &OwnerInfo::name) > 1 ||
+                      std::ranges::any_of(survey.nodes, [&](const SurveyedNode& node) {
+                        return node.member.name == owner.name && node.member.id != owner.id;
+                      });
+  return shared ? owner.id.hex() : shell_word(owner.name);
+}
 
 std::vector<Trouble> find_troubles(const Survey& survey, const std::vector<QueueStatus>& queues,
                                    const Criteria& criteria) {

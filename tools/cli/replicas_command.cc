@@ -2,11 +2,13 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <future>
 #include <iostream>
 
 #include "nodes/client/connection.h"
 #include "nodes/control/replica_change.h"
 #include "nodes/control/replica_checks.h"
+#include "nodes/daemon/status_single_disk.h"
 #include "tools/cli/commands.h"
 #include "tools/cli/job_filter.h"
 #include "tools/cli/reach.h"
@@ -105,7 +107,8 @@ void declare_replica_change(Options& options, const char* timeout) {
 }
 
 // Connects, and passes the change to `use`, which returns the exit code.
-int with_replica_change(const Options& options, const std::function<int(ReplicaChange&)>& use) {
+int with_replica_change(const Options& options,
+                        const std::function<int(ReplicaChange&, const Client&)>& use) {
   const auto timeout = options.duration("timeout");
   if (!timeout) return options.wrong(timeout.error().message);
   const auto client = reach(options);
@@ -116,7 +119,25 @@ int with_replica_change(const Options& options, const std::function<int(ReplicaC
     waiting.what.empty() ? display.clear() : display.show(waiting);
   };
   ReplicaChange change(client::connection_of(*client), *timeout, show);
-  return use(change);
+  return use(change, *client);
+}
+
+std::vector<status::Trouble> single_disk_work(const Options& options, const Client& client) {
+  const auto survey =
+      status::take_survey(client::connection_of(client), control::kReplicaAnswersWithin);
+  if (!survey)
+    return {{{}, {}, {}, "cannot look for work on one disk: " + survey.error().message, {}}};
+  return status::find_single_disk_work(*survey,
+                                       {.node = options.given("node") ? options.text("node") : ""});
+}
+
+ReplicaSetInfo with_warnings(ReplicaSetInfo set, const std::vector<status::Trouble>& found) {
+  for (const status::Trouble& one : found) {
+    std::string& text = set.warnings.emplace_back(one.message);
+    for (const status::Remedy& remedy : one.remedies)
+      text += ' ' + remedy.purpose + ": `" + remedy.command + '`';
+  }
+  return set;
 }
 
 int tell_replica_set(const Options& options, const Result<ReplicaSetInfo>& set) {
@@ -151,9 +172,17 @@ int run_replicas_create(const Arguments& arguments) {
   const auto hosts = options.all("hosts");
   if (auto valid = control::check_new_set(name, hosts); !valid)
     return options.wrong(valid.error().message);
-  return with_replica_change(options, [&](ReplicaChange& change) {
+  return with_replica_change(options, [&](ReplicaChange& change, const Client& client) {
     const CreateSetOptions how{.wait = !options.has("no-wait"), .force = options.has("force")};
-    return tell_replica_set(options, change.create(name, hosts, how));
+    auto set = change.create(name, hosts, how);
+    if (!set) return failure(set.error());
+    auto outside = single_disk_work(options, client);
+    // The change has already named what stays at the hosts.
+    std::erase_if(outside, [&](const status::Trouble& one) {
+      return one.severity == status::Severity::kOk &&
+             std::ranges::count(set->hosts, one.subject, &ReplicaInfo::name) > 0;
+    });
+    return tell_replica_set(options, with_warnings(*set, outside));
   });
 }
 
@@ -161,7 +190,8 @@ int run_replicas_list(const Arguments& arguments) {
   Options options(
       "replicas list", "[NAME] [OPTION...]",
       "Show each replica set, or only the set NAME, with the state of each host. LAG is the number "
-      "of commits by which a host trails the primary. The exit code is 1 if a set is not healthy.");
+      "of commits by which a host trails the primary. Warnings name the work that is on one disk. "
+      "The exit code is 1 if a set is not healthy.");
   options.rest("name");
   options.add()("timeout", text_value("DURATION")->default_value("5s"),
                 "Fail if the node does not answer within DURATION.");
@@ -175,6 +205,7 @@ int run_replicas_list(const Arguments& arguments) {
   if (!timeout) return options.wrong(timeout.error().message);
   const auto client = reach(options);
   if (!client) return ended(options, client.error());
+  auto outside = std::async(std::launch::async, [&] { return single_disk_work(options, *client); });
   const auto survey = control::survey_replicas(*client::connection_of(*client), *timeout);
   if (!survey) return failure(survey.error());
   const auto only = names.empty() ? nullptr : control::find_set(*survey, names.front());
@@ -184,10 +215,12 @@ int run_replicas_list(const Arguments& arguments) {
   for (const control::SurveyedSet& set : survey->sets) {
     if (*only != nullptr && *only != &set) continue;
     healthy &= set.info.state == "healthy";
-    sets.push_back(replica_set_json(set.info));
+    // Work on one disk belongs to no set, and is listed once.
+    const auto info = outside.valid() ? with_warnings(set.info, outside.get()) : set.info;
+    sets.push_back(replica_set_json(info));
     if (options.json()) continue;
     if (sets.size() > 1) std::cout << '\n';
-    print_replica_set(set.info, options.wide());
+    print_replica_set(info, options.wide());
   }
   if (options.json()) {
     std::cout << line(sets) << '\n';
@@ -210,7 +243,7 @@ int run_replicas_add(const Arguments& arguments) {
   declare_replica_change(options, "10m");
   options.example("headrace replicas add main dune");
   if (const auto code = options.parse(arguments)) return *code;
-  return with_replica_change(options, [&](ReplicaChange& change) {
+  return with_replica_change(options, [&](ReplicaChange& change, const Client&) {
     return tell_replica_set(
         options, change.add(options.text("name"), options.text("host"), !options.has("no-wait")));
   });
@@ -231,7 +264,7 @@ int run_replicas_remove(const Arguments& arguments) {
   declare_replica_change(options, "30s");
   options.example("headrace replicas remove main birch");
   if (const auto code = options.parse(arguments)) return *code;
-  return with_replica_change(options, [&](ReplicaChange& change) {
+  return with_replica_change(options, [&](ReplicaChange& change, const Client&) {
     const auto set =
         change.remove(options.text("name"), options.text("host"), options.has("force"));
     if (set && !options.json())
@@ -249,7 +282,7 @@ int run_replicas_promote(const Arguments& arguments) {
   declare_replica_change(options, "30s");
   options.example("headrace replicas promote main cedar");
   if (const auto code = options.parse(arguments)) return *code;
-  return with_replica_change(options, [&](ReplicaChange& change) {
+  return with_replica_change(options, [&](ReplicaChange& change, const Client&) {
     return tell_replica_set(options, change.promote(options.text("name"), options.text("host")));
   });
 }
@@ -276,7 +309,7 @@ int run_replicas_recover(const Arguments& arguments) {
         "a recovery loses the work that only the missing hosts have; if those hosts are lost for "
         "good, pass --force");
   }
-  return with_replica_change(options, [&](ReplicaChange& change) {
+  return with_replica_change(options, [&](ReplicaChange& change, const Client&) {
     return tell_replica_set(
         options, change.recover(options.text("name"), hosts.empty() ? "" : hosts.front()));
   });
@@ -303,7 +336,7 @@ int run_replicas_dissolve(const Arguments& arguments) {
     const auto deed = "dissolve " + cell(name) + ", and lose the results of its finished jobs";
     if (const auto code = confirm(options, deed)) return *code;
   }
-  return with_replica_change(options, [&](ReplicaChange& change) -> int {
+  return with_replica_change(options, [&](ReplicaChange& change, const Client&) -> int {
     if (auto done = change.dissolve(name, heir); !done) return failure(done.error());
     std::cout << (options.json() ? line(Json{{"name", name}, {"heir", heir}, {"dissolved", true}})
                                  : "dissolved " + cell(name))

@@ -198,7 +198,8 @@ std::string status_text(const status::Status& status, bool wide) {
   text += hosts_text(status.hosts, wide) + '\n';
   if (!status.replica_sets.empty()) text += replica_sets_text(status.replica_sets, wide) + '\n';
   text += queues_text(status.queues, wide);
-  return text + schedules_sentence(status.schedules) + '\n' + durable_sentence(status) + '\n';
+  text += schedules_sentence(status.schedules) + '\n' + durable_sentence(status) + '\n';
+  return status.notes.empty() ? text : text + "\nNotes:\n" + troubles_text(status.notes, wide);
 }
 
 }  // namespace headrace::cli

@@ -1,5 +1,7 @@
 """Nodes that keep their jobs in a replica set, or at an owner that they name."""
 
+import json
+import shlex
 import threading
 
 import headrace
@@ -69,3 +71,21 @@ def test_an_owner_is_found_by_its_name_at_a_new_address(tmp_path):
             for _ in range(2):
                 with headrace.Node(name="keeper", data=tmp_path / "keeper", **options) as keeper:
                     assert user.jobs.add("work", timeout=DEADLINE).info().owner == keeper.id
+
+
+def test_a_cluster_queue_outside_the_set_is_named_until_its_remedy_has_run(cluster):  # noqa: F811
+    cluster.run("queue", "set", "payments", "topics=pay.>", "scope=cluster", at=cluster["c"])
+    assert "cluster queue payments" in cluster.run("replicas", "create", "main", "a", "b").stderr
+    assert "cluster queue payments" in cluster.run("replicas", "list").stderr
+
+    def troubles():
+        return json.loads(cluster.run("status", "--json", code=None).stdout)["troubles"]
+
+    [trouble] = troubles()
+    assert (trouble["code"], trouble["subject"]) == ("queue.home_outside_set", "payments")
+    cluster.run(*shlex.split(trouble["remedies"][0]["command"])[1:5])
+    wait_for(lambda: troubles() == [], DEADLINE, troubles)
+
+    cluster.run("job", "add", "idle", at=cluster["c"])
+    [note] = cluster.json("status")["notes"]
+    assert note["message"].startswith("c has 1 unfinished job on one disk")

@@ -2,6 +2,7 @@
 // the others, and runs the suggested commands.
 #include "nodes/daemon/status.h"
 
+#include <algorithm>
 #include <catch2/catch.hpp>
 
 namespace headrace::status {
@@ -67,6 +68,26 @@ TEST_CASE("The node of a replica set is no host, and has no disk, clock or backu
   CHECK(status.hosts.size() == 3);
   REQUIRE(status.troubles.size() == 3);
   for (const Trouble& trouble : status.troubles) CHECK(trouble.subject != "main");
+}
+
+TEST_CASE("Work outside a replica set is a note, and changes no exit code") {
+  Survey survey = survey_with_set();
+  survey.nodes.back().queues = {{.name = "default", .figures = {.queued = 7}}};
+  SurveyedNode& old = add_owner(survey, "old");
+  CHECK(assess(survey, {}).notes.empty());
+
+  old.queues = {{.name = "default", .figures = {.queued = 2}}};
+  old.outbox.unrouted = 1;
+  survey.schedules = {{{.name = "nightly", .home = old.member.id}}};
+  const Status status = assess(survey, {});
+  CHECK(std::ranges::count(status.troubles, "old", &Trouble::subject) == 0);
+  REQUIRE(status.notes.size() == 1);
+  CHECK(
+      status.notes.front().message.starts_with("old has 2 unfinished jobs, 1 undelivered durable "
+                                               "event and the schedule nightly on one disk"));
+
+  survey.replica_sets.clear();
+  CHECK(assess(survey, {}).notes.empty());
 }
 
 TEST_CASE("A recovery is suggested only for a replica set without a quorum") {

@@ -96,11 +96,14 @@ TEST_CASE("a client dials again after a protocol error, on both lanes") {
   const ReservedPort reserved;
   const auto at = loopback(reserved);
   std::optional<ForeignServer> foreign(std::in_place, at.port);
-  auto client = std::move(ClientChannel::open(at).value());
-  REQUIRE(client.set_data_endpoint(at));
+  // Both lanes have one routing ID. At one port, the later connection would silence the earlier one.
+  const ReservedPort elsewhere;
+  const bool is_control = lane == Lane::kControl;
+  auto client = std::move(ClientChannel::open(is_control ? at : loopback(elsewhere)).value());
+  REQUIRE(client.set_data_endpoint(is_control ? loopback(elsewhere) : at));
   CHECK(client.connect(kDeadline).error().code == Code::kUnreachable);
   const auto end = std::chrono::steady_clock::now() + kDeadline;
-  while (foreign->refused() < 2) {
+  while (foreign->refused() < 1) {
     REQUIRE(std::chrono::steady_clock::now() < end);
     static_cast<void>(client.recv(Millis{10}));
   }
@@ -112,7 +115,8 @@ TEST_CASE("a client dials again after a protocol error, on both lanes") {
     static_cast<void>(client.send(lane, frame, Millis{0}));
     return !inbox.mail.empty();
   }));
-  CHECK(turn_until(node, inbox, [&] { return client.connect(Millis{10}).has_value(); }));
+  if (is_control)
+    CHECK(turn_until(node, inbox, [&] { return client.connect(Millis{10}).has_value(); }));
 }
 
 TEST_CASE("a DEALER whose first frame stays queued is given up, unless that would lose data") {
