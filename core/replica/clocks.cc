@@ -27,7 +27,7 @@ void Clocks::record(const Now& now, const NodeId& host, MonoTime asked_at,
                     const ClockReading& reading) {
   if (asked_at > now.mono || asked_at < now.mono - limits::kReplicaLateAfter) return;
   others_[host] = {offset_from(now, Millis{static_cast<Millis::rep>(reading.millis)}),
-                   reading.confirmed};
+                   reading.confirmed ? now.mono + limits::kReplicaLateAfter : MonoTime::min()};
 }
 
 std::optional<Clocks::Known> Clocks::known(const Now& now, const NodeId& host) const {
@@ -50,7 +50,7 @@ bool Clocks::is_wrong(const Now& now, const Config& config, const NodeId& host) 
   return std::ranges::any_of(config.members, [&](const Member& member) {
     const auto other = known(now, member.host);
     return member.voter && other && !clocks_agree(other->offset, clock->offset) &&
-           (other->confirmed || has_quorum_at(now, config, other->offset));
+           (now.mono < other->confirmed_until || has_quorum_at(now, config, other->offset));
   });
 }
 

@@ -31,7 +31,7 @@ class Clocks final {
  private:
   struct Known {
     Millis offset{};
-    bool confirmed = false;
+    MonoTime confirmed_until = MonoTime::min();  // The host has said that a quorum agrees.
   };
 
   std::optional<Known> known(const Now& now, const NodeId& host) const;

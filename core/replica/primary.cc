@@ -76,7 +76,9 @@ void Primary::end_turn() {
   if (disbanded_at_ != kNever) return;
   for (auto& [host, feed] : feeds_) {
     feed.pump();
-    node_reach_.expect(now, host, self_.node_is_open && feed.in_touch() && feed.sends_probes());
+    // A learner may not know the set's node yet.
+    const bool probes = feed.sends_probes() && self_.config().is_voter(host, feed.replica());
+    node_reach_.expect(now, host, self_.node_is_open && feed.in_touch() && probes);
   }
   if (had_wrong_clock_) static_cast<void>(transfer({}));
   if (!transfer_ || transfer_->told) return;
@@ -336,10 +338,12 @@ Result<void> Primary::check_quorum_stays(const Config& rest, const Member& leavi
                 [&](const auto& one) { return now >= one.second + kRepeatRemovalWithin; });
   const auto [request, is_new] = removals_.try_emplace(leaving.host, now);
   if (is_new) beat_at_ = now;
+  const bool needs_room = quorum_has_room();
   const auto has_quorum_since = [&](MonoTime since) {
     return rest.has_quorum([&](const Member& one) {
-      return is_self(one) ||
-             (feeds_.at(one.host).keeps_up() && feeds_.at(one.host).confirmed_at() >= since);
+      if (is_self(one)) return self_.room || !needs_room;
+      const Feed& feed = feeds_.at(one.host);
+      return feed.keeps_up() && feed.confirmed_at() >= since && (feed.has_room() || !needs_room);
     });
   };
   const bool in_touch = has_quorum_since(MonoTime::min());

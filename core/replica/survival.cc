@@ -62,9 +62,14 @@ unsigned survivable_losses(const ReplicaView& primary) {
   return static_cast<unsigned>(std::max(fewest_fatal - 1, 0));
 }
 
+bool is_opening(const ReplicaView& view) {
+  return view.state == ReplicaView::State::kElecting && view.term == 0;
+}
+
 bool is_intact(const ReplicaView& view) {
   using enum ReplicaView::State;
-  return view.state == kPrimary || view.state == kBackup || view.state == kElecting;
+  return !is_opening(view) &&
+         (view.state == kPrimary || view.state == kBackup || view.state == kElecting);
 }
 
 Result<const ReplicaView*> most_recent_log(const std::vector<const ReplicaView*>& survivors) {

@@ -23,6 +23,8 @@ std::vector<std::string> unreached_by(const call::ReplicaView& primary,
 // include a quorum of dependable hosts that all reach each other, and one with a correct clock.
 unsigned survivable_losses(const call::ReplicaView& primary);
 
+// Whether the host is still opening its replica, and so knows nothing of its log.
+bool is_opening(const call::ReplicaView& view);
 // Whether the host has opened its replica, and has found no damage.
 bool is_intact(const call::ReplicaView& view);
 // Of these views of one generation, the intact one with the most recent log. That log holds every

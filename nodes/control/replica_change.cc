@@ -5,6 +5,7 @@
 
 #include "core/base/shell_word.h"
 #include "core/base/utf8.h"
+#include "core/replica/survival.h"
 #include "core/rows/hosts.h"
 #include "core/wire/protocol_level.h"
 #include "nodes/control/owners.h"
@@ -420,6 +421,11 @@ ReplicaChange::Step ReplicaChange::begin_recovery(const std::string& name, Recov
   }
   if (quorum && runtime::mono_now() - started_ < kObstacleLasts)
     return waiting_for("an election, because a quorum of the hosts is online");
+  for (const ReplicaInfo& one : set_.info.hosts) {
+    const call::ReplicaView* view = survey_.view(one.id, set_.info.id);
+    if (name.empty() && view != nullptr && replica::is_opening(*view))
+      return waiting_for(printable(one.name) + " to open its replica");
+  }
   auto planned = plan_recovery(survey_, set_, name);
   if (!planned) return fail(planned.error());
   plan = std::move(*planned);

@@ -78,8 +78,9 @@ std::vector<std::string> possible_losses(const ReplicaSurvey& survey, const Repl
   if (!replica::is_intact(*own))
     warnings.push_back("the replica of " + name + " was damaged or restored, so it may lack work");
   if (!ahead.empty()) {
-    warnings.push_back(listed_names(ahead) + " had a more recent log than " + name +
-                       ", and the work in that log is not in the set; its files are kept");
+    warnings.push_back(
+        listed_names(ahead) + " had a more recent log than " + name +
+        ", so the set lacks that work; those hosts keep the files of their replicas");
   }
   return warnings;
 }

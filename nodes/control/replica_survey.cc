@@ -88,15 +88,19 @@ std::string in_whole_seconds(std::uint64_t millis) {
 }
 
 // What only the primary can tell about a host that has answered.
-std::string trouble_seen_by_primary(const ReplicaView& primary, const ReplicaView::Host& host) {
+std::string trouble_seen_by_primary(const ReplicaView& primary, const ReplicaView::Host& host,
+                                    const ReplicaView& own) {
   if (!host.other_set.empty()) return "it hosts the replica set " + host.other_set + " instead";
   if (host.full) return "its disk is full";
   if (!host.in_touch) return "the primary does not reach it";
   if (host.disk_wait_millis >= static_cast<std::uint64_t>(limits::kReplicaLateAfter.count()))
     return "its disk has not finished a write for " + in_whole_seconds(host.disk_wait_millis);
-  if (const auto names = replica::unreached_by(primary, host); !names.empty()) {
+  // The entries for a learner that catches up can delay the probes on a slow link.
+  const bool catches_up = !host.voter && own.state == ViewState::kBackup;
+  if (const auto names = replica::unreached_by(primary, host); !names.empty() && !catches_up) {
     return "data from " + listed_names(names) +
-           " does not reach it; check the firewalls for both of its ports, and the MTU";
+           " does not reach it in time; check the firewalls for both of its ports, the MTU and the "
+           "load of the network";
   }
   if (host.id == primary.primary) {
     if (primary.phase != call::SetPhase::kActive || primary.open) return {};
@@ -117,7 +121,7 @@ ReplicaInfo describe_set_host(const ReplicaSurvey& survey, const SurveyedSet& se
     info.state = state_of_host(set.view, host, *own);
     info.trouble = own->trouble;
     if (info.trouble.empty() && set.has_primary())
-      info.trouble = trouble_seen_by_primary(set.view, host);
+      info.trouble = trouble_seen_by_primary(set.view, host, *own);
   } else {
     info.trouble = trouble_of_offline_host(survey, set.view.name, host);
   }

@@ -197,6 +197,26 @@ TEST_CASE("A damaged primary hands over to an intact host, and keeps a vote that
   CHECK_FALSE(set[1].replica->ending());
 }
 
+TEST_CASE("A removal does not leave the quorum to a full disk") {
+  ThreeHosts set;
+  set.add(1);
+  set.add(2);
+  set[2].replica->set_room(false);
+  set.pass(Millis{500});
+  const auto refused = set.primary().remove(set.now(), host_id(1));
+  REQUIRE_FALSE(refused);
+  CHECK(refused.error().code == Code::kInvalid);
+}
+
+TEST_CASE("A learner that waits for its copy is not expected to reach the set's node") {
+  ThreeHosts set;
+  set.primary().set_node_open(true);
+  set[1].disk_hangs = true;
+  set.add(1);
+  set.pass(limits::kReplicaNodeUnreached);
+  CHECK_FALSE(set.primary().view().hosts.back().misses_node);
+}
+
 TEST_CASE("An entry is committed when two disks have it, even if neither is the primary's") {
   ThreeHosts set;
   set.add(1);

@@ -16,7 +16,8 @@ ReplicaView sound_view(std::uint64_t hosts) {
 }
 
 ReplicaView survivor_with_log(Term term, Index index) {
-  return {.state = ReplicaView::State::kElecting, .last_index = index, .last_term = term};
+  return {
+      .state = ReplicaView::State::kElecting, .term = 4, .last_index = index, .last_term = term};
 }
 
 }  // namespace
@@ -55,7 +56,8 @@ TEST_CASE("A recovery prefers a later term to a longer log") {
   auto damaged = survivor_with_log(4, 500);
   damaged.state = ReplicaView::State::kEmpty;
   CHECK(most_recent_log({&damaged, &longer}).value() == &longer);
-  CHECK(most_recent_log({&damaged}).value() == nullptr);
+  const ReplicaView opening{.state = ReplicaView::State::kElecting};
+  CHECK(most_recent_log({&damaged, &opening}).value() == nullptr);
 }
 
 TEST_CASE("A recovery does not guess whether the log of a host of release 0.3 is the most recent") {
