@@ -158,7 +158,7 @@ void PlaceHolds::release(const std::string& queue, const NodeId& at,
 
 void PlaceHolds::on_inherited(const job::Queue& queue, const NodeId& set) {
   if (queue.spec.cluster || queue.grouped == 0) return;
-  for (const NodeId& host : where_.hosts_of(set)) {
+  for (const NodeId& host : where_.users_of(set)) {
     if (host == self_) continue;
     Own& own = own_[{queue.spec.name, host}];
     write(own, {self_, host, queue.spec.name, own.hold.runs, set});

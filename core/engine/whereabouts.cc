@@ -107,6 +107,15 @@ std::vector<NodeId> Whereabouts::hosts_of(const NodeId& set) const {
   return hosts;
 }
 
+std::vector<NodeId> Whereabouts::users_of(const NodeId& set) const {
+  std::vector<NodeId> users;
+  for (const auto& member : members_.members()) {
+    const OwnerRole& role = owners_.role(member.id());
+    if (role.hosts == set || role.uses == set) users.push_back(member.id());
+  }
+  return users;
+}
+
 bool Whereabouts::takes_whole_stores(const NodeId& node) const {
   const auto lacks_feature = [this](const NodeId& one) {
     const auto bytes = members_.advert(one);

@@ -77,6 +77,7 @@ class Whereabouts final {
   bool has_begun_to_leave(const NodeId& node) const;  // in any life
   bool is_set(const NodeId& node) const { return owners_.is_set(node); }
   std::vector<NodeId> hosts_of(const NodeId& set) const;
+  std::vector<NodeId> users_of(const NodeId& set) const;  // Its hosts, and other stores.
   // False if the node, or a host at which it may run next, is known to lack Feature::kStoreMoves.
   bool takes_whole_stores(const NodeId& node) const;
   bool may_inherit(const NodeId& node) const;

@@ -1,6 +1,7 @@
 #include "core/replica/primary.h"
 
 #include <algorithm>
+#include <tuple>
 
 namespace headrace::replica {
 namespace {
@@ -219,7 +220,9 @@ Result<void> Primary::transfer(const NodeId& host) {
     if (!wanted || !self_.config().is_voter(id, feed.replica()) || !feed.has_caught_up() ||
         !feed.keeps_up() || self_.has_wrong_clock(id))
       continue;
-    const auto rank = [](const Feed& one) { return std::pair(one.has_room(), one.match()); };
+    const auto rank = [](const Feed& one) {
+      return std::tuple(!one.is_damaged(), one.has_room(), one.match());
+    };
     if (best != nullptr && rank(feed) <= rank(*best)) continue;
     best = &feed;
     to = id;

@@ -56,6 +56,12 @@ class Primary final {
     bool told = false;
   };
 
+  // A damaged member gives up its replica if the other voters store this entry in time.
+  struct Rebuild {
+    Index entry = 0;
+    MonoTime until = MonoTime::min();
+  };
+
   Index append(Entry entry);
   void change(Config config);
   Result<void> may_change() const;
@@ -64,8 +70,8 @@ class Primary final {
   void advance_commit();
   void tend_members();
   void tend_damage();
-  // Counts only the hosts that have answered a heartbeat of the time `since` or later.
-  bool quorum_works_without(const NodeId& host, MonoTime since = MonoTime::min()) const;
+  // Counts only the hosts that have synced the entry `stored`.
+  bool quorum_works_without(const NodeId& host, Index stored = 0) const;
   NodeId intact_successor() const;
   void beat();
   bool finds_divergence(const Head& head, const Body& reply) const;
@@ -84,8 +90,8 @@ class Primary final {
   MonoTime appended_at_{};
   bool had_wrong_clock_ = false;
   std::map<NodeId, MonoTime> removals_;  // When each pending removal was first requested.
-  std::map<NodeId, MonoTime> rebuilds_;  // Since when each rebuild has seemed safe.
-  std::optional<Member> removed_;        // To be told, once its removal is committed.
+  std::map<NodeId, Rebuild> rebuilds_;
+  std::optional<Member> removed_;  // To be told, once its removal is committed.
   std::optional<Transfer> transfer_;
   MonoTime disbanded_at_ = kNever;
 };

@@ -20,14 +20,17 @@ void Primary::tend_damage() {
   if (self_.turn.mono < beat_at_) return;
   for (auto& [host, feed] : feeds_) {
     // A copy that meets damage in the primary's files would end a second replica.
-    if (feed.damaged_since() > self_.intact_at || !feed.in_touch() || !quorum_works_without(host)) {
+    const bool can_copy =
+        feed.damaged_since() <= self_.intact_at && feed.in_touch() && feed.has_room();
+    if (!can_copy || !quorum_works_without(host)) {
       rebuilds_.erase(host);
       continue;
     }
-    // A host that has just died still counts as in touch, so the quorum must answer once more.
-    MonoTime& asked_at = rebuilds_.try_emplace(host, self_.turn.mono).first->second;
-    if (self_.turn.mono >= asked_at + limits::kReplicaLease) asked_at = self_.turn.mono;
-    if (feed.confirmed_at() < asked_at || !quorum_works_without(host, asked_at)) continue;
+    // A host whose process or disk has just failed still counts, so the quorum must store a new entry.
+    Rebuild& rebuild = rebuilds_[host];
+    if (self_.turn.mono >= rebuild.until)
+      rebuild = {propose({}), self_.turn.mono + limits::kReplicaLateAfter};
+    if (!quorum_works_without(host, rebuild.entry)) continue;
     rebuilds_.erase(host);
     feed.dismiss();
     self_.send(host, feed.replica(), Dismissal{Dismissal::Why::kReplaced});
@@ -47,12 +50,13 @@ bool Primary::may_keep_vote() const {
          (successor->sends_probes() || !quorum_works_without(self_.options.host));
 }
 
-bool Primary::quorum_works_without(const NodeId& host, MonoTime since) const {
+bool Primary::quorum_works_without(const NodeId& host, Index stored) const {
   return self_.config().has_quorum([&](const Member& member) {
-    if (member.host == host || is_self(member)) return member.host != host;
+    if (member.host == host) return false;
+    if (is_self(member)) return self_.synced.index >= stored;
     const Feed& feed = feeds_.at(member.host);
     return feed.has_caught_up() && feed.keeps_up() && !feed.is_dismissed() &&
-           feed.confirmed_at() >= since;
+           feed.match() >= stored;
   });
 }
 

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <bit>
+#include <utility>
 
 namespace headrace::replica {
 namespace {
@@ -72,9 +73,13 @@ bool is_intact(const ReplicaView& view) {
          (view.state == kPrimary || view.state == kBackup || view.state == kElecting);
 }
 
+bool has_found_damage(const ReplicaView& view) {
+  return std::ranges::any_of(view.hosts, &ReplicaView::Host::damaged);
+}
+
 Result<const ReplicaView*> most_recent_log(const std::vector<const ReplicaView*>& survivors) {
-  const auto end_of = [](const ReplicaView& view) {
-    return LogEnd{view.last_term, view.last_index};
+  const auto rank = [](const ReplicaView& view) {
+    return std::pair(LogEnd{view.last_term, view.last_index}, !has_found_damage(view));
   };
   const auto hides_term = [](const ReplicaView& view) {
     return view.last_term == 0 && view.last_index > 0;
@@ -87,7 +92,7 @@ Result<const ReplicaView*> most_recent_log(const std::vector<const ReplicaView*>
                   "a surviving host runs release 0.3, which does not tell how recent its log is; "
                   "upgrade that host, or name the host from which to recover");
     }
-    if (best == nullptr || end_of(*view) > end_of(*best)) best = view;
+    if (best == nullptr || rank(*view) > rank(*best)) best = view;
   }
   return best;
 }

@@ -25,10 +25,12 @@ unsigned survivable_losses(const call::ReplicaView& primary);
 
 // Whether the host is still opening its replica, and so knows nothing of its log.
 bool is_opening(const call::ReplicaView& view);
-// Whether the host has opened its replica, and has found no damage.
+// Whether the host has opened its replica, which therefore has a log.
 bool is_intact(const call::ReplicaView& view);
+// Whether the host, which is no primary, has found damage in a replica that still opens.
+bool has_found_damage(const call::ReplicaView& view);
 // Of these views of one generation, the intact one with the most recent log. That log holds every
-// acknowledged entry of the others. Null if none is intact. kInvalid if the logs cannot be compared,
+// acknowledged entry of the others. Of equal logs, one without damage is chosen. Null if none is intact. kInvalid if the logs cannot be compared,
 // because a host of release 0.3 does not report the term of its last entry.
 Result<const call::ReplicaView*> most_recent_log(
     const std::vector<const call::ReplicaView*>& survivors);

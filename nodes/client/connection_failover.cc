@@ -65,6 +65,7 @@ void Connection::keep_a_node() {
   if (!search_) {
     const auto now = Steady::now();
     const std::lock_guard lock(mutex_);
+    stalls_.stop_old_timers(now);
     if (!closing_ && next_search() <= now) begin_search();
     return;
   }

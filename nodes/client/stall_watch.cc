@@ -12,6 +12,7 @@ enum StallGroup : std::uint8_t { kAdds, kLookups, kRecords, kSearches };
 // Both count from the first repeat, a second after the call. A failover takes less time.
 constexpr Millis kCallStalls{3000};
 constexpr Millis kSearchStalls{9000};
+constexpr Millis kStallIsForgotten{30'000};
 constexpr std::size_t kSlowLinkBytesPerMilli = 256;
 constexpr unsigned kMostDoublings = 6;
 
@@ -39,6 +40,7 @@ void StallWatch::on_unanswered(Steady::time_point now, const call::Any& call, st
   Group& group = groups_[*index];
   const Millis transfer{static_cast<Millis::rep>(bytes / kSlowLinkBytesPerMilli)};
   group.since = std::min(group.since, now);
+  group.last = now;
   group.allowed =
       std::max(group.allowed, (*index == kSearches ? kSearchStalls : kCallStalls) + transfer);
 }
@@ -56,6 +58,13 @@ void StallWatch::on_moved(Steady::time_point now) {
 
 void StallWatch::stop_timers() {
   for (Group& group : groups_) group = {.moves = group.moves};
+}
+
+void StallWatch::stop_old_timers(Steady::time_point now) {
+  for (Group& group : groups_) {
+    if (now >= group.last + std::max(kStallIsForgotten, group.allowed))
+      group = {.moves = group.moves};
+  }
 }
 
 Steady::time_point StallWatch::due() const {

@@ -2,7 +2,8 @@
 //
 // Adds, lookups and other calls take different links and different paths through a node, so one
 // group can stall while the others are answered. Each group therefore has a timer of its own. An
-// answer in the group stops the timer. A call that times out does not stop the timer.
+// answer in the group stops the timer. A call that times out does not stop the timer, but half a
+// minute without an unanswered call does.
 //
 // The owner itself may be slow, and then no other node helps. So the time that a group may take
 // doubles with each move, until a call of the group is answered.
@@ -25,6 +26,7 @@ class StallWatch final {
   // The client has moved to another node.
   void on_moved(Steady::time_point now);
   void stop_timers();
+  void stop_old_timers(Steady::time_point now);
 
   // When the client should look for another node. time_point::max() means never.
   Steady::time_point due() const;
@@ -32,6 +34,7 @@ class StallWatch final {
  private:
   struct Group {
     Steady::time_point since = Steady::time_point::max();
+    Steady::time_point last{};  // When a call was last seen without an answer.
     Millis allowed{0};
     unsigned moves = 0;
 

@@ -75,12 +75,11 @@ std::vector<std::string> possible_losses(const ReplicaSurvey& survey, const Repl
             " had are lost, and jobs that were finished only there run again";
   }
   std::vector<std::string> warnings{text};
-  if (!replica::is_intact(*own))
+  if (!replica::is_intact(*own) || replica::has_found_damage(*own))
     warnings.push_back("the replica of " + name + " was damaged or restored, so it may lack work");
   if (!ahead.empty()) {
-    warnings.push_back(
-        listed_names(ahead) + " had a more recent log than " + name +
-        ", so the set lacks that work; those hosts keep the files of their replicas");
+    warnings.push_back(listed_names(ahead) + " had a better replica than " + name +
+                       ", so the set may lack work; those hosts keep the files of their replicas");
   }
   return warnings;
 }

@@ -174,9 +174,10 @@ class TroubleFinder final {
       add("replicas.set_aside", kWarning, name,
           name + " has set a replica aside, because its replica set was recovered or rolled back " +
               "at another host. The set may lack acknowledged jobs that this replica has.",
-          {{"To add its unfinished jobs to the set, on that host",
+          {{"To add its unfinished jobs to the set, on that host as the daemon's user",
             command_at(member, "store salvage " + shell_word(node.set_aside))},
-           {"To give these jobs up instead, on that host", "rm -r " + shell_word(node.set_aside)}});
+           {"To end this warning and keep the files, on that host",
+            "rm " + shell_word(node.set_aside + "/unsalvaged")}});
     }
     if (!member.has_store) return;
     if (member.clock_skew && std::chrono::abs(*member.clock_skew) >= kLargestSkew) {

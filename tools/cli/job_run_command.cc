@@ -141,7 +141,9 @@ Result<Node> join_as_worker(const Options& options, NodeOptions given, DaemonSig
                             const LogWriter& writer) {
   given.name = options.text_or_empty("name");
   given.listen = transport::complete_address(options.text_or_empty("listen"));
-  given.owner = options.text_or_empty("owner");
+  const auto client = client_options(options, {}, {});
+  if (!client) return fail(client.error());
+  given.owner = client->owner;
   given.lan = options.has("lan");
   if (const auto read = read_security(options, given); !read) return fail(read.error());
   const auto chosen = wait_for_daemon(options, given, signals, writer.log());

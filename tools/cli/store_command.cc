@@ -52,7 +52,7 @@ int run_store_backup(const Arguments& arguments) {
       "machine, while the node runs or is stopped. The copy holds all jobs, settings "
       "and registrations as they were at one moment. The copy of a replica set's host "
       "includes the replica, and so the set's jobs. The command waits until a running host "
-      "has caught up with its set, and fails if the host does not.\n\n"
+      "has caught up with its set, and warns if the host does not.\n\n"
       "Name the data directory with --data, --config or --node. The copy includes the "
       "node's private key and is the same node, so never run both. To use the copy, "
       "see \"headrace store restore\".");
@@ -61,7 +61,7 @@ int run_store_backup(const Arguments& arguments) {
   auto add = options.group("At a host of a replica set");
   add("timeout", text_value("DURATION")->default_value("10s"),
       "How long to wait for the host to catch up.");
-  add("allow-stale", "Make the backup even if the host does not catch up.");
+  add("require-fresh", "Make no backup, and exit with 1, if the host does not catch up.");
   options.reaches_node();
   options.example("headrace store backup /backup/monday --config /etc/headrace/node.toml");
   if (const auto code = options.parse(arguments)) return *code;
@@ -76,9 +76,9 @@ int run_store_backup(const Arguments& arguments) {
   using State = ReplicaFreshness::State;
   auto freshness = await_fresh_replica(*data, began, *patience);
   const auto check_fresh = [&]() -> Result<void> {
-    if (freshness.state != State::kBehind || options.has("allow-stale")) return {};
-    return fail(Code::kUnreachable, "no backup was made: " + freshness.warning() +
-                                        "; back up another host, or pass --allow-stale");
+    if (freshness.state != State::kBehind || !options.has("require-fresh")) return {};
+    return fail(Code::kUnreachable,
+                "no backup was made: " + freshness.warning() + "; back up another host");
   };
   if (const auto fresh = check_fresh(); !fresh) return failure(fresh.error());
   std::optional<BackupInfo> replica;

@@ -1,5 +1,8 @@
 #include "tools/cli/store_kept_replica.h"
 
+#include <sys/stat.h>
+#include <unistd.h>
+
 #include <algorithm>
 #include <utility>
 
@@ -50,6 +53,9 @@ NewJob kept_job_to_add(job::Job&& stored) {
 Result<std::unique_ptr<KeptReplica>> KeptReplica::open(const std::filesystem::path& directory) {
   if (std::error_code ignored; !std::filesystem::exists(directory / "db", ignored))
     return fail(Code::kInvalid, "there is no replica in " + directory.string());
+  // Files of another user would stand in the daemon's way, and root must not follow that user's links.
+  if (struct stat about{}; ::stat(directory.c_str(), &about) != 0 || about.st_uid != ::geteuid())
+    return fail(Code::kForbidden, "run this command as the user who owns " + directory.string());
   auto work = directory;
   work += ".salvaging";
   if (auto made = make_directory(work); !made) return fail(made.error());
@@ -86,7 +92,7 @@ Result<void> KeptReplica::copy_from(const std::filesystem::path& directory) {
     }
     summary_.set = config->set;
     summary_.name = config->name;
-    return job::mend_copy(rows).map([](const job::Mended&) {});
+    return job::mend_copy(rows).map([&](const job::Mended& jobs) { summary_.lost = jobs.lost; });
   });
   if (!repaired) return fail(repaired.error());
   summary_.superseded = hosting::was_superseded(directory);

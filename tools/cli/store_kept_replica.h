@@ -25,6 +25,7 @@ class KeptReplica final {
     std::uint64_t generation = 0;      // 0 if it cannot be read.
     bool superseded = false;           // The set has a newer generation.
     bool damaged = false;              // Jobs may be missing.
+    std::uint64_t lost = 0;            // Jobs of which only a trace is left.
     std::uint64_t durable_events = 0;  // That were waiting for their receivers.
   };
   struct UnfinishedJob {

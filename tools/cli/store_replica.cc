@@ -5,6 +5,7 @@
 #include "core/base/utf8.h"
 #include "core/base/words.h"
 #include "core/store/directory.h"
+#include "core/store/live_check.h"
 #include "nodes/replica/directory.h"
 #include "nodes/threads/clock.h"
 #include "tools/cli/command.h"
@@ -88,7 +89,12 @@ Result<std::optional<BackupInfo>> back_up_replica(const std::filesystem::path& d
   const auto made = back_up(from.replica(), to.replica(), leave_replica_rows);
   if (from.place() != place)
     return fail(Code::kStore, "the host replaced its replica during the backup; try again");
-  if (!made && damage) {
+  const auto has_damaged_files = [&] {
+    return !check_live_files(from.replica() / "db", [](std::size_t) { return true; })
+                .value_or("")
+                .empty();
+  };
+  if (!made && (damage || has_damaged_files())) {
     print_warning("the copy lacks the replica, which is damaged; back up another host of the set");
     return std::nullopt;
   }

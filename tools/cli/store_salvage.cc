@@ -213,6 +213,7 @@ void print_salvage(const Options& options, const KeptReplica::Summary& kept,
                            {"earlier", report.earlier},
                            {"duplicates", left_out_json(report.duplicates)},
                            {"failed", left_out_json(report.failed)},
+                           {"lost", kept.lost},
                            {"durable_events", kept.durable_events},
                            {"damaged", kept.damaged}})
               << '\n';
@@ -225,6 +226,7 @@ void print_salvage(const Options& options, const KeptReplica::Summary& kept,
   print_left_out("Jobs that could not be added", report.failed);
   if (kept.durable_events > 0)
     std::cout << "Waiting durable events, which cannot be added: " << kept.durable_events << '\n';
+  if (kept.lost > 0) std::cout << "Jobs that are too damaged to be read: " << kept.lost << '\n';
   if (kept.damaged) std::cout << "The replica is damaged, so further jobs may be lost.\n";
 }
 
@@ -235,11 +237,12 @@ int run_store_salvage(const Arguments& arguments) {
       "store salvage", "DIR [OPTION...]",
       "Add the unfinished jobs of a replica that its host has set aside to the replica set again. "
       "DIR is a directory replica.kept-TIME, which \"headrace status\" names. Run this on that "
-      "host's machine. A job that has finished since the replica last heard of it can run "
+      "host's machine, as the daemon's user. A job that has finished since the replica last heard "
+      "of it can run "
       "again.\n\n"
       "The jobs keep their IDs, payloads and options, and the order within each key. Their "
-      "attempts "
-      "and checkpoints start again. Finished jobs and durable events are not added. You can repeat "
+      "attempts and checkpoints start again. In a full queue with drop_oldest, they push newer "
+      "jobs out. Finished jobs and durable events are not added. You can repeat "
       "the command, which adds no job twice. The exit code is 1 if a job could not be added.");
   options.positional("dir");
   options.add()("any-owner",
@@ -268,7 +271,7 @@ int run_store_salvage(const Arguments& arguments) {
                     report.error().message + "; repeat the command to add the remaining jobs"});
   }
   print_salvage(options, summary, *report);
-  if (!report->failed.empty()) return kFailure;
+  if (!report->failed.empty() || summary.lost > 0) return kFailure;
   const auto cleared = hosting::mark_salvaged(directory);
   return cleared ? kDone : failure(cleared.error());
 }

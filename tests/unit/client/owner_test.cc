@@ -160,6 +160,10 @@ TEST_CASE("Each group of calls stalls by itself, and gets more time after a move
   watch.on_answered(call::GetJob{});
   watch.on_unanswered(now, call::AddJobs{}, 1'024'000);
   CHECK(watch.due() == now + seconds{7});
+  watch.stop_old_timers(now + seconds{29});
+  CHECK(watch.due() == now + seconds{7});
+  watch.stop_old_timers(now + seconds{30});
+  CHECK(watch.due() == client::Steady::time_point::max());
 }
 
 }  // namespace headrace

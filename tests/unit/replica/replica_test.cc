@@ -180,6 +180,19 @@ TEST_CASE("Damaged backups are rebuilt one at a time, and never at the cost of t
   CHECK(set.primary().config()->voters() == 3);
 }
 
+TEST_CASE("A damaged backup keeps its vote if the disk of the other backup has just hung") {
+  ThreeHosts set;
+  set.add(1);
+  set.add(2);
+  set[1].replica->set_damage(true, MonoTime::min());
+  set.pass(Millis{500});
+  set[2].disk_hangs = true;
+  set.primary().set_damage(false, set.now().mono);
+  set.pass(Millis{12'000});
+  CHECK_FALSE(set[1].replica->ending());
+  CHECK(set.primary().lease());
+}
+
 TEST_CASE("A damaged primary hands over to an intact host, and keeps a vote that the set needs") {
   ThreeHosts set;
   set.add(1);

@@ -53,6 +53,10 @@ TEST_CASE("A recovery prefers a later term to a longer log") {
   CHECK(most_recent_log({&longer, &later}).value() == &later);
   CHECK(most_recent_log({&later, &longer}).value() == &later);
 
+  auto flawed = later;
+  flawed.hosts = {{.damaged = true}};
+  CHECK(most_recent_log({&flawed, &later}).value() == &later);
+
   auto damaged = survivor_with_log(4, 500);
   damaged.state = ReplicaView::State::kEmpty;
   CHECK(most_recent_log({&damaged, &longer}).value() == &longer);
