@@ -318,9 +318,9 @@ int run_replicas_recover(const Arguments& arguments) {
 int run_replicas_dissolve(const Arguments& arguments) {
   Options options(
       "replicas dissolve", "NAME --heir NODE [OPTION...]",
-      "End the replica set NAME. The results of its finished jobs are lost. The set hands its "
-      "unfinished jobs and its cluster queues over to NODE, and its hosts use their own stores "
-      "again.");
+      "End the replica set NAME. The set hands its unfinished jobs, its failed jobs and its "
+      "cluster queues over to NODE, and its hosts use their own stores again. The other finished "
+      "jobs and their results are lost. If NODE runs release 0.3, the failed jobs are lost too.");
   options.positional("name");
   options.add()("heir", text_value("NODE"),
                 "The name or ID of the node that receives the jobs, for example a host. Required.")(
