@@ -35,7 +35,7 @@ PLANTS = {
     },
     "no lease: the primary goes on": {"return confirmed == kNever": "if (@) return kNever; $"},
     "no lease: the voters do not wait": {"const bool protects_lease =": "$ !@ &&"},
-    "a late host counts": {"&& !is_late(host);": "&& (@ || !is_late(host));"},
+    "a late host counts": {"!is_late(host);": "(@ || !is_late(host));"},
     "an unreached host counts": {"std::ranges::none_of(chosen, is_unreached)": "(@ || $)"},
     "a recovery compares lengths": {"LogEnd{view.last_term,": "LogEnd{@ ? 0 : view.last_term,"},
     "a wrong clock leads": {
