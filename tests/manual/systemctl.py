@@ -5,6 +5,7 @@ It runs the command lines of the real units in tools/debian, without their users
 """
 
 import contextlib
+import ctypes
 import os
 import re
 import select
@@ -16,11 +17,20 @@ from pathlib import Path
 
 from page import ROOT
 
+PIDFD_OPEN = 434
 STATE = Path(os.environ["HOME"]) / socket.gethostname()
 
 
 def settings(text):
     return dict(re.findall(r"(?m)^(\w+)=(.*)$", text))
+
+
+def open_process(pid):
+    """Like os.pidfd_open(), which the Python of conda-forge lacks."""
+    descriptor = ctypes.CDLL(None, use_errno=True).syscall(PIDFD_OPEN, pid, 0)
+    if descriptor < 0:
+        raise OSError(ctypes.get_errno(), "pidfd_open failed")
+    return descriptor
 
 
 def start(unit):
@@ -44,7 +54,7 @@ def start(unit):
             start_new_session=True,
         )
         (STATE / f"{unit}.pid").write_text(str(process.pid))
-        ended = os.pidfd_open(process.pid)
+        ended = open_process(process.pid)
         while ended not in select.select([notifications, ended], [], [])[0]:
             if b"READY=1" in notifications.recv(4096):
                 return
@@ -54,9 +64,10 @@ def start(unit):
 def stop(unit, how=signal.SIGTERM):
     file = STATE / f"{unit}.pid"
     with contextlib.suppress(FileNotFoundError, ProcessLookupError):
-        process = os.pidfd_open(int(file.read_text()))
+        pid = int(file.read_text())
+        process = open_process(pid)
         file.unlink()
-        signal.pidfd_send_signal(process, how)
+        os.kill(pid, how)
         select.select([process], [], [])
 
 

@@ -96,10 +96,11 @@ def test_the_error_of_a_redirection_says_where_to(daemon: Daemon) -> None:
         publish(daemon, "moved")
         wait_for(lambda: row(daemon, number)["failed"] == 1)
         assert len(seen) == 1
-    assert (
-        row(daemon, number)["error"]
-        == "the server answers 301: it redirects to https://***@new.test/***"
-    )
+    # Newer versions of libcurl drop the user and the password themselves.
+    assert row(daemon, number)["error"] in [
+        f"the server answers 301: it redirects to https://{user}new.test/***"
+        for user in ("***@", "")
+    ]
 
 
 def test_each_recipient_has_a_fate_of_its_own(daemon: Daemon) -> None:

@@ -61,6 +61,10 @@ def packages_asked_for(tmp_path, hidden, *options):
     for path in Path("/usr/include").iterdir():
         if path.name not in hidden:
             (system / "usr/include" / path.name).symlink_to(path)
+    headers = Path(sysconfig.get_path("include"))
+    if not (link := system / headers.relative_to("/")).exists():  # This Python is not Debian's.
+        link.parent.mkdir(parents=True, exist_ok=True)
+        link.symlink_to(headers)
     if "javascript" not in hidden:
         (system / "usr/share").symlink_to("/usr/share")
     command = ["cmake", "-G", "Ninja", "-S", ROOT, "-B", tmp_path / "build", "-DSKBUILD=2"]
