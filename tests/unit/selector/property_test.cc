@@ -1,5 +1,5 @@
 // Random selectors against a slow and plain model of them.
-#include <rapidcheck/catch.h>
+#include <rapidcheck.h>
 
 #include <cstdlib>
 
@@ -170,7 +170,7 @@ void more_cases() { setenv("RC_PARAMS", "max_success=1500", 0); }
 TEST_CASE("a selector answers as the model does, and so does its canonical form") {
   more_cases();
   std::array<int, 3> seen{};
-  rc::prop("answers agree", [&] {
+  const bool holds = rc::check("answers agree", [&] {
     const auto model = condition(5);
     const auto text = print(*model);
     RC_LOG() << text << "\n";
@@ -189,13 +189,14 @@ TEST_CASE("a selector answers as the model does, and so does its canonical form"
       ++seen[static_cast<std::size_t>(expected)];
     }
   });
+  CHECK(holds);
   for (const auto times : seen) CHECK(times > 300);
 }
 
 TEST_CASE("a text with anything changed in it is refused, or has a canonical form of its own") {
   more_cases();
   int refused = 0;
-  rc::prop("canonical or refused", [&] {
+  const bool holds = rc::check("canonical or refused", [&] {
     auto text = print(*condition(4));
     for (auto n = *rc::gen::inRange(1, 4); n > 0; --n) {
       const auto at = *rc::gen::inRange<std::size_t>(0, text.size());
@@ -216,5 +217,6 @@ TEST_CASE("a text with anything changed in it is refused, or has a canonical for
     RC_ASSERT(again->text() == selector->text());
     RC_ASSERT(test::answer(*again, params) == test::answer(*selector, params));
   });
+  CHECK(holds);
   CHECK(refused > 300);
 }

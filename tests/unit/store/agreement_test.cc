@@ -1,5 +1,5 @@
 // What store.h promises, asked of both stores, and both against each other over random histories.
-#include <rapidcheck/catch.h>
+#include <rapidcheck.h>
 
 #include <cstdlib>
 #include <vector>
@@ -133,13 +133,14 @@ class Pair {
 }  // namespace
 
 TEST_CASE("both stores agree with a plain map over any history of batches, snapshots and reopens") {
-  rc::prop("agreement", [](const Bytes& key) {
+  const bool holds = rc::check("agreement", [](const Bytes& key) {
     const auto history = *rc::gen::container<std::vector<Op>>(any_op());
     const test::TempDir directory;
     Pair pair(directory.path());
     for (const auto& op : history) pair.run(op);
     pair.compare(key);
   });
+  CHECK(holds);
 }
 
 TEST_CASE("a snapshot does not see later writes") {
