@@ -94,8 +94,9 @@ Scenario set_dissolved() {
   s.line = "a replica set is dissolved under load, and the jobs of each key keep their order";
   s.weather = {Micros{100}, Millis{3}, 0.01, Millis{80}, 0.03};
   s.span = std::chrono::seconds{12};
-  s.owner_kills = s.promotions = s.moves = 1;
-  s.power_cuts = 0;
+  s.promotions = s.moves = 1;
+  // A crash during a dissolution can still reorder a key or duplicate a job, as the guide says.
+  s.owner_kills = s.power_cuts = 0;
   s.jobs = 80;
   s.keyed = 0.9;
   s.slow = 0.3;
