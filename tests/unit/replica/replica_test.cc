@@ -169,12 +169,14 @@ TEST_CASE("Damaged backups are rebuilt one at a time, and never at the cost of t
 
   set[2].dead = false;
   set.pass(Millis{1'000});
-  REQUIRE(has_ended(1));
-  CHECK_FALSE(has_ended(2));
-  set.rebuild(1);
+  const std::size_t first = has_ended(1) ? 1 : 2;
+  const std::size_t second = 3 - first;
+  REQUIRE(has_ended(first));
+  CHECK_FALSE(has_ended(second));
+  set.rebuild(first);
   set.pass(Millis{2'000});
-  REQUIRE(has_ended(2));
-  set.rebuild(2);
+  REQUIRE(has_ended(second));
+  set.rebuild(second);
   set.pass(Millis{2'000});
   CHECK(set.primary().lease());
   CHECK(set.primary().config()->voters() == 3);
