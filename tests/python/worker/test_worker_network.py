@@ -1,6 +1,7 @@
 """A worker with other nodes: credentials, other machines, and an owner that restarts."""
 
 import os
+import resource
 import signal
 import sys
 from pathlib import Path
@@ -9,9 +10,15 @@ import credentials
 import headrace
 from sandbox import lan, machine  # noqa: F401 - fixtures
 from waiting import wait_for
-from worker_site import DEADLINE, LOOPBACK, site  # noqa: F401 - fixture
+from worker_site import COMMAND, DEADLINE, LOOPBACK, site  # noqa: F401 - fixture
 
 # ruff: noqa: F811 - the fixtures are arguments
+
+
+def test_a_worker_raises_its_limit_of_open_files(site):
+    worker, client = site.back_end(command=("prlimit", "--nofile=256:1000", *COMMAND))
+    for pid in worker.pid, client.jobs.add("site.pid").result(DEADLINE):
+        assert resource.prlimit(pid, resource.RLIMIT_NOFILE) == (1000, 1000)
 
 
 def test_the_processes_use_the_credential_of_their_worker(site):

@@ -16,6 +16,7 @@ from .._headrace import Error, Invalid, Node
 from . import logs
 from .channel import Assignment
 from .errors import UsageError, WorkerError
+from .file_limit import raise_file_limit
 from .loading import load_app
 from .nodes import open_node
 from .options import Options, parse
@@ -35,6 +36,7 @@ def run(
     """Runs a worker like `main()`. Calls `prepare` with the parent's node before any job runs."""
     try:
         options = read_options()
+        raise_file_limit()
         app = _load(options)
         logs.configure(options.log_level)
         _run(options, app, prepare)
