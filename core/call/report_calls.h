@@ -20,8 +20,14 @@ struct NodeReport {
     std::uint64_t total = 0, free = 0;
     std::uint64_t needed = 0;  // With this much free space, a full store accepts work again.
     bool full = false;         // The store refuses new work.
+    // The next two are reported only if the disk is nearly full, and not by release 0.3.
+    Bytes directory{};        // The data directory.
+    std::uint64_t store = 0;  // The size of the node's own store in that directory.
 
-    void fields(auto& f) { f.number(total).number(free).number(needed).flag(full); }
+    void fields(auto& f) {
+      f.number(total).number(free).number(needed).flag(full);
+      f.later(directory, Bytes{}).later(store, std::uint64_t{0});
+    }
   };
   struct Consumer {
     std::string topics{};

@@ -69,6 +69,9 @@ void JobService::serve(Ticket ticket, call::GetJob& call) {
 }
 
 void JobService::serve(Ticket ticket, call::FindJobs& call) {
+  // The caller knows only the workers that are still members.
+  for (const NodeId& node : parts_.owner->worker_names().matching(call.filter.worker))
+    call.query.workers.push_back(node);
   auto filter = job::Filter::make(std::move(call.filter), call.query);
   if (!filter) return router_.close_call(ticket, fail(filter.error()));
   const bool own = desk_.at(ticket).caller.kind == Caller::Kind::kProgram;

@@ -28,7 +28,7 @@ std::uint64_t Window::room() const {
     const auto ahead = report_sent != 0 && is_quick() ? kPacedAhead / interval : 0;
     most = std::min(most, slots + static_cast<std::uint64_t>(ahead));
   }
-  most = std::min(most, queue->spec.hwm);
+  most = std::min({most, queue->spec.hwm, slowdown.most_jobs()});
   if (full || health.paused() || held() >= most || share->held >= share->most) return 0;
   return std::min(most - held(), share->most - share->held);
 }

@@ -16,6 +16,7 @@
 #include "core/flow/window_sender.h"
 #include "core/job/queues.h"
 #include "core/job/reachability.h"
+#include "core/job/slowdown.h"
 #include "core/job/worker_health.h"
 #include "core/turn/turn.h"
 
@@ -67,6 +68,7 @@ struct Window {
   std::uint64_t report_sent = 0;
   MonoTime report_heard{};
   WorkerHealth health{};
+  Slowdown slowdown{};
   // The consumer may have been repaired, so it gets the jobs again that it refused under a lower token.
   std::uint64_t repaired_at = 0;
   MonoTime no_recalls_until{};  // for this consumer, which cannot run some of the jobs

@@ -366,6 +366,8 @@ void JobOwner::worker_invariants() const {
                        "A worker that has not tried a rerouted job is asked for credit.");
   }
   for (const auto& [key, window] : dispatcher_.all()) {
+    HEADRACE_INVARIANT(!window.slowdown.active() || next_resume_ != kNever,
+                       "The pause timer reviews each slowed worker.");
     if (!window.health.paused()) continue;
     HEADRACE_INVARIANT(next_resume_ <= window.health.paused_until(),
                        "The pause timer fires by the end of each pause.");

@@ -61,6 +61,7 @@ void JobOwner::log_resumed(Job& job, Dispatch& dispatch) {
 }
 
 void JobOwner::name_workers(JobInfo& info) const {
+  if (info.worker.empty() && info.consumer) info.worker = worker_names().find(*info.consumer);
   for (JobDelivery& delivery : info.delivery_log) {
     if (delivery.worker.empty()) delivery.worker = journal_.worker_names().find(delivery.node);
   }

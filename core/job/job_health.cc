@@ -1,5 +1,6 @@
 // Counts how each consumer's runs end, and pauses a consumer that fails while others succeed.
-// worker_health.h states the rule.
+// worker_health.h states the rule. Until there is such evidence, a consumer that fails at once is
+// slowed down, as slowdown.h describes.
 #include <algorithm>
 
 #include "core/base/shell_word.h"
@@ -8,6 +9,32 @@
 #include "core/rows/hosts.h"
 
 namespace headrace::job {
+namespace {
+
+constexpr std::size_t kShownError = 300;
+
+// Whether `other` is running a job, and could also run the jobs that `failing` fails. The short gap
+// between two of its jobs does not count.
+bool works_beside(const Window& failing, const Window& other, MonoTime now) {
+  return other.queue == failing.queue && other.in_service() && !other.slowdown.fails_quickly() &&
+         (other.held() > 0 || other.last_outcome + Slowdown::kReviewEvery > now) &&
+         other.feed->topics.matches(failing.health.last_topic());
+}
+
+void review_slowdown(Dispatcher& dispatcher, Window& window, MonoTime now) {
+  Slowdown& slowdown = window.slowdown;
+  const auto before = slowdown.most_jobs();
+  const auto works = [&](const auto& other) { return works_beside(window, other.second, now); };
+  slowdown.end_rest_if_due(now);
+  if (window.held() > 0 && now - window.left >= Slowdown::kQuick) {
+    slowdown.reset();  // Its job lasts, so its other slots need not wait for the outcome.
+  } else if (std::ranges::none_of(dispatcher.all(), works)) {
+    slowdown.lift();
+  }
+  if (slowdown.most_jobs() != before) dispatcher.changed(window);
+}
+
+}  // namespace
 
 std::string JobOwner::worker_name(const NodeId& node) const {
   const auto at = nodes_.find(node);
@@ -25,12 +52,15 @@ void JobOwner::count_outcome(Turn& turn, Window& window, const Job& job, const w
   if (kind == JobEnd::Kind::kOk) {
     if (health.paused()) announce_resume(turn, window, "one of its jobs has succeeded");
     health.on_success();
+    window.slowdown.reset();
     if (!failing_.empty()) witness_success(turn, window, job, done.token.number, failed_at);
     return;
   }
   health.on_failure(done.token.number, job.topic, done.error, done.may_pause,
                     failed_at.has_value());
   if (done.may_pause) failing_.insert(window.key);
+  // A job that the worker cannot run goes to another worker, so that failure does no harm.
+  if (done.may_pause && !done.cannot_run) slow_worker(turn, window, job, done);
   if (done.cannot_run && health.failures_in_a_row() == 1) {
     turn.note(LogCode::warning("job.worker_cannot_run"),
               "worker " + worker_name(window.key.node) + " cannot run job " + job.id.hex() + " (" +
@@ -63,6 +93,7 @@ void JobOwner::witness_success(Turn& turn, const Window& well, const Job& job, s
       continue;
     }
     other->health.on_success_elsewhere(run, failed_at == other->key.node);
+    other->slowdown.on_success_elsewhere();
     if (other->health.is_suspect() && has_tried(job.course->tried, *other)) {
       pause_worker(turn, *other);
     }
@@ -76,6 +107,34 @@ void JobOwner::pause_worker(Turn& turn, Window& window) {
   turn.note(LogCode::warning("job.worker_paused"), why_paused(window) + "; the pause ends in " +
                                                        format_duration(pause) + "; " +
                                                        how_to_resume(window));
+  recall_from(turn, window);
+}
+
+void JobOwner::slow_worker(Turn& turn, Window& window, const Job& job, const wire::JobDone& done) {
+  Slowdown& slowdown = window.slowdown;
+  if (!done.took || *done.took >= Slowdown::kQuick) return slowdown.reset();
+  slowdown.on_quick_failure();
+  if (!slowdown.fails_quickly() || window.feed == nullptr) return;
+  const auto works = [&](const Window* other) { return works_beside(window, *other, turn.mono); };
+  if (std::ranges::none_of(dispatcher_.windows_for(queues_.lane(job.lane).bundle), works)) {
+    return slowdown.lift();
+  }
+  if (!slowdown.has_rested()) {
+    turn.note(LogCode::warning("job.worker_slowed"),
+              "worker " + worker_name(window.key.node) + " is slowed down in queue " +
+                  window.queue->spec.name + ", because it failed " +
+                  std::to_string(window.health.failures_in_a_row()) +
+                  " jobs in a row while another worker is still running a job (" +
+                  printable(window.health.last_error(), kShownError) + ")");
+  }
+  const bool was_slowed = slowdown.active();
+  slowdown.rest(turn.mono);
+  next_resume_ = std::min(next_resume_, turn.mono + Slowdown::kReviewEvery);
+  if (!was_slowed) recall_from(turn, window);
+}
+
+// Gets back the jobs that the consumer has not begun.
+void JobOwner::recall_from(Turn& turn, Window& window) {
   dispatcher_.changed(window);
   Dispatcher::recall_all(turn, window);
   if (window.leaving == 0) return;
@@ -99,6 +158,9 @@ void JobOwner::end_pauses(Turn& turn) {
       window.health.end_pause();
     }
     next_resume_ = std::min(next_resume_, window.health.paused_until());
+    if (!window.slowdown.active()) continue;
+    review_slowdown(dispatcher_, window, turn.mono);
+    next_resume_ = std::min(next_resume_, turn.mono + Slowdown::kReviewEvery);
   }
 }
 
@@ -110,6 +172,7 @@ std::size_t JobOwner::resume_workers(Turn& turn, const NodeId& node) {
       ++resumed;
     }
     window->health.forgive();
+    window->slowdown.reset();
     window->repaired_at = journal_.numbers().next(Numbering::kDispatches);
     dispatcher_.changed(*window);
   }
@@ -117,7 +180,6 @@ std::size_t JobOwner::resume_workers(Turn& turn, const NodeId& node) {
 }
 
 std::string JobOwner::why_paused(const Window& window) const {
-  constexpr std::size_t kShownError = 300;
   return "worker " + worker_name(window.key.node) + " is paused in queue " +
          window.queue->spec.name + ", because it failed " +
          std::to_string(window.health.failures_in_a_row()) +

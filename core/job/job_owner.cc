@@ -214,7 +214,10 @@ void JobOwner::find(Turn& turn, Search search) {
       merge_found(*found, unstored_.list(filter, viewpoint(later), active_for(filter)), filter);
       found->end = end;
       found->refined = is_refined(filter.given(), filter.query());
-      if (filter.query().detail == JobQuery::Detail::kAll) tell_why(found->jobs);
+      if (filter.query().detail == JobQuery::Detail::kAll) {
+        tell_why(found->jobs);
+        for (JobInfo& job : found->jobs) name_workers(job);
+      }
     }
     done(later, std::move(found));
   };

@@ -201,6 +201,7 @@ class JobOwner final {
   void look(Turn& turn, const JobId& id, Seen seen, Look how = Look::kPlain);
   // Adds the names of the workers that to_info() knows only by their IDs.
   void name_workers(JobInfo& info) const;
+  const WorkerNames& worker_names() const { return journal_.worker_names(); }
   bool made(const JobId& id) const { return journal_.numbers().number_in(id) != 0; }
   // All queues, or `only` one in full. kNotFound.
   void view(Turn& turn, const std::string& only, Viewed done);
@@ -464,6 +465,8 @@ class JobOwner final {
   void witness_success(Turn& turn, const Window& well, const Job& job, std::uint64_t run,
                        const std::optional<NodeId>& failed_at);
   void pause_worker(Turn& turn, Window& window);
+  void slow_worker(Turn& turn, Window& window, const Job& job, const wire::JobDone& done);
+  void recall_from(Turn& turn, Window& window);
   void announce_resume(Turn& turn, Window& window, const char* why);
   void end_pauses(Turn& turn);
   std::string why_paused(const Window& window) const;

@@ -65,6 +65,20 @@ std::string_view WorkerNames::find(const NodeId& node) const {
   return at == entries_.end() ? std::string_view() : at->second.name;
 }
 
+std::vector<NodeId> WorkerNames::matching(std::string_view worker) const {
+  std::vector<NodeId> nodes;
+  if (worker.empty()) return nodes;
+  for (const auto& [node, entry] : entries_) {
+    const std::string_view name = entry.name;
+    const auto slash = name.find('/');
+    if (name == worker || (slash != std::string_view::npos &&
+                           (name.substr(0, slash) == worker || name.substr(slash + 1) == worker))) {
+      nodes.push_back(node);
+    }
+  }
+  return nodes;
+}
+
 void WorkerNames::write(Turn& turn) {
   if (!std::exchange(changed_, false)) return;
   for (const NodeId& node : std::exchange(forgotten_, {})) {

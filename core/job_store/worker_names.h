@@ -28,6 +28,8 @@ class WorkerNames final {
   void remember(const NodeId& node, std::string_view name, const IsPresent& is_present);
   // Returns an empty name for an unknown node.
   std::string_view find(const NodeId& node) const;
+  // The nodes that JobFilter::worker selects, by HOST/NAME or by either part.
+  std::vector<NodeId> matching(std::string_view worker) const;
   // Writes the changes since the last call into the turn's batch.
   void write(Turn& turn);
 

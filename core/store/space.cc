@@ -21,6 +21,16 @@ Result<DiskSpace> disk_space(const std::filesystem::path& path) {
   return DiskSpace{about.f_blocks * about.f_frsize, about.f_bavail * about.f_frsize};
 }
 
+std::uint64_t size_of_files(const std::filesystem::path& folder) {
+  std::uint64_t bytes = 0;
+  std::error_code unread, gone;
+  for (std::filesystem::directory_iterator at(folder, unread), end; !unread && at != end;
+       at.increment(unread)) {
+    if (const auto size = at->file_size(gone); !gone) bytes += size;
+  }
+  return bytes;
+}
+
 std::uint64_t nearly_full_below(std::uint64_t total) {
   constexpr std::uint64_t kLeast = 256 << 20, kMost = std::uint64_t{5} << 30;
   return std::clamp(total / 20, std::min(total / 5, kLeast), kMost);

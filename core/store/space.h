@@ -30,6 +30,8 @@ std::uint64_t nearly_full_below(std::uint64_t total);
 using SpaceProbe = std::function<Result<DiskSpace>(const std::filesystem::path&)>;
 
 Result<DiskSpace> disk_space(const std::filesystem::path& path);  // the SpaceProbe of real disks
+// The size of the files directly in `folder`. Files that cannot be read count as empty.
+std::uint64_t size_of_files(const std::filesystem::path& folder);
 
 class SpaceGuard final {
  public:

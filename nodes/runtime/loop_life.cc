@@ -102,7 +102,12 @@ PeerConfig Loop::peer_config(Incarnation incarnation) const {
     config.disk = [&store = setup.internal.store, data = setup.options.data] {
       const auto space = store.space(data).value_or(DiskSpace{});
       const auto reserve = std::min(store.reserve, space.total / 10);
-      return call::NodeReport::Disk{space.total, space.free, reserve + reserve / 4 + store.ballast};
+      call::NodeReport::Disk disk{space.total, space.free, reserve + reserve / 4 + store.ballast};
+      if (disk.free < std::max(disk.needed, nearly_full_below(disk.total))) {
+        disk.directory = data.native();
+        disk.store = size_of_files(data / "db");
+      }
+      return disk;
     };
     config.last_backup = [mark = BackupMark(setup.options.data)]() mutable { return mark.time(); };
   }

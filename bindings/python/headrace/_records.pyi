@@ -183,7 +183,7 @@ class JobInfo:
 
     @property
     def worker(self) -> str | None:
-        """For a job that has failed for good, the name of the node that ran it last."""
+        """The name of the node that runs the job or ran it last, if the owner knows it."""
 
     @property
     def delivery_log(self) -> list[JobDelivery]:

@@ -200,9 +200,9 @@ struct JobInfo {
   std::string why{};  // Why a QUEUED job is waiting, or an ACTIVE job has not reached its worker.
   // Ties the job to the request that caused it. Empty if the option was not set.
   std::string correlation_id{};
-  // For a job that has failed for good, the name of the node in `consumer`, as HOST/NAME for a
-  // worker that follows a daemon. The name is stored with the job, so it outlasts the worker. Empty
-  // for other jobs, and at an owner of an older release.
+  // The name of the node in `consumer`, as HOST/NAME for a worker that follows a daemon. The owner
+  // stores the name, so it outlasts the worker. Empty if the owner does not know the name. An owner
+  // of release 0.3 names only the worker of a job that has failed for good.
   std::string worker{};
   // The last 20 deliveries, oldest first, and then the active or successful delivery. A worker that
   // returns a prefetched job unstarted leaves no entry. Empty in lists, and at an owner of an older

@@ -94,6 +94,22 @@ def test_the_worker_and_the_retry_of_a_failed_job_survive_a_restart(tmp_path):
         assert "did you mean 'anvil'" in say(owner, "job count --worker anvl").stderr
 
 
+def test_the_worker_of_a_succeeded_job_is_named_and_found_after_a_restart(tmp_path):
+    with headrace.Node(data=tmp_path, name="anvil") as owner:
+        for host in ("birch", "cedar"):
+            tags = {"headrace.host": host}
+            with headrace.Node(name="render", tags=tags, join=[owner.endpoint]) as worker:
+                worker.consume(host, lambda job: None)
+                job = owner.jobs.add(host)
+                job.result(timeout=20)
+    with headrace.Node(data=tmp_path, name="anvil") as owner:
+        assert listed(owner, "--worker cedar") == listed(owner, "--worker cedar/render") == [job.id]
+        names = [one.worker for one in owner.jobs.find(worker="render")]
+        assert names == ["birch/render", "cedar/render"]
+        assert "cedar/render" in say(owner, "job list --worker cedar").stdout
+        assert listed(owner, "--worker ceda") == []
+
+
 def test_the_jobs_of_a_cluster_queue_are_found_from_any_node(tmp_path):
     with (
         headrace.Node(data=tmp_path / "a", name="anvil") as home,

@@ -9,7 +9,7 @@ enum class RunEnd { kSucceeds, kFails, kFailsUnpausably, kFailsAttempt, kCannotR
 constexpr Marks kOneAtATime{1, 0};
 
 // The consumer ends its first job as a command worker does. Returns that job.
-JobId end_run(OwnerWorld& w, TestConsumer& consumer, RunEnd how) {
+JobId end_run(OwnerWorld& w, TestConsumer& consumer, RunEnd how, Micros took = Slowdown::kQuick) {
   REQUIRE_FALSE(consumer.held.empty());
   const Arrived run = consumer.held.front();
   consumer.held.erase(consumer.held.begin());
@@ -19,6 +19,7 @@ JobId end_run(OwnerWorld& w, TestConsumer& consumer, RunEnd how) {
   wire::JobDone done;
   done.token = run.item.token;
   done.job_number = run.item.job_number;
+  done.took = took;
   if (how != RunEnd::kSucceeds) {
     const bool retries = how == RunEnd::kFailsAttempt;
     done.end = static_cast<std::uint8_t>(retries ? JobEnd::Kind::kFail : JobEnd::Kind::kGiveUp);
@@ -51,6 +52,20 @@ struct BrokenFarm {
     const JobId id = w.add(std::move(job));
     REQUIRE(end_run(w, broken, RunEnd::kCannotRun) == id);
     return id;
+  }
+  // The broken worker fails its jobs at once, until it gets no more. Returns their number.
+  std::size_t fail_at_once(RunEnd how = RunEnd::kFails) {
+    std::size_t failed = 0;
+    for (; !broken.held.empty(); ++failed) end_run(w, broken, how, Millis{5});
+    return failed;
+  }
+  std::size_t fail_for(std::chrono::seconds time) {
+    std::size_t failed = 0;
+    for (; time.count() > 0; --time) {
+      w.advance(std::chrono::seconds{1});
+      failed += fail_at_once();
+    }
+    return failed;
   }
   std::uint64_t paused() const { return w.owner->counts().paused_workers; }
 };
@@ -244,6 +259,49 @@ TEST_CASE_METHOD(BrokenFarm, "a worker is paused if it fails the retries that an
   CHECK(paused() == 1);
 }
 
+TEST_CASE_METHOD(BrokenFarm, "a worker that fails at once is slowed down beside a busy worker") {
+  w.add_many(std::vector(80, spec()));
+  REQUIRE(fail_at_once() == limits::kFailuresBeforePause);
+  CHECK_THAT(w.log().notes.back(), Catch::Contains("is slowed down"));
+
+  SECTION("its rests double up to a minute") {
+    CHECK(fail_for(std::chrono::seconds{1 + 2 + 4 + 8 + 16 + 32}) == 6);
+    CHECK(fail_for(std::chrono::minutes{2}) == 2);
+  }
+  SECTION("its rests grow longer once the other worker has succeeded") {
+    end_run(w, well, RunEnd::kSucceeds);
+    CHECK(fail_for(std::chrono::seconds{1 + 2 + 4 + 8 + 16 + 32 + 64 + 127}) == 7);
+  }
+  SECTION("a success ends the slowdown") {
+    w.advance(std::chrono::seconds{1});
+    end_run(w, broken, RunEnd::kSucceeds);
+    CHECK(fail_at_once() == limits::kFailuresBeforePause);
+  }
+  SECTION("a job that lasts ends the slowdown") {
+    for (int i = 0; i < 12; ++i) w.advance(std::chrono::seconds{1});
+    CHECK(fail_at_once() == limits::kFailuresBeforePause);
+  }
+  SECTION("a resumed host returns to full speed") {
+    w.owner->resume_workers(w.now, broken.node);
+    w.settle();
+    CHECK(fail_at_once() == limits::kFailuresBeforePause);
+  }
+  SECTION("the worker is not slowed down once it is alone") {
+    CHECK(fail_for(std::chrono::seconds{7}) == 3);
+    w.owner->set_consumers(w.now, well.node, well.life, {});
+    CHECK(fail_for(std::chrono::seconds{1}) >= 67);
+  }
+  SECTION("bad jobs do not wait when the other worker fails them too") {
+    while (!well.held.empty()) end_run(w, well, RunEnd::kFails, Millis{5});
+    CHECK(w.owner->counts().waiting == 0);
+  }
+}
+
+TEST_CASE_METHOD(BrokenFarm, "a worker is not slowed down against its will, or for no gain") {
+  w.add_many(std::vector(30, spec()));
+  CHECK(fail_at_once(GENERATE(RunEnd::kFailsUnpausably, RunEnd::kCannotRun)) == 30);
+}
+
 TEST_CASE("a batch of bad jobs pauses nobody, however the workers share it") {
   const auto bad_end = GENERATE(RunEnd::kFails, RunEnd::kFailsAttempt, RunEnd::kCannotRun);
   const auto seed = GENERATE(range(1U, 7U));
@@ -258,7 +316,7 @@ TEST_CASE("a batch of bad jobs pauses nobody, however the workers share it") {
     w.advance(Millis{1});
     TestConsumer& worker = *workers.at(random.chance(0.6) ? seed % 3 : random.below(3));
     if (worker.held.empty()) continue;
-    end_run(w, worker, bad.contains(worker.job().item.id) ? bad_end : RunEnd::kSucceeds);
+    end_run(w, worker, bad.contains(worker.job().item.id) ? bad_end : RunEnd::kSucceeds, Millis{1});
     REQUIRE(w.owner->counts().paused_workers == 0);
   }
   CHECK(w.owner->counts().unsuccessful == bad.size());
