@@ -118,10 +118,22 @@ void Scheduler::forget(const std::string& name) {
   marks_.erase(name);
 }
 
-bool Scheduler::is_orphan(const Now& now, const Entry& entry) const {
+bool Scheduler::is_undeclared(const Now& now, const Entry& entry) const {
   return entry.record.declarer.kind != DeclaredBy::kPerson &&
          now.mono - entry.declared_at > kDeclaredWithin &&
          !declared_.anywhere(name_hash(entry.name()));
+}
+
+// An offline daemon still has its file, until it retires or is forgotten.
+bool Scheduler::awaits_its_daemon(const Entry& entry) const {
+  const Declarer& by = entry.record.declarer;
+  return by.kind == DeclaredBy::kFile && by.node != self_ && !exchange_.is_there(by.node) &&
+         !settings_.is_retired(by.node) &&
+         settings_.table().all().contains(std::string(kStoreNames) + by.node.hex());
+}
+
+bool Scheduler::is_orphan(const Now& now, const Entry& entry) const {
+  return is_undeclared(now, entry) && !awaits_its_daemon(entry);
 }
 
 // --- Who fires.
@@ -155,6 +167,9 @@ bool Scheduler::fires_alone(const Record& record) const {
 }
 
 void Scheduler::assign(const Now& now, Entry& entry) {
+  // A daemon that has returned needs a moment to define its schedules again.
+  const bool awaits = awaits_its_daemon(entry);
+  if (std::exchange(entry.awaited_daemon, awaits) && !awaits) entry.declared_at = now.mono;
   const auto home = port_.successor(entry.record.home);
   if (home != self_ && !exchange_.is_there(home) && !away_.contains(home)) {
     const auto until = absent_.try_emplace(home, now.mono + kMetWithin).first->second;

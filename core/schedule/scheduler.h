@@ -98,6 +98,7 @@ class Scheduler final {
     bool informed = false;  // of what others have fired
     bool firing = false;    // and not done with that
     bool told_orphan = false;
+    bool awaited_daemon = false;      // when its role was last assigned
     std::optional<WallTime> wakes{};  // as in timers_
     WallTime catches_up{};            // all times through this one
     MonoTime declared_at{};
@@ -117,6 +118,8 @@ class Scheduler final {
   void doubt();
   bool hear(const Mark& told);
   void heard_by(const NodeId& node, std::uint64_t serial);
+  bool is_undeclared(const Now& now, const Entry& entry) const;
+  bool awaits_its_daemon(const Entry& entry) const;
   bool is_orphan(const Now& now, const Entry& entry) const;
 
   // scheduler_clock.cc

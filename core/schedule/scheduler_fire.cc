@@ -92,7 +92,7 @@ std::optional<WallTime> Scheduler::expiry_of(const Now& now, const Entry& entry,
                                              WallTime due) const {
   const ScheduleDefinition& definition = entry.record.definition;
   if (definition.catch_up != CatchUp::kNone) return {};
-  if (entry.role != Role::kStandIn && !is_orphan(now, entry)) return {};
+  if (entry.role != Role::kStandIn && !is_undeclared(now, entry)) return {};
   const auto job = to_spec(definition).job;
   if (!job || port_.has_consumer(job->topic)) return {};
   return entry.times->missed_after(due);
@@ -105,8 +105,8 @@ void Scheduler::warn(Turn& turn, Entry& entry) {
       LogCode::warning("schedule.orphaned"),
       "schedule " + entry.name() +
           " is orphaned but keeps firing: " + describe(entry.record.declarer) +
-          " defined it, but no running node does; to stop it, run `headrace schedule remove " +
-          entry.name() + "`");
+          " defined it, but no running node does; if that source will not define it again, run " +
+          "`headrace schedule remove " + entry.name() + "`");
 }
 
 // The job may have to be looked up first, and anything may happen meanwhile.

@@ -187,6 +187,23 @@ def test_a_schedule_of_two_files_is_ended_by_the_last_that_drops_it(tmp_path):
             wait_for(lambda: names(a) == ["b"])
 
 
+def test_the_schedule_of_an_offline_daemon_is_no_orphan_until_the_daemon_is_forgotten(
+    node, tmp_path
+):
+    (tmp_path / "b").mkdir()
+    options = with_file(tmp_path / "b", table("of-file"))
+    with Daemon(*options, "--name", "b", "--join", node.endpoint) as daemon:
+        wait_for(lambda: names(node) == ["of-file"])
+        # The schedule of a program that ends later shows when the time for an orphan has come.
+        with headrace.Node(join=[node.endpoint]) as program:
+            program.schedules.set("of-program", NEVER_SOON, job="work")
+            daemon.stop()
+    wait_for(lambda: "of-program" in names(node) and node.schedules["of-program"].info().orphan)
+    assert not node.schedules["of-file"].info().orphan
+    say(node, "host forget b --yes")
+    wait_for(lambda: node.schedules["of-file"].info().orphan)
+
+
 def test_a_schedule_that_was_removed_does_not_come_back_from_the_same_file(tmp_path):
     options = with_file(tmp_path, table("nightly") + table("weekly"))
     with Daemon(*options) as node:
