@@ -19,6 +19,7 @@
 #include "bindings/python/replicas.h"
 #include "bindings/python/settings.h"
 #include "bindings/python/supervised_node.h"
+#include "bindings/python/worker_service.h"
 
 namespace {
 
@@ -65,6 +66,7 @@ PYBIND11_MODULE(_headrace, module) {
   bind_node(module);
   bind_client(module);
   bind_supervised_node(module);
+  bind_worker_service(module);
   close_classes(module);
   apply_docstrings(module);
   explain_refusals(module);

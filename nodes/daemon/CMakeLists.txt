@@ -1,14 +1,25 @@
-# What the program `headrace node` adds to a node: kept registrations and their actions. No library
-# that is installed needs it, so tools/ adds this folder.
-find_package(nlohmann_json REQUIRED)
-headrace_pkg_config(libcurl libcurl>=7.85)
+# What the program `headrace node` adds to a node. No library that is installed needs it.
 find_package(Boost 1.74 CONFIG REQUIRED)  # the headers of Beast
 
-file(GLOB sources CONFIGURE_DEPENDS *.cc)
-add_library(headrace_daemon STATIC ${sources})
+# The HTTP endpoints and the notifications for systemd. The Python module links this library for `headrace worker`, so
+# it must need nothing from headrace_daemon, whose libcurl would slow down every import.
+file(GLOB service_sources CONFIGURE_DEPENDS http_*.cc monitor.cc readiness*.cc scrape.cc service_manager.cc)
+add_library(headrace_service STATIC ${service_sources})
 # Beast is slow to compile, so a change to another source should not compile it again.
-headrace_groups(headrace_daemon KIND cold ALONE http_message.cc)
-target_include_directories(headrace_daemon PUBLIC ${PROJECT_SOURCE_DIR})
+headrace_groups(headrace_service KIND cold ALONE http_message.cc)
+target_include_directories(headrace_service PUBLIC ${PROJECT_SOURCE_DIR})
+target_link_libraries(headrace_service PUBLIC headrace::node PRIVATE Boost::headers ZLIB::ZLIB headrace_warnings)
+if(NOT HEADRACE_TOOLS)
+  return()
+endif()
+
+# Kept registrations and their actions, and the status of a cluster.
+find_package(nlohmann_json REQUIRED)
+headrace_pkg_config(libcurl libcurl>=7.85)
+file(GLOB sources CONFIGURE_DEPENDS *.cc)
+list(REMOVE_ITEM sources ${service_sources})
+add_library(headrace_daemon STATIC ${sources})
+headrace_groups(headrace_daemon KIND cold)
 target_link_libraries(headrace_daemon
-  PUBLIC headrace::node headrace::client headrace_database_drivers nlohmann_json::nlohmann_json
+  PUBLIC headrace_service headrace::client headrace_database_drivers nlohmann_json::nlohmann_json
   PRIVATE Boost::headers PkgConfig::libcurl ZLIB::ZLIB headrace_warnings)

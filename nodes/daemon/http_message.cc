@@ -1,15 +1,14 @@
 #include "nodes/daemon/http_message.h"
 
-#include <curl/curl.h>
 #include <zlib.h>
 
 #include <algorithm>
 #include <boost/beast/http/empty_body.hpp>
 #include <boost/beast/http/parser.hpp>
+#include <charconv>
 #include <cstdint>
 #include <limits>
 #include <memory>
-#include <new>
 #include <set>
 #include <utility>
 
@@ -19,13 +18,18 @@ namespace {
 namespace http = boost::beast::http;
 using HeadParser = http::request_parser<http::empty_body>;
 
+// A percent sign without two hexadecimal digits stays as it is.
 std::string percent_decoded(std::string_view text) {
-  if (text.empty()) return {};  // With a length of zero, libcurl would look for a null byte.
-  int size = 0;
-  const std::unique_ptr<char, void (*)(void*)> decoded(
-      curl_easy_unescape(nullptr, text.data(), static_cast<int>(text.size()), &size), curl_free);
-  if (!decoded) throw std::bad_alloc();
-  return {decoded.get(), static_cast<std::size_t>(size)};
+  std::string decoded;
+  while (!text.empty()) {
+    unsigned char byte = 0;
+    const bool is_escape =
+        text.size() >= 3 && text.front() == '%' &&
+        std::from_chars(text.data() + 1, text.data() + 3, byte, 16).ptr == text.data() + 3;
+    decoded += is_escape ? static_cast<char>(byte) : text.front();
+    text.remove_prefix(is_escape ? 3 : 1);
+  }
+  return decoded;
 }
 
 // Removes the first part and its separator from `text`, and returns that part.
@@ -49,7 +53,7 @@ std::multimap<std::string, std::string> parse_query(std::string text) {
   return query;
 }
 
-std::string only_header(const HeadParser::value_type& message, http::field name) {
+std::string only_header(const HeadParser::value_type& message, const char* name) {
   return message.count(name) == 1 ? std::string(message[name]) : "";
 }
 
@@ -57,9 +61,9 @@ HttpRequest request_of(const HeadParser::value_type& message) {
   std::string_view whole(message.target().data(), message.target().size());
   auto target = take_until(whole, '#');
   const auto path = take_until(target, '?');
-  return {message.method() == http::verb::post, percent_decoded(path),
-          parse_query(std::string(target)), only_header(message, http::field::host),
-          only_header(message, http::field::authorization)};
+  return {message.method() == http::verb::post,  percent_decoded(path),
+          parse_query(std::string(target)),      only_header(message, "Host"),
+          only_header(message, "Authorization"), only_header(message, "Headrace-Token")};
 }
 
 std::optional<HttpResponse> refusal_of(const HeadParser& parser, boost::beast::error_code error,

@@ -33,9 +33,10 @@ struct HttpRequest {
   bool is_post = false;                             // Otherwise the method is GET or HEAD.
   std::string path{};                               // Decoded, and without the query.
   std::multimap<std::string, std::string> query{};  // Decoded.
-  // Two of the headers. A header that is missing or repeated is empty.
+  // Three of the headers. A header that is missing or repeated is empty.
   std::string host{};
   std::string authorization{};
+  std::string token{};  // Headrace-Token.
   std::string body{};
 };
 

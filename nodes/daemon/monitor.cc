@@ -30,12 +30,12 @@ Result<void> Monitor::listen(const transport::Endpoint& address) {
   return {};
 }
 
-void Monitor::set_running(const Node& node) {
+void Monitor::set_running(const Node& node, bool has_store) {
   Member self;
   self.id = node.id();
   self.name = node.name();
   self.version = kLibraryVersion;
-  self.has_store = true;
+  self.has_store = has_store;
   const transport::MutexLock lock(mutex_);
   state_ = {runtime::target_of(node), std::move(self), State::Phase::kRunning};
 }

@@ -22,7 +22,7 @@ class Monitor final {
   std::string url() const { return server_ ? server_->url() : ""; }  // Empty without listen().
 
   // The daemon has started. The endpoints report on `node` from now on.
-  void set_running(const Node& node);
+  void set_running(const Node& node, bool has_store = true);
   // The daemon has begun to shut down, so it is no longer ready.
   void set_stopping();
 

@@ -9,13 +9,13 @@
 #include "headrace/limits/jobs.h"
 #include "nodes/daemon/job_consumers.h"
 #include "nodes/runtime/setup.h"
+#include "nodes/daemon/service_manager.h"
 #include "tools/cli/commands.h"
 #include "tools/cli/daemon_signals.h"
 #include "tools/cli/json.h"
 #include "tools/cli/log_options.h"
 #include "tools/cli/reach.h"
 #include "tools/cli/security_options.h"
-#include "tools/cli/service_manager.h"
 #include "tools/cli/table.h"
 #include "tools/cli/worker_options.h"
 #include "transport/address.h"
@@ -189,7 +189,7 @@ int run_job_run(const Arguments& arguments) {
   if (const auto good = writer.apply(options); !good) return options.wrong(good.error().message);
 
   DaemonSignals signals;
-  ServiceManager manager;
+  daemon::ServiceManager manager;
   auto node = join_as_worker(options, std::move(chosen), signals, writer);
   if (!node) return node.error().code == Code::kClosed ? kDone : ended(options, node.error());
   writer.set_node(node->name());

@@ -1,4 +1,5 @@
 #include "tools/cli/node_run.h"
+#include "nodes/daemon/service_manager.h"
 
 #include <cstdlib>
 #include <future>
@@ -20,7 +21,6 @@
 #include "tools/cli/node_reload.h"
 #include "tools/cli/reach.h"
 #include "tools/cli/reload_calls.h"
-#include "tools/cli/service_manager.h"
 #include "transport/address.h"
 
 namespace headrace::cli {
@@ -89,7 +89,7 @@ int run_daemon(const Arguments& arguments, const Options& options, NodePlan plan
                LogWriter& writer) {
   const Log log = writer.log();
   DaemonSignals signals;
-  ServiceManager manager;
+  daemon::ServiceManager manager;
   ReloadCalls reload_calls;
   plan.daemon.note = log;
   daemon::Monitor monitor;

@@ -21,6 +21,7 @@ from .loading import load_app
 from .nodes import open_node
 from .options import Options, parse
 from .relays import relaying
+from .service import Service
 from .signals import Signals
 from .supervisor import Supervisor
 
@@ -37,9 +38,11 @@ def run(
     try:
         options = read_options()
         raise_file_limit()
+        service = Service(options.http)
         app = _load(options)
         logs.configure(options.log_level)
-        _run(options, app, prepare)
+        with service.serving():
+            _run(options, app, prepare, service)
     except (WorkerError, Error) as error:
         return _report(error, json_errors)
     except KeyboardInterrupt:  # No job has started yet.
@@ -71,7 +74,7 @@ def _load(options: Options) -> App:
         raise WorkerError(f"cannot import {options.app}; see the traceback above") from None
 
 
-def _run(options: Options, app: App, prepare: Callable[[Node], None]) -> None:
+def _run(options: Options, app: App, prepare: Callable[[Node], None], service: Service) -> None:
     node, child_keywords = open_node(options, app)
     endpoint = node.endpoint if options.data is not None else child_keywords["join"][0]
     assignment = Assignment(
@@ -86,7 +89,7 @@ def _run(options: Options, app: App, prepare: Callable[[Node], None]) -> None:
         drain=options.drain,
         log_level=options.log_level,
     )
-    with Signals(signal.SIGCHLD) as signals, node:
+    with Signals(signal.SIGCHLD) as signals, node, service.watching(node):
         _create_queues(options, app, node)
         prepare(node)
         app.declare_schedules(node)
@@ -94,7 +97,10 @@ def _run(options: Options, app: App, prepare: Callable[[Node], None]) -> None:
         name = options.name or f"{node.name}-{node.id[:4]}"
         supervisor = Supervisor(assignment, options.processes, name, signals)
         with relaying(options, app.table, node):
-            supervisor.run(on_ready=lambda: _announce(options, app, node, endpoint))
+            supervisor.run(
+                on_ready=lambda: _announce(options, app, node, endpoint, service),
+                on_stop=service.stopping,
+            )
     _log.info("worker.stopped", "the worker has stopped")
 
 
@@ -119,7 +125,7 @@ def _create_queues(options: Options, app: App, node: Node) -> None:
         _log.info("worker.queue_created", "created the queue %s with the default options", name)
 
 
-def _announce(options: Options, app: App, node: Node, endpoint: str) -> None:
+def _announce(options: Options, app: App, node: Node, endpoint: str, service: Service) -> None:
     tasks = sorted(app.tasks)
     place = f"has joined {endpoint}"
     if options.data is not None:
@@ -131,6 +137,9 @@ def _announce(options: Options, app: App, node: Node, endpoint: str) -> None:
         sizes += f", async jobs: {options.async_jobs}"
     if options.queues:
         sizes += f", queues: {','.join(options.queues)}"
+    if service.url is not None:
+        sizes += f", metrics: {service.url}/metrics"
+    service.ready(f"{node.name} {place}", has_store=options.data is not None)
     _log.info(
         "worker.ready",
         "the worker is ready and %s (%s); tasks: %s",
@@ -140,4 +149,6 @@ def _announce(options: Options, app: App, node: Node, endpoint: str) -> None:
     )
     if options.json:
         ready = {"name": node.name, "id": node.id, "data": options.data, "listen": node.endpoint}
+        if service.url is not None:
+            ready["http"] = service.url
         print(json.dumps(ready | {"tasks": tasks}), flush=True)

@@ -41,6 +41,7 @@ class Options:
     name: str | None
     listen: str | None
     replica_listen: str | None
+    http: str | None
     lan: bool
     join: list[str]
     cluster: str | None
@@ -213,6 +214,12 @@ def _add_node_options(add: Callable[..., object]) -> None:
         metavar="ENDPOINT",
         help="With --data, the address of a replica set's node while this worker is the set's "
         "primary. Default: a free port.",
+    )
+    add(
+        "--http",
+        metavar="[HOST:]PORT",
+        help="Serve /metrics, /healthz and /readyz, without a password. A port alone listens on "
+        "loopback.",
     )
     flag("--lan", help="Listen on all interfaces, and discover nodes on the LAN.")
     repeated("--join", metavar="ENDPOINT", help="Join the cluster through this node too.")

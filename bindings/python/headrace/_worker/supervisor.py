@@ -35,17 +35,21 @@ class Supervisor:
         self._signals_handled = 0
         self._failure: str | None = None
 
-    def run(self, on_ready: Callable[[], None]) -> None:
+    def run(self, on_ready: Callable[[], None], on_stop: Callable[[], None]) -> None:
         """Returns when all children have ended. Raises `WorkerError` if they cannot start."""
+        was_stopping = False
         try:
             while True:
                 self._handle_signals()
                 self._advance_children()
+                if self._is_stopping and not was_stopping:
+                    was_stopping = True
+                    on_stop()
                 if self._is_stopping and not self._children:
                     break
                 self._start_children()
                 ready = sum(child.is_ready for child in self._children)
-                if ready >= self._size and not self._was_ready:
+                if ready >= self._size and not self._was_ready and not was_stopping:
                     self._was_ready = True
                     on_ready()
                 self._wait()

@@ -1,5 +1,5 @@
-// ServiceManager: tells systemd about the state of a daemon, as sd_notify(3) describes. Without
-// $NOTIFY_SOCKET, no function has an effect.
+// ServiceManager: tells systemd about the state of a daemon or worker, as sd_notify(3) describes.
+// Without $NOTIFY_SOCKET, no function has an effect.
 //
 // The main thread makes it before any other thread exists, and calls all functions. A function
 // waits at most a second for the service manager.
@@ -15,7 +15,7 @@
 
 #include "headrace/node.h"
 
-namespace headrace::cli {
+namespace headrace::daemon {
 
 class ServiceManager final {
  public:
@@ -45,4 +45,4 @@ class ServiceManager final {
   std::atomic<bool> running_{false};  // Between ready() and stopping().
 };
 
-}  // namespace headrace::cli
+}  // namespace headrace::daemon

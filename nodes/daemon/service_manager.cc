@@ -1,4 +1,4 @@
-#include "tools/cli/service_manager.h"
+#include "nodes/daemon/service_manager.h"
 
 #include <unistd.h>
 
@@ -11,7 +11,7 @@
 
 #include "core/base/utf8.h"
 
-namespace headrace::cli {
+namespace headrace::daemon {
 namespace {
 
 constexpr Millis kShortestBeat{10};
@@ -101,4 +101,4 @@ void ServiceManager::send(const std::string& message) const {
            reinterpret_cast<const sockaddr*>(&address_), address_size_);
 }
 
-}  // namespace headrace::cli
+}  // namespace headrace::daemon

@@ -1,0 +1,72 @@
+#include "bindings/python/worker_service.h"
+
+#include <memory>
+#include <string>
+#include <thread>
+
+#include "bindings/python/convert.h"
+#include "bindings/python/errors.h"
+#include "bindings/python/node.h"
+#include "nodes/daemon/monitor.h"
+#include "nodes/daemon/service_manager.h"
+
+namespace headrace::python {
+
+namespace {
+
+// Only the main thread of the worker's parent process calls it.
+class WorkerService final {
+ public:
+  std::string listen(const std::string& address) {
+    if (!monitor_) raise_invalid("the service is closed");
+    const auto endpoint = daemon::parse_http_address(address);
+    if (!endpoint) raise_invalid("argument --http: " + endpoint.error().message);
+    take(monitor_->listen(*endpoint));
+    return monitor_->url();
+  }
+
+  void watch(const NodeObject& node) {
+    node_ = node.node;
+    watcher_ = manager_.watch(node_->get());
+  }
+
+  void ready(const std::string& status, bool has_store) {
+    if (!node_ || !monitor_) raise_invalid("the service watches no node");
+    monitor_->set_running(node_->get(), has_store);
+    manager_.ready(status);
+  }
+
+  void stopping(const std::string& status) {
+    if (monitor_) monitor_->set_stopping();
+    manager_.stopping(status);
+  }
+
+  void close() {
+    {
+      const GilRelease others_may_run;
+      watcher_ = {};
+      monitor_.reset();
+    }
+    node_.reset();
+  }
+
+ private:
+  daemon::ServiceManager manager_;
+  std::shared_ptr<OpenNode> node_;
+  std::unique_ptr<daemon::Monitor> monitor_ = std::make_unique<daemon::Monitor>();
+  std::jthread watcher_;  // The last member, because its thread uses the manager and the node.
+};
+
+}  // namespace
+
+void bind_worker_service(py::module_& module) {
+  py::class_<WorkerService>(module, "_Service")
+      .def(py::init<>())
+      .def("listen", &WorkerService::listen)
+      .def("watch", &WorkerService::watch)
+      .def("ready", &WorkerService::ready)
+      .def("stopping", &WorkerService::stopping)
+      .def("close", &WorkerService::close);
+}
+
+}  // namespace headrace::python

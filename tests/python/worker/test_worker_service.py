@@ -1,0 +1,76 @@
+"""`headrace worker` as a service: --http, and the notifications for systemd."""
+
+# ruff: noqa: F811 - the fixture `site` is an argument
+
+import contextlib
+import urllib.error
+import urllib.request
+
+import pytest
+from service_manager import Manager
+from waiting import wait_for
+from worker_site import DEADLINE, LOOPBACK, site  # noqa: F401 - fixture
+
+APP = """
+import os, pathlib, time, headrace
+app = headrace.App("shop")
+
+@app.task(name="hold")
+def hold() -> None:
+    pathlib.Path("environment").write_text(" ".join(os.environ))
+    while not os.path.exists("go"):
+        time.sleep(0.02)
+"""
+ANY_HTTP_PORT = "--http=127.0.0.1:0"
+
+
+def get(worker, path):
+    opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+    try:
+        with opener.open(worker.ready["http"] + path, timeout=DEADLINE) as response:
+            return response.status, response.read().decode()
+    except urllib.error.HTTPError as refusal:
+        with refusal:
+            return refusal.code, refusal.read().decode()
+
+
+@pytest.fixture
+def manager(tmp_path):
+    with contextlib.ExitStack() as cleanup:
+        yield Manager(tmp_path, cleanup, abstract=True)
+
+
+def test_a_worker_reports_its_states_to_systemd_and_over_http(site, manager):
+    (site.folder / "shop.py").write_text(APP)
+    env = manager.env | {"WATCHDOG_USEC": "20000000"}
+    worker, client = site.back_end(ANY_HTTP_PORT, "--drain=10m", app="shop:app", env=env)
+    manager.next("WATCHDOG")
+    assert "stores jobs in data" in manager.next("READY")["STATUS"]
+    assert get(worker, "/healthz") == (200, "ok\n")
+    wait_for(lambda: get(worker, "/readyz")[0] == 200, DEADLINE)
+
+    client.jobs.add("hold")
+    environment = site.folder / "environment"
+    seen = wait_for(lambda: environment.exists() and environment.read_text(), DEADLINE)
+    assert "NOTIFY_SOCKET" not in seen and "WATCHDOG_USEC" not in seen
+    assert 'headrace_queue_jobs_active{queue="default"} 1' in get(worker, "/metrics")[1]
+
+    worker.terminate()
+    manager.next("STOPPING")
+    assert (get(worker, "/healthz")[0], get(worker, "/readyz")[0]) == (200, 503)
+    manager.next("EXTEND_TIMEOUT_USEC")
+    (site.folder / "go").touch()
+    assert worker.wait() == 0
+
+
+def test_a_worker_without_a_store_serves_http_too(site):
+    first, _ = site.back_end(ANY_HTTP_PORT)
+    second = site.start("--node", first.ready["listen"], ANY_HTTP_PORT)
+    wait_for(lambda: get(second, "/readyz")[0] == 200, DEADLINE)
+    status, text = get(second, "/metrics")
+    assert status == 200 and "headrace_queue_jobs_active" not in text
+
+    taken = site.run("worker_app", "--data=other", *LOOPBACK, "--http", first.ready["http"])
+    assert taken.returncode == 1 and "--http" in taken.stderr
+    invalid = site.run("worker_app", "--data=other", *LOOPBACK, "--http=nowhere")
+    assert invalid.returncode == 2 and "invalid HTTP address" in invalid.stderr
