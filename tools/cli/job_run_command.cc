@@ -8,8 +8,8 @@
 #include "core/base/words.h"
 #include "headrace/limits/jobs.h"
 #include "nodes/daemon/job_consumers.h"
-#include "nodes/runtime/setup.h"
 #include "nodes/daemon/service_manager.h"
+#include "nodes/runtime/setup.h"
 #include "tools/cli/commands.h"
 #include "tools/cli/daemon_signals.h"
 #include "tools/cli/json.h"
@@ -113,6 +113,24 @@ void tell_followed_address(const Node& node, const NodeOptions& chosen) {
                    "; --listen chooses another address\n";
 }
 
+// Beside a daemon on its usual port, a worker prefers the ports that the firewall rules of
+// docs/operations/network.md admit. Each node takes three. That page leaves 7430 to the user.
+Result<Node> open_beside_daemon(NodeOptions chosen, const runtime::InternalOptions& internal) {
+  constexpr std::array<std::uint16_t, 7> kWorkerPorts{7423, 7426, 7433, 7436, 7439, 7442, 7445};
+  const auto daemon = transport::Endpoint::parse(chosen.join.front());
+  auto own = transport::Endpoint::parse(chosen.listen);
+  if (daemon && own && daemon->port == transport::kDefaultPort) {
+    NodeOptions fixed = chosen;
+    for (const auto port : kWorkerPorts) {
+      own->port = port;
+      fixed.listen = own->text();
+      auto node = runtime::open_node(fixed, internal);
+      if (node || node.error().code != Code::kInUse) return node;
+    }
+  }
+  return runtime::open_node(std::move(chosen), internal);
+}
+
 // Asks the daemon how to join it, until it answers. kClosed: a signal has ended the wait.
 Result<NodeOptions> wait_for_daemon(const Options& options, const NodeOptions& given,
                                     DaemonSignals& signals, const Log& log) {
@@ -148,9 +166,12 @@ Result<Node> join_as_worker(const Options& options, NodeOptions given, DaemonSig
   if (const auto read = read_security(options, given); !read) return fail(read.error());
   const auto chosen = wait_for_daemon(options, given, signals, writer.log());
   if (!chosen) return fail(chosen.error());
-  auto node = runtime::open_node(*chosen, {.log = writer.sink()});
+  const bool follows = chosen->listen != given.listen;
+  const runtime::InternalOptions internal{.log = writer.sink()};
+  auto node =
+      follows ? open_beside_daemon(*chosen, internal) : runtime::open_node(*chosen, internal);
   if (!node) return node;
-  if (chosen->listen != given.listen) tell_followed_address(*node, *chosen);
+  if (follows) tell_followed_address(*node, *chosen);
   if (node->wait_ready(Millis{10'000})) return node;
   return fail(Code::kUnreachable,
               "the node at " + options.text("node") + " cannot reach this worker at " +

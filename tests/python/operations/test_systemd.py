@@ -6,37 +6,19 @@ import http.server
 import os
 import shutil
 import signal
-import socket
 import subprocess
 import threading
 from pathlib import Path
 
 import pytest
-from processes import DEADLINE, PROGRAM
-from sandbox import LOOPBACK, machine  # noqa: F401
+from processes import DEADLINE, PROGRAM, run_command
+from sandbox import LOOPBACK, machine, needs_root  # noqa: F401
+from service_manager import Manager
 from waiting import wait_for
 
 PACKAGING = Path(__file__).parents[3] / "tools/debian"
 CONSUMER = '[[consume]]\ntopic = "work"\naction = "exec"\ncommand = "{}"\n'
 UNTIL_GO = "touch began; until test -e go; do sleep 0.02; done"
-
-
-class Manager:
-    """Receives what sd_notify sends."""
-
-    def __init__(self, host, abstract=False):
-        path = str(host.folder / "notify")
-        self.socket = host.cleanup.enter_context(socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM))
-        self.socket.bind("\0" + path if abstract else path)
-        self.socket.settimeout(DEADLINE)
-        self.env = {"NOTIFY_SOCKET": "@" + path if abstract else path}
-
-    def next(self, key):
-        """The assignments of the next message that has this key."""
-        while True:
-            message = dict(one.split("=", 1) for one in self.socket.recv(4096).decode().split("\n"))
-            if key in message:
-                return message
 
 
 def configured(host, text):
@@ -47,7 +29,7 @@ def configured(host, text):
 
 @pytest.mark.parametrize("abstract", [False, True])
 def test_a_daemon_reports_its_states(machine, abstract):
-    manager = Manager(machine, abstract)
+    manager = Manager(machine.folder, machine.cleanup, abstract)
     daemon = machine.daemon("hall", *configured(machine, ""), env=manager.env)
     assert manager.next("READY")["STATUS"] == f"hall listens on {daemon.endpoint}"
 
@@ -67,7 +49,7 @@ def test_a_daemon_reports_its_states(machine, abstract):
 
 
 def test_commands_do_not_inherit_the_socket(machine):
-    manager = Manager(machine)
+    manager = Manager(machine.folder, machine.cleanup)
     env = manager.env | {"WATCHDOG_USEC": 600_000_000, "INHERITED": "yes"}
     daemon = machine.daemon("hall", *configured(machine, CONSUMER.format("env")), env=env)
     manager.next("READY")
@@ -81,7 +63,7 @@ def test_commands_do_not_inherit_the_socket(machine):
 
 
 def test_an_unlimited_drain_feeds_the_watchdog_and_extends_the_time_limit(machine):
-    manager = Manager(machine)
+    manager = Manager(machine.folder, machine.cleanup)
     options = configured(machine, 'drain = "0s"\n' + CONSUMER.format(UNTIL_GO + "; touch ended"))
     daemon = machine.daemon("hall", *options, env=manager.env | {"WATCHDOG_USEC": 200_000})
     manager.next("READY")
@@ -167,3 +149,12 @@ def test_systemd_accepts_the_units(tmp_path):
     )
     # An unknown key is only a warning, which names the unit.
     assert done.returncode == 0 and "headrace" not in done.stdout + done.stderr, done.stderr
+
+
+@pytest.mark.ci
+@needs_root
+def test_the_units_run_jobs_and_reload_under_a_real_systemd():
+    done = run_command([PACKAGING / "try", "--program", PROGRAM], code=None, timeout=110)
+    if done.returncode == 77:
+        pytest.skip(done.stderr.strip())
+    assert done.returncode == 0, done.stdout + done.stderr
