@@ -9,6 +9,7 @@
 #include "core/base/shell_word.h"
 #include "core/base/utf8.h"
 #include "core/base/words.h"
+#include "headrace/replicas.h"
 #include "tools/cli/command.h"
 #include "tools/cli/json.h"
 #include "tools/cli/table.h"
@@ -81,17 +82,35 @@ int report_tag(const TagWait& wait, const TagCounts& counts) {
   return counts.failed + counts.stopped == 0 ? kDone : kFailure;
 }
 
+// Any other owner may have accepted jobs after its last report. But a host of a replica set stores
+// new jobs in its set, which is an owner of its own.
+std::string first_with_hidden_jobs(const Client& client, const std::vector<OwnerInfo>& offline,
+                                   Millis timeout) {
+  if (offline.empty()) return {};
+  const auto sets = client.replicas().list(timeout).value_or(std::vector<ReplicaSetInfo>());
+  for (const OwnerInfo& owner : offline) {
+    const auto works_without_it = [&](const ReplicaSetInfo& set) {
+      return (set.state == "healthy" || set.state == "degraded") &&
+             std::ranges::count(set.hosts, owner.id, &ReplicaInfo::id) > 0;
+    };
+    if (owner.unfinished != 0U || std::ranges::none_of(sets, works_without_it)) return owner.name;
+  }
+  return {};
+}
+
 }  // namespace
 
-Result<TagCounts> count_tag(const JobControl& jobs, const std::string& tag, Millis timeout) {
+Result<TagCounts> count_tag(const Client& client, const std::string& tag, Millis timeout) {
+  const auto jobs = client.jobs();
   TagCounts counts;
+  std::vector<OwnerInfo> offline;
   Result<void> good;
   const auto count = [&](std::vector<JobState> states, bool without_retried = false) {
     JobFilter filter{.states = std::move(states), .tag = tag, .everywhere = true};
     if (without_retried) filter.retried = false;
     const auto tally = good.and_then([&] { return jobs.count(filter, timeout); });
     if (!tally) good = fail(tally.error());
-    if (tally && !tally->away.empty()) counts.offline = tally->away.front().name;
+    if (tally) offline.insert(offline.end(), tally->away.begin(), tally->away.end());
     return tally ? tally->count : 0;
   };
   const std::vector unfinished{JobState::kQueued, JobState::kDelayed, JobState::kActive};
@@ -104,6 +123,7 @@ Result<TagCounts> count_tag(const JobControl& jobs, const std::string& tag, Mill
   if (left == 0) left = count(unfinished);
   counts.active = std::min(counts.active, left);
   counts.waiting = left - counts.active;
+  if (good) counts.offline = first_with_hidden_jobs(client, offline, timeout);
   return good.map([&] { return counts; });
 }
 
@@ -129,7 +149,7 @@ int wait_for_tag(const Client& client, const TagWait& wait) {
     const auto asked = TagClock::now();
     const auto timeout =
         std::clamp(std::chrono::ceil<Millis>(deadline - asked), Millis{5000}, Millis{30000});
-    const auto counts = count_tag(jobs, wait.tag, timeout);
+    const auto counts = count_tag(client, wait.tag, timeout);
     const Code code = counts ? Code::kTimeout : counts.error().code;
     if (!counts && (!last || (code != Code::kUnreachable && code != Code::kTimeout))) {
       display.clear();

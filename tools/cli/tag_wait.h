@@ -12,7 +12,7 @@ namespace headrace::cli {
 // A job that was retried is not counted, because its copy has the same tags.
 struct TagCounts {
   std::uint64_t waiting = 0, active = 0, succeeded = 0, failed = 0, stopped = 0;
-  std::string offline{};  // The name of an owner node whose jobs are missing.
+  std::string offline{};  // The name of an owner node whose jobs may be missing.
 
   std::uint64_t unfinished() const { return waiting + active; }
   std::uint64_t finished() const { return succeeded + failed + stopped; }
@@ -21,7 +21,7 @@ struct TagCounts {
 };
 
 // Counts the jobs with the tag on all owner nodes, which read each of their jobs to answer.
-Result<TagCounts> count_tag(const JobControl& jobs, const std::string& tag, Millis timeout);
+Result<TagCounts> count_tag(const Client& client, const std::string& tag, Millis timeout);
 // Says why none of the tag's jobs runs, or which owner node is offline. Empty if there is no reason.
 std::string why_tag_waits(const JobControl& jobs, const std::string& tag, const TagCounts& counts,
                           Millis timeout);

@@ -64,7 +64,7 @@ std::optional<TagSeconds> remaining_time_of(const JobControl& jobs, const std::s
 Result<Json> show_tag_progress(const Request& request) {
   const auto tag = request.required("name").value();
   const auto jobs = request.client().jobs();
-  const auto counts = cli::count_tag(jobs, tag, kLongCallTimeout).value();
+  const auto counts = cli::count_tag(request.client(), tag, kLongCallTimeout).value();
   const auto remaining = remaining_time_of(jobs, tag, counts);
   const auto why = counts.complete() ? "" : cli::why_tag_waits(jobs, tag, counts, kLongCallTimeout);
   return Json{{"tag", tag},
