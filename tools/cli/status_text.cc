@@ -141,7 +141,8 @@ std::string queue_note_cell(const QueueStatus& queue) {
   return "-";
 }
 
-std::string queues_text(const std::vector<QueueStatus>& queues, bool wide) {
+// `complete`: all owner nodes have answered.
+std::string queues_text(const std::vector<QueueStatus>& queues, bool complete, bool wide) {
   Table table({{"QUEUE", Fit::kShrink},
                {"WAITING", Fit::kKeep, Align::kRight},
                {"OLDEST", Fit::kKeep, Align::kRight},
@@ -159,8 +160,8 @@ std::string queues_text(const std::vector<QueueStatus>& queues, bool wide) {
     const auto waiting = figures.queued + figures.delayed + queue.unreachable;
     table.add({cell(queue.name), std::to_string(waiting) + (queue.unreachable > 0 ? "?" : ""),
                figures.oldest ? format_age(*figures.oldest) : "-", std::to_string(figures.active),
-               std::to_string(figures.succeeded_last_hour), std::to_string(figures.unhandled),
-               queue_note_cell(queue)});
+               std::to_string(figures.succeeded_last_hour),
+               std::to_string(figures.unhandled) + (complete ? "" : "?"), queue_note_cell(queue)});
   }
   std::string text = table.empty() ? "" : table.text(wide);
   if (idle == 0) return text;
@@ -197,7 +198,7 @@ std::string status_text(const status::Status& status, bool wide) {
   if (!status.troubles.empty()) text += troubles_text(status.troubles, wide) + '\n';
   text += hosts_text(status.hosts, wide) + '\n';
   if (!status.replica_sets.empty()) text += replica_sets_text(status.replica_sets, wide) + '\n';
-  text += queues_text(status.queues, wide);
+  text += queues_text(status.queues, status.durable_known, wide);
   text += schedules_sentence(status.schedules) + '\n' + durable_sentence(status) + '\n';
   return status.notes.empty() ? text : text + "\nNotes:\n" + troubles_text(status.notes, wide);
 }

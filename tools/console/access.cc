@@ -71,12 +71,16 @@ bool Access::knows_host(std::string_view host_header) const {
          (named.is_loopback() || named.host == listen.host || listen.is_wildcard());
 }
 
-bool Access::has_token(std::string_view authorization_header) const {
+bool Access::has_token(std::string_view token_header, std::string_view authorization_header) const {
   constexpr std::string_view kScheme = "Bearer ";
-  if (authorization_header.size() != kScheme.size() + token.size()) return false;
-  const auto given = authorization_header.substr(kScheme.size());
-  return ::strncasecmp(authorization_header.data(), kScheme.data(), kScheme.size()) == 0 &&
-         ::sodium_memcmp(given.data(), token.data(), token.size()) == 0;
+  const auto is_token = [this](std::string_view given) {
+    return given.size() == token.size() &&
+           ::sodium_memcmp(given.data(), token.data(), token.size()) == 0;
+  };
+  return is_token(token_header) ||
+         (authorization_header.size() > kScheme.size() &&
+          ::strncasecmp(authorization_header.data(), kScheme.data(), kScheme.size()) == 0 &&
+          is_token(authorization_header.substr(kScheme.size())));
 }
 
 }  // namespace headrace::console

@@ -26,7 +26,9 @@ struct Access {
 
   // The port does not count, because a tunnel or a proxy has a port of its own.
   bool knows_host(std::string_view host_header) const;
-  bool has_token(std::string_view authorization_header) const;
+  // The page sends the token in a header of its own, because a proxy that asks for a password needs
+  // the header Authorization. Scripts can use either header.
+  bool has_token(std::string_view token_header, std::string_view authorization_header) const;
 };
 
 }  // namespace headrace::console

@@ -177,7 +177,7 @@ HttpResponse Site::respond(const HttpRequest& http) const {
 }
 
 HttpResponse Site::respond_to_api(const HttpRequest& http) const {
-  if (!access_.has_token(http.authorization)) {
+  if (!access_.has_token(http.token, http.authorization)) {
     return error_response(401,
                           {Code::kForbidden,
                            "the token is missing or wrong; open the address that the console "

@@ -65,6 +65,12 @@ def test_only_the_whole_token_in_the_header_counts(served: Server) -> None:
     assert served.ask("/api/session", Authorization=f"bearer {token}")[0] == 200
 
 
+def test_the_header_of_the_page_leaves_authorization_to_a_proxy(served: Server) -> None:
+    for token, status in (served.token, 200), (served.token[:-1], 401), ("", 401):
+        headers = {"Authorization": "Basic c3RhZmY6bGV0bWVpbg==", "Headrace-Token": token}
+        assert served.ask("/api/session", None, **headers)[0] == status
+
+
 @pytest.mark.parametrize("path", ["/", "/api/session"])
 def test_a_foreign_host_header_is_refused(served: Server, path: str) -> None:
     for host in ["localhost", "127.0.0.1:9000", "[::1]:7480", "farm.EXAMPLE.com:443"]:

@@ -159,6 +159,14 @@ def test_the_library_keeps_a_moved_row_focused_and_shows_data_exactly(ui, consol
 
 
 @pytest.mark.ci
+def test_the_page_leaves_the_header_authorization_to_a_proxy(ui, console):
+    page = ui.open(console)
+    with page.expect_response(re.compile("/api/status")) as caught:
+        page.reload()
+    assert caught.value.ok and "authorization" not in caught.value.request.all_headers()
+
+
+@pytest.mark.ci
 def test_ages_follow_the_clock_of_the_cluster(ui, console):
     page = ui.open(console, "/nowhere")
     page.clock.set_fixed_time(datetime(2001, 1, 1, tzinfo=timezone.utc))
@@ -193,6 +201,10 @@ def test_a_killed_host_a_lost_node_and_a_lost_console_are_reported(ui, machine):
     cedar.kill()
     trouble = page.get_by_role("link", name=re.compile("cedar (has been dead|does not answer)"))
     ui.expect(trouble.first).to_have_attribute("href", "#/host?name=cedar")
+    ui.expect(page.get_by_role("link", name="Failed jobs")).to_contain_text("0?")
+    for route in "/queues", "/queue?name=default":
+        ui.go(page, route)
+        ui.expect(page.locator("main a[href^='#/failures']").first).to_contain_text("0?")
 
     banner = page.locator(".banner")
     birch.kill()

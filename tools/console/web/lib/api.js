@@ -67,7 +67,8 @@ export function parseJson(text) {
  */
 async function request(path, options) {
   const token = access.token;
-  const headers = { ...options.headers, Authorization: `Bearer ${token}` };
+  // The header Authorization stays free for a proxy that asks for a password.
+  const headers = { ...options.headers, "Headrace-Token": token };
   const timeout = new AbortController();
   const timer = setTimeout(() => timeout.abort(), TIMEOUT_MS);
   let status = 0;
@@ -83,12 +84,16 @@ async function request(path, options) {
   } finally {
     clearTimeout(timer);
   }
-  if (status === 401 && token === access.token) {
+  // A proxy's demand for its password has no JSON error, and says nothing about the token.
+  if (status === 401 && answer?.error && token === access.token) {
     access.refused = true;
     redraw();
   }
   if (answer?.error?.message) {
     throw new ApiError(status, answer.error.code, answer.error.message, answer.lost_node);
+  }
+  if (status === 401) {
+    throw new ApiError(0, "unreachable", "A proxy asks for its password. Reload the page.");
   }
   throw new ApiError(0, "unreachable", 'The console does not answer. Check that "headrace ' +
     'console" is still running.');

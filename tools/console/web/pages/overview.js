@@ -47,7 +47,7 @@ export default function overview(page) {
       totals(status),
       loaded(history, charts),
       replicaSets(status.replica_sets),
-      columns(hosts(status.hosts), queues(status.queues)),
+      columns(hosts(status.hosts), queues(status.queues, status.durable_events.complete)),
     ]),
   ];
 }
@@ -131,8 +131,9 @@ function totals({ hosts: allHosts, queues: all, durable_events: durable, schedul
       href: href("/cluster"), note: slotsKnown ? `in ${plural(slots, "slot")}` : incomplete,
     },
     {
-      label: "Failed jobs", value: count(failed), href: href("/failures"),
-      tone: failed > 0 ? "critical" : undefined, note: "not yet retried",
+      label: "Failed jobs", value: count(failed) + (durable.complete ? "" : "?"),
+      href: href("/failures"), tone: failed > 0 ? "critical" : undefined,
+      note: durable.complete ? "not yet retried" : incomplete,
     },
     {
       label: "Dead letters", value: count(durable.dead) + (durable.complete ? "" : "?"),
@@ -277,8 +278,11 @@ function queueBadge(queue) {
   return queue.unconsumed > 0 && badge("No worker", "warning");
 }
 
-/** @param {QueueStatus[]} all */
-function queues(all) {
+/**
+ * @param {QueueStatus[]} all
+ * @param {boolean} complete Whether all owner nodes have answered.
+ */
+function queues(all, complete) {
   const weight = (/** @type {QueueStatus} */ queue) =>
     queueBadge(queue) || queue.unhandled > 0 ? 2 : Math.sign(waitingJobs(queue) + queue.active);
   return card({ title: "Queues", actions: seeAll(all.length, "queue", "/queues") }, table({
@@ -301,8 +305,9 @@ function queues(all) {
       },
       {
         title: "Failed", kind: "number",
-        cell: ({ name, unhandled }) =>
-          (unhandled > 0 ? link(count(unhandled), "/failures", { queue: name }) : figure(0)),
+        cell: ({ name, unhandled }) => (unhandled > 0 || !complete
+          ? link(count(unhandled) + (complete ? "" : "?"), "/failures", { queue: name })
+          : figure(0)),
       },
     ],
   }));

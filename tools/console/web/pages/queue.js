@@ -30,7 +30,8 @@ function headline(queue) {
       note: "since each owner started",
     },
     {
-      label: "Failed", value: count(queue.unhandled) + (queue.older_owners.length > 0 ? "?" : ""),
+      label: "Failed",
+      value: count(queue.unhandled) + (queue.older_owners.length + queue.away.length > 0 ? "?" : ""),
       href: href("/failures", { queue: queue.name }), note: "not yet retried",
       tone: queue.unhandled > 0 ? "critical" : undefined,
     },

@@ -8,8 +8,11 @@ import { clipped, code, figure, link, muted } from "../lib/text.js";
 import { card, empty, loaded, pageHeader, row } from "../lib/ui.js";
 import { FIGURE_COLUMNS, missingFigures, queueBadges, suspendButton } from "./queue_parts.js";
 
-/** @param {{queues: import("./queue_parts.js").Figures[], older_owners: string[]}} answer */
-function queueTable({ queues, older_owners: older }) {
+/**
+ * @param {{queues: import("./queue_parts.js").Figures[], older_owners: string[], away: object[]}} answer
+ */
+function queueTable({ queues, older_owners: older, away }) {
+  const complete = older.length === 0 && away.length === 0;
   return table({
     label: "Queues", rows: queues, key: (queue) => queue.name,
     columns: [
@@ -23,8 +26,8 @@ function queueTable({ queues, older_owners: older }) {
       ...FIGURE_COLUMNS,
       {
         title: "Failed", kind: "number",
-        cell: ({ name, unhandled }) => (unhandled > 0 || older.length > 0
-          ? link(count(unhandled) + (older.length > 0 ? "?" : ""), "/failures", { queue: name })
+        cell: ({ name, unhandled }) => (unhandled > 0 || !complete
+          ? link(count(unhandled) + (complete ? "" : "?"), "/failures", { queue: name })
           : figure(0)),
       },
       { title: "Actions", kind: "actions", cell: suspendButton },
