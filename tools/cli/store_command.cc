@@ -103,6 +103,9 @@ int run_store_backup(const Arguments& arguments) {
     print_warning("the backup is complete, but `headrace status` will not know of it: " +
                   noted.error().message);
   }
+  // A node that is restored from the copy has this backup too. Without the mark, `store restore`
+  // takes the age of the copy's files.
+  if (as_of) static_cast<void>(note_backup(target, std::min(*as_of, began)));
   if (options.json()) {
     Json json{{"dir", target.string()}, {"rows", made->rows}, {"bytes", made->bytes}};
     if (replica) json["replica"] = {{"rows", replica->rows}, {"bytes", replica->bytes}};

@@ -4,13 +4,18 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <cstdio>
 #include <iostream>
 #include <map>
 
+#include "core/base/shell_word.h"
+#include "core/base/utf8.h"
+#include "core/base/words.h"
 #include "core/job_store/numbering.h"
 #include "core/store/backup.h"
+#include "core/store/backup_mark.h"
 #include "core/store/directory.h"
 #include "core/store/files.h"
 #include "nodes/replica/directory.h"
@@ -26,12 +31,18 @@
 namespace headrace::cli {
 namespace {
 
+struct LostJob {
+  JobId id;
+  std::string topic;
+  WallTime added;
+};
+
 // How the jobs of a backup differ from the jobs that they replace.
 struct RestoreEffects {
   std::uint64_t unfinished = 0;  // In the backup.
   bool replaces = false;         // The data directory has a store.
   bool compared = false;         // That store could be read without damage.
-  std::uint64_t lost = 0;        // Unfinished jobs that the backup lacks.
+  std::vector<LostJob> lost{};   // Unfinished jobs that the backup lacks.
   std::uint64_t repeated = 0;    // Unfinished in the backup, but finished or gone since.
   NodeId other_node{};           // The owner of the store, if it is not the owner of the backup.
 };
@@ -50,9 +61,9 @@ Result<RestoreEffects> compare_with_backup(const std::filesystem::path& backup,
                                     " is damaged; `headrace store check` shows the damage, and "
                                     "`headrace store repair` makes a copy that you can restore");
     }
-    const auto listed = jobs->each([&](const JobId& id, JobState state) {
-      saved[id] = !is_terminal(state);
-      effects.unfinished += is_terminal(state) ? 0U : 1U;
+    const auto listed = jobs->each([&](const job::Job& job) {
+      saved[job.id] = !is_terminal(job.state);
+      effects.unfinished += is_terminal(job.state) ? 0U : 1U;
     });
     if (!listed) return fail(listed.error());
   }
@@ -64,27 +75,38 @@ Result<RestoreEffects> compare_with_backup(const std::filesystem::path& backup,
   if (!current) return effects;
   if (current->owner() != owner) effects.other_node = current->owner();
   effects.repeated = effects.unfinished;
-  const auto listed = current->each([&](const JobId& id, JobState state) {
-    if (is_terminal(state)) return;
-    const auto found = saved.find(id);
-    effects.lost += found == saved.end() ? 1U : 0U;
+  const auto listed = current->each([&](const job::Job& job) {
+    if (is_terminal(job.state)) return;
+    const auto found = saved.find(job.id);
+    if (found == saved.end()) effects.lost.push_back({job.id, std::string(job.topic), job.added});
     effects.repeated -= found != saved.end() && std::exchange(found->second, false) ? 1U : 0U;
   });
   effects.compared = listed && current->sound();
   return effects;
 }
 
+// The number of the jobs, and a line for each of the first ones.
+std::string describe_lost(const std::vector<LostJob>& lost) {
+  constexpr std::size_t kListed = 20;
+  auto text = std::to_string(lost.size()) + '\n';
+  for (std::size_t i = 0; i < std::min(lost.size(), kListed); ++i) {
+    text += "  " + lost[i].id.hex() + "  " + printable(lost[i].topic) + "  added " +
+            format_time(lost[i].added) + '\n';
+  }
+  if (lost.size() > kListed) text += "  and " + std::to_string(lost.size() - kListed) + " more\n";
+  return text;
+}
+
 std::string describe_restore(const RestoreEffects& effects) {
   auto text = "Unfinished jobs in the backup: " + std::to_string(effects.unfinished) + '\n';
   if (!effects.other_node.is_zero()) {
     return text + "The data directory belongs to another node, " + effects.other_node.hex() +
-           ".\nUnfinished jobs that are lost with that node: " + std::to_string(effects.lost) +
-           '\n';
+           ".\nUnfinished jobs that are lost with that node: " + describe_lost(effects.lost);
   }
   if (effects.compared) {
     return text + "Unfinished jobs that the backup lacks, and that are lost: " +
-           std::to_string(effects.lost) +
-           "\nJobs that have finished or moved since the backup, and run again: " +
+           describe_lost(effects.lost) +
+           "Jobs that have finished or moved since the backup, and run again: " +
            std::to_string(effects.repeated) + '\n';
   }
   return text +
@@ -196,12 +218,23 @@ Result<std::filesystem::path> restore_backup(const std::filesystem::path& backup
   return replaced;
 }
 
+// When the backup began. A backup of release 0.3 has no mark, but its files have their times.
+std::optional<WallTime> time_of_backup(const std::filesystem::path& backup) {
+  if (const auto marked = BackupMark(backup).time()) return marked;
+  struct stat file {};
+  if (::stat((backup / "db" / "CURRENT").c_str(), &file) != 0) return {};
+  return WallTime{std::chrono::seconds{file.st_mtime}};
+}
+
 Json restore_json(const std::filesystem::path& data, const std::filesystem::path& replaced,
                   const RestoreEffects& effects) {
+  Json lost = Json::array();
+  for (const LostJob& job : effects.lost) lost.push_back(job.id.hex());
   return {{"data", data.string()},
           {"replaced", replaced.empty() ? Json() : Json(replaced.string())},
           {"unfinished", effects.unfinished},
-          {"lost", effects.compared ? Json(effects.lost) : Json()},
+          {"lost", effects.compared ? Json(effects.lost.size()) : Json()},
+          {"lost_ids", effects.compared ? lost : Json()},
           {"repeated", effects.compared ? Json(effects.repeated) : Json()}};
 }
 
@@ -212,7 +245,7 @@ int run_store_restore(const Arguments& arguments) {
       "store restore", "BACKUP [OPTION...]",
       "Put a copy of BACKUP into the data directory of a stopped node. Jobs that were added after "
       "the backup are lost, and jobs that have finished since then run again.\n\n"
-      "The command checks the backup, counts these jobs, and asks before it replaces a store. It "
+      "The command checks the backup, lists the lost jobs, and asks before it replaces a store. It "
       "keeps the replaced store in the subdirectory replaced-N, and does not change the backup.\n\n"
       "A host of a replica set keeps its current replica if that is intact. Otherwise it gets the "
       "backup's replica, which the set rebuilds, or from which you can recover the set.");
@@ -243,6 +276,9 @@ int run_store_restore(const Arguments& arguments) {
   }
   const auto replaced = restore_backup(backup, *data, *replica);
   if (!replaced) return ended(options, replaced.error());
+  const auto made = time_of_backup(backup);
+  if (const auto noted = made ? note_backup(*data, *made) : Result<void>(); !noted)
+    print_warning("`headrace status` will not know of this backup: " + noted.error().message);
   if (options.json()) {
     auto json = restore_json(*data, *replaced, *effects);
     if (*replica != ReplicaRestore::kNone)
@@ -252,6 +288,12 @@ int run_store_restore(const Arguments& arguments) {
   }
   std::cout << "Restored " << data->string() << ". You can now start the node.\n";
   if (!replaced->empty()) std::cout << "The replaced store is in " << replaced->string() << ".\n";
+  if (!effects->lost.empty() && !replaced->empty()) {
+    std::cout << "To see the lost jobs with their parameters, run:\n  headrace job list --data "
+              << shell_word(replaced->string())
+              << " --state queued,delayed,active --newest --json --limit "
+              << std::min<std::size_t>(effects->lost.size(), limits::kFindLimit) << '\n';
+  }
   return kDone;
 }
 

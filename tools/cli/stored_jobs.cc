@@ -129,11 +129,11 @@ Result<JobPage> StoredJobs::search(const JobFilter& filter) const {
   return page;
 }
 
-Result<void> StoredJobs::each(const std::function<void(const JobId&, JobState)>& use) const {
+Result<void> StoredJobs::each(const std::function<void(const job::Job&)>& use) const {
   return job::Filter::make({}, {.detail = JobQuery::Detail::kBrief})
       .and_then([&](const job::Filter& all) {
         return walk(all, [&](job::JobReader&, const job::Job& one) {
-          use(one.id, one.state);
+          use(one);
           return true;
         });
       });

@@ -26,8 +26,8 @@ class StoredJobs final {
 
   // Like JobControl::search(). kInvalid.
   Result<JobPage> search(const JobFilter& filter) const;
-  // Calls `use` with the ID and the state of every job, in the order of adding.
-  Result<void> each(const std::function<void(const JobId&, JobState)>& use) const;
+  // Calls `use` with every job, in the order of adding. A job lacks its errors and its result.
+  Result<void> each(const std::function<void(const job::Job&)>& use) const;
 
  private:
   // Calls `use` with each job that `filter` takes, until `use` returns false.

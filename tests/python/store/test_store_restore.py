@@ -1,6 +1,7 @@
 """Backups by --config and --node, `job list --data`, `store restore`, and lost jobs."""
 
 import json
+import shlex
 import shutil
 import tarfile
 from pathlib import Path
@@ -88,6 +89,23 @@ def test_the_jobs_in_a_store_of_a_release_are_listed(host, release):
         assert [node.jobs.get(job).id for job in queued] == queued != []
 
 
+@pytest.mark.parametrize("marked", [True, False])
+def test_a_restored_node_knows_its_backup_and_can_list_its_lost_jobs(host, marked):
+    with headrace.Node(data=host.home() / "data") as node:
+        node.jobs.add("kept")
+        host.run("store", "backup", "backup", "--data", "data")
+        node.jobs.add("lost", {"frame": 7})
+    if not marked:  # As release 0.3 has made it.
+        (host.home() / "backup" / "last-backup").unlink()
+    (host.home() / "data" / "last-backup").unlink()
+    printed = host.run("store", "restore", "backup", "--data", "data", "-y").stdout
+    listed = host.run(*shlex.split(printed.splitlines()[-1])[1:]).stdout
+    assert [job["params"] for job in json.loads(listed)] == [{"frame": 7}]
+    with headrace.Node(data=host.home() / "data", moved=True) as node:
+        status = ask(host, "status", "--timeout=20s", "--node", node.endpoint, code=None)
+    assert 0 <= status["hosts"][0]["backup_age"] < 600
+
+
 def test_a_restore_counts_the_lost_jobs_and_keeps_the_replaced_store(host):
     data = host.home() / "data"
     with headrace.Node(data=data) as node:
@@ -96,13 +114,15 @@ def test_a_restore_counts_the_lost_jobs_and_keeps_the_replaced_store(host):
         repeated = node.jobs.add("repeated")
         host.run("store", "backup", "backup", "--data", data)
         node.jobs.stop(repeated.id)
-        node.jobs.add_many([{"topic": "lost"}] * 3)
+        lost = [job.id for job in node.jobs.add_many([{"topic": "lost"}] * 3)]
     asked = host.run("store", "restore", "backup", "--data", data, code=2)
     assert "that are lost: 3" in asked.stdout
+    assert all(f"{job}  lost  added" in asked.stdout for job in lost)
     assert topics_in(host, data).count("lost") == 3
 
     done = ask(host, "store", "restore", "backup", "--data", data, "-y")
     assert (done["unfinished"], done["lost"], done["repeated"]) == (2, 3, 1)
+    assert done["lost_ids"] == lost
     assert topics_in(host, done["replaced"]).count("lost") == 3
     assert ask(host, "store", "restore", "backup", "--data", "new")["replaced"] is None
     for restored in (data, host.home() / "new"):
