@@ -7,6 +7,7 @@
 #include "core/base/shell_word.h"
 #include "core/base/words.h"
 #include "core/rows/hosts.h"
+#include "core/store/space.h"
 #include "headrace/limits/jobs.h"
 #include "nodes/control/replica_survey.h"
 #include "nodes/daemon/status_replicas.h"
@@ -17,6 +18,8 @@ namespace {
 constexpr Severity kWarning = Severity::kWarning, kCritical = Severity::kCritical;
 // A busy node answers pings late, so a smaller difference may be an error of the measurement.
 constexpr Millis kLargestSkew{5'000};
+// By then, a new member has been pinged, or has been suspected if no node reaches it.
+constexpr Millis kPingedWithin{10'000};
 
 std::string last_backup_sentence(const std::optional<Micros>& age) {
   return age ? "Its last backup was " + format_age(*age) + " ago." : "No backup of it is known.";
@@ -75,17 +78,18 @@ class TroubleFinder final {
 
   void suggest_new_home(const QueueStatus& queue, std::vector<Remedy>& remedies) const {
     if (const OwnerInfo* home = new_home()) {
-      remedies.push_back(
-          {"To continue without its jobs", command("queue move " + shell_word(queue.name) + ' ' +
-                                                   owner_word(survey_, *home) + " --force")});
+      remedies.push_back({"To continue without its jobs, if they may run out of order or twice",
+                          command("queue move " + shell_word(queue.name) + ' ' +
+                                  owner_word(survey_, *home) + " --force")});
     }
   }
 
   // A daemon that starts on an empty disk is a new node with the old name.
-  bool is_replaced(const OwnerInfo& owner) const {
-    return std::ranges::any_of(survey_.nodes, [&](const SurveyedNode& node) {
+  const SurveyedNode* namesake_of(const OwnerInfo& owner) const {
+    const auto found = std::ranges::find_if(survey_.nodes, [&](const SurveyedNode& node) {
       return node.member.name == owner.name && node.member.has_store && is_live(node.member);
     });
+    return found == survey_.nodes.end() ? nullptr : &*found;
   }
 
   bool hosts_a_set(const OwnerInfo& owner) const {
@@ -114,12 +118,12 @@ class TroubleFinder final {
                                                            : " has been dead for " + age + ". ");
     }
     message += backlog_sentence(owner);
-    std::vector<Remedy> remedies{
-        {"To start its service, on that host", "systemctl start headrace"}};
-    if (is_replaced(owner)) {
+    std::vector<Remedy> remedies;
+    const SurveyedNode* namesake = namesake_of(owner);
+    if (namesake == nullptr) {
+      remedies.push_back({"To start its service, on that host", "systemctl start headrace"});
+    } else {
       message += " Another node named " + owner.name + " is online, with another data directory.";
-      remedies = {{"To restore its data, after you have stopped the other node",
-                   "headrace store restore BACKUP --config /etc/headrace/node.toml"}};
     }
     bool is_home = false;
     for (const QueueStatus& queue : queues_) {
@@ -129,11 +133,19 @@ class TroubleFinder final {
       message += " It is the home of queue " + queue.name + ", which is stalled.";
       suggest_new_home(queue, remedies);
     }
+    const bool is_needed = is_home || owner.unfinished != 0U;
+    // After a restore, the offline node is the one that ran on the empty disk, and has no backup.
+    if (namesake != nullptr && owner.last_backup &&
+        (is_needed || !namesake->report || !namesake->report->last_backup)) {
+      remedies.insert(remedies.begin(),
+                      {"To restore its data, after you have stopped the other node",
+                       "headrace store restore BACKUP --config /etc/headrace/node.toml"});
+    }
     remedies.push_back({hosts_a_set(owner)
                             ? "If it is gone for good, once it is out of its replica set"
                             : "If it is gone for good",
                         command("host forget " + owner_word(survey_, owner))});
-    add("owner.offline", is_home || owner.unfinished != 0U ? kCritical : kWarning, owner.name,
+    add("owner.offline", is_needed ? kCritical : kWarning, owner.name,
         message + ' ' + last_backup_sentence(owner.last_backup), std::move(remedies));
   }
 
@@ -158,17 +170,17 @@ class TroubleFinder final {
     // The hosts of a replica set stand for its disk and its clock.
     if (!is_live(member) || is_replica_set(survey_, member.id)) return;
     const auto name = display_name(member);
-    if (node.silent) {
-      add("node.silent", member.has_store ? kCritical : kWarning, name,
-          name + " does not answer. It may be frozen, overloaded or cut off, or its disk may hang.",
-          {{"To see whether it returns", command("members --watch")}});
-    }
-    if (member.state == "duplicate" || node.outbox.held) {
+    if (node.silent) report_silent(member);
+    if (member.state == "duplicate") {
       add("node.held", kCritical, name,
-          name +
-              " starts no jobs, because its data directory may be a copy. After a restore or a " +
-              "move, this ends by itself. Otherwise, stop the other node that has its identity.",
-          {{"To read the reason, on that host", "journalctl -u headrace"}});
+          name + " starts no jobs, because another copy of its data directory is running, or has " +
+              "replaced this copy. Only one copy may run.",
+          {{"To read which copy that is, on that host", "journalctl -u headrace"}});
+    } else if (node.outbox.held) {
+      add("node.held", kCritical, name,
+          name + " starts no jobs, because its data directory may be a copy. This ends by itself " +
+              "once no other node has used its identity for 10 s.",
+          {{"If it lasts, read the reason on that host", "journalctl -u headrace"}});
     }
     if (!node.set_aside.empty()) {
       add("replicas.set_aside", kWarning, name,
@@ -191,22 +203,60 @@ class TroubleFinder final {
     if (node.report) check_store(member, *node.report);
   }
 
-  void check_store(const Member& member, const call::NodeReport& report) {
-    const auto& [name, disk] = std::tie(member.name, report.disk);
-    const std::vector<Remedy> make_room{
-        {"To find the full file system, on that host", "df -h"},
-        {"To delete its succeeded jobs", command_at(member, "job remove --state succeeded")}};
-    if (disk.full) {
-      add("disk.full", kCritical, name,
-          "The disk of " + name + " is full, so it refuses jobs and durable events. " +
-              format_size(disk.free) + " are free, and it needs " + format_size(disk.needed) + '.',
-          make_room);
-    } else if (is_low(disk)) {
-      add("disk.low", kWarning, name,
-          "The disk of " + name + " is nearly full: " + format_size(disk.free) + " of " +
-              format_size(disk.total) + " are free.",
-          make_room);
+  void report_silent(const Member& member) {
+    const auto name = display_name(member);
+    const auto severity = member.has_store ? kCritical : kWarning;
+    const SurveyedNode* asked = find_node(survey_, survey_.asked);
+    // A member stays alive only while some node reaches it.
+    if (asked != nullptr && member.id != survey_.asked && member.state == "alive" &&
+        !member.round_trip && survey_.time - member.since >= kPingedWithin) {
+      return add(
+          "node.silent", severity, name,
+          name + " is running, but " + asked->member.name + " has never reached it at " +
+              member.endpoint + " and " + member.data_endpoint +
+              ". Admit these ports in the firewall, or give it admitted ports with --listen.",
+          {{"To see the firewall's rules, on that host", "nft list ruleset"}});
     }
+    std::string message = name + " does not answer";
+    if (member.state == "suspect") {
+      message += ", and other members get no answer either. It is frozen, down or cut off.";
+    } else {
+      message += member.has_store
+                     ? ". It may be frozen, overloaded or cut off, or its disk may hang."
+                     : ". It may be frozen, overloaded or cut off.";
+    }
+    add("node.silent", severity, name, std::move(message),
+        {{"To see whether it returns", command("members --watch")}});
+  }
+
+  void check_disk(const Member& member, const call::NodeReport::Disk& disk) {
+    if (!is_low(disk)) return;
+    const auto& name = member.name;
+    auto message =
+        disk.full ? "The disk of " + name + " is full, so it refuses jobs and durable events. " +
+                        format_size(disk.free) + " are free, and it needs " +
+                        format_size(disk.needed) + '.'
+                  : "The disk of " + name + " is nearly full: " + format_size(disk.free) + " of " +
+                        format_size(disk.total) + " are free.";
+    std::vector<Remedy> remedies{{"To find the full file system, on that host", "df -h"}};
+    if (!disk.directory.empty()) {
+      message += " Its store takes " + format_size(disk.store) + " in " + disk.directory + '.';
+      remedies = {
+          {"To find the largest folders of that file system, on that host",
+           "du -xh -d 3 \"$(stat -c %m " + shell_word(disk.directory) + ")\" | sort -h | tail"}};
+    }
+    const auto wanted = disk.full ? disk.needed : nearly_full_below(disk.total);
+    if (disk.store > 0 && disk.free + disk.store >= wanted) {
+      remedies.push_back({"To delete its succeeded jobs with their results",
+                          command_at(member, "job remove --state succeeded")});
+    }
+    add(disk.full ? "disk.full" : "disk.low", disk.full ? kCritical : kWarning, name,
+        std::move(message), std::move(remedies));
+  }
+
+  void check_store(const Member& member, const call::NodeReport& report) {
+    const auto& name = member.name;
+    check_disk(member, report.disk);
     const auto& limit = criteria_.max_backup_age;
     if (limit && (!report.last_backup || *report.last_backup > *limit)) {
       add("backup.old", kWarning, name,
@@ -312,6 +362,58 @@ class TroubleFinder final {
     return {};
   }
 
+  // The workers that have followed a daemon, and that no live node of the same name has replaced.
+  std::map<std::string, const Member*> offline_workers() const {
+    std::map<std::string, const Member*> workers;
+    for (const SurveyedNode& node : survey_.nodes) {
+      const Member& member = node.member;
+      if (!is_live(member) && !member.has_store && member.host != member.name)
+        workers[display_name(member)] = &member;
+    }
+    for (const SurveyedNode& node : survey_.nodes) {
+      if (is_live(node.member)) workers.erase(display_name(node.member));
+    }
+    return workers;
+  }
+
+  // Stopping the jobs is suggested only if the facts point to a mistake in the topic.
+  void advise_on_topic(const QueuePart& topic, std::string& message,
+                       std::vector<Remedy>& remedies) const {
+    if (const auto host = drained_host_for(topic.name); !host.empty()) {
+      message += " Host " + host + " has a worker for that topic, but is drained.";
+      return remedies.push_back(
+          {"To use that host again", command("host resume " + shell_word(host))});
+    }
+    const auto consumed = consumed_topics();
+    const auto similar = closest_word(topic.name, consumed);
+    const auto offline = offline_workers();
+    const bool has_run = topic.figures.run.count > 0;
+    const bool is_slip = !has_run && !similar.empty() && similar != topic.name;
+    if (is_slip) message += " Did you mean " + similar + '?';
+    if (is_slip || (!has_run && !consumed.empty() && offline.empty())) {
+      return remedies.push_back(
+          {"If the topic is a mistake",
+           command("job stop --topic " + shell_word(topic.name) + " --everywhere")});
+    }
+    if (consumed.empty()) message += " No worker is running in the cluster.";
+    if (!offline.empty()) {
+      const auto& [name, worker] = *offline.begin();
+      message +=
+          " Worker " + name +
+          (offline.size() == 1 ? " is"
+                               : " and " + std::to_string(offline.size() - 1) + " more are") +
+          " offline.";
+      remedies.push_back({"To see which workers are offline", command("members --all")});
+      // The unit of the Debian package names its worker HOST/INSTANCE.
+      if (const auto slash = worker->name.find('/'); slash != std::string::npos) {
+        remedies.push_back(
+            {"To start that worker's service, on its host",
+             "systemctl start " + shell_word("headrace-worker@" + worker->name.substr(slash + 1))});
+      }
+    }
+    message += " The jobs run as soon as you start a worker for them.";
+  }
+
   void report_unconsumed(const QueueStatus& queue) {
     std::set<std::string> topics;
     const QueuePart* oldest = nullptr;
@@ -333,20 +435,8 @@ class TroubleFinder final {
                format_age(queue.figures.oldest_unconsumed.value_or(Micros{})) + '.';
     std::vector<Remedy> remedies{
         {"To see topics and workers", command("queue show " + shell_word(queue.name))}};
-    if (oldest != nullptr && Topic::check(oldest->name)) {
-      const auto host = drained_host_for(oldest->name);
-      const auto similar = closest_word(oldest->name, consumed_topics());
-      if (!host.empty()) {
-        message += " Host " + host + " has a worker for that topic, but is drained.";
-        remedies.push_back({"To use that host again", command("host resume " + shell_word(host))});
-      } else {
-        if (!similar.empty() && similar != oldest->name)
-          message += " Did you mean " + similar + '?';
-        remedies.push_back(
-            {"If the topic is a mistake",
-             command("job stop --topic " + shell_word(oldest->name) + " --everywhere")});
-      }
-    }
+    if (oldest != nullptr && Topic::check(oldest->name))
+      advise_on_topic(*oldest, message, remedies);
     add("jobs.unconsumed", kWarning, queue.name, std::move(message), std::move(remedies));
   }
 

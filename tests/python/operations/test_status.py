@@ -14,7 +14,7 @@ import headrace
 import pytest
 from commands import in_terminal
 from durable_site import callbacks_raise
-from processes import DEADLINE, closed_port
+from processes import DEADLINE, closed_port, run_command
 from sandbox import LOOPBACK, machine, needs_root  # noqa: F401
 from status_output import hosts, row, troubles
 from waiting import first_that, wait_for
@@ -48,7 +48,7 @@ class Site:
     def worker(self, name, topic, *command, at=None):
         place = ("--node", (at or self.birch).endpoint)
         worker = self.machine.start(
-            name, "job", "run", topic, "--name", name, *place, "--", *command
+            name.replace("/", "-"), "job", "run", topic, "--name", name, *place, "--", *command
         )
         worker.wait_for_log(f"runs the jobs at {topic}")
         return worker
@@ -185,7 +185,7 @@ def test_a_dead_owner_is_shown_with_its_last_known_jobs_and_backup(site):
     assert "home of queue render, which is stalled. Its last backup was" in " ".join(text.split())
     assert all(remedy["command"] in text for remedy in trouble["remedies"])
     assert "4?" in row(text, "anvil")
-    assert row(text, "render")[1] == "3?"
+    assert (row(text, "render")[1], row(text, "render")[5]) == ("3?", "0?")
 
     # The survivor still knows all this after its own restart.
     site.birch.stop()
@@ -288,6 +288,19 @@ def test_jobs_that_no_worker_takes_are_a_warning_after_a_while(site):
     site.expect()
 
 
+def test_jobs_whose_workers_are_down_get_the_advice_to_start_a_worker(site):
+    worker = site.worker("birch/render", "frame", "true")
+    site.run("job add frame --wait 50")
+    worker.stop()
+    site.add("frame")
+    site.wait(lambda status: "birch/render is offline" in str(status), "--max-wait=0s")
+    trouble = site.expect("jobs.unconsumed")["jobs.unconsumed"]
+    commands = [remedy["command"] for remedy in trouble["remedies"]]
+    assert "systemctl start headrace-worker@render" in commands
+    assert not any("job stop" in command for command in commands)
+    assert "birch/render" in site.apply(trouble, "members --all")
+
+
 def test_queues_that_hold_or_refuse_jobs_are_warnings(site):
     site.run("queue set render topics=frame max_length=1")
     site.run("queue suspend render")
@@ -368,7 +381,9 @@ def test_a_full_disk_is_critical(machine):
     trouble = site.expect("disk.full", options=("--max-wait", "1h"))["disk.full"]
     assert trouble["severity"] == "critical"
     assert "!" in row(site.text(), "birch")
-    site.apply(trouble, "job remove", "--yes")
+    # The store is far too small to make room, so the only remedy finds what fills the disk.
+    (remedy,) = trouble["remedies"]
+    assert str(disk) in run_command(["sh", "-c", remedy["command"]]).stdout
     (disk / "filler").unlink()
     site.wait(lambda status: status["status"] == "ok", "--max-wait", "1h")
 

@@ -164,6 +164,47 @@ TEST_CASE("An offline owner is only a warning if it is known to have no jobs") {
   CHECK(assess(survey, {}).severity == Severity::kWarning);
 }
 
+std::string advice_of(const Survey& survey) {
+  const Status status = assess(survey, {});
+  REQUIRE(status.troubles.size() == 1);
+  std::string advice = status.troubles.front().message;
+  for (const Remedy& remedy : status.troubles.front().remedies) advice += '\n' + remedy.command;
+  return advice;
+}
+
+TEST_CASE("A worker that is alive but was never reached is blamed on the firewall") {
+  Survey survey;
+  add_owner(survey, "anvil");
+  survey.time += std::chrono::minutes{1};
+  survey.nodes.push_back(
+      {{.name = "render", .state = "alive", .endpoint = "tcp://birch:40001", .tags = {}}, true});
+  CHECK_THAT(advice_of(survey), Catch::Contains("anvil has never reached it at tcp://birch:40001"));
+  CHECK_THAT(advice_of(survey), !Catch::Contains("frozen"));
+  survey.nodes.back().member.round_trip = Millis{1};
+  CHECK_THAT(advice_of(survey), Catch::Contains("frozen") && !Catch::Contains("disk"));
+}
+
+TEST_CASE("Deleting results is suggested only if the store is large enough to help") {
+  Survey survey;
+  auto& disk = add_owner(survey, "birch").report->disk;
+  disk = {100 * kGigabyte, 20'000'000, 100'000'000, true, "/my data", 79'999'999};
+  CHECK_THAT(advice_of(survey), Catch::Contains("'/my data'") && !Catch::Contains("job remove"));
+  ++disk.store;
+  CHECK_THAT(advice_of(survey), Catch::Contains("job remove"));
+}
+
+TEST_CASE("A restore is suggested for a replaced owner, but not once it has been restored") {
+  Survey survey;
+  SurveyedNode& running = add_owner(survey, "anvil");
+  survey.owners.push_back({.id = NodeId::from_halves(2, 2), .name = "anvil", .away = true});
+  OwnerInfo& offline = survey.owners.back();
+  offline.unfinished = 0;
+  offline.last_backup = std::chrono::hours{9};
+  CHECK_THAT(advice_of(survey), Catch::Contains("store restore"));
+  std::swap(offline.last_backup, running.report->last_backup);
+  CHECK_THAT(advice_of(survey), Catch::Contains("host forget") && !Catch::Contains("restore"));
+}
+
 TEST_CASE("A suggested command quotes a name, and uses the ID if the name is ambiguous") {
   Survey survey;
   add_owner(survey, "birch");
