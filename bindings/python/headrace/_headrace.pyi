@@ -39,6 +39,9 @@ from ._schedule_spec import HandlerOptions, Whens
 from ._schedules import Schedules
 from ._settings import Settings as Settings
 from ._sources import Source
+from ._supervision import _complete_address as _complete_address
+from ._supervision import _open_supervised as _open_supervised
+from ._supervision import _Service as _Service
 from ._types import Overflow, Params, Payload, Seconds
 from .outbox import Relay
 
@@ -64,22 +67,6 @@ def _options_to_join(endpoint: str | None, /, **node_keywords: Any) -> dict[str,
 
 def _to_seconds(duration: Seconds, what: str, /) -> float:
     """Reads a duration as every argument does, or raises `Invalid` with the name `what`."""
-
-def _complete_address(address: str, /) -> str: ...
-
-# Opens the node of a worker process. See nodes/runtime/supervisor.h.
-def _open_supervised(
-    keywords: dict[str, Any], socket: int, key: bytes, drain: Seconds, cancellable: list[str], /
-) -> Node: ...
-
-# Serves --http and notifies systemd for a worker. See bindings/python/worker_service.cc.
-class _Service:
-    def __init__(self) -> None: ...
-    def listen(self, address: str, /) -> str: ...
-    def watch(self, node: Node, /) -> None: ...
-    def ready(self, status: str, has_store: bool, /) -> None: ...
-    def stopping(self, status: str, /) -> None: ...
-    def close(self) -> None: ...
 
 class Node:
     """A member of a cluster, through which a program uses events and jobs.

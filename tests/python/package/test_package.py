@@ -43,7 +43,7 @@ def run_tool(*arguments: str, cwd: pathlib.Path) -> None:
 
 # The stubs of the extension module are split into modules that exist only for type checkers.
 # stubtest checks a class in the module that defines it, so each of these names gets an alias.
-PARTS = "client|errors|events|jobs|outbox|records|replicas|settings"
+PARTS = "client|errors|events|jobs|outbox|records|replicas|settings|supervision"
 STUBTEST = f"""
 import sys
 from headrace import _headrace
@@ -57,7 +57,7 @@ sys.exit(stubtest.main())
 # which has no stubs, without Django's settings.
 ALLOWED = rf"""
 headrace\._(headrace|{PARTS})\.\w+
-headrace\._({PARTS})\.(?!Ext|_JobInbox|_Wakeups)\w+\.__init__
+headrace\._({PARTS})\.(?!Ext|_JobInbox|_Service|_Wakeups)\w+\.__init__
 (headrace\._jobs\.RunningJob\.__buffer__)?
 (headrace\._events\.Loan\.__buffer__)?
 (headrace\._reports\.Tally)?
