@@ -15,6 +15,7 @@
 #include "nodes/events/event_access.h"
 #include "nodes/control/try_calls.h"
 #include "nodes/replica/make_host.h"
+#include "nodes/runtime/pulse.h"
 #include "nodes/runtime/runtime.h"
 #include "nodes/threads/clock.h"
 
@@ -261,6 +262,11 @@ const runtime::Setup& runtime::setup_of(const Node& node) { return node.runtime_
 
 void runtime::count(const Node& node, const MetricList& increments) {
   if (node.runtime_->usable()) node.runtime_->board().count(increments);
+}
+
+void runtime::watch(const Node& node, const std::shared_ptr<const Pulse>& pulse) {
+  const auto runtime = std::static_pointer_cast<Runtime>(target_of(node));
+  if (runtime->usable()) runtime->board().watch(pulse);
 }
 
 Result<void> Node::close(Millis drain) { return runtime_->close(drain); }

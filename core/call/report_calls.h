@@ -43,10 +43,12 @@ struct NodeReport {
   Bytes move{};  // An encoded MoveReport. Empty without a store, and from release 0.3.
   // An endpoint that the node was told to join, and at which it has never met a node.
   std::string silent_seed{};
+  Bytes progress{};  // An encoded ProgressReport. Empty from release 0.3.
 
   void fields(auto& f) {
     f.list(consumers, limits::kValueElements).one(disk).span(last_backup);
     f.bin(outbox, limits::kFrameBytes).later(move, Bytes{}).later(silent_seed, Bytes{});
+    f.later(progress, Bytes{});
   }
 };
 
@@ -56,10 +58,17 @@ struct ReadReport {
   static constexpr Action kAction = Action::kRead;
   static constexpr Need kNeeds{Feature::kStatusReports, "does not report its status"};
   using Answer = Bytes;  // A NodeReport.
-  NodeId node{};         // Zero means the node that receives the call.
+  // Makes a store that has not synced lately try a write. A later report shows the outcome.
+  enum class Probe : std::uint8_t {
+    kNone,
+    kWrite,  // The sync follows within a second.
+    kAdd,    // The sync follows at once, and the report says what would become of an add.
+  };
+  NodeId node{};  // Zero means the node that receives the call.
+  Probe probe = Probe::kNone;
 
   NodeId addressee() const { return node; }
-  void fields(auto& f) { f.id(node); }
+  void fields(auto& f) { f.id(node).later(probe, Probe::kNone); }
 };
 
 }  // namespace headrace::call

@@ -23,6 +23,9 @@
 
 namespace headrace {
 
+namespace call {
+struct ProgressReport;
+}
 namespace trust {
 class Revocations;
 }
@@ -59,6 +62,8 @@ struct PeerConfig {
   Millis discovery{0};  // within which nodes answer its beacon; 0: it has none
   // Adds the metrics of the parts around the Peer, such as sockets and the disk. May be empty.
   std::function<void(MetricList& out)> other_metrics{};
+  // Likewise for the work that waits in those parts.
+  std::function<void(call::ProgressReport& report)> other_progress{};
   // These two look at the data directory. Both may be empty. The Peer fills in Disk::full.
   std::function<call::NodeReport::Disk()> disk{};
   std::function<std::optional<WallTime>()> last_backup{};

@@ -18,6 +18,9 @@
 
 namespace headrace {
 
+// A home's reason to refuse jobs. Nodes of all releases send this text, so it must not change.
+inline constexpr const char* kRefusedAtMaxLength = "the queue is at its max_length";
+
 class Porter final : private outbox::Relay::Carrier {
  public:
   struct Parts {

@@ -72,7 +72,7 @@ std::string Porter::why_refused(const Now& now, const job::Parcel& parcel) {
   if (label.purpose == Purpose::kMove)
     return home.node == label.from && home.next == self_ ? "" : "it does not know of this move";
   if (home.node != self_ || !home.takes_jobs_in()) return "it is not the queue's home node";
-  return parts_.owner.has_room_for(now, parcel) ? "" : "the queue is at its max_length";
+  return parts_.owner.has_room_for(now, parcel) ? "" : kRefusedAtMaxLength;
 }
 
 }  // namespace headrace

@@ -67,7 +67,8 @@ void JobIntake::tell_to_stop(Turn& turn, RunId run, StopReason reason) {
 
 // Its end is told to nobody.
 void JobIntake::refuse(Turn& turn, RunId run) {
-  running_.at(run).refused = true;
+  Running& running = running_.at(run);
+  if (!std::exchange(running.refused, true)) running.refused_at = turn.mono;
   tell_to_stop(turn, run);
   watched_.erase(run);
 }

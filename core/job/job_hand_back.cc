@@ -9,6 +9,7 @@ namespace {
 
 constexpr Millis kFirstHandBackPause{100};
 constexpr Millis kLongestHandBackPause{30'000};
+constexpr Millis kReturnsWithin{5'000};  // beyond the time that its last round took
 
 // None after the first hand-back, then doubling.
 Millis pause_after(std::uint32_t hand_backs, const QueueSpec& queue) {
@@ -30,8 +31,15 @@ void JobOwner::handed_back(Turn& turn, const JobPtr& job, std::optional<Millis> 
     return cancel(turn, job, state, why_ended(state));
   }
   if (course.hand_backs < UINT32_MAX) ++course.hand_backs;
-  if (const auto pause = after.value_or(pause_after(course.hand_backs, lane.queue->spec));
-      pause > Millis{}) {
+  Queue& queue = *lane.queue;
+  const auto pause = after.value_or(pause_after(course.hand_backs, queue.spec));
+  if (after) {
+    ++queue.postponed;
+  } else if (course.hand_backs > 1) {
+    const auto ran = std::max(turn.wall - job->started.value_or(turn.wall), Micros{0});
+    queue.hand_back_loop = {job->id, turn.mono + pause + ran + kReturnsWithin, queue.outcomes()};
+  }
+  if (pause > Millis{}) {
     job->due = turn.wall + pause;
     job->stamp = journal_.time(turn) + pause;
     queues_.pause(lane);

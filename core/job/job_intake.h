@@ -35,6 +35,10 @@
 #include "headrace/queue.h"
 #include "headrace/topic.h"
 
+namespace headrace::call {
+struct ProgressReport;
+}
+
 namespace headrace::job {
 
 // A job in the hands of a consumer.
@@ -126,6 +130,7 @@ class JobIntake final {
   // Set only on a supervised node, which then starts no further job.
   const std::optional<Overrun>& overrun() const { return overrun_; }
   void metrics(MetricList& out) const;
+  void report_progress(MonoTime now, call::ProgressReport& report) const;
   void count_links(call::LinkTotals& links) const;
 
   // Mail of an owner. `life` is the sending node's incarnation. The payload of a job comes resolved.
@@ -208,6 +213,7 @@ class JobIntake final {
     bool asked = false;          // It was not to begin before its owner had answered.
     MonoTime answered{};         // When the latest report that has an answer was sent.
     MonoTime begin_by = kNever;  // The job's, until that time has passed.
+    MonoTime refused_at{};
 
     bool bars_lone_runs(MonoTime now) const;
   };

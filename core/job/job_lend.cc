@@ -73,10 +73,14 @@ JobOwner::Seized JobOwner::while_waiting(std::uint64_t run, Found use) {
 }
 
 void JobOwner::found_awaited(Turn& turn, std::uint64_t run, const JobPtr& job) {
-  waits_.find(run)->absent = job == nullptr;
+  auto& wait = *waits_.find(run);
+  wait.absent = job == nullptr;
+  wait.awaited_queue = nullptr;
   if (job == nullptr || is_terminal(job->state)) return;
   const Lane& lane = queues_.lane(job->lane);
   const bool runs = active_.contains(job->number);
+  if (runs || (!lane.in && !job->delayed(turn.wall, journal_.time(turn))))
+    wait.awaited_queue = lane.queue;
   const auto holds_up = [&](std::uint64_t other) {
     return runs ? other == job->number
                 : in_one_group(lane, queues_.lane(active_.at(other).job->lane));

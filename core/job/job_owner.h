@@ -235,6 +235,7 @@ class JobOwner final {
   void invariants() const;  // see core/base/invariant.h
 
  private:
+  friend class QueueInspector;
   struct Active {
     enum class Stage : std::uint8_t {
       kLeaving,    // waits for its commit, or its payload
@@ -592,7 +593,6 @@ class JobOwner final {
     auto operator<=>(const AnswerKey&) const = default;
   };
   std::map<AnswerKey, wire::JobDoneAck> answers_;
-
   MonoTime next_lease_ = kNever;
   Counts counts_;
 };

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <map>
+#include <numeric>
 #include <set>
 #include <vector>
 
@@ -108,7 +109,21 @@ struct Queue {
   // As of the last census for the metrics (job_metrics.cc).
   std::uint64_t unconsumed = 0;
   Micros oldest_wait{};
+  // These tell whether the queue makes progress (queue_inspector.h).
+  std::uint64_t departed = 0;   // jobs that have finished or have left for another owner
+  std::uint64_t postponed = 0;  // hand-backs with a stated delay
+  // The last job that was handed back repeatedly without one. The loop is over at `until`, or when
+  // outcomes() changes.
+  struct HandBackLoop {
+    JobId job{};
+    MonoTime until = MonoTime::min();
+    std::uint64_t outcomes = 0;
+  } hand_back_loop{};
 
+  std::uint64_t ended_runs() const {
+    return std::accumulate(totals.run.counts.begin(), totals.run.counts.end(), postponed);
+  }
+  std::uint64_t outcomes() const { return ended_runs() + departed; }
   std::uint64_t places_taken() const {
     return running - borrowers - sharers + elsewhere.running;
   }  // of its concurrency

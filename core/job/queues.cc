@@ -271,6 +271,7 @@ void Queues::finish(Lane& lane) {
   HEADRACE_CHECK(lane.unfinished > lane.running + lane.pausing + lane.waiting.size());
   --lane.bundle.unfinished;
   --lane.queue->unfinished;
+  ++lane.queue->departed;
   if (--lane.unfinished == 0) idle_.insert(lane.number);
 }
 

@@ -14,12 +14,16 @@
 
 namespace headrace::job {
 
+struct Queue;
+
 class Waits final {
  public:
   struct Wait {
     JobId awaited{};
     bool looking = false;  // the awaited job is being read
     bool absent = false;   // this owner did not have it at the last look
+    // The queue of the awaited job at that look, unless the job waited for a time or in an order.
+    const Queue* awaited_queue = nullptr;
     // The run that it depends on: that of the awaited job, or of a job ahead of it in its order.
     std::uint64_t runner = 0;
     bool lends_in_queue = false;  // the runner is not counted for the queue's `concurrency`

@@ -5,6 +5,7 @@
 #include "core/base/check.h"
 #include "core/context/contacts.h"
 #include "core/engine/store_engine.h"
+#include "core/peer/progress_watch.h"
 #include "core/store/meta.h"
 
 namespace headrace {
@@ -45,6 +46,7 @@ Result<void> Peer::open(const Now& now, const Snapshot* store) {
     if (auto opened = engine->open(*store); !opened) return opened;
     engine_ = std::move(engine);
   }
+  progress_ = std::make_unique<progress::ProgressWatch>(node_, router_, intake_, engine_ ? &engine_->parts() : nullptr);
   router_.open(engine_.get(), {stored_set_, is_new});
   if (!is_superseded()) node_.membership.start(now.mono);
   publish_advert();
@@ -106,6 +108,7 @@ void Peer::held_up(const Now& now, Nanos duration) {
   node_.events.held_up(duration, now.mono);
   held_up_at_ = now.mono;
   intake_.held_up();
+  progress_->held_up(duration);
   if (engine_) engine_->held_up(duration);
 }
 
@@ -216,6 +219,7 @@ TurnOutput Peer::end_turn(const Now& now) {
   intake_.end_turn(turn_);
   store_used_set();
   if (engine_) engine_->end_turn(gate_.is_open());
+  progress_->end_turn(gate_.reached().synced);
   if (now.mono >= activity_.next_sample()) sample_activity();
 
   if (std::exchange(node_.members_changed, false)) turn_.act(MembersChanged{});
@@ -236,6 +240,7 @@ TurnOutput Peer::end_turn(const Now& now) {
     gate_.add(std::move(action), after);
   }
   for (auto& commit : turn.commits) meta::set_commits(commit.batch, commit.number);
+  if (!turn.commits.empty()) progress_->submitted(turn.commits.back().number, gate_.reached().synced);
   TurnOutput output{std::move(turn.commits), std::move(turn.reads), {}};
   turn_.reuse(std::move(turn));
   gate_.release(output.actions);
@@ -249,7 +254,11 @@ MonoTime Peer::next_timer(const Now& now) const {
                    engine_ ? engine_->next_timer(now) : kNever});
 }
 
+MonoTime Peer::next_sample() const { return std::min(activity_.next_sample(), progress_->next_look()); }
+
 // --- What it knows.
+
+call::ProgressReport Peer::progress() const { return progress_->report(); }
 
 bool Peer::is_superseded() const { return engine_ && engine_->is_superseded(); }
 
@@ -264,7 +273,10 @@ void Peer::metrics(MetricList& out) const {
               "Incoming messages of an unknown kind, usually from a newer release.");
   out.counter("headrace_messages_misdirected_total", strange_mail_,
               "Incoming messages for another cluster, node or incarnation, or from no member.");
+  out.gauge("headrace_clock_skew_seconds", static_cast<std::uint64_t>(clock_skew() / std::chrono::seconds{1}),
+            "How far this node's clock is from the clocks of most other nodes with a data directory.");
   node_.membership.metrics(out);
+  progress_->metrics(out);
   intake_.metrics(out);
   router_.metrics(out);
   if (engine_) engine_->metrics(out);

@@ -37,6 +37,12 @@ struct StoreParts;
 namespace job {
 class JobOwner;
 }
+namespace call {
+struct ProgressReport;
+}
+namespace progress {
+class ProgressWatch;
+}
 
 class Peer final : private NodePort {
  public:
@@ -107,14 +113,16 @@ class Peer final : private NodePort {
   // --- Once after the inputs of a turn.
   TurnOutput end_turn(const Now& now);
   MonoTime next_timer(const Now& now) const;
-  // The ActivityLog needs a turn at this time. It is no timer, because the protocol does not depend on it.
-  MonoTime next_sample() const { return activity_.next_sample(); }
+  // The ActivityLog or the ProgressWatch needs a turn at this time. It is no timer, because the protocol does not
+  // depend on it.
+  MonoTime next_sample() const;
 
   // --- What it knows.
   bool ready() const { return node_.membership.ready() || is_superseded(); }
   std::size_t live_members() const { return node_.membership.live(); }  // this one included
   std::vector<Member> members(const Now& now) const;
   void metrics(MetricList& out) const;  // of the whole node
+  call::ProgressReport progress() const;
   const PeerConfig& config() const { return node_.config; }
   const job::JobIntake& intake() const { return intake_; }
   // Both are null without a store.
@@ -157,7 +165,7 @@ class Peer final : private NodePort {
   Result<Answer> answer(const Caller& caller, call::ListMembers& call) const;
   Result<Answer> answer(const Caller& caller, call::ListRegistrations& call) const;
   Result<Answer> answer(const Caller& caller, call::ReadMetrics& call) const;
-  Result<Answer> answer(const Caller& caller, call::ReadReport& call) const;
+  Result<Answer> answer(const Caller& caller, call::ReadReport& call);
   Result<Answer> answer(const Caller& caller, call::ViewQueues& call) const;
   Result<Answer> answer(const Caller& caller, call::ViewReplica& call) const;
   Result<Answer> answer(const Caller& caller, call::ChangeReplicas& call);
@@ -168,6 +176,7 @@ class Peer final : private NodePort {
   // peer_activity.cc
   call::HistorySample present_sample() const;
   call::LinkTotals link_totals() const;
+  Micros clock_skew() const;
   void sample_activity();
   Result<Answer> answer(const Caller& caller, call::ReadHistory& call) const;
   Result<Answer> answer(const Caller& caller, call::ReadActivity& call) const;
@@ -177,6 +186,7 @@ class Peer final : private NodePort {
   job::JobIntake intake_;
   CallRouter router_{node_, *this};
   std::unique_ptr<StoreEngine> engine_;  // with a store
+  std::unique_ptr<progress::ProgressWatch> progress_;
   ScheduleDeclarations declarations_{node_, router_};
   RevocationExchange revocations_{node_};
   MemberSecurity member_security_{node_};

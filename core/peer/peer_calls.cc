@@ -2,7 +2,9 @@
 #include "core/base/check.h"
 #include "core/engine/move_report.h"
 #include "core/engine/store_parts.h"
+#include "core/peer/add_readiness.h"
 #include "core/peer/peer.h"
+#include "core/peer/progress_watch.h"
 
 namespace headrace {
 
@@ -64,7 +66,8 @@ Result<Answer> Peer::answer(const Caller&, call::ReadMetrics&) const {
   return list.all();
 }
 
-Result<Answer> Peer::answer(const Caller&, call::ReadReport&) const {
+Result<Answer> Peer::answer(const Caller&, call::ReadReport& call) {
+  using Probe = call::ReadReport::Probe;
   const PeerConfig& config = node_.config;
   call::NodeReport report;
   for (auto& load : intake_.loads())
@@ -82,6 +85,10 @@ Result<Answer> Peer::answer(const Caller&, call::ReadReport&) const {
     report.outbox = call::to_body(parts->relay->info(turn_.mono, {}));
     report.move = call::to_bytes(report_move(*parts));
   }
+  auto facts = progress();
+  if (call.probe == Probe::kAdd) progress::report_readiness(node_, router_, store(), facts);
+  if (call.probe != Probe::kNone) progress_->probe_store(call.probe == Probe::kAdd ? Level::kDisk : Level::kOs);
+  report.progress = call::to_bytes(std::move(facts));
   return call::to_bytes(std::move(report));
 }
 

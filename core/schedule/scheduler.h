@@ -76,6 +76,9 @@ class Scheduler final {
   Result<ScheduleAnswer> view(const Now& now, const call::ViewSchedules& call,
                               const NodeId& caller = {}) const;
   void metrics(MetricList& out) const;
+  // The schedules that this node should fire and whose next time is not the one that their rule
+  // gives, each with the time through which it has fired.
+  std::vector<std::pair<std::string, WallTime>> find_late(WallTime now) const;
 
   // Once a turn, before the jobs end theirs; and behind that.
   void fire_due(Turn& turn, Conditions conditions);

@@ -108,6 +108,21 @@ Result<ScheduleAnswer> Scheduler::view(const Now& now, const call::ViewSchedules
   return answer;
 }
 
+std::vector<std::pair<std::string, WallTime>> Scheduler::find_late(WallTime now) const {
+  constexpr Millis kRetryWithin{2'000};
+  std::vector<std::pair<std::string, WallTime>> late;
+  for (const auto& [name, entry] : entries_) {
+    if (entry.role == Role::kNone || !entry.times || entry.record.suspended || entry.record.ended)
+      continue;
+    const WallTime reached = entry.floor();
+    if (reached <= now && entry.wakes > now + kRetryWithin) continue;
+    const auto next = entry.times->next(std::min(reached, now));
+    if (next && *next <= (reached > now ? reached : now - entry.record.definition.jitter))
+      late.emplace_back(name, reached);
+  }
+  return late;
+}
+
 void Scheduler::metrics(MetricList& out) const {
   out.gauge("headrace_schedules", entries_.size() - ended_.size(),
             "Schedules in the cluster that this node knows.");

@@ -1,9 +1,9 @@
 #include "nodes/daemon/monitor.h"
 
-#include <algorithm>
 #include <utility>
 
 #include "headrace/version.h"
+#include "nodes/daemon/readiness.h"
 #include "nodes/daemon/scrape.h"
 
 namespace headrace::daemon {
@@ -13,12 +13,6 @@ namespace {
 constexpr Millis kMonitorTimeout{3000};
 
 HttpResponse unavailable(const std::string& why) { return {503, why + '\n'}; }
-
-bool gauge_is_set(const Answer& answer, std::string_view name) {
-  const auto& metrics = std::get<std::vector<Metric>>(answer);
-  const auto found = std::ranges::find(metrics, name, &Metric::name);
-  return found != metrics.end() && found->value != 0;
-}
 
 }  // namespace
 
@@ -80,15 +74,8 @@ HttpResponse Monitor::readiness(const State& state) {
   const auto target = state.target.lock();
   if (!target || state.phase == State::Phase::kStopping)
     return unavailable("the daemon is shutting down");
-  const auto now = ask_without_hanging(*target, call::ReadMetrics{}, kMonitorTimeout);
-  if (!now) return unavailable(now.error().message);
-  if (gauge_is_set(*now, "headrace_store_full"))
-    return unavailable("the disk is full, so the node refuses new jobs; free some space");
-  if (gauge_is_set(*now, "headrace_store_held")) {
-    return unavailable(
-        "the node holds its jobs back, because it is catching up with the cluster or because its "
-        "data directory was copied; if this lasts, read the daemon's log");
-  }
+  if (const auto ready = check_readiness(*target, kMonitorTimeout); !ready)
+    return unavailable(ready.error().message);
   return {200, "ok\n"};
 }
 

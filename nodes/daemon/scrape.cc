@@ -169,7 +169,8 @@ void write_queue_series(PrometheusText& out, const Scrape& scrape) {
 bool is_about_work(const Metric& metric) {
   const std::string& name = metric.name;
   return name.starts_with("headrace_job") || name.starts_with("headrace_durable_") ||
-         name.starts_with("headrace_schedule") || name == "headrace_store_held";
+         name.starts_with("headrace_schedule") || name.starts_with("headrace_stalled_") ||
+         name == "headrace_store_held";
 }
 
 // The questions to the node of a replica set, which run beside the question to its host.
@@ -192,6 +193,12 @@ class SetQuestions final {
   status::Question<call::ReadMetrics> metrics_;
   status::Question<call::ReadQueueMetrics> queues_;
 };
+
+// An idle store cannot know that its disk hangs. The next scrape shows the outcome.
+void probe_store(CallTarget& target, const NodeId& node, Millis timeout) {
+  const call::ReadReport probe{node, call::ReadReport::Probe::kWrite};
+  static_cast<void>(target.try_ask(probe, timeout, [](const Result<Answer>&) {}));
+}
 
 Result<call::ReplicaView> read_hosted_set(CallTarget& target, const Scrape& scrape,
                                           Millis timeout) {
@@ -237,6 +244,8 @@ Result<Scrape> read_scrape(CallTarget& target, const Member& member, Millis time
     if (!body || !call::from_bytes(*body, *scrape.queues)) scrape.queues.reset();
   }
   if (of_set) scrape.set = of_set->get();
+  if (member.has_store) probe_store(target, member.id, timeout);
+  if (of_set) probe_store(target, hosted->set, timeout);
   return scrape;
 }
 

@@ -7,6 +7,7 @@
 #include "core/rows/hosts.h"
 #include "core/store/space.h"
 #include "nodes/daemon/status_single_disk.h"
+#include "nodes/daemon/status_stalls.h"
 #include "nodes/daemon/status_troubles.h"
 
 namespace headrace::status {
@@ -192,6 +193,7 @@ Status assess(const Survey& survey, const Criteria& criteria) {
   status.troubles = find_troubles(survey, status.queues, criteria);
   for (Trouble& found : find_single_disk_work(survey, criteria))
     (found.severity == Severity::kOk ? status.notes : status.troubles).push_back(std::move(found));
+  add_stalls(survey, criteria, status);
   std::ranges::stable_sort(status.troubles, std::greater(), &Trouble::severity);
   if (!status.troubles.empty()) status.severity = status.troubles.front().severity;
   if (survey.schedules) status.schedules = count_schedules(*survey.schedules, status.troubles);

@@ -30,6 +30,7 @@ void collect_answers(NodeQuestions& asked) {
                   supports(node.member.protocol_level, Feature::kStatusReports);
   } else if (call::NodeReport report; call::from_bytes(*body, report)) {
     if (!call::from_body(report.outbox, node.outbox)) node.outbox = {};
+    if (!call::from_bytes(report.progress, node.progress.emplace())) node.progress.reset();
     node.report = std::move(report);
   }
   if (!asked.queues) return;
@@ -108,7 +109,8 @@ Result<Survey> take_survey(const std::shared_ptr<CallTarget>& target, Millis tim
     // A node of release 0.2 does not say which members have a store.
     member.has_store |= std::ranges::count(survey.owners, member.id, &OwnerInfo::id) > 0;
     if (!is_live(member)) continue;
-    asked.push_back({&node, {*target, call::ReadReport{member.id}, timeout}, {}});
+    const call::ReadReport read_report{member.id, call::ReadReport::Probe::kWrite};
+    asked.push_back({&node, {*target, read_report, timeout}, {}});
     if (member.has_store)
       asked.back().queues.emplace(*target, call::ViewQueues{ViewPart::kQueues, member.id}, timeout);
   }

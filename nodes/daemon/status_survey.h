@@ -11,6 +11,7 @@
 #include <string>
 #include <vector>
 
+#include "core/call/progress_report.h"
 #include "core/call/report_calls.h"
 #include "headrace/durable.h"
 #include "headrace/member.h"
@@ -33,7 +34,8 @@ struct SurveyedNode {
   // The queues of an owner node that answered. Only a queue with unconsumed jobs has its topics and
   // consumers.
   std::optional<std::vector<QueueInfo>> queues{};
-  std::string set_aside{};  // As in call::ReplicaView.
+  std::string set_aside{};                         // As in call::ReplicaView.
+  std::optional<call::ProgressReport> progress{};  // Decoded from the report. Empty: not known.
 };
 
 // The ID of the home node of each cluster queue. QueueInfo has only the home's name, which a host

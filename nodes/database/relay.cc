@@ -13,6 +13,7 @@
 #include "nodes/database/reader.h"
 #include "nodes/database/survey.h"
 #include "nodes/database/trouble.h"
+#include "nodes/runtime/pulse.h"
 #include "nodes/threads/clock.h"
 #include "nodes/threads/interrupt.h"
 #include "transport/thread.h"
@@ -70,6 +71,7 @@ class Relay final {
         stop_(stop),
         watchdog_(
             [this](const std::string& text) {
+              pulse_->explain(text);
               options_.note(LogCode::warning("relay.blocked"), text);
             },
             timeout_of(options) + Millis{1'000}, stop),
@@ -95,6 +97,10 @@ class Relay final {
   Result<void> purge();
   Result<void> rest(const Pass& pass);
   bool gives_way();
+  void report_trouble(const std::string& cause, MonoTime now) {
+    pulse_->explain(cause);
+    trouble_.report(cause, now);
+  }
 
   Reader reader(std::vector<RowKey> but) { return {*connection_, options_.table, std::move(but)}; }
   Marker marker() { return {*connection_, options_.table}; }
@@ -122,6 +128,8 @@ class Relay final {
   const Connect& connect_;
   const RelayOptions& options_;
   const std::stop_token stop_;
+  const std::shared_ptr<runtime::Pulse> pulse_ =
+      std::make_shared<runtime::Pulse>(options_.table.text());
   Watchdog watchdog_;
   FileWatch files_;
   Survey survey_;
@@ -140,6 +148,7 @@ class Relay final {
 };
 
 void Relay::run() {
+  runtime::watch(node_, pulse_);
   for (Millis retry = kFirstRetry; !over();) {
     const auto went = pass().and_then([&](const Pass& done) { return rest(done); });
     delivery_.report(false);
@@ -147,7 +156,7 @@ void Relay::run() {
       retry = kFirstRetry;
     } else if (!over()) {
       add_to_metrics(node_, {}, 1);
-      trouble_.report(went.error().message, mono_now());
+      report_trouble(went.error().message, mono_now());
       pause(gives_way() ? std::max(retry, kForStandby) : retry);
       retry = std::min({2 * retry, options_.lease / 4, kLastRetry});
     }
@@ -307,6 +316,7 @@ Result<void> Relay::mark() {
   const auto done = std::exchange(unmarked_, {});
   sent_ += done.sent.size() + done.duplicates.size();
   add_to_metrics(node_, done, 0);
+  pulse_->beat();
   const auto logged = std::min(done.dead.size(), kDeadRowsLogged);
   for (const Remark& row : std::span(done.dead).first(logged))
     options_.note(LogCode::warning("relay.row_dead"),
@@ -338,14 +348,16 @@ Result<void> Relay::rest(const Pass& pass) {
   if (now - moved_ > kHeldLong) {
     const auto writer = asked(reader({}).oldest_writer());
     if (!writer) return fail(writer.error());
-    trouble_.report(*writer + " has written to the table and is still open", now);
+    report_trouble(*writer + " has written to the table and is still open", now);
   } else if (pass.left != Left::kToAnother) {
     trouble_.end();
   } else if (lease_.holder_is_stuck(now)) {
-    trouble_.report("node " + printable(lease_.holder()) +
-                        " keeps the lease but relays nothing. The log of that node says why",
-                    now);
+    report_trouble("node " + printable(lease_.holder()) +
+                       " keeps the lease but relays nothing. The log of that node says why",
+                   now);
   }
+  // The node that has the lease reports its own stall.
+  if (pass.left == Left::kEmpty || pass.left == Left::kToAnother) pulse_->beat();
   if (pass.left == Left::kToAnother) {
     pause(kLook);
   } else if (pass.rows == 0 && pass.left != Left::kMore) {

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "nodes/runtime/pulse.h"
 #include "nodes/threads/interrupt.h"
 
 namespace headrace::runtime {
@@ -62,6 +63,19 @@ void Board::count(const MetricList& increments) {
 void Board::metrics(MetricList& out) const {
   const std::lock_guard lock(mutex_);
   out.add(counted_);
+}
+
+void Board::watch(std::weak_ptr<const Pulse> pulse) {
+  const std::lock_guard lock(mutex_);
+  std::erase_if(pulses_, [](const auto& one) { return one.expired(); });
+  pulses_.push_back(std::move(pulse));
+}
+
+void Board::report_progress(call::ProgressReport& report) const {
+  const std::lock_guard lock(mutex_);
+  for (const auto& one : pulses_) {
+    if (const auto pulse = one.lock()) report.waits.push_back(pulse->wait());
+  }
 }
 
 }  // namespace headrace::runtime

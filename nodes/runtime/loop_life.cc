@@ -118,6 +118,7 @@ PeerConfig Loop::peer_config(Incarnation incarnation) const {
   config.reopened = era_ > 1;
   config.daemon = setup.internal.service.serve != nullptr;
   config.other_metrics = [this](MetricList& out) { metrics(out); };
+  config.other_progress = [this](call::ProgressReport& report) { parts_.board.report_progress(report); };
   const auto& security = setup.protection.security;
   config.security = security.mode;
   if (security.credential) config.credential = security.credential->certificate.name;

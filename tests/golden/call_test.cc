@@ -1,6 +1,7 @@
 // The bytes of calls and replies.
 #include "core/call/calls.h"
 #include "core/call/move_report.h"
+#include "core/call/progress_report.h"
 #include "core/call/queue_metrics.h"
 #include "core/context/node_advert.h"
 #include "core/wire/call.h"
@@ -135,6 +136,13 @@ TEST_CASE("A node's report and an owner's backlog have the bytes of the specific
   CHECK(to_hex(call::to_bytes(report)) == to_hex(golden("report_body")));
   const call::NodeReport with_move{.move = "x", .silent_seed = "e"};
   CHECK(to_hex(call::to_bytes(with_move)) == to_hex(golden("report_with_move_body")));
+  const call::ReadReport probe{kTwo, call::ReadReport::Probe::kAdd};
+  CHECK(check_call("call_read_report_with_probe", probe).probe == probe.probe);
+  const call::NodeReport with_progress{.progress = "p"};
+  CHECK(to_hex(call::to_bytes(with_progress)) == to_hex(golden("report_with_progress_body")));
+  const call::ProgressReport progress{
+      {{call::WaitingWork::Cause::kEndedRuns, "a", Micros{300}, 2, 4, "d"}}, {7}, Micros{1000}, "r", kTwo};
+  CHECK(to_hex(call::to_bytes(progress)) == to_hex(golden("progress_report_body")));
   const call::MoveReport move{kTwo, 3, "q", {"s"}, "o"};
   CHECK(to_hex(call::to_bytes(move)) == to_hex(golden("move_report_body")));
   const QueueView view{.owners = {{kTwo, "two", true, 3, Micros{300}, {{"q", 3}}, Micros{1000}}}};

@@ -56,6 +56,81 @@ groups:
           summary: The last backup of {{ $labels.instance }} is more than two days old.
           description: Check the job that runs `headrace store backup`.
 
+      - alert: HeadraceClockSkewed
+        expr: headrace_clock_skew_seconds >= 5
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: The clock of {{ $labels.instance }} is {{ $value }} s from the clocks of the other hosts.
+          description: Schedules and delayed jobs may start at the wrong time. Check NTP on that host.
+
+  # A node reports a stall only if nobody has asked for the wait.
+  - name: headrace-progress
+    rules:
+      - alert: HeadraceStoreStalled
+        expr: headrace_stalled_store_seconds > 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: The store of {{ $labels.instance }} does not finish its writes.
+          description: It accepts and starts no jobs. Check the disk, and run `headrace status`.
+
+      - alert: HeadraceConsumerStalled
+        expr: headrace_stalled_consumer_seconds >= 60
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: Handlers at {{ $labels.instance }} hold their slots although their jobs are over.
+          description: They may wait for a dead mount. `headrace status` names the worker and a job.
+
+      - alert: HeadraceQueueStalled
+        expr: headrace_stalled_queue_seconds >= 60
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: A queue at {{ $labels.instance }} has ready jobs, but makes no progress.
+          description: Run `headrace status`, which names the queue and the cause.
+
+      - alert: HeadraceScheduleStalled
+        expr: headrace_stalled_schedule_seconds >= 60
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: A schedule at {{ $labels.instance }} does not fire at its times.
+          description: Run `headrace status`, which names the schedule and the remedy.
+
+      - alert: HeadraceDeliveryStalled
+        expr: headrace_stalled_durable_seconds >= 300
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: Durable events wait at {{ $labels.instance }}, and their destination takes none.
+          description: Run `headrace status`, which names the destination and the cause.
+
+      - alert: HeadraceRelayStalled
+        expr: headrace_stalled_relay_seconds >= 300
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: A database relay at {{ $labels.instance }} makes no progress.
+          description: Rows may wait in the outbox table. `headrace status` names the cause.
+
+      - alert: HeadraceHostStalled
+        expr: headrace_stalled_host_seconds >= 60
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: The jobs that {{ $labels.instance }} accepts do not reach their queue's home.
+          description: The home may be offline, or this host was forgotten. Run `headrace status`.
+
   - name: headrace-replicas
     rules:
       - alert: HeadraceReplicaSetUnavailable

@@ -38,7 +38,7 @@ def check_scrapes(cluster):
         return sorted(samples(text).get(queued, -1) for text in texts) == [-1, -1, 1]
 
     wait_for(exported_once, DEADLINE)
-    rules = (ROOT / "tools/monitoring/headrace-alerts.yml").read_text()
+    rules = "".join(file.read_text() for file in (ROOT / "tools/monitoring").iterdir())
     gauges = set(re.findall(r"headrace_replica_\w+", rules))
     assert gauges
     for text in texts:

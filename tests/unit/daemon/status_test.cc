@@ -17,6 +17,7 @@ SurveyedNode& add_owner(Survey& survey, const std::string& name) {
   node.member.state = "alive";
   node.member.has_store = true;
   node.report = call::NodeReport{.disk = {100 * kGigabyte, 50 * kGigabyte}};
+  node.progress.emplace();
   node.queues = {QueueInfo{"default"}};
   survey.owners.push_back({node.member.id, name});
   survey.asked = survey.nodes.front().member.id;
@@ -44,6 +45,34 @@ TEST_CASE("A silent owner is critical and shows its last report") {
   CHECK((status.hosts.front().owns == 3U && status.hosts.front().last_known));
   CHECK(status.queues.front().unreachable == 3);
   CHECK_FALSE(status.durable_known);
+}
+
+TEST_CASE("A node that does not report its progress is a note, and neither well nor stalled") {
+  Survey survey;
+  add_owner(survey, "birch");
+  add_owner(survey, "anvil").progress.reset();
+  const Status status = assess(survey, {});
+  CHECK(status.severity == Severity::kOk);
+  REQUIRE(status.notes.size() == 1);
+  CHECK(status.notes.front().code == "progress.unknown");
+  CHECK(status.notes.front().subject == "anvil");
+}
+
+TEST_CASE("A stall is one trouble, and none if another trouble names its cause") {
+  using Cause = call::WaitingWork::Cause;
+  constexpr std::chrono::minutes kLong{2};
+  Survey survey;
+  add_owner(survey, "anvil");
+  add_owner(survey, "birch").progress->waits = {{Cause::kStranded, "default", kLong, 3}};
+  survey.nodes.back().queues->front().home = "anvil";
+  CHECK(codes_of(survey) == "host.stranded ");
+  survey.nodes.front().report->disk.full = true;
+  CHECK(codes_of(survey) == "disk.full ");
+
+  survey.nodes.front().report->disk.full = false;
+  survey.nodes.back().silent = true;
+  survey.nodes.back().progress->waits = {{Cause::kUnfinishedWrite, "", kLong}};
+  CHECK(codes_of(survey) == "store.stalled ");
 }
 
 // The hosts a, b and c, and the node of their set, which is the last member.

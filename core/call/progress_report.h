@@ -1,0 +1,71 @@
+// What a node says about the progress of its work. core/peer/stalls.h judges these facts.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "core/call/fields.h"
+#include "headrace/limits/fields.h"
+
+namespace headrace::call {
+
+// Work that waits in one part of a node.
+struct WaitingWork {
+  static constexpr std::size_t kSubjectBytes = 256, kDetailBytes = 512;
+
+  // The numbers are part of the protocol. A reader ignores a cause that it does not know.
+  enum class Cause : std::uint8_t {
+    kUnfinishedWrite = 0,
+    kEndedRuns = 1,  // Runs hold slots of a consumer, although they have ended for their owner.
+    // The jobs of a queue.
+    kNotStarting = 2,      // Nothing explains why they wait.
+    kHandedBack = 3,       // Handlers return them again and again, and state no delay.
+    kWorkersStuck = 4,     // Their consumers take none of them, and run no other job either.
+    kDeadlock = 5,         // The runs that fill the queue's limit wait for each other's queues.
+    kScheduleAhead = 6,    // The schedule has fired times that the clock has not reached yet.
+    kScheduleOverdue = 7,  // Its next time has passed.
+    kUndelivered = 8,      // Durable events.
+    kUnrelayed = 9,        // The rows of an outbox table.
+    kStranded = 10,        // Jobs that must start at another node do not get there.
+    kWrittenOff = 11,      // The other stores ignore this store.
+    // Somebody has asked for the wait, or the lack of a worker is reported in another way.
+    kBusyWorkers = 12,
+    kLimited = 13,  // By a concurrency or a rate.
+    kSuspended = 14,
+    kMoving = 15,    // The queue moves when its running jobs have finished.
+    kNoWorker = 16,  // No consumer may take a job now, perhaps because of an order.
+  };
+
+  Cause cause = Cause::kUnfinishedWrite;
+  std::string subject{};    // The name of the queue, schedule, destination or table, or the topics.
+  Micros age{};             // How long nothing has moved. For kScheduleAhead, the remaining wait.
+  std::uint64_t count = 0;  // Jobs, durable events or slots.
+  std::uint64_t total = 0;  // For kEndedRuns, all slots of the consumer.
+  std::string detail{};     // What else is known about the cause, as a clause.
+
+  void fields(auto& f) {
+    f.number(cause).text(subject, kSubjectBytes).span(age).number(count).number(total);
+    f.text(detail, kDetailBytes);
+  }
+};
+
+struct ProgressReport {
+  static constexpr std::size_t kMostWaits = 512;
+
+  std::vector<WaitingWork> waits{};
+  // The numbers of the consumers that work on no job, although an owner may think that they do.
+  std::vector<std::uint32_t> idle_consumers{};
+  std::optional<Micros> last_sync{};  // Its age. Empty without a store, and before the first sync.
+  // These two are filled in only for ReadReport::Probe::kAdd.
+  std::string refusal{};  // Why an add at this node would fail or wait.
+  NodeId owner{};         // The other node that would store the job, or zero.
+
+  void fields(auto& f) {
+    f.list(waits, kMostWaits).numbers(idle_consumers, limits::kValueElements, UINT32_MAX);
+    f.span(last_sync).text(refusal, limits::kErrorBytes).id(owner);
+  }
+};
+
+}  // namespace headrace::call

@@ -1,0 +1,57 @@
+#include "core/peer/add_readiness.h"
+
+#include "core/base/words.h"
+
+namespace headrace::progress {
+namespace {
+
+std::string refusal_of_store(const StoreParts& store) {
+  const PeerConfig& config = store.node.config;
+  if (store.retired) return retired_error(config.name).message;
+  if (!store.room) return "the disk is full, so the node refuses new jobs; free some space";
+  if (store.settings.freshness().written_off())
+    return "the node was forgotten, so its jobs would not reach their cluster queues";
+  // A set catches up after each failover, and accepts jobs meanwhile.
+  const bool catches_up =
+      store.generation.is_asking() || store.settings.catches_up(store.node.turn.mono);
+  if (catches_up && !config.is_replica_set)
+    return "the node holds its jobs back, because it is catching up with the cluster";
+  return {};
+}
+
+std::string refusal_on_the_way(const NodeContext& node, const Greeting& way,
+                               const StoreParts* store) {
+  if (way.owner.is_zero()) return "the node has not found the owner node that stores its jobs";
+  if (way.owner_away) {
+    const auto trouble = node.owners.trouble_of(way.owner);
+    return trouble.empty() ? "the replica set " + way.owner_name + " has no primary" : trouble;
+  }
+  if (!node.is_live(way.owner)) return "the owner node " + way.owner_name + " is offline";
+  if (way.hands_over && store != nullptr) {
+    return "the node must first hand its earlier jobs over to " + way.owner_name + ": " +
+           store->porter->why_not_handed_over();
+  }
+  return {};
+}
+
+}  // namespace
+
+void report_readiness(const NodeContext& node, CallRouter& router, const StoreParts* store,
+                      call::ProgressReport& report) {
+  Greeting way;
+  router.describe_owner({}, way);
+  if (store != nullptr && store->generation.is_held()) {
+    report.refusal =
+        "the node holds its jobs back, because its data directory was copied; if this lasts, read "
+        "the daemon's log";
+  } else if (store != nullptr && way.owner == node.config.id) {
+    report.refusal = refusal_of_store(*store);
+  } else {
+    report.refusal = fit_text(refusal_on_the_way(node, way, store), limits::kErrorBytes);
+    // Releases 0.1 and 0.2 cannot be asked, so this node's own store has to stand for the owner.
+    if (!is_known_to_lack(node.level_of(way.owner), Feature::kStatusReports))
+      report.owner = way.owner;
+  }
+}
+
+}  // namespace headrace::progress

@@ -1,0 +1,97 @@
+#include "core/peer/stalls.h"
+
+#include <algorithm>
+
+#include "core/base/words.h"
+
+namespace headrace::progress {
+namespace {
+
+using Cause = call::WaitingWork::Cause;
+
+std::string counted(std::uint64_t count, const std::string& noun) {
+  return std::to_string(count) + ' ' + noun + (count == 1 ? "" : "s");
+}
+
+std::string first_sentence(const call::WaitingWork& work, const std::string& node) {
+  const std::string age = format_age(work.age);
+  const std::string queue = "Queue " + work.subject + " has made no progress at " + node + " for " +
+                            age + ", with " + counted(work.count, "unfinished job");
+  switch (work.cause) {
+    case Cause::kUnfinishedWrite:
+      return "The store of " + node + " has not finished a write for " + age;
+    case Cause::kEndedRuns:
+      return "Handlers of jobs that have timed out or were taken back hold " +
+             std::to_string(work.count) + " of " + counted(work.total, "slot") + " for " +
+             work.subject + " at " + node + ", for up to " + age;
+    case Cause::kNotStarting: return queue;
+    case Cause::kHandedBack: return queue + ". Its handlers hand jobs back again and again";
+    case Cause::kWorkersStuck: return queue + ". Its workers take no job, and work on none";
+    case Cause::kDeadlock:
+      return queue + ". Its running jobs fill its concurrency, and wait for jobs that cannot start";
+    case Cause::kScheduleAhead:
+      return "Schedule " + work.subject + " skips its times for another " + age +
+             ", because a clock was ahead earlier or the clock of " + node + " is behind";
+    case Cause::kScheduleOverdue:
+      return "Schedule " + work.subject + " has been due at " + node + " for " + age +
+             ", but has not fired";
+    case Cause::kUndelivered:
+      return node + " holds " + counted(work.count, "durable event") + " for " + work.subject +
+             ", and has delivered none for " + age;
+    case Cause::kUnrelayed:
+      return "The relay of table " + work.subject + " at " + node + " has made no progress for " +
+             age;
+    case Cause::kStranded:
+      return node + " holds " + counted(work.count, "job") + " of queue " + work.subject +
+             ", and has neither started nor passed on any for " + age;
+    case Cause::kWrittenOff:
+      return node + " was forgotten, but runs again with " + counted(work.count, "unfinished job") +
+             ". Its jobs do not reach their cluster queues, and its durable events wait";
+    default: return "Work waits at " + node;
+  }
+}
+
+}  // namespace
+
+std::optional<Part> stalled_part(Cause cause) {
+  switch (cause) {
+    case Cause::kUnfinishedWrite: return Part::kStore;
+    case Cause::kEndedRuns: return Part::kConsumer;
+    case Cause::kNotStarting:
+    case Cause::kHandedBack:
+    case Cause::kWorkersStuck:
+    case Cause::kDeadlock: return Part::kQueue;
+    case Cause::kScheduleAhead:
+    case Cause::kScheduleOverdue: return Part::kSchedule;
+    case Cause::kUndelivered: return Part::kDurable;
+    case Cause::kUnrelayed: return Part::kRelay;
+    case Cause::kStranded:
+    case Cause::kWrittenOff: return Part::kHost;
+    default: return std::nullopt;
+  }
+}
+
+std::vector<Stall> find_stalls(const call::ProgressReport& report, Millis max_wait) {
+  std::vector<Stall> stalls;
+  bool written_off = false;
+  for (const call::WaitingWork& work : report.waits) {
+    const auto part = stalled_part(work.cause);
+    const bool is_urgent = part == Part::kStore || work.cause == Cause::kWrittenOff;
+    const Millis limit = is_urgent ? kShortestStall : std::max(max_wait, kShortestStall);
+    if (!part || std::chrono::floor<Millis>(work.age) < limit) continue;
+    written_off |= work.cause == Cause::kWrittenOff;
+    stalls.push_back({*part, work});
+  }
+  std::erase_if(stalls, [&](const Stall& stall) {
+    const Cause cause = stall.work.cause;
+    return written_off && (cause == Cause::kStranded || cause == Cause::kUndelivered);
+  });
+  return stalls;
+}
+
+std::string describe(const Stall& stall, const std::string& node) {
+  const std::string& detail = stall.work.detail;
+  return first_sentence(stall.work, node) + (detail.empty() ? "" : ": " + detail) + '.';
+}
+
+}  // namespace headrace::progress

@@ -1,0 +1,42 @@
+// WorkerPoll: tells an owner whether the consumers that take no jobs are busy or stuck.
+//
+// An owner sees only that a consumer gives no credit. The consumer may run long jobs of another
+// queue or another owner, so its node must be asked. One working consumer settles the question, so
+// a busy queue costs one call every few seconds. A node that does not tell counts as busy.
+//
+// Owned by the ProgressWatch. One thread.
+#pragma once
+
+#include <functional>
+#include <map>
+#include <vector>
+
+#include "core/job/dispatcher.h"
+#include "core/router/call_router.h"
+
+namespace headrace::progress {
+
+class WorkerPoll final {
+ public:
+  // `found_idle` is called when an answer names idle consumers that were not known.
+  WorkerPoll(CallRouter& router, std::function<void()> found_idle)
+      : router_(router), found_idle_(std::move(found_idle)) {}
+
+  // Judges by the answers so far, and asks again where an answer is missing or old.
+  bool are_all_idle(MonoTime now, const std::vector<job::WindowKey>& consumers);
+  void forget_old_answers(MonoTime now);
+
+ private:
+  struct Asked {
+    MonoTime at{}, answered_at{};  // The second is the time of the last question with an answer.
+    std::vector<job::ConsumerNumber> idle{};
+  };
+
+  void ask(MonoTime now, const NodeId& node);
+
+  CallRouter& router_;
+  std::function<void()> found_idle_;
+  std::map<NodeId, Asked> nodes_;
+};
+
+}  // namespace headrace::progress

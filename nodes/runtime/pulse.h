@@ -1,0 +1,53 @@
+// Pulse: lets a database relay show from its own thread that it makes progress.
+//
+// The node reports the time since the last beat, so a relay that hangs need not do anything to be
+// noticed. Any thread.
+#pragma once
+
+#include <memory>
+#include <mutex>
+#include <string>
+#include <utility>
+
+#include "core/call/progress_report.h"
+#include "nodes/threads/clock.h"
+
+namespace headrace {
+class Node;
+}
+
+namespace headrace::runtime {
+
+class Pulse final {
+ public:
+  explicit Pulse(std::string table) : table_(std::move(table)) {}
+
+  void beat() {
+    const std::lock_guard lock(mutex_);
+    last_beat_ = mono_now();
+    cause_.clear();
+  }
+  // Says why there is no beat.
+  void explain(std::string cause) {
+    const std::lock_guard lock(mutex_);
+    cause_ = std::move(cause);
+  }
+  call::WaitingWork wait() const {
+    const std::lock_guard lock(mutex_);
+    return {.cause = call::WaitingWork::Cause::kUnrelayed,
+            .subject = table_,
+            .age = std::chrono::floor<Micros>(mono_now() - last_beat_),
+            .detail = cause_};
+  }
+
+ private:
+  const std::string table_;
+  mutable std::mutex mutex_;
+  MonoTime last_beat_ = mono_now();  // Both are guarded by mutex_.
+  std::string cause_;
+};
+
+// The node reports on `pulse` for as long as the pulse exists.
+void watch(const Node& node, const std::shared_ptr<const Pulse>& pulse);
+
+}  // namespace headrace::runtime

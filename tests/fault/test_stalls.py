@@ -1,0 +1,318 @@
+"""Work that stands still although every process runs: `status`, /readyz, the alerts and the log.
+
+Each case has a cluster of its own. The cases mostly wait, so they all run at the same time.
+"""
+
+import concurrent.futures
+import contextlib
+import http.server
+import json
+import shlex
+import sqlite3
+import threading
+import time
+from collections.abc import Callable
+from typing import NamedTuple
+
+import headrace
+import pytest
+from headrace import outbox
+from processes import run
+from replica_harness import overwrite, shim_in
+from scraping import ROOT, HttpDaemon, needs_promtool, promtool, samples
+from waiting import wait_for
+
+MAX_WAIT = 10
+NAMED_WITHIN = MAX_WAIT + 15
+PATIENCE = 90
+HUNG = 3_600_000
+
+
+class Farm(contextlib.ExitStack):
+    """Daemons whose disk and clock the shim controls. The first one is asked for the status."""
+
+    def __init__(self, folder):
+        super().__init__()
+        self.folder, self.shim, self.daemons = folder, shim_in(folder), []
+
+    def daemon(self, name, *options, **more):
+        disk, clock = self.folder / f"{name}.disk", self.folder / f"{name}.clock"
+        overwrite(disk, 0, 0, 0)
+        overwrite(clock, 0)
+        shim = ("env", f"LD_PRELOAD={self.shim}", f"DISK_STATE={disk}", f"CLOCK_OFF_BY={clock}")
+        options = ("--name", name, "--no-beacon", *options)
+        seeds = [f"--join={one.endpoint}" for one in self.daemons[:1]]
+        daemon = HttpDaemon(self.folder / name, *options, *seeds, prefix=shim, **more)
+        self.enter_context(daemon)
+        self.callback(overwrite, disk, 0, 0, 0)
+        daemon.disk, daemon.clock = disk, clock
+        self.daemons.append(daemon)
+        return daemon
+
+    def ready_daemon(self, name, *options):
+        daemon = self.daemon(name, *options)
+        wait_for(lambda: daemon.get("/readyz")[0] == 200, PATIENCE, interval=0.1)
+        return daemon
+
+    def worker(self, handler, **options):
+        node = headrace.Node(name="render", join=self.daemons[0].endpoint, beacon=False)
+        self.enter_context(node).consume("frame", handler, **options)
+        return node
+
+    def event(self):
+        """An event that is set at the end, so that nothing stays blocked after a failure."""
+        event = threading.Event()
+        self.callback(event.set)
+        return event
+
+    def run(self, line, **options):
+        return run(*shlex.split(line), "--node", self.daemons[0].endpoint, **options).stdout
+
+    def troubles(self):
+        line = f"status --json --max-wait {MAX_WAIT}s --timeout 5s"
+        found = json.loads(self.run(line, code=None))["troubles"]
+        # The disk of the machine that runs the tests may really be low.
+        return {one["code"]: one for one in found if one["code"] != "disk.low"}
+
+    def expect(self, codes, timeout):
+        last = {}
+
+        def shown():
+            nonlocal last
+            return set(last := self.troubles()) == set(codes)
+
+        wait_for(shown, timeout, lambda: f"{codes} instead of {last}", interval=1)
+        return last
+
+
+def apply(trouble, count):
+    """Runs the first remedies of a trouble."""
+    for remedy in trouble["remedies"][:count]:
+        program, *arguments = shlex.split(remedy["command"])
+        assert program == "headrace"
+        run(*arguments)
+
+
+# Each cause returns the daemon that is affected, and a function that cures the troubles.
+
+
+def hung_disk(farm):
+    anvil = farm.ready_daemon("anvil")
+    overwrite(anvil.disk, HUNG)
+    return anvil, lambda _: overwrite(anvil.disk, 0)
+
+
+def handlers_past_their_time_limit(farm):
+    anvil, mount = farm.ready_daemon("anvil"), threading.Event()
+    node = farm.worker(lambda _: mount.wait() and None, parallel=2)
+    farm.callback(mount.set)
+    for _ in range(20):
+        node.jobs.add("frame", time_limit=1)
+    return anvil, lambda _: mount.set()
+
+
+def parents_that_hand_back(farm):
+    anvil, parts_done = farm.ready_daemon("anvil"), farm.event()
+    farm.run("queue set default max_backoff=2s")
+
+    def parent(_):
+        if not parts_done.is_set():
+            raise headrace.HandBack
+
+    farm.worker(parent).jobs.add("frame")
+    return anvil, lambda _: parts_done.set()
+
+
+def corrected_clock(farm):
+    anvil = farm.ready_daemon("anvil")
+    overwrite(anvil.clock, 3600)
+    farm.run("schedule set clean 'every 1s' --event cleaned")
+    overwrite(anvil.clock, 0)
+    return anvil, lambda troubles: apply(troubles["schedule.stalled"], 2)
+
+
+def hung_webhook(farm):
+    repaired = threading.Event()
+
+    class Hook(http.server.BaseHTTPRequestHandler):
+        def do_POST(self):  # noqa: N802 - the name that the base class calls
+            self.rfile.read(int(self.headers["Content-Length"]))
+            repaired.wait()
+            self.send_response(204)
+            self.end_headers()
+
+    server = farm.enter_context(http.server.ThreadingHTTPServer(("127.0.0.1", 0), Hook))
+    threading.Thread(target=server.serve_forever).start()
+    farm.callback(server.shutdown)
+    config = farm.folder / "node.toml"
+    config.write_text(
+        '[[register]]\ntopic = "alarm"\ndurable = "pager"\naction = "webhook"\n'
+        f'url = "http://127.0.0.1:{server.server_port}/"\n'
+    )
+    anvil = farm.ready_daemon("anvil", "--config", str(config))
+    farm.callback(repaired.set)
+    wait_for(lambda: "pager" in farm.run("outbox list"), PATIENCE)
+    farm.run("pub alarm --durable --require 1")
+    return anvil, lambda _: repaired.set()
+
+
+def locked_outbox_table(farm):
+    path = farm.folder / "shop.db"
+    shop = farm.enter_context(contextlib.closing(sqlite3.connect(path, timeout=PATIENCE)))
+    outbox.create(shop)
+    outbox.publish(shop, "order.paid")
+    shop.commit()
+    farm.callback(shop.rollback)
+    shop.execute("BEGIN EXCLUSIVE")
+    anvil = farm.ready_daemon("anvil", "--database", f"sqlite:{path}")
+    return anvil, lambda _: shop.rollback()
+
+
+def forgotten_host(farm):
+    farm.ready_daemon("anvil")
+    birch = farm.ready_daemon("birch")
+    farm.run("queue set render topics=frame scope=cluster")
+    ran = threading.Event()
+    farm.worker(lambda _: ran.set())
+    wait_for(lambda: "render" in run("queue", "list", "--node", birch.endpoint).stdout, PATIENCE)
+    assert birch.stop() == 0
+    farm.expect(["owner.offline"], PATIENCE)
+    farm.run("host forget birch --yes")
+    birch = farm.daemon("birch")
+    run("job", "add", "frame", "--node", birch.endpoint)
+
+    def cure(troubles):
+        apply(troubles["host.forgotten"], 1)
+        assert ran.wait(PATIENCE)
+
+    return birch, cure
+
+
+class Stall(NamedTuple):
+    cause: Callable
+    troubles: tuple[str, ...]
+    alert: str
+    is_ready: bool = True
+    is_logged_at_once: bool = False  # The others are logged after a minute.
+
+
+STALLS = [
+    Stall(hung_disk, ("store.stalled",), "Store", is_ready=False, is_logged_at_once=True),
+    Stall(handlers_past_their_time_limit, ("worker.stuck", "queue.stalled"), "Queue"),
+    Stall(parents_that_hand_back, ("queue.stalled",), "Queue"),
+    Stall(corrected_clock, ("schedule.stalled",), "Schedule", is_logged_at_once=True),
+    Stall(hung_webhook, ("durable.stalled",), "Delivery"),
+    Stall(locked_outbox_table, ("relay.stalled",), "Relay"),
+    Stall(forgotten_host, ("host.forgotten",), "Host", is_ready=False, is_logged_at_once=True),
+]
+
+
+def stall_gauges(daemon):
+    status, text = daemon.get("/metrics")
+    assert status == 200, text
+    return {name: age for name, age in samples(text).items() if "_stalled_" in name}
+
+
+def check_alerts(farm, gauges, alert):
+    """Gives the rules these gauges, as they would grow in ten more minutes."""
+    expected = [{"labels": f'{{alertname="Headrace{alert}Stalled"}}', "value": 1}]
+    firing = 'sum by (alertname) (ALERTS{alertstate="firing"})'
+    test = {
+        "interval": "1m",
+        "input_series": [
+            {"series": name, "values": f"{age}+{60 if age else 0}x10"}
+            for name, age in gauges.items()
+        ],
+        "promql_expr_test": [{"expr": firing, "eval_time": "10m", "exp_samples": expected}],
+    }
+    rules = str(ROOT / "tools/monitoring/headrace-alerts.yml")
+    (farm.folder / "alerts.yml").write_text(json.dumps({"rule_files": [rules], "tests": [test]}))
+    promtool("test", "rules", farm.folder / "alerts.yml")
+
+
+def check_stall(farm, stall):
+    daemon, cure = stall.cause(farm)
+    troubles = farm.expect(stall.troubles, NAMED_WITHIN)
+    assert (daemon.get("/readyz")[0] == 200) == stall.is_ready
+    assert daemon.get("/healthz")[0] == 200
+    check_alerts(farm, stall_gauges(daemon), stall.alert)
+    if stall.is_logged_at_once:
+        daemon.wait_for_log("progress.stalled")
+    cure(troubles)
+    farm.expect([], PATIENCE)
+    wait_for(lambda: daemon.get("/readyz") == (200, "ok\n"), PATIENCE, interval=0.1)
+    assert not any(stall_gauges(daemon).values())
+    if stall.is_logged_at_once:
+        daemon.wait_for_log("progress.resumed")
+
+
+def check_busy_farm(farm, seconds):
+    """Long jobs fill all slots, and other jobs wait behind them at two owners."""
+    anvil, birch, done = farm.ready_daemon("anvil"), farm.ready_daemon("birch"), threading.Event()
+    node = farm.worker(lambda _: done.wait() and None, parallel=2)
+    farm.callback(done.set)
+    for _ in range(20):
+        node.jobs.add("frame")
+    run("job", "add", "frame", "--node", birch.endpoint)
+    end = time.monotonic() + seconds
+
+    def stays_well():
+        assert farm.troubles() == {}
+        assert not any(age for one in (anvil, birch) for age in stall_gauges(one).values())
+        return time.monotonic() > end
+
+    wait_for(stays_well, seconds + PATIENCE, interval=2)
+
+
+def check_readiness_of_a_set(farm):
+    hosts = [farm.ready_daemon(name) for name in ("anvil", "birch", "cedar")]
+    farm.run("replicas create main anvil birch cedar", timeout=PATIENCE)
+
+    def becomes(host, status):
+        wait_for(lambda: host.get("/readyz")[0] == status, PATIENCE, interval=0.2)
+
+    for host in hosts:
+        becomes(host, 200)
+    overwrite(hosts[2].disk, HUNG)
+    wait_for(lambda: "store.stalled" in farm.troubles(), PATIENCE, interval=1)
+    becomes(hosts[2], 200)
+    run("job", "add", "frame", "--node", hosts[2].endpoint)
+    overwrite(hosts[2].disk, 0)
+    for host in hosts[1:]:
+        host.kill()
+    becomes(hosts[0], 503)
+    wait_for(lambda: "has no primary" in hosts[0].get("/readyz")[1], PATIENCE, interval=0.2)
+
+
+CHECKS = {
+    **{one.cause.__name__: lambda farm, one=one: check_stall(farm, one) for one in STALLS},
+    "busy_farm": lambda farm: check_busy_farm(farm, NAMED_WITHIN - 5),
+    "readiness_of_a_set": check_readiness_of_a_set,
+}
+
+
+@pytest.fixture(scope="module")
+def outcomes(request, tmp_path_factory):
+    def check(name, folder):
+        with Farm(folder) as farm:
+            CHECKS[name](farm)
+
+    items = [one for one in request.session.items if one.originalname == test_progress.__name__]
+    names = [one.callspec.params["name"] for one in items]
+    with concurrent.futures.ThreadPoolExecutor(len(names)) as pool:
+        yield {name: pool.submit(check, name, tmp_path_factory.mktemp(name)) for name in names}
+
+
+@needs_promtool
+@pytest.mark.timeout(400)
+@pytest.mark.parametrize("name", CHECKS)
+def test_progress(outcomes, name):
+    outcomes[name].result()
+
+
+@pytest.mark.long
+@pytest.mark.timeout(900)
+def test_a_farm_with_jobs_of_ten_minutes_raises_nothing(tmp_path):
+    with Farm(tmp_path) as farm:
+        check_busy_farm(farm, 600)
+        assert "progress.stalled" not in "".join(one.log() for one in farm.daemons)

@@ -1,0 +1,168 @@
+// Which waits of whole nodes are stalls, and which are not.
+#include "core/peer/stalls.h"
+#include "tests/unit/peer/job_world.h"
+
+namespace headrace {
+namespace {
+
+using namespace std::chrono_literals;
+using StallCause = call::WaitingWork::Cause;
+using StallCauses = std::vector<StallCause>;
+
+StallCauses stalls_at(const TestPeer& node, Millis max_wait = progress::kShortestStall) {
+  StallCauses causes;
+  for (const auto& stall : progress::find_stalls(node.peer->progress(), max_wait))
+    causes.push_back(stall.work.cause);
+  return causes;
+}
+
+struct ProgressWorld : JobWorld {
+  void pass(Millis span) {
+    for (; span > 0s; span -= 1s) advance(1s);
+  }
+  // No node reports a stall at any time, although the limit is the shortest.
+  void pass_without_stall(Millis span) {
+    for (; span > 0s; span -= 1s) {
+      advance(1s);
+      for (const auto& one : peers) REQUIRE(stalls_at(*one).empty());
+    }
+  }
+  void probe(call::ReadReport::Probe how) {
+    owner.peer->ask(now, next_call(), call::ReadReport{{}, how}, kNever);
+    settle();
+  }
+};
+
+TEST_CASE("The rule needs the whole limit, and ignores requested waits and unknown causes") {
+  const auto count = [](StallCause cause, Micros age, Millis max_wait) {
+    return progress::find_stalls({.waits = {{cause, "a", age}}}, max_wait).size();
+  };
+  CHECK(count(StallCause::kNotStarting, 60s, 60s) == 1);
+  CHECK(count(StallCause::kNotStarting, 60s - 1us, 60s) == 0);
+  CHECK(count(StallCause::kNotStarting, 10s - 1us, 0s) == 0);
+  CHECK(count(StallCause::kUnfinishedWrite, 10s, 1h) == 1);
+  CHECK(count(StallCause::kBusyWorkers, 24h, 60s) == 0);
+  CHECK(count(static_cast<StallCause>(200), 24h, 60s) == 0);
+}
+
+TEST_CASE("An idle store finds its hung disk when it is asked, and logs the stall once") {
+  ProgressWorld w;
+  w.pass(5s);
+  w.owner.disk_stands_still = true;
+  w.pass_without_stall(20s);
+  w.owner.notes.clear();
+  w.probe(call::ReadReport::Probe::kWrite);
+  w.pass(30s);
+  CHECK(stalls_at(w.owner, 1h) == StallCauses{StallCause::kUnfinishedWrite});
+  CHECK(w.owner.notes.size() == 1);
+  w.owner.disk_stands_still = false;
+  w.pass(2s);
+  CHECK(stalls_at(w.owner).empty());
+  CHECK(w.owner.notes.back() == "the store is no longer stalled");
+}
+
+TEST_CASE("However often a store is asked, it tries at most one write in a second") {
+  ProgressWorld w;
+  w.pass(5s);
+  const auto before = w.owner.synced;
+  for (int i = 0; i < 100; ++i) {
+    w.probe(call::ReadReport::Probe::kAdd);
+    w.advance(50ms);
+  }
+  CHECK(w.owner.synced - before == 5);
+}
+
+TEST_CASE("Jobs of ten minutes that fill all slots are no stall, whichever queue they are in") {
+  ProgressWorld w;
+  w.set({{"topics", "other"}}, "second");
+  auto& worker = w.worker(2);
+  w.add_jobs(20);
+  w.add_jobs(20, new_job("other"));
+  w.pass_without_stall(10min);
+  w.finish(worker, 0);
+  w.pass_without_stall(30s);
+}
+
+TEST_CASE("A limit, an order, a rate, a suspension and a stated delay are no stall") {
+  ProgressWorld w;
+  const auto options =
+      GENERATE(ParamSet{{"concurrency", 1}}, ParamSet{{"type", "ordered"}},
+               ParamSet{{"rate", "1/h"}}, ParamSet{{"parallel", 1}}, ParamSet{{"suspended", true}});
+  w.set(options);
+  auto& worker = w.worker(4);
+  w.add_jobs(3);
+  w.pass_without_stall(20s);
+  for (std::size_t ended = 0, round = 0; round < 10; ++round) {
+    if (ended < worker.started.size())
+      w.finish(worker, ended++, {JobEnd::Kind::kHandBack, {}, {}, 2s});
+    w.pass_without_stall(3s);
+  }
+}
+
+TEST_CASE("Runs past their time limit stall their consumer, and with all slots its queue") {
+  ProgressWorld w;
+  w.set({{"time_limit", 1}, {"max_attempts", 1}});
+  auto& worker = w.worker(2);
+  w.add_jobs(1);
+  w.pass(12s);
+  CHECK(stalls_at(worker) == StallCauses{StallCause::kEndedRuns});
+  CHECK(stalls_at(w.owner).empty());
+  w.add_jobs(20);
+  w.pass(25s);
+  CHECK(stalls_at(w.owner) == StallCauses{StallCause::kWorkersStuck});
+  w.set({{"time_limit", 3600}});
+  for (const std::size_t run : {0U, 1U}) w.finish(worker, run);
+  w.pass(6s);
+  CHECK(stalls_at(w.owner).empty());
+}
+
+TEST_CASE("Jobs that are handed back again and again stall their queue until one of them ends") {
+  ProgressWorld w;
+  auto& worker = w.worker(2);
+  w.add_jobs(3);
+  std::size_t ended = 0;
+  for (int second = 0; second < 75; ++second) {
+    w.advance(1s);  // Each look finds another number of them running.
+    for (const auto started = worker.started.size(); ended < started;)
+      w.finish(worker, ended++, {JobEnd::Kind::kHandBack, {}, {}, {}});
+  }
+  CHECK(stalls_at(w.owner, 60s) == StallCauses{StallCause::kHandedBack});
+  REQUIRE(w.until([&] { return worker.started.size() > ended; }));
+  w.finish(worker, ended);
+  w.pass(2s);
+  w.pass_without_stall(60s);
+}
+
+TEST_CASE("Runs that wait for each other's full queues are a stall, and a working child is none") {
+  ProgressWorld w;
+  for (const char* name : {"a", "b"}) w.set({{"topics", name}, {"concurrency", 1}}, name);
+  auto& worker = w.worker(4);
+  const auto await = [&](std::size_t run, const char* topic) {
+    const JobId awaited = w.add_jobs(1, new_job(topic)).front();
+    worker.peer->on_job_awaits(worker.started.at(run).run, awaited);
+    worker.peer->on_job_waiting(worker.started.at(run).run, true);
+  };
+  for (const char* topic : {"a", "b"}) w.add_jobs(1, new_job(topic));
+  await(0, "b");
+  w.pass_without_stall(30s);
+  await(1, "a");
+  w.pass(15s);
+  CHECK(stalls_at(w.owner) == StallCauses(2, StallCause::kDeadlock));
+}
+
+TEST_CASE("Jobs that cannot reach their queue's home are stranded until the home is back") {
+  ProgressWorld w;
+  auto& host = w.add(2, true);
+  w.meet();
+  w.set({{"topics", "far"}, {"scope", "cluster"}}, "far");
+  w.pass(3s);
+  w.owner.cut = true;
+  host.peer->ask(w.now, w.next_call(), call::AddJobs{false, {new_job("far")}}, kNever);
+  w.pass(15s);
+  CHECK(stalls_at(host) == StallCauses{StallCause::kStranded});
+  w.owner.cut = false;
+  CHECK(w.until([&] { return stalls_at(host).empty(); }));
+}
+
+}  // namespace
+}  // namespace headrace
