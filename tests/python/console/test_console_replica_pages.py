@@ -24,6 +24,13 @@ def test_a_set_shows_its_hosts_and_a_lost_quorum(ui: Ui, tmp_path: Path) -> None
         ui.expect(page.get_by_role("table", name="Hosts")).not_to_contain_text("main")
         ui.fits(page)
 
+        cluster.start("c")
+        cluster.run("job", "add", "idle", at=cluster["c"])
+        ui.expect(
+            page.get_by_role("link", name="c has 1 unfinished job on one disk")
+        ).to_be_visible()
+        ui.expect(page.get_by_role("heading", name="1 note")).to_be_visible()
+
         cluster["b"].kill()
         page.get_by_role("link", name="it has no quorum").click()
         ui.expect(page.get_by_role("heading", name="main")).to_be_visible()

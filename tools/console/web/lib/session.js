@@ -67,6 +67,7 @@ import { Poll } from "./poll.js";
  * @property {string} node
  * @property {string} time
  * @property {Trouble[]} troubles
+ * @property {Trouble[]} [notes]
  * @property {HostStatus[]} hosts
  * @property {ReplicaSet[]} [replica_sets]
  * @property {QueueStatus[]} queues

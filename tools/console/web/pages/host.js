@@ -199,7 +199,7 @@ function details(data, cluster, status) {
 
 /** @param {import("../lib/session.js").Trouble} trouble @param {string} host */
 function concerns({ code, subject }, host) {
-  return /^(owner|node|worker|disk|backup|clock|replicas)\./.test(code) &&
+  return /^(owner|node|worker|disk|backup|clock|replicas|store|host|relay)\./.test(code) &&
     (subject === host || subject.startsWith(`${host}/`));
 }
 

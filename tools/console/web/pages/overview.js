@@ -48,6 +48,7 @@ export default function overview(page) {
       loaded(history, charts),
       replicaSets(status.replica_sets),
       columns(hosts(status.hosts), queues(status.queues, status.durable_events.complete)),
+      notes(status.notes),
     ]),
   ];
 }
@@ -77,7 +78,7 @@ export function troubleItem(trouble) {
   const [label, address] = cause(trouble);
   const { severity, message, remedies } = trouble;
   return h("li.trouble", { key: `${trouble.code} ${trouble.subject}` },
-    stateBadge(severity),
+    severity === "ok" ? badge("Note", "neutral") : stateBadge(severity),
     h("a.trouble-link", { href: address },
       text(message), h("span.trouble-cause", null, label, icon("right"))),
     remedies.length > 0 && disclosure("What to do",
@@ -100,6 +101,12 @@ function troubles(all, shown) {
   return card(
     { title: plural(all.length, "trouble"), actions: all.length > FIRST_TROUBLES && toggle },
     h("ul.troubles.flush", null, (expanded ? all : all.slice(0, FIRST_TROUBLES)).map(troubleItem)));
+}
+
+/** @param {Trouble[]} [all] */
+function notes(all = []) {
+  return all.length > 0 &&
+    card({ title: plural(all.length, "note") }, h("ul.troubles.flush", null, all.map(troubleItem)));
 }
 
 /**
