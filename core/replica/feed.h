@@ -37,6 +37,8 @@ class Feed final {
   bool has_caught_up() const;
   // It answers, and its disk and its replica are not late.
   bool keeps_up() const;
+  // It keeps up, and neither needs a copy nor is about to give up its replica.
+  bool works() const { return keeps_up() && !needs_copy_ && !dismissed_; }
   bool has_diverged() const { return diverged_; }
   bool sends_probes() const { return condition_.has_value(); }
   MonoTime stalled_since() const { return lag_.stalled_since(); }
@@ -45,7 +47,6 @@ class Feed final {
   bool is_damaged() const { return damaged_since_ != kNever; }
   // The member is told to give up its replica, and may do so at any moment.
   void dismiss() { dismissed_ = true; }
-  bool is_dismissed() const { return dismissed_; }
   // The log may be trimmed up to here. `limit` is the index that the log's size limit demands.
   Index may_trim(Index limit) const;
   // The host has answered with another replica than the member's.

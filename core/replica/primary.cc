@@ -205,6 +205,20 @@ bool Primary::quorum_has_room() const {
   });
 }
 
+NodeId Primary::best_successor(const NodeId& only) const {
+  const auto rank = [](const Feed& one) {
+    return std::tuple(!one.is_damaged(), one.has_room(), one.match());
+  };
+  NodeId best;
+  for (const auto& [id, feed] : feeds_) {
+    const bool can_lead = self_.config().is_voter(id, feed.replica()) && feed.has_caught_up() &&
+                          feed.works() && !self_.has_wrong_clock(id);
+    if (!can_lead || (!only.is_zero() && id != only)) continue;
+    if (best.is_zero() || rank(feed) > rank(feeds_.at(best))) best = id;
+  }
+  return best;
+}
+
 Result<void> Primary::transfer(const NodeId& host) {
   if (host == self_.options.host && !transfer_) return {};
   if (transfer_ && (host.is_zero() || host == transfer_->to)) return {};
@@ -213,21 +227,8 @@ Result<void> Primary::transfer(const NodeId& host) {
     return fail(Code::kUnreachable, "the replica of node " + self_.config().find(host)->name +
                                         " is damaged, and has not been rebuilt yet");
   }
-  const Feed* best = nullptr;
-  NodeId to;
-  for (const auto& [id, feed] : feeds_) {
-    const bool wanted = host.is_zero() || host == id;
-    if (!wanted || !self_.config().is_voter(id, feed.replica()) || !feed.has_caught_up() ||
-        !feed.keeps_up() || self_.has_wrong_clock(id))
-      continue;
-    const auto rank = [](const Feed& one) {
-      return std::tuple(!one.is_damaged(), one.has_room(), one.match());
-    };
-    if (best != nullptr && rank(feed) <= rank(*best)) continue;
-    best = &feed;
-    to = id;
-  }
-  if (best == nullptr) {
+  const NodeId to = best_successor(host);
+  if (to.is_zero()) {
     const Member* member = self_.config().find(host);
     if (member != nullptr && self_.has_wrong_clock(host)) {
       return fail(Code::kInvalid,
@@ -333,30 +334,41 @@ Result<void> Primary::remove(const NodeId& host) {
   return {};
 }
 
-// A host that has just died still counts as in touch. So a quorum of the remaining hosts must also
-// answer a heartbeat that was sent after the first request for this removal.
-Result<void> Primary::check_quorum_stays(const Config& rest, const Member& leaving) {
-  const MonoTime now = self_.turn.mono;
-  std::erase_if(removals_,
-                [&](const auto& one) { return now >= one.second + kRepeatRemovalWithin; });
-  const auto [request, is_new] = removals_.try_emplace(leaving.host, now);
-  if (is_new) beat_at_ = now;
-  const bool needs_room = quorum_has_room();
-  const auto has_quorum_since = [&](MonoTime since) {
-    return rest.has_quorum([&](const Member& one) {
-      if (is_self(one)) return self_.room || !needs_room;
-      const Feed& feed = feeds_.at(one.host);
-      return feed.keeps_up() && feed.confirmed_at() >= since && (feed.has_room() || !needs_room);
-    });
+Index Primary::renew(TestEntry& entry, Millis lifetime) {
+  if (self_.turn.mono >= entry.until) entry = {propose({}), self_.turn.mono + lifetime};
+  return entry.index;
+}
+
+bool Primary::quorum_works(const Config& config, const Demand& demand) const {
+  const auto meets = [&](Index stored, bool room, bool damaged) {
+    return stored >= demand.stored && (room || !demand.room) && (!damaged || !demand.intact);
   };
-  const bool in_touch = has_quorum_since(MonoTime::min());
-  if (in_touch && !has_quorum_since(request->second))
-    return fail(Code::kFull, "the primary checks that the other hosts are online");
-  removals_.erase(request);
-  if (in_touch) return {};
+  return config.has_quorum([&](const Member& member) {
+    if (member.host == demand.without) return false;
+    if (is_self(member)) return meets(self_.synced.index, self_.room, self_.damaged);
+    const Feed& feed = feeds_.at(member.host);
+    return feed.works() && meets(feed.match(), feed.has_room(), feed.is_damaged());
+  });
+}
+
+// Damaged replicas may be the rest of the quorum only if no intact voter leaves. Otherwise a set with
+// damage could never get rid of a lost host.
+Result<void> Primary::check_quorum_stays(const Config& rest, const Member& leaving) {
+  const auto host = describe(leaving);
+  Demand demand{.room = quorum_has_room(),
+                .intact = leaving.voter && host.in_touch && !host.damaged};
+  std::erase_if(removals_, [this](const auto& one) { return self_.turn.mono >= one.second.until; });
+  const bool seems_to_work = quorum_works(rest, demand);
+  if (seems_to_work) {
+    demand.stored = renew(removals_[leaving.host], kRepeatRemovalWithin);
+    if (!quorum_works(rest, demand))
+      return fail(Code::kFull, "the primary checks that the other hosts work");
+  }
+  removals_.erase(leaving.host);
+  if (seems_to_work) return {};
   return fail(Code::kInvalid,
               "node " + leaving.name +
-                  " cannot be removed, because the hosts that are working would no "
+                  " cannot be removed, because the hosts that are working and intact would no "
                   "longer be a quorum; start, repair or remove the other hosts first");
 }
 

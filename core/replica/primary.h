@@ -56,10 +56,19 @@ class Primary final {
     bool told = false;
   };
 
-  // A damaged member gives up its replica if the other voters store this entry in time.
-  struct Rebuild {
-    Index entry = 0;
-    MonoTime until = MonoTime::min();
+  // A host whose process or disk has just failed still seems to work. So before a rebuild or a
+  // removal, the remaining quorum must store a new, empty entry.
+  struct TestEntry {
+    Index index = 0;
+    MonoTime until = MonoTime::min();  // Afterwards, the entry proves nothing.
+  };
+
+  // What a host must offer to count for a quorum, besides keeping up with the log.
+  struct Demand {
+    NodeId without{};  // This host does not count.
+    Index stored = 0;  // The host has synced this entry.
+    bool room = false;
+    bool intact = false;
   };
 
   Index append(Entry entry);
@@ -70,8 +79,10 @@ class Primary final {
   void advance_commit();
   void tend_members();
   void tend_damage();
-  // Counts only the hosts that have synced the entry `stored`.
-  bool quorum_works_without(const NodeId& host, Index stored = 0) const;
+  Index renew(TestEntry& entry, Millis lifetime);
+  bool quorum_works(const Config& config, const Demand& demand) const;
+  // The voter that is best able to take over, or zero. Unless `only` is zero, no other is considered.
+  NodeId best_successor(const NodeId& only) const;
   NodeId intact_successor() const;
   void beat();
   bool finds_divergence(const Head& head, const Body& reply) const;
@@ -89,8 +100,7 @@ class Primary final {
   MonoTime beat_at_, tell_former_at_;
   MonoTime appended_at_{};
   bool had_wrong_clock_ = false;
-  std::map<NodeId, MonoTime> removals_;  // When each pending removal was first requested.
-  std::map<NodeId, Rebuild> rebuilds_;
+  std::map<NodeId, TestEntry> removals_, rebuilds_;
   std::optional<Member> removed_;  // To be told, once its removal is committed.
   std::optional<Transfer> transfer_;
   MonoTime disbanded_at_ = kNever;

@@ -22,15 +22,12 @@ void Primary::tend_damage() {
     // A copy that meets damage in the primary's files would end a second replica.
     const bool can_copy =
         feed.damaged_since() <= self_.intact_at && feed.in_touch() && feed.has_room();
-    if (!can_copy || !quorum_works_without(host)) {
+    if (!can_copy || !quorum_works(self_.config(), {.without = host})) {
       rebuilds_.erase(host);
       continue;
     }
-    // A host whose process or disk has just failed still counts, so the quorum must store a new entry.
-    Rebuild& rebuild = rebuilds_[host];
-    if (self_.turn.mono >= rebuild.until)
-      rebuild = {propose({}), self_.turn.mono + limits::kReplicaLateAfter};
-    if (!quorum_works_without(host, rebuild.entry)) continue;
+    const Index entry = renew(rebuilds_[host], limits::kReplicaLateAfter);
+    if (!quorum_works(self_.config(), {.without = host, .stored = entry})) continue;
     rebuilds_.erase(host);
     feed.dismiss();
     self_.send(host, feed.replica(), Dismissal{Dismissal::Why::kReplaced});
@@ -46,28 +43,15 @@ bool Primary::wants_verification() const {
 // A primary of release 0.3 starts no rebuild, so it takes over only if the vote is needed.
 bool Primary::may_keep_vote() const {
   const Feed* successor = feed_of(intact_successor());
-  return successor != nullptr &&
-         (successor->sends_probes() || !quorum_works_without(self_.options.host));
-}
-
-bool Primary::quorum_works_without(const NodeId& host, Index stored) const {
-  return self_.config().has_quorum([&](const Member& member) {
-    if (member.host == host) return false;
-    if (is_self(member)) return self_.synced.index >= stored;
-    const Feed& feed = feeds_.at(member.host);
-    return feed.has_caught_up() && feed.keeps_up() && !feed.is_dismissed() &&
-           feed.match() >= stored;
-  });
+  return successor != nullptr && (successor->sends_probes() ||
+                                  !quorum_works(self_.config(), {.without = self_.options.host}));
 }
 
 // A full host would hand the office back.
 NodeId Primary::intact_successor() const {
-  for (const auto& [host, feed] : feeds_) {
-    if (self_.config().is_voter(host, feed.replica()) && feed.has_caught_up() && feed.keeps_up() &&
-        feed.has_room() && !feed.is_damaged() && !self_.has_wrong_clock(host))
-      return host;
-  }
-  return {};
+  const NodeId best = best_successor({});
+  const Feed* feed = feed_of(best);
+  return feed != nullptr && feed->has_room() && !feed->is_damaged() ? best : NodeId{};
 }
 
 }  // namespace headrace::replica

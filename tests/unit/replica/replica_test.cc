@@ -44,6 +44,12 @@ class ThreeHosts final {
     hosts_.at(number).store = std::make_unique<MemoryStore>();
     open(number);
   }
+  Result<void> remove(std::size_t number) {
+    for (;; pass(Millis{50})) {
+      auto done = primary().remove(now_, host_id(number));
+      if (done || done.error().code != Code::kFull) return done;
+    }
+  }
   void pass(Millis time) {
     for (const MonoTime end = now_.mono + time; now_.mono < end;) {
       now_.mono += Millis{10};
@@ -126,20 +132,13 @@ TEST_CASE("A host is removed only after the remaining quorum has answered again"
   ThreeHosts set;
   set.add(1);
   set.add(2);
-  const auto remove = [&](std::size_t number) {
-    for (;; set.pass(Millis{50})) {
-      auto done = set.primary().remove(set.now(), host_id(number));
-      if (done || done.error().code != Code::kFull) return done;
-    }
-  };
-
-  set[1].dead = true;
-  const auto refused = remove(2);
+  (GENERATE(true, false) ? set[1].dead : set[1].disk_hangs) = true;
+  const auto refused = set.remove(2);
   REQUIRE_FALSE(refused);
   CHECK_THAT(refused.error().message, Catch::Contains("no longer be a quorum"));
   CHECK(set.primary().view().hosts.size() == 3);
 
-  CHECK(remove(1));
+  CHECK(set.remove(1));
   set.pass(Millis{100});
   CHECK(set.primary().config()->members.size() == 2);
 }
@@ -210,6 +209,38 @@ TEST_CASE("A damaged primary hands over to an intact host, and keeps a vote that
   CHECK(set[both_damaged ? 0 : 1].replica->lease());
   CHECK_FALSE(set[0].replica->ending());
   CHECK_FALSE(set[1].replica->ending());
+}
+
+TEST_CASE("Damaged replicas are the remaining quorum only if the host that leaves is not intact") {
+  ThreeHosts set;
+  set.add(1);
+  set.add(2);
+  set[1].replica->set_damage(true, MonoTime::min());
+  set.pass(Millis{500});
+  for (const std::size_t intact : {0U, 2U}) {
+    const auto refused = set.primary().remove(set.now(), host_id(intact));
+    REQUIRE_FALSE(refused);
+    CHECK(refused.error().code == Code::kInvalid);
+  }
+  set[2].dead = true;
+  set.pass(Millis{3'000});
+  CHECK(set.remove(2));
+}
+
+TEST_CASE("A removal does not count a replica that has been told to give up its vote") {
+  ThreeHosts set;
+  set.add(1);
+  set.add(2);
+  set[1].replica->set_damage(true, MonoTime::min());
+  set.pass(Millis{500});
+  set.primary().set_damage(false, set.now().mono);
+  set.pass(Millis{500});
+  REQUIRE(set[1].replica->ending());
+  set[2].replica->set_damage(true, MonoTime::min());
+  set.pass(Millis{500});
+  const auto refused = set.primary().remove(set.now(), host_id(2));
+  REQUIRE_FALSE(refused);
+  CHECK(refused.error().code == Code::kInvalid);
 }
 
 TEST_CASE("A removal does not leave the quorum to a full disk") {
