@@ -326,7 +326,10 @@ void CallRouter::overdue(Ticket ticket) {
   if (asked && call.changes) {
     return close_call(ticket, fail(unknown_change(no_answer(call))));
   }
-  if (!owner_trouble(call).empty())
+  // A set that lacks a host may work. Any answer would also tell a client that this node works.
+  const bool asks_again =
+      call.waits && call.caller.kind != Caller::Kind::kProgram && owner_is_alive();
+  if (!asks_again && !owner_trouble(call).empty())
     return close_call(ticket, fail(Code::kUnreachable, no_answer(call)));
   if (!call.waits) return close_call(ticket, fail(Code::kTimeout, no_answer(call)));
   const auto job = *call.waits;
