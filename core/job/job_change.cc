@@ -1,5 +1,6 @@
 // Jobs that are stopped, removed or retried, wherever on their way they are.
 #include "core/job/job_owner.h"
+#include "core/job_store/add_again.h"
 
 namespace headrace::job {
 namespace {
@@ -9,18 +10,9 @@ using How = call::ChangeJobs::How;
 constexpr Millis kRecalledWithin{2000};  // what comes back later had begun
 
 NewJob new_life_of(const Job& job) {
-  NewJob again{.topic = job.topic,
-               .priority = job.priority,
-               .level = job.level,
-               .params = job.params,
-               .payload = job.payload,
-               .extras = job.extras,
-               .fixed_priority = true,
-               .fixed_attempts = job.max_attempts != 0};
-  if (again.fixed_attempts) again.max_attempts = job.max_attempts;
+  NewJob again = to_add_again(job);
   JobExtras& extras = again.extras.edit();
   extras.retry_of = job.id;
-  extras.delay = {};
   extras.expires.reset();
   if (std::exchange(extras.unique_for, {}) != Millis{})
     extras.unique.clear();  // or it would meet itself

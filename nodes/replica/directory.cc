@@ -44,6 +44,14 @@ Result<void> delete_tree(const std::filesystem::path& path) {
   return {};
 }
 
+std::optional<std::string> read_marker(const std::filesystem::path& path) {
+  if (!is_there(path).value_or(false)) return {};
+  std::string why;
+  std::ifstream file(path);
+  std::getline(file, why);
+  return why.empty() ? "it was marked as damaged" : why;
+}
+
 }  // namespace
 
 bool Directory::is_used() const {
@@ -83,22 +91,26 @@ Result<void> Directory::forget() const {
 }
 
 // An empty marker counts too, so a full disk only loses the reason.
-Result<void> Directory::mark_damaged(const std::string& why) const {
+Result<void> Directory::write_marker(const std::filesystem::path& path,
+                                     const std::string& why) const {
   const auto there = has_replica();
   if (!there || !*there) return there.map([](bool) {});
-  auto file = runtime::PrivateFile::open(marker(), O_WRONLY | O_CREAT | O_TRUNC);
+  auto file = runtime::PrivateFile::open(path, O_WRONLY | O_CREAT | O_TRUNC);
   if (!file) return fail(file.error());
   static_cast<void>(file->write(why + '\n'));
   return runtime::sync_folder(replica());
 }
 
-std::optional<std::string> Directory::damage() const {
-  if (!is_there(marker()).value_or(false)) return {};
-  std::string why;
-  std::ifstream file(marker());
-  std::getline(file, why);
-  return why.empty() ? "it was marked as damaged" : why;
+Result<void> Directory::mark_damaged(const std::string& why) const {
+  return write_marker(marker(), why);
 }
+
+Result<void> Directory::mark_damaged_row(const std::string& why) const {
+  return write_marker(row_marker(), why);
+}
+
+std::optional<std::string> Directory::damage() const { return read_marker(marker()); }
+std::optional<std::string> Directory::damaged_row() const { return read_marker(row_marker()); }
 
 // The record has a fixed size and is overwritten in place, which also works on a full disk.
 void Directory::note_fresh_at(std::optional<WallTime> time) const {

@@ -33,6 +33,9 @@ class Directory final {
   // The marker is inside the replica, so it goes away with the damaged files.
   Result<void> mark_damaged(const std::string& why) const;
   std::optional<std::string> damage() const;
+  // Damage that the set's node has met in a replica that keeps voting. It may pass a verification.
+  Result<void> mark_damaged_row(const std::string& why) const;
+  std::optional<std::string> damaged_row() const;
 
   // The time up to which the replica has all acknowledged work. The file is not synced. Without a
   // `time`, the function only creates the file.
@@ -61,7 +64,9 @@ class Directory final {
   std::filesystem::path old() const { return data_ / "replica.old"; }
   std::filesystem::path config_file() const { return data_ / "replica.config"; }
   std::filesystem::path marker() const { return replica() / "damaged"; }
+  std::filesystem::path row_marker() const { return replica() / "damaged-row"; }
   std::filesystem::path freshness_file() const { return replica() / "fresh-at"; }
+  Result<void> write_marker(const std::filesystem::path& path, const std::string& why) const;
   Result<void> move_if_there(const std::filesystem::path& from,
                              const std::filesystem::path& to) const;
 

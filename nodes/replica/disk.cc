@@ -68,7 +68,8 @@ Result<Disk::Opened> Disk::open_replica(const runtime::Storage::Reports& reports
   auto& commits = commits_.emplace(store, reports.committed, [&store] { store.look_at_disk(); });
   auto& reads = reads_.emplace(store, reports.read, reports.failed);
   return commits.start().and_then([&] { return reads.start(); }).map([&] {
-    return Opened{std::move(machine), &store, &commits, &reads};
+    return Opened{
+        std::move(machine), &store, &commits, &reads, {}, directory_.damaged_row().value_or("")};
   });
 }
 
@@ -150,7 +151,7 @@ Result<std::string> Disk::recover(const replica::Member& host,
   };
   const auto found = survey(directory_.replica());
   if (!found) return fail(found.error());
-  if (found->sound() && !directory_.damage()) {
+  if (found->sound() && !directory_.damage() && !directory_.damaged_row()) {
     const auto done = open_store(directory_.replica(), replica_).and_then([&] {
       return restart(*replica_.value().store);
     });

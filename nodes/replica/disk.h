@@ -41,7 +41,8 @@ class Disk final {
     Store* store = nullptr;
     runtime::CommitThread* commits = nullptr;
     runtime::ReadThread* reads = nullptr;
-    std::string damage{};  // Why the files are not used. Empty if there are none.
+    std::string damage{};       // Why the files are not used. Empty if there are none.
+    std::string damaged_row{};  // What the set's node has met in the files that are used.
   };
 
   Disk(Directory directory, LevelDbOptions options, const NodeId& host)

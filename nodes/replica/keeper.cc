@@ -150,7 +150,7 @@ void Keeper::on_ending(const replica::Ending& ending) {
 
 const std::string& Keeper::damage() const {
   if (!open_.damage.empty()) return open_.damage;
-  return damaged_row_.empty() ? verifier_.damage() : damaged_row_;
+  return open_.damaged_row.empty() ? verifier_.damage() : open_.damaged_row;
 }
 
 std::string Keeper::damage_advice() const {
@@ -176,7 +176,10 @@ void Keeper::verify(MonoTime now, replica::Replica& machine) {
 
 void Keeper::on_damaged_row(const std::string& why) {
   if (!open_.replica || !open_.replica->may_keep_vote()) return mark_damaged(why);
-  damaged_row_ = why;
+  open_.damaged_row = why;
+  // If the disk takes no marker, the set's node must meet the damage again after a restart.
+  shared_.errands.add(
+      [disk = disk_, why] { static_cast<void>(disk->directory().mark_damaged_row(why)); });
   shared_.mailbox->wake();
 }
 
@@ -223,9 +226,11 @@ void Keeper::set_aside_diverged(const std::string& why) {
       mailbox->post([this, all = directory.awaiting_salvage()] { awaiting_salvage_ = all; });
       mailbox->note(LogCode::error("replica.diverged"),
                     text + "; acknowledged work may be missing from the set; the files of this " +
-                        "replica are kept in " + kept.string());
+                        "replica are kept in " + kept.string() +
+                        ", and the primary will send a new copy");
     });
   };
+  has_diverged_ = true;
   reopen(State::kEmpty, {step});
 }
 
@@ -259,7 +264,6 @@ void Keeper::stop() {
   open_ = {};
   freshness_.reset();
   verifier_.reset();
-  damaged_row_.clear();
   told_damage_ = false;
   unwritten_copy_bytes_ = 0;
   reopen_at_ = discard_copy_at_ = kNever;
@@ -312,10 +316,12 @@ void Keeper::on_opened(Result<Disk::Opened> opened) {
   meanwhile_ = State::kNone;
   if (!std::exchange(trouble_, {}).empty() && open_.replica)
     shared_.note(LogCode::info("replica.reopened"), "this host has opened its replica again");
+  const bool has_diverged = std::exchange(has_diverged_, false);
   if (open_.replica) return;
   if (!memory_.config()) shared_.set_name.clear();
   if (!memory_.config() && !is_damaged()) return;
   open_blank();
+  if (has_diverged) return;
   shared_.note(LogCode::error("replica.damaged"),
                (is_damaged() ? "this host's replica cannot be used: " + open_.damage
                              : "this host's replica is missing") +

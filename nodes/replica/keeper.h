@@ -81,8 +81,8 @@ class Keeper final {
   Disk::Opened open_;
   Freshness freshness_{disk_->directory()};
   Verifier verifier_;
-  std::string damaged_row_;  // What the set's node has met in the replica that is still open.
   bool told_damage_ = false;
+  bool has_diverged_ = false;  // The replica is missing because it has just been set aside.
   std::vector<std::filesystem::path> awaiting_salvage_ = disk_->directory().awaiting_salvage();
   std::uint64_t epoch_ = 0;  // Counts the Replicas, so that reports for an earlier one are dropped.
   bool busy_ = false;

@@ -82,6 +82,7 @@ def test_work_that_a_rolled_back_host_has_denied_is_reported_and_its_files_are_k
         holder.daemon.wait_for_log("replica.diverged", timeout=PATIENCE)
     wait_for(lambda: list(holder.data.glob("replica.kept-*")), PATIENCE, "the files are kept")
     idle.wait_healthy()
+    assert "replica.damaged" not in holder.daemon.log()
     idle.node.jobs.add("after", timeout=PATIENCE)
     idle.promote(holder)
     assert [job.topic for job in idle.node.jobs.find(timeout=PATIENCE)] == ["after"]

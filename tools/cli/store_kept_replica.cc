@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "core/job/lane.h"
+#include "core/job_store/add_again.h"
 #include "core/job_store/mend.h"
 #include "core/outbox/line_rows.h"
 #include "core/replica/founding.h"
@@ -26,23 +27,15 @@ std::pair<std::uint64_t, std::uint64_t> turn_of_kept_job(const job::Standing& jo
   return {rank, number};
 }
 
-NewJob kept_job_to_add(job::Job&& stored) {
-  NewJob job{.id = stored.id,
-             .topic = std::move(stored.topic),
-             .priority = stored.priority,
-             .level = stored.level,
-             .params = std::move(stored.params),
-             .payload = std::move(stored.payload),
-             .extras = stored.extras,
-             .fixed_priority = true,
-             .fixed_attempts = stored.max_attempts != 0};
-  if (job.fixed_attempts) job.max_attempts = stored.max_attempts;
+NewJob kept_job_to_add(const job::Job& stored) {
+  NewJob job = job::to_add_again(stored);
+  job.id = stored.id;
   // With its backoff as a delay, a job would lose its place before the later jobs of its key.
   if (!stored.pauses()) job.not_before = stored.due;
   if (job.extras) {
-    // These durations count from the first add.
+    // This duration counts from the first add.
     JobExtras& extras = job.extras.edit();
-    extras.delay = extras.expires_in = {};
+    extras.expires_in = {};
     extras.expires = stored.course->expires;
   }
   return job;
@@ -51,11 +44,11 @@ NewJob kept_job_to_add(job::Job&& stored) {
 }  // namespace
 
 Result<std::unique_ptr<KeptReplica>> KeptReplica::open(const std::filesystem::path& directory) {
+  // Files of another user would stand in the daemon's way, and root must not follow that user's links.
+  if (struct stat about{}; ::stat(directory.c_str(), &about) == 0 && about.st_uid != ::geteuid())
+    return fail(Code::kForbidden, "run this command as the user who owns " + directory.string());
   if (std::error_code ignored; !std::filesystem::exists(directory / "db", ignored))
     return fail(Code::kInvalid, "there is no replica in " + directory.string());
-  // Files of another user would stand in the daemon's way, and root must not follow that user's links.
-  if (struct stat about{}; ::stat(directory.c_str(), &about) != 0 || about.st_uid != ::geteuid())
-    return fail(Code::kForbidden, "run this command as the user who owns " + directory.string());
   auto work = directory;
   work += ".salvaging";
   if (auto made = make_directory(work); !made) return fail(made.error());
@@ -138,7 +131,8 @@ KeptReplica::UnfinishedJob KeptReplica::read(std::uint64_t number) {
   if (!stored || stored->topic.empty()) return {.damage = "its record is damaged"};
   UnfinishedJob found{.queue = queues_->of(stored->topic, stored->extras->queue).name};
   if (!reader_->payload(*stored)) found.damage = "its payload is damaged";
-  found.job = kept_job_to_add(std::move(*stored));
+  found.job = kept_job_to_add(*stored);
+  if (!stored->foreign_id) found.generated_at = stored->added;
   return found;
 }
 

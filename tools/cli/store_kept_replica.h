@@ -32,6 +32,8 @@ class KeptReplica final {
     NewJob job{};  // With its ID, which is missing if that cannot be read.
     std::string queue{};
     std::string damage{};  // Why the job cannot be added, if it cannot.
+    // When the job was added, if the set's node has generated the job's ID.
+    std::optional<WallTime> generated_at{};
   };
 
   // kInvalid: `directory` is no replica. kInUse: a node or another command uses it. kStore.

@@ -55,13 +55,13 @@ class SalvagedIds final {
 };
 
 struct SalvageReport {
-  struct LeftOut {
+  struct Remark {
     std::optional<JobId> id{};
     std::string reason{};
   };
   std::uint64_t added = 0;    // Includes jobs that the set already had.
   std::uint64_t earlier = 0;  // An earlier run has dealt with them.
-  std::vector<LeftOut> duplicates{}, failed{};
+  std::vector<Remark> duplicates{}, failed{}, new_ids{};
 };
 
 class JobSalvage final {
@@ -71,7 +71,7 @@ class JobSalvage final {
   Result<SalvageReport> run(KeptReplica& kept) && {
     for (const auto number : kept.unfinished()) {
       auto found = kept.read(number);
-      if (found.job.id && done_.contains(*found.job.id)) {
+      if (found.job.id && (done_.contains(*found.job.id) || done_.contains(spare_id(found)))) {
         ++report_.earlier;
       } else if (!found.damage.empty()) {
         report_.failed.push_back({found.job.id, found.damage});
@@ -85,7 +85,27 @@ class JobSalvage final {
  private:
   using Found = KeptReplica::UnfinishedJob;
 
+  // It depends only on the job, so that every run at every former host chooses the same ID.
+  static JobId spare_id(const Found& found) {
+    const JobId id = found.job.id.value_or(JobId{});
+    const auto time = found.generated_at.value_or(WallTime{}).time_since_epoch().count();
+    return JobId::from_halves(id.high() ^ static_cast<std::uint64_t>(time), id.low());
+  }
+
+  // The set's node counts its IDs up. After a rollback or a recovery, it may have given the same ID
+  // to another job, or may still do so. So such an ID stays only if the set has this very job.
+  Result<void> choose_id(Found& found) {
+    if (!found.generated_at || !found.job.id) return {};
+    const auto known = ask(target_, call::GetJob{*found.job.id}, kSalvageAnswersWithin);
+    if (!known && known.error().code != Code::kNotFound) return fail(known.error());
+    if (known && known->added == *found.generated_at) return {};
+    report_.new_ids.push_back({found.job.id, "its new ID is " + spare_id(found).hex()});
+    found.job.id = spare_id(found);
+    return {};
+  }
+
   Result<void> take(Found found) {
+    if (auto chosen = choose_id(found); !chosen) return chosen;
     const NewJob& job = found.job;
     const auto bytes =
         job.topic.size() + job.params.size() + job.payload.size() + job.extras->bytes();
@@ -186,14 +206,14 @@ Result<Client> reach_recovered_set(const Options& options, Client reached,
                                       name + " at present; name a node that does with --node");
 }
 
-Json left_out_json(const std::vector<SalvageReport::LeftOut>& jobs) {
+Json remarks_json(const std::vector<SalvageReport::Remark>& jobs) {
   auto list = Json::array();
   for (const auto& job : jobs)
     list.push_back({{"id", job.id ? Json(job.id->hex()) : Json()}, {"reason", job.reason}});
   return list;
 }
 
-void print_left_out(const char* title, const std::vector<SalvageReport::LeftOut>& jobs) {
+void print_remarks(const char* title, const std::vector<SalvageReport::Remark>& jobs) {
   constexpr std::size_t kListed = 20;
   if (jobs.empty()) return;
   std::cout << title << ": " << jobs.size() << '\n';
@@ -211,8 +231,9 @@ void print_salvage(const Options& options, const KeptReplica::Summary& kept,
     std::cout << line(Json{{"set", kept.name},
                            {"added", report.added},
                            {"earlier", report.earlier},
-                           {"duplicates", left_out_json(report.duplicates)},
-                           {"failed", left_out_json(report.failed)},
+                           {"duplicates", remarks_json(report.duplicates)},
+                           {"failed", remarks_json(report.failed)},
+                           {"new_ids", remarks_json(report.new_ids)},
                            {"lost", kept.lost},
                            {"durable_events", kept.durable_events},
                            {"damaged", kept.damaged}})
@@ -222,8 +243,9 @@ void print_salvage(const Options& options, const KeptReplica::Summary& kept,
   std::cout << "Unfinished jobs that were added, or were already there: " << report.added << '\n';
   if (report.earlier > 0)
     std::cout << "Jobs that an earlier run has handled: " << report.earlier << '\n';
-  print_left_out("Duplicates that were left out", report.duplicates);
-  print_left_out("Jobs that could not be added", report.failed);
+  print_remarks("Jobs with a new ID", report.new_ids);
+  print_remarks("Duplicates that were left out", report.duplicates);
+  print_remarks("Jobs that could not be added", report.failed);
   if (kept.durable_events > 0)
     std::cout << "Waiting durable events, which cannot be added: " << kept.durable_events << '\n';
   if (kept.lost > 0) std::cout << "Jobs that are too damaged to be read: " << kept.lost << '\n';
@@ -240,7 +262,8 @@ int run_store_salvage(const Arguments& arguments) {
       "host's machine, as the daemon's user. A job that has finished since the replica last heard "
       "of it can run "
       "again.\n\n"
-      "The jobs keep their IDs, payloads and options, and the order within each key. Their "
+      "The jobs keep their payloads and options, and the order within each key. They keep their "
+      "IDs, unless the set may use such an ID again. Their "
       "attempts and checkpoints start again. In a full queue with drop_oldest, they push newer "
       "jobs out. Finished jobs and durable events are not added. You can repeat "
       "the command, which adds no job twice. The exit code is 1 if a job could not be added.");

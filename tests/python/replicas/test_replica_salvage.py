@@ -1,11 +1,13 @@
 """A recovery by mistake sets the majority's work aside, and `headrace store salvage` returns it."""
 
 import json
+import os
 import shlex
+import shutil
 
 import headrace
 import pytest
-from replica_sets import DEADLINE, cluster  # noqa: F401
+from replica_sets import DEADLINE, Cluster, cluster  # noqa: F401
 from waiting import wait_for
 
 OPTIONS = ("id", "topic", "queue", "params", "priority", "max_attempts", "key", "title", "tags")
@@ -84,3 +86,68 @@ def test_the_jobs_of_a_superseded_majority_are_reported_and_added_again(cluster)
         in_set = [job.id for job in client.jobs.find(limit=1_000)]
         assert in_set == [shared, holder, *ordered, *special, small[0], last, *small[1:]]
     assert not list(b.data.glob("*.salvaging"))
+
+
+def add_with_generated_id(site, topic):
+    """Returns the ID of a retried job, which the set's node generates from a counter."""
+    site.wait_healthy()
+    stopped = site.json("job", "add", topic)["id"]
+    site.run("job", "stop", stopped)
+    site.run("job", "retry", stopped)
+    return site.json("job", "show", stopped)["retried_as"]
+
+
+def test_a_job_whose_id_the_set_has_given_out_again_is_added_under_a_new_id(tmp_path):
+    with Cluster(tmp_path) as site:
+        site.start("a")
+        site.create()
+        host, database = site["a"], tmp_path / "a/replica/db"
+        shared = add_with_generated_id(site, "shared")
+        host.stop()
+        shutil.copytree(database, tmp_path / "snapshot")
+        host.start()
+        denied = add_with_generated_id(site, "report")
+        host.stop()
+        for name in ("kept", "second"):
+            shutil.copytree(database.parent, tmp_path / name)
+        for path in database.iterdir():
+            path.unlink()
+        shutil.copytree(tmp_path / "snapshot", database, dirs_exist_ok=True)
+        host.start()
+        assert add_with_generated_id(site, "report") == denied
+
+        [renamed] = site.json("store", "salvage", "kept")["new_ids"]
+        assert renamed["id"] == denied
+        assert site.json("store", "salvage", "kept")["earlier"] == 2
+        site.run("store", "salvage", "second")
+        with headrace.connect(host.endpoint) as client:
+            ids = [job.id for job in client.jobs.find(state="QUEUED")]
+        assert ids == [shared, denied, renamed["reason"].split()[-1]]
+
+
+def test_salvage_fails_for_unreadable_jobs_and_for_the_files_of_another_user(tmp_path):
+    with Cluster(tmp_path) as site:
+        site.start("a")
+        site.create()
+        host = site["a"]
+        with headrace.connect(host.endpoint) as client:
+            texts = [os.urandom(4_000) for _ in range(60)]
+            for text in texts:
+                client.jobs.add("report", {"text": text})
+        for _ in range(2):  # The first start moves the rows into a table.
+            host.stop()
+            host.start()
+            site.wait_healthy()
+        host.stop()
+        kept = shutil.copytree(host.data / "replica", tmp_path / "kept")
+        host.start()
+        (kept / "unsalvaged").touch()
+        for table in (kept / "db").glob("*.ldb"):
+            table.write_bytes(table.read_bytes().replace(texts[30][2_000:2_016], bytes(16)))
+        assert site.json("store", "salvage", kept, "--any-owner", code=1)["lost"] > 0
+        assert (kept / "unsalvaged").exists()
+
+        foreign = "/usr"
+        if os.geteuid() == 0:
+            os.chown(foreign := kept, 1, 1)
+        assert "as the user who owns" in site.run("store", "salvage", foreign, code=1).stderr

@@ -28,8 +28,10 @@ def rot_payloads(host):
     """Changes the block of the third payload, which no opening of the replica reads."""
     table = max((host.data / "replica/db").glob("*.ldb"), key=os.path.getsize)
     with open(table, "r+b") as file:
-        file.seek(file.read().index(PAYLOAD) + len(PAYLOAD) * 5 // 2)
+        intact = file.read()
+        file.seek(intact.index(PAYLOAD) + len(PAYLOAD) * 5 // 2)
         file.write(bytes(16))
+    return table, intact
 
 
 def trouble_of(info, name):
@@ -68,10 +70,18 @@ def test_a_primary_that_meets_damage_does_not_cost_the_quorum(tmp_path):
         jobs = add_jobs(site)
         restart(site, site["b"])
         site.run("replicas", "promote", "main", "b")
-        rot_payloads(site["b"])
+        table, intact = rot_payloads(site["b"])
         assert payloads(site["a"], jobs) == {PAYLOAD}
         info = site.wait(lambda info: info["primary"] == "a" and trouble_of(info, "b"))
         assert "remove this host from the set and add it again" in trouble_of(info, "b")
+        assert "intact" in site.run("replicas", "remove", "main", "a", code=1).stderr
+
+        # The host remembers the damage, even if no verification finds it again.
+        site["b"].stop()
+        table.write_bytes(intact)
+        site["b"].start()
+        site["b"].process.wait_for_log("replica.damaged", timeout=DEADLINE)
+        site.wait(lambda info: info["primary"] == "a" and "damaged" in trouble_of(info, "b"))
 
         site.run("replicas", "remove", "main", "b")
         site.run("replicas", "add", "main", "b")
@@ -91,3 +101,7 @@ def test_the_only_host_of_a_set_reports_its_damage_and_keeps_working(tmp_path):
         info = site.wait(lambda info: "store repair" in trouble_of(info, "a") and info["primary"])
         assert info["state"] == "degraded"
         site.run("job", "add", "idle")
+
+        done = site.run("store", "backup", "copy", "--data", "a")
+        assert "lacks the replica, which is damaged" in done.stderr
+        assert (tmp_path / "copy/db").exists() and not (tmp_path / "copy/replica").exists()
