@@ -223,9 +223,9 @@ Result<ReplicaSetInfo> ReplicaChange::follow_move(const std::vector<NodeId>& hos
 }
 
 // Hosts that have lost their disks know nothing of their earlier set. Only the hosts that they join
-// can tell, so all of those must have answered. A host that was wiped looks like one that is new.
-Result<void> ReplicaChange::check_seeds(const std::vector<Host>& hosts) {
-  const auto deadline = runtime::mono_now() + std::min(timeout_, kChangeAnswersWithin);
+// can tell. Describes one that has not answered in time, or returns no text.
+Result<std::string> ReplicaChange::find_silent_seed(const std::vector<Host>& hosts) {
+  const auto deadline = runtime::mono_now() + std::min(timeout_ / 4, kChangeAnswersWithin);
   for (auto host = hosts.begin(); host != hosts.end();) {
     const auto answer = Line{target_, kChangeAnswersWithin}(call::ReadReport{host->id});
     if (!answer) return fail(answer.error());
@@ -233,12 +233,13 @@ Result<void> ReplicaChange::check_seeds(const std::vector<Host>& hosts) {
     if (!call::from_bytes(*answer, report) || report.silent_seed.empty()) {
       ++host;
     } else if (runtime::mono_now() >= deadline) {
-      return fail(silent_seed_error(set_.info.name, host->name, report.silent_seed));
+      return "node " + printable(host->name) + " joins " + printable(report.silent_seed) +
+             ", where no node has answered yet";
     } else if (auto paused = pause_surveys(kSurveyEvery); !paused) {
-      return paused;
+      return fail(paused.error());
     }
   }
-  return {};
+  return std::string();
 }
 
 // Sorted by ID, so that two operators who create the same set at once ask the same host.
@@ -263,12 +264,17 @@ Result<std::vector<ReplicaChange::Host>> ReplicaChange::founders(
   };
   if (auto free = ask_owners().and_then(check_name); !free) return fail(free.error());
   if (force) return hosts;
+  const auto silence = find_silent_seed(hosts);
+  if (!silence) return fail(silence.error());
   // A node that has answered meanwhile may know the name.
-  return check_seeds(hosts)
-      .and_then([this] { return look(); })
-      .and_then(ask_owners)
-      .and_then(check_name)
-      .map([&] { return hosts; });
+  const auto known = look().and_then(ask_owners);
+  if (auto free = known.and_then(check_name); !free) return fail(free.error());
+  if (silence->empty()) return hosts;
+  return judge_silent_seed(set_.info.name, *silence, hosts.size(), known->owners.size())
+      .map([&](std::string warning) {
+        seed_warning_ = std::move(warning);
+        return hosts;
+      });
 }
 
 ReplicaChange::Step ReplicaChange::found(const std::vector<Host>& hosts) {
@@ -329,7 +335,9 @@ Result<ReplicaSetInfo> ReplicaChange::create(const std::string& name,
   for (const ReplicaInfo& host : formed->hosts) {
     if (!first.empty() || host.state != "offline") ids.push_back(host.id);
   }
-  return follow_move(ids, options.wait);
+  auto set = follow_move(ids, options.wait);
+  if (set && !seed_warning_.empty()) set->warnings.push_back(seed_warning_);
+  return set;
 }
 
 Result<ReplicaSetInfo> ReplicaChange::add(const std::string& name, const std::string& host,

@@ -53,7 +53,7 @@ class ReplicaChange final {
   Result<ReplicaSetInfo> follow_move(const std::vector<NodeId>& hosts, bool wait);
 
   Result<std::vector<Host>> founders(const std::vector<std::string>& names, bool force);
-  Result<void> check_seeds(const std::vector<Host>& hosts);
+  Result<std::string> find_silent_seed(const std::vector<Host>& hosts);
   Step found(const std::vector<Host>& hosts);
   Pending until_replicated(const NodeId& host) const;
   Result<Host> host_to_remove(const std::string& name) const;
@@ -66,6 +66,7 @@ class ReplicaChange final {
   Progress progress_;
   ReplicaSurvey survey_;
   MoveWatch move_;
+  std::string seed_warning_;
   SurveyedSet set_;               // As of the last survey that found the set.
   std::uint64_t generation_ = 0;  // That a recovery ends.
   bool accepted_ = false;         // A host has accepted the call that begins the change.

@@ -38,7 +38,8 @@ class Replicas:
         starts again whenever that move makes progress. `warnings` names what stays on one disk.
 
         Raises `Unreachable` if a node that the hosts join has never answered, because that node
-        may host a set with this name. `force` creates the set anyway.
+        may host a set with this name. `force` creates the set anyway. Three or more hosts, and a
+        host that knows no other store, get only a warning.
         """
 
     def list(self, timeout: Seconds = 5.0) -> builtins.list[ReplicaSetInfo]:

@@ -69,7 +69,8 @@ class Replicas {
 
   // Creates a set on one to five running nodes with a data directory, and waits until it works.
   // Does nothing if the set exists with these hosts. kInUse: the name or a host is taken.
-  // kUnreachable: a node that the hosts join has never answered, so it may host such a set.
+  // kUnreachable: a node that the hosts join has never answered, so it may host such a set. That is
+  // only a warning for three or more hosts, and for a host that knows no other store.
   Result<ReplicaSetInfo> create(const std::string& name, const std::vector<std::string>& hosts,
                                 Millis timeout = Millis{60000});
   Result<ReplicaSetInfo> create_with(const std::string& name, const std::vector<std::string>& hosts,
