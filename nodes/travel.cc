@@ -29,22 +29,6 @@ bool may_wait_on(MonoTime deadline) {
   return true;
 }
 
-Result<NodeId> owner_named(const control::Line& ask, const std::string& name) {
-  auto view = ask(call::ViewQueues{});
-  if (!view) return fail(view.error());
-  auto& owners = view->owners;
-  std::erase_if(owners,
-                [&](const auto& one) { return one.name != name && NodeId::parse(name) != one.id; });
-  if (owners.empty()) {
-    return fail(Code::kNotFound, "no node with a data directory has the name or id " + shown(name) +
-                                     "; `headrace members` lists the nodes");
-  }
-  std::erase_if(owners, [](const auto& one) { return one.away; });
-  if (owners.size() == 1) return owners.front().id;
-  if (owners.empty()) return fail(Code::kUnreachable, "node " + shown(name) + " is offline");
-  return fail(Code::kInvalid, "several nodes are called " + shown(name) + ": give an id");
-}
-
 // Other failures are left to the hand-over, which meets them too.
 Result<void> check_hosts_no_set(const control::Line& ask) {
   const auto body = ask(call::ViewReplica{});
@@ -82,7 +66,7 @@ Result<void> Queues::move(const std::string& name, const std::string& to, bool f
   const control::Line ask{target_, kHeadwayAnswers};
   const auto next = job::check_queue_name(name)
                         .and_then([&] { return control::check_queue(ask, {.queue = name}, false); })
-                        .and_then([&] { return owner_named(ask, to); });
+                        .and_then([&] { return control::owner_named(ask, to); });
   if (!next) return fail(next.error());
   using Step = call::MoveQueue::Step;
   for (call::MoveQueue call{*next, name, *next, force};;) {

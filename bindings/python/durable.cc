@@ -70,6 +70,11 @@ std::uint64_t of_dead(const OutboxObject& self, py::handle destination, py::hand
   return of_outbox<kMethod>(self, text_or_empty(destination, "destination"), to_event_id(id));
 }
 
+std::uint64_t forward_events(const OutboxObject& self, py::handle source, py::handle target) {
+  return of_outbox<&Outbox::forward>(self, std::string(to_text(source, "source")),
+                                     std::string(to_text(target, "target")));
+}
+
 py::object outbox_info(const OutboxObject& self, py::handle destination) {
   return durable_types().attr("outbox_info")(
       from_value(headrace::to_value(of_destination<&Outbox::info>(self, destination))));
@@ -170,6 +175,7 @@ void bind_durable(py::module_& module) {
       .def("retry", of_dead<&Outbox::retry>, any, id)
       .def("discard", of_dead<&Outbox::discard>, any, id)
       .def("drop", of_destination<&Outbox::drop>, one)
+      .def("forward", forward_events, py::arg("source"), py::arg("target"))
       .def("pause", of_destination<&Outbox::pause>, one)
       .def("resume", of_destination<&Outbox::resume>, one)
       .def("remove", of_destination<&Outbox::remove>, one)

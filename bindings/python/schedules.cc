@@ -80,6 +80,13 @@ py::object told_of(const ScheduleCalls& self, py::handle name, py::handle timeou
   return to_row(waiting([&] { return (asked.schedules.*kMethod)(asked.name, asked.wait); }));
 }
 
+py::object move_one(const ScheduleCalls& self, py::handle name, py::handle node,
+                    py::handle timeout) {
+  Asked asked(self, name, timeout);
+  const std::string home(to_text(node, "node"));
+  return to_row(waiting([&] { return asked.schedules.move(asked.name, home, asked.wait); }));
+}
+
 py::object run_now(const ScheduleCalls& self, py::handle name, py::handle timeout) {
   Asked asked(self, name, timeout);
   const auto run = waiting([&] { return asked.schedules.run(asked.name, asked.wait); });
@@ -132,6 +139,7 @@ void bind_schedules(py::module_& module, NodeClass& node) {
       .def("show", told_of<&Schedules::show>)
       .def("suspend", told_of<&Schedules::suspend>)
       .def("resume", told_of<&Schedules::resume>)
+      .def("move", move_one)
       .def("run", run_now)
       .def("remove", remove_one)
       .def("list", list_all)

@@ -53,6 +53,8 @@ struct Declare {
 inline constexpr Need kNeedsRemoteOutbox{Feature::kRemoteOutbox,
                                          "cannot reach the outbox of another node",
                                          /*only_to_forward=*/true};
+inline constexpr Need kNeedsOutboxForwards{Feature::kOutboxForwards,
+                                           "cannot forward durable events"};
 
 struct ViewOutbox {
   static constexpr Kind kKind{112};
@@ -90,7 +92,8 @@ struct ChangeOutbox {
     kPause,
     kResume,
     kDrop,
-    kRemove
+    kRemove,
+    kForward
   };
   bool repeat = false;
   How how = How::kNudge;
@@ -100,13 +103,17 @@ struct ChangeOutbox {
   // kRetry and kDiscard take at most this many rows of each destination, oldest first. Zero means
   // all rows. A node of release 0.2 ignores the field.
   std::uint64_t most = 0;
+  std::string to{};  // The stream that gets the rows of kForward.
 
   NodeId addressee() const { return at; }
-  const Need* needs() const { return at.is_zero() ? nullptr : &kNeedsRemoteOutbox; }
+  const Need* needs() const {
+    if (how == How::kForward) return &kNeedsOutboxForwards;
+    return at.is_zero() ? nullptr : &kNeedsRemoteOutbox;
+  }
   void fields(auto& f) {
-    f.flag(repeat).number(how, static_cast<std::uint64_t>(How::kRemove));
+    f.flag(repeat).number(how, static_cast<std::uint64_t>(How::kForward));
     f.text(destination, limits::kTopicBytes).id(id);
-    f.later(at, NodeId{}).later(most, std::uint64_t{0});
+    f.later(at, NodeId{}).later(most, std::uint64_t{0}).later(to, Bytes{});
   }
 };
 

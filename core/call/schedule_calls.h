@@ -14,12 +14,14 @@
 
 namespace headrace::call {
 
+inline constexpr Need kNeedsScheduleMoves{Feature::kScheduleMoves, "cannot move a schedule"};
+
 struct ChangeSchedule {
   static constexpr Kind kKind{116};
   static constexpr Server kServer = Server::kAnyStore;
   static constexpr bool kChanges = true;
   using Answer = Bytes;
-  enum class How : std::uint8_t { kSet, kSuspend, kResume, kRemove, kPrune, kRun };
+  enum class How : std::uint8_t { kSet, kSuspend, kResume, kRemove, kPrune, kRun, kMove };
   How how = How::kSet;
   std::string name{};
   wire::ChangeId change{};  // of kRun: the id of what it makes
@@ -31,18 +33,20 @@ struct ChangeSchedule {
   bool repeat = false;
   std::uint64_t handler = 0;    // of kSet, for the advert of the caller's own node; not sent
   bool changes_advert = false;  // The call has changed what this node declares. Not sent.
+  NodeId to{};                  // The new home node of kMove.
 
   Action action() const {
     const bool declares = how == How::kPrune || by.kind == DeclaredBy::kFile;
     return declares ? Action::kDeclareSchedules : Action::kManage;
   }
   NodeId addressee() const { return at; }
+  const Need* needs() const { return how == How::kMove ? &kNeedsScheduleMoves : nullptr; }
   void fields(auto& f) {
-    f.number(how, static_cast<std::uint64_t>(How::kRun))
+    f.number(how, static_cast<std::uint64_t>(How::kMove))
         .text(name, limits::kScheduleNameBytes)
         .id(change);
     f.one(by).one(definition).numbers(keep, limits::kSettings, UINT64_MAX).id(at);
-    f.time(time).flag(repeat);
+    f.time(time).flag(repeat).later(to, NodeId{});
   }
 };
 

@@ -50,7 +50,7 @@ void report_queue(const StoreParts& parts, const job::Queue& queue, call::MoveRe
                          ", so the set accepts a second job with such a key");
 }
 
-// Inboxes belong to this node. A dead letter has its place in a stream, which does not move.
+// Inboxes belong to this node. The dead letters that are left when nothing moves any more stay too.
 void report_events(const StoreParts& parts, call::MoveReport& report) {
   const OutboxInfo outbox = parts.relay->info(parts.node.turn.mono);
   const auto moving = parts.porter->mover().events_left();
@@ -58,7 +58,7 @@ void report_events(const StoreParts& parts, call::MoveReport& report) {
   const auto at_node = " --node " + shell_word(parts.node.config.name) + "`";
   std::uint64_t outgoing = 0;
   for (const DestinationInfo& one : outbox.destinations) {
-    if (one.dead > 0) {
+    if (one.dead > 0 && (one.inbox || moving == 0)) {
       report.stays.push_back(count_of(one.dead, "DEAD durable event") + " for " + one.label() +
                              ": deliver again with `headrace outbox retry " +
                              shell_word(one.label()) + at_node);

@@ -123,7 +123,8 @@ void ScheduleService::end_turn() {
   const auto& conditions = parts_.relay->conditions();
   parts_.waiting.release(Awaits::kSchedules, [&](Ticket ticket, call::Any& any) {
     const auto& call = std::get<call::ChangeSchedule>(any);
-    if (conditions.view && (call.how != call::ChangeSchedule::How::kPrune || knows_declarations()))
+    if (conditions.view && !parts_.scheduler->must_wait(call) &&
+        (call.how != call::ChangeSchedule::How::kPrune || knows_declarations()))
       return change_schedule(ticket, call);
     parts_.waiting.add(Awaits::kSchedules, ticket, std::move(any));
   });

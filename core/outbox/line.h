@@ -32,7 +32,7 @@ class Line {
   void pause(Turn& turn, bool paused);
   virtual void nudge();                     // what waits for its time is tried now
   std::uint64_t drop(Turn& turn);           // all that wait
-  void part_with(Turn& turn, Number last);  // Another store has taken the rows up to this one.
+  void part_with(Turn& turn, Number last);  // Another line has taken the rows up to this one.
 
   // Of its registration. What is of an earlier one is dropped, and its pause is over.
   void set_generation(Turn& turn, std::uint64_t generation);
@@ -43,12 +43,19 @@ class Line {
   void discard(Turn& turn, const std::optional<EventId>& only, Counted done,
                std::uint64_t most = 0);
   void purge(Turn& turn, Counted done);  // SENT rows that were kept long enough
+  bool is_sweeping() const { return !sweeps_.empty(); }
+  // The DEAD rows up to `last` move to another store, so retry() and discard() leave them alone.
+  void hold_dead(Number last) { held_dead_ = last; }
+  Number held_dead() const { return held_dead_; }
+  void part_with_dead(Turn& turn, Number number);
+  void adopt_dead(Turn& turn, Shelved row);
   void look(Turn& turn, RowState state, Number after,
             std::function<void(Turn&, Result<Page>)> seen);
 
   const LineName& name() const { return name_; }
   const Head& head() const { return head_; }
   std::uint64_t pending() const { return head_.tail - std::max(head_.done, head_.drop_to); }
+  Number last_written() const { return written_; }  // The last row that look() can find.
   // Why nothing moves; empty if it would.
   virtual std::string why() const;
   DestinationInfo info(MonoTime now) const;
@@ -134,6 +141,7 @@ class Line {
   std::string last_error_;
   MonoTime tell_at_{};
   std::deque<Sweep> sweeps_;  // one at a time, so that no row is retried twice
+  Number held_dead_ = 0;
   MonoTime purge_at_{};
 };
 

@@ -43,6 +43,11 @@ Result<void> rebuild_head(const Snapshot& store, FoundLine& line) {
   std::optional<Number> first;
   for (const Part part : {Part::kLife, Part::kChunk, Part::kDead, Part::kSent}) {
     auto walked = walk_part(store, line.name, part, 1, [&](Number number, BytesView value) {
+      if (part == Part::kDead && number > kAdoptedRows) {
+        head.stream.adopted = number - kAdoptedRows;
+        ++head.counts.dead;
+        return true;
+      }
       head.tail = std::max(head.tail, number);
       if (part == Part::kChunk) {
         if (!first) first = read_chunk(number, value).value_or(Chunk{number}).first;
@@ -73,7 +78,9 @@ Result<void> read_line(const Snapshot& store, FoundLine& line, WriteBatch& mend)
   for (const Part part : {Part::kChunk, Part::kDead, Part::kSent}) {
     const auto last = part == Part::kChunk ? line.head.tail : line.head.done;
     auto swept = walk_part(store, name, part, last + 1, [&](Number number, BytesView) {
-      mend.erase(name.key(part, number));
+      const bool is_adopted = part == Part::kDead && number > kAdoptedRows &&
+                              number <= kAdoptedRows + line.head.stream.adopted;
+      if (!is_adopted) mend.erase(name.key(part, number));
       return true;
     });
     if (!swept) return swept;

@@ -20,6 +20,9 @@ using Number = std::uint64_t;  // of a row in its line, from 1, through all live
 using Epoch = std::uint64_t;   // one life of a node: drawn, as a restored store may count anew
 inline constexpr std::uint8_t kRowVersion = 1;
 inline constexpr Number kLastNumber = limits::kWindowCount;
+// The DEAD rows that a stream has taken from other stores have no place in its order. They are
+// numbered from here on, which is above every other row, and is still exact in JSON.
+inline constexpr Number kAdoptedRows = 1'000'000'000'000'000;
 
 // Of the stream that takes jobs to a node. No registration can have it, and operators don't see it.
 inline constexpr const char* kParcels = "/jobs";
@@ -69,9 +72,15 @@ struct Head {
     // For kParcels: the jobs in all rows that the receiver has taken, and in the row under way.
     std::uint64_t jobs = 0, jobs_under_way = 0;
     Number moved_to = 0;  // The rows up to this one that had not left have moved to another store.
+    std::uint64_t adopted = 0;  // How many DEAD rows have ever come from other stores.
+    // The node of the newest other registration with this name. The rows after `shared_after` were
+    // routed while that registration was known, so it needs no second copy of them.
+    NodeId namesake{};
+    Number shared_after = 0;
     void fields(auto& f) {
       f.number(acked).flag(rejoining).later(jobs, std::uint64_t{0});
       f.later(jobs_under_way, std::uint64_t{0}).later(moved_to, Number{0});
+      f.later(adopted, std::uint64_t{0}).later(namesake, NodeId{}).later(shared_after, Number{0});
     }
   } stream{};
   struct OfInbox {

@@ -13,14 +13,30 @@ void Line::shelve(Turn& turn, RowState as, BytesView row) {
   ++(as == RowState::kDead ? head_.counts.dead : head_.counts.kept);
 }
 
+void Line::part_with_dead(Turn& turn, Number number) {
+  auto& count = change(turn, Level::kDisk).counts.dead;
+  count -= std::min<std::uint64_t>(count, 1);
+  lines_.closing_.erase(name_.key(LineName::Part::kDead, number));
+}
+
+void Line::adopt_dead(Turn& turn, Shelved row) {
+  Head& mine = change(turn, Level::kDisk);
+  ++mine.counts.dead;
+  row.stamp = lines_.time(turn.mono);
+  put_row(lines_.closing_, name_.key(LineName::Part::kDead, kAdoptedRows + ++mine.stream.adopted),
+          row);
+}
+
 void Line::look(Turn& turn, RowState state, Number after,
                 std::function<void(Turn&, Result<Page>)> seen) {
   const bool waits = state == RowState::kPending;
   after = std::max(after, waits                      ? head_.tail - pending()
                           : state == RowState::kSent ? head_.purged
                                                      : 0);
-  turn.search([name = name_, state, after, last = waits ? written_ : head_.done,
-               seen = std::move(seen)](const Snapshot& store) {
+  Number last = waits ? written_ : head_.done;
+  if (state == RowState::kDead && head_.stream.adopted > 0)
+    last = kAdoptedRows + head_.stream.adopted;
+  turn.search([name = name_, state, after, last, seen = std::move(seen)](const Snapshot& store) {
     auto page = std::make_shared<Result<Page>>(read_page(store, name, state, after, last));
     return [seen, page](Turn& later) { seen(later, std::move(*page)); };
   });
@@ -72,7 +88,9 @@ void Line::sweep_on(Turn& turn) {
 // False: nor any behind it.
 bool Line::sweep_one(Turn& turn, Sweep& sweep, Shelved& row) {
   const bool purges = sweep.how == Sweep::How::kPurge;
-  if (row.number > sweep.last || (sweep.most > 0 && sweep.count == sweep.most) ||
+  if (row.number > sweep.last && row.number <= kAdoptedRows) return head_.stream.adopted > 0;
+  if (!purges && row.number <= held_dead_) return true;
+  if ((sweep.most > 0 && sweep.count == sweep.most) ||
       (purges && row.stamp >= lines_.time(turn.mono) - options_.keep_sent))
     return false;
   if (sweep.only && (row.damaged || EventRow::id_of(row.row) != sweep.only)) return true;

@@ -130,7 +130,11 @@ void Relay::set_registration(Turn& turn, const NodeId& node, const std::string& 
   }
   made->stream = &add_stream({{LineName::Kind::kStream, node, name}});
   made->stream->set_options(name + "@" + made->record.node_name, made->record.options);
-  if (made->stream->head().generation != made->record.generation) {
+  const bool is_new = made->stream->head().generation != made->record.generation;
+  const Registered* before = registrations_.find(node, name);
+  if (is_new || (before != nullptr && call::to_body(before->record) != call::to_body(made->record)))
+    tell_namesakes(turn, *made->stream);
+  if (is_new) {
     made->stream->set_generation(turn, made->record.generation);
     made->stream->meet(there_.contains(node), conditions_.held);
   }

@@ -89,13 +89,14 @@ class Relay final : private Marks::Taker {
 
   // relay_moves.cc
   std::uint64_t events_to_move() const;
-  // Reads the next events of a stream that stands still, and returns false if there is none.
+  // Reads the next events of a stream that stands still, or else the next DEAD events. Returns
+  // false if there are none.
   // `packed` gets no bytes if the read has found nothing.
   bool pack_events(Turn& turn, std::function<void(Turn&, Bytes)> packed);
   // Packed events are sent, and are then parted with or kept.
   void send_events(BytesView events);
   void part_with_events(Turn& turn, BytesView events);
-  void keep_events() { set_moving(nullptr); }
+  void keep_events();
   std::string take_events(Turn& turn, BytesView events);  // Returns why they are refused.
 
   Inbox& inbox(const std::string& name);
@@ -139,8 +140,18 @@ class Relay final : private Marks::Taker {
 
   // relay_moves.cc
   bool may_move(const Stream& stream) const;
+  bool has_dead_to_move(const Stream& stream) const;
   void set_moving(Stream* stream);
-  Stream* stream_of_moved(BytesView events, Number& last) const;
+  bool pack_dead(Turn& turn, std::function<void(Turn&, Bytes)> packed);
+  Stream* find_stream(const NodeId& node, const std::string& name) const;
+
+  // relay_forward.cc
+  struct Forward;
+  void tell_namesakes(Turn& turn, Stream& stream);
+  Result<Stream*> registered_stream(const std::string& destination) const;
+  Result<void> check_forward(const Stream& from, const Stream& to) const;
+  void forward(Turn& turn, const call::ChangeOutbox& call, Line::Counted done);
+  void forward_page(Turn& turn, Forward forward);
 
   // relay_publish.cc
   Result<void> open_retained(Turn& turn, const Snapshot& store);
@@ -165,8 +176,9 @@ class Relay final : private Marks::Taker {
   std::unique_ptr<Unrouted> unrouted_;
   std::set<NodeId> there_;
   Carrier* carrier_ = nullptr;
-  Stream* moving_ = nullptr;  // It sends nothing, because its events go to another store.
-  std::set<const Stream*> unreadable_;
+  Stream* moving_ = nullptr;       // It sends nothing, because its events go to another store.
+  Stream* moving_dead_ = nullptr;  // Its oldest DEAD events go to another store.
+  std::set<const Stream*> unreadable_, unreadable_dead_;
   Conditions conditions_;
   TopicCounters topics_;
   bool running_ = true;

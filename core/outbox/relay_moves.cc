@@ -1,4 +1,4 @@
-// Relay: waiting events that move to another store, which then delivers them.
+// Relay: waiting and DEAD events that move to another store, which then delivers them.
 //
 // The events stay in their stream, which sends nothing, until the other store has taken them.
 #include "core/outbox/relay.h"
@@ -12,13 +12,50 @@ struct MovedRows {
   NodeId node{};
   std::string name{};
   std::uint64_t generation = 0;
-  Number last = 0;  // In the sender's stream.
+  Number last = 0;    // In the sender's stream.
+  bool dead = false;  // Each row is a MovedDeadRow.
 
   void fields(auto& f) {
     f.id(node).text(name, limits::kDurableNameBytes).number(generation);
-    f.number(last, kLastNumber);
+    f.number(last, kLastNumber).later(dead, false);
   }
 };
+
+struct MovedDeadRow {
+  Shelved shelved{};
+
+  void fields(auto& f) { f.number(shelved.number, kLastNumber).one(shelved); }
+};
+
+// False if the parcel is malformed.
+bool read_moved_rows(BytesView events, MovedRows& moved, std::vector<Shelved>& rows) {
+  wire::Reader in(events);
+  call::Get::whole(in, moved);
+  while (in.ok() && !in.at_end()) {
+    MovedDeadRow one;
+    if (moved.dead) {
+      call::Get::whole(in, one);
+    } else {
+      one.shelved.row = in.bin(limits::kDurableRowBytes);
+    }
+    if (one.shelved.row.size() < EventRow::kFixedBytes) return false;
+    rows.push_back(std::move(one.shelved));
+  }
+  return in.ok();
+}
+
+// Empty if the first row cannot move.
+Bytes encode_dead_rows(const Line& line, Page page) {
+  MovedRows moved{line.name().node, line.name().name, line.head().generation, 0, true};
+  Bytes rows;
+  for (Shelved& one : page.rows) {
+    if (one.damaged || one.number > kAdoptedRows) break;
+    if (!rows.empty() && rows.size() + one.row.size() > limits::kParcelBytes) break;
+    moved.last = one.number;
+    rows += call::to_bytes(MovedDeadRow{std::move(one)});
+  }
+  return rows.empty() ? rows : call::to_bytes(std::move(moved)) + rows;
+}
 
 Bytes encode_moved_rows(const Line& line, const Page& page) {
   if (line.head().paused) return {};  // The pause has begun during the read.
@@ -39,13 +76,20 @@ Bytes encode_moved_rows(const Line& line, const Page& page) {
 // A paused stream stays too. The other store has one stream for all hosts, which must keep flowing.
 bool Relay::may_move(const Stream& stream) const {
   const LineName& name = stream.name();
-  return stream.pending() > 0 && running_ && !stream.head().paused && name.node != config_.self &&
+  return running_ && !stream.head().paused && name.node != config_.self &&
          registrations_.find(name.node, name.name) != nullptr && !unreadable_.contains(&stream);
+}
+
+bool Relay::has_dead_to_move(const Stream& stream) const {
+  return stream.head().counts.dead > 0 && may_move(stream) && !unreadable_dead_.contains(&stream);
 }
 
 std::uint64_t Relay::events_to_move() const {
   std::uint64_t count = 0;
-  for (const auto& [to, stream] : streams_) count += may_move(*stream) ? stream->pending() : 0;
+  for (const auto& [to, stream] : streams_) {
+    if (may_move(*stream)) count += stream->pending();
+    if (has_dead_to_move(*stream)) count += stream->head().counts.dead;
+  }
   return count;
 }
 
@@ -57,12 +101,12 @@ void Relay::set_moving(Stream* stream) {
 
 // A stream that flows is left alone, because a move can repeat the events that are in transit.
 bool Relay::pack_events(Turn& turn, std::function<void(Turn&, Bytes)> packed) {
-  if (moving_ == nullptr || !may_move(*moving_)) {
+  if (moving_ == nullptr || moving_->pending() == 0 || !may_move(*moving_)) {
     set_moving(nullptr);
     const auto stalled = std::ranges::find_if(streams_, [this](const auto& one) {
-      return may_move(*one.second) && !one.second->why().empty();
+      return one.second->pending() > 0 && may_move(*one.second) && !one.second->why().empty();
     });
-    if (stalled == streams_.end()) return false;
+    if (stalled == streams_.end()) return pack_dead(turn, std::move(packed));
     set_moving(stalled->second.get());
   }
   moving_->look(turn, RowState::kPending, 0,
@@ -73,38 +117,70 @@ bool Relay::pack_events(Turn& turn, std::function<void(Turn&, Bytes)> packed) {
   return true;
 }
 
-Stream* Relay::stream_of_moved(BytesView events, Number& last) const {
-  MovedRows moved;
-  if (!call::from_bytes(events, moved)) return nullptr;
-  last = moved.last;
-  const auto at = streams_.find({moved.node, moved.name});
+// A retry or a discard during the read could erase rows of the page, which is then read again.
+bool Relay::pack_dead(Turn& turn, std::function<void(Turn&, Bytes)> packed) {
+  const auto found = std::ranges::find_if(streams_, [this](const auto& one) {
+    return has_dead_to_move(*one.second) && !one.second->is_sweeping();
+  });
+  if (found == streams_.end()) return false;
+  Stream* stream = found->second.get();
+  stream->look(turn, RowState::kDead, stream->held_dead(),
+               [this, stream, count = stream->head().counts.dead, done = std::move(packed)](
+                   Turn& later, Result<Page> page) {
+                 if (stream->is_sweeping() || stream->head().counts.dead != count)
+                   return done(later, {});
+                 Bytes events = page ? encode_dead_rows(*stream, std::move(*page)) : Bytes{};
+                 if (events.empty()) unreadable_dead_.insert(stream);
+                 done(later, std::move(events));
+               });
+  return true;
+}
+
+Stream* Relay::find_stream(const NodeId& node, const std::string& name) const {
+  const auto at = streams_.find({node, name});
   return at != streams_.end() ? at->second.get() : nullptr;
 }
 
 void Relay::send_events(BytesView events) {
-  Number last = 0;
-  set_moving(stream_of_moved(events, last));
+  MovedRows moved;
+  Stream* stream = call::from_bytes(events, moved) ? find_stream(moved.node, moved.name) : nullptr;
+  if (!moved.dead) return set_moving(stream);
+  moving_dead_ = stream;
+  if (stream != nullptr) stream->hold_dead(moved.last);
 }
 
 // The stream stays stopped while more of its events are to follow, so that none overtakes.
+// DEAD rows stay held, because a sweep may have read them already.
 void Relay::part_with_events(Turn& turn, BytesView events) {
-  Number last = 0;
-  if (Stream* stream = stream_of_moved(events, last)) stream->part_with(turn, last);
+  MovedRows moved;
+  std::vector<Shelved> rows;
+  Stream* stream =
+      read_moved_rows(events, moved, rows) ? find_stream(moved.node, moved.name) : nullptr;
+  if (stream != nullptr && moved.dead) {
+    for (const Shelved& row : rows) stream->part_with_dead(turn, row.number);
+  } else if (stream != nullptr) {
+    stream->part_with(turn, moved.last);
+  }
+  moving_dead_ = nullptr;
   if (moving_ != nullptr && moving_->pending() == 0) set_moving(nullptr);
 }
 
+void Relay::keep_events() {
+  set_moving(nullptr);
+  if (moving_dead_ != nullptr) std::exchange(moving_dead_, nullptr)->hold_dead(0);
+}
+
 std::string Relay::take_events(Turn& turn, BytesView events) {
-  wire::Reader in(events);
   MovedRows moved;
-  call::Get::whole(in, moved);
-  std::vector<BytesView> rows;
-  while (in.ok() && !in.at_end()) rows.push_back(in.bin(limits::kDurableRowBytes));
-  const auto is_whole = [](BytesView row) { return row.size() >= EventRow::kFixedBytes; };
-  if (!in.ok() || !std::ranges::all_of(rows, is_whole)) return "it cannot read the events";
+  std::vector<Shelved> rows;
+  if (!read_moved_rows(events, moved, rows)) return "it cannot read the events";
   const Registered* registration = registrations_.find(moved.node, moved.name);
   if (registration == nullptr || registration->record.generation != moved.generation)
     return "it does not know the durable registration " + moved.name;
-  for (const BytesView row : rows) registration->stream->append(turn, row);
+  Stream& stream = *registration->stream;
+  for (Shelved& one : rows)
+    moved.dead ? stream.adopt_dead(turn, std::move(one)) : stream.append(turn, one.row);
+  if (!moved.dead) stream.restart_sharing(turn);
   return {};
 }
 

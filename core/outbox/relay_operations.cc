@@ -96,6 +96,7 @@ void Relay::look(Turn& turn, const call::ViewOutbox& call,
 void Relay::change(Turn& turn, const call::ChangeOutbox& call, Line::Counted done) {
   using How = call::ChangeOutbox::How;
   if (call.how == How::kRelayOnce) return begin_pass(std::move(done));
+  if (call.how == How::kForward) return forward(turn, call, std::move(done));
   const auto lines = named(call.destination);
   if (lines.empty() && !call.destination.empty())
     return done(turn, fail(no_such_destination(call.destination, config_.name)));

@@ -31,6 +31,16 @@ void Stream::append_parcel(Turn& turn, BytesView row, std::uint64_t jobs) {
   change(turn).stream.jobs_under_way = jobs;
 }
 
+void Stream::share_with(Turn& turn, const NodeId& node) {
+  Head& mine = change(turn);
+  mine.stream.namesake = node;
+  mine.stream.shared_after = mine.tail;
+}
+
+void Stream::restart_sharing(Turn& turn) {
+  if (const NodeId node = head().stream.namesake; !node.is_zero()) share_with(turn, node);
+}
+
 Position Stream::position(Number number) const {
   const auto next = lives_.upper_bound(number);
   return {next == lives_.begin() ? 0 : std::prev(next)->second, number};

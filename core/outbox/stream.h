@@ -16,6 +16,10 @@ class Stream final : public Line {
   void append(Turn& turn, BytesView row) override;
   // For kParcels, which has one row under way at a time.
   void append_parcel(Turn& turn, BytesView row, std::uint64_t jobs);
+  // From now on, the registration of the same name at `node` is offered every routed row too.
+  void share_with(Turn& turn, const NodeId& node);
+  // Call it after appending rows that were not routed here, because the namesake may lack those.
+  void restart_sharing(Turn& turn);
   // Its node has come, started anew, or gone. While `held` not even a mark is asked for.
   void meet(bool there, bool held = false);
   void on_ack(const Now& now, Ack ack);

@@ -65,16 +65,17 @@ struct ChangeText {
   std::string operator()(const call::ChangeSchedule& call) const {
     using enum call::ChangeSchedule::How;
     if (call.how == kPrune || (call.how == kSet && call.by.kind != DeclaredBy::kPerson)) return {};
-    return verb(call.how, std::array{"set", "suspend", "resume", "remove", "", "run"}) +
+    return verb(call.how, std::array{"set", "suspend", "resume", "remove", "", "run", "move"}) +
            " the schedule " + call.name;
   }
   std::string operator()(const call::ChangeOutbox& call) const {
     if (call.how == call::ChangeOutbox::How::kNudge) return {};
-    return verb(call.how,
-                std::array{"", "start relaying", "stop relaying", "relay", "purge", "retry",
-                           "discard", "pause", "resume", "drop", "remove the registration of"}) +
+    return verb(call.how, std::array{"", "start relaying", "stop relaying", "relay", "purge",
+                                     "retry", "discard", "pause", "resume", "drop",
+                                     "remove the registration of", "forward"}) +
            (call.id ? " the durable event " + call.id->hex() : " durable events") +
-           (call.destination.empty() ? "" : " for " + call.destination);
+           (call.destination.empty() ? "" : " for " + call.destination) +
+           (call.to.empty() ? "" : " to " + fit_text(call.to, limits::kTopicBytes));
   }
   std::string operator()(const call::KeepRegistration& call) const {
     return "register the action " + call.text.action + " at " + call.text.topic;

@@ -23,7 +23,7 @@ struct Record {
 
   ScheduleDefinition definition{};
   Declarer declarer{};
-  NodeId home{};  // where it was first declared, or the replica set that this node has joined
+  NodeId home{};  // where it was first declared, or where it has moved since
   std::string home_name{};
   std::uint64_t born = 0;  // by chance: tells it from an earlier one of its name
   WallTime since{};  // no time up to here fires: it was declared, resumed or given other times then

@@ -69,6 +69,8 @@ class Scheduler final {
   // scheduler_calls.cc
   void change(Turn& turn, const call::ChangeSchedule& call, bool room, const Answered& answered);
   bool would_prune(const call::ChangeSchedule& call) const;
+  // Whether the call is a move that must wait until this node knows how far the schedule has come.
+  bool must_wait(const call::ChangeSchedule& call) const;
   // Makes the replica set the home of this node's schedules. Call it in every turn.
   void move_to(Turn& turn, const NodeId& set);
   std::size_t homed_here() const;
@@ -143,6 +145,9 @@ class Scheduler final {
   // scheduler_calls.cc
   Result<ScheduleAnswer> set(Turn& turn, const call::ChangeSchedule& call, bool room);
   Result<ScheduleAnswer> amend(Turn& turn, const call::ChangeSchedule& call);
+  Result<ScheduleAnswer> move(Turn& turn, const call::ChangeSchedule& call);
+  Result<void> give_home(Turn& turn, const Entry& entry, const NodeId& home,
+                         const wire::ChangeId& change);
   Result<ScheduleAnswer> remove(Turn& turn, const call::ChangeSchedule& call);
   Result<ScheduleAnswer> prune(Turn& turn, const call::ChangeSchedule& call);
   void run(Turn& turn, const call::ChangeSchedule& call, const Answered& answered);

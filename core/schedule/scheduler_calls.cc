@@ -41,6 +41,7 @@ void Scheduler::change(Turn& turn, const call::ChangeSchedule& call, bool room,
   auto answer = call.how == How::kSet      ? set(turn, call, room)
                 : call.how == How::kRemove ? remove(turn, call)
                 : call.how == How::kPrune  ? prune(turn, call)
+                : call.how == How::kMove   ? move(turn, call)
                                            : amend(turn, call);
   if (answer) answer->warning = fit_text(answer->warning, limits::kErrorBytes);
   answered(std::move(answer), settings_.stored(turn));
@@ -65,18 +66,51 @@ void Scheduler::mend_failover(Turn& turn) {
   }
 }
 
-// The record tells the set how far the schedule has come, because the mark may arrive later.
+// The record tells the new home how far the schedule has come, because the mark may arrive later.
+Result<void> Scheduler::give_home(Turn& turn, const Entry& entry, const NodeId& home,
+                                  const wire::ChangeId& change) {
+  Record record = entry.record;
+  record.definition = record.as_declared();
+  record.failover_withheld = false;
+  record.home = home;
+  record.home_name = port_.name_of(home);
+  record.since = entry.floor();
+  return put(turn, std::string(entry.name()), std::move(record), change);
+}
+
+bool Scheduler::must_wait(const call::ChangeSchedule& call) const {
+  const auto at = call.how == How::kMove ? entries_.find(call.name) : entries_.end();
+  return at != entries_.end() && at->second.role == Role::kHome &&
+         (!at->second.informed || at->second.firing);
+}
+
+Result<ScheduleAnswer> Scheduler::move(Turn& turn, const call::ChangeSchedule& call) {
+  const auto at = entries_.find(call.name);
+  if (at == entries_.end() || at->second.record.ended) return fail(not_found(call.name));
+  const Entry& entry = at->second;
+  if (port_.successor(entry.record.home) == call.to) return view(turn, {call.name});
+  if (entry.role != Role::kHome) {
+    return fail(Code::kUnreachable,
+                "cannot move schedule " + call.name + " without its home node " +
+                    entry.record.home_name +
+                    "; start that node, or remove the schedule and resume it at the new home");
+  }
+  if (!exchange_.is_there(call.to)) {
+    return fail(Code::kUnreachable,
+                "cannot move schedule " + call.name +
+                    ", because the new home node is offline or runs release 0.1");
+  }
+  return give_home(turn, entry, call.to, call.change).and_then([&] {
+    return view(turn, {call.name});
+  });
+}
+
 void Scheduler::move_to(Turn& turn, const NodeId& set) {
   if (!conditions_.open || !std::exchange(may_be_home_, false)) return;
   for (const auto& [name, entry] : entries_) {
     if (entry.role != Role::kHome) continue;
-    if (entry.informed && !entry.firing) {
-      Record record = entry.record;
-      record.home = set;
-      record.home_name = port_.name_of(set);
-      record.since = entry.floor();
-      static_cast<void>(put(turn, name, std::move(record), random_id<wire::ChangeId>(random_)));
-    }
+    if (entry.informed && !entry.firing)
+      static_cast<void>(give_home(turn, entry, set, random_id<wire::ChangeId>(random_)));
     may_be_home_ |= entry.role == Role::kHome;
   }
 }

@@ -40,6 +40,8 @@ enum class Feature : std::uint8_t {
 
   kReplicaProgress = 4,  // A host of a replica set measures disks, links and clocks.
   kStoreMoves = 4,       // An owner heeds held places, and takes failed jobs and durable events.
+  kOutboxForwards = 4,
+  kScheduleMoves = 4,
 };
 
 // A level above kProtocolLevel supports every feature, and kUnknownLevel supports none.

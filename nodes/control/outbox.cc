@@ -92,6 +92,11 @@ Result<std::uint64_t> Outbox::discard(const std::string& destination,
 Result<std::uint64_t> Outbox::drop(const std::string& destination) const {
   return change_named({target_, timeout_}, OutboxChange::kDrop, destination);
 }
+Result<std::uint64_t> Outbox::forward(const std::string& from, const std::string& to) const {
+  return control::ask_outbox_change({target_, timeout_}, {.how = OutboxChange::kForward,
+                                                          .destination = from,
+                                                          .to = fit_text(to, limits::kTopicBytes)});
+}
 Result<std::uint64_t> Outbox::purge_once() const {
   return change_outbox({target_, timeout_}, OutboxChange::kPurgeOnce);
 }

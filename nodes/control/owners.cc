@@ -3,6 +3,7 @@
 #include <map>
 #include <set>
 
+#include "core/base/utf8.h"
 #include "core/queue/queue_spec.h"
 #include "headrace/limits/fields.h"
 #include "nodes/threads/interrupt.h"
@@ -207,6 +208,22 @@ Result<void> check_queue(const Line& ask, const JobFilter& filter, bool found) {
   if (found || filter.queue.empty() || !filter.after.empty()) return {};
   return ask(call::ViewQueues{call::ViewQueues::Part::kQueues, {}, filter.queue})
       .map([](const QueueView&) {});
+}
+
+Result<NodeId> owner_named(const Line& ask, const std::string& name) {
+  auto view = ask(call::ViewQueues{});
+  if (!view) return fail(view.error());
+  auto& owners = view->owners;
+  std::erase_if(owners,
+                [&](const auto& one) { return one.name != name && NodeId::parse(name) != one.id; });
+  if (owners.empty()) {
+    return fail(Code::kNotFound, "no node with a data directory has the name or id " + shown(name) +
+                                     "; `headrace members` lists the nodes");
+  }
+  std::erase_if(owners, [](const auto& one) { return one.away; });
+  if (owners.size() == 1) return owners.front().id;
+  if (owners.empty()) return fail(Code::kUnreachable, "node " + shown(name) + " is offline");
+  return fail(Code::kInvalid, "several nodes are called " + shown(name) + ": give an id");
 }
 
 }  // namespace headrace::control

@@ -25,6 +25,9 @@ struct Line {
 Result<std::vector<OwnerInfo>> each_owner(const Line& ask, bool everywhere,
                                           const std::function<Result<void>(const OwnerInfo&)>& use);
 
+// The online node with a store that has this name or ID. kNotFound, kUnreachable, kInvalid.
+Result<NodeId> owner_named(const Line& ask, const std::string& name);
+
 // Which owner nodes a search has not covered. See JobPage.
 struct Uncovered {
   std::vector<OwnerInfo> away{};

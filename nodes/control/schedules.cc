@@ -116,6 +116,20 @@ Result<ScheduleInfo> Schedules::resume(std::string name, Millis timeout) {
       .and_then(the_schedule);
 }
 
+// Only the node that fires the schedule knows how far the schedule has come.
+Result<ScheduleInfo> Schedules::move(std::string name, const std::string& node, Millis timeout) {
+  const control::Line ask{target_, timeout};
+  const auto info = show(name, timeout);
+  if (!info) return fail(info.error());
+  const auto to = control::owner_named(ask, node);
+  if (!to) return fail(to.error());
+  return change_schedule(ask, {.how = ScheduleChange::kMove,
+                               .name = std::move(name),
+                               .at = info->fires_at,
+                               .to = *to})
+      .and_then(the_schedule);
+}
+
 // At the node that fires it, which has the job before.
 Result<ScheduleRun> Schedules::run(std::string name, Millis timeout) {
   const auto info = show(name, timeout);

@@ -56,14 +56,17 @@ class SingleDiskFinder final {
     }
   }
 
-  std::string schedules_of(const OwnerInfo& owner) const {
-    if (!survey_.schedules) return {};
+  std::vector<std::string> schedules_of(const OwnerInfo& owner) const {
     std::vector<std::string> names;
+    if (!survey_.schedules) return names;
     for (const ScheduleInfo& schedule : *survey_.schedules) {
       if (schedule.home == owner.id) names.push_back(schedule.name);
     }
+    return names;
+  }
+
+  static std::string name_schedules(std::vector<std::string> names) {
     const std::size_t count = names.size();
-    if (count == 0) return {};
     if (count > kMostNamedSchedules) {
       names.resize(kMostNamedSchedules);
       names.push_back(std::to_string(count - kMostNamedSchedules) + " more");
@@ -83,19 +86,43 @@ class SingleDiskFinder final {
       events = node->outbox.unrouted;
       // An inbox belongs to its receiver, and no command moves it.
       for (const DestinationInfo& destination : node->outbox.destinations)
-        events += destination.inbox ? 0 : destination.pending;
+        events += destination.inbox ? 0 : destination.pending + destination.dead;
     }
     std::vector<std::string> work;
     if (jobs > 0) work.push_back(count_of(jobs, "unfinished job"));
     if (events > 0) work.push_back(count_of(events, "undelivered durable event"));
     if (auto schedules = schedules_of(owner); !schedules.empty())
-      work.push_back(std::move(schedules));
+      work.push_back(name_schedules(std::move(schedules)));
     return work;
+  }
+
+  // Only its home node can give a schedule away.
+  void suggest_schedule_moves(const OwnerInfo& owner, std::vector<Remedy>& remedies) const {
+    if (owner.away) return;
+    auto names = schedules_of(owner);
+    names.resize(std::min(names.size(), kMostNamedSchedules));
+    for (const std::string& name : names) {
+      remedies.push_back(
+          {"To move only the schedule " + name,
+           command("schedule move " + shell_word(name) + ' ' + shell_word(set_.name))});
+    }
+  }
+
+  // A host that does not answer is a trouble of its set.
+  void report_unknown_work(const OwnerInfo& owner) {
+    const SurveyedNode* node = find_node(survey_, owner.id);
+    if (owner.unfinished || (node != nullptr && node->queues) || set_of(owner) != nullptr) return;
+    found_.push_back({"store.outside_set",
+                      Severity::kOk,
+                      owner.name,
+                      owner.name + " does not answer and has never reported its jobs, so it may " +
+                          "have work on one disk, outside the replica set " + set_.name + '.',
+                      {}});
   }
 
   void report_store(const OwnerInfo& owner) {
     const auto work = work_of(owner);
-    if (work.empty()) return;
+    if (work.empty()) return report_unknown_work(owner);
     const auto has = owner.name + " has " + control::listed_names(work) + " on one disk";
     Trouble note{"store.outside_set", Severity::kOk, owner.name, {}, {}};
     if (const ReplicaSetInfo* hosted = set_of(owner)) {
@@ -110,6 +137,7 @@ class SingleDiskFinder final {
       note.remedies = {
           {"If it always runs, to make it a host and move this work",
            command("replicas add " + shell_word(set_.name) + ' ' + owner_word(survey_, owner))}};
+      suggest_schedule_moves(owner, note.remedies);
     }
     found_.push_back(std::move(note));
   }

@@ -90,7 +90,8 @@ bool is_home_of(const OwnerInfo& owner, const std::string& queue, const std::str
   return known->second == owner.id;
 }
 
-Result<Survey> take_survey(const std::shared_ptr<CallTarget>& target, Millis timeout) {
+Result<Survey> take_survey(const std::shared_ptr<CallTarget>& target, Millis timeout,
+                           bool with_sets) {
   Question hello(*target, call::Hello{}, timeout);
   Question list_members(*target, call::ListMembers{}, timeout);
   Question list_owners(*target, call::ViewQueues{}, timeout);
@@ -114,7 +115,8 @@ Result<Survey> take_survey(const std::shared_ptr<CallTarget>& target, Millis tim
     if (member.has_store)
       asked.back().queues.emplace(*target, call::ViewQueues{ViewPart::kQueues, member.id}, timeout);
   }
-  if (auto replicas = control::survey_replicas(*target, timeout)) {
+  if (auto replicas =
+          with_sets ? control::survey_replicas(*target, timeout) : control::ReplicaSurvey{}) {
     for (auto& set : replicas->sets) survey.replica_sets.push_back(std::move(set.info));
     for (SurveyedNode& node : survey.nodes) {
       if (const auto* view = replicas->view(node.member.id)) node.set_aside = view->set_aside;

@@ -61,6 +61,8 @@ struct Survey {
 };
 
 // Fails only if the node of `target` does not answer within `timeout`, or refuses the caller.
-Result<Survey> take_survey(const std::shared_ptr<CallTarget>& target, Millis timeout);
+// Without `with_sets`, the caller fills in `replica_sets` from a survey of its own.
+Result<Survey> take_survey(const std::shared_ptr<CallTarget>& target, Millis timeout,
+                           bool with_sets = true);
 
 }  // namespace headrace::status

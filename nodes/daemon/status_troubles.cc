@@ -10,6 +10,7 @@
 #include "core/store/space.h"
 #include "headrace/limits/jobs.h"
 #include "nodes/control/replica_survey.h"
+#include "nodes/daemon/status_forward.h"
 #include "nodes/daemon/status_replicas.h"
 
 namespace headrace::status {
@@ -494,11 +495,13 @@ class TroubleFinder final {
     Remedy remedy{"To see the destination", outbox("list")};
     if (destination.paused) remedy = {"To continue", outbox("resume")};
     if (stopped) remedy = {"To continue", command_at(member, "outbox start")};
+    auto remedies = suggest_forward(survey_, node, destination);
+    remedies.insert(remedies.begin(), std::move(remedy));
     add("durable.stalled", kWarning, label,
         member.name + " has held " + count_of(destination.pending, "durable event") + " for " +
             label + " for up to " + format_age(destination.oldest.value_or(Micros{})) + ": " +
             (stopped ? "sending is stopped" : destination.why) + '.',
-        {remedy});
+        std::move(remedies));
   }
 
   const Survey& survey_;

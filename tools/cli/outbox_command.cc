@@ -287,6 +287,26 @@ int tell_deed(const Options& options, const Deed& deed, const Result<void>& done
   return kDone;
 }
 
+int run_outbox_forward(const Arguments& arguments) {
+  Options options(
+      "outbox forward", "FROM TO [OPTION...]",
+      "Pass the events that wait for a lost receiver on to its replacement. FROM and TO are "
+      "delivery streams, written NAME@NODE, whose registrations have the same name and topic. If "
+      "both nodes have the same name, use their IDs.\n\n"
+      "The events keep their order, and follow the events that TO already has. Run the command at "
+      "each node or replica set that holds events for FROM. Then end the old registration with "
+      "\"headrace outbox remove FROM\".");
+  options.example("headrace outbox forward billing@anvil billing@birch --node main");
+  options.positional("from");
+  options.positional("to");
+  options.reaches_node();
+  if (const auto code = options.parse(arguments)) return *code;
+  auto client = reach(options);
+  if (!client) return ended(options, client.error());
+  return tell_deed(options, {"forward", "", "forwarded", Deed::Of::kDestination},
+                   client->outbox().forward(options.text("from"), options.text("to")));
+}
+
 Command deed_command(
     Deed deed, const std::function<int(const Options&, const Outbox&, const RowFilter&)>& act) {
   const auto run = [=](const Arguments& arguments) {
@@ -357,6 +377,7 @@ int run_outbox(const Arguments& arguments) {
             "resumed"),
        deed("drop", &Outbox::drop, "delete the events that wait for a destination", "dropped",
             "erase all that waits for "),
+       {"forward", "pass waiting events on to a replacement receiver", run_outbox_forward},
        deed("remove", &Outbox::remove, "delete a durable registration and its events on all nodes",
             "removed", "remove, with all that waits for it, "),
        deed("stop", &Outbox::stop, "stop sending durable events from this node", "stopped"),

@@ -122,9 +122,13 @@ int with_replica_change(const Options& options,
   return use(change, *client);
 }
 
-std::vector<status::Trouble> single_disk_work(const Options& options, const Client& client) {
-  const auto survey =
-      status::take_survey(client::connection_of(client), control::kReplicaAnswersWithin);
+Result<status::Survey> survey_stores(const Client& client, bool with_sets) {
+  return status::take_survey(client::connection_of(client), control::kReplicaAnswersWithin,
+                             with_sets);
+}
+
+std::vector<status::Trouble> single_disk_work(const Options& options,
+                                              const Result<status::Survey>& survey) {
   if (!survey)
     return {{{}, {}, {}, "cannot look for work on one disk: " + survey.error().message, {}}};
   return status::find_single_disk_work(*survey,
@@ -176,7 +180,7 @@ int run_replicas_create(const Arguments& arguments) {
     const CreateSetOptions how{.wait = !options.has("no-wait"), .force = options.has("force")};
     auto set = change.create(name, hosts, how);
     if (!set) return failure(set.error());
-    auto outside = single_disk_work(options, client);
+    auto outside = single_disk_work(options, survey_stores(client, true));
     // The change has already named what stays at the hosts.
     std::erase_if(outside, [&](const status::Trouble& one) {
       return one.severity == status::Severity::kOk &&
@@ -205,18 +209,23 @@ int run_replicas_list(const Arguments& arguments) {
   if (!timeout) return options.wrong(timeout.error().message);
   const auto client = reach(options);
   if (!client) return ended(options, client.error());
-  auto outside = std::async(std::launch::async, [&] { return single_disk_work(options, *client); });
+  auto asked = std::async(std::launch::async, [&] { return survey_stores(*client, false); });
   const auto survey = control::survey_replicas(*client::connection_of(*client), *timeout);
   if (!survey) return failure(survey.error());
   const auto only = names.empty() ? nullptr : control::find_set(*survey, names.front());
   if (!only) return failure(only.error());
+  auto stores = asked.get();
+  if (stores) {
+    for (const control::SurveyedSet& set : survey->sets) stores->replica_sets.push_back(set.info);
+  }
+  auto outside = single_disk_work(options, stores);
   auto sets = Json::array();
   bool healthy = true;
   for (const control::SurveyedSet& set : survey->sets) {
     if (*only != nullptr && *only != &set) continue;
     healthy &= set.info.state == "healthy";
     // Work on one disk belongs to no set, and is listed once.
-    const auto info = outside.valid() ? with_warnings(set.info, outside.get()) : set.info;
+    const auto info = with_warnings(set.info, std::exchange(outside, {}));
     sets.push_back(replica_set_json(info));
     if (options.json()) continue;
     if (sets.size() > 1) std::cout << '\n';
@@ -254,7 +263,7 @@ int run_replicas_remove(const Arguments& arguments) {
       "replicas remove", "NAME NODE [OPTION...]",
       "Remove the host NODE from the replica set NAME. NODE may be offline. The set keeps all its "
       "jobs, and NODE uses its own store again. The command refuses if the remaining hosts that "
-      "are online would not be a majority.");
+      "are online and intact would not be a majority.");
   options.positional("name");
   options.positional("host");
   options.add()("force",

@@ -54,6 +54,22 @@ int run_schedule_list(const Arguments& arguments) {
   return kDone;
 }
 
+int run_schedule_move(const Arguments& arguments) {
+  Options options("schedule move", "NAME NODE [OPTION...]",
+                  "Make NODE the home node of a schedule. NODE is a replica set, or a node with a "
+                  "data directory. The present home node must be online. The move neither skips "
+                  "nor repeats a time. The jobs that the schedule has added stay where they are.");
+  options.positional("name");
+  options.positional("home");
+  options.reaches_node();
+  options.example("headrace schedule move nightly main");
+  if (const auto code = options.parse(arguments)) return *code;
+  auto client = reach(options);
+  if (!client) return ended(options, client.error());
+  return tell_schedule(
+      options, client->schedules().move(options.text("name"), options.text("home")), schedule_text);
+}
+
 int show_schedule(const Options& options, Schedules& schedules, const std::string& name) {
   return tell_schedule(options, schedules.show(name), schedule_text);
 }
@@ -111,6 +127,7 @@ int run_schedule(const Arguments& arguments) {
                         "Let a suspended schedule fire again. This also restores a removed "
                         "schedule, while the cluster still remembers the removal.",
                         resume_schedule),
+       {"move", "give a schedule another home node", run_schedule_move},
        schedule_command("run", "fire a schedule now",
                         "Fire a schedule now, and print the ID of its job or event. The schedule's "
                         "overlap rule applies.",

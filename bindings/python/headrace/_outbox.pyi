@@ -44,6 +44,14 @@ class Outbox:
     def drop(self, destination: str) -> int:
         """Deletes the pending entries, undelivered, and returns their number."""
 
+    def forward(self, source: str, target: str) -> int:
+        """Moves the pending entries of one stream to another, in order, and returns their number.
+
+        Both are written `NAME@NODE`, and their registrations need the same name and topic. Entries
+        that were stored for both streams are not moved, but deleted from `source`. Raises `InUse`
+        if the receiver of `source` is online and its stream is not paused.
+        """
+
     def pause(self, destination: str) -> None:
         """Pauses delivery until `resume()`, even through restarts."""
 

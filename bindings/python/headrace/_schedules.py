@@ -60,6 +60,13 @@ class Schedule:
         """Resumes a suspended schedule, or restores a removed one."""
         return schedule_info(self._calls.resume(self.name, timeout))
 
+    def move(self, node: str, timeout: Seconds = 30.0) -> ScheduleInfo:
+        """Makes the node or replica set with this name or ID the schedule's home node.
+
+        Raises `Unreachable` if the present or the new home node is offline.
+        """
+        return schedule_info(self._calls.move(self.name, node, timeout))
+
     def run(self, timeout: Seconds = 30.0) -> JobHandle | str:
         """Fires now, even if suspended, and returns the job's handle or the event's ID.
 

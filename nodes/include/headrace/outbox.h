@@ -82,6 +82,10 @@ class Outbox {
   Result<std::uint64_t> discard(const std::string& destination = {},
                                 std::optional<EventId> id = {}) const;
   Result<std::uint64_t> drop(const std::string& destination) const;  // Deletes all pending rows.
+  // Moves the pending rows of the stream `from`, in their order, to the end of the stream `to`, and
+  // returns their number. Rows that were routed to both streams are only deleted from `from`.
+  // kInvalid: the registrations differ in name or topic. kInUse: `from` is delivering its rows.
+  Result<std::uint64_t> forward(const std::string& from, const std::string& to) const;
   Result<std::uint64_t> purge_once() const;  // Deletes SENT rows older than `keep_sent`.
   // Sends the pending rows now, even after stop(), as far as the destinations accept them.
   Result<std::uint64_t> relay_once() const;

@@ -49,6 +49,11 @@ class Schedules {
   // Resumes a suspended schedule, or restores a removed one. The schedule starts afresh from now.
   Result<ScheduleInfo> resume(std::string name, Millis timeout = Millis{30000});
 
+  // Makes the node or replica set with this name or ID the schedule's home node. The move neither
+  // skips nor repeats a time. kUnreachable: the present or the new home node is offline.
+  Result<ScheduleInfo> move(std::string name, const std::string& node,
+                            Millis timeout = Millis{30000});
+
   // Fires the schedule now, even if it is suspended. The overlap rule applies. The scheduled times
   // do not change.
   Result<ScheduleRun> run(std::string name, Millis timeout = Millis{30000});

@@ -6,7 +6,7 @@ import threading
 
 import headrace
 import pytest
-from replica_sets import DEADLINE, cluster  # noqa: F401
+from replica_sets import DEADLINE, Cluster, cluster  # noqa: F401
 from waiting import wait_for
 
 
@@ -89,3 +89,36 @@ def test_a_cluster_queue_outside_the_set_is_named_until_its_remedy_has_run(clust
     cluster.run("job", "add", "idle", at=cluster["c"])
     [note] = cluster.json("status")["notes"]
     assert note["message"].startswith("c has 1 unfinished job on one disk")
+
+
+def test_status_names_the_commands_that_move_a_schedule_and_stranded_events(tmp_path):
+    def run_remedy(verb):
+        status = json.loads(site.run("status", "--json", "--max-wait=1ms", code=None).stdout)
+        for found in status["troubles"] + status.get("notes", []):
+            for remedy in found["remedies"]:
+                if remedy["command"].startswith(f"headrace {verb} "):
+                    return site.run(*shlex.split(remedy["command"])[1:]).stdout
+        return None
+
+    def reader(folder):
+        return join(site, name="reader", data=tmp_path / folder)
+
+    with Cluster(tmp_path) as site:
+        site.start("a")
+        created = site.create()
+        with reader("lost") as lost:
+            lost.on("order", durable="billing")(print)
+            lost.schedules.set("nightly", "daily 03:00", job="report")
+            wait_for(lambda: run_remedy("schedule move"), DEADLINE)
+            wait_for(lambda: lost.schedules["nightly"].info().home == created["id"], DEADLINE)
+            assert lost.schedules["nightly"].move("reader").home == lost.id
+        with headrace.connect(site["a"].endpoint) as client:
+            for n in range(3):
+                client.publish("order", {"n": n}, durable=True, require=1)
+            with pytest.raises(headrace.NotFound, match="no delivery stream"):
+                client.outbox.forward("billing@reader", "billing@nobody")
+        got = []
+        with reader("new") as new:
+            new.on("order", durable="billing")(lambda event: got.append(event.params["n"]))
+            assert wait_for(lambda: run_remedy("outbox forward"), DEADLINE) == "forwarded 3\n"
+            wait_for(lambda: got == [0, 1, 2], DEADLINE)

@@ -119,6 +119,16 @@ TEST_CASE("Work outside a replica set is a note, and changes no exit code") {
   CHECK(assess(survey, {}).notes.empty());
 }
 
+TEST_CASE("A silent store outside a replica set gets a note, even if it has never reported") {
+  Survey survey = survey_with_set();
+  SurveyedNode& old = add_owner(survey, "old");
+  old = {old.member, true};
+  REQUIRE(assess(survey, {}).notes.size() == 1);
+  CHECK_THAT(assess(survey, {}).notes[0].message, Catch::Contains("may have work on one disk"));
+  survey.owners.back().unfinished = 0;
+  CHECK(assess(survey, {}).notes.empty());
+}
+
 TEST_CASE("A recovery is suggested only for a replica set without a quorum") {
   Survey survey = survey_with_set();
   const auto suggests_recovery = [&] {

@@ -24,6 +24,7 @@ class Outbox:
     retry = pooled(_headrace.Outbox.retry)
     discard = pooled(_headrace.Outbox.discard)
     drop = pooled(_headrace.Outbox.drop)
+    forward = pooled(_headrace.Outbox.forward)
     pause = pooled(_headrace.Outbox.pause)
     resume = pooled(_headrace.Outbox.resume)
     remove = pooled(_headrace.Outbox.remove)

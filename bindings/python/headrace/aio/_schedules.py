@@ -26,6 +26,7 @@ class Schedule:
     info = pooled(_schedules.Schedule.info)
     suspend = pooled(_schedules.Schedule.suspend)
     resume = pooled(_schedules.Schedule.resume)
+    move = pooled(_schedules.Schedule.move)
     remove = pooled(_schedules.Schedule.remove)
 
     async def run(self, timeout: Seconds = 30.0) -> JobHandle | str:
