@@ -25,6 +25,10 @@ class EventPort {
   virtual void set_member(const NodeId& node, Incarnation life, BytesView registrations) = 0;
   // Dead, left, or started anew: its registrations are void and its lane is over.
   virtual void remove_member(const NodeId& node) = 0;
+  // Like remove_member(), for a member that has left. Its last events and replies may still arrive.
+  virtual void remove_leaving_member(const NodeId& node) { remove_member(node); }
+  // Membership has forgotten a former member.
+  virtual void forget_member(const NodeId& /*node*/) {}
   // One message of the event kinds or several back to back, as they stand in a frame: a frame of events comes whole,
   // so that its cost is paid once. `frame` keeps the bytes that `messages` looks into. `now.wall`: by the
   // sender's clock, as far as that is known.

@@ -229,15 +229,17 @@ std::vector<SlowWatch<NodeId>::News> EventIntake::take_missed(MonoTime now) {
 }
 
 EventIntake::Source& EventIntake::source(const NodeId& node, Incarnation life) {
-  if (sources_.size() >= limits::kMembers && !sources_.contains(node)) forget_gone();
+  if (sources_.size() >= limits::kMembers && !sources_.contains(node)) forget_gone(true);
   auto& source = sources_[node];
   if (!source) source = std::make_unique<Source>(node, self_, sessions_);
   source->member = true;
+  source->forgotten = false;
   if (life > source->life) {
     source->life = life;
     source->told_gone.clear();
     source->missed = 0;
     source->offer.reset();
+    source->offer_failed = false;
     source->pool.reset();
     drop_unfinished(*source);
   }
@@ -261,6 +263,7 @@ void EventIntake::on_frame(const NodeId& from, Incarnation life, const wire::Eve
     head.size += std::min<std::uint64_t>(reference.block.size, limits::kSharedWindowBytes);
   if (!source.window.on_frame(life, head)) return;
   if (refuses_) return source.window.release(head.size);
+  if (source.offer_failed) retry_pool(source, now.mono);
   senders_ += !std::exchange(source.sends, true);
   source.pending.push_back({{from, life, hold, frame.events.size()}, frame.events});
   if (frame.lane.patience != 0) {
@@ -442,13 +445,22 @@ void EventIntake::remove_member(const NodeId& node) {
   at->second->pool.reset();
 }
 
-// Those of which nothing is held back. Later sessions get higher numbers, so that no frame of an
-// earlier one passes for theirs.
-void EventIntake::forget_gone() {
-  std::erase_if(watched_, [](const Source* source) { return source->gone(); });
-  std::erase_if(sources_, [this](const auto& entry) {
+// A source that still holds events back goes with a later call.
+void EventIntake::forget_member(const NodeId& node) {
+  const auto at = sources_.find(node);
+  if (at == sources_.end()) return;
+  at->second->forgotten = true;
+  forget_gone(false);
+}
+
+// Those of which nothing is held back: all, or the forgotten ones. Later sessions get higher numbers,
+// so that no frame of an earlier one passes for theirs.
+void EventIntake::forget_gone(bool all) {
+  const auto goes = [all](const Source* source) { return source->gone() && (all || source->forgotten); };
+  std::erase_if(watched_, goes);
+  std::erase_if(sources_, [&](const auto& entry) {
     const Source& source = *entry.second;
-    if (!source.gone()) return false;
+    if (!goes(&source)) return false;
     sessions_ = std::max(sessions_, source.window.session().counter);
     lost_before_ += source.window.lost();
     return true;

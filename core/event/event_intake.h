@@ -138,9 +138,10 @@ class EventIntake final {
                 const std::optional<wire::PoolOffer>& offer = {});
   // `memory` must outlive its use. Null: none, and the pools of other nodes are closed.
   void use_shared_memory(SharedMemory* memory);
-  // No member any more. What arrived is still delivered, and its window is kept as long as there is
-  // room: a node that was only believed dead, by this one alone perhaps, goes on in it.
+  // No member any more. What arrived is still delivered, and its window is kept until it is
+  // forgotten: a node that was only believed dead, by this one alone perhaps, goes on in it.
   void remove_member(const NodeId& node);
+  void forget_member(const NodeId& node);  // After remove_member().
   void count_malformed() { ++counts_.malformed; }
 
   // Registrations whose queue was empty and is not: somebody must take() from it.
@@ -251,7 +252,9 @@ class EventIntake final {
     std::optional<wire::PoolOffer> offer;
     std::unique_ptr<PeerPool> pool;
     bool offer_failed = false;
+    MonoTime offer_again_at{};
     bool member = true;
+    bool forgotten = false;
     bool watched = false;
     bool sends = false;  // sent events since they were last counted
 
@@ -261,7 +264,7 @@ class EventIntake final {
   Source& source(const NodeId& node, Incarnation life);
   void watch(Source& source);
   void resize(Source& source, MonoTime now);
-  void forget_gone();
+  void forget_gone(bool all);
   const Audience& audience(std::string_view topic, unsigned depth);
   void evaluate(const Audience& audience, const EventOrigin& origin,
                 const wire::EventMessage& event, MonoTime now);
@@ -290,6 +293,7 @@ class EventIntake final {
   bool take_whole(Source& source, const EventOrigin& origin, wire::EventMessage event,
                   MonoTime now);
   void open_pool(Source& source);
+  void retry_pool(Source& source, MonoTime now);
   void hold_shared(Source& source, Pending& pending,
                    const std::vector<wire::PoolReference>& references);
   bool take_shared(Source& source, Pending& pending, wire::EventMessage event, MonoTime now);

@@ -10,11 +10,20 @@ void EventIntake::use_shared_memory(SharedMemory* memory) {
   for (const auto& [node, source] : sources_) source->pool.reset();
 }
 
-// An offer that has failed is not tried again, although each query repeats it.
+// Each query repeats the offer, but only retry_pool() tries a failed offer again.
 void EventIntake::open_pool(Source& source) {
   if (source.pool || !source.offer || source.offer_failed || shared_memory_ == nullptr) return;
   source.pool = shared_memory_->open(source.node, *source.offer);
   source.offer_failed = !source.pool;
+}
+
+// The cause of a failure may pass, such as a lack of descriptors.
+void EventIntake::retry_pool(Source& source, MonoTime now) {
+  if (now < source.offer_again_at) return;
+  source.offer_again_at = now + kPoolAgainAfter;
+  source.offer_failed = false;
+  open_pool(source);
+  if (source.pool) source.window.report();
 }
 
 // The payloads are held from their arrival, however long the frame then waits for room in a queue.

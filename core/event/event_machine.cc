@@ -301,15 +301,33 @@ void EventMachine::finish(RegistrationId id, EventBatch batch) {
 
 Result<void> EventMachine::set_member(const NodeId& node, Incarnation life, BytesView advert,
                                       MonoTime now) {
+  cancel_removal(node);
   auto set = sender_.set_member(node, life, advert);
   sender_.send_latest(now);
   return set;
 }
 
 void EventMachine::remove_member(const NodeId& node, MonoTime now) {
+  cancel_removal(node);
   sender_.remove_member(node, now);
   intake_.remove_member(node);
   requests_.remove_member(node);
+}
+
+void EventMachine::remove_leaving_member(const NodeId& node, MonoTime now) {
+  cancel_removal(node);
+  sender_.remove_member(node, now);
+  leaving_.emplace_back(node, now + kLastFramesWithin);
+}
+
+void EventMachine::cancel_removal(const NodeId& node) {
+  std::erase_if(leaving_, [&](const auto& one) { return one.first == node; });
+}
+
+void EventMachine::forget_member(const NodeId& node, MonoTime now) {
+  remove_member(node, now);
+  sender_.forget_member(node);
+  intake_.forget_member(node);
 }
 
 void EventMachine::receive(const NodeId& from, Incarnation life, BytesView message,
@@ -399,6 +417,8 @@ void EventMachine::tick(MonoTime now) {
   sender_.tick(now);
   intake_.resume(now);
   if (now >= local_at_) resume_local(now);
+  while (!leaving_.empty() && leaving_.front().second <= now)
+    remove_member(NodeId(leaving_.front().first), now);
   requests_.tick(now);
   end_waits(now);
 }
@@ -406,6 +426,7 @@ void EventMachine::tick(MonoTime now) {
 MonoTime EventMachine::next_timer() const {
   auto at = std::min({sender_.next_timer(), intake_.next_timer(), requests_.next_timer(), local_at_,
                       sender_.slow().next_timer(), intake_.next_slow()});
+  if (!leaving_.empty()) at = std::min(at, leaving_.front().second);
   for (const auto& one : waiting_) at = std::min(at, one.deadline);
   return at;
 }

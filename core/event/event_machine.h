@@ -143,6 +143,11 @@ class EventMachine final {
   // Also says so if the advert can't be read; then the old one stands.
   Result<void> set_member(const NodeId& node, Incarnation life, BytesView advert, MonoTime now);
   void remove_member(const NodeId& node, MonoTime now);
+  // Sends the node nothing more. Its pool stays open, and requests to it stay open, until
+  // kLastFramesWithin after the latest call.
+  void remove_leaving_member(const NodeId& node, MonoTime now);
+  static constexpr Millis kLastFramesWithin{500};
+  void forget_member(const NodeId& node, MonoTime now);
   // `now.wall`: by the sender's clock, as far as that is known.
   void receive(const NodeId& from, Incarnation life, BytesView message,
                const std::shared_ptr<const void>& frame, const Now& now);
@@ -202,6 +207,7 @@ class EventMachine final {
   void see_to_requests(MonoTime now);
   void settle(MonoTime now);
   void end_waits(MonoTime now);
+  void cancel_removal(const NodeId& node);
   void tell_slow(const Now& now);
 
   Self self_;
@@ -216,6 +222,7 @@ class EventMachine final {
   std::deque<Local> local_;     // events that its own registrations have no room for
   MonoTime local_at_ = kNever;  // when to try again
   std::vector<Waiting> waiting_;
+  std::vector<std::pair<NodeId, MonoTime>> leaving_;  // When each is removed, the earliest first.
   std::optional<Error> closed_;
   Output output_;
   bool collected_ = false;  // something may stand there

@@ -388,7 +388,7 @@ bool EventSender::drop_stalled(const EventLane& wanting) {
 }
 
 EventLane& EventSender::open_lane(const NodeId& node, Incarnation life) {
-  // Lanes of nodes that are gone are kept: one that was only believed so goes on with its numbers.
+  // A lane stays until its node is forgotten: one that was only believed dead goes on with its numbers.
   if (lanes_.size() >= limits::kMembers) {
     std::erase_if(lanes_, [](const auto& lane) { return !lane.second->open; });
   }

@@ -118,6 +118,7 @@ class EventSender final {
   // A member and what it registers. kProtocol if the advert is none: the old one stands.
   Result<void> set_member(const NodeId& node, Incarnation life, BytesView advert);
   void remove_member(const NodeId& node, MonoTime now);
+  void forget_member(const NodeId& node) { lanes_.erase(node); }  // After remove_member().
   void on_state(const NodeId& node, const wire::LaneState& state, MonoTime now,
                 bool pool_mapped = false);
 

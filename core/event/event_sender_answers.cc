@@ -23,7 +23,12 @@ std::vector<NodeId> EventSender::last_destinations() const {
 
 void EventSender::meet(const NodeId& node, Incarnation life) {
   EventLane* lane = find(node);
-  if (lane != nullptr && lane->open) return;
+  // A request of an earlier life may arrive after the node has restarted.
+  if (lane != nullptr && (life < lane->life() || (life == lane->life() && lane->open))) return;
+  if (lane != nullptr && lane->open) {
+    close_lane(*lane);
+    router_.remove(node);
+  }
   if (lane == nullptr || lane->life() != life) lane = &open_lane(node, life);
   lane->open = true;
   lane->window.on_alive();

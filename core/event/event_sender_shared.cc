@@ -28,8 +28,8 @@ bool EventSender::shares_with(const NodeId& node) {
 
 // The first large payload for a node makes the offer, so other nodes never map the pool.
 [[gnu::noinline]] bool EventSender::sends_reference(EventLane& lane) {
-  if (shared_memory_ != nullptr && !lane.offers_pool) {
-    if (!pool_offer_) pool_offer_ = shared_memory_->offer();
+  if (shared_memory_ != nullptr && !pool_offer_) pool_offer_ = shared_memory_->offer();
+  if (pool_offer_ && !lane.offers_pool) {
     lane.offers_pool = true;
     lane.tell = true;
     set_due(lane);

@@ -8,8 +8,12 @@
 #include "core/wire/shared_memory.h"
 #include "headrace/bytes.h"
 #include "headrace/ids.h"
+#include "headrace/time.h"
 
 namespace headrace {
+
+// The pause between two attempts to create a pool, or to open the pool of another node.
+inline constexpr Millis kPoolAgainAfter{1'000};
 
 // The bytes stay valid as long as a pointer to this object exists. Any thread may drop a pointer.
 struct HeldPayload {
@@ -34,7 +38,7 @@ class PeerPool {
 class SharedMemory {
  public:
   virtual ~SharedMemory() = default;
-  // Returns nothing if this node cannot have a pool.
+  // Returns nothing if this node cannot have a pool now. A repeated call is cheap.
   virtual std::optional<wire::PoolOffer> offer() = 0;
   // Returns null if the pool is not on this machine, or if this process may not use it.
   virtual std::unique_ptr<PeerPool> open(const NodeId& publisher, const wire::PoolOffer& offer) = 0;

@@ -42,7 +42,10 @@ bool ByteWindowSender::on_state(const wire::LaneState& state, MonoTime now) {
   if (state.sender != self_ || state.session < session_) return false;
   silent_ = 0;
   const bool fresh = state.session > session_;
+  const bool first = !session_.exists();
   if (fresh) adopt(state.session);
+  // The receiver may remember a lane that this node has forgotten. Its numbers then go on.
+  if (fresh && first) used_ = state.passed;
   if (state.passed > used_) return false;  // no honest receiver counts more
   const bool room = fresh || state.released > released_ || state.limit > limit_;
   const bool moved = room || state.passed > passed_ || state.progress > progress_;

@@ -90,8 +90,9 @@ void Peer::follow(const MemberChanged& change) {
     loopback_warning_.on_met(turn_, node_.membership.find(node_.config.id)->about(), about);
   } else if (liveness == Liveness::kDown) {
     intake_.on_dead(id);
-    node_.events.remove_member(id);
+    change.after == MemberState::kLeft ? node_.events.remove_leaving_member(id) : node_.events.remove_member(id);
   } else if (liveness == Liveness::kForgotten) {
+    node_.events.forget_member(id);
     pings_.erase(id);
     releases_.erase(id);
     node_.owners.forget(id);

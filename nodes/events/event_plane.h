@@ -54,6 +54,7 @@ struct EventPlaneConfig {
   bool lone = false;          // the loop takes take_lone()
   bool shared_memory = false;
   bool sealed_pool = false;  // see PoolFile::create()
+  std::size_t pool_bytes = 0;  // as NodeOptions::shared_memory_size
 };
 
 struct EventPlaneHooks {
@@ -162,6 +163,8 @@ class EventPlane final : public EventPort {
   // --- The loop.
   void set_member(const NodeId& node, Incarnation life, BytesView registrations) override;
   void remove_member(const NodeId& node) override;
+  void remove_leaving_member(const NodeId& node) override;
+  void forget_member(const NodeId& node) override;
   void receive(const Now& now, const NodeId& from, Incarnation life, BytesView message,
                const std::shared_ptr<const void>& frame) override;
   void held_up(Nanos duration, MonoTime now) override;

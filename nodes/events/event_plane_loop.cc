@@ -34,6 +34,18 @@ void EventPlane::remove_member(const NodeId& node) {
   leave(lock);
 }
 
+void EventPlane::remove_leaving_member(const NodeId& node) {
+  Lock lock(mutex_);
+  machine_.remove_leaving_member(node, hooks_.mono());
+  leave(lock);
+}
+
+void EventPlane::forget_member(const NodeId& node) {
+  Lock lock(mutex_);
+  machine_.forget_member(node, hooks_.mono());
+  leave(lock);
+}
+
 void EventPlane::restart(Incarnation incarnation) {
   Lock lock(mutex_);
   machine_.restart(incarnation);

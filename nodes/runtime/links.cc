@@ -79,7 +79,10 @@ Result<void> Links::reach(const Reach& reach) {
 void Links::unreach(const NodeId& node) {
   sought_.erase(node);
   const auto found = links_.find(node);
-  if (found == links_.end()) return;
+  if (found == links_.end()) {
+    heard_.erase(node);  // The node has lost its link earlier, and is now forgotten.
+    return;
+  }
   drop_all(found->second);
   transport_.close_link(found->second.id);
   nodes_.erase(found->second.id);

@@ -94,6 +94,11 @@ void Plane::remove_member(const NodeId& node) {
   machine_.remove_member(node, time_.now());
 }
 
+void Plane::remove_leaving_member(const NodeId& node) {
+  known_.erase(node);
+  machine_.remove_leaving_member(node, time_.now());
+}
+
 void Plane::receive(const Now& now, const NodeId& from, Incarnation life, BytesView message,
                     const std::shared_ptr<const void>& frame) {
   machine_.receive(from, life, message, frame, now);

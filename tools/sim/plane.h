@@ -42,6 +42,8 @@ class Plane final : public EventPort {
 
   void set_member(const NodeId& node, Incarnation life, BytesView registrations) override;
   void remove_member(const NodeId& node) override;
+  void remove_leaving_member(const NodeId& node) override;
+  void forget_member(const NodeId& node) override { machine_.forget_member(node, time_.now()); }
   void receive(const Now& now, const NodeId& from, Incarnation life, BytesView message,
                const std::shared_ptr<const void>& frame) override;
   void held_up(Nanos duration, MonoTime now) override { machine_.intake().held_up(duration, now); }

@@ -574,4 +574,30 @@ TEST_CASE("After a worker without a store restarts, nobody keeps telling it what
   CHECK(count(w, wire::Kind::kJobClaims) == 0);
 }
 
+TEST_CASE("Events that a farewell has overtaken are taken, until their publisher is forgotten") {
+  PeerWorld w;
+  auto& subscriber = w.add(1, true);
+  const bool restarts = GENERATE(false, true);
+  auto& publisher = w.add(2, restarts);
+  w.meet();
+  Bytes events;
+  wire::Writer(events).array(1).u64(number(wire::Kind::kEventFrame));
+  const auto frame = PeerWorld::framed(w.head(publisher, subscriber), {events});
+  publisher.peer->leave(w.now);
+  w.settle();
+  REQUIRE(subscriber.peer->live_members() == 1);
+  if (restarts) {
+    REQUIRE(w.restart(publisher));
+    REQUIRE(w.until([&] { return subscriber.peer->live_members() == 2; }));
+  }
+  w.frame(subscriber, frame, {}, wire::Lane::kData);
+  CHECK(subscriber.events.received == 1);
+  if (restarts) return;
+  w.advance(30s);
+  CHECK(subscriber.events.forgotten.empty());
+  REQUIRE(w.until([&] { return !subscriber.events.forgotten.empty(); }));
+  w.frame(subscriber, frame, {}, wire::Lane::kData);
+  CHECK(subscriber.events.received == 1);
+}
+
 }  // namespace headrace

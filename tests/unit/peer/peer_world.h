@@ -18,12 +18,14 @@ class QuietEvents final : public EventPort {
  public:
   void set_member(const NodeId&, Incarnation, BytesView) override {}
   void remove_member(const NodeId&) override {}
+  void forget_member(const NodeId& node) override { forgotten.push_back(node); }
   void held_up(Nanos, MonoTime) override {}
   void receive(const Now&, const NodeId&, Incarnation, BytesView,
                const std::shared_ptr<const void>&) override {
     ++received;
   }
   std::size_t received = 0;
+  std::vector<NodeId> forgotten;
 };
 
 struct TestPeer {
