@@ -28,6 +28,7 @@
 #include "headrace/limits/fields.h"
 #include "headrace/limits/jobs.h"
 #include "headrace/limits/messages.h"
+#include "headrace/limits/shared_memory.h"
 
 namespace headrace::python {
 
@@ -52,9 +53,14 @@ NodeObject open(const py::object& name, const std::optional<std::filesystem::pat
                 bool beacon, const py::object& keep_results, const py::object& keep_results_count,
                 const py::object& parallel, bool moved, const py::object& credential, bool migrate,
                 bool is_private, const py::object& allow_users, const py::object& replica_listen,
-                bool unix_sockets, bool shared_memory) {
+                bool unix_sockets, bool shared_memory, const py::object& shared_memory_size) {
   NodeOptions options;
   options.shared_memory = shared_memory;
+  if (!shared_memory_size.is_none()) {
+    options.shared_memory_size = static_cast<std::size_t>(
+        to_int(shared_memory_size, "shared_memory_size", static_cast<int>(limits::kSharedLeastPoolBytes),
+               static_cast<int>(limits::kSharedPoolBytes)));
+  }
   options.credential = to_credential(credential);
   options.migrate = migrate;
   options.is_private = is_private;
@@ -269,7 +275,8 @@ void bind_life(NodeClass& node) {
            py::arg("keep_results") = 86'400, py::arg("keep_results_count") = 250'000, py::arg("parallel") = py::none(),
            py::arg("moved") = false, py::arg("credential") = py::none(), py::arg("migrate") = false,
            py::arg("private") = false, py::arg("allow_users") = py::tuple(),
-           py::arg("replica_listen") = py::none(), py::arg("unix_sockets") = true, py::arg("shared_memory") = true)
+           py::arg("replica_listen") = py::none(), py::arg("unix_sockets") = true, py::arg("shared_memory") = true,
+           py::arg("shared_memory_size") = py::none())
       .def(
           "close", close_node, py::arg("drain") = 5.0, py::kw_only(), py::arg("hand_over").noconvert() = false,
           py::arg("retire").noconvert() = false)

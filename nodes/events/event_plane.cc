@@ -27,8 +27,9 @@ Millis known(Millis timeout) {
 EventPlane::EventPlane(EventPlaneConfig config, EventPlaneHooks hooks)
     : config_(config),
       hooks_(std::move(hooks)),
-      pool_(config.shared_memory ? std::make_unique<NodePool>(config.self, config.sealed_pool)
-                                 : nullptr),
+      pool_(config.shared_memory
+                ? std::make_unique<NodePool>(config.self, config.sealed_pool, config.pool_bytes)
+                : nullptr),
       machine_({config.self, config.incarnation, config.cluster},
                [this](RegistrationId id) HEADRACE_REQUIRES(mutex_) { return progress(id); }),
       back_(std::make_shared<WayBack>(*this)) {

@@ -134,6 +134,7 @@ NodeOptions SetNode::options_for(const replica::Config& config) const {
   options.keep_results_count = host.options.keep_results_count;
   options.moved = true;
   options.shared_memory = host.options.shared_memory;
+  options.shared_memory_size = host.options.shared_memory_size;
   return options;
 }
 

@@ -129,6 +129,7 @@ void Runtime::make_plane(Incarnation incarnation) {
   EventPlaneConfig config{setup_.identity.id, incarnation, setup_.cluster,
                           setup_.internal.callbacks_on_loop};
   config.shared_memory = setup_.options.shared_memory;
+  config.pool_bytes = setup_.options.shared_memory_size;
   config.sealed_pool = setup_.protection.security.credential != nullptr;
   plane_ = std::make_unique<EventPlane>(config, std::move(hooks));
 }

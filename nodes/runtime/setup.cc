@@ -13,6 +13,7 @@
 #include "core/wire/frame.h"
 #include "headrace/limits/membership.h"
 #include "headrace/limits/messages.h"
+#include "headrace/limits/shared_memory.h"
 #include "nodes/runtime/hosting.h"
 #include "nodes/storage/data_directory.h"
 #include "transport/address.h"
@@ -106,6 +107,11 @@ Result<void> check_kept(const NodeOptions& options) {
                  "give a time from 0 to a hundred years");
 }
 
+Result<void> check_pool_size(std::size_t size) {
+  if (size == 0 || (size >= limits::kSharedLeastPoolBytes && size <= limits::kSharedPoolBytes)) return {};
+  return invalid("shared_memory_size " + std::to_string(size), "give a number of bytes from 1 MiB to 512 MiB");
+}
+
 // The address of an interface that is named; IPv4 if it has that.
 Result<std::string> number_of(const std::string& option, const std::string& host) {
   if (::strcasecmp(host.c_str(), "localhost") == 0) return "127.0.0.1";
@@ -189,6 +195,7 @@ Result<Setup> make_setup(NodeOptions options, InternalOptions internal) {
   complete_peers(options);
   if (auto good = check_peers(options); !good) return fail(good.error());
   if (auto good = check_kept(options); !good) return fail(good.error());
+  if (auto good = check_pool_size(options.shared_memory_size); !good) return fail(good.error());
   options.data = data_directory(options.data);
   auto listen = check_listen(options);
   if (!listen) return fail(listen.error());

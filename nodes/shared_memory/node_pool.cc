@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "nodes/shared_memory/memory_limit.h"
+#include "nodes/shared_memory/pages.h"
 #include "nodes/shared_memory/pool_file.h"
 
 namespace headrace::runtime {
@@ -16,6 +18,15 @@ constexpr std::size_t kReclaimAfterMost = 32 << 20;
 constexpr Millis kTrimPeriod{1'000};
 constexpr std::uint64_t kIdleRounds = 3;
 constexpr std::size_t kStepsPerTrim = 32;  // These take the node's loop some milliseconds.
+
+// A container may have several nodes, and needs most of its memory for other purposes.
+constexpr std::uint64_t kShareOfMemoryLimit = 8;
+
+std::size_t default_pool_size() {
+  return static_cast<std::size_t>(
+      std::clamp<std::uint64_t>(cgroup_memory_limit().value_or(UINT64_MAX) / kShareOfMemoryLimit,
+                                limits::kSharedLeastPoolBytes, limits::kSharedPoolBytes));
+}
 
 class MappedPeerPool final : public PeerPool {
  public:
@@ -31,7 +42,11 @@ class MappedPeerPool final : public PeerPool {
 }  // namespace
 
 bool NodePool::has_file() {
-  if (std::exchange(may_create_, false)) file_ = PoolFile::create(self_, sealed_);
+  if (file_ || closed_ || has_failed_) return file_ != nullptr;
+  const auto size = (size_ != 0 ? size_ : default_pool_size()) / kStepBytes * kStepBytes;
+  file_ = PoolFile::create(self_, sealed_, size);
+  has_failed_ = !file_;
+  if (file_) size_ = size;
   return file_ != nullptr;
 }
 
@@ -70,12 +85,34 @@ bool NodePool::reserve(std::size_t begin, std::size_t end) {
   for (auto index = begin / kStepBytes; index * kStepBytes < end; ++index) {
     Step& step = steps_[index];
     step.used_in = round_;
-    if (step.reserved) continue;
+    if (step.reserved == kStepBytes) continue;
     if (!file_->reserve_memory(index * kStepBytes, kStepBytes)) return false;
-    step.reserved = true;
-    reserved_bytes_ += kStepBytes;
+    reserved_bytes_ += kStepBytes - std::exchange(step.reserved, kStepBytes);
   }
   return true;
+}
+
+// Releases the pages of a step that lie in gaps. Returns whether that has freed memory.
+bool NodePool::release_free_pages(std::size_t index) {
+  Step& step = steps_[index];
+  if (step.reserved == 0) return false;
+  const auto first = index * kStepBytes, last = first + kStepBytes;
+  std::vector<Gap> free;
+  std::size_t in_use = kStepBytes;
+  for (auto gap = std::ranges::upper_bound(gaps_, first, {}, &Gap::end);
+       gap != gaps_.end() && gap->begin < last; ++gap) {
+    const Gap pages{page_ceiling(std::max(gap->begin, first)),
+                    page_floor(std::min(gap->end, last))};
+    if (pages.begin >= pages.end) continue;
+    free.push_back(pages);
+    in_use -= pages.end - pages.begin;
+  }
+  if (in_use >= step.reserved) return false;
+  // A step that has lost any page must be reserved again, so a later failure changes nothing here.
+  bool released = false;
+  for (const auto& [begin, end] : free) released |= file_->release_memory(begin, end - begin);
+  if (released) reserved_bytes_ -= std::exchange(step.reserved, in_use) - in_use;
+  return released;
 }
 
 void NodePool::reclaim_blocks() {
@@ -87,8 +124,9 @@ void NodePool::reclaim_blocks() {
     free_from = end;
     in_use += end - begin;
   }
-  gaps_.push_back({free_from, limits::kSharedPoolBytes});
-  until_reclaim_ = std::clamp(in_use / 2, kReclaimAfterLeast, kReclaimAfterMost);
+  gaps_.push_back({free_from, size_});
+  until_reclaim_ =
+      std::min(std::clamp(in_use / 2, kReclaimAfterLeast, kReclaimAfterMost), size_ / 4);
 }
 
 bool NodePool::owns(const HeldPayload& payload) {
@@ -97,29 +135,32 @@ bool NodePool::owns(const HeldPayload& payload) {
 }
 
 void NodePool::trim(MonoTime now) {
-  if (now < trim_at_ || sealed_ || reserved_bytes() == 0) return;
+  if (now < trim_at_) return;
+  if (has_failed_.load(std::memory_order_relaxed)) {
+    trim_at_ = now + kPoolAgainAfter;
+    has_failed_ = false;
+    return;
+  }
+  if (sealed_ || reserved_bytes() == 0) return;
   const std::unique_lock lock(mutex_, std::try_to_lock);
   if (!lock || !file_) return;
   trim_at_ = now + kTrimPeriod;
   ++round_;
   reclaim_blocks();
   std::size_t released = 0;
-  for (const Gap& gap : gaps_) {
-    for (auto index = (gap.begin + kStepBytes - 1) / kStepBytes;
-         index < gap.end / kStepBytes && released < kStepsPerTrim; ++index) {
-      Step& step = steps_[index];
-      if (!step.reserved || round_ - step.used_in <= kIdleRounds) continue;
-      if (!file_->release_memory(index * kStepBytes, kStepBytes)) return;
-      step.reserved = false;
-      reserved_bytes_ -= kStepBytes;
-      ++released;
-    }
+  for (std::size_t index = 0; index < steps_.size() && released < kStepsPerTrim; ++index) {
+    if (round_ - steps_[index].used_in > kIdleRounds && release_free_pages(index)) ++released;
   }
 }
 
+// Views of this process, and forked children, may keep the file alive for long.
 void NodePool::close() {
   const std::lock_guard lock(mutex_);
-  may_create_ = false;
+  closed_ = true;
+  if (file_ && !sealed_) {
+    reclaim_blocks();
+    for (std::size_t index = 0; index < steps_.size(); ++index) release_free_pages(index);
+  }
   file_.reset();
   reserved_bytes_ = 0;
 }

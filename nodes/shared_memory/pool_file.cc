@@ -8,6 +8,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <array>
 #include <atomic>
 #include <cstring>
@@ -66,6 +67,14 @@ int lock_byte(int descriptor, int command, short type, std::uint64_t offset) {
   range.l_start = static_cast<off_t>(offset);
   range.l_len = 1;
   return ::fcntl(descriptor, command, &range) == 0 ? range.l_type : -1;
+}
+
+// Some sandboxes refuse these locks. The two descriptors are separate opens of one file, and no
+// block begins at `unused`.
+bool locks_work(int locking, int looking, std::uint64_t unused) {
+  return lock_byte(locking, F_OFD_SETLK, F_RDLCK, unused) >= 0 &&
+         lock_byte(looking, F_OFD_GETLK, F_WRLCK, unused) == F_RDLCK &&
+         lock_byte(locking, F_OFD_SETLK, F_UNLCK, unused) >= 0;
 }
 
 rlim_t process_limit(int resource) {
@@ -148,32 +157,51 @@ PoolFile::~PoolFile() {
   unmap();
 }
 
+// Unmaps everything. A block may still count as held after a fork (see prepare_fork()).
 void PoolFile::unmap() {
-  if (descriptor_ < 0) return;
-  ::munmap(std::exchange(base_, nullptr), size_);
-  ::close(std::exchange(descriptor_, -1));
+  unmap_except(base_, mapped_, {});
+  mapped_.clear();
+  base_ = nullptr;
+  if (descriptor_ >= 0) ::close(std::exchange(descriptor_, -1));
 }
 
-std::shared_ptr<PoolFile> PoolFile::create(const NodeId& self, bool sealed) {
-  constexpr auto kSize = limits::kSharedPoolBytes;
+// The caller holds the registry's mutex.
+std::vector<PageRange> PoolFile::held_pages() const {
+  std::vector<PageRange> blocks;
+  blocks.reserve(holds_.size());
+  for (const auto& [offset, hold] : holds_)
+    blocks.push_back({offset, offset + kHeadBytes + hold.size});
+  return pages_of(std::move(blocks));
+}
+
+// The caller holds the registry's mutex.
+void PoolFile::unmap_unheld() {
+  auto held = held_pages();
+  unmap_except(base_, mapped_, held);
+  mapped_ = std::move(held);
+}
+
+std::shared_ptr<PoolFile> PoolFile::create(const NodeId& self, bool sealed, std::size_t size) {
   // A file beyond the process's limit would raise SIGXFSZ.
-  if (fork_handlers_ != 0 || !may_map_pools() || process_limit(RLIMIT_FSIZE) < kSize) return {};
+  if (fork_handlers_ != 0 || !may_map_pools() || process_limit(RLIMIT_FSIZE) < size) return {};
   std::array<std::uint64_t, 2> random{};
   if (::getrandom(random.data(), sizeof random, GRND_NONBLOCK) != sizeof random) return {};
   const std::lock_guard lock(registry().mutex);
   PoolDescriptor file(
       ::memfd_create(pool_name(self, random[0]).c_str(), MFD_CLOEXEC | MFD_ALLOW_SEALING));
-  if (file.get() < 0 || ::fchmod(file.get(), S_IRUSR) != 0 || ::ftruncate(file.get(), kSize) != 0) {
+  if (file.get() < 0 || ::fchmod(file.get(), S_IRUSR) != 0 ||
+      ::ftruncate(file.get(), static_cast<off_t>(size)) != 0 ||
+      lock_byte(file.get(), F_OFD_GETLK, F_WRLCK, 0) != F_UNLCK) {
     return {};
   }
-  char* const base = map_pool(file.get(), kSize, PROT_READ | PROT_WRITE);
+  char* const base = map_pool(file.get(), size, PROT_READ | PROT_WRITE);
   if (base == nullptr) return {};
   const int seals = F_SEAL_SHRINK | F_SEAL_GROW | F_SEAL_SEAL | (sealed ? F_SEAL_FUTURE_WRITE : 0);
   if (::fcntl(file.get(), F_ADD_SEALS, seals) != 0) {
-    ::munmap(base, kSize);
+    ::munmap(base, size);
     return {};
   }
-  std::shared_ptr<PoolFile> pool(new PoolFile(file.take(), base, kSize, false));
+  std::shared_ptr<PoolFile> pool(new PoolFile(file.take(), base, size, false));
   pool->offer_ = {static_cast<std::uint32_t>(::getpid()),
                   static_cast<std::uint32_t>(pool->descriptor_), random[0]};
   pool->last_stamp_ = random[1] >> 1;  // No payload imitates a stamp that cannot be guessed.
@@ -207,6 +235,7 @@ std::shared_ptr<PoolFile> PoolFile::open(const NodeId& publisher, const wire::Po
   }
   const auto size = static_cast<std::size_t>(status.st_size);
   if (size < kHeadBytes || size > limits::kSharedPoolBytes) return {};
+  if (!locks_work(locked.get(), mapped.get(), size)) return {};
   char* const base = map_pool(mapped.get(), size, PROT_READ);
   if (base == nullptr) return {};
   return std::shared_ptr<PoolFile>(new PoolFile(locked.take(), base, size, true));
@@ -251,30 +280,50 @@ PayloadCopy PoolFile::hold(const wire::PoolBlock& block) {
   std::unique_lock lock(registry().mutex);
   if (!holds_.contains(block.offset) &&
       lock_byte(descriptor_, F_OFD_SETLK, F_RDLCK, block.offset) < 0) {
-    return {};
+    lock.unlock();
+    return copy_unlocked(block);
   }
-  const bool holds_too_much = held_bytes_ >= limits::kSharedKeptBytes ||
-                              holds_.size() >= limits::kSharedKeptPayloads ||
-                              registry().departed >= limits::kSharedDepartedPools;
+  const bool holds_too_much =
+      held_bytes_ >= size_ / (limits::kSharedPoolBytes / limits::kSharedKeptBytes) ||
+      holds_.size() >= limits::kSharedKeptPayloads ||
+      registry().departed >= limits::kSharedDepartedPools;
   auto held = add_hold(block);
   lock.unlock();
-  // The page of an outdated block may be gone. Reading it through the mapping would allocate it.
-  std::uint64_t stamp = 0;
-  if (::pread(descriptor_, &stamp, sizeof stamp, static_cast<off_t>(block.offset)) < 0 ||
-      stamp != block.stamp) {
-    return {};
-  }
+  if (!has_stamp(block)) return {};
   return holds_too_much ? copy_to_heap(held->bytes) : held;
 }
 
+// The page of an outdated block may be gone. Reading it through the mapping would allocate it.
+bool PoolFile::has_stamp(const wire::PoolBlock& block) const {
+  std::uint64_t stamp = 0;
+  return ::pread(descriptor_, &stamp, sizeof stamp, static_cast<off_t>(block.offset)) >= 0 &&
+         stamp == block.stamp;
+}
+
+// For a lock that the kernel has refused. The publisher erases the stamp before it reuses a block,
+// so the copy is good if the stamp is still there afterwards.
+PayloadCopy PoolFile::copy_unlocked(const wire::PoolBlock& block) const {
+  if (!has_stamp(block)) return {};
+  auto copy = copy_to_heap({base_ + block.offset + kHeadBytes, block.size});
+  return has_stamp(block) ? copy : nullptr;
+}
+
+// A reader cannot free single pages of the file, and the publisher may have been killed.
 void PoolFile::set_departed() {
   const std::lock_guard lock(registry().mutex);
-  if (!std::exchange(departed_, true)) ++registry().departed;
+  if (std::exchange(departed_, true)) return;
+  ++registry().departed;
+  if (descriptor_ < 0) return;
+  unmap_unheld();
+  const auto moves = [this](const PageRange& pages) { return make_private(base_, pages); };
+  if (std::ranges::all_of(mapped_, moves)) ::close(std::exchange(descriptor_, -1));
 }
 
 // The caller holds the registry's mutex.
 PayloadCopy PoolFile::add_hold(const wire::PoolBlock& block) {
-  ++holds_[block.offset];
+  Hold& hold = holds_[block.offset];
+  ++hold.count;
+  hold.size = std::max<std::size_t>(hold.size, block.size);
   held_bytes_ += block.size;
   const auto held = std::make_shared<const Block>(shared_from_this(), block);
   return {held, &held->payload};
@@ -284,17 +333,18 @@ void PoolFile::release(const wire::PoolBlock& block) {
   const std::lock_guard lock(registry().mutex);
   held_bytes_ -= block.size;
   const auto at = holds_.find(block.offset);
-  if (--at->second > 0) return;
+  if (--at->second.count > 0) return;
   holds_.erase(at);
-  if (is_reader_) lock_byte(descriptor_, F_OFD_SETLK, F_UNLCK, block.offset);
+  if (is_reader_ && descriptor_ >= 0) lock_byte(descriptor_, F_OFD_SETLK, F_UNLCK, block.offset);
+  if (departed_) unmap_unheld();
 }
 
 // The locks must exist before the parent continues, because the parent may release its own at once.
 void PoolFile::prepare_fork() {
-  if (holds_.empty()) return;
+  if (holds_.empty() || descriptor_ < 0) return;
   PoolDescriptor own(reopen_for_reading(descriptor_));
   bool locked = own.get() >= 0;
-  for (const auto& [offset, count] : holds_) {
+  for (const auto& [offset, hold] : holds_) {
     locked = locked && lock_byte(own.get(), F_OFD_SETLK, F_RDLCK, offset) >= 0;
   }
   if (locked) {
@@ -302,7 +352,7 @@ void PoolFile::prepare_fork() {
     return;
   }
   // The two processes have to share their locks, so neither may ever release these blocks.
-  for (auto& [offset, count] : holds_) ++count;
+  for (auto& [offset, hold] : holds_) ++hold.count;
 }
 
 void PoolFile::continue_in_child() {

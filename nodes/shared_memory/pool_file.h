@@ -8,6 +8,9 @@
 //
 // A forked child gets locks of its own on the blocks that were held at the fork.
 //
+// When the publisher has departed, a reader detaches: the reader moves the pages that it holds into
+// private memory at the same addresses, and closes the file.
+//
 // Any thread. Each held block keeps the PoolFile alive.
 #pragma once
 
@@ -15,8 +18,10 @@
 #include <cstdint>
 #include <memory>
 #include <unordered_map>
+#include <vector>
 
 #include "core/event/shared_memory.h"
+#include "nodes/shared_memory/pages.h"
 
 namespace headrace::runtime {
 
@@ -24,9 +29,9 @@ class PoolFile final : public std::enable_shared_from_this<PoolFile> {
  public:
   static constexpr std::size_t kHeadBytes = 64;  // The stamp, padded to a cache line.
 
-  // Both return null on any failure. With `sealed`, no other process can ever write to the pool,
+  // Both return null on any failure, also if the kernel refuses the locks. With `sealed`, no other process can ever write to the pool,
   // and release_memory() has no effect.
-  static std::shared_ptr<PoolFile> create(const NodeId& self, bool sealed);
+  static std::shared_ptr<PoolFile> create(const NodeId& self, bool sealed, std::size_t size);
   static std::shared_ptr<PoolFile> open(const NodeId& publisher, const wire::PoolOffer& offer);
   ~PoolFile();
   PoolFile(const PoolFile&) = delete;
@@ -45,16 +50,25 @@ class PoolFile final : public std::enable_shared_from_this<PoolFile> {
 
   // For a reader. See PeerPool::hold(). Returns a copy if the process already holds too much.
   PayloadCopy hold(const wire::PoolBlock& block);
-  void set_departed();  // The publisher is gone, so only held blocks keep the pool alive.
+  // The publisher is gone, and hold() is not called again. Copies the held blocks.
+  void set_departed();
 
  private:
   struct Registry;
   struct Block;
+  struct Hold {
+    std::size_t count = 0;
+    std::size_t size = 0;  // Of the largest payload.
+  };
 
   PoolFile(int descriptor, char* base, std::size_t size, bool is_reader);
   static Registry& registry();
   PayloadCopy add_hold(const wire::PoolBlock& block);
   void release(const wire::PoolBlock& block);
+  bool has_stamp(const wire::PoolBlock& block) const;
+  PayloadCopy copy_unlocked(const wire::PoolBlock& block) const;
+  std::vector<PageRange> held_pages() const;
+  void unmap_unheld();
   void prepare_fork();
   void continue_in_child();
   void unmap();
@@ -62,15 +76,16 @@ class PoolFile final : public std::enable_shared_from_this<PoolFile> {
   static const int fork_handlers_;  // The result of pthread_atfork().
 
   // The registry's mutex guards the members that change.
-  int descriptor_;
+  int descriptor_;  // -1 once the file is closed.
   char* base_;
   const std::size_t size_;
+  std::vector<PageRange> mapped_{{0, size_}};
   bool is_reader_;  // Each held block has a lock.
   bool departed_ = false;
   int child_descriptor_ = -1;  // During a fork.
   wire::PoolOffer offer_{};
   std::uint64_t last_stamp_ = 0;
-  std::unordered_map<std::uint64_t, std::size_t> holds_;  // Counts, by the block's offset.
+  std::unordered_map<std::uint64_t, Hold> holds_;  // By the block's offset.
   std::size_t held_bytes_ = 0;
 };
 

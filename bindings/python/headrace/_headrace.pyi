@@ -110,6 +110,9 @@ class Node:
             one user and machine.
         shared_memory: Exchanges large event payloads with your user's other nodes on this machine
             through shared memory.
+        shared_memory_size: The most shared memory that this node uses for its own payloads, in
+            bytes, from 1 to 512 MiB. By default 512 MiB, or an eighth of the container's memory
+            limit if that is less.
 
     Raises:
         InUse: The port or the data directory is in use.
@@ -142,6 +145,7 @@ class Node:
         replica_listen: str | None = None,
         unix_sockets: bool = True,
         shared_memory: bool = True,
+        shared_memory_size: int | None = None,
     ) -> None: ...
     def __enter__(self) -> Self: ...
     def __exit__(

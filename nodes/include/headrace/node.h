@@ -138,6 +138,9 @@ struct NodeOptions {
   // Exchange large event payloads with your user's other nodes on this machine through shared
   // memory. See "Large payloads" in docs/guides/events.md.
   bool shared_memory = true;
+  // The most shared memory that this node uses for its own payloads, from 1 to 512 MiB, in bytes.
+  // 0: 512 MiB, or an eighth of the memory limit of the process's cgroup if that is less.
+  std::size_t shared_memory_size = 0;
 };
 
 // The options of Node::hand_over().

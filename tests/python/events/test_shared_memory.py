@@ -67,7 +67,7 @@ def test_a_large_payload_parses_as_json(nodes):
     assert events.next(20).json() == [1]
 
 
-def test_a_view_outlives_both_nodes_and_then_frees_the_pool(nodes):
+def test_a_view_outlives_both_nodes_and_does_not_keep_the_pool(nodes):
     publisher, subscriber, events = nodes
     publisher.publish("frames", payload=b"a" * SIZE)
     array = numpy.frombuffer(events.next(20).view, "u1")
@@ -78,9 +78,32 @@ def test_a_view_outlives_both_nodes_and_then_frees_the_pool(nodes):
     subscriber.close()
     gc.collect()
     assert (array == ord("a")).all()
-    assert is_mapped(publisher)
-    del array
     assert not is_mapped(publisher)
+
+
+@pytest.mark.parametrize("end", ["close", "kill"])
+def test_a_kept_event_does_not_keep_the_pool_of_a_departed_publisher(end):
+    code = """
+        import sys, headrace
+        with headrace.Node(join=sys.argv[1]) as node:
+            print(node.id, flush=True)
+            node.wait_listener("a", 20)
+            for line in sys.stdin:
+                node.publish("a", payload=b"a" * 40_000)
+    """
+    with (
+        headrace.Node() as node,
+        node.subscribe("a") as events,
+        Process([sys.executable, "-c", textwrap.dedent(code), node.endpoint]) as publisher,
+    ):
+        pool = f"headrace-{publisher.line()}"
+        while not shared(node):
+            publisher.tell("publish")
+            kept = events.next(20).view
+        assert pool in Path("/proc/self/maps").read_text()
+        publisher.kill() if end == "kill" else publisher.stdin.close()
+        wait_for(lambda: pool not in Path("/proc/self/maps").read_text())
+        assert kept == b"a" * 40_000
 
 
 @pytest.mark.parametrize("method", ["publish", "try_publish"])
@@ -176,6 +199,22 @@ def echo(node, prelude, prefix=()):
         assert process.wait() == 0
 
 
+# A seccomp filter that fails fcntl() with EINVAL for the three commands of OFD locks.
+REFUSE_LOCKS = """
+import ctypes, platform, struct
+FCNTL = {"x86_64": 72, "aarch64": 25}[platform.machine()]
+LOAD, IF_EQUAL, IF_ABOVE, RETURN = 0x20, 0x15, 0x25, 0x06
+steps = [
+    (LOAD, 0, 0, 0), (IF_EQUAL, 0, 4, FCNTL),
+    (LOAD, 0, 0, 24), (IF_ABOVE, 0, 2, 35), (IF_ABOVE, 1, 0, 38),
+    (RETURN, 0, 0, 0x50000 | 22), (RETURN, 0, 0, 0x7FFF0000),
+]
+code = ctypes.create_string_buffer(b"".join(struct.pack("HBBI", *step) for step in steps))
+NO_NEW_PRIVS, SET_SECCOMP = 38, 22
+prctl = ctypes.CDLL(None).prctl
+assert prctl(NO_NEW_PRIVS, *map(ctypes.c_ulong, (1, 0, 0, 0))) == 0
+assert prctl(SET_SECCOMP, ctypes.c_ulong(2), struct.pack("HP", 7, ctypes.addressof(code))) == 0
+"""
 CONTAINER = ["unshare", "--pid", "--fork", "--mount-proc"]
 
 
@@ -186,10 +225,11 @@ CONTAINER = ["unshare", "--pid", "--fork", "--mount-proc"]
         ("options['shared_memory'] = False", (), False, False),
         ("resource.setrlimit(resource.RLIMIT_FSIZE, (1 << 20,) * 2)", (), True, False),
         ("resource.setrlimit(resource.RLIMIT_AS, (1 << 40,) * 2)", (), False, False),
+        (REFUSE_LOCKS, (), False, False),
         pytest.param("os.setuid(54321)", (), False, False, marks=needs_root),
         pytest.param("", CONTAINER, False, False, marks=needs_root),
     ],
-    ids=["on", "off", "file size", "address space", "another user", "container"],
+    ids=["on", "off", "file size", "address space", "no locks", "another user", "container"],
 )
 def test_payloads_take_the_sockets_where_memory_cannot_be_shared(
     prelude, prefix, requests_shared, replies_shared
@@ -213,6 +253,20 @@ def test_a_full_pool_loses_no_event(nodes):
     publisher.publish("frames", payload=loans[-1])
     assert events.next(20).view[:2] == b"ab"
     assert publisher.metrics()["headrace_shared_memory_bytes"].value <= 512 << 20
+
+
+def test_a_pool_stays_within_the_size_that_the_user_has_set():
+    with (
+        headrace.Node(shared_memory_size=4 << 20) as publisher,
+        headrace.Node(join=publisher.endpoint) as subscriber,
+    ):
+        start_sharing(publisher, subscriber)
+        loans = [publisher.loan(SIZE) for _ in range(8)]
+        assert 0 < publisher.metrics()["headrace_shared_memory_bytes"].value <= 4 << 20
+        del loans
+    for size in 0, (1 << 20) - 1, (512 << 20) + 1:
+        with pytest.raises(headrace.Invalid, match="shared_memory_size"):
+            headrace.Node(shared_memory_size=size)
 
 
 @needs_root

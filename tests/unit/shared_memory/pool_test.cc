@@ -1,6 +1,7 @@
 // Pools of shared memory by themselves: reuse, bad offers and references, limits and forks.
 #include <fcntl.h>
 #include <sys/mman.h>
+#include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -8,12 +9,16 @@
 #include <atomic>
 #include <catch2/catch.hpp>
 #include <cstring>
+#include <filesystem>
+#include <fstream>
 #include <string>
 #include <thread>
 #include <vector>
 
 #include "headrace/limits/messages.h"
+#include "nodes/shared_memory/memory_limit.h"
 #include "nodes/shared_memory/node_pool.h"
+#include "nodes/shared_memory/pages.h"
 
 namespace headrace::runtime {
 namespace {
@@ -25,8 +30,27 @@ bool is_filled(const PayloadCopy& payload, char with) {
   return payload && payload->bytes.find_first_not_of(with) == BytesView::npos;
 }
 
+// The mappings and descriptors through which this process keeps the publisher's pool alive.
+std::size_t uses_of_pool() {
+  const auto name = "headrace-" + kPublisher.hex();
+  std::size_t uses = 0;
+  std::ifstream maps("/proc/self/maps");
+  for (std::string line; std::getline(maps, line);) uses += line.find(name) != std::string::npos;
+  std::error_code ignored;
+  for (const auto& entry : std::filesystem::directory_iterator("/proc/self/fd"))
+    uses += std::filesystem::read_symlink(entry, ignored).string().find(name) != std::string::npos;
+  return uses;
+}
+
+std::size_t allocated_bytes(std::uint32_t descriptor) {
+  struct stat status {};
+  REQUIRE(::fstat(static_cast<int>(descriptor), &status) == 0);
+  return static_cast<std::size_t>(status.st_blocks) * 512;
+}
+
 struct Pools {
-  explicit Pools(bool sealed = false) : own(kPublisher, sealed) {}
+  explicit Pools(bool sealed = false, std::size_t size = limits::kSharedPoolBytes)
+      : own(kPublisher, sealed, size) {}
 
   PayloadCopy fill(std::size_t size, char with) {
     auto payload = own.allocate(size);
@@ -142,11 +166,82 @@ TEST_CASE("a pool stays small under steady use, and gives idle memory back") {
   auto kept = pools.peer->hold(burst[20]->block);
   burst.clear();
   pools.pass(10);
-  CHECK(pools.own.reserved_bytes() == 2 * kMebibyte);
+  CHECK(pools.own.reserved_bytes() == kMebibyte + page_ceiling(1));
+  CHECK(allocated_bytes(pools.offer.descriptor) == pools.own.reserved_bytes());
   CHECK(is_filled(kept, 'b'));
   kept.reset();
   pools.pass(1);
   CHECK(pools.own.reserved_bytes() == 0);
+}
+
+TEST_CASE("a closed pool keeps only the pages that somebody holds") {
+  Pools pools;
+  std::vector<PayloadCopy> burst(8);
+  for (auto& payload : burst) payload = pools.fill(kMebibyte, 'a');
+  const auto own = pools.fill(100, 'b');
+  burst.clear();
+  pools.own.close();
+  CHECK(allocated_bytes(pools.offer.descriptor) == page_ceiling(1));
+  CHECK(is_filled(own, 'b'));
+}
+
+TEST_CASE("the views of a departed publisher stay valid, and keep only their own pages") {
+  Pools pools(GENERATE(false, true));
+  std::vector<PayloadCopy> kept;
+  for (const char with : {'a', 'b', 'c'})
+    kept.push_back(pools.peer->hold(pools.fill(kMebibyte, with)->block));
+  pools.churn();
+  pools.own.close();
+  REQUIRE(uses_of_pool() > 0);
+  std::atomic<bool> done{false};
+  bool whole = true;
+  std::thread reader([&] {
+    while (!done) whole = whole && is_filled(kept[1], 'b');
+  });
+  pools.peer.reset();
+  done = true;
+  reader.join();
+  CHECK(whole);
+  CHECK(uses_of_pool() == 0);
+  auto* const middle = const_cast<char*>(kept[1]->bytes.data()) + kMebibyte / 2;
+  kept[1].reset();
+  auto* const page = middle - reinterpret_cast<std::uintptr_t>(middle) % page_ceiling(1);
+  CHECK(::msync(page, 1, MS_ASYNC) != 0);  // The page is no longer mapped.
+  CHECK(is_filled(kept[0], 'a'));
+  CHECK(is_filled(kept[2], 'c'));
+}
+
+TEST_CASE("a pool stays within its size, of which a reader keeps a quarter") {
+  Pools pools(false, 8 * kMebibyte);
+  std::vector<PayloadCopy> sent, kept;
+  while (auto payload = pools.fill(kMebibyte, 'a')) sent.push_back(payload);
+  CHECK(sent.size() == 7);
+  CHECK(allocated_bytes(pools.offer.descriptor) == 8 * kMebibyte);
+  for (std::size_t i = 0; i < 3; ++i) {
+    kept.push_back(pools.peer->hold(sent[i]->block));
+    CHECK(pools.is_shared(kept[i], sent[i]) == (i < 2));
+  }
+}
+
+TEST_CASE("the memory limit is the lowest limit of the cgroup and the cgroups above it") {
+  std::string folder = std::filesystem::temp_directory_path() / "cgroups-XXXXXX";
+  const std::filesystem::path root = ::mkdtemp(folder.data());
+  const auto write = [&](const std::string& name, const std::string& text) {
+    std::filesystem::create_directories((root / name).parent_path());
+    std::ofstream(root / name) << text << '\n';
+  };
+  CHECK_FALSE(cgroup_memory_limit(root));
+  write("proc/self/cgroup", "0::/a/b");
+  write("sys/fs/cgroup/a/b/memory.max", "max");
+  CHECK_FALSE(cgroup_memory_limit(root));
+  write("sys/fs/cgroup/a/memory.max", "3000");
+  CHECK(cgroup_memory_limit(root) == 3000U);
+  write("sys/fs/cgroup/a/b/memory.high", "2000");
+  CHECK(cgroup_memory_limit(root) == 2000U);
+  write("proc/self/cgroup", "5:cpu,cpuacct:/a\n4:memory:/docker/1f");
+  write("sys/fs/cgroup/memory/memory.limit_in_bytes", "4000");
+  CHECK(cgroup_memory_limit(root) == 4000U);
+  std::filesystem::remove_all(root);
 }
 
 TEST_CASE("a full pool refuses, and recovers") {

@@ -1,4 +1,6 @@
 // Event planes whose payloads travel through shared memory.
+#include <sys/resource.h>
+
 #include <catch2/catch.hpp>
 #include <cstring>
 
@@ -198,6 +200,93 @@ TEST_CASE("a reference that arrives after its block was reused counts as lost") 
   CHECK(world.received(1, gives_up ? Seen{} : Seen{Bytes(kSmallest, 'a')}));
   CHECK(world.metric(1, "event_payloads_lost_total") == (gives_up ? 1 : 0));
 }
+
+TEST_CASE("the last events and replies of a node that has left still arrive, after it has closed") {
+  SharingWorld world;
+  const Bytes payload(kSmallest, 'a');
+  REQUIRE(
+      world[0].add_registration({"ask"}, [](const Event& event) { CHECK(event.reply({}, "b")); }));
+  world.settle();
+  std::vector<Result<std::string>> outcomes;
+  world[1].request("ask", {}, {}, kPatience, true, [&](const auto& answers) {
+    outcomes.push_back(answers ? Result<std::string>(answers->front().payload)
+                               : fail(answers.error()));
+  });
+  std::vector<std::shared_ptr<const Bytes>> delayed;
+  world.lose = [&](std::size_t to, const Bytes& frame) {
+    if (to == 1) delayed.push_back(std::make_shared<const Bytes>(frame));
+    return to == 1;
+  };
+  world.settle();
+  world.views[1].clear();
+  world.publish(payload);
+  world.pump();
+  world.frozen = {0};
+  world[0].end_shared_memory();
+  const NodeId& publisher = world.stations[0]->id;
+  world[1].remove_leaving_member(publisher);
+  world.live(EventMachine::kLastFramesWithin / 2);
+  CHECK(outcomes.empty());
+  if (const bool arrive = GENERATE(true, false); arrive) {
+    for (const auto& frame : delayed)
+      world[1].receive({world.now(), world.wall}, publisher, 1, *wire::FrameReader(*frame).next(),
+                       frame);
+    world.settle();
+    CHECK(world.received(1, {payload}));
+    CHECK(outcomes.at(0) == "b");
+  } else {
+    world.live(EventMachine::kLastFramesWithin);
+    CHECK(outcomes.size() == 1);
+  }
+}
+
+TEST_CASE("a forgotten node leaves no lane behind, and gets events again if it returns") {
+  SharingWorld world;
+  const auto lanes = [&] {
+    call::LinkTotals links;
+    world[0].count_links(links);
+    return links.size();
+  };
+  const auto [by_publisher, by_subscriber] =
+      GENERATE(table<bool, bool>({{true, false}, {false, true}, {true, true}}));
+  REQUIRE(lanes() == 1);
+  if (by_publisher) world[0].forget_member(world.stations[1]->id);
+  if (by_subscriber) world[1].forget_member(world.stations[0]->id);
+  CHECK(lanes() == (by_publisher ? 0 : 1));
+  world.stations[1]->advertised = false;
+  world.settle();
+  if (!by_publisher) world.publish("lost with the session");
+  world.live(Millis{100});
+  world.publish("a");
+  world.settle();
+  CHECK(world.received(1, {"a"}));
+}
+
+// The undefined-behaviour sanitizer needs a free descriptor for some of its checks.
+#ifndef __SANITIZE_ADDRESS__
+TEST_CASE("sharing begins after a lack of descriptors has passed") {
+  World world(2, false, 2);
+  Seen seen;
+  REQUIRE(world[1].add_registration({"a"}, into(seen)));
+  world.settle();
+  const auto publish = [&] {
+    static_cast<void>(world[0].publish("a", {}, Bytes(kSmallest, 'a'), kNone));
+    world.live(kPoolAgainAfter / 2);
+  };
+  if (const bool subscriber_fails = GENERATE(false, true); subscriber_fails)
+    world[0].loan(kSmallest);
+  rlimit before{};
+  REQUIRE(::getrlimit(RLIMIT_NOFILE, &before) == 0);
+  const rlimit none{0, before.rlim_max};
+  REQUIRE(::setrlimit(RLIMIT_NOFILE, &none) == 0);
+  for (int i = 0; i < 4; ++i) publish();
+  REQUIRE(::setrlimit(RLIMIT_NOFILE, &before) == 0);
+  CHECK(test::metric(world[1], "events_shared_total") == 0);
+  for (int i = 0; i < 6; ++i) publish();
+  CHECK(test::metric(world[1], "events_shared_total") > 0);
+  CHECK(seen.size() == 10);
+}
+#endif
 
 TEST_CASE("real nodes pass loans to a subscription, whose views outlive both nodes") {
   constexpr std::size_t kSize = 256 << 10;

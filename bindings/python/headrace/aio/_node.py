@@ -58,6 +58,7 @@ class NodeOptions(TypedDict, total=False):
     replica_listen: str | None
     unix_sockets: bool
     shared_memory: bool
+    shared_memory_size: int | None
 
 
 class Node(Common, NodeEvents):

@@ -7,14 +7,17 @@ namespace headrace::limits {
 
 // The smallest payload that uses shared memory. A smaller payload is faster in a frame.
 inline constexpr std::size_t kSharedPayloadBytes = 32 << 10;
-// The address space of a node's pool: all backlogs, and what a subscriber may keep.
+// The largest pool of a node: all backlogs, and what a subscriber may keep.
 inline constexpr std::size_t kSharedPoolBytes = 512 << 20;
-// What a subscriber keeps of one pool. The subscriber copies further payloads, so that the pool
-// stays usable for others. The kernel searches the list of a pool's kept payloads linearly.
+// The smallest pool. Memory is reserved in steps of this size.
+inline constexpr std::size_t kSharedLeastPoolBytes = 1 << 20;
+// What a subscriber keeps of the largest pool, and in proportion of a smaller one. The subscriber
+// copies further payloads, so that the pool stays usable for others. The kernel searches the list
+// of a pool's kept payloads linearly.
 inline constexpr std::size_t kSharedKeptBytes = 128 << 20;
 inline constexpr std::size_t kSharedKeptPayloads = 1'024;
-// The pools of departed publishers that the views of one process keep alive. At this number, the
-// process copies all further payloads.
+// The pools of departed publishers of which one process still has views. Each view costs a mapping.
+// At this number, the process copies all further payloads.
 inline constexpr std::size_t kSharedDepartedPools = 8;
 // The most that one payload takes from the window, like the pieces that would be under way instead.
 inline constexpr std::size_t kSharedWindowBytes = 1 << 20;

@@ -1,0 +1,57 @@
+#include "nodes/shared_memory/pages.h"
+
+#include <sys/mman.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cstring>
+
+namespace headrace::runtime {
+namespace {
+
+std::size_t page_bytes() { return static_cast<std::size_t>(::sysconf(_SC_PAGESIZE)); }
+
+}  // namespace
+
+std::size_t page_floor(std::size_t offset) { return offset - offset % page_bytes(); }
+std::size_t page_ceiling(std::size_t offset) { return page_floor(offset + page_bytes() - 1); }
+
+std::vector<PageRange> pages_of(std::vector<PageRange> bytes) {
+  std::ranges::sort(bytes, {}, &PageRange::begin);
+  std::vector<PageRange> pages;
+  for (const auto& [begin, end] : bytes) {
+    if (pages.empty() || pages.back().end < page_floor(begin)) pages.push_back({page_floor(begin)});
+    pages.back().end = std::max(pages.back().end, page_ceiling(end));
+  }
+  return pages;
+}
+
+void unmap_except(char* base, const std::vector<PageRange>& mapped,
+                  const std::vector<PageRange>& kept) {
+  auto next = kept.begin();
+  for (const PageRange& range : mapped) {
+    auto from = range.begin;
+    for (; next != kept.end() && next->begin < range.end; from = next++->end) {
+      if (from < next->begin) ::munmap(base + from, next->begin - from);
+    }
+    if (from < range.end) ::munmap(base + from, range.end - from);
+  }
+}
+
+// mremap() exchanges the pages in one step, so a reader sees the same bytes throughout.
+bool make_private(char* base, const PageRange& pages) {
+  char* const place = base + pages.begin;
+  const auto size = pages.end - pages.begin;
+  void* const copy = ::mmap(nullptr, size, PROT_READ | PROT_WRITE,
+                            MAP_PRIVATE | MAP_ANONYMOUS | MAP_POPULATE, -1, 0);
+  if (copy == MAP_FAILED) return false;
+  std::memcpy(copy, place, size);
+  if (::mprotect(copy, size, PROT_READ) == 0 &&
+      ::mremap(copy, size, size, MREMAP_MAYMOVE | MREMAP_FIXED, place) != MAP_FAILED) {
+    return true;
+  }
+  ::munmap(copy, size);
+  return false;
+}
+
+}  // namespace headrace::runtime

@@ -1,0 +1,32 @@
+// Ranges of whole pages within a mapping, and two ways to stop using the mapped file.
+//
+// Any thread. The caller makes sure that the ranges are mapped.
+#pragma once
+
+#include <cstddef>
+#include <vector>
+
+namespace headrace::runtime {
+
+// Offsets from the beginning of a mapping.
+struct PageRange {
+  std::size_t begin = 0;
+  std::size_t end = 0;
+};
+
+std::size_t page_floor(std::size_t offset);
+std::size_t page_ceiling(std::size_t offset);
+
+// The pages that these ranges of bytes touch, merged and in order.
+std::vector<PageRange> pages_of(std::vector<PageRange> bytes);
+
+// Unmaps the pages of `mapped` that are not in `kept`. Both lists are in order, and each kept range
+// lies within a mapped range.
+void unmap_except(char* base, const std::vector<PageRange>& mapped,
+                  const std::vector<PageRange>& kept);
+
+// Replaces read-only pages by a private copy at the same address. Other threads may read the pages
+// meanwhile. Returns false, and changes nothing, if there is no memory for the copy.
+bool make_private(char* base, const PageRange& pages);
+
+}  // namespace headrace::runtime
