@@ -2,6 +2,7 @@
 #include <thread>
 
 #include "core/base/utf8.h"
+#include "core/call/hand_over_steps.h"
 #include "core/queue/queue_table.h"
 #include "headrace/node.h"
 #include "nodes/control/owners.h"
@@ -11,7 +12,7 @@
 namespace headrace {
 namespace {
 
-constexpr Millis kAskForHeadway{20}, kHeadwayAnswers{30'000};
+constexpr Millis kAskForHeadway = call::HandOverSteps::kAskEvery, kHeadwayAnswers{30'000};
 constexpr Millis kHearsOfQueue{3000};
 
 Result<Headway> read_headway(const Bytes& body) {
@@ -117,7 +118,7 @@ Result<bool> Queues::cancel_move(const std::string& name, std::optional<Millis> 
 
 Result<std::uint64_t> Node::hand_over(const HandOverOptions& options) {
   using Step = call::HandOver::Step;
-  const auto drained = after_or_never(options.drain);
+  call::HandOverSteps steps(after_or_never(options.drain), options.timeout);
   const control::Line ask{runtime_, kHeadwayAnswers};
   const auto stay = [&](const Error& why) {
     static_cast<void>(ask(call::HandOver{Step::kStay}));
@@ -130,19 +131,14 @@ Result<std::uint64_t> Node::hand_over(const HandOverOptions& options) {
   if (options.retire) {
     if (auto free = check_hosts_no_set(ask); !free) return fail(free.error());
   }
-  auto since = drained;
-  for (std::uint64_t jobs = 0;;) {
-    const auto step = runtime::mono_now() < drained ? Step::kGo : Step::kPress;
+  for (;;) {
+    const auto step = steps.next(runtime::mono_now());
     const auto headway =
         ask(call::HandOver{step, options.to, options.retire}).and_then(read_headway);
     if (!headway) return stay(headway.error());
     if (headway->awaited.empty()) return headway->jobs;
-    if (std::exchange(jobs, headway->jobs) != headway->jobs)
-      since = std::max(drained, runtime::mono_now());
-    // The timeout begins after the drain, which may be unlimited.
-    const auto deadline =
-        since == kNever ? kNever : runtime::deadline_after(since, options.timeout);
-    if (!may_wait_on(deadline)) return stay({Code::kTimeout, headway->awaited});
+    if (steps.has_timed_out(runtime::mono_now(), *headway) || !may_wait_on(kNever))
+      return stay({Code::kTimeout, headway->awaited});
   }
 }
 

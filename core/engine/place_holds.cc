@@ -7,8 +7,6 @@ namespace headrace {
 namespace {
 
 constexpr Millis kReviewHoldsEvery{200};
-// The hosts of a dissolved set may send adds to its successor until they have left the set.
-constexpr Millis kHostsLeaveWithin{2'000};
 
 const Hold::Run* find_run(const Hold& hold, std::uint64_t job) {
   const auto at = std::ranges::lower_bound(hold.runs, job, {}, &Hold::Run::job);
@@ -16,7 +14,6 @@ const Hold::Run* find_run(const Hold& hold, std::uint64_t job) {
 }
 
 void take_places(job::PlacesElsewhere& places, const Hold& hold) {
-  places.all_groups |= !hold.set.is_zero();
   for (const Hold::Run& run : hold.runs) {
     if (run.grouped) ++places.groups[run.group];
     if (!run.lends) ++places.running;
@@ -35,7 +32,7 @@ MonoTime PlaceHolds::plan(const Now& now, const NodeId& heir, bool may_write) {
     Own& own = own_[name] =
         known != before.end() ? std::move(known->second) : Own{.records = settings_.table().top()};
     own.hold = hold;
-    if (may_write) review(now, own, heir);
+    if (may_write) review(own, heir);
   }
   const MonoTime next = apply(now, holds, may_write);
   return own_.empty() ? next : std::min<MonoTime>(next, now.mono + kReviewHoldsEvery);
@@ -46,6 +43,8 @@ MonoTime PlaceHolds::plan(const Now& now, const NodeId& heir, bool may_write) {
 MonoTime PlaceHolds::apply(const Now& now, const std::vector<Hold>& holds, bool may_write) {
   MonoTime next = kNever;
   std::map<std::string, job::PlacesElsewhere> taken;
+  for (const auto& [queue, node] : waits_.held_queues())
+    taken[queue] = {.all_groups = true, .node = node};
   const auto before = std::exchange(lapses_at_, {});
   for (const Hold& hold : holds) {
     const job::QueueSpec* queue = owner_.queues().find(hold.queue);
@@ -80,12 +79,11 @@ bool PlaceHolds::write(Own& own, Hold hold) {
   return true;
 }
 
-void PlaceHolds::review(const Now& now, Own& own, const NodeId& heir) {
+void PlaceHolds::review(Own& own, const NodeId& heir) {
   Hold hold = own.hold;
   const job::QueueSpec* spec = owner_.queues().find(hold.queue);
   if (spec == nullptr) return void(write(own, {self_, hold.at, hold.queue}));
   const job::Queue& queue = owner_.queue(*spec);
-  if (!hold.set.is_zero() && !has_inherited_jobs(now, own, queue)) hold.set = {};
   const auto running = owner_.running_jobs(queue);
   for (Hold::Run& run : hold.runs) {
     const auto at = std::ranges::lower_bound(running, run.job, {}, &job::RunningJob::number);
@@ -152,25 +150,6 @@ void PlaceHolds::release(const std::string& queue, const NodeId& at,
                 [&](const Hold::Run& run) { return std::ranges::binary_search(jobs, run.job); });
   // If the record cannot be written, the next plan() reads the old record, and the release repeats.
   if (!write(own->second, hold)) own->second.hold = std::move(hold);
-}
-
-// --- The successor of a replica set.
-
-void PlaceHolds::on_inherited(const job::Queue& queue, const NodeId& set) {
-  if (queue.spec.cluster || queue.grouped == 0) return;
-  for (const NodeId& host : where_.users_of(set)) {
-    if (host == self_) continue;
-    Own& own = own_[{queue.spec.name, host}];
-    write(own, {self_, host, queue.spec.name, own.hold.runs, set});
-  }
-}
-
-bool PlaceHolds::has_inherited_jobs(const Now& now, Own& own, const job::Queue& queue) {
-  if (!where_.is_retired(own.hold.set)) return where_.is_leaving(own.hold.set);
-  own.settles_at = std::min<MonoTime>(own.settles_at, now.mono + kHostsLeaveWithin);
-  if (now.mono < own.settles_at) return true;
-  if (own.below == 0) own.below = owner_.next_number();
-  return owner_.has_grouped_jobs_below(queue, own.below);
 }
 
 }  // namespace headrace

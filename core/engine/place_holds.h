@@ -3,11 +3,9 @@
 // A hold is a shared record with which one owner, the holder, takes places of a queue at another
 // owner. The other owner accepts all jobs, but starts none that needs such a place.
 //
-// - A store that moves its jobs to another owner holds the places of the jobs that still run here.
-//   So the waiting jobs and the new jobs need not wait for the end of a long run. A held job that
-//   has to run again follows, and goes ahead of the jobs of its key.
-// - The successor of a replica set holds all keys of a queue at the set's other hosts, until the
-//   jobs that came from the set have finished.
+// A store that moves its jobs to another owner holds the places of the jobs that still run here. So
+// the waiting jobs and the new jobs need not wait for the end of a long run. A held job that has to
+// run again follows, and goes ahead of the jobs of its key.
 //
 // A hold ends when its holder has been offline for longer than the queue's lease.
 //
@@ -19,6 +17,7 @@
 #include <utility>
 #include <vector>
 
+#include "core/engine/order_waits.h"
 #include "core/engine/whereabouts.h"
 #include "core/job/job_owner.h"
 
@@ -26,8 +25,10 @@ namespace headrace {
 
 class PlaceHolds final {
  public:
-  PlaceHolds(NodeId self, job::JobOwner& owner, Whereabouts& where, SharedSettings& settings)
-      : self_(self), owner_(owner), where_(where), settings_(settings) {}
+  // The queues that `waits` holds lose all their places.
+  PlaceHolds(NodeId self, job::JobOwner& owner, Whereabouts& where, SharedSettings& settings,
+             const OrderWaits& waits)
+      : self_(self), owner_(owner), where_(where), settings_(settings), waits_(waits) {}
 
   // Call when records or members have changed, and at the time that is returned. `heir` is the node
   // to which this store's jobs go, or zero. Records change only with `may_write`.
@@ -41,28 +42,23 @@ class PlaceHolds final {
   // These jobs have finished or have left. `jobs` ascends.
   void release(const std::string& queue, const NodeId& at, const std::vector<std::uint64_t>& jobs);
 
-  // Jobs of this queue have arrived from a replica set that is being dissolved.
-  void on_inherited(const job::Queue& queue, const NodeId& set);
-
  private:
   struct Own {
     Hold hold{};
     std::uint64_t records = 0;  // The other owner needs the shared records up to this counter.
     bool shared = false;
-    MonoTime settles_at = kNever;  // Until then, late adds may still reach the successor of a set.
-    std::uint64_t below = 0;       // The jobs from this number on did not come from the set.
   };
   using Name = std::pair<std::string, NodeId>;  // The queue, and the other node.
 
   MonoTime apply(const Now& now, const std::vector<Hold>& holds, bool may_write);
-  void review(const Now& now, Own& own, const NodeId& heir);
-  bool has_inherited_jobs(const Now& now, Own& own, const job::Queue& queue);
+  void review(Own& own, const NodeId& heir);
   bool write(Own& own, Hold hold);
 
   const NodeId self_;
   job::JobOwner& owner_;
   Whereabouts& where_;
   SharedSettings& settings_;
+  const OrderWaits& waits_;
   std::map<Name, Own> own_;
   std::map<Name, MonoTime> lapses_at_;  // Of the holds of nodes that are offline.
 };

@@ -145,7 +145,8 @@ void Porter::packed(Turn& turn, Route& route, job::Packing packing) {
   });
   if (!packing.jobs.empty()) route.before_parcel = route.order;
   route.order.packed(packing);
-  if (!packing.jobs.empty()) send(turn, route, std::move(packing.jobs));
+  const bool ahead = is_standing(route.aim) && awaited_by_set().has_value();
+  if (!packing.jobs.empty()) send(turn, route, std::move(packing.jobs), {}, ahead);
 }
 
 void Porter::send(Turn& turn, Route& route, std::vector<job::PackedJob> jobs,

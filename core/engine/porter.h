@@ -8,6 +8,7 @@
 // Owned by the StoreEngine; one thread; nothing blocks but open().
 #pragma once
 
+#include "core/engine/order_waits.h"
 #include "core/engine/place_holds.h"
 #include "core/engine/store_mover.h"
 #include "core/engine/tombstone_sweeper.h"
@@ -69,6 +70,8 @@ class Porter final : private outbox::Relay::Carrier {
 
   // porter_standing.cc. Once a turn: the other node that takes this node's jobs, or zero.
   void keep_jobs_at(const NodeId& owner);
+  // This node has stopped using the set, whose jobs must finish before later jobs of their keys.
+  void await_jobs_of(const NodeId& set);
   // At the end of each turn. True once, when new jobs can no longer overtake earlier ones.
   bool end_first_hand_over(const Now& now);
   bool has_handed_over(const NodeId& owner) const;
@@ -176,6 +179,8 @@ class Porter final : private outbox::Relay::Carrier {
   NodeId standing_heir() const;
   void prepare_standing(Turn& turn);
   bool is_standing(const Aim& aim) const;
+  // The set that this node uses waits for jobs that a failed dissolution has left here.
+  std::optional<OrderWait::Stage> awaited_by_set() const;
   bool may_pass_runs(const Now& now, Route& route);
   std::string first_jobs_here() const;
   void aim_mover();
@@ -197,7 +202,8 @@ class Porter final : private outbox::Relay::Carrier {
   const NodeId self_;
   Parts parts_;
   TombstoneSweeper sweeper_{parts_.owner, parts_.where, parts_.ask};
-  PlaceHolds holds_{self_, parts_.owner, parts_.where, parts_.settings};
+  OrderWaits waits_{self_, parts_.owner, parts_.where};
+  PlaceHolds holds_{self_, parts_.owner, parts_.where, parts_.settings, waits_};
   StoreMover mover_{self_, parts_.is_set, parts_.owner, parts_.relay,
                     [this](Turn& turn, const job::ParcelLabel& label, const Bytes& row) {
                       send_for_mover(turn, label, row);

@@ -40,10 +40,7 @@ void Porter::deliver(Turn& turn, const NodeId& from, const outbox::Rows& rows, j
   // The jobs and the stream's mark are written in one batch.
   auto taken = std::exchange(taken_, {});
   if (!taken) return;
-  const bool inherited = taken->label.purpose == Purpose::kBequest && where().is_set(from);
-  const job::QueueSpec* queue = parts_.owner.queues().find(taken->label.queue);
   parts_.owner.receive(turn, std::move(*taken), parts_.relay.seal(turn));
-  if (inherited && queue != nullptr) holds_.on_inherited(parts_.owner.queue(*queue), from);
 }
 
 std::optional<outbox::Refusal> Porter::take_parcel(Turn& turn, BytesView row) {

@@ -52,7 +52,10 @@ void Porter::plan(Turn& turn) {
   prepare_standing(turn);
   follow_dissolution(turn);
   aim_mover();
-  plan_at_ = std::min(plan_at_, holds_.plan(turn, heir(), conditions.view && !conditions.held));
+  const bool may_write = conditions.view && !conditions.held;
+  const auto has_parcel_for = [this](const NodeId& to) { return under_way_.contains(to); };
+  plan_at_ = std::min(plan_at_, waits_.plan(turn, {may_write, dissolves_, has_parcel_for}));
+  plan_at_ = std::min(plan_at_, holds_.plan(turn, heir(), may_write));
   for (const auto& [name, queue] : parts_.owner.queues().all()) follow(turn, queue);
 }
 
@@ -74,8 +77,9 @@ void Porter::follow(Turn& turn, const job::QueueSpec& queue) {
     const auto end = aim.purpose == Purpose::kMove ? parts_.owner.next_number() : UINT64_MAX;
     at = routes_.try_emplace(queue.name, Route{aim, &parts_.owner.queue(queue), end}).first;
     const auto& conditions = parts_.relay.conditions();
+    const bool owner_is_ready = standing_.shared && awaited_by_set() != OrderWait::Stage::kSending;
     at->second.open = trouble.empty() && conditions.view && !conditions.held &&
-                      (standing_.shared || !is_standing(aim));
+                      (owner_is_ready || !is_standing(aim));
     if (trouble.empty()) trouble = at->second.trouble;
   } else if (trouble.empty() && where().is_there(aim.to)) {
     trouble = "the disk of node " + where().name_of(aim.to) + " is full";

@@ -11,6 +11,16 @@ void Porter::keep_jobs_at(const NodeId& owner) {
   reconsider();
 }
 
+void Porter::await_jobs_of(const NodeId& set) {
+  // Only a full table of shared records refuses this, and adds must not fail for that.
+  static_cast<void>(waits_.begin(set, OrderWait::Stage::kAllQueues));
+  reconsider();
+}
+
+std::optional<OrderWait::Stage> Porter::awaited_by_set() const {
+  return waits_.stage(standing_.owner, self_);
+}
+
 // While that owner is away the jobs wait here, because they must not overtake those that it has.
 NodeId Porter::standing_heir() const {
   const NodeId& owner = standing_.owner;
@@ -47,7 +57,8 @@ bool Porter::is_standing(const Aim& aim) const {
 bool Porter::may_pass_runs(const Now& now, Route& route) {
   constexpr Millis kRecalledWithin{1'000};  // Prefetched jobs come back and keep their places.
   constexpr Millis kLookAtHold{50};
-  if (!is_standing(route.aim)) return false;
+  // A job that had to run again could not go ahead of jobs that have gone ahead themselves.
+  if (!is_standing(route.aim) || awaited_by_set()) return false;
   route.passes_at = std::min<MonoTime>(route.passes_at, now.mono + kRecalledWithin);
   if (now.mono >= route.passes_at && job::is_limited(*route.queue) &&
       !holds_.cover(now, *route.queue, route.aim.to))
@@ -89,6 +100,7 @@ bool Porter::keys_must_follow(const Now& now) {
 // --- How far the hand-over has come.
 
 std::string Porter::first_jobs_here() const {
+  if (awaited_by_set()) return {};  // The set itself keeps new jobs from overtaking.
   for (const auto& [name, spec] : parts_.owner.queues().all()) {
     const job::Queue& queue = parts_.owner.queue(spec);
     const auto left = job::is_limited(queue) ? queue.unfinished : queue.length();

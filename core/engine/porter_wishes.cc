@@ -135,8 +135,8 @@ Result<Headway> Porter::hand_over(Turn& turn, const call::HandOver& call) {
   reconsider();
   if (call.step == call::HandOver::Step::kStay) {
     attempt_.reset();
-    const auto was = std::exchange(leaving_, {});
-    if (was && !was->heir.is_zero()) static_cast<void>(parts_.where.set_heir(was->heir, false));
+    leaving_.reset();
+    if (where().has_begun_to_leave(self_)) static_cast<void>(parts_.where.stay());
     return Headway{};
   }
   if (!leaving_) {
@@ -187,9 +187,19 @@ Result<std::string> Porter::choose_heir(const call::HandOver& call) {
     auto none = "no other node with a data directory" +
                 (call.heir.empty() ? "" : " and the name or id " + shown(call.heir)) +
                 " can take the jobs: it must be online, not leaving, and have free disk space";
-    if (!last.is_zero()) static_cast<void>(parts_.where.set_heir(last, false));
+    // The successor of a set must not send the jobs back while the dissolution may go on.
+    if (!last.is_zero() && !parts_.is_set) static_cast<void>(parts_.where.set_heir(last, false));
     if (call.step == call::HandOver::Step::kPress) return fail(Code::kUnreachable, std::move(none));
     return none;
+  }
+  if (parts_.is_set) {
+    const auto stage = waits_.stage(self_, leaving_->heir).value_or(OrderWait::Stage::kSending);
+    if (stage != OrderWait::Stage::kSending && where().used_by(leaving_->heir) == self_) {
+      return "node " + where().name_of(std::exchange(leaving_->heir, {})) +
+             " is sending back the jobs of an earlier attempt";
+    }
+    if (auto begun = waits_.begin(leaving_->heir, OrderWait::Stage::kSending); !begun)
+      return fail(begun.error());
   }
   if (auto set = parts_.where.set_heir(leaving_->heir, true); !set) return fail(set.error());
   leaving_->records = parts_.settings.table().top();

@@ -26,6 +26,12 @@ void change_if_able(One& service, Ticket ticket, Call& call) {
   if constexpr (MakesChange<One, Call>) service.make_change(ticket, call);
 }
 
+bool repeats_add(const call::Any& call) {
+  const auto* add = std::get_if<call::AddJobs>(&call);
+  const auto* part = std::get_if<call::AddPart>(&call);
+  return (add != nullptr && add->repeat) || (part != nullptr && part->look_up);
+}
+
 bool is_setting_kind(wire::Kind kind) {
   return kind >= wire::Kind::kSettingDigest && kind <= wire::Kind::kSettingChanges;
 }
@@ -67,7 +73,11 @@ Result<void> StoreEngine::open(const Snapshot& store) {
 // --- Calls.
 
 Result<void> StoreEngine::accepts(const call::Any& call) const {
-  if (parts_.retired && call::changes(call)) return fail(transfer_.has_retired());
+  // A refusal says that nothing was added. So the JobOwner looks a repeated add up first, and
+  // refuses only new jobs.
+  if (parts_.retired && call::changes(call) &&
+      (!repeats_add(call) || parts_.router.forwards_adds()))
+    return fail(transfer_.has_retired());
   if (!is_superseded()) return {};
   const bool needs_cluster = std::holds_alternative<call::WaitJob>(call) ||
                              std::holds_alternative<call::Publish>(call) ||

@@ -94,6 +94,8 @@ void TransferService::follow_hand_over(const StorePort& store) {
       node_.renew_advert();  // This also brings the turn in which the router acts.
     }
   }
+  if (const NodeId set = router_.used_set().take_ended(); !set.is_zero())
+    parts_.porter->await_jobs_of(set);
   const NodeId owner = router_.owner_of_new_jobs();
   parts_.porter->keep_jobs_at(owner == node_.config.id ? NodeId{} : owner);
   const bool holds = parts_.porter->holds_adds() || (node_.closing && parts_.porter->has_heir());

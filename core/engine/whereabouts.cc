@@ -15,6 +15,22 @@ constexpr std::string_view kHomeRecords = "$home.";  // and a queue's name
 constexpr std::string_view kHeirRecords = "$heir.";  // and the id of who has handed over
 constexpr std::string_view kFullRecords = "$full.";  // and the id of a node whose disk is full
 constexpr std::string_view kHoldRecords = "$hold.";  // and the ids of two nodes and a queue's name
+constexpr std::string_view kWaitRecords = "$wait.";  // and the ids of two nodes
+
+std::string record_of(const OrderWait& wait) {
+  return std::string(kWaitRecords) + wait.at.hex() + '.' + wait.owner.hex();
+}
+
+template <typename Record>
+std::vector<Record> read_all(const SharedSettings& settings, std::string_view kind) {
+  std::vector<Record> records;
+  const auto& all = settings.table().all();
+  for (auto at = all.lower_bound(kind); at != all.end() && at->first.starts_with(kind); ++at) {
+    if (Record record; at->second.value && call::from_bytes(*at->second.value, record))
+      records.push_back(std::move(record));
+  }
+  return records;
+}
 
 NodeId node_at(const ParamSet& record, std::string_view field) {
   return NodeId::parse(record.get<std::string>(field).value_or("")).value_or(NodeId{});
@@ -35,10 +51,20 @@ Result<void> Whereabouts::write(std::string_view kind, const std::string& name,
   });
 }
 
+// Without a value, the record is removed. A record that would stay as it is gets no new version.
+Result<void> Whereabouts::replace(const std::string& record, const std::optional<Bytes>& value) {
+  const StoredSetting* stored = settings_.find(record);
+  if (stored != nullptr ? stored->value == value : !value) return {};
+  return settings_
+      .change(record, value ? std::optional<BytesView>(*value) : std::nullopt,
+              random_id<wire::ChangeId>(random_))
+      .map([](const auto&) {});
+}
+
 bool Whereabouts::concerns(std::string_view record) {
   return record.starts_with(kHomeRecords) || record.starts_with(kHeirRecords) ||
          record.starts_with(kFullRecords) || record.starts_with(kHoldRecords) ||
-         record.starts_with(kStoreNames);
+         record.starts_with(kWaitRecords) || record.starts_with(kStoreNames);
 }
 
 bool Whereabouts::jobs_travel() const {
@@ -65,9 +91,7 @@ bool Whereabouts::is_full(const NodeId& node) const {
 
 Result<void> Whereabouts::set_full(bool full) {
   if (full) return write(kFullRecords, self_.hex(), {});
-  return settings_
-      .change(std::string(kFullRecords) + self_.hex(), {}, random_id<wire::ChangeId>(random_))
-      .map([](const auto&) {});
+  return replace(std::string(kFullRecords) + self_.hex(), {});
 }
 
 std::vector<NodeId> Whereabouts::other_owners() const {
@@ -105,15 +129,6 @@ std::vector<NodeId> Whereabouts::hosts_of(const NodeId& set) const {
     if (owners_.role(member.id()).hosts == set) hosts.push_back(member.id());
   }
   return hosts;
-}
-
-std::vector<NodeId> Whereabouts::users_of(const NodeId& set) const {
-  std::vector<NodeId> users;
-  for (const auto& member : members_.members()) {
-    const OwnerRole& role = owners_.role(member.id());
-    if (role.hosts == set || role.uses == set) users.push_back(member.id());
-  }
-  return users;
 }
 
 bool Whereabouts::takes_whole_stores(const NodeId& node) const {
@@ -168,28 +183,23 @@ Result<void> Whereabouts::set_home(const std::string& queue, const Home& home) {
   return write(kHomeRecords, queue, record);
 }
 
-std::vector<Hold> Whereabouts::holds() const {
-  std::vector<Hold> holds;
-  const auto& all = settings_.table().all();
-  for (auto at = all.lower_bound(kHoldRecords);
-       at != all.end() && at->first.starts_with(kHoldRecords); ++at) {
-    if (Hold hold; at->second.value && call::from_bytes(*at->second.value, hold))
-      holds.push_back(std::move(hold));
-  }
-  return holds;
-}
+std::vector<Hold> Whereabouts::holds() const { return read_all<Hold>(settings_, kHoldRecords); }
 
 Result<void> Whereabouts::set_hold(const Hold& hold) {
-  const auto name =
+  const auto record =
       std::string(kHoldRecords) + hold.holder.hex() + '.' + hold.at.hex() + '.' + hold.queue;
-  const bool ends = hold.runs.empty() && hold.set.is_zero();
-  if (ends && settings_.find(name) == nullptr) return {};
-  const Bytes value = call::to_bytes(hold);
-  return settings_
-      .change(name, ends ? std::nullopt : std::optional<BytesView>(value),
-              random_id<wire::ChangeId>(random_))
-      .map([](const auto&) {});
+  return replace(record, hold.runs.empty() ? std::nullopt : std::optional(call::to_bytes(hold)));
 }
+
+std::vector<OrderWait> Whereabouts::waits() const {
+  return read_all<OrderWait>(settings_, kWaitRecords);
+}
+
+Result<void> Whereabouts::set_wait(const OrderWait& wait) {
+  return replace(record_of(wait), call::to_bytes(wait));
+}
+
+Result<void> Whereabouts::end_wait(const OrderWait& wait) { return replace(record_of(wait), {}); }
 
 Result<void> Whereabouts::stay() {
   return set_heir(node_at(read(kHeirRecords, self_.hex()), "node"), false);

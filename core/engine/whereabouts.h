@@ -7,6 +7,7 @@
 #include "core/member/membership.h"
 #include "core/settings/shared_settings.h"
 #include "headrace/limits/fields.h"
+#include "headrace/limits/queues.h"
 
 namespace headrace {
 
@@ -47,15 +48,30 @@ struct Hold {
   NodeId holder{}, at{};
   std::string queue{};
   std::vector<Run> runs{};  // By ascending number.
-  NodeId set{};             // Not zero: all groups are held for the jobs of this dissolved set.
 
   bool operator==(const Hold&) const = default;
   void fields(auto& f) {
-    f.id(holder)
-        .id(at)
-        .text(queue, limits::kQueueNameBytes)
-        .list(runs, limits::kParcelJobs)
-        .id(set);
+    f.id(holder).id(at).text(queue, limits::kQueueNameBytes).list(runs, limits::kParcelJobs);
+  }
+};
+
+// The node `at` starts no job with an order before its earlier jobs at `owner` have finished. See
+// order_waits.h.
+struct OrderWait {
+  enum class Stage : std::uint8_t {
+    kSending,    // All queues wait, and more jobs may reach `owner`. Only `at` goes on from here.
+    kAllQueues,  // `owner` has all earlier jobs.
+    kListedQueues,  // `owner` has released the other queues.
+  };
+  NodeId at{}, owner{};
+  Stage stage = Stage::kSending;
+  std::vector<std::string> queues{};
+
+  void fields(auto& f) {
+    f.id(at)
+        .id(owner)
+        .number(stage, static_cast<std::uint64_t>(Stage::kListedQueues))
+        .texts(queues, limits::kQueues, limits::kQueueNameBytes);
   }
 };
 
@@ -77,7 +93,6 @@ class Whereabouts final {
   bool has_begun_to_leave(const NodeId& node) const;  // in any life
   bool is_set(const NodeId& node) const { return owners_.is_set(node); }
   std::vector<NodeId> hosts_of(const NodeId& set) const;
-  std::vector<NodeId> users_of(const NodeId& set) const;  // Its hosts, and other stores.
   // False if the node, or a host at which it may run next, is known to lack Feature::kStoreMoves.
   bool takes_whole_stores(const NodeId& node) const;
   bool may_inherit(const NodeId& node) const;
@@ -90,9 +105,12 @@ class Whereabouts final {
 
   Home home(const std::string& queue) const;
   std::vector<Hold> holds() const;
-  // These six: kFull.
-  Result<void> set_hold(const Hold& hold);  // A hold without runs and set is removed.
-  Result<void> stay();                      // This node is no longer leaving.
+  std::vector<OrderWait> waits() const;
+  // These eight: kFull.
+  Result<void> set_hold(const Hold& hold);  // A hold without runs is removed.
+  Result<void> set_wait(const OrderWait& wait);
+  Result<void> end_wait(const OrderWait& wait);
+  Result<void> stay();  // This node is no longer leaving.
   Result<void> set_full(bool full);
   Result<void> set_home(const std::string& queue, const Home& home);
   Result<void> set_heir(const NodeId& heir, bool leaving);
@@ -107,6 +125,7 @@ class Whereabouts final {
  private:
   ParamSet read(std::string_view kind, const std::string& name) const;
   Result<void> write(std::string_view kind, const std::string& name, const ParamSet& value);
+  Result<void> replace(const std::string& record, const std::optional<Bytes>& value);
 
   const NodeId self_;
   SharedSettings& settings_;

@@ -219,6 +219,7 @@ void CallRouter::send_call(Ticket ticket) {
     encode(message, CallOnBehalf{*call.caller.identity, inner});
   }
   turn_.send(*owner, lane, std::move(message));
+  call.repeated = call.state == Desk::State::kAsked;
   call.state = Desk::State::kAsked;
 }
 
@@ -283,6 +284,9 @@ void CallRouter::on_reply(wire::Reader& in, const Bytes& source) {
   }
   if (reply.code != 0 && call->to.is_zero() && node_.owners.is_set(from) &&
       reply.message == retired_error(node_.owners.name_of(from)).message) {
+    // A retired store recognizes a repeated add, but not a repeated transaction.
+    if (call->repeated && std::holds_alternative<call::Transact>(*call->question))
+      return overdue(reply.call);
     // The set has been dissolved and has not done the call, which waits for the successor.
     call->state = Desk::State::kToAsk;
     if (call->part) call->part = 0;

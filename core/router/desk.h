@@ -62,6 +62,7 @@ class Desk final {
     bool seeks_anew = false;    // at `ask_at`
     MonoTime ask_at = kNever;   // again
     unsigned asked = 0;         // times, of `to`
+    bool repeated = false;      // It was sent again, so an earlier copy may have been served.
     unsigned put_off = 0;       // repeats, for a large answer that comes
     std::string wait_cause{};   // as the node that answers it has last told
     std::function<void(const Answer&)> then{};  // of a call that the node makes itself

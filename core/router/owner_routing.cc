@@ -94,10 +94,11 @@ void CallRouter::describe_owner(const NodeId& set, Greeting& greeting) {
   greeting.owner_away = greeting.owner_is_set && (hears_no_primary || !node_.is_live(owner));
 }
 
-// The jobs that this node has stored must reach the owner before newer jobs do.
+// The jobs that this node has stored must reach the owner before newer jobs do. During a change
+// of the owner, the old owner gets only repeats.
 bool CallRouter::awaits_hand_over() const {
   const auto& owner = owner_choice_.chosen();
-  return store_ != nullptr && owner && !store_->has_handed_over(*owner);
+  return store_ != nullptr && owner && !owner_choice_.next() && !store_->has_handed_over(*owner);
 }
 
 void CallRouter::review_owner() {

@@ -26,9 +26,12 @@ void UsedSet::review() {
   if (store_ == nullptr) return;
   const PeerConfig& config = node_.config;
   if (node_.membership.ready()) is_undecided_ = false;
-  if (config.hosted) return take(*config.hosted);
-  if (std::exchange(leaves_, false) || is_node_name(config.owner) || (set_ && is_gone(set_->id)))
-    set_.reset();
+  // A host keeps its replica for a moment after the set has retired. Its adds must not follow the
+  // set's jobs to the successor then, because nothing would wait for them there.
+  if (config.hosted && store_->successor(config.hosted->id) == config.hosted->id)
+    return take(*config.hosted);
+  if (set_ && is_gone(set_->id)) ended_ = std::exchange(set_, {})->id;
+  if (std::exchange(leaves_, false) || is_node_name(config.owner)) set_.reset();
   if (set_) return tell("this node is not a host of the replica set " + set_->name + " at present");
   if (!may_replace_host_) return;
   const auto found = node_.owners.find_set_of_namesake(config.id);

@@ -9,6 +9,7 @@
 #pragma once
 
 #include <optional>
+#include <utility>
 
 #include "core/context/node_context.h"
 #include "core/router/ports.h"
@@ -33,6 +34,8 @@ class UsedSet final {
   bool is_undecided() const { return is_undecided_; }
   // Whether an operator has dissolved or forgotten the set, or is dissolving it.
   bool is_gone(const NodeId& set) const;
+  // The set that this node has stopped using because the set is gone, once. Otherwise zero.
+  NodeId take_ended() { return std::exchange(ended_, {}); }
 
   // Call when the members, their adverts, the hosted set or the retired stores have changed.
   void review();
@@ -46,6 +49,7 @@ class UsedSet final {
   NodeContext& node_;
   const StorePort* store_ = nullptr;
   std::optional<HostedSet> set_;
+  NodeId ended_;
   bool may_replace_host_ = false;
   bool is_undecided_ = false;
   bool leaves_ = false;

@@ -23,23 +23,11 @@ void SetNode::before_turn(const Now& now, replica::Replica& replica) {
   probes_->pass_to(now, replica);
   if (!tenure_) return;
   tenure_->propose(now, replica);
-  const replica::Config* config = replica.config();
-  switch (stage_) {
-    case Stage::kOpenFailed: end(); return replica.step_down(now, "the set's node does not open");
-    case Stage::kOpen:
-      if (config != nullptr && config->phase == replica::Phase::kDissolving)
-        hand_over(config->heir);
-      return;
-    case Stage::kHandOverFailed:
-      if (config != nullptr && config->phase == replica::Phase::kActive) {
-        stage_ = Stage::kOpen;
-      } else {
-        // This fails only while another change is in progress, and the next turn tries again.
-        static_cast<void>(replica.set_phase(now, replica::Phase::kActive));
-      }
-      return;
-    case Stage::kRetired: static_cast<void>(replica.disband(now)); return;
-    default: return;
+  if (stage_ == Stage::kOpenFailed) {
+    end();
+    replica.step_down(now, "the set's node does not open");
+  } else if (stage_ == Stage::kOpen) {
+    if (const auto heir = dissolution_.advance(now, replica)) hand_over(*heir);
   }
 }
 
@@ -66,6 +54,7 @@ void SetNode::end() {
   if (!tenure_) return;
   std::exchange(tenure_, nullptr)->end();
   stage_ = Stage::kClosed;
+  dissolution_ = {};
   shared_.errands.add([slot = std::exchange(slot_, nullptr)] { slot->reset(); });
 }
 
@@ -74,21 +63,20 @@ void SetNode::open(const replica::Config& config, Store& store) {
   slot_ = std::make_shared<Slot>();
   run([options = options_for(config), internal = internal_options_for(config),
        &store](Slot& slot) -> Outcome {
-    if (store_has_retired(store)) return {Stage::kRetired};
+    if (store_has_retired(store)) return {Outcome::Kind::kRetired};
     auto node = runtime::open_node(options, internal);
-    if (!node) return {Stage::kOpenFailed, node.error().message};
+    if (!node) return {Outcome::Kind::kOpenFailed, node.error().message};
     slot.emplace(std::move(*node));
-    return {Stage::kOpen};
+    return {Outcome::Kind::kOpened};
   });
 }
 
 void SetNode::hand_over(const NodeId& heir) {
-  stage_ = Stage::kHandingOver;
   run([heir](Slot& slot) -> Outcome {
     const auto jobs = slot.value().hand_over({.to = heir.hex(), .retire = true});
-    if (!jobs) return {Stage::kHandOverFailed, jobs.error().message};
+    if (!jobs) return {Outcome::Kind::kHandOverFailed, jobs.error().message};
     slot.reset();  // While the lease lasts, so that the node announces its leave.
-    return {Stage::kRetired};
+    return {Outcome::Kind::kRetired};
   });
 }
 
@@ -104,15 +92,19 @@ void SetNode::run(std::function<Outcome(Slot&)> task) {
 }
 
 void SetNode::on_outcome(const Outcome& outcome) {
-  stage_ = outcome.stage;
-  if (stage_ == Stage::kOpen) {
+  using enum Outcome::Kind;
+  stage_ = outcome.kind == kOpenFailed ? Stage::kOpenFailed : Stage::kOpen;
+  if (outcome.kind == kRetired) {
+    dissolution_.on_retired();
+  } else if (outcome.kind == kOpened) {
     if (!std::exchange(last_open_error_, {}).empty()) shared_.failure.clear();
     shared_.note(LogCode::info("replica.node_opened"), "the set's node runs at this host");
-  } else if (stage_ == Stage::kOpenFailed) {
+  } else if (outcome.kind == kOpenFailed) {
     shared_.operation_failed("cannot open the set's node: " + outcome.why);
     if (std::exchange(last_open_error_, outcome.why) != outcome.why)
       shared_.note(LogCode::error("replica.node_failed"), shared_.failure);
-  } else if (stage_ == Stage::kHandOverFailed) {
+  } else {
+    dissolution_.on_failed();
     shared_.operation_failed("cannot dissolve the set: " + outcome.why);
     shared_.note(LogCode::error("replica.dissolve_failed"), shared_.failure);
   }

@@ -7,6 +7,7 @@
 #include <optional>
 #include <string>
 
+#include "core/replica/dissolution.h"
 #include "headrace/node.h"
 #include "nodes/replica/node_probes.h"
 #include "nodes/replica/shared.h"
@@ -18,7 +19,7 @@ class SetNode final {
  public:
   explicit SetNode(Shared& shared) : shared_(shared) {}
 
-  bool is_open() const { return stage_ == Stage::kOpen || stage_ == Stage::kHandingOver; }
+  bool is_open() const { return stage_ == Stage::kOpen && !dissolution_.has_retired(); }
 
   // Before the Replica's turn ends. Proposes the node's commits, and acts on what hr-replica has done.
   void before_turn(const Now& now, replica::Replica& replica);
@@ -29,17 +30,10 @@ class SetNode final {
   void end();
 
  private:
-  enum class Stage : std::uint8_t {
-    kClosed,
-    kOpening,
-    kOpenFailed,
-    kOpen,
-    kHandingOver,
-    kHandOverFailed,
-    kRetired,
-  };
+  enum class Stage : std::uint8_t { kClosed, kOpening, kOpenFailed, kOpen };
+  // What a task on hr-replica has come to.
   struct Outcome {
-    Stage stage = Stage::kClosed;
+    enum class Kind : std::uint8_t { kOpened, kOpenFailed, kHandOverFailed, kRetired } kind;
     std::string why{};
   };
   using Slot = std::optional<Node>;
@@ -56,6 +50,7 @@ class SetNode final {
   std::shared_ptr<Tenure> tenure_;
   std::shared_ptr<Slot> slot_;  // Only hr-replica looks inside.
   Stage stage_ = Stage::kClosed;
+  replica::Dissolution dissolution_;
   std::string last_open_error_;  // Logged once, because the only host of a set retries each second.
 };
 

@@ -103,9 +103,11 @@ TEST_CASE("A parcel has the bytes of the specification") {
   CHECK(to_hex(call::to_bytes(ahead)) == to_hex(golden("parcel_label_ahead_body")));
 }
 
-TEST_CASE("A hold has the bytes of the specification") {
+TEST_CASE("A hold and a wait have the bytes of the specification") {
   const Hold hold{kOne, kTwo, "q", {{30, true, "k", false}}};
   CHECK(to_hex(call::to_bytes(hold)) == to_hex(golden("hold_body")));
+  const OrderWait wait{kOne, kTwo, OrderWait::Stage::kListedQueues, {"q"}};
+  CHECK(to_hex(call::to_bytes(wait)) == to_hex(golden("order_wait_body")));
 }
 
 TEST_CASE("Questions and verdicts have the bytes of the specification") {

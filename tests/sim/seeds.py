@@ -18,9 +18,6 @@ HERE = Path(__file__).resolve().parent
 FRESH_FROM = 1_000_000  # No fixed seed is this large.
 FRESH_RANGE = 16**9
 BATCH = 50  # The number of seeds that one process runs.
-# The guide to replication describes two faults of a dissolution, which the seeds 154 and 289 show.
-# Until they are fixed, this scenario gets fresh seeds only with --random.
-WITH_OPEN_FAULTS = ("replicas-dissolve",)
 
 # The options for the scenarios under each heading of `headrace-sim --list`.
 FAMILIES = {
@@ -80,12 +77,11 @@ def random_seed():
     return FRESH_FROM + random.randrange(FRESH_RANGE)
 
 
-def plan(scenarios, ranges, without_fresh):
+def plan(scenarios, ranges):
     batches = [
         Batch(scenario, options, start, min(BATCH, first + count - start))
         for scenario, options in scenarios.items()
         for first, count in ranges
-        if first < FRESH_FROM or scenario not in without_fresh
         for start in range(first, first + count, BATCH)
     ]
     return batches + [Batch(name, scenarios[name], seed, 1) for name, seed in failed_seeds()]
@@ -127,12 +123,7 @@ def main():
     fresh = random_seed() if arguments.random else seed_of_the_commit()
     print(f"{len(scenarios)} scenarios, each with {arguments.fixed} seeds from 1", end="")
     print(f" and {arguments.fresh} seeds from {fresh}", flush=True)
-    without_fresh = [
-        name for name in WITH_OPEN_FAULTS if name in scenarios and not arguments.random
-    ]
-    for name in without_fresh:
-        print(f"{name} has open faults, and runs no fresh seeds.")
-    batches = plan(scenarios, [(1, arguments.fixed), (fresh, arguments.fresh)], without_fresh)
+    batches = plan(scenarios, [(1, arguments.fixed), (fresh, arguments.fresh)])
     outcomes = []
     with ThreadPoolExecutor(len(os.sched_getaffinity(0))) as pool:
         for outcome in pool.map(lambda batch: run(arguments.program, batch), batches):

@@ -58,6 +58,8 @@ void World::end(MachineNumber number, bool power) {
   }
   const Millis down{random_.chance(0.7) ? random_.between(10, 3000)
                                         : random_.between(3000, 45'000)};
+  // Later jobs wait for the successor of a set for only one lease.
+  if (scenario_.dissolves && number == 1 && down >= job::QueueSpec{}.lease) ledger_.allow_overtaking();
   events_.after(down, [this, number] {
     if (!machine(number).up() && !gone_[number]) machine(number).start();
   });

@@ -133,10 +133,10 @@ class Ledger final {
     bool keeps_order = false;  // The jobs of one adder and key stay in order at whichever owners.
   };
   void expect_travel(const Travel& travel) { travel_ = travel; }
+  void allow_overtaking() { travel_->keeps_order = false; }
   std::set<NodeId> retired;
   void rows_stored(const WriteBatch& batch);
   void rows_sent(wire::Reader& in);
-  void left_set(MachineNumber host);
   const std::map<std::string, std::uint64_t>& travelled() const { return travelled_; }
 
   // At the end, with what the owner says of the job.
@@ -172,7 +172,6 @@ class Ledger final {
   bool is_promised(const Tracked& tracked) const;
   void check_limits(MachineNumber owner);
   void check_shared(const Tracked& tracked);
-  bool left_set_between(const Tracked& earlier, const Tracked& later) const;
   void check_order_of_adder(const Tracked& tracked);
   void final_places();
   void check_fate(const Tracked& tracked, const JobInfo& info);
@@ -183,7 +182,6 @@ class Ledger final {
   std::optional<Travel> travel_;
   std::map<std::string, std::uint64_t> travelled_;
   std::uint64_t moments_ = 0;
-  std::vector<std::pair<MachineNumber, std::uint64_t>> left_set_at_;  // Each host with its moment.
   std::vector<Tracked> jobs_;  // by tag
   std::vector<const Shadow*> shadows_;
   std::vector<NodeId> ids_;

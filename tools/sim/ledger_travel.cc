@@ -53,16 +53,6 @@ void Ledger::check_limits(MachineNumber owner) {
     broken(Check::kLimits, "jobs are out in " + std::to_string(places.size()) + " places at once");
 }
 
-void Ledger::left_set(MachineNumber host) { left_set_at_.emplace_back(host, ++moments_); }
-
-// A removed host stores new jobs itself, and these can reach the home before those at the set.
-bool Ledger::left_set_between(const Tracked& earlier, const Tracked& later) const {
-  return std::ranges::any_of(left_set_at_, [&](const auto& left) {
-    const auto& [host, moment] = left;
-    return host == earlier.adder && earlier.asked_as < moment && moment < later.added_as;
-  });
-}
-
 // Of a job that begins. Of two that one node took one after the other, the first runs first.
 void Ledger::check_shared(const Tracked& tracked) {
   const JobPlan& plan = tracked.plan;
@@ -75,8 +65,7 @@ void Ledger::check_shared(const Tracked& tracked) {
     if (!plan.unique.empty() && other.plan.unique == plan.unique && other.plan.topic == plan.topic)
       broken(Check::kLimits, pair() + ", which has its unique key");
     if (!plan.key.empty() && other.plan.key == plan.key && other.adder == tracked.adder &&
-        other.asked_as > tracked.added_as && !tracked.handed_over &&
-        !left_set_between(tracked, other))
+        other.asked_as > tracked.added_as && !tracked.handed_over)
       broken(Check::kOrder, pair() + " of its key, which was added later");
   }
 }

@@ -105,6 +105,7 @@ struct MachinePlan {
   std::function<void()> crash{};  // its process, by a job
   bool pausable = false;          // its consumers
   bool broken = false;            // it can run no job
+  bool is_current = false;        // It never counts as an older release.
   bool is_set = false;            // it is the node of the replica set
 };
 

@@ -120,7 +120,6 @@ void ReplicaHost::remember(std::optional<replica::Config> config) {
   remembered_ = std::move(config);
   if (hosted() == before) return;
   tell(hosted() ? "uses the set" : "no longer uses the set");
-  if (!hosted()) world_.ledger.left_set(machine_.plan().number);
   machine_.set_hosted(hosted());
 }
 
@@ -196,6 +195,7 @@ void ReplicaHost::turn() {
   const Now now = machine_.now();
   for (const Input& what : std::exchange(inputs_, {})) what(*replica_, now);
   replica_->set_room(machine_.has_room());
+  advance_dissolution();
   auto output = replica_->end_turn(now);
   try {
     replica_->invariants();
@@ -231,8 +231,10 @@ void ReplicaHost::tend_node() {
   const auto lease = replica_->lease();
   if (!lease || replica_->config()->phase == replica::Phase::kForming) return;
   if (std::exchange(term_, lease->term) != lease->term) close_node();
-  if (!runs_node() && may_retire_ && !meta::retired(*store()->snapshot().value()).value().empty())
-    return static_cast<void>(replica_->disband(machine_.now()));
+  if (!runs_node() && may_retire_ && !meta::retired(*store()->snapshot().value()).value().empty()) {
+    if (!dissolution_.has_retired()) wake();
+    return dissolution_.on_retired();
+  }
   if (!runs_node()) return open_node();
   CommitNumber done = 0;
   for (; !proposed_.empty() && proposed_.front().first <= replica_->applied();
@@ -270,6 +272,8 @@ void ReplicaHost::open_node() {
 
 void ReplicaHost::close_node(bool power) {
   opening_.reset();
+  dissolution_ = {};
+  ++closed_;
   if (!runs_node()) return;
   node_.close();
   hooks_.closed(power);

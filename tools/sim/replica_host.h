@@ -4,6 +4,8 @@
 // Owned by a ReplicaSet. The set's node is one Machine for all hosts.
 #pragma once
 
+#include "core/call/hand_over_steps.h"
+#include "core/replica/dissolution.h"
 #include "core/replica/replica.h"
 #include "tools/sim/replica_disk.h"
 
@@ -70,6 +72,13 @@ class ReplicaHost final : public Tenant, public Lodging {
   void remember(std::optional<replica::Config> config);
   void tend_node();
   void open_node();
+  // replica_dissolution.cc
+  void advance_dissolution();
+  void hand_over(const NodeId& heir, call::HandOverSteps steps);
+  void give_up_hand_over();
+  // Does nothing if the set's node has closed by then.
+  void later(Nanos delay, std::function<void()> what);
+
   void tell(const std::string& what) const;
 
   Surroundings world_;
@@ -89,7 +98,8 @@ class ReplicaHost final : public Tenant, public Lodging {
   replica::Term term_ = 0;  // In which the set's node opens or runs here.
   std::optional<Opening> opening_;
   std::deque<std::pair<replica::Index, CommitNumber>> proposed_;
-  unsigned opened_ = 0;
+  unsigned opened_ = 0, closed_ = 0;
+  replica::Dissolution dissolution_;
   bool may_retire_ = false, has_retired_ = false;  // The set's node.
   bool room_ = true;                               // As the set's node was last told.
 };

@@ -95,8 +95,6 @@ Scenario set_dissolved() {
   s.weather = {Micros{100}, Millis{3}, 0.01, Millis{80}, 0.03};
   s.span = std::chrono::seconds{12};
   s.promotions = s.moves = 1;
-  // A crash during a dissolution can still reorder a key or duplicate a job, as the guide says.
-  s.owner_kills = s.power_cuts = 0;
   s.jobs = 80;
   s.keyed = 0.9;
   s.slow = 0.3;

@@ -51,7 +51,6 @@ class ReplicaSet final {
 
   // replica_dissolution.cc
   void dissolve();  // Goes on until the set is gone.
-  void hand_over_at(ReplicaHost& host);
   bool is_dissolved() const;
 
   // replica_checks.cc
@@ -69,6 +68,7 @@ class ReplicaSet final {
   std::map<std::string, std::uint64_t> seen_;
   const Machine* leaving_ = nullptr;  // The operator has to repeat the request to remove this host.
 
+  bool has_retired_ = false;  // The last host of the set's node may lose this with its power.
   unsigned seconds_unserved_ = 0;
   std::map<wire::Token, unsigned> seconds_unheld_;  // Of the dispatches on record.
 };

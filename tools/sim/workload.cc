@@ -187,6 +187,7 @@ void World::wait_for(Tag tag, MachineNumber waiter) {
 
 // A program whose add ended in "nobody knows" adds it again under its id.
 void World::add_again() {
+  if (scenario_.dissolves) return;  // The IDs of its jobs end with the set.
   for (auto& tracked : ledger_.jobs()) {
     if (tracked.call != Ledger::AddState::kUnknown || !tracked.plan.id) continue;
     if (gone_[tracked.adder] || forgotten(tracked)) {

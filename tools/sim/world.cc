@@ -112,6 +112,8 @@ MachinePlan World::plan_machine(MachineNumber number) {
 void World::plan_for_set(MachinePlan& plan) {
   const auto permanent = ReplicaSet::last_permanent(scenario_);
   plan.is_set = plan.number == 0;
+  // A dissolution keeps the order only if no host runs an older release.
+  plan.is_current = plan.is_set || (scenario_.dissolves && plan.has_store);
   plan.seeds = {control_endpoint(1), control_endpoint(2)};
   if (plan.is_set) plan.jobs.early_dispatch = false;
   if (plan.number <= permanent) return;
@@ -206,7 +208,7 @@ bool World::settled() {
   if (adds_waiting_ > 0) return false;
   for (const auto& tracked : ledger_.jobs()) {
     if (tracked.call == Ledger::AddState::kAsked) return false;
-    if (tracked.call == Ledger::AddState::kUnknown && tracked.plan.id) return false;
+    if (tracked.call == Ledger::AddState::kUnknown && tracked.plan.id && !scenario_.dissolves) return false;
   }
   for (const auto& one : machines_) {
     if (!one->idle() || (!one->up() && !gone_[one->plan().number])) return false;

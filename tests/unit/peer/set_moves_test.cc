@@ -4,12 +4,6 @@
 namespace headrace {
 namespace {
 
-NewJob job_of_key(const std::string& key) {
-  NewJob job = new_job();
-  job.extras.edit().key = key;
-  return job;
-}
-
 // Adds jobs that expire at once, and whose unique keys outlast them.
 std::vector<JobId> leave_unique_keys(SetWorld& w, const std::string& topic, std::size_t count) {
   std::vector<NewJob> jobs(count, NewJob{.topic = topic});
@@ -28,16 +22,6 @@ NewJob job_with_unique_key(const std::string& topic, const std::string& key) {
   NewJob job{.topic = topic};
   job.extras.edit().unique = key;
   return job;
-}
-
-// A node with the durable registration "audit", which has gone offline.
-TestPeer& offline_reader(SetWorld& w) {
-  auto& reader = w.node(true);
-  w.call_at(reader, call::Declare{"audit", {.wanted = {.topic = "news"}}}).value();
-  w.advance(Millis{1000});
-  reader.cut = true;
-  w.advance(Millis{15'000});
-  return reader;
 }
 
 }  // namespace
@@ -223,42 +207,6 @@ TEST_CASE("A host's schedule moves to the set, and fires each time once") {
   CHECK(w.unfinished(*w.set) == static_cast<std::uint64_t>(times.count()));
 }
 
-TEST_CASE("The jobs of a key keep their order while the set is dissolved, at each host") {
-  SetWorld w;
-  w.TravelWorld::set({{"type", "keyed"}});
-  w.start();
-  auto& worker = w.worker(4);
-  TestPeer& adder = GENERATE(true, false) ? w.host : w.other;
-  NewJob unique = new_job();
-  unique.extras.edit().unique = "once";
-  unique.extras.edit().unique_for = std::chrono::hours{1};
-  const JobId holder = w.add_at(adder, unique);
-  w.run(worker, 1);
-  std::vector<JobId> ids;
-  const auto add = [&] { ids.push_back(w.add_at(adder, job_of_key("account"))); };
-  for (int i = 0; i < 3; ++i) add();
-  int steps = 0;
-  REQUIRE(!w.dissolve_until([&] { return ++steps > 5; }));
-  add();
-  w.finish(worker, 1);
-  REQUIRE(w.until([&] { return worker.started.size() == 3; }));  // It runs at the successor.
-  if (GENERATE(false, true)) {
-    w.fail_over();
-    w.advance(Millis{1000});
-  }
-  add();
-  w.advance(Millis{1000});
-  REQUIRE(w.dissolve_until([] { return false; }));
-  add();
-  for (std::size_t i = 2; i <= ids.size(); ++i) {
-    w.advance(Millis{3000});
-    REQUIRE(worker.started.size() == i + 1);
-    CHECK(worker.started[i].job->id == ids[i - 1]);
-    w.finish(worker, i);
-  }
-  CHECK(w.add_at(w.host, unique) == holder);
-}
-
 TEST_CASE("A paused stream stays at its host, and does not pause the stream of the set") {
   using How = call::ChangeOutbox::How;
   SetWorld w;
@@ -333,33 +281,6 @@ TEST_CASE("A dissolved set leaves its failed jobs to a successor that supports t
   w.advance(Millis{1000});
   REQUIRE(w.count(JobState::kGivenUp) == (supports ? 1U : 0U));
   if (supports) CHECK(w.info(failed).owner == w.host.id());
-}
-
-TEST_CASE("After a dissolution, only the retry of an inherited job holds up the other hosts") {
-  SetWorld w;
-  w.TravelWorld::set({{"type", "keyed"}});
-  w.start();
-  w.add_at(w.host, job_of_key("account"));
-  REQUIRE(w.dissolve_until([] { return false; }));
-  auto& worker = w.worker(4);
-  w.advance(Millis{3000});
-  w.add_at(w.host, job_of_key("account"));
-  const JobId at_other = w.add_at(w.other, job_of_key("account"));
-  REQUIRE(worker.started.size() == 1);
-  JobEnd retry;
-  retry.kind = JobEnd::Kind::kFail;
-  retry.retry_after = Millis{3000};
-  w.finish(worker, 0, retry);
-  REQUIRE(w.until([&] { return worker.started.size() == 2; }));
-  CHECK(worker.started[1].job->id == worker.started[0].job->id);
-
-  // The later job of the successor fails before the successor looks at its hold again.
-  w.finish(worker, 1);
-  REQUIRE(worker.started.size() == 3);
-  retry.retry_after = std::chrono::hours{1};
-  w.finish(worker, 2, retry);
-  REQUIRE(w.until([&] { return worker.started.size() == 4; }));
-  CHECK(worker.started[3].job->id == at_other);
 }
 
 TEST_CASE("A store that uses no other owner reports its option owner") {

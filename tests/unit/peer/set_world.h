@@ -119,6 +119,22 @@ struct SetWorld : TravelWorld {
   }
 };
 
+inline NewJob job_of_key(const std::string& key) {
+  NewJob job = new_job();
+  job.extras.edit().key = key;
+  return job;
+}
+
+// A node with the durable registration "audit", which has gone offline.
+inline TestPeer& offline_reader(SetWorld& w) {
+  auto& reader = w.node(true);
+  w.call_at(reader, call::Declare{"audit", {.wanted = {.topic = "news"}}}).value();
+  w.advance(Millis{1000});
+  reader.cut = true;
+  w.advance(Millis{15'000});
+  return reader;
+}
+
 inline call::Transact durable_publish(bool local = false, std::uint64_t number = 1) {
   DurableEvent event{.topic = "news"};
   event.local = local;

@@ -1,0 +1,105 @@
+#include "core/engine/order_waits.h"
+
+#include <algorithm>
+
+namespace headrace {
+namespace {
+
+constexpr Millis kReviewWaitsEvery{200};
+
+// A cluster queue keeps its order at its home.
+bool applies_to(const OrderWait& wait, const job::QueueSpec& queue) {
+  return !queue.cluster && (wait.stage != OrderWait::Stage::kListedQueues ||
+                            std::ranges::count(wait.queues, queue.name) > 0);
+}
+
+}  // namespace
+
+Result<void> OrderWaits::begin(const NodeId& owner, Stage stage) {
+  if (is_obsolete(self_, where_.successor(owner))) return {};
+  return where_.set_wait({self_, owner, stage});
+}
+
+std::optional<OrderWaits::Stage> OrderWaits::stage(const NodeId& at, const NodeId& owner) const {
+  const auto watch = watches_.find({at, owner});
+  return watch != watches_.end() ? std::optional(watch->second.stage) : std::nullopt;
+}
+
+// Both nodes are the last of their successors. A node of release 0.3 would never end a wait.
+bool OrderWaits::is_obsolete(const NodeId& at, const NodeId& owner) const {
+  return at == owner || where_.is_retired(at) || where_.is_retired(owner) ||
+         !where_.takes_whole_stores(at) || !where_.takes_whole_stores(owner);
+}
+
+// A record that cannot be written now is written at a later review.
+MonoTime OrderWaits::plan(Turn& turn, const Conditions& conditions) {
+  MonoTime next = kNever;
+  auto before = std::exchange(watches_, {});
+  held_.clear();
+  for (OrderWait& wait : where_.waits()) {
+    const NodeId at = where_.successor(wait.at), owner = where_.successor(wait.owner);
+    if (at != self_ && owner != self_) continue;
+    if (is_obsolete(at, owner)) {
+      if (conditions.may_write) static_cast<void>(where_.end_wait(wait));
+      continue;
+    }
+    const bool may_change = conditions.may_write && !conditions.dissolves;
+    if (at == self_ && wait.stage == Stage::kSending && may_change &&
+        !conditions.has_parcel_for(wait.owner)) {
+      wait.stage = Stage::kAllQueues;
+      static_cast<void>(where_.set_wait(wait));
+    }
+    Watch& watch = watches_[{wait.at, wait.owner}] = before[{wait.at, wait.owner}];
+    watch.stage = wait.stage;
+    next = std::min<MonoTime>(next, turn.mono + kReviewWaitsEvery);
+    if (at == self_) {
+      next = std::min(next, hold_queues(turn, wait, watch, conditions.may_write));
+    } else if (wait.stage == Stage::kSending) {
+      watch.below = 0;
+    } else if (may_change) {
+      release_queues(wait, watch);
+    }
+  }
+  return next;
+}
+
+MonoTime OrderWaits::hold_queues(Turn& turn, const OrderWait& wait, Watch& watch, bool may_write) {
+  const NodeId owner = where_.successor(wait.owner);
+  const std::string node = where_.name_of(owner);
+  watch.offline_since = where_.is_there(owner) ? kNever : std::min(watch.offline_since, turn.mono);
+  MonoTime next = kNever;
+  bool holds = false, has_lapsed = false;
+  for (const auto& [name, queue] : owner_.queues().all()) {
+    if (!applies_to(wait, queue)) continue;
+    const MonoTime lapses = watch.offline_since == kNever
+                                ? kNever
+                                : watch.offline_since + job::place_is_kept_for(queue.lease);
+    has_lapsed |= turn.mono >= lapses;
+    if (turn.mono >= lapses) continue;
+    held_[name] = node;
+    holds = true;
+    next = std::min(next, lapses);
+  }
+  if (has_lapsed && !std::exchange(watch.has_warned, true)) {
+    turn.note(LogCode::warning("job.order_abandoned"),
+              "node " + node +
+                  " may have earlier jobs from a replica set, but has been offline for longer than "
+                  "a lease; later jobs of the same keys start now, and may overtake those jobs");
+  }
+  if (!holds && may_write) static_cast<void>(where_.end_wait(wait));
+  return next;
+}
+
+void OrderWaits::release_queues(OrderWait wait, Watch& watch) {
+  if (watch.below == 0) watch.below = owner_.next_number();
+  std::vector<std::string> queues;
+  for (const auto& [name, queue] : owner_.queues().all()) {
+    if (applies_to(wait, queue) && owner_.has_grouped_jobs_below(owner_.queue(queue), watch.below))
+      queues.push_back(name);
+  }
+  wait.stage = Stage::kListedQueues;
+  wait.queues = std::move(queues);
+  static_cast<void>(wait.queues.empty() ? where_.end_wait(wait) : where_.set_wait(wait));
+}
+
+}  // namespace headrace
