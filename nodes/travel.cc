@@ -125,8 +125,9 @@ Result<std::uint64_t> Node::hand_over(const HandOverOptions& options) {
     return fail(why.code,
                 "the hand-over is incomplete, and the remaining jobs stay in this node's store: " +
                     why.message +
-                    ". The hand-over has ended. Transferred jobs stay with the successor node, and "
-                    "queues that were moving return to this node");
+                    ". The hand-over has ended. Transferred jobs stay with the successor node, "
+                    "unless that node keeps its jobs here, and queues that were moving return to "
+                    "this node");
   };
   if (options.retire) {
     if (auto free = check_hosts_no_set(ask); !free) return fail(free.error());

@@ -13,6 +13,12 @@ bool applies_to(const OrderWait& wait, const job::QueueSpec& queue) {
                             std::ranges::count(wait.queues, queue.name) > 0);
 }
 
+void warn_of_overtaking(Turn& turn, const std::string& why) {
+  turn.note(
+      LogCode::warning("job.order_abandoned"),
+      "later jobs of a key may now overtake the jobs that came from a replica set, because " + why);
+}
+
 }  // namespace
 
 Result<void> OrderWaits::begin(const NodeId& owner, Stage stage) {
@@ -23,6 +29,23 @@ Result<void> OrderWaits::begin(const NodeId& owner, Stage stage) {
 std::optional<OrderWaits::Stage> OrderWaits::stage(const NodeId& at, const NodeId& owner) const {
   const auto watch = watches_.find({at, owner});
   return watch != watches_.end() ? std::optional(watch->second.stage) : std::nullopt;
+}
+
+NodeId OrderWaits::precedes(const NodeId& heir) const {
+  for (const auto& [nodes, watch] : watches_) {
+    if (nodes.first != self_) continue;
+    const bool sends_back = watch.stage != Stage::kSending && where_.used_by(heir) == self_;
+    if (nodes.second != heir || sends_back) return nodes.second;
+  }
+  return {};
+}
+
+// Two sets that are dissolved at once can each go to a host of the other.
+bool OrderWaits::is_mutual(const NodeId& owner) const {
+  return std::ranges::any_of(where_.waits(), [&](const OrderWait& wait) {
+    return where_.successor(wait.at) == owner && where_.successor(wait.owner) == self_ &&
+           wait.stage != Stage::kSending;
+  });
 }
 
 // Both nodes are the last of their successors. A node of release 0.3 would never end a wait.
@@ -57,7 +80,7 @@ MonoTime OrderWaits::plan(Turn& turn, const Conditions& conditions) {
     } else if (wait.stage == Stage::kSending) {
       watch.below = 0;
     } else if (may_change) {
-      release_queues(wait, watch);
+      release_queues(turn, wait, watch);
     }
   }
   return next;
@@ -66,6 +89,11 @@ MonoTime OrderWaits::plan(Turn& turn, const Conditions& conditions) {
 MonoTime OrderWaits::hold_queues(Turn& turn, const OrderWait& wait, Watch& watch, bool may_write) {
   const NodeId owner = where_.successor(wait.owner);
   const std::string node = where_.name_of(owner);
+  if (self_ < owner && wait.stage != Stage::kSending && may_write && is_mutual(owner)) {
+    warn_of_overtaking(turn, "this node and node " + node + " would wait for each other");
+    static_cast<void>(where_.end_wait(wait));
+    return kNever;
+  }
   watch.offline_since = where_.is_there(owner) ? kNever : std::min(watch.offline_since, turn.mono);
   MonoTime next = kNever;
   bool holds = false, has_lapsed = false;
@@ -80,22 +108,23 @@ MonoTime OrderWaits::hold_queues(Turn& turn, const OrderWait& wait, Watch& watch
     holds = true;
     next = std::min(next, lapses);
   }
-  if (has_lapsed && !std::exchange(watch.has_warned, true)) {
-    turn.note(LogCode::warning("job.order_abandoned"),
-              "node " + node +
-                  " may have earlier jobs from a replica set, but has been offline for longer than "
-                  "a lease; later jobs of the same keys start now, and may overtake those jobs");
-  }
+  if (has_lapsed && !std::exchange(watch.has_warned, true))
+    warn_of_overtaking(turn, "node " + node + " has been offline for longer than a lease");
   if (!holds && may_write) static_cast<void>(where_.end_wait(wait));
   return next;
 }
 
-void OrderWaits::release_queues(OrderWait wait, Watch& watch) {
+void OrderWaits::release_queues(Turn& turn, OrderWait wait, Watch& watch) {
   if (watch.below == 0) watch.below = owner_.next_number();
   std::vector<std::string> queues;
-  for (const auto& [name, queue] : owner_.queues().all()) {
-    if (applies_to(wait, queue) && owner_.has_grouped_jobs_below(owner_.queue(queue), watch.below))
+  for (const auto& [name, spec] : owner_.queues().all()) {
+    const job::Queue& queue = owner_.queue(spec);
+    if (!applies_to(wait, spec) || !owner_.has_grouped_jobs_below(queue, watch.below)) continue;
+    if (!owner_.awaits_absent_job(queue)) {
       queues.push_back(name);
+    } else if (!std::exchange(watch.has_warned, true)) {
+      warn_of_overtaking(turn, "a job of queue " + name + " waits for a job at another node");
+    }
   }
   wait.stage = Stage::kListedQueues;
   wait.queues = std::move(queues);

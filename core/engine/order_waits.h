@@ -8,8 +8,9 @@
 //   back, and they go ahead of the jobs that have stayed.
 //
 // The owner that waits writes a shared record, and the owner of the earlier jobs ends the wait,
-// queue by queue. So a lost message or a crash can only prolong a wait. A wait also ends when the
-// owner of the earlier jobs has been offline for longer than the queue's lease.
+// queue by queue. So a lost message or a crash can only prolong a wait. The order is given up,
+// with a warning, when that owner has been offline for longer than the queue's lease, and where the
+// wait could be a deadlock.
 //
 // Owned by the Porter. One thread. The references must outlive this object.
 #pragma once
@@ -46,6 +47,9 @@ class OrderWaits final {
   const std::map<std::string, std::string>& held_queues() const { return held_; }
   // Empty unless `at` waits for jobs at `owner`. One of the two must be this node.
   std::optional<Stage> stage(const NodeId& at, const NodeId& owner) const;
+  // The node whose awaited jobs must finish or come back before this set hands its jobs over to
+  // `heir`, or zero.
+  NodeId precedes(const NodeId& heir) const;
 
  private:
   struct Watch {
@@ -57,7 +61,8 @@ class OrderWaits final {
 
   bool is_obsolete(const NodeId& at, const NodeId& owner) const;
   MonoTime hold_queues(Turn& turn, const OrderWait& wait, Watch& watch, bool may_write);
-  void release_queues(OrderWait wait, Watch& watch);
+  void release_queues(Turn& turn, OrderWait wait, Watch& watch);
+  bool is_mutual(const NodeId& owner) const;
 
   const NodeId self_;
   job::JobOwner& owner_;

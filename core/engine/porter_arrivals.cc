@@ -53,6 +53,11 @@ std::optional<outbox::Refusal> Porter::take_parcel(Turn& turn, BytesView row) {
   if (!why.empty()) return outbox::Refusal{true, std::move(why)};
   if (parcel->label.purpose == Purpose::kMove)
     parcel->undo_rank = where().home(parcel->label.queue).undo_rank;
+  // Jobs that come back from a failed dissolution go ahead of those that came back before.
+  if (parts_.is_set && parcel->label.ahead && waits_.stage(self_, parcel->label.from)) {
+    parcel->undo_rank = static_cast<std::uint32_t>(
+        std::min<std::uint64_t>(where().heir_version(self_), job::Travel::kHighestRank));
+  }
   taken_ = std::move(parcel);
   return {};
 }
@@ -61,8 +66,10 @@ std::string Porter::why_refused(const Now& now, const job::Parcel& parcel) {
   const job::ParcelLabel& label = parcel.label;
   if (parts_.settings.is_retired(self_)) return "it has retired";
   if (!parts_.relay.conditions().room) return "its disk is full";
+  // A set takes the jobs of an earlier attempt back before its dissolution begins.
+  const bool is_leaving = leaving_ && (!parts_.is_set || dissolves_);
   if (label.purpose != Purpose::kToHome && label.purpose != Purpose::kMove)
-    return leaving_ ? "it is leaving the cluster too" : "";
+    return is_leaving ? "it is leaving the cluster too" : "";
   const job::QueueSpec* queue = parts_.owner.queues().find(label.queue);
   if (queue == nullptr || !queue->cluster) return "it does not know this cluster queue";
   const Home home = where().home(label.queue);

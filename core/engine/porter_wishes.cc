@@ -179,7 +179,12 @@ void Porter::follow_dissolution(Turn& turn) {
 
 // Returns what is awaited, if there is no heir yet.
 Result<std::string> Porter::choose_heir(const call::HandOver& call) {
-  if (where().may_inherit(leaving_->heir)) return "";
+  // A set repeats its record, which the successor may just have removed for an earlier attempt.
+  const auto await_heir = [this]() -> Result<void> {
+    return parts_.is_set ? waits_.begin(leaving_->heir, OrderWait::Stage::kSending)
+                         : Result<void>{};
+  };
+  if (where().may_inherit(leaving_->heir)) return await_heir().map([] { return std::string(); });
   const NodeId last = leaving_->heir;
   const NodeId standing = call.heir.empty() ? standing_heir() : NodeId{};
   leaving_.emplace(Leaving{where().find_heir(standing.is_zero() ? call.heir : standing.hex())});
@@ -192,15 +197,12 @@ Result<std::string> Porter::choose_heir(const call::HandOver& call) {
     if (call.step == call::HandOver::Step::kPress) return fail(Code::kUnreachable, std::move(none));
     return none;
   }
-  if (parts_.is_set) {
-    const auto stage = waits_.stage(self_, leaving_->heir).value_or(OrderWait::Stage::kSending);
-    if (stage != OrderWait::Stage::kSending && where().used_by(leaving_->heir) == self_) {
-      return "node " + where().name_of(std::exchange(leaving_->heir, {})) +
-             " is sending back the jobs of an earlier attempt";
-    }
-    if (auto begun = waits_.begin(leaving_->heir, OrderWait::Stage::kSending); !begun)
-      return fail(begun.error());
+  if (const NodeId earlier = parts_.is_set ? waits_.precedes(leaving_->heir) : NodeId{};
+      !earlier.is_zero()) {
+    leaving_->heir = {};
+    return "node " + where().name_of(earlier) + " still has ordered jobs from an earlier attempt";
   }
+  if (auto begun = await_heir(); !begun) return fail(begun.error());
   if (auto set = parts_.where.set_heir(leaving_->heir, true); !set) return fail(set.error());
   leaving_->records = parts_.settings.table().top();
   return "";

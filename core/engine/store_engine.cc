@@ -74,9 +74,9 @@ Result<void> StoreEngine::open(const Snapshot& store) {
 
 Result<void> StoreEngine::accepts(const call::Any& call) const {
   // A refusal says that nothing was added. So the JobOwner looks a repeated add up first, and
-  // refuses only new jobs.
+  // refuses only new jobs. A copy that still has jobs would match new jobs with their unique keys.
   if (parts_.retired && call::changes(call) &&
-      (!repeats_add(call) || parts_.router.forwards_adds()))
+      (!repeats_add(call) || parts_.router.forwards_adds() || has_unfinished_jobs()))
     return fail(transfer_.has_retired());
   if (!is_superseded()) return {};
   const bool needs_cluster = std::holds_alternative<call::WaitJob>(call) ||

@@ -123,6 +123,11 @@ bool Whereabouts::has_begun_to_leave(const NodeId& node) const {
   return read(kHeirRecords, node.hex()).contains("leaving");
 }
 
+std::uint64_t Whereabouts::heir_version(const NodeId& node) const {
+  const StoredSetting* record = settings_.find(std::string(kHeirRecords) + node.hex());
+  return record != nullptr ? record->stamp.counter : 0;
+}
+
 std::vector<NodeId> Whereabouts::hosts_of(const NodeId& set) const {
   std::vector<NodeId> hosts;
   for (const auto& member : members_.members()) {

@@ -91,6 +91,7 @@ class Whereabouts final {
   bool takes_jobs(const NodeId& node) const { return is_there(node) && !is_full(node); }
   bool is_leaving(const NodeId& node) const;          // in its present life, or a set in any life
   bool has_begun_to_leave(const NodeId& node) const;  // in any life
+  std::uint64_t heir_version(const NodeId& node) const;  // It grows with each hand-over.
   bool is_set(const NodeId& node) const { return owners_.is_set(node); }
   std::vector<NodeId> hosts_of(const NodeId& set) const;
   // False if the node, or a host at which it may run next, is known to lack Feature::kStoreMoves.

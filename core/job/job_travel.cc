@@ -32,7 +32,7 @@ bool goes_ahead(const Job& job, const Lane& lane, const Parcel& parcel) {
   if (parcel.label.purpose != ParcelLabel::Purpose::kMove && !parcel.label.ahead) return false;
   if (job.due && !(job.pauses() && lane.strict())) return false;  // it will join the end
   // An undone move also brings the jobs that were added at its target, and those were never ahead.
-  if (parcel.undo_rank != 0) return !lane.in || job.course->ahead;
+  if (parcel.undo_rank != 0 && !parcel.label.ahead) return !lane.in || job.course->ahead;
   return lane.in != nullptr;
 }
 

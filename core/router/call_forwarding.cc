@@ -15,6 +15,15 @@ constexpr unsigned kPutOff = 30;      // repeats of a call
 constexpr unsigned kAskInSearch = 2;  // then an owner that is silent is passed over
 constexpr Millis kOwnerWait{20'000};  // then it is asked again
 
+// Whether a retired store that has done the call accepts its repeat. The store knows a list of jobs
+// only in part if one of them was the duplicate of a unique job.
+bool is_known_when_repeated(const call::Any& call) {
+  const auto* add = std::get_if<call::AddJobs>(&call);
+  if (add == nullptr) return !std::holds_alternative<call::Transact>(call);
+  const auto is_unique = [](const NewJob& job) { return !job.extras->unique.empty(); };
+  return add->jobs.size() == 1 || std::ranges::none_of(add->jobs, is_unique);
+}
+
 }  // namespace
 
 // For what each of them knows: zero, this node's own, unless another can answer and that can't.
@@ -284,9 +293,7 @@ void CallRouter::on_reply(wire::Reader& in, const Bytes& source) {
   }
   if (reply.code != 0 && call->to.is_zero() && node_.owners.is_set(from) &&
       reply.message == retired_error(node_.owners.name_of(from)).message) {
-    // A retired store recognizes a repeated add, but not a repeated transaction.
-    if (call->repeated && std::holds_alternative<call::Transact>(*call->question))
-      return overdue(reply.call);
+    if (call->repeated && !is_known_when_repeated(*call->question)) return overdue(reply.call);
     // The set has been dissolved and has not done the call, which waits for the successor.
     call->state = Desk::State::kToAsk;
     if (call->part) call->part = 0;

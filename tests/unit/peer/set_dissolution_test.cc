@@ -116,7 +116,7 @@ TEST_CASE("A former host waits for an offline successor for one lease, and then 
   CHECK(worker.started.size() == 1);
   CHECK(w.run(worker, 1, 1) == std::vector{second});
   CHECK(std::ranges::count_if(w.other.notes, [](const std::string& note) {
-          return note.find("may overtake") != std::string::npos;
+          return note.find("has been offline for longer") != std::string::npos;
         }) == 1);
 }
 
@@ -140,6 +140,44 @@ TEST_CASE("The jobs of a key keep their order when a dissolution fails") {
   w.host.cut = false;
   CHECK(w.run(worker, 3) == ids);
   CHECK(w.unfinished(w.host) == 0);
+}
+
+TEST_CASE("Jobs that come back from a second failed dissolution go ahead of those of the first") {
+  KeyedSet w;
+  const auto ids =
+      w.call_at(w.other,
+                call::AddJobs{false, std::vector(limits::kParcelJobs + 1, job_of_key("account"))})
+          .value()
+          .ids;
+  offline_reader(w);
+  w.call_at(w.host, durable_publish()).value();
+  REQUIRE(!w.dissolve_until([&] { return w.unfinished(w.host) == ids.size(); }));
+  w.give_up();
+  REQUIRE(w.until([&] { return w.unfinished(w.host) == 0; }));
+  w.advance(Millis{1000});
+  w.pass_parcels(1);
+  REQUIRE(!w.dissolve_until([&] { return w.unfinished(w.host) > 0; }));
+  w.give_up();
+  w.loses = {};
+  auto& worker = w.worker();
+  CHECK(w.run(worker, 2) == std::vector{ids[0], ids[1]});
+}
+
+TEST_CASE("A dissolution with another successor waits for the jobs of the failed attempt") {
+  KeyedSet w;
+  const JobId first = w.add_at(w.other, job_of_key("account"));
+  TestPeer& outsider = w.node(true);
+  const call::HandOver to_outsider{call::HandOver::Step::kGo, outsider.id().hex()};
+  REQUIRE(w.until([&] { return w.headway(*w.set, to_outsider)->awaited.empty(); }));
+  w.give_up();
+  const JobId second = w.add_at(w.other, job_of_key("account"));
+  const call::HandOver to_host{call::HandOver::Step::kGo, "node-1", true};
+  w.advance(Millis{1000});
+  CHECK_THAT(w.headway(*w.set, to_host)->awaited, Catch::Contains("from an earlier attempt"));
+  auto& worker = w.worker(4);
+  CHECK(w.run(worker, 1) == std::vector{first});
+  w.dissolve();
+  CHECK(w.run(worker, 1, 1) == std::vector{second});
 }
 
 TEST_CASE("An add whose answer is lost makes no second job after the set has retired") {
